@@ -1,7 +1,6 @@
 package alert
 
 import (
-	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -18,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/webhook"
 	secrets "github.com/coffer-network/coffer/node/secret"
 )
 
@@ -31,8 +31,8 @@ const (
 	firstPause = 4 * time.Second  // four times as long each time
 )
 
-// Alert is the body that is posted. Its signature is the header
-// Coffer-Signature: "sha256=" and the HMAC-SHA256 of the body in hex.
+// Alert is the body that is posted. It is signed in the headers of Standard Webhooks, and in the
+// header Coffer-Signature: "sha256=" and the HMAC-SHA256 of the body in hex (docs/alerts.md).
 type Alert struct {
 	ID       string    `json:"id"` // the same for every try: drop doubles by it
 	Kind     string    `json:"kind"`
@@ -339,20 +339,18 @@ func (e *Engine) send(ctx context.Context, w *watch, a Alert, retrying func()) e
 			}
 			pause *= 4
 		}
-		if err = e.post(ctx, w.URL, body, signature); err == nil {
+		if err = e.post(ctx, w, a.ID, body, signature); err == nil {
 			return nil
 		}
 	}
 	return fmt.Errorf("after %d tries: %w", tries, err)
 }
 
-func (e *Engine) post(ctx context.Context, url string, body []byte, signature string) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+func (e *Engine) post(ctx context.Context, w *watch, id string, body []byte, signature string) error {
+	r, err := webhook.NewRequest(ctx, w.URL, w.key, id, body)
 	if err != nil {
 		return err
 	}
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("User-Agent", "coffer")
 	r.Header.Set("Coffer-Signature", signature)
 	a, err := e.http.Do(r)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/internal/webhook"
 	"github.com/coffer-network/coffer/node/loopback"
 	secrets "github.com/coffer-network/coffer/node/secret"
 )
@@ -66,7 +67,8 @@ type compiled struct {
 	limit  fixed.Int // WAD, USD · 10⁸, or RAY
 	rearm  fixed.Int
 	above  bool
-	secret []byte
+	secret []byte // for Coffer-Signature
+	key    []byte // for Standard Webhooks
 }
 
 func compile(r Rule, l ledger.Listing) (compiled, error) {
@@ -119,8 +121,13 @@ func compile(r Rule, l ledger.Listing) (compiled, error) {
 		return c, err
 	}
 	var err error
-	c.secret, err = readSecret(r.Secret)
-	return c, err
+	if c.secret, err = readSecret(r.Secret); err != nil {
+		return c, err
+	}
+	if c.key, err = webhook.Key(string(c.secret)); err != nil {
+		c.key = c.secret // Any text is a valid secret here, even one that only begins like an encoded key.
+	}
+	return c, nil
 }
 
 // scaled reads a decimal with so many digits behind the point.

@@ -1,11 +1,7 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,11 +12,11 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/node/internal/webhook"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -87,7 +83,7 @@ type hookData struct {
 
 // Run posts until ctx ends, or something is wrong that no try mends.
 func (h Hook) Run(ctx context.Context) error {
-	key, err := hookKey(h.Secret)
+	key, err := webhook.Key(h.Secret)
 	if err != nil {
 		return err
 	}
@@ -246,19 +242,10 @@ func (a *again) Unwrap() error { return a.err }
 var hookClient = &http.Client{Timeout: hookWait, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 func (h Hook) post(ctx context.Context, key []byte, id string, body []byte) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, h.To, bytes.NewReader(body))
+	r, err := webhook.NewRequest(ctx, h.To, key, id, body)
 	if err != nil {
 		return secret.Hide(err)
 	}
-	now := strconv.FormatInt(time.Now().Unix(), 10)
-	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(id + "." + now + "."))
-	mac.Write(body)
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("User-Agent", "coffer")
-	r.Header.Set("webhook-id", id)
-	r.Header.Set("webhook-timestamp", now)
-	r.Header.Set("webhook-signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 	a, err := hookClient.Do(r)
 	if err != nil {
 		return secret.Hide(err)
@@ -269,22 +256,6 @@ func (h Hook) post(ctx context.Context, key []byte, id string, body []byte) erro
 		return fmt.Errorf("%s returned %s", secret.Host(h.To), a.Status)
 	}
 	return nil
-}
-
-// hookKey reads a secret as Standard Webhooks writes it, whsec_ and base64, or as it stands.
-func hookKey(text string) ([]byte, error) {
-	text = strings.TrimSpace(text)
-	key := []byte(text)
-	if coded, ok := strings.CutPrefix(text, "whsec_"); ok {
-		var err error
-		if key, err = base64.StdEncoding.DecodeString(coded); err != nil {
-			return nil, errors.New("secret: expected base64 after whsec_")
-		}
-	}
-	if len(key) < 16 {
-		return nil, errors.New("secret: expected at least 16 bytes")
-	}
-	return key, nil
 }
 
 func loadHook(file string) (st hookState, err error) {
