@@ -2,8 +2,8 @@ package consensus
 
 import "github.com/coffer-network/coffer/ledger"
 
-// ablation names rules that a test of this package switches off, to see that the
-// claim of spec consensus §6.3 fails without them. Nothing else can set it.
+// ablation names rules that a test of this package switches off, to see that the claim of
+// spec consensus §6.3 fails without them. TestOnlyTestsSetAblations checks that nothing else sets it.
 type ablation struct {
 	quorum   int  // approvals that make a certificate; 0: Epoch.Q
 	ancestry bool // a promise is kept by its height alone
