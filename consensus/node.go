@@ -503,6 +503,8 @@ func (c *Consensus) Head(height uint64) (ledger.Hash, error) { return c.chain.he
 
 // Descends proves that the head at height to descends from head at height from,
 // recomputing every link between them.
+//
+// Deprecated: Nodes do not use it. Compare the results of Head, or verify those of Header.
 func (c *Consensus) Descends(from uint64, head ledger.Hash, to uint64) error {
 	_, err := c.chain.descend(from, head, to)
 	return err

@@ -109,6 +109,8 @@ func (r Record) empty() bool {
 }
 
 // Touches reports whether a record concerns an account.
+//
+// Deprecated: Look up the records of an account with the key ByAccount.
 func (r Record) Touches(account ledger.AccountID) bool {
 	if r.Account == account {
 		return true
@@ -122,6 +124,8 @@ func (r Record) Touches(account ledger.AccountID) bool {
 }
 
 // Concerns reports whether an entry concerns an outflow.
+//
+// Deprecated: Look up the records of a payout with the key ByOutflow.
 func (e Entry) Concerns(outflow uint64) bool {
 	if e.Event.Outflow == outflow {
 		return true

@@ -117,12 +117,16 @@ func (k *Keystore) LastPromise() ([]byte, error) { return k.get(recordKey{prefix
 
 // SaveRaftMark records raft's term and the last log index this node
 // acknowledged, by which a lost raft directory is noticed (spec: consensus §3).
+//
+// Deprecated: Nodes store the mark with Put, in the encoding of package consensus.
 func (k *Keystore) SaveRaftMark(term, index uint64) error {
 	b := binary.BigEndian.AppendUint64(nil, term)
 	return k.put(recordKey{prefixRaftMark}, binary.BigEndian.AppendUint64(b, index))
 }
 
 // RaftMark returns the last mark, zeros before the first.
+//
+// Deprecated: Nodes store the mark with Put, in the encoding of package consensus.
 func (k *Keystore) RaftMark() (term, index uint64, err error) {
 	b, err := k.get(recordKey{prefixRaftMark})
 	if err != nil || b == nil {
@@ -134,13 +138,15 @@ func (k *Keystore) RaftMark() (term, index uint64, err error) {
 	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), nil
 }
 
-// SaveSignature stores the finished signature of one input. The first one
-// stays: two turns of one attempt may both finish, and either is good.
+// SaveSignature is SaveSignatures for one input.
+//
+// Deprecated: Use SaveSignatures.
 func (k *Keystore) SaveSignature(batch, attempt uint64, input uint16, sig []byte) error {
 	return k.SaveSignatures(batch, attempt, map[uint16][]byte{input: sig})
 }
 
-// SaveSignatures is SaveSignature for several inputs, in one write.
+// SaveSignatures stores the finished signatures of inputs in one write. An input's first
+// signature is kept: two turns of one attempt may both finish, and either result is valid.
 func (k *Keystore) SaveSignatures(batch, attempt uint64, sigs map[uint16][]byte) error {
 	err := k.update(func(txn *badger.Txn) error {
 		for input, sig := range sigs {

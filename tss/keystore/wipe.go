@@ -59,6 +59,8 @@ func (k *Keystore) Wipe(ids []ShareID, p Proof) error {
 }
 
 // WipedUnder returns the proof under which a share was wiped.
+//
+// Deprecated: Nodes do not use it, and it has no replacement.
 func (k *Keystore) WipedUnder(id ShareID) (Proof, error) {
 	var p Proof
 	err := k.view(func(txn *badger.Txn) error {

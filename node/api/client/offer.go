@@ -91,6 +91,8 @@ func (c *Client) PrepareOffer(ctx context.Context, signer address.CAIP10, accoun
 }
 
 // PrepareCancelOffer prepares Cancel offer.
+//
+// Deprecated: Call Prepare with address.ActionCancelOffer.
 func (c *Client) PrepareCancelOffer(ctx context.Context, signer address.CAIP10, account string, offer uint64) (Action, error) {
 	return c.prepareFor(ctx, account, address.Command{Action: address.ActionCancelOffer, Offer: offer, Signer: signer})
 }
