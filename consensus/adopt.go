@@ -15,20 +15,19 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Where too few members keep their promises, operators adopt one history by hand and begin
-// a new log with it (spec: consensus §6.6). Export writes what a stopped node holds, Replay
-// plays that into an empty directory, and Begin makes it the beginning of a log:
+// If too few members still have their persisted approvals, the operators adopt one history and begin a new log with it
+// (spec: consensus §6.6). Export writes what a stopped node holds, Replay applies that in an empty directory, and Begin
+// makes the result the start of a new log:
 //
 //	node ──Export──► file ──Replay──► state at the end of its log ──(ledger: Quench)──► Begin
 //
-// All entries count, applied or not, as for a leader that raft elects. The new log's term
-// lies far above the old one's. So no old log is ever newer: a node that was not there when
-// the others decided gets the new one like any other member that is behind, if its own is
-// a part of it, and else stays where it is.
+// All entries count, whether applied or not, as they do for a newly elected Raft leader. The new log's term is far
+// above the old one's, so no old log is ever newer. A node that missed the decision catches up like any lagging member
+// if its own log is part of the adopted history, and otherwise does not advance.
 //
-// Why not new ServerIDs: newcomers would have to be told them.
+// The members keep their ServerIDs, because new ones would have to be communicated to newcomers.
 
-// Holding says what a file of Export is of.
+// Holding describes the contents of a file that Export wrote.
 type Holding struct {
 	Cluster ledger.Hash     `cbor:"1,keyasint"`
 	Self    ledger.MemberID `cbor:"2,keyasint"`
@@ -39,7 +38,7 @@ type Holding struct {
 	Head    ledger.Hash     `cbor:"9,keyasint"`
 
 	Snapshot *heldSnapshot `cbor:"6,keyasint,omitempty"` // nil: the entries begin at 1
-	About    []byte        `cbor:"7,keyasint,omitempty"` // of the caller's
+	About    []byte        `cbor:"7,keyasint,omitempty"` // defined by the caller
 }
 
 type heldSnapshot struct {
@@ -54,23 +53,23 @@ type heldSnapshot struct {
 const (
 	holdingMagic = "cofferhl"
 
-	// adoptedTerms are skipped between an old log and the one that goes on from it: more than
-	// nodes that met nobody can have counted.
+	// adoptedTerms is the gap between the terms of an old log and its successor. It is more than isolated nodes can
+	// have reached through elections.
 	adoptedTerms = 1 << 32
 	maxHeldEntry = 2 << 20
 )
 
 var errHolding = errors.New("not a complete history file")
 
-// heldEntry comes before the data of each raft entry, the zero one at the end.
+// heldEntry precedes the data of each Raft entry. A zero heldEntry ends the file.
 type heldEntry struct {
 	Index, Term uint64
 	Type        uint8
 	Length      uint32
 }
 
-// Export writes what is in cfg.Dir and cfg.Log. Nothing else may use them; of cfg it needs
-// Self, Cluster, App at genesis, and Promises too.
+// Export writes the contents of cfg.Dir and cfg.Log, which nothing else may be using. It also needs cfg.Self,
+// cfg.Cluster, cfg.Promises, and cfg.App at genesis.
 func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 	h := Holding{Cluster: cfg.Cluster, Self: cfg.Self, About: about}
 	c := still(cfg)
@@ -79,7 +78,7 @@ func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 		return h, err
 	}
 	defer c.chain.close()
-	if err := c.snaps.checkIndex(); err != nil { // it would pass for the longest history
+	if err := c.snaps.checkIndex(); err != nil { // A false index would pass for the longest history.
 		return h, err
 	}
 	at, err := c.guard.position()
@@ -137,7 +136,7 @@ func write(w io.Writer, b []byte) error {
 	return err
 }
 
-// ReadHolding reads the beginning of a file of Export.
+// ReadHolding reads the description at the start of a file that Export wrote.
 func ReadHolding(r io.Reader) (h Holding, err error) {
 	b, _, err := readFrame(r, holdingMagic)
 	if err != nil {
@@ -149,7 +148,7 @@ func ReadHolding(r io.Reader) (h Holding, err error) {
 	return h, nil
 }
 
-// Replayed is a history that was played to its end.
+// Replayed is a history that has been replayed to its end.
 type Replayed struct {
 	Holding
 	c     *Consensus
@@ -159,9 +158,9 @@ type Replayed struct {
 	mark     MarkStore
 }
 
-// Replay plays a file of Export into cfg.Dir, which is empty, and cfg.App, which is at
-// genesis. seen, if given, is told the state behind the snapshot, and behind each entry
-// with its commands; its error ends the replay. Close must follow.
+// Replay applies a file that Export wrote to cfg.Dir, which must be empty, and cfg.App, which must be at genesis. If
+// seen is not nil, it receives the state after the snapshot, and the state and commands of each entry. An error from it
+// ends the replay. The caller must close the result.
 func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (_ *Replayed, err error) {
 	sum := sha256.New()
 	whole := bufio.NewReaderSize(file, 1<<20)
@@ -275,12 +274,11 @@ func (p *Replayed) Proves(trusted Checkpoint) bool {
 	return err == nil && rootHeight > p.taken
 }
 
-// Begin makes the state, to which the caller has added the command of header, the beginning
-// of a new log, certified by cert, and returns its first term. Members of the epoch in force vote.
+// Begin starts a new log from the replayed state, to which the caller has applied the command of header, and which cert
+// certifies. It returns the log's first term. The voters are the current epoch's members.
 //
-// It replaces the node's promise by the certified head, and its mark by the new log's. The caller
-// must therefore make sure that the old log never starts again, and that the node has not run
-// on the new one yet.
+// It replaces the node's persisted approval by the certified head, and its mark by the new log's. The caller must
+// therefore make sure that the old log never starts again, and that the node has not run on the new one yet.
 func (p *Replayed) Begin(header ledger.Header, cert ledger.Certificate) (term uint64, err error) {
 	c := p.c
 	if p.Index == math.MaxUint64 {
@@ -295,7 +293,7 @@ func (p *Replayed) Begin(header ledger.Header, cert ledger.Certificate) (term ui
 	if err := c.advance(index); err != nil {
 		return 0, err
 	}
-	c.unproven.Store(0) // its root is signed
+	c.unproven.Store(0) // The state's root is certified.
 	var conf raft.Configuration
 	for _, m := range c.now().Epoch.Members {
 		conf.Servers = append(conf.Servers, raft.Server{ID: serverID(m.ID), Address: raft.ServerAddress(c.cfg.Address(m.ID))})
@@ -341,7 +339,7 @@ func (p *Replayed) supersede(promise Promise) error {
 	return nil
 }
 
-// Close ends the use of cfg.Dir and cfg.Log.
+// Close releases cfg.Dir and cfg.Log.
 func (p *Replayed) Close() {
 	p.c.cancel()
 	if p.c.chain != nil {
@@ -349,7 +347,7 @@ func (p *Replayed) Close() {
 	}
 }
 
-// blank is a keystore that promised nothing.
+// blank is a keystore without a persisted approval or a mark.
 type blank struct{}
 
 func (blank) LastPromise() ([]byte, error)  { return nil, nil }

@@ -14,7 +14,7 @@ func (c *cluster) still(m *member) Config {
 		App: &toy{cluster: c.id, s: toyState{Head: c.id, Epoch: c.epoch}}, Logger: c.quiet}
 }
 
-// adopt has m, which is stopped, begin anew with a history.
+// adopt restarts the stopped member m from an adopted history.
 func (c *cluster) adopt(m *member, file []byte) {
 	c.t.Helper()
 	m.dir, m.log = c.t.TempDir(), newMemoryLog()
@@ -33,8 +33,8 @@ func (c *cluster) adopt(m *member, file []byte) {
 	}
 }
 
-// Two of four have lost everything, and the log goes on from what the other two hold, every
-// acknowledged command in it. One that did not take part in the decision follows it.
+// Two of four members have lost everything. The log continues from what the other two hold, with every acknowledged
+// command. A member that took no part in the decision follows it.
 func TestAdopt(t *testing.T) {
 	for _, settings := range []Settings{{}, brief} {
 		virtual(t, 4, settings, func(t *testing.T, c *cluster) {
@@ -74,7 +74,7 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// What a file of a node holds is read whole or not at all.
+// An exported file is read completely or not at all.
 func TestDamagedHolding(t *testing.T) {
 	virtual(t, 3, brief, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

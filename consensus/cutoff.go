@@ -8,23 +8,22 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Headers are kept for the last heights, and as far back as a kept snapshot needs them.
-// Below that certificates stand in (spec: consensus R2): the flips name the members of each
-// epoch, and a certificate of these, of a head among the kept ones, says that the headers
-// are of the one chain that was ever certified.
+// A node keeps the headers of recent heights, and those that a stored snapshot needs. Certificates replace older ones
+// (spec: consensus R2): the epoch activations name each epoch's members, and their certificate of a retained head shows
+// that the headers belong to the only certified chain.
 //
-// So it is from the rules on that 6dae4d2 does not know. Before, any member may still run it,
-// and it believes no snapshot without all headers.
+// This applies from protocol version 2 on. Before that, a member may still run release 6dae4d2, which accepts no
+// snapshot without all headers.
 
-// cutoff is where the headers that come with a snapshot begin.
+// cutoff is the point at which a snapshot's headers begin.
 type cutoff struct {
-	Height uint64      `cbor:"1,keyasint"` // the first header is the one above
+	Height uint64      `cbor:"1,keyasint"` // The first header is at Height+1.
 	Head   ledger.Hash `cbor:"2,keyasint"`
-	// Certificate is of a head at Height or above.
+	// Certificate certifies a head at Height or above.
 	Certificate ledger.Certificate `cbor:"3,keyasint"`
 }
 
-// start is the height and the head that a snapshot's headers follow.
+// start returns the height and the head that precede a snapshot's headers.
 func (s streamHead) start() (uint64, ledger.Hash) {
 	if s.Cut == nil {
 		return 0, s.Cluster
@@ -32,8 +31,8 @@ func (s streamHead) start() (uint64, ledger.Hash) {
 	return s.Cut.Height, s.Cut.Head
 }
 
-// cut chooses where the headers of an own snapshot begin, with the newest certificate that
-// this node had then.
+// cut chooses where the headers of this node's snapshot begin, using the newest certificate that the node had when it
+// took the snapshot.
 func (c *Consensus) cut(s *fsmSnapshot) (*cutoff, error) {
 	keep := c.cfg.Settings.KeptHeaders
 	if s.rules <= ledger.FirstRules || s.height <= keep {
@@ -54,8 +53,8 @@ func (c *Consensus) cut(s *fsmSnapshot) (*cutoff, error) {
 	return &cutoff{Height: height, Head: head, Certificate: *cert}, err
 }
 
-// standing returns a certificate of this chain, of a height above low and not above high:
-// newest, if it is one, else one that a kept snapshot came with; nil: there is none.
+// standing returns a certificate of this chain with a height above low and at most high, or nil. It prefers newest to
+// the certificates of the stored snapshots.
 func (c *Consensus) standing(newest *ledger.Certificate, low, high uint64) *ledger.Certificate {
 	for _, cert := range append([]*ledger.Certificate{newest}, c.snaps.certificates()...) {
 		if cert == nil || cert.Approval.Height <= low || cert.Approval.Height > high {
@@ -68,7 +67,7 @@ func (c *Consensus) standing(newest *ledger.Certificate, low, high uint64) *ledg
 	return nil
 }
 
-// certificates are those that the kept snapshots came with, newest first.
+// certificates returns the certificates of the stored snapshots, newest first.
 func (s *snapshots) certificates() (list []*ledger.Certificate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +79,7 @@ func (s *snapshots) certificates() (list []*ledger.Certificate) {
 	return list
 }
 
-// trim frees the headers that no kept snapshot, of which there is one, begins with.
+// trim deletes the headers that no stored snapshot needs. There must be at least one snapshot.
 func (s *snapshots) trim() error {
 	s.mu.Lock()
 	low, _ := s.list[0].meta.Stream.start()
@@ -95,8 +94,8 @@ func (s *snapshots) trim() error {
 	return s.c.chain.trim(low, s.c.cfg.Settings.KeptHeaders)
 }
 
-// stands checks that the certificate of a cutoff speaks for the chain whose heads are
-// given: under an epoch that follows all flips whose heads nobody has any more.
+// stands checks that the cutoff's certificate covers the chain with the given heads. The certificate's epoch must not
+// precede any activation whose header has been pruned.
 func (k *cutoff) stands(cluster ledger.Hash, epochs []ledger.Epoch, unseen int, head func(uint64) (ledger.Hash, error)) error {
 	a := k.Certificate.Approval
 	i := slices.IndexFunc(epochs, func(e ledger.Epoch) bool { return e.Number == a.Epoch })
@@ -112,9 +111,9 @@ func (k *cutoff) stands(cluster ledger.Hash, epochs []ledger.Epoch, unseen int, 
 	return nil
 }
 
-// passed checks what no header shows because it lies between this node's height and the
-// first header sent: its promise and the checkpoints, by the members that they name. Whoever
-// promised had the checkpoints below on its chain (unprovenState).
+// passed checks the persisted approval and the checkpoints that lie between this node's height and the first header
+// sent. No header covers them, so it checks the members that they name. Checkpoints below the approval were on the
+// node's chain when it approved (unprovenState).
 func (c *Consensus) passed(own uint64, cut *cutoff, epochs []ledger.Epoch) error {
 	knows := func(members ledger.Hash) bool {
 		return slices.ContainsFunc(epochs, func(e ledger.Epoch) bool { return e.MembersHash() == members })

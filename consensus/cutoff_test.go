@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// brief keeps few headers, and takes snapshots often.
+// brief returns settings that keep few headers and take snapshots often.
 var brief = Settings{SnapshotThreshold: 20, SnapshotInterval: time.Second, TrailingLogs: 5, KeptHeaders: 100}
 
 // put has the leader order n commands, with time for snapshots between them.
@@ -34,8 +34,8 @@ func (m *member) headerBytes(t *testing.T) int64 {
 	return info.Size()
 }
 
-// What a newcomer is sent and what the disk keeps of old heights does not grow; and whoever
-// comes late, with a promise that no header leads to any more, is a member as before.
+// The headers that a newcomer receives and that the disk keeps are bounded. A member that returns with an approval
+// below the retained headers remains a working member.
 func TestOldHeadersGo(t *testing.T) {
 	virtual(t, 4, brief, func(t *testing.T, c *cluster) {
 		c.newMember(4)
@@ -101,7 +101,7 @@ func TestOldHeadersGo(t *testing.T) {
 	})
 }
 
-// Until everybody's program knows better, all headers are kept and sent.
+// All headers are kept and sent until the protocol version allows pruning.
 func TestOldHeadersStayForOldPrograms(t *testing.T) {
 	virtual(t, 3, brief, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -115,7 +115,7 @@ func TestOldHeadersStayForOldPrograms(t *testing.T) {
 	})
 }
 
-// Whoever sends a snapshot may say anything in place of the headers it leaves out.
+// A snapshot's sender can forge whatever replaces the omitted headers.
 func TestForgedCutoff(t *testing.T) {
 	virtual(t, 4, brief, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -138,7 +138,7 @@ func TestForgedCutoff(t *testing.T) {
 			change(&h)
 			return append(frame(streamMagic, h.format(), ledger.Marshal(h)), rest...)
 		}
-		// A history of the sender's own, whole but for the members who would have to certify it.
+		// The sender invents a history that is valid except for the members that would have to certify it.
 		fork := headersFrom(head.Cut.Height, hashOf("forged"), int(head.Height-head.Cut.Height), "forged")
 		state := ledger.Marshal(toyState{Height: head.Height, Head: fork[len(fork)-1].Head(), Epoch: c.epoch, Rules: 2})
 		var forged []byte
@@ -179,7 +179,7 @@ func TestForgedCutoff(t *testing.T) {
 	})
 }
 
-// A checkpoint whose header nobody keeps is judged by the epoch that it names.
+// A checkpoint whose header has been pruned is checked against the epoch that it names.
 func TestOldCheckpoint(t *testing.T) {
 	virtual(t, 4, brief, func(t *testing.T, c *cluster) {
 		seats := slices.Clone(c.members)

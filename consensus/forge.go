@@ -10,11 +10,11 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// ServerName is a member's name in raft's requests, for the traitor of `coffer chaos`.
+// ServerName returns a member's name in Raft's requests, for the Byzantine member of `coffer chaos`.
 func ServerName(m ledger.MemberID) string { return string(serverID(m)) }
 
-// ForgeSnapshot takes a snapshot and returns its stream as a leader would send it, true in
-// everything but raft's index. It is for the traitor of `coffer chaos`, and sends nothing itself.
+// ForgeSnapshot takes a snapshot and returns its stream as a leader would send it, but with a false Raft index. It is
+// for the Byzantine member of `coffer chaos`, and sends nothing itself.
 func (c *Consensus) ForgeSnapshot(index uint64) (raft.SnapshotMeta, []byte, error) {
 	if err := c.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return raft.SnapshotMeta{}, nil, fmt.Errorf("take a snapshot: %w", err)

@@ -9,33 +9,31 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Limits of what clients' commands share on their way to the leader.
+// Limits on the requests that carry clients' commands to the leader.
 const (
-	maxErrands = 2                // requests at once; while they are on their way, commands gather
-	errandTime = 30 * time.Second // of one request: callers may leave earlier
-	errandSlow = time.Second      // after that long another request goes in its place: a leader may keep one back
+	maxErrands = 2                // concurrent requests; further commands wait and share the next one
+	errandTime = 30 * time.Second // timeout of one request; callers may leave earlier
+	errandSlow = time.Second      // A slower request stops counting, because a leader may withhold its reply.
 	maxCarried = 256              // commands that share a request
-	tryAgain   = 10 * time.Minute // a leader that did not know such requests may have got a new program
+	tryAgain   = 10 * time.Minute // when to retry batching with a leader that rejected it
 )
 
-// together takes clients' commands to the leaders, by member.
-//
-// Why not a request for each command: its stream cost a busy follower as much as reading
-// the command.
+// together batches clients' commands for each leader. With one request per command, a busy follower spent as much on
+// the stream as on reading the command.
 type together struct {
 	mu sync.Mutex
 	to map[ledger.MemberID]*errands
 }
 
-// errands are one leader's: the first commands go at once, those that come while they are on
-// their way share the next request.
+// errands holds the requests to one leader. The first commands are sent immediately, and those that arrive in the
+// meantime share the next request.
 type errands struct {
 	running int
 	waiting []*carried
-	alone   time.Time // until then the leader, which has an older program, gets one command a request
+	alone   time.Time // Until then, the leader runs an older release and gets one command per request.
 }
 
-// carried is one command on its way, and its answer.
+// carried is a command in transit, with its reply.
 type carried struct {
 	tx    []byte
 	done  chan struct{}
@@ -43,7 +41,7 @@ type carried struct {
 	err   error
 }
 
-// carry brings a command to the leader, as Forwarder does.
+// carry forwards a command to the leader and returns the reply, like Forwarder.
 func (c *Consensus) carry(ctx context.Context, leader ledger.MemberID, tx []byte) ([]byte, error) {
 	t, x := &c.together, &carried{tx: tx, done: make(chan struct{})}
 	t.mu.Lock()
@@ -76,7 +74,7 @@ func (c *Consensus) carry(ctx context.Context, leader ledger.MemberID, tx []byte
 	}
 }
 
-// run sends what waits until nothing does.
+// run sends the waiting commands until none is left.
 func (c *Consensus) run(leader ledger.MemberID, e *errands) {
 	for {
 		xs := c.together.next(e)
@@ -88,13 +86,13 @@ func (c *Consensus) run(leader ledger.MemberID, e *errands) {
 		for _, x := range xs {
 			close(x.done)
 		}
-		if !slow.Stop() { // another runs in this one's place
+		if !slow.Stop() { // Another goroutine has replaced this one.
 			return
 		}
 	}
 }
 
-// next are the commands that share a request, nil: none waits, and the run is over.
+// next returns the commands for one request. If none is waiting, it returns nil and ends the run.
 func (t *together) next(e *errands) []*carried {
 	const perCommand = 5 // CBOR length of a byte string
 	t.mu.Lock()
@@ -133,7 +131,7 @@ func (c *Consensus) send(leader ledger.MemberID, e *errands, xs []*carried) {
 			}
 			return
 		}
-		// Refused as a whole by an older program, which has ordered none of them.
+		// An older release rejects the whole request, and has ordered none of its commands.
 		c.together.mu.Lock()
 		e.alone = time.Now().Add(tryAgain)
 		c.together.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Commands that clients of a follower give at once share requests to the leader; each hears
-// what became of its own. The leader of an older release gets them one by one.
+// Concurrent commands of a follower's clients share requests to the leader, and each client gets its own result. A
+// leader of an older release gets them one by one.
 func TestCommandsTravelTogether(t *testing.T) {
 	for name, old := range map[string]bool{"today's leader": false, "an older leader": true} {
 		t.Run(name, func(t *testing.T) {
@@ -45,7 +45,7 @@ func TestCommandsTravelTogether(t *testing.T) {
 	}
 }
 
-// A leader that keeps one command back delays those of others by a second at most.
+// A leader that withholds one command delays the others by at most a second.
 func TestCommandKeptBack(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -76,7 +76,7 @@ func TestCommandKeptBack(t *testing.T) {
 	})
 }
 
-// A member that packs thousands of commands into a request has all of it refused.
+// A request with thousands of commands is rejected as a whole.
 func TestTooManyTogether(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

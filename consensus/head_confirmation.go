@@ -10,41 +10,40 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Told, then promised: a node tells the others its newest head, which binds nobody, and
-// promises a height, or writes a snapshot of it, only once it is *confirmed*: Q members,
-// itself included, told or approved a head of this node's own chain there or above.
+// A node announces its newest head, which commits it to nothing. It approves a height, or writes a snapshot of it, only
+// once the height is confirmed: Q members, itself included, have announced or approved a head of this node's chain at
+// or above it.
 //
-// So members that an error of a release leads astray, while they are fewer than Q,
-// promise nothing of it: they go back to a right program, replay, and are members as
-// before. What was promised is kept as ever, and safety rests on that alone: whoever lies
-// about what it holds only takes this protection from others.
+// If a bug in a release makes fewer than Q members compute a wrong result, they therefore never approve it. They can
+// install a correct release, replay the log and remain members. Safety rests only on persisted approvals, so a member
+// that announces a false head merely deprives others of this protection.
 
-// GossipHead is the kind of a told head; HandleHead takes its bodies. Programs that do not
-// know it drop it. They approve at once, and an approval tells a head as well.
+// GossipHead is the gossip kind of a head announcement, whose body HandleHead takes. Releases that do not know it drop
+// it. They approve immediately, and their approvals count as announcements.
 const GossipHead uint8 = 4
 
-// toldHead is the body of GossipHead. It bears no signature: it counts for the peer that it came
-// from, here alone. It names no root, since a head covers every header and so every root.
+// toldHead is the body of GossipHead. It is unsigned, and counts only on this node for the peer that sent it. It names
+// no state root, because a head covers every header and therefore every root.
 type toldHead = position
 
-// maxTold is above what a toldHead takes.
+// maxTold exceeds the encoded size of a toldHead.
 const maxTold = 96
 
 var errTold = errors.New("invalid head report")
 
-// holding is what one member told or approved, compared with this node's chain.
+// holding compares a member's announcements and approvals with this node's chain.
 type holding struct {
-	ours   uint64 // newest height at which its head is this node's
-	theirs uint64 // newest height at which it is another
-	// ahead are heads above what this node has applied, at most maxHeld. The first that
-	// came stay, for this node gets to them first; the last gives way to what is newer.
+	ours   uint64 // newest height at which its head matches this node's
+	theirs uint64 // newest height at which it differs
+	// ahead holds at most maxHeld heads that this node has not applied yet. The oldest are kept, because the node
+	// reaches them first, and a newer head replaces the last one.
 	ahead []toldHead
 
 	told, approved     position // the last of each
 	toldAt, approvedAt time.Time
 }
 
-// HandleHead takes what a member says of its own chain.
+// HandleHead processes a member's announcement of its head.
 func (c *Consensus) HandleHead(from ledger.MemberID, body []byte) error {
 	switch {
 	case len(body) > maxTold:
@@ -60,10 +59,10 @@ func (c *Consensus) HandleHead(from ledger.MemberID, body []byte) error {
 	}
 	c.pool.mu.Lock()
 	defer c.pool.mu.Unlock()
-	at := c.now() // under the lock: what is applied from here on has reached look again
+	at := c.now() // Read under the lock, so that catchUp sees whatever is applied later.
 	c.pool.enter(at.Epoch)
 	h := c.pool.holding(from)
-	if t.Index < h.told.Index { // it restarted or rewinds, and may no longer hold what it told
+	if t.Index < h.told.Index { // It has restarted or is rewinding, and may have lost what it announced.
 		h.ours, h.theirs, h.ahead = 0, 0, nil
 	}
 	h.told, h.toldAt = t, time.Now()
@@ -84,7 +83,7 @@ func (p *pool) holding(m ledger.MemberID) *holding {
 	return p.holds[m]
 }
 
-// noteApproval counts an approval as a told head, but only as long as members tell no positions.
+// noteApproval counts an approval as an announcement, but only before members announce positions.
 func (p *pool) noteApproval(m ledger.MemberID, t position, at applied, c *Consensus) {
 	h := p.holding(m)
 	h.approved, h.approvedAt = t, time.Now()
@@ -93,7 +92,7 @@ func (p *pool) noteApproval(m ledger.MemberID, t position, at applied, c *Consen
 	}
 }
 
-// note keeps what a member holds, and draws the conclusions.
+// note records a member's head and evaluates the consequences.
 func (p *pool) note(h *holding, t toldHead, at applied, c *Consensus) {
 	if t.Height > at.Height {
 		if !slices.Contains(h.ahead, t) {
@@ -119,7 +118,7 @@ func (h *holding) compare(t toldHead, c *Consensus) {
 	}
 }
 
-// catchUp compares what was told of heights that are now applied.
+// catchUp compares the announced heads whose heights have now been applied.
 func (p *pool) catchUp(at applied, c *Consensus) {
 	for _, h := range p.holds {
 		h.ahead = slices.DeleteFunc(h.ahead, func(t toldHead) bool {
@@ -133,8 +132,7 @@ func (p *pool) catchUp(at applied, c *Consensus) {
 	p.conclude(at, c)
 }
 
-// conclude sees whether the state taken over is proved, and whether this node is apart from
-// others.
+// conclude checks whether a received state is now proven, and whether this node has diverged from others.
 func (p *pool) conclude(at applied, c *Consensus) {
 	var apart []uint64
 	proved := 0
@@ -153,15 +151,15 @@ func (p *pool) conclude(at applied, c *Consensus) {
 			}
 		}
 	}
-	// Of f+1 one is honest.
+	// One of f+1 members is honest.
 	if proved > at.Epoch.F {
 		p.prove(u, c)
 	}
 	p.apart(apart, at, c)
 }
 
-// apart notes that an honest member holds another history than this node, until it does
-// no more. It raises an alarm; whether this node gives way is decided in rewind.go.
+// apart records whether an honest member holds a different history than this node. It only raises an alarm; rewind.go
+// decides whether this node drops its history.
 func (p *pool) apart(heights []uint64, at applied, c *Consensus) {
 	if len(heights) <= at.Epoch.F {
 		p.forked = 0
@@ -197,7 +195,7 @@ func (p *pool) confirmedAt(at applied, c *Consensus) uint64 {
 	return heights[q-1]
 }
 
-// confirmed is the height up to which this node may promise.
+// confirmed returns the height up to which this node may approve.
 func (c *Consensus) confirmed(at applied) uint64 {
 	if c.cfg.off.told {
 		return at.Height
@@ -209,13 +207,13 @@ func (c *Consensus) confirmed(at applied) uint64 {
 	return height
 }
 
-// confirmWithin bounds how long a snapshot waits for its height to be confirmed; the others
-// tell theirs five times a second.
+// confirmWithin bounds how long a snapshot waits for its height to be confirmed. Members announce their heads five
+// times a second.
 const confirmWithin = 10 * time.Second
 
-// awaitConfirmed waits until the height of an own snapshot is confirmed. One of a history that
-// no quorum holds would keep this node from going back to where it parted from the others.
-// Raft tries again later; until then the log grows, and the error, which raft logs, says why.
+// awaitConfirmed waits until the height of this node's snapshot is confirmed. A snapshot of a history that no quorum
+// holds would keep the node from returning to the point where it diverged. After an error, which Raft logs, the log
+// keeps growing until Raft tries again.
 func (c *Consensus) awaitConfirmed(height uint64) error {
 	tick := time.NewTicker(approveEvery)
 	defer tick.Stop()
@@ -239,16 +237,16 @@ func (c *Consensus) awaitConfirmed(height uint64) error {
 	}
 }
 
-// telling is what was last told, and when.
+// telling records the last announcement.
 type telling struct {
 	height uint64
 	at     time.Time
 }
 
-// tellHead tells the newest head: at once if it plans an outflow's attempt, else when it is
-// due and news, or old enough to be said again. wait: it is to be told then.
+// tellHead announces the newest head: immediately if it plans a payout attempt, and otherwise when it is due and either
+// new or old enough to repeat. If wait is not 0, the caller must call again after that time.
 //
-// A state that is unproven is not told: it may be false, and would vouch for others like it.
+// An unproven state is not announced, because it may be false and would vouch for other copies of itself.
 func (c *Consensus) tellHead(t *telling, due bool) (wait time.Duration) {
 	at, since := c.now(), time.Since(t.at)
 	switch {

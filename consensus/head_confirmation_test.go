@@ -34,8 +34,8 @@ func (c *cluster) load() (stop func()) {
 	return func() { close(done); <-ended }
 }
 
-// erring runs a cluster of four of which two, the leader among them or not, judge one
-// command differently, and has them go back to a right program.
+// erring runs a cluster in which two of four members, with or without the leader, compute a different result for one
+// command. It then restarts them with a correct release.
 func erring(t *testing.T, c *cluster, leads, busy bool, after int) {
 	t.Helper()
 	c.start(c.members...)
@@ -93,7 +93,7 @@ func erring(t *testing.T, c *cluster, leads, busy bool, after int) {
 		c.certificate(m, last)
 	}
 	c.agree(last, c.members...)
-	// Nobody lost its seat: with any one of them down the other three certify.
+	// All remain members: with any one of them down, the other three certify.
 	for _, m := range c.members {
 		c.stop(m)
 		h := c.submit(c.leader(c.others(m)...), "plan with three").Height
@@ -118,9 +118,8 @@ func erring(t *testing.T, c *cluster, leads, busy bool, after int) {
 	}
 }
 
-// An error of a release costs a restart and no seat (spec: consensus §6.7). Seen failing
-// with a program that promises at once: "promised 14, and no quorum holds it from 13 on",
-// and after the restart "own log contradicts own promise" or no certificate ever.
+// A bug in a release costs a restart, but no membership (spec: consensus §6.7). The test fails if members approve
+// without waiting for confirmation.
 func TestErrorOfRelease(t *testing.T) {
 	for _, x := range []struct {
 		name        string
@@ -139,8 +138,8 @@ func TestErrorOfRelease(t *testing.T) {
 	}
 }
 
-// Members of 6dae4d2 tell nothing and approve at once: with any number of them there are
-// certificates, of plans and of the rest, with one member down, and after a restart of all.
+// Members of release 6dae4d2 announce nothing and approve immediately. With any number of them, plans and other entries
+// are certified, also with one member down and after a restart of all.
 func TestOldMembersBesideNew(t *testing.T) {
 	for old := 1; old < 4; old++ {
 		t.Run(fmt.Sprint(old, " of 4 are old"), func(t *testing.T) {
@@ -177,12 +176,10 @@ func TestOldMembersBesideNew(t *testing.T) {
 	}
 }
 
-// A member that did promise what its right program does not give comes back, follows, and
-// approves nothing; across restarts too. Three others that certify its history above the
-// promise release it, and nothing less does.
+// A member that approved a wrong result follows the log again but approves nothing, even after restarts. Only a
+// certificate of its history above the approved height, from the three others, releases it.
 //
-// Seen failing without the height that release asks for ("promise of 20, 2 approvals more")
-// and without keeps in Certificate ("it hands out a certificate").
+// The test fails if release ignores the height, or if Certificate does not call keeps.
 func TestContradictedPromise(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -270,9 +267,9 @@ func TestContradictedPromise(t *testing.T) {
 	})
 }
 
-// The same, away for so long that no leader has its next entries: it takes no snapshot of
-// another history than the promised one before its own log has told which is right. Seen
-// failing without fence.replay ("at height 90"); TestForgedHistory has the traitor's case.
+// The same member has been away so long that no leader has its next entries. It accepts no snapshot that contradicts
+// its approval until its own log has shown which is right. The test fails without fence.replay. TestForgedHistory
+// covers a Byzantine sender.
 func TestContradictedPromise_BackBySnapshot(t *testing.T) {
 	virtual(t, 4, eagerSnapshots, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -312,7 +309,7 @@ func TestContradictedPromise_BackBySnapshot(t *testing.T) {
 func TestHandleHead(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		for _, m := range c.members[1:] {
-			m.eager = true // they tell nothing by themselves
+			m.eager = true // They announce nothing by themselves.
 			m.judge("", errors.New("not now"))
 		}
 		c.start(c.members...)
@@ -384,8 +381,8 @@ func TestHandleHead(t *testing.T) {
 	})
 }
 
-// What others told of heights that this node has yet to apply confirms them when it has,
-// however much they told meanwhile.
+// Announcements of heights that this node has not applied yet confirm those heights later, however many announcements
+// follow.
 func TestHeadsAhead(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -394,18 +391,18 @@ func TestHeadsAhead(t *testing.T) {
 		stop := c.load()
 		time.Sleep(2 * maxHeld * approveEvery)
 		stop()
-		c.stop(c.others(f)...) // nothing new is told
+		c.stop(c.others(f)...) // Nothing new is announced.
 		release()
 		c.eventually("a promise", func() bool { return f.keys.promised(t).Height > 0 })
 	})
 }
 
-// A member that is alone with its history keeps no snapshot of it and says why; when others
-// hold the same it does. Seen failing without awaitConfirmed.
+// A member that is alone with its history stores no snapshot of it and logs why, until others hold the same history.
+// The test fails without awaitConfirmed.
 func TestSnapshotWaits(t *testing.T) {
 	virtual(t, 4, eagerSnapshots, func(t *testing.T, c *cluster) {
 		for _, m := range c.members[1:] {
-			m.eager = true // they tell nothing
+			m.eager = true // They announce nothing.
 			m.judge("", errors.New("not now"))
 		}
 		var said bytes.Buffer

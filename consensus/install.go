@@ -98,13 +98,13 @@ type offer struct {
 	since     time.Time
 }
 
-// insistFor is longer than members need to shun a leader that keeps entries from them.
+// insistFor is longer than members need to reject a leader that withholds entries from them.
 const insistFor = time.Minute
 
-// premature reports whether a leader should still have the entries that this node lacks. A state
-// that is taken over needs f+1 members who computed it, so a leader that could give snapshots to
-// everybody would leave nobody to prove them. An honest leader lacks these entries only shortly
-// after it took over a snapshot itself, and succeeds by insisting.
+// premature reports whether a leader should still have the entries that this node lacks. A received state must be
+// proven by f+1 members that computed it, so a leader that could give snapshots to everybody would leave nobody to
+// prove them. An honest leader lacks these entries only shortly after it has installed a snapshot itself, and succeeds
+// by repeating its offer.
 func (f *fence) premature(cmd *raft.InstallSnapshotRequest) bool {
 	last := f.lastIndex()
 	if cmd.LastLogIndex-last >= f.c.cfg.Settings.TrailingLogs/2 || f.c.nothingToLose() {
@@ -116,7 +116,7 @@ func (f *fence) premature(cmd *raft.InstallSnapshotRequest) bool {
 	return time.Since(f.offered.since) < insistFor
 }
 
-// nothingToLose reports whether this node is new, or has lost the log that it promised on.
+// nothingToLose reports whether this node is new, or has lost the log that its persisted approval covers.
 func (c *Consensus) nothingToLose() bool {
 	promise := c.Promise()
 	return promise.Height == 0 || c.fence.lastIndex() < promise.Index

@@ -2,24 +2,21 @@ package consensus
 
 import "github.com/hashicorp/raft"
 
-// maxOwnEntries bounds how many entries are looked at for those that raft writes for
-// itself, at an election for instance, and that no replica applies: where more are
-// missing, they do not matter.
+// maxOwnEntries bounds the search for Raft's own entries, such as those of an election, which no replica applies. In a
+// larger backlog they are negligible.
 const maxOwnEntries = 16
 
-// unapplied is how many entries with commands were ordered, as far as this node can know,
-// and are not applied here.
+// unapplied returns how many command entries have been ordered, as far as this node knows, but not applied here.
 //
-// Why not raft's own two indexes: it counts as applied what it has handed over, up to 128
-// batches before their turn; it remembers no commit over a restart; and to a follower
-// nothing is committed that its log does not hold yet.
+// Raft's own indexes are unsuitable. Raft counts entries as applied once it has queued them, up to 128 batches early.
+// It forgets the commit index at a restart, and a follower's commit index never exceeds its own log.
 func (c *Consensus) unapplied() uint64 {
 	end := c.raft.CommitIndex()
 	if c.raft.State() != raft.Leader {
 		if ordered := c.ordered.Load(); ordered != 0 {
 			end = max(end, ordered)
 		} else {
-			end = max(end, c.raft.LastIndex()) // no leader has spoken since the start
+			end = max(end, c.raft.LastIndex()) // No leader has been heard since the start.
 		}
 	}
 	done := c.now().index

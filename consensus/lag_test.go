@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stuckLog is a store that takes entries only once it may.
+// stuckLog is a store that blocks writes until it is released.
 type stuckLog struct {
 	Store
 	gate atomic.Pointer[chan struct{}]
@@ -22,9 +22,8 @@ func (l *stuckLog) StoreLogs(es []*raft.Log) error {
 	return l.Store.StoreLogs(es)
 }
 
-// A node that starts again knows at once how far behind it is: from its own log before it
-// hears a leader, from the leader before its log is whole, and to the last command. Seen
-// failing with raft's own indexes ("alone with its log: 0 entries behind").
+// A restarted node knows exactly how far behind it is: from its own log before it hears a leader, and from the leader
+// before its log is complete. The test fails with Raft's own indexes.
 func TestLagAfterRestart(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// stuck is a listener whose streams stop in the middle of whatever is long.
+// stuck is a listener whose streams stall in the middle of a long transfer.
 type stuck struct {
 	net.Listener
-	full chan bool // told when one stops
+	full chan bool // signalled when a stream stalls
 }
 
 type stuckConn struct {
@@ -46,7 +46,7 @@ func (c *stuckConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Who stops while a snapshot is on its way does not wait for its end, on neither side.
+// Neither the sender nor the receiver of a snapshot waits for the transfer when it stops.
 func TestCloseDuringASnapshot(t *testing.T) {
 	d := newDisks(t, 3)
 	defer d.stopAll()

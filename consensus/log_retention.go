@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// behind keeps the entries that followers need after the snapshot they are being sent. Raft
-// compacts by its own next snapshot: a follower whose link takes longer than TrailingLogs last
-// finds them gone, gets another snapshot, and so on for ever (hashicorp/raft, pull request 452).
+// behind retains the entries that followers need after the snapshot that they are receiving. Raft compacts its log at
+// its next snapshot, so a follower whose download outlasts TrailingLogs would find them gone and need one snapshot
+// after another (hashicorp/raft, pull request 452).
 type behind struct {
 	written atomic.Uint64 // bytes of entries since the start
 
@@ -20,15 +20,15 @@ type behind struct {
 type sentSnapshot struct {
 	index   uint64
 	size    uint64
-	written uint64 // behind.written then
+	written uint64 // behind.written when the transfer began
 }
 
-// The log grows by less than the snapshot's size while it is sent, if the follower's link is
-// faster than the log grows at all; by three times that until it has caught up, if the link is
-// a third faster. What is slower never catches up, and may not fill this disk.
+// If a follower's link is faster than the log grows, the log grows by less than the snapshot's size during the
+// transfer. If the link is a third faster, it grows by three times that until the follower has caught up. A slower
+// follower may never catch up, and must not fill this disk.
 const (
 	behindFactor = 4
-	behindSlack  = 64 << 20 // small snapshots: what a log may take without question
+	behindSlack  = 64 << 20 // growth that is always allowed, for small snapshots
 )
 
 func (b *behind) sends(to raft.ServerID, index uint64, size int64) {
@@ -48,7 +48,7 @@ func (b *behind) wrote(ls []*raft.Log) {
 	b.written.Add(uint64(n))
 }
 
-// upTo is how far the log may be compacted, at most to index to.
+// upTo returns the index, at most to, up to which the log may be compacted.
 func (b *behind) upTo(to uint64) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -57,7 +57,7 @@ func (b *behind) upTo(to uint64) uint64 {
 			delete(b.sent, id)
 			continue
 		}
-		to = min(to, s.index-1) // raft names the snapshot's entry before those that follow
+		to = min(to, s.index-1) // Raft reads the snapshot's last entry to send those that follow.
 	}
 	return to
 }

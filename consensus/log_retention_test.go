@@ -27,8 +27,8 @@ func (r *slowly) Read(b []byte) (int, error) {
 	return r.Reader.Read(b)
 }
 
-// While a snapshot is on its way over a slow link the leader goes on: what it orders
-// meanwhile is there afterwards, however few entries raft would keep.
+// The leader keeps ordering during a slow snapshot transfer, and retains those entries for the receiver, however few
+// Raft would keep.
 func TestSlowFollowerCatchesUp(t *testing.T) {
 	virtual(t, 3, Settings{SnapshotThreshold: 50, SnapshotInterval: 100 * time.Millisecond, TrailingLogs: 10}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -53,7 +53,7 @@ func TestSlowFollowerCatchesUp(t *testing.T) {
 	})
 }
 
-// Who never catches up does not fill the leader's disk.
+// A follower that never catches up does not fill the leader's disk.
 func TestLogKeptForFollowers(t *testing.T) {
 	var b behind
 	b.sends("a", 100, 1000)

@@ -8,9 +8,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// position is a point of a history: the head at a height, and where raft's log reaches it. No
-// head covers the index and the term, so a lying leader can give members the same commands in
-// different places. They could promise the same head and never agree on a log again.
+// position is a point in a history: the head at a height, and the Raft index and term that reach it. No head covers the
+// index and the term, so a Byzantine leader can give members the same commands at different indexes. They could then
+// approve the same head and never agree on a log again.
 type position struct {
 	Height uint64      `cbor:"1,keyasint"`
 	Head   ledger.Hash `cbor:"2,keyasint"`
@@ -18,8 +18,8 @@ type position struct {
 	Term   uint64      `cbor:"4,keyasint,omitempty"`
 }
 
-// positionRules is the rules version from which members tell positions rather than heads.
-// Earlier releases reject the two further fields.
+// positionRules is the protocol version from which members announce positions instead of heads. Earlier releases reject
+// the two additional fields.
 const positionRules = 3
 
 // appliedEntry is a raft entry that was applied, or a restored snapshot.
@@ -54,7 +54,7 @@ func (c *Consensus) termAt(index uint64) (term uint64, ok bool) {
 	return e.Term, err == nil
 }
 
-// positionOf returns what this node tells others about an applied entry.
+// positionOf returns what this node announces about an applied entry.
 func (c *Consensus) positionOf(e appliedEntry, rules uint64) (position, error) {
 	head, err := c.chain.headAt(e.height)
 	p := position{Height: e.height, Head: head}

@@ -8,26 +8,25 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// A chain that contradicts the own promise: this node applied something else when it
-// promised, by an error of the program that it ran then. It goes on, but approves nothing
-// and hands out no certificate until others certify a head of its present chain above the
-// promised height. That head takes the promise's place, on disk before the next approval.
+// A node's chain can contradict its persisted approval if a bug in an earlier release made it compute a different
+// result. The node keeps running, but approves nothing and hands out no certificate until others certify a head of its
+// current chain above the approved height. That head then replaces the persisted approval, and is on disk before the
+// next approval.
 //
-// Nothing less releases it, and nothing has to be remembered for that: until then the old
-// promise lies on disk, and each start meets it again.
+// Nothing else releases the approval. This needs no additional state, because the old approval stays on disk and is
+// checked again at each start.
 //
-// A promise below the headers that are kept gives way in the same manner: whether this chain
-// holds it nobody can show any more, and a certificate above it is as good.
+// An approval below the retained headers is released in the same way. Nobody can show any more that it is on this
+// chain, and a certificate above it is an equivalent guarantee.
 
-// keeps reports whether this node's chain holds what it promised. It does not yet while a
-// replay is below the promise.
+// keeps reports whether the persisted approval is on this node's chain. It is false while a replay is still below the
+// approved height.
 func (c *Consensus) keeps(p Promise) bool {
 	head, err := c.chain.headAt(p.Height)
 	return err == nil && (head == promisedHead(p, c.cfg.Cluster) || c.cfg.off.ancestry)
 }
 
-// contradicted is the height of the promise if this node's chain has another head there,
-// else 0.
+// contradicted returns the height of the persisted approval if this node's chain has another head there, or 0.
 func (c *Consensus) contradicted() uint64 {
 	if p := c.Promise(); p.Height <= c.now().Height && p.Height >= c.chain.kept() && !c.keeps(p) {
 		return p.Height
@@ -35,7 +34,7 @@ func (c *Consensus) contradicted() uint64 {
 	return 0
 }
 
-// meetPromise compares applied headers with the promise when they reach it.
+// meetPromise compares applied headers with the persisted approval when they reach its height.
 func (c *Consensus) meetPromise(hs []ledger.Header) {
 	p := c.Promise()
 	if p.Height == 0 || len(hs) == 0 || p.Height < hs[0].Height || p.Height > hs[len(hs)-1].Height {
@@ -50,15 +49,14 @@ func (c *Consensus) meetPromise(hs []ledger.Header) {
 	c.pool.signal()
 }
 
-// release puts the newest certified head in place of a promise that this node's chain
-// contradicts. ok: it did, and p is the new promise.
+// release replaces a contradicted approval by the newest certified head. If ok is true, p is the new approval.
 //
-// Why above the promised height: whatever this node approved lies at or below it. So a
-// certificate that moves it is of a history that conflicts with all of these approvals, or
-// has them among its ancestors, and none can be completed beside it (spec: consensus §6.7).
+// The certificate must be above the approved height, because all of this node's approvals are at or below it. Its
+// history then either conflicts with those approvals or descends from them, and no conflicting certificate can be
+// completed from them (spec: consensus §6.7).
 func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 	if at.Height < p.Height {
-		return false, nil // a replay that is not there yet
+		return false, nil // The replay has not reached the approved height yet.
 	}
 	if c.cfg.off.release {
 		p.Head, err = c.chain.headAt(p.Height)
@@ -71,7 +69,7 @@ func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 		return false, nil
 	}
 	a := cert.Approval
-	// No verdicts: they were of the other history's plans.
+	// The verdicts are dropped, because they concerned the plans of the other history.
 	next := Promise{Epoch: a.Epoch, Members: a.Members, Height: a.Height, Head: a.Head, Term: c.raft.CurrentTerm(), Index: c.entryOf(a.Height).index}
 	if err := c.savePromise(next); err != nil {
 		return false, fmt.Errorf("release the persisted approval at height %d: %w", p.Height, err)
@@ -84,26 +82,24 @@ func (c *Consensus) release(p *Promise, at applied) (ok bool, err error) {
 	return true, nil
 }
 
-// replay has raft apply this node's own log as far as its promise stands on it, before it looks
-// at the next snapshot, once one was refused for another head there.
+// replay has Raft apply this node's own log up to its persisted approval. It is called after a snapshot was rejected
+// for having another head at that height.
 //
-// Such a snapshot may be a traitor's, or the promise an error. Which it is the own log says: it
-// holds all that was applied when the promise was made, and gives what this program makes of
-// it. From there on snapshots have to be of the applied chain, as for everybody. Without this a
-// node away for so long that no leader has its next entries would wait for ever.
+// Either the snapshot is forged or the approval was wrong. The node's log decides: it holds everything that was applied
+// at the time of the approval, and replaying it gives this release's result. Later snapshots must then match the
+// applied chain, as on any node. Without this, a node would wait forever if no leader still had its next entries.
 func (f *fence) replay(leader raft.RPCHeader, term uint64) {
 	p := f.c.Promise()
 	var e raft.Log
 	if f.c.now().Height >= p.Height || f.logs.GetLog(p.Index, &e) != nil {
 		return
 	}
-	// To raft it is the leader's word that these entries are committed. They are: they were applied.
+	// Raft sees this as the leader's statement that the entries are committed. They are, since they were applied.
 	f.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.AppendEntriesRequest{RPCHeader: leader, Term: term,
 		PrevLogEntry: e.Index, PrevLogTerm: e.Term, LeaderCommitIndex: e.Index}})
 }
 
-// replaying reports whether this node has yet to apply entries of its own log that it promised on,
-// as after a start.
+// replaying reports whether this node has yet to apply entries that its persisted approval covers, as after a start.
 func (f *fence) replaying() bool {
 	p := f.c.Promise()
 	return f.c.now().Height < p.Height && f.logs.GetLog(p.Index, new(raft.Log)) == nil &&

@@ -8,30 +8,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A seat whose raft directory is lost or damaged, and whose keystore is whole, gets the log
-// *again* from the others. What it promised, its term and that it may have voted in it are in
-// the keystore, so it approves nothing that contradicts them: it approves again once its chain
-// has reached the promise.
+// A member whose Raft directory is lost or damaged, but whose keystore is intact, fetches the log again from the
+// others. The keystore has its persisted approval and its term, in which it may have voted. The member therefore
+// contradicts neither, and resumes approving once its chain has reached the approved height.
 //
-// What it forgot are entries that it acknowledged, by which leaders may have committed them, or
-// still will. Until it holds them again it takes part in no election, or others could elect who
-// lacks them. It holds them once an attestation of its own that it made after the start is
-// applied here: the leader put that behind all that it had ever sent. Where another led
-// since, that one was elected without this node's vote, by a majority of which some member had
-// them; and leaders of earlier terms this node no longer hears.
+// The member has forgotten entries that it acknowledged, and leaders may have committed them on that basis, or may
+// still do so. Until it has them again it takes no part in elections, or it could elect a leader that lacks them. It
+// has them once it has applied an attestation that it made after the start, because the leader ordered that after
+// everything it had sent before. A later leader was elected without this node's vote, by a majority in which some
+// member had those entries, and the node no longer follows leaders of earlier terms.
 //
-// Why not a new ServerID: an identity says nothing that the two do not, and raft refuses
-// two servers at one address.
+// The member keeps its ServerID. A new one would add no safety, and Raft rejects two servers at one address.
 
-// keyAgain is 1 in a store that was begun to get the log again.
+// keyAgain is 1 in the store of a node that is fetching its log again.
 var keyAgain = []byte("Again")
 
-// BeginAgain marks an empty store of a node that had another. It is its first entry.
+// BeginAgain marks an empty store as the replacement of a lost one. It must be the store's first write.
 func BeginAgain(s raft.StableStore) error { return s.SetUint64(keyAgain, 1) }
 
-// CheckStore says why a node cannot go on from what is in cfg.Dir and cfg.Log, by the keystore's
-// word: an ErrRaftBehind, and others where its own data does not decode. Of cfg it needs Dir,
-// Cluster, Log, Promises and Mark; nothing else may use them.
+// CheckStore reports why a node cannot continue from cfg.Dir and cfg.Log. It returns ErrRaftBehind if they are behind
+// the keystore, and another error if they cannot be decoded. It also needs cfg.Cluster, cfg.Promises and cfg.Mark.
+// Nothing else may be using them.
 func CheckStore(cfg Config) (err error) {
 	c := &Consensus{cfg: cfg, log: slog.New(slog.DiscardHandler)}
 	if c.snaps, err = openSnapshots(filepath.Join(cfg.Dir, "snapshots"), c); err != nil {
@@ -69,7 +66,7 @@ func (store *snapshots) checkHeaders(id string) error {
 	return err
 }
 
-// takeUp gives a store that was begun again the newest term that this node knew, and no vote in it.
+// takeUp gives a replacement store the newest term that this node knew, and keeps it from voting in that term.
 func (g *guardedLog) takeUp(p Promise) error {
 	if !g.again.Load() {
 		return nil
@@ -85,19 +82,19 @@ func (g *guardedLog) takeUp(p Promise) error {
 		g.SetUint64(keyCurrentTerm, term))
 }
 
-// caughtUp ends that: an attestation made since the start is applied.
+// caughtUp lets the node vote again. It is called when an attestation made since the start has been applied.
 func (g *guardedLog) caughtUp() {
 	if !g.again.Load() {
 		return
 	}
 	if err := g.SetUint64(keyAgain, 0); err != nil {
-		return // it ends the node
+		return // A failed write stops the node.
 	}
 	g.again.Store(false)
 	g.c.log.Info("this node has recovered the log entries that it had acknowledged and votes in elections again")
 }
 
-// raise saves a new term in the mark at once: an older one could be led, or voted in, twice.
+// raise saves a new term in the mark immediately. Otherwise the node could lead or vote twice in one term.
 func (g *guardedLog) raise(term uint64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

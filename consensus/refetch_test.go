@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// lose takes what m has beside its keystore.
+// lose deletes all of m's data except its keystore.
 func (c *cluster) lose(m *member) {
 	c.t.Helper()
 	c.stop(m)
@@ -25,8 +25,8 @@ func (c *cluster) lose(m *member) {
 	}
 }
 
-// A seat that lost its log is a member as before, once it has the log again. Until then
-// it elects nobody: what it had acknowledged may be on one other disk alone.
+// A member that lost its log works as before once it has fetched the log again. Until then it does not vote, because
+// what it had acknowledged may be on only one other disk.
 func TestLogFetchedAgain(t *testing.T) {
 	virtual(t, 3, eagerSnapshots, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -73,7 +73,7 @@ func TestLogFetchedAgain(t *testing.T) {
 	})
 }
 
-// In the newest term that it knew it may have voted, and led.
+// The node may have voted and led in the newest term that it knew.
 func TestLogFetchedAgain_NoSecondVote(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -110,7 +110,7 @@ func (r *rotten) GetLog(i uint64, l *raft.Log) error {
 	return r.memoryLog.GetLog(i, l)
 }
 
-// Raft panics where it cannot read an entry; the node ends by its own word instead.
+// Raft panics if it cannot read an entry, so the node must stop with its own error first.
 func TestDamagedEntryEndsTheNode(t *testing.T) {
 	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -126,7 +126,7 @@ func TestDamagedEntryEndsTheNode(t *testing.T) {
 	})
 }
 
-// The headers that a snapshot begins with are a part of the log's directory like any other.
+// Damaged headers of a snapshot are treated like any other damage to the log's directory.
 func TestLostHeaders(t *testing.T) {
 	virtual(t, 3, eagerSnapshots, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

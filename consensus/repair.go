@@ -13,10 +13,10 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Releases up to aa717f2 stored three things on a single member's word: a bar for rules that
-// nobody decided, a term that no election can follow (repair_term.go), and a snapshot with a
-// false raft index. The functions here find and undo them on a stopped node. Each can be
-// interrupted and repeated, and none changes the height or the head of the promise.
+// Releases up to aa717f2 let a single member cause three kinds of stored damage: a bar for a protocol version that
+// nobody voted for, a term that no election can follow (repair_term.go), and a snapshot with a false Raft index. The
+// functions here find and undo them on a stopped node. Each can be interrupted and repeated, and none changes the
+// height or the head of the persisted approval.
 
 // ErrFalseIndex reports a snapshot whose raft index cannot belong to its height.
 var ErrFalseIndex = errors.New("a snapshot has an impossible raft index")
@@ -55,8 +55,8 @@ func (g *guardedLog) checkDamage(p Promise) error {
 	return g.c.snaps.checkIndex()
 }
 
-// openForRepair reads the promise, the mark and the intact snapshots. Unlike a start it changes
-// nothing and is stopped by no bar.
+// openForRepair reads the persisted approval, the mark and the intact snapshots. Unlike a start, it changes nothing and
+// ignores bars.
 func openForRepair(cfg Config) (*guardedLog, error) {
 	c := &Consensus{cfg: cfg}
 	c.snaps = &snapshots{dir: filepath.Join(cfg.Dir, "snapshots"), c: c}
@@ -100,10 +100,10 @@ func loadMark(s MarkStore) (m raftMark, err error) {
 	return m, nil
 }
 
-// RemoveUnfoundedBars replays the whole log in memory, including entries that are not committed,
-// and removes the bars of rules that it does not decide on. It returns the highest version whose
-// bar it removed, or 0. If the log decides on rules that this program does not know, it returns
-// a *ledger.RulesError and changes nothing. cfg.App must be at genesis.
+// RemoveUnfoundedBars replays the whole log in memory, including uncommitted entries, and removes the bars of protocol
+// versions that it does not decide on. It returns the highest version whose bar it removed, or 0. If the log decides on
+// a version that this release does not support, it returns a *ledger.RulesError and changes nothing. cfg.App must be at
+// genesis.
 func RemoveUnfoundedBars(cfg Config) (rules uint64, err error) {
 	g, err := openForRepair(cfg)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// believe checks the term in a peer's response to a request of term asked. A higher term deposes
-// a leader and is adopted by a candidate, so it costs the peer as much as an election of its own.
+// believe checks the term in a peer's response to a request of term asked. A higher term deposes a leader and is
+// adopted by a candidate, so it is charged to the peer's term budget like an election.
 func (f *fence) believe(id raft.ServerID, asked, answered uint64) error {
 	if answered <= asked || f.c.cfg.off.fence {
 		return nil
@@ -49,8 +49,8 @@ func (f *fence) pace(p *pacer, id raft.ServerID) error {
 	return l.(*rate.Limiter).Wait(f.c.ctx)
 }
 
-// screen passes on the responses of a pipeline. One that is not believed becomes a rejection,
-// after which raft leaves the pipeline and sends its next request by itself.
+// screen passes on the responses of a pipeline. It turns one with an unacceptable term into a rejection, after which
+// Raft leaves the pipeline and sends its next request separately.
 func (p *pipeline) screen() {
 	for {
 		select {

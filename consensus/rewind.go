@@ -15,14 +15,13 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// A member can claim to lead, give a follower an entry of its own and call it committed. The
-// follower applies it, and from then on raft cannot reconcile it with the others. So what a node
-// has applied is final only as far as other members hold it too. If its history conflicts with
-// theirs above that point and nothing moves, it rewinds: it drops the rest of its log, restarts
-// from its own snapshot and follows the leader again (spec: consensus §6.8).
+// A member can claim to lead, send a follower an entry and declare it committed. The follower applies it, and Raft can
+// then no longer reconcile it with the others. What a node has applied is therefore final only as far as other members
+// hold it too. If its history conflicts with theirs above that point and it makes no progress, it rewinds: it drops the
+// rest of its log, restarts from its own snapshot and follows the leader again (spec: consensus §6.8).
 //
-// A rewind never touches a promise, so certificates are as safe as before. It goes through a
-// restart because raft, the ledger and the workers all assume that heights only grow while they run.
+// A rewind never changes a persisted approval, so certificates remain safe. It takes a restart because Raft, the ledger
+// and the workers all assume that heights only grow while they run.
 
 // ErrRewind means that the node must be opened again, which drops the end of its log that other
 // members do not hold.
@@ -33,7 +32,7 @@ var ErrRewind = errors.New("this node's history conflicts with that of other mem
 const (
 	rewindEvery   = time.Second
 	rewindLooks   = 20
-	withdrawLooks = 5               // at the end of these, the node tells only what it will keep
+	withdrawLooks = 5               // During these last checks, the node announces only what it will keep.
 	freshFor      = 4 * resendEvery // members repeat their position and approval every second
 	maxRewindWait = 10              // doublings of rewindLooks, for rewinds to the same index
 )
@@ -49,12 +48,12 @@ var (
 type doubts struct {
 	mu        sync.Mutex
 	refusal   [2]uint64     // raft's term and the applied index when the leader was last refused
-	withdrawn *appliedEntry // told in place of the newest entry
+	withdrawn *appliedEntry // announced instead of the newest entry
 }
 
 // disagrees notes that this node's own history keeps it from taking what the leader sends.
 func (c *Consensus) disagrees() {
-	if c.raft == nil { // a history is replayed for a quench
+	if c.raft == nil { // A history is being replayed for disaster recovery.
 		return
 	}
 	now := [2]uint64{c.raft.CurrentTerm(), c.now().index}
@@ -63,8 +62,8 @@ func (c *Consensus) disagrees() {
 	c.doubts.refusal = now
 }
 
-// sentFrom notes where a request of the leader begins. If that is within a snapshot that this
-// node took over, the snapshot may not be of the leader's log.
+// sentFrom notes where a request of the leader begins. If that is within a snapshot that this node received, the
+// snapshot may not belong to the leader's log.
 func (c *Consensus) sentFrom(index uint64) {
 	if snapshot, _ := c.snaps.newest(); c.unproven.Load() != 0 && index <= snapshot {
 		c.disagrees()
@@ -77,7 +76,7 @@ func (d *doubts) withdraw(to *appliedEntry) {
 	d.withdrawn = to
 }
 
-// toTell returns the entry whose position the node tells.
+// toTell returns the entry whose position the node announces.
 func (d *doubts) toTell(at applied) appliedEntry {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,10 +103,9 @@ type historyStanding struct {
 	conflicts int          // members whose history differs above it
 }
 
-// compareHistories finds what must be kept: whatever was confirmed or promised, by this node or
-// by another member, and whatever Q−f members hold. That many honest members hold every confirmed
-// height. If as many hold other histories, this side gives way when the other has the leader, or
-// has promised what this one lacks.
+// compareHistories finds what must be kept: whatever this node or another member has confirmed or approved, and
+// whatever Q−f members hold. That many honest members hold every confirmed height. If as many hold other histories,
+// this side yields when the other has the leader, or has approved what this side lacks.
 func (c *Consensus) compareHistories(at applied) (s historyStanding) {
 	leader, _ := c.Leader()
 	convicted, obstructed := c.witness.convicted(at.Epoch), c.obstructed(at)
@@ -206,10 +204,10 @@ func (c *Consensus) watchHistory() {
 		}
 		s, to := c.compareHistories(at), uint64(0)
 		if c.unproven.Load() == 0 {
-			to = max(s.keep.index, c.Promise().Index, 1) // the first entry is the same everywhere
+			to = max(s.keep.index, c.Promise().Index, 1) // The first entry is the same everywhere.
 		}
-		// One of f+1 members is honest. Fewer are not believed by a node that is catching up: it
-		// cannot compare what the others hold yet.
+		// One of f+1 members is honest. A node that is catching up does not trust fewer, because it cannot yet compare
+		// what the others hold.
 		stalled := at.index == applied && c.applying.Load() == 0
 		doubted := s.conflicts > at.Epoch.F ||
 			c.quorumAlive(at.Epoch) && (s.conflicts > 0 && (stalled || c.unapplied() <= maxBehind) || stalled && c.obstructed(at))
@@ -223,13 +221,13 @@ func (c *Consensus) watchHistory() {
 	}
 }
 
-// doubt acts on a conflict that has lasted for so many looks.
+// doubt acts on a conflict that has lasted for the given number of checks.
 func (c *Consensus) doubt(looks int, keep appliedEntry, to uint64) error {
 	if looks == 0 {
 		c.doubts.withdraw(nil)
 		return nil
 	}
-	// A node whose program computes other results comes to the same conflict again and again.
+	// A node whose release computes different results runs into the same conflict repeatedly.
 	last, err1 := c.guard.number(keyRewindTo)
 	count, err2 := c.guard.number(keyRewindCount)
 	if err := errors.Join(err1, err2); err != nil {
@@ -242,7 +240,7 @@ func (c *Consensus) doubt(looks int, keep appliedEntry, to uint64) error {
 	if leader, _ := c.Leader(); leader == c.cfg.Self {
 		patience *= 2 // followers go first, so that what this leader acknowledged survives
 	}
-	// Nobody may promise a height on the word of a node that is about to drop it.
+	// Nobody may approve a height because of an announcement by a node that is about to drop it.
 	if looks > patience-withdrawLooks {
 		c.doubts.withdraw(&keep)
 	}
@@ -265,7 +263,7 @@ func (g *guardedLog) rewind(p Promise) error {
 	if err != nil {
 		return err
 	}
-	// The mark first: a crash in between must not make the log look lost.
+	// Lower the mark first, so that a crash in between does not make the log look lost.
 	if err := g.saveMark(raftMark{Term: g.mark.Term}); err != nil {
 		return err
 	}

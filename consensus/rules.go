@@ -17,20 +17,15 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// From the command on that decides on new rules (ledger.RulesDecision) no program may
-// have the log that does not know them: it would apply what follows by its old
-// ones. Three things see to it, on each node:
+// Once the log contains a decision on a new protocol version (ledger.RulesDecision), a release that does not support
+// that version must not get the log, because it would apply later entries under the old rules. Each node ensures this
+// in three ways. Before it stores the decision, it places a bar among the snapshots: a file whose unknown format and
+// number keep older releases from starting. It sends entries and snapshots only to peers that have reported support for
+// the version on their current connection. And snapshots of states that need the version have a format of their own.
 //
-//   - before the command is in the raft log a *bar* lies among the snapshots: a
-//     file that programs of then refuse to start on, as they know neither its
-//     format nor its number;
-//   - entries and snapshots go to peers alone that said on their present connection
-//     that they know those rules;
-//   - snapshots of states that need them have a format of their own.
-//
-// Any member can have an entry stored, so only a decision with Q valid votes counts. A node
-// that is behind may store a decision before it knows the members who voted. It raises that bar
-// as soon as it has applied their epoch, and at the latest when it applies the decision.
+// Any member can have an entry stored, so only a decision with Q valid votes counts. A node that is behind may store a
+// decision before it knows the members who voted. It raises that bar as soon as it has applied their epoch, and at the
+// latest when it applies the decision.
 type bars struct {
 	mu     sync.Mutex    // held while such a command is stored, and while a bar is raised or removed
 	stored atomic.Uint64 // rules that an entry decides on which is not applied here yet; 0: none
@@ -51,10 +46,10 @@ const (
 
 var errTooOld = errors.New("the peer has not reported a release that supports this log's protocol version")
 
-// needs is the newest rules version that whoever gets this node's log must know.
+// needs returns the newest protocol version that a receiver of this node's log must support.
 func (c *Consensus) needs() uint64 { return max(c.now().Rules, c.guard.bars.stored.Load()) }
 
-// mayHave reports why a node may not have this one's log.
+// mayHave returns an error if a peer may not receive this node's log.
 func (f *fence) mayHave(id raft.ServerID) error {
 	needs := f.c.needs()
 	if needs <= ledger.FirstRules || f.c.cfg.Knows == nil {
@@ -115,8 +110,7 @@ func (g *guardedLog) storeLogs(ls []*raft.Log) error {
 	return g.Store.StoreLogs(ls)
 }
 
-// raiseBar bars the programs that do not know a rules version; 0 bars nobody. The caller
-// holds bars.mu.
+// raiseBar bars the releases that do not support a protocol version; 0 bars none. The caller holds bars.mu.
 func (g *guardedLog) raiseBar(rules uint64) error {
 	if rules == 0 {
 		return nil
@@ -190,7 +184,7 @@ func (g *guardedLog) unbar(v View, index uint64) error {
 	return nil
 }
 
-// bar syncs the file that keeps older programs off.
+// bar durably creates the file that keeps older releases from starting.
 func (s *snapshots) bar(rules uint64) error {
 	path := s.path(barPrefix + strconv.FormatUint(rules, 10))
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
@@ -204,7 +198,7 @@ func (s *snapshots) bar(rules uint64) error {
 	return atomicfile.SyncDir(s.dir)
 }
 
-// unbar removes the bars of rules above those that were decided.
+// unbar removes the bars of protocol versions above the decided one.
 func (s *snapshots) unbar(decided uint64) error {
 	names, err := filepath.Glob(s.path(barPrefix + "*"))
 	if err != nil {
@@ -220,7 +214,7 @@ func (s *snapshots) unbar(decided uint64) error {
 	return atomicfile.SyncDir(s.dir)
 }
 
-// barOf reads the name of a bar.
+// barOf parses the file name of a bar.
 func barOf(id string) (rules uint64, ok bool) {
 	text, ok := strings.CutPrefix(id, barPrefix)
 	n, err := strconv.ParseUint(text, 10, 64)

@@ -41,8 +41,8 @@ func (m *member) barred(rules uint64) bool {
 	return err == nil && string(b) == "coffersf\x00\x00\x00\x02\x00\x00\x00\x00"
 }
 
-// From the decision on a node whose program does not know the rules gets nothing, and
-// all of it once its program was exchanged.
+// From the decision on, a node whose release does not support the version receives nothing. It receives everything
+// after an upgrade.
 func TestRules_OldProgramsGetNoLog(t *testing.T) {
 	virtual(t, 4, Settings{SnapshotThreshold: 32, TrailingLogs: 8}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)
@@ -81,7 +81,7 @@ func TestRules_OldProgramsGetNoLog(t *testing.T) {
 	})
 }
 
-// A decision that is refused leaves older programs as welcome as before.
+// A rejected decision does not bar older releases.
 func TestRules_RefusedDecisionBarsNobody(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

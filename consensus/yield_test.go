@@ -18,10 +18,9 @@ func (n *historyNode) holds(other *historyNode) bool {
 	return n == other
 }
 
-// splits plays a random game: leaders show honest members any history at any time, by log or by a
-// snapshot whose headers begin above what they promised, and f traitors sign everything. A promise
-// gives way if yields says so of a certificate on the member's present chain. It reports whether two
-// certificates came to contradict each other.
+// splits plays a random game. Leaders show honest members any history at any time, by log or by a snapshot whose
+// headers begin above their approval, and f Byzantine members sign everything. An approval is released if yields
+// accepts a certificate on the member's current chain. It reports whether two certificates conflicted.
 func splits(r *rand.Rand, n, f int, yields func(certificate, promise *historyNode) bool) bool {
 	q := (n+f)/2 + 1
 	genesis := &historyNode{}
@@ -71,9 +70,8 @@ func splits(r *rand.Rand, n, f int, yields func(certificate, promise *historyNod
 	return false
 }
 
-// A promise that no header leads to any more, or that the own chain contradicts, gives way to a
-// certificate above it, and two histories are never certified. With one at its height or below, or
-// with none, they would be.
+// If only a certificate above it releases a pruned or contradicted approval, two histories are never certified. They
+// would be if a certificate at or below its height, or none, were enough.
 func TestPromisesGiveWayToCertificatesAlone(t *testing.T) {
 	above := func(c, p *historyNode) bool { return c.height > p.height }
 	any := func(c, p *historyNode) bool { return true }

@@ -9,12 +9,11 @@ import (
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 )
 
-// edwardsCurve is the library's Ed25519 with the multiplication of package edwards25519.
-// Why not the library's own: it takes several square roots for each bit that is set in a
-// scalar, so it is slow, and its time tells of secret ones.
+// edwardsCurve is the library's Ed25519 with the scalar multiplication of package edwards25519. The library's own takes
+// several square roots for each set bit of a scalar, so it is slow and its timing leaks secrets.
 type edwardsCurve struct{ elliptic.Curve }
 
-// edwards takes the name of the library's curve, by which stored points find theirs.
+// edwards is registered under the name of the library's curve, because stored points refer to that name.
 var edwards = func() edwardsCurve {
 	own, _ := lib.GetCurveByName(lib.Ed25519)
 	c := edwardsCurve{own}
@@ -26,13 +25,13 @@ func (c edwardsCurve) ScalarBaseMult(k []byte) (x, y *big.Int) {
 	return c.ScalarMult(c.Params().Gx, c.Params().Gy, k)
 }
 
-// ScalarMult returns nil for what is no point, as the library's does where it notices.
+// ScalarMult returns nil for an invalid point, as the library does when it detects one.
 func (c edwardsCurve) ScalarMult(px, py *big.Int, k []byte) (x, y *big.Int) {
 	p := edwardsPoint(px, py)
 	if p == nil {
 		return nil, nil
 	}
-	// kP = (k/8)·8P + (k%8)·P: only of 8P is the order known, by which a scalar may be reduced.
+	// kP = (k/8)·8P + (k%8)·P. Only the order of 8P is known, so only its scalar may be reduced.
 	eights, rest := new(big.Int).DivMod(new(big.Int).SetBytes(k), big.NewInt(8), new(big.Int))
 	q := new(edwards25519.Point).MultByCofactor(p)
 	q.ScalarMult(c.scalar(eights), q)
@@ -44,7 +43,7 @@ func (c edwardsCurve) scalar(k *big.Int) *edwards25519.Scalar {
 	return must(new(edwards25519.Scalar).SetCanonicalBytes(reversed(b)))
 }
 
-// edwardsPoint is the point of exactly these coordinates, of any order; nil: there is none.
+// edwardsPoint returns the point with exactly these coordinates, of any order, or nil if there is none.
 func edwardsPoint(x, y *big.Int) *edwards25519.Point {
 	if y.BitLen() > 255 {
 		return nil
@@ -53,7 +52,7 @@ func edwardsPoint(x, y *big.Int) *edwards25519.Point {
 	if err != nil {
 		return nil
 	}
-	// Decoding reduces y and recovers x from it: they have to be what was claimed.
+	// Decoding reduces y and recovers x from it, so both must be compared with the input.
 	if px, py := edwardsAffine(p); px.Cmp(x) != 0 || py.Cmp(y) != 0 {
 		return nil
 	}

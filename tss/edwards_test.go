@@ -20,7 +20,7 @@ type arithmetic interface {
 	ScalarBaseMult(k []byte) (x, y *big.Int)
 }
 
-// Members of the last release multiply by the library's curve. Seen failing with k reduced as a whole.
+// Members of the previous release multiply with the library's curve. The test fails if k is reduced as a whole.
 func TestEdwardsMultipliesAsTheLibrary(t *testing.T) {
 	theirs, p := arithmetic(lib.Edwards()), edwards.Params()
 	ofOrder8 := must(hex.DecodeString("26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05"))
@@ -54,7 +54,7 @@ func TestEdwardsMultipliesAsTheLibrary(t *testing.T) {
 	}
 }
 
-// KeyShares hold points in this form, and go from one release to the other and back.
+// Key shares store points in this form, which must survive upgrades and downgrades.
 func TestEdwardsPointsAreStoredAsBefore(t *testing.T) {
 	stored := fmt.Sprintf(`{"Curve":"ed25519","Coords":[%d,%d]}`, edwards.Params().Gx, edwards.Params().Gy)
 	if got, err := json.Marshal(crypto.ScalarBaseMult(edwards, one)); err != nil || string(got) != stored {

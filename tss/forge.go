@@ -2,8 +2,8 @@ package tss
 
 import "crypto/ed25519"
 
-// ForgeJoin returns a signed Join for a session that the sender does not run. It is for the traitor
-// of `coffer chaos`, and sends nothing itself. The sender is the owner of key, whatever j.From says.
+// ForgeJoin returns a signed Join for a session that the sender does not run. It is for the Byzantine member of `coffer
+// chaos`, and sends nothing itself. The sender is the owner of key, whatever j.From says.
 func ForgeJoin(key ed25519.PrivateKey, cluster [32]byte, j JoinSeen, to PartyID) []byte {
 	return sealFrame(key, cluster, ruleJoin, envelope{
 		Session: j.Session, Epoch: j.Epoch, Batch: j.Batch, Attempt: j.Attempt, Input: j.Input, Turn: j.Turn,

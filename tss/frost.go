@@ -16,14 +16,13 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// A session of kind Frost makes signatures in two rounds, of the KeyShares that the library's
-// sessions use (spec: signing §12). No library can die of a message here, so it runs in this
-// process. Its nonces are made after the joined line, live in memory alone, and serve once.
+// A Frost session signs in two rounds, with the same key shares as tss-lib's sessions (spec: signing §12). No message
+// can crash a library here, so it runs in this process. Its nonces are generated after the session is recorded as
+// joined, exist only in memory, and are used once.
 //
-// Of secp256k1 it makes as many as its request names, all or none. A message then holds what
-// belongs to each signature, one behind the other; each has nonces of its own, and no hash of one
-// covers another's. One pair of nonces for all of them would give the key away to who runs
-// sessions side by side.
+// On secp256k1, a session makes all the signatures that its request names, or none. A message then concatenates the
+// values for each signature. Each signature has its own nonces, and no hash of one covers another. Sharing one pair of
+// nonces would reveal the key to an attacker who runs concurrent sessions.
 func frostRules(c Curve, first, second string) []*rule {
 	scheme, most := frostSchemes[c], mostOf(c)
 	return []*rule{
@@ -48,7 +47,7 @@ func frostRules(c Curve, first, second string) []*rule {
 
 const partSize = 32
 
-// mostOf is how many signatures one session makes at most.
+// mostOf returns the largest number of signatures that one session makes.
 func mostOf(c Curve) int {
 	if c == Secp256k1 {
 		return MostSigned(0)
@@ -56,7 +55,7 @@ func mostOf(c Curve) int {
 	return 1
 }
 
-// commitmentsOf reads a party's commitments to one to most signatures.
+// commitmentsOf decodes a party's commitments for between 1 and most signatures.
 func commitmentsOf(scheme frost.Scheme, b []byte, most int) ([]frost.Commitment, error) {
 	all, ok := cut(b, scheme.CommitmentSize(), most)
 	if !ok {
@@ -72,7 +71,7 @@ func commitmentsOf(scheme frost.Scheme, b []byte, most int) ([]frost.Commitment,
 	return out, nil
 }
 
-// cut takes apart what one message says of one to most signatures.
+// cut splits a message into between 1 and most values of the given size.
 func cut(b []byte, size, most int) ([][]byte, bool) {
 	if len(b) == 0 || len(b)%size != 0 || len(b)/size > most {
 		return nil, false
@@ -89,18 +88,18 @@ type frostMachine struct {
 	name     SessionID
 	share    [32]byte
 	until    time.Time
-	heard    int // parties whose commitments are here
-	parted   int // parties whose parts are here
+	heard    int // parties whose commitments have arrived
+	parted   int // parties whose partial signatures have arrived
 	signed   []*making
 	sums     []*common.SignatureData
 }
 
-// making is one signature on its way.
+// making is one signature in progress.
 type making struct {
 	frost.Session
 	job         frost.Job
 	nonces      *frost.Nonces
-	commitments []frost.Commitment // by party, as parts
+	commitments []frost.Commitment // by party, like parts
 	parts       [][partSize]byte
 }
 
@@ -119,8 +118,8 @@ func newFrost(j *job) (*frostMachine, error) {
 	}
 	m := &frostMachine{
 		Scheme: frostSchemes[r.Key.Curve], protocol: p, self: j.Self, name: r.Session, share: share,
-		// Of the wall's clock: a machine that was put to sleep, and woken twice from one picture
-		// of its memory, would use its nonces twice.
+		// The deadline uses the wall clock, because a machine that is resumed twice from one memory snapshot would
+		// otherwise use its nonces twice.
 		until: time.Now().Round(0).Add(r.Deadline),
 	}
 	for _, one := range frostJobs(what, r.Digest, r.Tweak, r.Each) {
@@ -129,7 +128,7 @@ func newFrost(j *job) (*frostMachine, error) {
 	return m, nil
 }
 
-// frostJobs are the signatures of a session, by the same key and signers.
+// frostJobs returns a job for each signature of a session. All have the same key and signers.
 func frostJobs(by frost.Job, message []byte, tweak [32]byte, each []One) []frost.Job {
 	if len(each) == 0 {
 		by.Tweak, by.Message = tweak, message
@@ -143,7 +142,7 @@ func frostJobs(by frost.Job, message []byte, tweak [32]byte, each []One) []frost
 	return jobs
 }
 
-// frostJob reads from a KeyShare the key and those who sign, in the order of parties, and its secret.
+// frostJob extracts the public key, the signers in the order of parties, and the secret from a key share.
 func frostJob(k *keystore.KeyShare, cluster [32]byte, parties []PartyID) (j frost.Job, secret [32]byte, err error) {
 	d, err := decodePoints(k, cluster)
 	if err != nil {
@@ -164,7 +163,7 @@ func frostJob(k *keystore.KeyShare, cluster [32]byte, parties []PartyID) (j fros
 	return j, secret, nil
 }
 
-// caught ends the session, and not the node, where this code is wrong.
+// caught turns a panic into an error, so that a bug here ends the session and not the node.
 func caught(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("panicked: %.120v", p)
@@ -184,7 +183,7 @@ func (m *frostMachine) start() (outs []outgoing, err error) {
 	return []outgoing{{rule: m.protocol.rules[0], to: -1, payload: all}}, nil
 }
 
-// commit makes a pair of nonces for one signature, out of randomness of its own.
+// commit generates the nonces of one signature from fresh randomness.
 func (m *frostMachine) commit(i int, one *making) (err error) {
 	var seed [32]byte
 	if _, err := rand.Read(seed[:]); err != nil {
@@ -196,7 +195,7 @@ func (m *frostMachine) commit(i int, one *making) (err error) {
 	return err
 }
 
-// hear takes a party's commitments.
+// hear records a party's commitments.
 func (m *frostMachine) hear(from int, b []byte) error {
 	all, err := commitmentsOf(m.Scheme, b, mostOf(m.protocol.curve))
 	if err != nil {
@@ -212,7 +211,8 @@ func (m *frostMachine) hear(from int, b []byte) error {
 	return nil
 }
 
-// miscounted: who was not there does not know how many are wanted, so it is a suspicion.
+// miscounted reports a wrong number of values. This is only a suspicion, because a member outside the session does not
+// know how many were requested.
 func miscounted(check string, bytes, signatures int) error {
 	return &violation{check: check, detail: fmt.Sprintf("%d bytes for %d signatures", bytes, signatures), local: true}
 }
@@ -231,7 +231,7 @@ func (m *frostMachine) feed(from int, r *rule, payload []byte) (outs []outgoing,
 	return nil, m.add(from, payload)
 }
 
-// answer makes this member's parts, once all commitments are here.
+// answer computes this member's partial signatures, once all commitments have arrived.
 func (m *frostMachine) answer() (outs []outgoing, err error) {
 	var all []byte
 	for _, one := range m.signed {
@@ -250,7 +250,7 @@ func (m *frostMachine) answer() (outs []outgoing, err error) {
 	return []outgoing{{rule: m.protocol.rules[1], to: -1, payload: all}}, m.add(m.self, all)
 }
 
-// add takes a party's parts, and makes the signatures when all are here.
+// add records a party's partial signatures, and combines them when all have arrived.
 func (m *frostMachine) add(from int, b []byte) error {
 	all, ok := cut(b, partSize, len(m.signed))
 	if !ok || len(all) != len(m.signed) {
@@ -274,7 +274,7 @@ func (m *frostMachine) add(from int, b []byte) error {
 	return nil
 }
 
-// misfits looks at each part of a sum that does not verify.
+// misfits finds the invalid partial signature in a sum that does not verify.
 func (m *frostMachine) misfits(one *making, err error) error {
 	for i, p := range one.parts {
 		if errors.Is(one.Check(i, p), frost.ErrPart) {
@@ -284,18 +284,18 @@ func (m *frostMachine) misfits(one *making, err error) error {
 	return err
 }
 
-// misfit is a part that fits neither its sender's nonces nor his share (F3).
+// misfit is a partial signature that does not match its sender's nonces and key share (F3).
 type misfit struct {
 	party  int
-	second *rule // the type that carries it
+	second *rule // the type of the message that carries it
 }
 
 func (m *misfit) Error() string {
 	return "F3: a partial signature does not match the signer's nonces and key share"
 }
 
-// judgePart has who was not there see a misfit, on the commitments of all and the parts of one. That
-// their sender answered these and no others, he signed himself.
+// judgePart lets a member outside the session verify a misfit, from all parties' commitments and one party's partial
+// signatures. That party's own signature shows that it responded to exactly these commitments.
 func (s *Signer) judgePart(n Named, p *protocol, fs []*frame, known Known) error {
 	last := fs[len(fs)-1]
 	scheme := frostSchemes[p.curve]

@@ -148,8 +148,8 @@ func TestFrostOfSeveralInputs(t *testing.T) {
 	}
 }
 
-// TestFrostLiesAboutOne: one wrong part among many is proven to who was not there, and an honest
-// member's parts convict nobody.
+// One invalid partial signature among many can be proven to a member outside the session, and an honest member's
+// partial signatures convict nobody.
 func TestFrostLiesAboutOne(t *testing.T) {
 	tss.Long(t)
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
@@ -176,7 +176,7 @@ func TestFrostLiesAboutOne(t *testing.T) {
 		t.Errorf("convicted by who knows another digest: %+v", v)
 	}
 
-	// The largest session's fits what members show each other (node/p2p.MaxRequest).
+	// The evidence of the largest session fits into a request between members (node/p2p.MaxRequest).
 	const most, sent = 64 << 10, 2*66*5 + 32*5
 	for m := 2; m <= 10; m++ {
 		k := tss.MostSigned(m)
@@ -185,7 +185,7 @@ func TestFrostLiesAboutOne(t *testing.T) {
 		}
 	}
 
-	// One message less than there are signatures: a suspicion, for nobody else can count them.
+	// A message with one value too few is only a suspicion, because outsiders do not know the number of signatures.
 	nodes[1].Signer.Tamper(func(name string, _ int, b []byte) []byte {
 		if name == "X1" {
 			return b[66:]
@@ -205,8 +205,7 @@ func signEach(nodes []tsstest.Node, r tss.Request) ([]tss.Signature, error) {
 	return sigs[0], errs[0]
 }
 
-// TestFrostLies: who sends what nobody can use is proven guilty, and so is who
-// sends a part that does not fit.
+// A party is convicted for a malformed message, and for a partial signature that does not match.
 func TestFrostLies(t *testing.T) {
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	shares, _ := tsstest.Deal(t, cluster, eddsaKey, 1, 2, 4, 2)

@@ -11,18 +11,17 @@ import (
 	"time"
 )
 
-// pages keeps small what a sync writes.
+// pages reduces the amount of data that a sync writes.
 //
-// Badger maps its write-ahead logs into memory. Where a byte of one is touched first, the kernel
-// reads ahead in folios of up to hundreds of KiB, and a sync writes every folio whole in which
-// something changed: 366 KB for an entry of 3 KB, with ext4 on Linux 6.18. Badger has no option
-// against that.
+// Badger maps its write-ahead logs into memory. At the first access to a byte, the kernel reads ahead in folios of up
+// to hundreds of KiB, and a sync writes every changed folio in full: 366 KB for an entry of 3 KB, with ext4 on Linux
+// 6.18. Badger has no option to prevent this.
 type pages struct {
 	dir  string
-	seen time.Time // when files had last come or gone
+	seen time.Time // when a file was last added or removed
 }
 
-// small tells the kernel not to read ahead in logs that are new. Without this advice all works, more slowly.
+// small advises the kernel not to read ahead in new logs. If that fails, writes are only slower.
 func (p *pages) small() {
 	dir, err := os.Stat(p.dir)
 	if err != nil || dir.ModTime().Equal(p.seen) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// The kernel was told about the write-ahead log in use, the first and a later one.
+// The kernel gets the advice for the first write-ahead log and for a later one.
 func TestSmallPages(t *testing.T) {
 	s := openTest(t, t.TempDir())
 	var told []string

@@ -2,7 +2,7 @@
 
 package raftlog
 
-// pages is for Linux alone; see there.
+// pages does nothing on systems other than Linux.
 type pages struct{ dir string }
 
 func (*pages) small() {}

@@ -13,11 +13,11 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Proposals that list a chain, or an asset with its pool, read and shown. Their JSON has
-// the keys of a genesis.toml, which are those of the ledger's own types.
+// This file converts proposals that list a chain, or an asset with its pool. Their JSON has the keys of a genesis.toml,
+// which are those of the ledger's own types.
 
-// addition reads what a proposal lists; nil for the other kinds. The text says what cannot
-// be read, or why no such proposal may be in the log; empty: nothing.
+// addition reads what a proposal lists, or returns nil for other kinds of proposals. The string is empty unless the
+// proposal is unreadable or may not enter the log, and then gives the reason.
 func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*ledger.Addition, string) {
 	about := kind == ledger.ProposeChain || kind == ledger.ProposeAsset
 	switch {
@@ -68,7 +68,7 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 	return out, ""
 }
 
-// reread has JSON say the same in another type.
+// reread converts a value to another type through JSON, and rejects unknown fields.
 func reread(from, to any) error {
 	b, err := json.Marshal(from)
 	if err != nil {
@@ -88,14 +88,14 @@ func additionSaid(a ledger.Addition) *client.Addition {
 	}{{a.Chain != nil, a.Chain, &out.Chain}, {a.Asset != nil, a.Asset, &out.Asset}, {a.Pool != nil, a.Pool, &out.Pool}} {
 		if x.is {
 			if err := reread(x.from, x.to); err != nil {
-				panic(err) // numbers and texts
+				panic(err) // The value holds only numbers and strings.
 			}
 		}
 	}
 	return out
 }
 
-// additionEffects are what a proposal lists, in lines.
+// additionEffects describes what a proposal lists, one line at a time.
 func additionEffects(a ledger.Addition) []string {
 	if c := a.Chain; c != nil {
 		of := c.CAIP2
@@ -125,7 +125,7 @@ func additionEffects(a ledger.Addition) []string {
 	return append(lines, floorEffects(*t, *p)...)
 }
 
-// ready has the operator's yes wait until his node can follow what it lists.
+// ready rejects a yes vote until the operator's node can follow what the proposal lists.
 func (c control) ready(ctx context.Context, v ledger.Vote) error {
 	if !v.Yes {
 		return nil

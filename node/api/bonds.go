@@ -62,7 +62,7 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 	return out, nil
 }
 
-// bondKey says with which key the operator takes back his external bond.
+// bondKey registers the key with which the operator can reclaim their external bond.
 func (c control) bondKey(ctx context.Context, in *struct{ Body client.BondKey }) (*reply[client.BondScript], error) {
 	key := strings.ToLower(typed.Clean(in.Body.Key))
 	v := c.b.View()
@@ -87,7 +87,7 @@ func (c control) bondKey(ctx context.Context, in *struct{ Body client.BondKey })
 	return out, nil
 }
 
-// faultOf takes the name of a fault apart.
+// faultOf splits the key of a fault into its member and epoch.
 func faultOf(key string) (m ledger.MemberID, epoch uint64) {
 	id, number, _ := strings.Cut(key, "/")
 	_ = m.UnmarshalText([]byte(id)) // the ledger wrote it
@@ -95,13 +95,13 @@ func faultOf(key string) (m ledger.MemberID, epoch uint64) {
 	return m, epoch
 }
 
-// charged is the member that a fault is about.
+// charged returns the name of the member that a fault concerns.
 func (v view) charged(key string) string {
 	m, _ := faultOf(key)
 	return v.name(m)
 }
 
-// chargeOf is what a member is charged with now; what was typed where that is nothing.
+// chargeOf returns the key of the named member's pending fault, or the name itself if there is none.
 func (v view) chargeOf(name string) string {
 	for key, f := range v.Faults.All() {
 		if f.Due != 0 && v.charged(key) == typed.Clean(name) {
@@ -111,7 +111,7 @@ func (v view) chargeOf(name string) string {
 	return name
 }
 
-// evidence has the ledger judge a file.
+// evidence submits an evidence file to the ledger.
 func (c control) evidence(ctx context.Context, in *struct{ Body client.Evidence }) (*said, error) {
 	raw, err := hex.DecodeString(in.Body.Evidence)
 	var d ledger.Contradiction

@@ -43,7 +43,7 @@ func TestACursorThatNeverWasIsRefused(t *testing.T) {
 	}
 }
 
-// A node that tried the payment would blame the payee for what the pool lacks.
+// A node that simulated the payment would blame the payee for the pool's lack of funds.
 func TestAFeeIsSaidForMoreThanThePoolHas(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.Penniless = true
@@ -54,7 +54,7 @@ func TestAFeeIsSaidForMoreThanThePoolHas(t *testing.T) {
 	}
 }
 
-// Whoever does not want to wait leaves the request here and is told where to look.
+// A caller that does not want to wait gets the URL of the result.
 func TestARequestIsTakenWithoutWaiting(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	by := w.wallet.SignerBTC()
@@ -77,8 +77,7 @@ func TestARequestIsTakenWithoutWaiting(t *testing.T) {
 	w.problem(status, h, a, http.StatusUnauthorized, "BAD_SIGNATURE")
 }
 
-// "USDT" is what a user calls it. An amount without decimals and symbol must never be
-// shown to a wallet.
+// Users call the asset "USDT". A wallet must never be shown an amount without decimals and symbol.
 func TestAPoolMayBeNamedByItsSymbol(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -110,8 +109,8 @@ func (o overtaken) Submit(ctx context.Context, command []byte) (api.Outcome, err
 	return first, err
 }
 
-// Of two requests that are on their way together the second may come first. By the time
-// that its refusal is told it would be taken, and that is what is told.
+// The second of two concurrent requests may arrive first. If it would be accepted by the time that its rejection is
+// reported, the response says so.
 func TestARequestThatCameTooEarlyMayComeAgain(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -142,7 +141,7 @@ func TestARequestThatCameTooEarlyMayComeAgain(t *testing.T) {
 	}
 }
 
-// Names and values of the first release stay; those that read better say the same.
+// The names and values of the first release remain, and their newer alternatives agree with them.
 func TestBetterNamesStandBesideTheOldOnes(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -160,8 +159,8 @@ func TestBetterNamesStandBesideTheOldOnes(t *testing.T) {
 	}
 }
 
-// What shells, editors and HTTP libraries make of a call is understood, and what is not
-// says why without the whole body in it.
+// The API accepts calls as shells, editors and HTTP libraries alter them. It explains a rejection without quoting the
+// whole body.
 func TestCallsAsLibrariesMakeThem(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id, wallet := w.borrower(), w.wallet.SignerBTC().ID()

@@ -7,8 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// causes are the sentences of the ledger's causes; the arguments are theirs, in
-// their order.
+// causes has a sentence for each of the ledger's causes. Each takes the cause's arguments in their order.
 var causes = map[string]string{
 	ledger.CauseForeignSpend:   "%s was spent by a transaction that the cluster never planned",
 	ledger.CauseNoPayment:      "transaction %s succeeded but does not contain the expected transfer",
@@ -23,8 +22,8 @@ var causes = map[string]string{
 		"%s missing, of which %s may still be in transit (all in base units)",
 }
 
-// worded is what the state or an effect gives as a reason, in words. What was written
-// under rules version 1 is words already, and so is what operators wrote.
+// worded turns a reason from the state or an event into a sentence. Reasons from protocol version 1 and those that
+// operators wrote are already text, and are returned unchanged.
 func worded(reason string) string {
 	for at := 0; !strings.HasPrefix(reason[at:], "vote: "); {
 		word, about, _ := strings.Cut(reason[at:], " ")

@@ -13,7 +13,7 @@ func TestReasonsAreWorded(t *testing.T) {
 		"btc: insolvent: short-of-its-book 9 8 1 7 6 2 5 4": "btc: insolvent: at block 9, custody holds 8 (including 1 not yet recorded) and 7 was being paid out; " +
 			"the ledger records 6, plus 2 unattributed: 5 missing, of which 4 may still be in transit (all in base units)",
 		"BROKEN: struck": "BROKEN: the operators skipped a log entry",
-		// Words already.
+		// These reasons are already text.
 		"BROKEN: plan":                          "BROKEN: plan",
 		"HALT: btc forked beyond finality":      "HALT: btc forked beyond finality",
 		"vote: struck":                          "vote: struck",

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// Connections that one address keeps open and does not use shut nobody out, itself
-// included; one with a call under way is not closed for a new one.
+// Idle connections of one address lock out nobody, not even that address. A connection with a call in progress is not
+// closed for a new one.
 func TestIdleConnectionsShutNobodyOut(t *testing.T) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -67,8 +67,7 @@ func TestIdleConnectionsShutNobodyOut(t *testing.T) {
 	}
 }
 
-// How many connections each may hold: one customer's addresses of IPv6 share, and a proxy
-// that node.toml names speaks for many.
+// The IPv6 addresses of one customer share a connection limit, and a proxy that node.toml names has a larger one.
 func TestSharesOfConnections(t *testing.T) {
 	proxies, err := api.ParseProxies([]string{"10.0.0.0/8"})
 	if err != nil {

@@ -48,7 +48,7 @@ func (s *server) statements(api huma.API) {
 			return nil, s.answer(s.problem(ledger.Malformed, err.Error()))
 		}
 		first := &historyInput{ReadInput: in.ReadInput, ID: in.ID, Limit: 1}
-		v, _, err := s.accountHistory(ctx, first) // A refusal must come before the first byte of the file.
+		v, _, err := s.accountHistory(ctx, first) // A rejection must come before the first byte of the file.
 		lines := s.rowLines(v, first, 0, client.HistoryRow.Statement)
 		if err == nil && period != (client.Period{}) {
 			lines, err = s.periodLines(ctx, v, in.ID, period)
@@ -95,7 +95,7 @@ func (s *server) export(ctx huma.Context, account string, columns []string, sour
 		if ctx.Context().Err() == nil {
 			s.log.Warn("api: export aborted", "account", account, "err", err)
 		}
-		panic(http.ErrAbortHandler) // half a file must not look like a whole one
+		panic(http.ErrAbortHandler) // A truncated file must not look complete.
 	}
 	w.Flush()
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 )
 
-// rows are what a step says of an account, newest first: its events, then the movements that
-// have no event of their own.
+// rows returns an account's rows for a step, newest first: its events, then the movements that have no event of their
+// own.
 func (v view) rows(step history.Step, account ledger.AccountID) []client.HistoryRow {
 	rows := eventRows(step, account)
 	for _, m := range slices.Backward(step.Movements) {
@@ -70,9 +70,9 @@ func eventRows(r history.Step, account ledger.AccountID) []client.HistoryRow {
 		if e.Event.Account != account {
 			continue
 		}
-		if e.Event.Name == ledger.EventRefused { // told by the request's own row, with its numbers
+		if e.Event.Name == ledger.EventRefused { // The request's own row reports it, with its numbers.
 			if json.Unmarshal([]byte(e.Event.Note), &refusal) != nil {
-				refusal = ledger.RefusalRecord{} // of another version: no numbers
+				refusal = ledger.RefusalRecord{} // A record of another version yields no numbers.
 			}
 			continue
 		}
@@ -119,7 +119,7 @@ func historyTxID(inflow string) string {
 	return ledger.DepositTransaction(inflow)
 }
 
-// kindOf is what happened, in the words of clients.
+// kindOf returns the API's name for the kind of an entry.
 func kindOf(e history.Entry) string {
 	switch e.Event.Name {
 	case "credited":

@@ -25,8 +25,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Every event reaches the program in order, and once by its id, although the program is down
-// at times and so is the hook.
+// Every event reaches the receiver in order and with one ID, although the receiver and the hook are both down at times.
 func TestHookPostsUntilItIsTaken(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -91,7 +90,7 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 	}
 	w.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
 	fail = 1
-	run(1) // in the middle of a LogIndex that has more than one, and behind a failure
+	run(1) // It stops after a failure, within a log index that has several events.
 	w.Deposit(id, "btc", ledger.PurposeSupply, 2_000_000)
 	var want []string
 	stop := fmt.Errorf("enough")
@@ -132,8 +131,8 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 	}
 }
 
-// Where a node leaves events out, the hook asks for them again, there or at another. Only
-// what nobody knows is a gap, which it posts.
+// If a node omits events, the hook requests them again from that node or another. It posts a gap only if no node has
+// them.
 func TestHookPostsAGapOnlyWhereAllNodesHaveIt(t *testing.T) {
 	const (
 		forgotten = "id:%s\nevent: reset\ndata: {\"asOf\":105,\"kept\":105,\"reason\":\"forgotten\"}\n\n"

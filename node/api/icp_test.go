@@ -14,8 +14,9 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// An account of the Internet Computer has two forms. Exchanges ask for its 64 digits; a token's ledger knows
-// the other alone, so that one is where the token is sent, and a payout of it to digits is refused in words.
+// An account on the Internet Computer has two forms. Exchanges ask for the 64 digits, but a token's ledger knows only
+// the other form. Tokens are therefore sent to that form, and a token payout to the digits is rejected with an
+// explanation.
 func TestAccountsOnTheInternetComputer(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) {
 		g.Version = 2

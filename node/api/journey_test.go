@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Before anything is signed the preview shows the loan as it will stand: with the collateral
-// that is yet to come, and with the interest that the loan itself makes.
+// The preview of an unsigned loan includes the collateral that has yet to arrive, and the loan's own effect on the
+// interest rate.
 func TestPreviewOfASimpleLoan(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -57,7 +57,7 @@ func TestPreviewOfASimpleLoan(t *testing.T) {
 	}
 }
 
-// What a pool calls the least deposit is credited, and what is clearly less waits for more.
+// A pool's minimum deposit is credited, and a clearly smaller one waits for more.
 func TestTheLeastDepositIsCredited(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -98,8 +98,8 @@ func minusFee(units uint64, fee string) fixed.Int {
 	return left
 }
 
-// A payout tells when it came to which state, whose request it was and what was sent for it;
-// all that are under way are listed, and one that is paid meanwhile ends no page.
+// A payout shows the time of each state, its request and its transactions. All payouts in progress are listed, and one
+// that is paid in the meantime does not end the paging.
 func TestPayoutsUnderWay(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -169,7 +169,7 @@ func TestPayoutsUnderWay(t *testing.T) {
 	if owed, _ = w.View().Outflows.Get(held.Outflow); owed.State != ledger.Hold {
 		t.Fatalf("it is %s", owed.State)
 	}
-	page(strconv.FormatUint(held.Outflow-1, 10), held.Outflow) // who looks what is wrong finds it
+	page(strconv.FormatUint(held.Outflow-1, 10), held.Outflow) // The list includes a held payout.
 }
 
 func (w *world) grammar() *address.Grammar {
@@ -181,8 +181,7 @@ func (w *world) grammar() *address.Grammar {
 	return g
 }
 
-// What a chart shows: a point for each step, the newest as the pool stands, and nothing
-// made up for the time before.
+// A chart has a point for each step. The newest is the pool's current state, and none is invented for earlier times.
 func TestHowAPoolMoved(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()

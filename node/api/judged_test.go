@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// A text is judged once, whoever asks: by the API, which answers what the ledger would say
-// to the same bytes, and by the preview, which minds neither signature nor nonce nor expiry.
+// The API gives a message the same result as the ledger would. So does the preview, except that it ignores the
+// signature, the nonce and the expiry.
 func TestAPIAndLedgerJudgeAlike(t *testing.T) {
 	s := newScene(t, map[ledger.Code]bool{}, apitest.NewWithKeys(t))
 	btc, eth, p2tr := s.wallet.SignerBTC(), s.wallet.SignerETH(), s.wallet.SignerP2TR()
@@ -109,14 +109,13 @@ func TestAPIAndLedgerJudgeAlike(t *testing.T) {
 	}
 }
 
-// What the API writes for who asks it is what the Go client writes by itself, the Max fee
-// that nobody named included.
+// The API renders the same message as the Go client, including the default maximum fee.
 func TestAPIAndClientComposeAlike(t *testing.T) {
 	s := newScene(t, map[ledger.Code]bool{}, apitest.NewWithKeys(t))
 	btc, eth := s.wallet.SignerBTC(), s.wallet.SignerETH()
 	id := s.account(btc, "btc", 100_000_000)
 	s.account(eth, "usdt.eth", 100_000_000_000)
-	s.Deposit(id, "btc", ledger.PurposeSupply, 1_000) // in suspense, and less than the Max fee that others are suggested leaves of it
+	s.Deposit(id, "btc", ledger.PurposeSupply, 1_000) // suspended, and too small for the usual suggested maximum fee
 	for name, tc := range map[string]struct {
 		ask     client.RenderRequest
 		prepare func() (client.Action, error)
@@ -144,7 +143,7 @@ func TestAPIAndClientComposeAlike(t *testing.T) {
 			t.Errorf("%s: %d %v, want\n%s", name, status, p, a.Text)
 		}
 	}
-	s.Quench() // requests of before are void, for longer where several people sign
+	s.Quench() // Earlier requests are void, and for longer if several people sign.
 	s.Tick(time.Second)
 	several := address.CAIP10{Namespace: btc.ID().Namespace, Reference: btc.ID().Reference, Address: "bcrt1qrp33g0q5c5txsp9arysrx4k6zdkfs4nce4xj0gdcccefvpysxf3qzf4jry"}
 	a, err := s.client.Prepare(s.ctx, address.Command{Action: address.ActionOpenAccount, Signer: several})

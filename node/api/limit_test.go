@@ -13,9 +13,9 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// In these tests no time passes but where it is said (synctest), so that no bucket fills.
+// These tests use synctest, so no bucket refills unless a test lets time pass.
 
-// callsOf is how an API answers calls from addresses of anybody's choice.
+// callsOf returns a function that calls the API from any address.
 func callsOf(t *testing.T, proxies ...string) func(path, peer string, forwarded ...string) *httptest.ResponseRecorder {
 	t.Helper()
 	p, err := api.ParseProxies(proxies)
@@ -47,8 +47,8 @@ func flood(t *testing.T, call func() *httptest.ResponseRecorder) *httptest.Respo
 	return nil
 }
 
-// Whoever asks too much hears that it is he, and how much he may ask; a probe from the
-// same address, as behind a proxy, is answered all the same, and has an end of its own.
+// A caller that exceeds its own limit learns that, and what the limit is. A probe from the same address, as behind a
+// proxy, is still answered and has a separate limit.
 func TestAProbeIsNotShedForOthers(t *testing.T) { synctest.Test(t, probeIsNotShed) }
 
 func probeIsNotShed(t *testing.T) {
@@ -73,8 +73,7 @@ func probeIsNotShed(t *testing.T) {
 	}
 }
 
-// Behind a proxy that node.toml names each user has limits of his own, and nobody can
-// borrow another's by a header.
+// Behind a proxy that node.toml names, each user has separate limits, and no header lets one use another's.
 func TestUsersBehindAProxyAreCountedOneByOne(t *testing.T) {
 	const greedy = "198.51.100.7"
 	for name, proxy := range map[string]struct{ named, peer string }{
@@ -119,8 +118,8 @@ func TestUsersBehindAProxyAreCountedOneByOne(t *testing.T) {
 	}
 }
 
-// Pages of today send headers that their libraries add. Whoever wants to send his user's
-// credentials is refused by the browser: no origin is allowed by name.
+// Pages may send the headers that their libraries add. Browsers block calls with credentials, because no origin is
+// allowed by name.
 func TestPagesMaySendAndReadHeaders(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	h := api.New(c, api.Config{History: c.History()})

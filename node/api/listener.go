@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/admission"
 )
 
-// Proxies are reverse proxies whose word about who calls is taken.
+// Proxies are the reverse proxies that are trusted to report the caller's address.
 type Proxies []netip.Prefix
 
 // ParseProxies reads addresses and networks, such as 127.0.0.1 and 10.0.0.0/8.
@@ -31,15 +31,15 @@ func ParseProxies(list []string) (Proxies, error) {
 	return out, nil
 }
 
-// public is the handler of New with what its listener has to know.
+// public is the handler that New returns, with the settings that its listener needs.
 type public struct {
 	http.Handler
 	proxies Proxies
 	routes  *routeTable
 }
 
-// HTTPServer serves a handler of this package with bounds on time, size and the
-// connections of one address. Writes may take as long as the longest wait and a slow line.
+// HTTPServer returns a server for a handler of this package, with limits on time, size and the connections of one
+// address. The write timeout allows for the longest wait and a slow connection.
 func HTTPServer(h http.Handler, log *slog.Logger) *http.Server {
 	p, _ := h.(public) // The other handlers have no proxies.
 	return &http.Server{
@@ -54,6 +54,5 @@ func HTTPServer(h http.Handler, log *slog.Logger) *http.Server {
 	}
 }
 
-// Bound limits the open connections of a listener: one more waits in the
-// kernel's queue instead of taking memory here.
+// Bound limits the open connections of a listener. Further ones wait in the kernel's queue and use no memory here.
 func Bound(l net.Listener) net.Listener { return admission.Bound(l) }

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// One page has each word that a request needs, and names no call that is not there.
+// The page lists every term that a request needs, and names only routes that exist.
 func TestThePageForProgramsIsTrue(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	a, err := http.Get(w.url + "/llms.txt")
@@ -55,7 +55,7 @@ func TestThePageForProgramsIsTrue(t *testing.T) {
 	}
 }
 
-// A health sum needs it, also of what was listed after the genesis.
+// Computing health needs it, also for assets that were listed after the genesis.
 func TestAssetsSayWhichAreDollarCoins(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	listed, err := w.client.Assets(w.ctx)

@@ -12,9 +12,9 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// needs is what a new cluster lacks for its first loan, in the order in which it can be seen
-// to. Once it has paid somebody only floats are left of it: what else may be missing then has
-// alerts and lines of its own.
+// needs lists what a new cluster lacks for its first loan, in the order in which it can be provided. After the first
+// payout or loan, it lists only what floats and newly listed chains lack, because alerts and status lines cover the
+// rest.
 func (v view) needs() []client.Need {
 	if len(v.keys()) == 0 {
 		return v.needsForKeys()
@@ -67,7 +67,7 @@ func (v view) needsForKeys() (out []client.Need) {
 	return out
 }
 
-// needsFollowers are the members that read nothing of a chain which a vote listed.
+// needsFollowers lists the members that do not follow a chain that a vote has listed.
 func (v view) needsFollowers() (out []client.Need) {
 	if v.Added == nil {
 		return nil
@@ -87,7 +87,7 @@ func (v view) needsFollowers() (out []client.Need) {
 	return out
 }
 
-// needsFloats is what operators promised in the genesis to bring along.
+// needsFloats lists the floats that the genesis requires and the operators have not funded yet.
 func (v view) needsFloats() (out []client.Need) {
 	for _, c := range v.Chains {
 		for _, a := range v.vaults(c.Name) {
@@ -110,7 +110,7 @@ func (v view) needsFloats() (out []client.Need) {
 	return out
 }
 
-// needsVotes is what members stopped, and have to let go on.
+// needsVotes lists the operations that members have stopped, and that need a vote to resume.
 func (v view) needsVotes() (out []client.Need) {
 	stopped := func(pool string, flag ledger.Flag, what, command string) {
 		if pool != "" {

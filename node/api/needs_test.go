@@ -13,8 +13,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// A new cluster says whom, which coins at which address, and which votes it waits for, and
-// falls silent once it can lend.
+// A new cluster lists the members, coins and votes that it is waiting for, until it can lend.
 func TestNewClusterSaysWhatItNeeds(t *testing.T) {
 	w := serve(t, apitest.New(t))
 	st, err := w.client.Status(w.ctx)
@@ -85,7 +84,7 @@ func TestNewClusterSaysWhatItNeeds(t *testing.T) {
 		}
 	}
 	c.Tick(time.Hour + time.Minute)
-	needs("chain", "chain", "price", "price", "price", "deposit") // told an hour ago
+	needs("chain", "chain", "price", "price", "price", "deposit") // reported an hour ago
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}, {Chain: "eth", Rate: 1_000_000_000, Tip: 1_000_000_000}})
 	c.Prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
 	needs("deposit")

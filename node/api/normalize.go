@@ -17,14 +17,14 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Whatever a caller names is put into its one spelling here, before it is rendered,
-// judged or looked up. What cannot be read goes on as it is: who looks it up says so.
+// This file converts a caller's input to its canonical form before it is rendered, checked or looked up. Unreadable
+// input is passed on unchanged, and the handler that uses it reports the error.
 
-// idBytes says how long the ids are that stand third in a path.
+// idBytes has the length of the ID in a path, by the segment that precedes it.
 var idBytes = map[string]int{"accounts": 16, "requests": 32}
 
-// spelled gives the handlers behind it canonical ids, whether they stand in the path
-// or in the query, and bodies that are JSON whatever the caller's library calls them.
+// spelled makes the IDs in the path and the query canonical, and declares every posted body as JSON, whatever content
+// type the caller's library has set.
 func (s *server) spelled(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		plain := strings.TrimRight(r.URL.Path, "/")
@@ -49,18 +49,18 @@ func (s *server) spelled(next http.Handler) http.Handler {
 			r.URL = &url.URL{Path: strings.Join(path, "/"), RawQuery: query.Encode()}
 		}
 		if r.Method == http.MethodPost {
-			r.Header.Set("Content-Type", "application/json") // nothing else is taken
+			r.Header.Set("Content-Type", "application/json") // No other type is accepted.
 			r.Body = unmarked(r.Body)
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// unmarked is a body without the byte-order mark that editors put before it.
+// unmarked removes the byte-order mark that some editors put before a body.
 func unmarked(body io.ReadCloser) io.ReadCloser {
 	const mark = "\ufeff"
 	b := bufio.NewReaderSize(body, 16)
-	if begin, _ := b.Peek(len(mark)); string(begin) == mark { // an error comes again with the rest
+	if begin, _ := b.Peek(len(mark)); string(begin) == mark { // The next read repeats an error.
 		_, _ = b.Discard(len(mark))
 	}
 	return struct {
@@ -69,8 +69,7 @@ func unmarked(body io.ReadCloser) io.ReadCloser {
 	}{b, body}
 }
 
-// ofWallet puts an account's id in the place of the wallet that controls it, where it is
-// the only one.
+// ofWallet replaces a wallet's address by the ID of its account, if it controls exactly one.
 func (s *server) ofWallet(id *string) bool {
 	if _, err := typed.Hex(*id, idBytes["accounts"]); err == nil {
 		return false
@@ -95,7 +94,7 @@ func respell(id *string, n int) bool {
 	return true
 }
 
-// txID is a transaction's id as its chain writes it: Ethereum with 0x, Bitcoin without.
+// txID returns a transaction ID in its chain's form: with 0x on Ethereum, and without on Bitcoin.
 func txID(chain, text string) string {
 	for _, name := range typed.Names(text) {
 		if strings.HasPrefix(name, "0x") == (chain == ledger.Ethereum) {
@@ -105,8 +104,7 @@ func txID(chain, text string) string {
 	return text
 }
 
-// chainIDs are the CAIP-2 ids on which coins are paid, and signing those whose wallets
-// may sign besides.
+// chainIDs returns the CAIP-2 IDs of the chains on which payouts are made, and of all chains whose wallets may sign.
 func (v view) chainIDs() (paying, signing []string) {
 	for _, c := range v.Chains {
 		paying = append(paying, c.CAIP2)
@@ -114,8 +112,8 @@ func (v view) chainIDs() (paying, signing []string) {
 	return paying, append(slices.Clone(paying), v.Wallets...)
 }
 
-// payee reads an address that coins go to, in the pool's asset where one is named.
-// units are what is to be sent, "" where nobody says.
+// payee reads a recipient's address, and checks it against the pool's asset if a pool is named. units is the amount to
+// send, or "" if it is unknown.
 func (v view) payee(text, pool, units string) (address.CAIP10, error) {
 	a, known := v.Asset(pool)
 	chains, _ := v.chainIDs()
@@ -132,14 +130,14 @@ func (v view) payee(text, pool, units string) (address.CAIP10, error) {
 	return p.CAIP10, err
 }
 
-// unknownTo says why an asset cannot be paid to an account that its chain has.
+// unknownTo explains why an asset cannot be paid to an address that is valid on its chain.
 func unknownTo(a ledger.AssetParam, to address.CAIP10) error {
 	return fmt.Errorf("%s: the %s ledger does not accept 64-digit account identifiers, which work only for ICP. Use the principal that your wallet shows, with its subaccount if it has one",
 		to.Address, a.Symbol)
 }
 
-// baseUnits reads an amount of the API: digits alone, so that nobody sends a million
-// times what he means.
+// baseUnits reads an amount of the API. It accepts only digits or "max", so that nobody sends a million times the
+// intended amount.
 func baseUnits(text string) (string, bool) {
 	s := typed.Clean(text)
 	if typed.IsMax(s) {
@@ -154,16 +152,14 @@ func baseUnits(text string) (string, bool) {
 	return s, true
 }
 
-// requestText is a text as it was rendered: forms and files give it Windows line ends,
-// or one more at its end.
+// requestText removes the Windows line endings and surrounding white space that forms and files add to a message.
 func requestText(text string) string {
 	return strings.Trim(strings.ReplaceAll(text, "\r\n", "\n"), " \t\n\ufeff")
 }
 
-// asSigned reads a request, once for all that is said of it. Where its text was only posted
-// with other line ends, the Intent has the one that the Signer signed; what was signed with
-// them stays, and is malformed. The signatures are written for the addresses that the text
-// names.
+// asSigned parses a request once for all later checks. If the line endings were changed after signing, the returned
+// Intent has the text that was signed. A text that was signed with wrong line endings stays as it is, and is malformed.
+// The signatures are converted to the form for the addresses that the text names.
 func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) {
 	text := requestText(in.Text)
 	q, err := v.Read(text)
@@ -190,8 +186,7 @@ func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) 
 	return in, ledger.Request{ID: ledger.RequestID(in.Text)}, err
 }
 
-// badSignature says which of a request's signatures does not hold, and why as far as
-// it shows.
+// badSignature says which of a request's signatures is invalid, and why if that can be determined.
 func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 	uncertified := "" // the cause if no other is found, because verifying a certificate again costs too much
 	cause := func(by address.CAIP10, scheme, signature string, x address.Extras) string {
@@ -228,7 +223,7 @@ func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 	return uncertified
 }
 
-// signed is a submission's signature in the spelling of its scheme.
+// signed converts a submission's signature to the canonical form of its scheme.
 func signed(s client.Signed) (client.Signed, address.Extras, error) {
 	s.Scheme = typed.Scheme(s.Scheme)
 	s.Signature = typed.Signature(s.Scheme, s.Signature)

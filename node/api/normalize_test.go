@@ -16,8 +16,7 @@ import (
 
 const segwit = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 
-// Whatever the spelling, one text is rendered, and it is the one that the client
-// renders for the canonical one.
+// Every spelling renders the same message, which is the one that the client renders for the canonical spelling.
 func TestRenderTakesEverySpelling(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -61,14 +60,14 @@ func TestRenderTakesEverySpelling(t *testing.T) {
 	if text, _ := long["text"].(string); len(text) < 400 || len(text) > 500 || !strings.Contains(fmt.Sprint(open["notice"]), "500 bytes") {
 		t.Errorf("a text of %d bytes, and the notice %v", len(text), open["notice"])
 	}
-	// MetaMask names its accounts in small letters.
+	// MetaMask reports its accounts in lowercase.
 	status, _, body := w.post("/v1/requests/render", client.RenderRequest{Action: "Open account", Signer: strings.ToLower(eth.String())})
 	if text, _ := body["text"].(string); status != 200 || !strings.Contains(text, "Signer: "+eth.String()+"\n") {
 		t.Errorf("signer in small letters: %d %v", status, body)
 	}
 }
 
-// Nothing is rendered that the ledger refuses for where it pays to.
+// No message is rendered whose recipient the ledger would reject.
 func TestRenderRefusesWhatTheLedgerWould(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -127,8 +126,7 @@ func TestRenderRefusesWhatTheLedgerWould(t *testing.T) {
 	}
 }
 
-// A right signature is taken however the wallet or a mail wrote it, and one that is
-// wrong says what is wrong with it.
+// A valid signature is accepted in any form that a wallet or an email gives it, and an invalid one is explained.
 func TestSignaturesArePostedAsWalletsGiveThem(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.borrower()
@@ -208,7 +206,7 @@ func TestSignaturesArePostedAsWalletsGiveThem(t *testing.T) {
 	}
 }
 
-// Ids are found in whatever spelling they were kept.
+// IDs are found in any spelling.
 func TestLookupsTakeEverySpelling(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -308,7 +306,7 @@ func TestALinkedWalletFindsItsAccount(t *testing.T) {
 	}
 }
 
-// Where nobody has lent anything, nothing is on its way out.
+// Without any supply, no payout is in progress.
 func TestBorrowingFromAnEmptyPool(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	a, err := w.client.Open(w.ctx, w.wallet.SignerBTC())

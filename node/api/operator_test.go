@@ -10,9 +10,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// Every loopback name that the listener may be configured to is answered, names that the
-// operator lists too, and who scrapes has a token for that alone. Seen failing with three
-// literal spellings ("127.0.0.2:7171 with token-1: 403, want 200").
+// The listener answers under every loopback name and every name that the operator lists. A metrics scraper has a token
+// that is valid only for that purpose.
 func TestOperatorsListenerNamesAndScraper(t *testing.T) {
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "coffer_up 1\n") })
 	h := api.NewOperator(apitest.NewWithKeys(t), api.Config{}, api.Operator{
@@ -36,7 +35,7 @@ func TestOperatorsListenerNamesAndScraper(t *testing.T) {
 			t.Errorf("%s of %s with %s: %d, want %d", x.path, x.host, x.token, w.Code, x.want)
 		}
 	}
-	// No token of a scraper: an empty one opens nothing.
+	// Without a scraper's token, an empty token grants no access.
 	h = api.NewOperator(apitest.New(t), api.Config{}, api.Operator{Token: "token-1", Metrics: metrics})
 	r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
 	r.Host = "localhost"

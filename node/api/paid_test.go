@@ -16,7 +16,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// A loan is "active" until it is repaid: whoever waits for its coins reads paid.
+// A loan is "active" until it is repaid, so a client that waits for the coins reads paid.
 func TestPaidIsSaidWhereverAPayoutIs(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -60,7 +60,7 @@ func withSOL(g *ledger.Genesis) {
 	g.Pools = slices.Insert(g.Pools, 1, pool)
 }
 
-// On Solana the payee has his coins a minute before the books close: that is when clients see it.
+// On Solana the payee has the coins a minute before the ledger closes the payout, and clients see it at that time.
 func TestPaidOnSolanaAsSoonAsItIsSeen(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t, withSOL))
 	id := w.borrower()

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 )
 
-// Bounds of an answer: a day of minutes fits, and two months of hours.
+// Limits of a response, which fit a day of minutes or two months of hours.
 const (
 	maxPoints = 1500
 	maxStep   = 720 * time.Hour

@@ -17,9 +17,8 @@ import (
 	"github.com/coffer-network/coffer/node/released"
 )
 
-// What programs ask over HTTP, and read in answers, stays. The documents lack the
-// codes, the columns of the history and most words that programs compare: those are
-// taken from where they are made.
+// The HTTP API stays compatible with every release. The OpenAPI documents lack the codes, the history's columns and
+// most values that programs compare, so these are taken from the source.
 func TestReleased(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compares tables, a minute under the race detector")

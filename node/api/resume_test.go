@@ -18,8 +18,8 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 )
 
-// source reads a stream as a browser's EventSource does: the id of the last frame is
-// what it comes back with, and a field's value may begin with one blank.
+// source reads a stream like a browser's EventSource: it reconnects with the ID of the last frame, and a field's value
+// may begin with one space.
 type source struct {
 	last string
 	stop func()
@@ -73,8 +73,8 @@ func (w *world) moves() {
 	w.Prices(map[string]uint64{"btc": 51_000})
 }
 
-// A quiet stream ends with its node. What happens before the reader is at another one
-// is told there: the beat said through where everything was sent.
+// An idle stream ends when its node stops. The next node sends the events since then, because the last beat gave the
+// log index up to which the stream was complete.
 func TestAQuietStreamLosesNothingBetweenNodes(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	other := w.Cluster.Replica()
@@ -101,8 +101,8 @@ func TestAQuietStreamLosesNothingBetweenNodes(t *testing.T) {
 	}
 }
 
-// The first beat of a stream that catches up leaves before what it missed: its id is
-// where the stream stands, not where the node does.
+// A stream that catches up sends its first beat before the missed events, so the beat's ID is the stream's position and
+// not the node's.
 func TestTheFirstBeatPromisesNothing(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	w.moves()
@@ -112,7 +112,7 @@ func TestTheFirstBeatPromisesNothing(t *testing.T) {
 	}
 }
 
-// What one node has forgotten another may know: a reset's id is from before the gap.
+// Another node may have the events that one has deleted, so the ID of a reset is from before the gap.
 func TestAResetLeavesTheWayToAnotherNodeOpen(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	young := history.Open(history.Config{Cluster: w.View().Cluster})
@@ -139,7 +139,7 @@ func TestAResetLeavesTheWayToAnotherNodeOpen(t *testing.T) {
 	}
 }
 
-// The Go client goes on likewise, and still hands out every beat.
+// The Go client resumes in the same way, and still delivers every beat.
 func TestWatchGoesOnFromAQuietNode(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	other := w.Cluster.Replica()
@@ -178,7 +178,7 @@ func TestWatchGoesOnFromAQuietNode(t *testing.T) {
 	}
 }
 
-// oneFrame ends the stream behind its first frame.
+// oneFrame ends the stream after its first frame.
 type oneFrame struct {
 	http.ResponseWriter
 	stop func()

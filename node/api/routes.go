@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-// The classes of limit. docs/api.md lists them for clients.
+// These are the classes of routes, with their limits. docs/api.md lists them for clients.
 var (
 	// probes must be answered while other calls of their address wait. Their rate is limited separately.
 	classProbe = &admission.Class{Name: "probes", Unmetered: true}
@@ -26,12 +26,12 @@ var (
 	classExport = &admission.Class{
 		Name: "exports", PerCaller: 4, Total: 32, Queues: true, Lasts: 10 * time.Minute, Heavy: true, WriteWait: 30 * time.Second,
 	}
-	// books may each take as much memory as the state. A guardian waits ten minutes for them. They
-	// are not heavy, because their encoding cannot yield and would hold up every scan.
+	// Ledger downloads may each take as much memory as the state. A guardian waits ten minutes for one. They are not
+	// heavy, because their encoding cannot yield and would hold up every scan.
 	classBooks = &admission.Class{
 		Name: "snapshot downloads", PerCaller: 1, Total: 2, Queues: true, Lasts: 10 * time.Minute, WriteWait: 10 * time.Second,
 	}
-	// long polls are no routes: any read takes such a place as well while it waits for a LogIndex or a request.
+	// Long polls are not routes. Any read also counts as one while it waits for a log index or a request.
 	classLongPoll = &admission.Class{Name: "long polls", PerCaller: 32, Total: 256}
 )
 

@@ -21,8 +21,7 @@ import (
 
 var writeSDK = flag.Bool("sdk", false, "write sdk/openapi.json and sdk/src/codes.json anew; then run npm run types in sdk/")
 
-// TestSDKKnowsTheAPI: the TypeScript SDK is made from the document that nodes serve and from
-// the words that they have for codes.
+// The TypeScript SDK is generated from the document that nodes serve, and from their descriptions of the codes.
 func TestSDKKnowsTheAPI(t *testing.T) {
 	w := httptest.NewRecorder()
 	api.New(apitest.New(t), api.Config{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/openapi.json", nil))

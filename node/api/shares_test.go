@@ -61,7 +61,7 @@ func readSlowly(t *testing.T, h http.Handler, from, path string, headers ...stri
 	return <-status
 }
 
-// Guardians depend on the books.
+// Guardians depend on ledger downloads.
 func TestOneAddressDoesNotHoldAllPlacesForTheBooks(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	c.FoldRoot()

@@ -13,16 +13,15 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// describe completes the document that the library derived from the types: with the
-// words that fields may hold, with meanings and units, and with all that an answer may
-// be. Only what is served changes. Bodies are judged by what was registered before, since
-// the handlers name the refusal better than a schema does.
+// describe completes the document that the library derived from the types. It adds enums, descriptions, units and all
+// possible responses. Only the served document changes. Bodies are still validated against the registered schemas,
+// because the handlers explain a rejection better than a schema does.
 func describe(api huma.API, security ...map[string][]string) {
 	d := api.OpenAPI()
 	d.Info.Description = about
 	d.Info.License = &huma.License{Name: "Apache 2.0", URL: "https://www.apache.org/licenses/LICENSE-2.0"}
 	d.Servers = []*huma.Server{{URL: "/", Description: "The node that serves this document. Every node of a cluster offers the same API."}}
-	d.Security = append([]map[string][]string{}, security...) // none is said by an empty list
+	d.Security = append([]map[string][]string{}, security...) // An empty list means that no authentication is needed.
 	types := map[string]*huma.Schema{}
 	for name, s := range d.Components.Schemas.Map() {
 		types[name] = explained(name, s)
@@ -54,7 +53,7 @@ Errors are problem documents (RFC 9457) with a stable code.
 The API needs no key. Each IP address has rate limits, which the headers RateLimit-Limit, RateLimit-Remaining and
 RateLimit-Reset report.`
 
-// documented are the types as they are served.
+// documented is a registry that returns the schemas as they are served.
 type documented struct {
 	huma.Registry
 	types map[string]*huma.Schema
@@ -64,7 +63,7 @@ func (d documented) Map() map[string]*huma.Schema { return d.types }
 
 func (d documented) MarshalJSON() ([]byte, error) { return json.Marshal(d.types) }
 
-// explained is a copy of a type with what its fields lack.
+// explained returns a copy of a schema with the missing descriptions and enums of its fields.
 func explained(name string, s *huma.Schema) *huma.Schema {
 	out := *s
 	out.Properties = map[string]*huma.Schema{}
@@ -85,7 +84,7 @@ func explained(name string, s *huma.Schema) *huma.Schema {
 					of.Enum = append(of.Enum, w)
 				}
 			}
-			x.Nullable = x.Nullable && x.Type != huma.TypeArray // none is ever sent as null
+			x.Nullable = x.Nullable && x.Type != huma.TypeArray // An array is never sent as null.
 		}
 		switch name + "." + field {
 		case "Pool.price", "PoolDetail.price", "Asset.price":
@@ -101,8 +100,8 @@ func explained(name string, s *huma.Schema) *huma.Schema {
 	return &out
 }
 
-// orNull says of a named type what the library has no word for, so that the document of
-// OpenAPI 3.0 that is made of this one says it too.
+// orNull marks a reference to a named type as nullable, which the library cannot express. The OpenAPI 3.0 document that
+// is derived from this one then says so too.
 func orNull(s huma.Schema) huma.Schema {
 	return huma.Schema{OneOf: []*huma.Schema{&s, {Type: huma.TypeObject, Nullable: true, Enum: []any{nil}}}, Description: "The current price, or null before the first price round."}
 }
@@ -114,7 +113,7 @@ func meaning(name, field string) string {
 	return meanings[field]
 }
 
-// answers completes an operation.
+// answers completes the responses of an operation.
 func answers(path string, op *huma.Operation) {
 	for _, p := range op.Parameters {
 		if p.Description == "" {
@@ -125,8 +124,8 @@ func answers(path string, op *huma.Operation) {
 	if refused == nil {
 		return
 	}
-	if op.Method == http.MethodGet && path != "/v1/pools/{id}" { // where a payee may be refused
-		delete(op.Responses, "422") // the library's word for what is answered as 400
+	if op.Method == http.MethodGet && path != "/v1/pools/{id}" { // That route can reject a payee.
+		delete(op.Responses, "422") // The API answers 400 where the library declares 422.
 	}
 	for _, status := range []int{http.StatusBadRequest, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
 		x := *refused
@@ -152,7 +151,7 @@ func number(what string) *huma.Param {
 
 func seconds(what string) *huma.Param { return number("The number of seconds " + what) }
 
-// actions are those of request texts.
+// actions are the actions that a request can name.
 var actions = []string{
 	address.ActionOpenAccount, address.ActionBorrow, address.ActionWithdraw, address.ActionRepayFromSupply, address.ActionLiquidate,
 	address.ActionClaim, address.ActionCoverDeficit, address.ActionOpenLoan, address.ActionCancelOutflow, address.ActionLinkWallet,
@@ -163,8 +162,7 @@ var actions = []string{
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}
 
-// vocabulary are the words of fields whose Go type is a plain string, from the tables that
-// write them.
+// vocabulary has the values of fields whose Go type is a plain string, from the tables that produce them.
 var vocabulary = func() map[string][]string {
 	var codes, payouts, kinds, attempts, loans []string
 	for c := range advice {

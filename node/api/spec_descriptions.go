@@ -1,7 +1,7 @@
 package api
 
-// meanings say what a field is where its own type does not: by its name, which means the
-// same everywhere, or by type and name where it does not. With units.
+// meanings has the descriptions and units of fields that have none in their type. The key is the field's name if that
+// means the same everywhere, and otherwise the type and the name.
 var meanings = map[string]string{
 	"account":               "The account ID: 32 hex digits.",
 	"accounts":              "The accounts on this page.",

@@ -23,7 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// spec is the served document, as far as it binds answers.
+// spec is the part of the served document that constrains responses.
 type spec struct {
 	Paths map[string]map[string]struct {
 		Parameters []struct{ Name, Description string }
@@ -57,7 +57,7 @@ func readSpec(t *testing.T, h http.Handler) *spec {
 	return d
 }
 
-// differs says where a value is not what the schema says; "": nowhere.
+// differs says where a value violates the schema, or returns "".
 func (d *spec) differs(s jsonSchema, v any, at string) string {
 	if ref, ok := strings.CutPrefix(s.Ref, "#/components/schemas/"); ok {
 		return d.differs(d.Components.Schemas[ref], v, at)
@@ -182,7 +182,7 @@ func (r *answerRecorder) Write(b []byte) (int, error) {
 
 var documents = flag.String("documents", "", "folder to write the served documents to, for a linter")
 
-// A builder finds each word and unit where his generator looks for them.
+// Every enum and unit is where a code generator looks for it.
 func TestTheDocumentIsComplete(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	for name, h := range map[string]http.Handler{"public": api.New(c, api.Config{}), "operator": api.NewOperator(c, api.Config{}, api.Operator{})} {
@@ -226,8 +226,7 @@ func TestTheDocumentIsComplete(t *testing.T) {
 	}
 }
 
-// The grammar's own table of actions is its own: the constants beside it are what can be
-// compared.
+// The grammar's table of actions is unexported, so the test compares the constants next to it.
 func TestTheDocumentListsAllActions(t *testing.T) {
 	f, err := parser.ParseFile(token.NewFileSet(), "../../ledger/address/text.go", nil, 0)
 	if err != nil {
@@ -254,7 +253,7 @@ func TestTheDocumentListsAllActions(t *testing.T) {
 	}
 }
 
-// What wallets may sign by stands where a client looks first, and follows votes.
+// /v1/cluster lists the accepted signature schemes, and reflects votes.
 func TestTheClusterSaysWhichSchemesItTakes(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	for _, on := range []bool{false, true} {

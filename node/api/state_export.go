@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// books are the whole state under the last root, for guardians.
+// books serves the whole ledger as of the last state root, for guardians.
 func (s *server) books(api huma.API) {
 	huma.Register(api, huma.Operation{
 		OperationID: "get-books", Method: http.MethodGet, Path: "/v1/books", Summary: "Download the latest certified state snapshot", Errors: []int{404, 503},
@@ -33,7 +33,7 @@ func (s *server) books(api huma.API) {
 			w.Header().Set("Content-Type", "application/octet-stream")
 			out := bufio.NewWriterSize(w, 1<<20)
 			if err := ledger.WriteBooks(out, books, c); err == nil {
-				_ = out.Flush() // the reader has gone, and finds that its books have no end
+				_ = out.Flush() // A reader that gets a truncated download notices that its end is missing.
 			}
 		}}, nil
 	})

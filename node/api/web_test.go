@@ -11,8 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
-// The app stands beside the API and takes no path from it: whoever mistypes one still
-// learns so from a problem document.
+// The app takes no path from the API, so a mistyped API path still gets a problem document.
 func TestTheAppTakesNoPathFromTheAPI(t *testing.T) {
 	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "the app") })
 	h := api.New(apitest.New(t), api.Config{Web: map[string]http.Handler{"GET /{$}": page, "GET /_/app.js": page}})

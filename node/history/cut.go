@@ -10,12 +10,12 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Cut forgets what was told of LogIndex from and above: this node ran a program with an
-// error then, and a replay gives other results. They are told anew.
+// Cut deletes the records from the log index from on. It is called when a replay gives other results than a faulty
+// release did on this node, and the replay then supplies the records again.
 //
-// It is the one call that waits for the disk: cut behind the ledger's back, wrong records
-// would outlive a crash, and no later replay would differ any more. Where the disk refuses,
-// all history before goes too: none is better than a wrong one.
+// It is the only call that waits for the disk. Otherwise wrong records could survive a crash, and no later replay would
+// detect a difference. If the disk fails, the earlier history is deleted too, because no history is better than a wrong
+// one.
 func (s *Store) Cut(from uint64) {
 	s.files.Lock()
 	s.mu.Lock()
@@ -50,8 +50,7 @@ func (s *Store) Cut(from uint64) {
 	}
 }
 
-// cutFiles leaves the segments with what is below from. The last one that stays is open
-// for more, as after a start.
+// cutFiles truncates the segments to the records below from. The last remaining segment is opened for appending.
 func (s *Store) cutFiles(from uint64) error {
 	for n := len(s.segs); n > 0; n = len(s.segs) {
 		g := s.segs[n-1]
@@ -75,7 +74,7 @@ func (s *Store) cutFiles(from uint64) error {
 	return nil
 }
 
-// startOf is the offset of the first record at or above a LogIndex, which the segment has.
+// startOf returns the offset of the first record at or above a log index. The segment must have one.
 func (s *segment) startOf(height uint64) (int64, error) {
 	at := s.walkFrom(height - 1)
 	for {
@@ -87,7 +86,7 @@ func (s *segment) startOf(height uint64) (int64, error) {
 	}
 }
 
-// cut ends the segment at an offset and opens it as the newest.
+// cut truncates the segment at an offset and reopens it as the newest.
 func (s *segment) cut(size int64, cluster ledger.Hash) (*segment, error) {
 	if err := errors.Join(s.f.Truncate(size), s.f.Sync(), s.close()); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// righted is what a right program makes of a command that rec was wrong about.
+// righted is the correct result of a command for which rec has a wrong one.
 func righted(h uint64) Record {
 	r := rec(h)
 	r.Code, r.Entries = ledger.NotAllowed, nil
@@ -17,14 +17,12 @@ func righted(h uint64) Record {
 	return r
 }
 
-// Whatever a node remembers of a history that its log no longer gives is gone from the
-// first height that differs, and stays gone; the rest is as it was. Seen failing without
-// the mark ("gives 400 records"), without the index gone ("by its request") and with the
-// old length of the segment left.
+// Cut permanently removes all records from the first height that differs, and keeps the rest. The test fails if Cut
+// leaves the old mark, the old index or the old length of the segment.
 func TestCut(t *testing.T) {
 	for name, x := range map[string]struct {
 		from    uint64
-		restart bool // the wrong records are of an earlier life
+		restart bool // The wrong records are from before a restart.
 	}{
 		"in memory":               {895, false},
 		"in the newest segment":   {880, true},
@@ -95,7 +93,7 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// A disk that refuses the cut leaves no wrong record behind.
+// A disk failure during the cut leaves no wrong record behind.
 func TestCut_DiskRefuses(t *testing.T) {
 	dir := t.TempDir()
 	s := Open(small(dir, 1000))

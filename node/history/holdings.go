@@ -46,7 +46,7 @@ func NewRecorder(base *ledger.State) *Recorder {
 	return &Recorder{base: base, millis: base.Millis, changed: map[ledger.AccountID]map[string]Holding{}}
 }
 
-// Record is the record of the next command, which came to r and left the state s.
+// Record returns the record of the next command, which had the result r and left the state s.
 func (w *Recorder) Record(s *ledger.State, r ledger.Result) Record {
 	rec := Of(s, r)
 	rec.Markets, w.millis = MarketsOf(s, w.millis), s.Millis

@@ -1,9 +1,9 @@
 package history
 
-// MinMiB is the least that Keep takes: one segment that is written, and one to read.
+// MinMiB is the smallest size for Keep: one segment that is being written, and one full segment.
 const MinMiB = 2 * SegmentBytes >> 20
 
-// Keep has about so many MiB kept, in place of MaxSegments files. What is too much goes when
+// Keep limits the history to about the given number of MiB, instead of MaxSegments files. Any excess is deleted when
 // the next segment begins.
 func (c Config) Keep(mib int) Config {
 	c.segmentBytes, c.segments = SegmentBytes, max(mib, MinMiB)/(SegmentBytes>>20)

@@ -10,18 +10,18 @@ import (
 const (
 	minute = 60_000 // ms of ledger time
 	hour   = 60 * minute
-	// minutesKept are those of the last day, in memory alone: on the disk they would push
-	// out what people ask for by name.
+	// minutesKept covers the last day. These samples stay in memory, because on disk they would displace the records
+	// that users look up.
 	minutesKept = 24 * 60
 )
 
-// marketsKey is that of the records that carry Markets.
+// marketsKey is the index key of the records that carry Markets.
 const marketsKey = Key("m/")
 
-// Market is what a pool was like at a record's time.
+// Market is a sample of a pool at a record's time.
 type Market struct {
 	Pool        string `cbor:"1,keyasint"`
-	SupplyAPY   string `cbor:"2,keyasint"` // RAY, as the others but Low and High
+	SupplyAPY   string `cbor:"2,keyasint"` // RAY, like all fields except Low and High
 	BorrowAPY   string `cbor:"3,keyasint"`
 	SupplyIndex string `cbor:"4,keyasint"`
 	BorrowIndex string `cbor:"5,keyasint"`
@@ -30,8 +30,8 @@ type Market struct {
 	High        string `cbor:"8,keyasint,omitempty"`
 }
 
-// MarketsOf are all pools where a command began a minute of ledger time, which stood at
-// before, and none elsewhere.
+// MarketsOf samples all pools if a command has moved the ledger time from before into a new minute. Otherwise it
+// returns nil.
 func MarketsOf(s *ledger.State, before uint64) (out []Market) {
 	if s.Millis/minute == before/minute {
 		return nil
@@ -53,8 +53,8 @@ func MarketsOf(s *ledger.State, before uint64) (out []Market) {
 	return out
 }
 
-// noteMarkets keeps each minute in memory, and of each hour the first on the disk. A replay
-// after a restart tells minutes that were lost with the process. Called with mu held.
+// noteMarkets keeps each minute's sample in memory, and each hour's first sample on disk. The replay after a restart
+// restores the samples in memory. The caller holds mu.
 func (s *Store) noteMarkets(r Record) Record {
 	if len(r.Markets) == 0 {
 		return r
@@ -71,8 +71,8 @@ func (s *Store) noteMarkets(r Record) Record {
 	return r
 }
 
-// Markets are the records that carry Markets of a time or later, ascending: the first in
-// each step. Both are ms of ledger time.
+// Markets returns the first record with Markets in each step from a time on, oldest first. The time and the step are in
+// milliseconds of ledger time.
 func (s *Store) Markets(from, step uint64) ([]Record, error) {
 	s.mu.Lock()
 	all := slices.Clone(s.minutes)

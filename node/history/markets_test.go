@@ -6,8 +6,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Minutes last as long as the process, and a replay brings them back; hours lie on the disk.
-// Neither takes a place in what is told of commands without effect.
+// Minute samples are kept in memory and restored by a replay, and hourly samples are on disk. Neither makes a command
+// without effect appear in the event records.
 func TestMinutesAndHours(t *testing.T) {
 	cfg := Config{Dir: t.TempDir(), Cluster: ledger.Hash{1}}
 	var log []Record

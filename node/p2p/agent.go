@@ -9,15 +9,14 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 )
 
-// agents is what peers say of the program they run: libp2p asks each on every new
-// connection. It is forgotten with the connection, for behind the next one another
-// program may answer.
+// agents holds the agent strings of peers, which libp2p requests on every new connection. An entry is deleted with its
+// connection, because the peer may run another release when it reconnects.
 type agents struct {
 	mu   sync.Mutex
 	said map[string]string // by connection
 }
 
-// hearAgents notes what new connections say until the host ends.
+// hearAgents records the agent strings of new connections until the host is closed.
 func (h *Host) hearAgents() error {
 	h.agents.said = map[string]string{}
 	sub, err := h.host.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted), eventbus.Name("coffer/agents"), eventbus.BufSize(4*MaxPeers))
@@ -57,8 +56,8 @@ func (h *Host) forgetAgent(c network.Conn) {
 	delete(h.agents.said, c.ID())
 }
 
-// Agent returns what a peer says of its program. False: it is not connected, or one
-// of its connections has not said it yet or says another thing.
+// Agent returns a peer's agent string. It returns false if the peer is not connected, or if one of its connections has
+// reported none yet or a different one.
 func (h *Host) Agent(id ID) (string, bool) {
 	pid, err := PeerID(id)
 	if err != nil {

@@ -2,7 +2,7 @@ package p2p
 
 import "testing"
 
-// What a peer says of its program is forgotten with the connection.
+// A peer's agent string is forgotten when its connection closes.
 func TestAgentOfAConnection(t *testing.T) {
 	a := newTestHost(t, "agent a", silenceReset)
 	start := func(agent string) *Host {

@@ -24,12 +24,10 @@ import (
 	"github.com/multiformats/go-multistream"
 )
 
-// base is a libp2p host of TCP, Noise, yamux and identify, and nothing else.
-//
-// Why not libp2p.New: whatever its options say, it brings QUIC, WebRTC, relays
-// and UPnP into the program that holds KeyShares.
+// base is a libp2p host with only TCP, Noise, yamux and identify. Regardless of its options, libp2p.New would link
+// QUIC, WebRTC, relays and UPnP into the program that holds key shares.
 type base struct {
-	*blankhost.BlankHost // it heeds no limits: open and accept do
+	*blankhost.BlankHost // It enforces no limits, so open and accept do.
 	swarm                *swarm.Swarm
 	ids                  identify.IDService
 }
@@ -73,7 +71,7 @@ func newBase(key crypto.PrivKey, gater connmgr.ConnectionGater, resources networ
 	if b.BlankHost == nil {
 		return nil, errors.New("no libp2p host")
 	}
-	// Peers dial the addresses that their lists name, not what we say of ourselves.
+	// Peers dial the addresses in their own lists, not those that this host advertises.
 	if b.ids, err = identify.NewIDService(b, identify.UserAgent(agent), identify.DisableSignedPeerRecord()); err != nil {
 		return nil, err
 	}
@@ -81,12 +79,12 @@ func newBase(key crypto.PrivKey, gater connmgr.ConnectionGater, resources networ
 	return b, nil
 }
 
-// Close ends identify before the connections that it speaks over.
+// Close stops identify before it closes the connections that identify uses.
 func (b *base) Close() error {
 	return errors.Join(b.ids.Close(), b.swarm.Close(), b.Peerstore().Close(), b.swarm.ResourceManager().Close())
 }
 
-// accept hears which protocol a peer's new stream is for.
+// accept negotiates the protocol of an incoming stream and runs its handler.
 func (b *base) accept(s network.Stream) {
 	_ = s.SetDeadline(time.Now().Add(openTimeout))
 	id, handle, err := b.Mux().Negotiate(s)
@@ -102,7 +100,8 @@ func (b *base) accept(s network.Stream) {
 	_ = handle(id, s)
 }
 
-// open opens a stream to a connected peer. Every node of every release speaks our protocols, so nothing is asked.
+// open opens a stream to a connected peer. It does not wait for the negotiation, because every release supports all of
+// our protocols.
 func (b *base) open(ctx context.Context, p peer.ID, id protocol.ID) (network.Stream, error) {
 	s, err := b.swarm.NewStream(network.WithNoDial(ctx, "the link dials"), p)
 	if err != nil {
@@ -124,7 +123,7 @@ type lazyStream struct {
 func (s lazyStream) Read(b []byte) (int, error)  { return s.named.Read(b) }
 func (s lazyStream) Write(b []byte) (int, error) { return s.named.Write(b) }
 
-// Close hears the peer's answer to the name out, if it comes in time.
+// Close waits a limited time for the peer's answer to the protocol negotiation.
 func (s lazyStream) Close() error {
 	_ = s.SetReadDeadline(time.Now().Add(openTimeout))
 	return s.named.Close()

@@ -11,7 +11,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-// BIP340 makes Bitcoin's Schnorr signatures: R's x, then s.
+// BIP340 makes Bitcoin's Schnorr signatures, which consist of the x coordinate of R followed by s.
 var BIP340 Scheme = bip340{}
 
 type (
@@ -118,7 +118,7 @@ func (bip340) Nonces(j Job, me int, share, seed [32]byte, session []byte) (*Nonc
 type bipSession struct {
 	Job
 	key         point // with an even y
-	keyOdd      bool  // it had none
+	keyOdd      bool  // The key was negated to get an even y.
 	tweak       scalar
 	commitments [][2]point
 	nonce       point // R, with an even y
@@ -165,7 +165,7 @@ func (bip340) Begin(j Job, commitments []Commitment) (Session, error) {
 	return s, s.open(sums)
 }
 
-// open derives what all signers must hash alike from the sums of their commitments.
+// open derives the values that all signers must compute identically from the sums of their commitments.
 func (s *bipSession) open(sums [2]point) error {
 	var positions []uint32
 	for _, x := range s.Signers {
@@ -203,8 +203,8 @@ func (s *bipSession) open(sums [2]point) error {
 	return nil
 }
 
-// weight is what signer i's share counts with: the challenge, his place among the signers, and
-// the sign of the key.
+// weight returns the factor of signer i's share, which combines the challenge, the Lagrange coefficient and the sign of
+// the key.
 func (s *bipSession) weight(i int) scalar {
 	num, den := *new(scalar).SetInt(1), *new(scalar).SetInt(1)
 	var mine scalar
@@ -244,7 +244,7 @@ func (s *bipSession) Part(me int, share [32]byte, n *Nonces) (part [32]byte, err
 	}
 	weight := s.weight(me)
 	part = d.Add(x.Mul(&weight)).Bytes()
-	// A part that a fault of the machine made wrong could give the share away.
+	// A partial signature that a hardware fault has corrupted could reveal the share.
 	if err := s.Check(me, part); err != nil {
 		return [32]byte{}, fmt.Errorf("own part: %w", err)
 	}

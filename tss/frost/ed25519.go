@@ -21,7 +21,7 @@ const edPoint = 32
 
 func (edwards) CommitmentSize() int { return 2 * edPoint }
 
-// reduced is RFC 9591's hash to a scalar under a name.
+// reduced is RFC 9591's hash to a scalar, with a domain label.
 func reduced(name string, parts ...[]byte) *edwards25519.Scalar {
 	s, err := new(edwards25519.Scalar).SetUniformBytes(hashed(name, parts...))
 	if err != nil {
@@ -65,8 +65,8 @@ var below = func() *edwards25519.Scalar {
 	return one.Negate(one)
 }()
 
-// edParse reads an element of the group of prime order: l - 1 times it is its negative, there alone.
-// Of such an element the y must be below the field's prime; its sign has no second form.
+// edParse decodes an element of the prime-order subgroup. Only for such an element is l - 1 times it equal to its
+// negative. Its y must be below the field's prime, and its sign has only one encoding.
 func edParse(b []byte) (*edwards25519.Point, error) {
 	p, err := new(edwards25519.Point).SetBytes(b)
 	if err != nil {
@@ -184,7 +184,7 @@ func (edwards) Begin(j Job, commitments []Commitment) (Session, error) {
 	return s, nil
 }
 
-// weight is what signer i's share counts with: the challenge and his place among the signers.
+// weight returns the factor of signer i's share, which combines the challenge and the Lagrange coefficient.
 func (s *edSession) weight(i int) (*edwards25519.Scalar, error) {
 	mine, err := edScalar(s.Signers[i].X)
 	if err != nil {

@@ -13,65 +13,65 @@ import (
 	"fmt"
 )
 
-// Signer is one of those who sign.
+// Signer is a participant in a signature.
 type Signer struct {
 	Position uint32   // among all holders of the key, from 0
-	X        [32]byte // of his share on the polynomial, big-endian
-	Pub      []byte   // his share's public key, compressed
+	X        [32]byte // the share's x coordinate on the polynomial, big-endian
+	Pub      []byte   // the share's public key, compressed
 }
 
-// Job is one signature to be made. Its public keys are of shares that were accepted.
+// Job describes one signature. The caller must have validated its public keys.
 type Job struct {
-	Pub     []byte   // the key's, compressed
+	Pub     []byte   // the public key, compressed
 	Tweak   [32]byte // big-endian; the signature is of Pub + Tweak·G
 	Message []byte
-	Signers []Signer // in the order in which commitments and parts are given; as many as the key asks for
+	Signers []Signer // as many as the threshold, in the order of the commitments and parts
 }
 
 // Scheme is a curve with its standard. Scalars are big-endian.
 type Scheme interface {
-	// Nonces makes a pair for signer me, and its commitment for the others. The seed is 32
-	// fresh random bytes; what it is mixed with helps where they are not.
+	// Nonces generates a pair of nonces for signer me, and its commitment. The seed must be 32 fresh random bytes. The
+	// other inputs are mixed in, in case the random source is weak.
 	Nonces(j Job, me int, share, seed [32]byte, session []byte) (*Nonces, Commitment, error)
-	// Commitment reads a signer's, of CommitmentSize bytes, and refuses what no honest one sends.
+	// Commitment decodes CommitmentSize bytes, and rejects anything that no honest signer sends.
 	Commitment(b []byte) (Commitment, error)
 	CommitmentSize() int
-	// Scalar refuses a part that is none, whatever it fits.
+	// Scalar rejects a partial signature that is not a valid scalar.
 	Scalar(part [32]byte) error
-	// Begin takes everybody's commitments, for one signature.
+	// Begin starts one signature from the commitments of all signers.
 	Begin(j Job, commitments []Commitment) (Session, error)
 }
 
-// Commitment is what a signer's two nonces are told by.
+// Commitment is the public commitment to a signer's two nonces.
 type Commitment struct {
 	bytes  []byte
 	points any // of the scheme
 }
 
-// Bytes is what the others are told.
+// Bytes returns the encoding that is sent to the other signers.
 func (c Commitment) Bytes() []byte { return c.bytes }
 
 // Session is a signature whose commitments are known.
 type Session interface {
-	// Part is what signer me adds. It uses up the nonces, whatever comes of it.
+	// Part returns the partial signature of signer me. It consumes the nonces, even if it fails.
 	Part(me int, share [32]byte, n *Nonces) ([32]byte, error)
-	// Check says whether signer i's part fits his commitment and his share.
+	// Check verifies signer i's partial signature against that signer's commitment and share.
 	Check(i int, part [32]byte) error
-	// Sum makes the signature and verifies it with the code of others. ErrPart: one of the parts is
-	// wrong, Check says which.
+	// Sum combines the partial signatures, and verifies the result with an independent implementation. It returns
+	// ErrPart if one of them is invalid, and Check then identifies it.
 	Sum(parts [][32]byte) ([64]byte, error)
 }
 
 var (
-	// ErrPart says that a signer's part is wrong.
+	// ErrPart means that a partial signature is invalid.
 	ErrPart = errors.New("a signer's partial signature is invalid")
-	// ErrUsed says that a pair of nonces would have served twice, which gives the share away.
+	// ErrUsed means that a pair of nonces would have been used twice, which would reveal the share.
 	ErrUsed = errors.New("these nonces were already used")
 
 	errScalar = fmt.Errorf("%w: it is not a scalar", ErrPart)
 )
 
-// Nonces are one signer's secrets of one signature.
+// Nonces are one signer's secret nonces for one signature.
 type Nonces struct {
 	hiding, binding [32]byte
 	used            bool
@@ -87,7 +87,7 @@ func (n *Nonces) take() (hiding, binding [32]byte, err error) {
 	return hiding, binding, nil
 }
 
-// Forget destroys nonces that nobody needs any more.
+// Forget erases nonces that are no longer needed.
 func (n *Nonces) Forget() { *n = Nonces{used: true} }
 
 // String keeps nonces out of logs.

@@ -50,7 +50,7 @@ func bytes32(x *big.Int) (b [32]byte) {
 	return b
 }
 
-// dealt is a key whose shares lie at any places, as a member's identity gives them.
+// dealt is a key whose shares have arbitrary x coordinates, like those derived from members' identities.
 type dealt struct {
 	Job
 	child  []byte // the tweaked key
@@ -113,7 +113,7 @@ func (c curve) commit(t testing.TB, d dealt, seed byte) (nonces []*Nonces, commi
 	return nonces, commitments
 }
 
-// TestSign: any m of n holders make a signature that others' code verifies under the tweaked key.
+// Any m of n holders make a signature that an independent implementation verifies under the tweaked key.
 func TestSign(t *testing.T) {
 	for name, c := range curves() {
 		r := mrand.New(mrand.NewPCG(1, 2))
@@ -146,7 +146,7 @@ func TestSign(t *testing.T) {
 	}
 }
 
-// TestWrongPart: who spoils a signature is found, and nobody else.
+// The sender of an invalid partial signature is identified, and nobody else is.
 func TestWrongPart(t *testing.T) {
 	for name, c := range curves() {
 		r := mrand.New(mrand.NewPCG(3, 4))
@@ -183,7 +183,7 @@ func TestWrongPart(t *testing.T) {
 	}
 }
 
-// TestNoncesServeOnce, also after a part that came to nothing.
+// Nonces are used only once, even if the partial signature failed.
 func TestNoncesServeOnce(t *testing.T) {
 	for name, c := range curves() {
 		d := c.deal(t, mrand.New(mrand.NewPCG(5, 6)), 2, 2)
@@ -207,7 +207,7 @@ func TestNoncesServeOnce(t *testing.T) {
 	}
 }
 
-// TestCommitments: what is no pair of group elements, in their one encoding, is refused.
+// Anything but the canonical encoding of two group elements is rejected.
 func TestCommitments(t *testing.T) {
 	lowOrder, _ := hex.DecodeString("26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05")
 	identity := append([]byte{1}, make([]byte, 31)...)
@@ -247,8 +247,8 @@ func TestCommitments(t *testing.T) {
 	}
 }
 
-// TestSameBytes: members of two releases must hash alike. Who changes a hash changes the
-// protocol, and needs another type of message.
+// Members of different releases must compute the same hashes. Changing a hash changes the protocol, and needs a new
+// message type.
 func TestSameBytes(t *testing.T) {
 	want := map[string]string{
 		"BIP-340": "0ccb0fdecda22c61",

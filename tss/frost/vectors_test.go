@@ -81,8 +81,8 @@ func read(t *testing.T, s Scheme, b []byte) Commitment {
 	return c
 }
 
-// TestVectors compares with what the standards' authors computed. The files are theirs and not
-// in this repository; TestSameBytes holds what followed from them.
+// TestVectors compares the results with the test vectors of the standards, which are not in this repository.
+// TestSameBytes pins the results of the implementation that passed them.
 func TestVectors(t *testing.T) {
 	if *vectors == "" {
 		t.Skip("give -vectors")

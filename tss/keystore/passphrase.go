@@ -10,11 +10,11 @@ import (
 	"github.com/coffer-network/coffer/internal/atomicfile"
 )
 
-// ChangePassphrase wraps the file key of the keystore in dir under another passphrase. One
-// small file is replaced in one step, so a crash at any moment leaves the old passphrase or
-// the new one valid. No record changes: a process that has the keystore open goes on.
+// ChangePassphrase encrypts the file key of the keystore in dir under a new passphrase. It replaces one small file
+// atomically, so after a crash either the old or the new passphrase is valid. No record changes, and a process that has
+// the keystore open keeps working.
 //
-// Who copied the directory before, and learns the old passphrase, opens his copy for ever.
+// An earlier copy of the directory can still be opened with the old passphrase.
 func ChangePassphrase(dir string, old, new []byte, o Options) error {
 	if err := checkModes(dir); err != nil {
 		return fmt.Errorf("change passphrase: %w", err)
@@ -38,7 +38,7 @@ func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 		step = *o.step
 	}
 	step()
-	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a change that was cut short
+	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by an interrupted change
 		return err
 	}
 	step()
@@ -46,7 +46,7 @@ func replaceKeyFile(path string, fileKey, passphrase []byte, o Options) error {
 		return err
 	}
 	step()
-	// What opens nothing must not take the place of what does.
+	// An unreadable file must not replace a working one.
 	back, err := readKeyFile(next, passphrase, o.Node)
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 
 type crash struct{}
 
-// A crash before any write of a change leaves the old passphrase or the new one valid, and
-// the change can be made again. Seen failing with the key file written in place ("neither").
+// After a crash before any write of a change, the old or the new passphrase is valid, and the change can be repeated.
+// The test fails if the key file is written in place.
 func TestChangePassphrase(t *testing.T) {
 	o := Options{Node: [32]byte{1}, Drawn: true}
 	opens := func(dir, passphrase string) bool {

@@ -75,9 +75,8 @@ func (k *Keystore) PreParams() (int, error) {
 	return n, err
 }
 
-// TakePreParams removes one set from the pool and returns it, the removal
-// being on disk first: a set serves one KeyShare, then never again. An empty
-// pool is ErrNotFound. A set that cannot be read is removed too.
+// TakePreParams durably removes one set from the pool and then returns it, so that a set is used for only one key
+// share. It returns ErrNotFound if the pool is empty. A set that cannot be read is removed too.
 func (k *Keystore) TakePreParams() ([]byte, error) {
 	k.poolMu.Lock()
 	defer k.poolMu.Unlock()

@@ -16,8 +16,8 @@ func prove(fileKey, message []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// Prove shows the process that has the keystore in dir open that its caller knows the
-// passphrase, without telling it. The proof is of this message alone.
+// Prove returns a proof that the caller knows the passphrase of the keystore in dir, without revealing it. The process
+// that has the keystore open can verify the proof, which is valid only for this message.
 func Prove(dir string, passphrase []byte, node [32]byte, message []byte) ([]byte, error) {
 	if err := checkModes(dir); err != nil {
 		return nil, fmt.Errorf("open keystore: %w", err)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Bonds are what operators locked to pay for losses before any depositor does.
+// Bonds lists the funds that operators have locked to cover losses ahead of depositors.
 type Bonds struct {
 	Meta
 	Bonds    []Bond `json:"bonds" doc:"The bonds in the pools, at most one per member and pool."`
@@ -24,7 +24,7 @@ type Bonds struct {
 	Faults []Fault `json:"faults" doc:"Members that approved two conflicting histories. They lose some or all of their bonds in the pools."`
 }
 
-// Bond is supply that pays for what its pool loses.
+// Bond is an operator's supply that covers the losses of its pool.
 type Bond struct {
 	Account  string     `json:"account" doc:"The ID of the account that holds the bond. No wallet controls this account."`
 	Owner    string     `json:"owner" doc:"The ID of the account that locked the bond and receives what remains of it."`
@@ -46,7 +46,7 @@ type BondDebt struct {
 	Amount   string `json:"amount" doc:"The amount, in base units."`
 }
 
-// Fault is what a member is charged with.
+// Fault is a charge of misbehavior against a member.
 type Fault struct {
 	Member string     `json:"member" doc:"The member's name."`
 	Epoch  uint64     `json:"epoch" doc:"The epoch in which the member approved both histories."`
@@ -54,8 +54,7 @@ type Fault struct {
 	Whole  bool       `json:"whole" doc:"True if both histories were certified. The member then loses all of its bonds, and otherwise 5% of them."`
 }
 
-// ExternalBond is a coin that its operator alone can take back after 90 days, and that
-// guardians can at any time.
+// ExternalBond is a Bitcoin output that its operator can reclaim after 90 days, and guardians can spend at any time.
 type ExternalBond struct {
 	Member   string `json:"member" doc:"The name of the member that the bond backs."`
 	MemberID string `json:"memberId" doc:"The member's ID as it appears in signed messages."`
@@ -68,33 +67,33 @@ type ExternalBond struct {
 	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 if it no longer counts, or was locked for different guardians."`
 }
 
-// Bonds reads what operators locked to pay for losses.
+// Bonds reads the operators' bonds.
 func (c *Client) Bonds(ctx context.Context) (*Bonds, error) { return get[Bonds](ctx, c, "/v1/bonds") }
 
-// Evidence is a file that a node wrote (contradictions/ in its directory).
+// Evidence is a file from the directory contradictions/ of a node.
 type Evidence struct {
 	Evidence string `json:"evidence" doc:"The contents of the evidence file, in hex." maxLength:"7000"`
 }
 
-// SubmitEvidence has the node charge whoever a file proves to have approved two histories.
+// SubmitEvidence has the node submit a file that proves that members approved two conflicting histories.
 func (c *Control) SubmitEvidence(ctx context.Context, file []byte) (*Said, error) {
 	return c.say(ctx, "/evidence", Evidence{hex.EncodeToString(file)})
 }
 
-// BondKey is an operator's key for his external bond.
+// BondKey is an operator's key for their external bond.
 type BondKey struct {
 	Key string `json:"key" doc:"The operator's x-only public key: 64 hex digits." maxLength:"80"`
 }
 
-// BondScript is where he sends it.
+// BondScript is the address to which an operator sends their external bond.
 type BondScript struct {
 	Meta
 	Address    string `json:"address"`
 	Descriptor string `json:"descriptor" doc:"The output descriptor to import into the wallet that holds the key."`
 }
 
-// BondScript has the node say which key takes back its operator's external bond, and
-// returns where members look for it from then on.
+// BondScript has the node attest the key that can reclaim its operator's external bond. It returns the address at which
+// members watch for the bond from then on.
 func (c *Control) BondScript(ctx context.Context, key string) (*BondScript, error) {
 	var out BondScript
 	_, err := c.post(ctx, "/bond-key", BondKey{Key: key}, &out)

@@ -21,20 +21,19 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// Hook posts each event of a stream to a program, one after the other, until it is taken:
-// also over restarts, since what was taken is kept in a file. Headers are those of Standard
-// Webhooks. An event has the same id each time, by which a program knows one that it has.
+// Hook posts the events of a stream to a URL in order, and retries each until it is accepted. It keeps its position in
+// a file, and resumes after a restart. The headers follow Standard Webhooks, and a repeated event has the same ID.
 // Health events are posted separately, so an event that is being retried does not delay them.
 //
-// Why not at the nodes: one that posts where strangers say reaches into its own network.
+// Nodes do not offer this themselves, because a stranger could then make a node call its internal network.
 type Hook struct {
 	Nodes  []*Client
 	Topics []string
 	To     string // https, or http on this machine
-	Secret string // as its file has it
-	State  string // file, made at the first start
-	// Told is called for each post that was taken, with its id and body, and with an error
-	// where one will be tried again; nil: nobody listens. It is never called concurrently.
+	Secret string // the signing secret, as text or as whsec_ and base64
+	State  string // path of the state file, which is created at the first start
+	// Told, if not nil, is called after each attempt with the event's ID and body. The error is not nil if the event
+	// will be retried. Told is never called concurrently.
 	Told func(id string, body []byte, err error)
 	// Levels are the warning levels of the accounts among the topics. Nil posts no health events.
 	Levels Levels
@@ -42,11 +41,11 @@ type Hook struct {
 
 const (
 	hookWait  = 10 * time.Second // for one post
-	hookFirst = time.Second      // before the second try, and twice as long before each other
+	hookFirst = time.Second      // pause before the second attempt; it doubles for each further one
 	hookPause = 5 * time.Minute  // at most
 )
 
-// hookState is what was taken: all through a LogIndex, and of the next one so many.
+// hookState records the accepted events: all through the log index Through, and Place events of the next.
 type hookState struct {
 	Through uint64 `json:"through"`
 	Place   int    `json:"place"`
@@ -67,12 +66,12 @@ type hookRun struct {
 
 // HookEvent is the body of a post.
 type HookEvent struct {
-	Type      string    `json:"type"` // name of the event; request: what one came to; reset: events are missing before this; health: a HealthFrame
+	Type      string    `json:"type"` // an event's name, "request" (a result), "reset" (events are missing) or "health"
 	Timestamp time.Time `json:"timestamp"`
 	Data      any       `json:"data"`
 }
 
-// hookData is an event with the LogIndex that had it.
+// hookData is an event with its log index.
 type hookData struct {
 	LogIndex uint64 `json:"logIndex"`
 	Request  string `json:"request,omitempty"`
@@ -81,7 +80,7 @@ type hookData struct {
 	Event
 }
 
-// Run posts until ctx ends, or something is wrong that no try mends.
+// Run posts events until ctx ends, or until an error occurs that retrying cannot fix.
 func (h Hook) Run(ctx context.Context) error {
 	key, err := webhook.Key(h.Secret)
 	if err != nil {
@@ -123,9 +122,9 @@ func (h *hookRun) postEvents(ctx context.Context) error {
 					return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 				}
 				if x.Reason == "slow" {
-					return &again{errors.New("the webhook receiver is too slow for the event stream")} // whose node still has all of it
+					return &again{errors.New("the webhook receiver is too slow for the event stream")} // The node still has all events.
 				}
-				// What this node has forgotten another may know: it is the last to be asked again.
+				// Another node may still have these events, so this one moves to the end of the list.
 				i := slices.IndexFunc(nodes, func(c *Client) bool { return c.name == f.Node })
 				nodes = append(slices.Delete(slices.Clone(nodes), i, i+1), nodes[i])
 				if lacking++; lacking < len(nodes) {
@@ -147,11 +146,11 @@ func (h *hookRun) postEvents(ctx context.Context) error {
 		if err := sleep(ctx, h.pause); err != nil {
 			return err
 		}
-		h.pause = min(2*h.pause, hookPause) // and the stream begins again at what was not taken
+		h.pause = min(2*h.pause, hookPause) // The stream restarts at the first event that was not accepted.
 	}
 }
 
-// frame posts what a frame holds and was not taken yet.
+// frame posts the events of a frame that have not been accepted yet.
 func (h *hookRun) frame(ctx context.Context, f Frame) error {
 	st := &h.state
 	var events []HookEvent
@@ -168,7 +167,7 @@ func (h *hookRun) frame(ctx context.Context, f Frame) error {
 		for _, e := range x.Events {
 			events = append(events, HookEvent{e.Name, x.Time, hookData{LogIndex: x.LogIndex, Request: x.Request, Event: e}})
 		}
-		if f.ID > st.Through+1 { // the one before is done, whatever becomes of this
+		if f.ID > st.Through+1 { // All earlier log indexes are complete.
 			if err := h.advance(f.ID-1, 0); err != nil {
 				return err
 			}
@@ -232,13 +231,13 @@ func (h *hookRun) deliver(ctx context.Context, id string, e HookEvent, pause tim
 	return nil
 }
 
-// again is why the stream is to begin anew, at what was not taken.
+// again wraps an error after which the stream restarts at the first event that was not accepted.
 type again struct{ err error }
 
 func (a *again) Error() string { return a.err.Error() }
 func (a *again) Unwrap() error { return a.err }
 
-// hookClient follows nobody elsewhere.
+// hookClient does not follow redirects.
 var hookClient = &http.Client{Timeout: hookWait, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 func (h Hook) post(ctx context.Context, key []byte, id string, body []byte) error {
@@ -272,7 +271,7 @@ func loadHook(file string) (st hookState, err error) {
 	return st, nil
 }
 
-// save replaces the file in one step.
+// save replaces the file atomically.
 func (st *hookState) save(file string) error {
 	b, err := json.Marshal(st)
 	if err != nil {

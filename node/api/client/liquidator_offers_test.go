@@ -45,7 +45,7 @@ func (h *offerHunt) offering(usdt, sats uint64, terms client.OfferTerms) string 
 	return id
 }
 
-// Steps of 5% of the first price are jumps from the second on, which are believed only later.
+// From the second step on, 5% of the first price is a jump, which the oracle accepts only later.
 func TestStandingOfferSurvivesAFallOf30Percent(t *testing.T) {
 	h := newOfferHunt(t)
 	standing := client.OfferTerms{DiscountBps: 50, Trigger: 115, Target: 140}

@@ -15,9 +15,8 @@ var leastWriteOff = big.NewInt(100_000_000)
 // from a brief fall in its price. Such supply has to be liquidated first.
 var maxKeptSupply = big.NewInt(100_000_000)
 
-// writeOffAll has the bad debt of the borrowers written off whom no offer liquidates. It
-// gains nothing, but it keeps other lenders from withdrawing ahead of the loss. Only clusters
-// below lossBookingRules report such debt.
+// writeOffAll requests a write-off of the bad debt of borrowers for whom no liquidation is possible. It gains nothing,
+// but it keeps other lenders from withdrawing ahead of the loss. Only clusters below lossBookingRules report such debt.
 func (r *round) writeOffAll(ctx context.Context, list []AtRiskAccount, offers []offer, took func(Liquidated), skipped func(Skipped)) error {
 	for _, a := range list {
 		_, resting := r.resting[a.ID]

@@ -7,8 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// A vote lists a chain after the cluster was met: its addresses come from the pinned keys,
-// and what was pinned stays.
+// A vote lists a chain after the cluster was pinned. Its addresses are derived from the pinned keys, and the pin does
+// not change.
 func TestChainListedAfterThePin(t *testing.T) {
 	p := &Pin{
 		Keys:   []PinnedKey{{Key: "ed25519-1", Scheme: address.KeyEd25519, MasterPub: "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"}},
@@ -28,8 +28,8 @@ func TestChainListedAfterThePin(t *testing.T) {
 	}
 }
 
-// TestTaprootBesides: what is derived agrees with a node that names both addresses, and with one that
-// has no Taproot address yet; never with one that names another.
+// Derived addresses agree with a node that reports both addresses, and with one that has no Taproot address yet, but
+// never with one that reports a different address.
 func TestTaprootBesides(t *testing.T) {
 	regtest, err := address.BitcoinChain(address.Regtest)
 	if err != nil {

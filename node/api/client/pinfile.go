@@ -10,8 +10,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
-// Meet is the pin of a cluster met for the first time, as all of these nodes name it. One
-// that does not answer could have named another.
+// Meet returns the pin of a cluster at first use. All nodes must respond and agree, because one that does not respond
+// might have reported a different cluster.
 func Meet(ctx context.Context, nodes ...*Client) (*Pin, error) {
 	var pin *Pin
 	for _, n := range nodes {
@@ -32,7 +32,7 @@ func Meet(ctx context.Context, nodes ...*Client) (*Pin, error) {
 	return pin, nil
 }
 
-// LoadPin reads what Save wrote; fs.ErrNotExist where nothing did.
+// LoadPin reads a file that Save wrote. The error wraps fs.ErrNotExist if there is no such file.
 func LoadPin(file string) (*Pin, error) {
 	b, err := userfile.Read(file, userfile.MaxSettings)
 	if err != nil {
@@ -52,8 +52,8 @@ func LoadPin(file string) (*Pin, error) {
 	return p, nil
 }
 
-// Save writes a new file. It never overwrites one: a pin that is replaced in silence holds
-// nobody to anything.
+// Save writes the pin to a new file. It never overwrites one, because a pin that can be replaced silently gives no
+// protection.
 func (p *Pin) Save(file string) error {
 	return saveJSON(file, p, "pin", "pin file", fmt.Errorf("pin file %s already exists and will not be overwritten", file))
 }

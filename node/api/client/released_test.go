@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/node/released"
 )
 
-// What Go programs call, and the file that holds a user's keys, stay.
+// The client's Go API and the wallet file stay compatible with every release.
 func TestReleased(t *testing.T) {
 	released.CheckGo(t, "node/api/client")
 	f := released.Facts{}

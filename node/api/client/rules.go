@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Rules are the ledger's: which are in force, whose program knows newer ones, and how
-// the vote on them stands, as one node sees it.
+// Rules is one node's view of the protocol versions: the current one, the members that support newer ones, and the
+// state of the vote on them.
 type Rules struct {
 	InForce  uint64      `json:"inForce"`
 	Ready    uint64      `json:"ready" doc:"The newest protocol version that every node supports. 0 if a node is not connected."`
@@ -15,14 +15,14 @@ type Rules struct {
 	Programs []Program   `json:"programs" doc:"The software that each node receiving the log runs."`
 }
 
-// NewRules are decided and not in force.
+// NewRules is a protocol version that has been decided but is not in effect yet.
 type NewRules struct {
 	Version uint64    `json:"version"`
 	Text    string    `json:"text" doc:"The reason that the voters gave."`
 	From    time.Time `json:"from" doc:"The earliest ledger time of activation. Activation also waits for any epoch change in progress."`
 }
 
-// RulesVote is a member's yes to new rules, or to calling them off.
+// RulesVote is a member's vote for a new protocol version, or for cancelling the change.
 type RulesVote struct {
 	By     string `json:"by"`
 	To     uint64 `json:"to"`
@@ -31,7 +31,7 @@ type RulesVote struct {
 	Counts bool   `json:"counts" doc:"False while the vote is waiting for every node to support the version."`
 }
 
-// Program is what a node says that it runs.
+// Program is the release that a node reports.
 type Program struct {
 	Name    string `json:"name" doc:"The node's name."`
 	Release string `json:"release,omitempty" doc:"The release that the node runs. Empty if the node is not connected."`
@@ -39,14 +39,14 @@ type Program struct {
 	Rules   uint64 `json:"rules" doc:"The newest protocol version that the node supports."`
 }
 
-// RulesWord is what an operator has his node say of new rules.
+// RulesWord is an operator's vote on a new protocol version.
 type RulesWord struct {
 	To   uint64 `json:"to" minimum:"1"`
 	Yes  bool   `json:"yes" doc:"False withdraws a yes vote, or votes to cancel an upgrade that is not active yet."`
 	Text string `json:"text,omitempty" maxLength:"280" doc:"The public reason for the vote. If it is empty, the reason of the earlier voters is used."`
 }
 
-// VoteRules has the node vote on new rules, and tells how the vote stands.
+// VoteRules has the node vote on a new protocol version, and returns the state of the vote.
 func (c *Control) VoteRules(ctx context.Context, w RulesWord) (*Rules, error) {
 	out := new(Rules)
 	_, err := c.post(ctx, "/vote/rules", w, out)

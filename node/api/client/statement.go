@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/display"
 )
 
-// StatementColumns are those of a statement: the history for people and tax tools.
+// StatementColumns are the columns of a statement, which is an account's history for people and tax tools.
 var StatementColumns = []string{"time", "type", "symbol", "amount", "value_usd", "price_usd", "balance", "pool", "txid", "log_index", "note"}
 
 // statementTypes are the kinds of rows that have another name in a statement.

@@ -28,7 +28,7 @@ type LiquidationDelay struct {
 	Until  time.Time `json:"until" doc:"The latest time at which the delay ends. It ends earlier if prices fall too far."`
 }
 
-// Position is an account's claims in one pool.
+// Position is an account's supply and debt in one pool.
 type Position struct {
 	Pool             string  `json:"pool"`
 	Symbol           string  `json:"symbol"`
@@ -65,7 +65,7 @@ func (p Position) LiquidationSide() string {
 	return ""
 }
 
-// Claims is what an account may claim of one asset.
+// Claims is the suspended amount of one asset that an account may claim.
 type Claims struct {
 	Amount string `json:"amount" doc:"The suspended amount that the account can claim, in base units."`
 	Reason string `json:"reason" doc:"The code that says why the amount was not credited."`
@@ -73,7 +73,7 @@ type Claims struct {
 	TooSmall bool `json:"tooSmall,omitempty" doc:"True if a claim would be rejected because too little would remain after the current network fee."`
 }
 
-// Address is one of ours with what a client needs to derive it itself.
+// Address is an address of the cluster, with what a client needs to derive it.
 type Address struct {
 	Chain   string `json:"chain" doc:"The chain's name, as used in the derivation path." example:"btc"`
 	CAIP2   string `json:"caip2"`
@@ -86,10 +86,10 @@ type Address struct {
 	Path    string `json:"path" doc:"The derivation path as CBOR, in hex."`
 }
 
-// Pay is the address to show to whoever pays by hand.
+// Pay returns the address to show to a user who pays manually.
 func (a Address) Pay() string { return cmp.Or(a.Taproot, a.Address) }
 
-// Account is one client.
+// Account is a user's account.
 type Account struct {
 	Meta
 	ID          string      `json:"id"`
@@ -106,7 +106,7 @@ type Account struct {
 	Results     []Result    `json:"results" doc:"The results of the account's most recent requests."`
 }
 
-// PayoutList says where an account's coins may go, with what is pending.
+// PayoutList lists the addresses to which an account's payouts may go, including pending changes.
 type PayoutList struct {
 	Required  bool       `json:"required" doc:"True if payouts can go only to listed addresses."`
 	Ends      *time.Time `json:"ends,omitempty" doc:"The time at which the requirement ends."`
@@ -120,7 +120,7 @@ type Payee struct {
 	Pending bool      `json:"pending" doc:"True until that time."`
 }
 
-// Loan is a simple loan: terms that one request fixed. Amounts are base units.
+// Loan is a simple loan, whose terms a single request has fixed. Amounts are base units.
 type Loan struct {
 	Phase          string    `json:"phase" enum:"WAITING,GRANTED,OVER,RETURNED" doc:"WAITING: the loan is waiting for collateral. GRANTED: the loan was granted. OVER: the deposit window ended first, and any collateral is to be returned. RETURNED: the collateral was returned, or there was too little to return."`
 	Status         string    `json:"status" doc:"The status from the point of view of the account owner."`
@@ -142,7 +142,7 @@ type Loan struct {
 	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"What to send to the supply address so that the loan is granted."`
 }
 
-// Result is the remembered answer to a request.
+// Result is the stored result of a request.
 type Result struct {
 	Nonce    uint64 `json:"nonce"`
 	Request  string `json:"request"`
@@ -172,7 +172,7 @@ type Inflow struct {
 	Counted       time.Time `json:"counted"`
 }
 
-// History is a page of what happened to an account, newest first.
+// History is a page of an account's events, newest first.
 type History struct {
 	Meta
 	Since uint64       `json:"since" doc:"The log index from which this node's history is complete."`
@@ -180,7 +180,7 @@ type History struct {
 	Next  string       `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
-// HistoryRow is one thing that happened.
+// HistoryRow is one event or movement in an account's history.
 type HistoryRow struct {
 	LogIndex  uint64    `json:"logIndex"`
 	Time      time.Time `json:"time"`
@@ -209,7 +209,7 @@ type HistoryRow struct {
 	SuspenseChange string `json:"suspenseChange,omitempty" doc:"The signed change of the suspended balance, in base units. The sum over all rows equals the suspended amount."`
 }
 
-// Sighting is what this node alone saw.
+// Sighting is a transfer that the responding node has seen, and that the ledger has not counted yet.
 type Sighting struct {
 	Chain         string `json:"chain"`
 	Address       string `json:"address"`
@@ -227,7 +227,7 @@ type Sighting struct {
 	FirstSeen time.Time `json:"firstSeen,omitzero" doc:"The time at which this node recorded the transfer of an unlisted token."`
 }
 
-// Inflows is a page of them, newest first.
+// Inflows is a page of deposits, newest first.
 type Inflows struct {
 	Meta
 	Inflows []Inflow   `json:"inflows"`
@@ -242,8 +242,8 @@ type AtRisk struct {
 	Next     string          `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
-// AtRiskAccount is an account that was below health factor 1 when the ledger
-// last looked, as it stands now. What it holds and owes: /v1/accounts/{id}.
+// AtRiskAccount has the current figures of an account whose health factor was below 1 at the ledger's last check. Its
+// positions are at /v1/accounts/{id}.
 type AtRiskAccount struct {
 	ID                string    `json:"id"`
 	HealthFactor      *string   `json:"healthFactor" doc:"The health factor as a WAD (18 decimals). Null if the account no longer has debt or cannot be valued."`
@@ -255,7 +255,7 @@ type AtRiskAccount struct {
 	BadDebt           string    `json:"badDebtValue,omitempty" doc:"Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize."`
 }
 
-// Proof is an account's place under a certified root, for coffer verify-proof.
+// Proof shows that an account is included in a certified state root, for coffer verify-proof.
 type Proof struct {
 	Meta
 	Account    string `json:"account"`
@@ -265,8 +265,7 @@ type Proof struct {
 	Proof      string `json:"proof" doc:"The proof as canonical CBOR, in hex. It contains the membership history since genesis, the certificate, the account, the Merkle path and the sums."`
 }
 
-// Activities is a page of what an account did and what was done to it, newest
-// first.
+// Activities is a page of an account's activities, newest first.
 type Activities struct {
 	Meta
 	Since      uint64     `json:"since" doc:"The log index from which the list is complete. Older deposits and payouts appear as long as the ledger keeps them, and the rest is in the account's history. 0 means that this node cannot read its history at the moment."`
@@ -275,7 +274,7 @@ type Activities struct {
 	Local      []Activity `json:"local,omitempty" doc:"Deposits that this node has seen but that are not attested yet. Present only on the first page."`
 }
 
-// Activity is one operation with the word for how far it came.
+// Activity is one operation of an account, with its status.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
 	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received."`

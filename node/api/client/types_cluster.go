@@ -10,7 +10,7 @@ type Key struct {
 	Epoch     uint64 `json:"epoch"`
 }
 
-// Member is a seat of the epoch in force.
+// Member is a member of the current epoch.
 type Member struct {
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
@@ -21,7 +21,7 @@ type Member struct {
 	Blamed    *Blamed    `json:"blamed,omitempty" doc:"Misbehavior in signing that has been proven against the member since it joined."`
 }
 
-// Blamed is what more members than can be traitors have verified against one.
+// Blamed describes a member's invalid signing messages that more than f members have verified.
 type Blamed struct {
 	Proofs    uint64     `json:"proofs" doc:"The number of proofs. At most one per minute is counted."`
 	Check     string     `json:"check" doc:"The check that the member's latest invalid message failed, as numbered in the signing specification. E6 means two different messages for the same slot."`
@@ -33,14 +33,14 @@ type Blamed struct {
 	LastUntil *time.Time `json:"lastUntil,omitempty" doc:"The time until which the member is placed last among the signers of new attempts. Absent once that period has ended."`
 }
 
-// Height is what a member attested of a chain.
+// Height is the block height of a chain that a member has attested.
 type Height struct {
 	Chain  string `json:"chain"`
 	Height uint64 `json:"height"`
 	Hash   string `json:"hash"`
 }
 
-// Members are those of the epoch in force.
+// Members lists the members of the current epoch.
 type Members struct {
 	Meta
 	Epoch   uint64   `json:"epoch"`
@@ -66,7 +66,7 @@ type Chain struct {
 	FloatTargets map[string]string `json:"floatTargets,omitempty" doc:"The amount of the native coin that each float is configured to start with, in base units, by vault role."`
 }
 
-// LocalChain is a chain as the node asked follows it.
+// LocalChain is the responding node's view of a chain.
 type LocalChain struct {
 	Name    string    `json:"name,omitempty"`
 	Height  uint64    `json:"height" doc:"The height of the best block that this node has read."` // best block read
@@ -80,13 +80,13 @@ type LocalChain struct {
 	Chain string `json:"-"`
 }
 
-// Chains are all of them.
+// Chains lists all chains.
 type Chains struct {
 	Meta
 	Chains []Chain `json:"chains"`
 }
 
-// Cluster is what a client pins, and the cluster in figures.
+// Cluster has the identity and keys that a client pins, and the cluster's main figures.
 type Cluster struct {
 	Meta
 	Cluster    string    `json:"cluster" doc:"The cluster's identifier as it appears in signed messages."`
@@ -129,7 +129,7 @@ type Certificate struct {
 	Headers     []string `json:"headers" doc:"The headers from the requested log index to height, in ascending order, as canonical CBOR in hex. If there are more than 4,096 or some have been pruned, only the newest are included."`
 }
 
-// Status is one node's public account of itself.
+// Status is a node's public status.
 type Status struct {
 	Meta
 	Name       string               `json:"name"`
@@ -175,7 +175,7 @@ type Status struct {
 	Local      LocalStatus          `json:"local"`
 }
 
-// Need is something that a new cluster lacks.
+// Need is something that a new cluster lacks before it can lend.
 type Need struct {
 	Kind    string `json:"kind" enum:"member,keys,float,chain,price,vote,deposit,float-offer" doc:"The type of prerequisite that is missing."`
 	What    string `json:"what" doc:"A description of what is needed and how to provide it."`
@@ -184,8 +184,7 @@ type Need struct {
 	Address string `json:"address,omitempty" doc:"For a float, the address to send it to."`
 }
 
-// Custody is what members attested of an asset at one block, beside what the books
-// had there. Amounts are base units.
+// Custody compares the attested balance of an asset at one block with the ledger's records. Amounts are base units.
 type Custody struct {
 	Asset   string     `json:"asset"`
 	Height  uint64     `json:"height" doc:"The block height of the attested balance. 0 if no balance has been attested yet."`
@@ -208,7 +207,7 @@ type Seat struct {
 	Epoch  uint64     `json:"epoch,omitempty" doc:"The current epoch. For the state resharing it is the next epoch, and for retired it is the member's last."`
 }
 
-// PendingChange is a change of the committee that was decided and is not begun.
+// PendingChange is a change of the committee that has been decided but has not begun.
 type PendingChange struct {
 	Kind  string    `json:"kind" enum:"admit,replace,evict,leave,refresh,rollback,rekey" doc:"The type of committee change."`
 	In    string    `json:"in,omitempty" doc:"The name of the member that joins."`
@@ -229,7 +228,7 @@ type Rotation struct {
 	Completed   *time.Time `json:"completed,omitempty" doc:"The time at which all such funds had moved."`
 }
 
-// NextEpoch is how far the preparation of an epoch came.
+// NextEpoch is the progress of the next epoch's preparation.
 type NextEpoch struct {
 	Number   uint64     `json:"number"`
 	Kind     string     `json:"kind" enum:"keygen,admit,replace,evict,leave,refresh,rollback,rekey" doc:"The change that the epoch makes. keygen is the initial key generation."`
@@ -241,7 +240,7 @@ type NextEpoch struct {
 	Keys     []NextKey  `json:"keys" doc:"The progress of each master key."`
 }
 
-// NextKey is how far one key of the next epoch came.
+// NextKey is the progress of one key of the next epoch.
 type NextKey struct {
 	Key      string     `json:"key"`
 	Stage    string     `json:"stage" enum:"key shares,test signatures,done"`
@@ -254,7 +253,7 @@ type NextKey struct {
 	Blamed   []string   `json:"blamed,omitempty" doc:"The members that others blamed when they abandoned a try. This is a hint, not proof."`
 }
 
-// DroppedEpoch is an epoch number that was used up.
+// DroppedEpoch is an epoch that was abandoned. Its number is not reused.
 type DroppedEpoch struct {
 	Number  uint64    `json:"number"`
 	Kind    string    `json:"kind" doc:"The change that the epoch would have made."`
@@ -264,8 +263,7 @@ type DroppedEpoch struct {
 	Blamed  []string  `json:"blamed,omitempty"`
 }
 
-// CapLeft is how much may still leave of an asset, base units, as of the last
-// draw or tick.
+// CapLeft is the remaining outflow cap of an asset in base units, as of the last payout or tick.
 type CapLeft struct {
 	Asset    string `json:"asset"`
 	Window   string `json:"window" enum:"hour,day"`
@@ -278,8 +276,8 @@ type LocalStatus struct {
 	Sessions  int       `json:"sessions" doc:"The number of active signing sessions in which this node takes part."`
 	Started   time.Time `json:"started"`
 	Keys      []string  `json:"keys" doc:"The IDs of the master keys for which this node holds a key share."`
-	PreParams int       `json:"preParams"`        // sets that lie ready for the next key generation
-	Halted    string    `json:"halted,omitempty"` // why it signs nothing
+	PreParams int       `json:"preParams"`        // sets that are ready for the next key generation
+	Halted    string    `json:"halted,omitempty"` // the reason why it does not sign
 	Care      []string  `json:"care,omitempty" doc:"Problems that need the operator's attention."`
 	DiskDays  *int      `json:"diskDays,omitempty" doc:"The estimated number of days until the node rejects client requests for lack of disk space, based on the last week. Absent if disk usage is not growing."`
 

@@ -2,7 +2,7 @@ package client
 
 import "time"
 
-// Price is what an asset is worth, USD · 10⁸ per whole token.
+// Price is an asset's oracle price, in USD · 10⁸ per whole token.
 type Price struct {
 	Low     string    `json:"low" doc:"The price at which collateral is valued, in USD with 8 decimals."`
 	High    string    `json:"high" doc:"The price at which debt is valued, in USD with 8 decimals."`
@@ -19,7 +19,7 @@ type Price struct {
 	AlertSince   *time.Time `json:"alertSince,omitempty" doc:"The time since which fromTwapBps has exceeded the alert threshold. This is only a warning, and causes no rejections."`
 }
 
-// FeeQuote is what a payout costs now, taken from the amount.
+// FeeQuote is the current fee of a payout, which is deducted from its amount.
 type FeeQuote struct {
 	Fee       string `json:"fee"`
 	Suggested string `json:"suggestedMaxFee" doc:"The suggested maximum fee, in base units. It allows for the fee rate to rise."`
@@ -27,7 +27,7 @@ type FeeQuote struct {
 	Unknown   string `json:"unknown,omitempty" doc:"The code that says why no quote is available."`
 }
 
-// Pool is the lending book of one asset.
+// Pool is the supply and debt of one asset, with its rates and limits.
 type Pool struct {
 	ID            string `json:"id"`
 	Symbol        string `json:"symbol"`
@@ -86,7 +86,7 @@ type RateModel struct {
 	Slope2  uint64 `json:"slope2Bps" doc:"The increase of the borrow APR from the optimal utilization to 100%, in basis points."`
 }
 
-// Block is an operation that the pool refuses to everybody now.
+// Block is an operation that the pool currently rejects for all accounts.
 type Block struct {
 	Operation string `json:"operation" enum:"supply,withdraw,borrow"`
 	Code      string `json:"code" doc:"The code with which the operation would be rejected. For supply, it is the reason for which a deposit would be suspended."`
@@ -94,7 +94,7 @@ type Block struct {
 	Found     string `json:"found,omitempty"`
 }
 
-// PoolFigures are a pool before or after an action. RAY.
+// PoolFigures are a pool's figures before or after an action, as RAYs (27 decimals).
 type PoolFigures struct {
 	Pool        string `json:"pool"`
 	Cash        string `json:"cash"`
@@ -105,7 +105,7 @@ type PoolFigures struct {
 	BorrowAPY   string `json:"borrowApy"`
 }
 
-// PoolHistory is how a pool's figures moved, oldest first.
+// PoolHistory is a time series of a pool's figures, oldest first.
 type PoolHistory struct {
 	Meta
 	Since  uint64      `json:"since" doc:"The log index at which this node's history begins. There are no points before it."`
@@ -125,19 +125,19 @@ type PoolPoint struct {
 	PriceHigh   string    `json:"priceHigh,omitempty"`
 }
 
-// Pools are all of them.
+// Pools lists all pools.
 type Pools struct {
 	Meta
 	Pools []Pool `json:"pools"`
 }
 
-// PoolDetail is one of them.
+// PoolDetail is the response for one pool.
 type PoolDetail struct {
 	Meta
 	Pool
 }
 
-// Asset is what is listed.
+// Asset is a listed asset.
 type Asset struct {
 	ID       string `json:"id"`
 	Symbol   string `json:"symbol"`
@@ -150,7 +150,7 @@ type Asset struct {
 	Price    *Price `json:"price"`
 }
 
-// Assets are all of them.
+// Assets lists all assets.
 type Assets struct {
 	Meta
 	Assets []Asset `json:"assets"`

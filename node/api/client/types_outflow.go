@@ -2,7 +2,7 @@ package client
 
 import "time"
 
-// Outflow is one payment owed.
+// Outflow is a payout.
 type Outflow struct {
 	ID            uint64     `json:"id"`
 	Kind          string     `json:"kind"`
@@ -31,7 +31,7 @@ type Outflow struct {
 	Closed        *time.Time `json:"closed,omitempty"`
 }
 
-// OutflowDetail is an outflow with everything tried for it.
+// OutflowDetail is a payout with all of its attempts.
 type OutflowDetail struct {
 	Meta
 	Outflow
@@ -41,28 +41,28 @@ type OutflowDetail struct {
 	Local    OutflowSessions `json:"local" doc:"The signing sessions in which this node took part, and the transactions that it broadcast."`
 }
 
-// OutflowStep is when an outflow came to a state.
+// OutflowStep is the time at which a payout entered a state.
 type OutflowStep struct {
 	State    string    `json:"state"`
 	LogIndex uint64    `json:"logIndex"`
 	Time     time.Time `json:"time"`
 }
 
-// OutflowSessions are this node's own sessions for an outflow.
+// OutflowSessions are the responding node's signing sessions for a payout.
 type OutflowSessions struct {
 	Signed  []SignedSession   `json:"signed"`
 	Running []Session         `json:"running"`
 	Sent    []SentTransaction `json:"sent" doc:"The transactions that this node has broadcast. They are listed until one of them is final."`
 }
 
-// SentTransaction is one that a node sent. Of several at most one can be mined.
+// SentTransaction is a transaction that a node has broadcast. At most one of a payout's transactions can confirm.
 type SentTransaction struct {
 	Attempt uint64    `json:"attempt"`
 	TxID    string    `json:"txid"`
 	Time    time.Time `json:"time" doc:"The time at which the chain node first accepted the transaction."`
 }
 
-// Attempt is one planned transaction with those who are to sign it.
+// Attempt is one planned transaction, with the members that are to sign it.
 type Attempt struct {
 	Attempt  uint64    `json:"attempt"`
 	Kind     string    `json:"kind"`
@@ -76,7 +76,7 @@ type Attempt struct {
 	GaveUp   []string  `json:"gaveUp"`
 }
 
-// Session is a signing session under way on the node asked.
+// Session is a signing session in progress on the responding node.
 type Session struct {
 	Session string    `json:"session"`
 	Batch   uint64    `json:"batch"`
@@ -89,7 +89,7 @@ type Session struct {
 	Since   time.Time `json:"since" doc:"The time at which the session started."`
 }
 
-// SignedSession is a finished one.
+// SignedSession is a finished signing session.
 type SignedSession struct {
 	Session   string    `json:"session"`
 	Attempt   uint64    `json:"attempt"`
@@ -101,20 +101,20 @@ type SignedSession struct {
 	Finished  time.Time `json:"finished"`
 }
 
-// Sessions are those under way.
+// Sessions lists the signing sessions in progress.
 type Sessions struct {
 	Meta
 	Sessions []Session `json:"sessions"`
 }
 
-// Outflows is a page of them: an account's newest first, all open ones oldest first.
+// Outflows is a page of payouts: those of an account newest first, or all open ones oldest first.
 type Outflows struct {
 	Meta
 	Outflows []Outflow `json:"outflows"`
 	Next     string    `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
-// Why says what an outflow waits for.
+// Why explains what a payout is waiting for.
 type Why struct {
 	Meta
 	Outflow    uint64    `json:"outflow"`
@@ -131,7 +131,7 @@ type Why struct {
 	ExpectedAfterCaps *time.Time `json:"expectedAfterCaps,omitempty" doc:"The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap."`
 }
 
-// Waiting is one thing waited for.
+// Waiting is one condition that a payout is waiting for.
 type Waiting struct {
 	Peer  string     `json:"peer,omitempty"`
 	What  string     `json:"what" doc:"The kind of condition, as a stable name such as confirmations, halt or fee rate. The names prior outflow (an earlier payout), tick (the next planning step) and flip certificate (epoch activation) use older terms."`
@@ -140,7 +140,7 @@ type Waiting struct {
 	Need  string     `json:"need,omitempty"`
 }
 
-// Next is what happens by itself.
+// Next is what happens automatically if the payout keeps waiting.
 type Next struct {
 	What string    `json:"what" doc:"What happens automatically if the payout is still waiting at the time in at."`
 	At   time.Time `json:"at" doc:"The ledger time at which it happens."`

@@ -20,7 +20,7 @@ type Signed struct {
 	Format            *uint8 `json:"format,omitempty" doc:"For the solana-offchain schemes, the message format of the envelope. By default, it is inferred from the message."`
 }
 
-// Request is what is known of one request.
+// Request is the status of a request.
 type Request struct {
 	Meta
 	ID       string `json:"id" doc:"The request ID: the SHA-256 hash of the signed message."`
@@ -34,8 +34,7 @@ type Request struct {
 	Paid     bool   `json:"paid" doc:"True once the request's payout has reached its destination and is final."`
 }
 
-// RenderRequest asks for the text of a command. A convenience: never sign a
-// node's text unseen.
+// RenderRequest asks a node to render a request's message. Check the message before you sign it.
 type RenderRequest struct {
 	Action         string    `json:"action" example:"Borrow"`
 	Amount         string    `json:"amount,omitempty" doc:"The amount in base units, or max."`
@@ -79,12 +78,12 @@ type Text struct {
 	Notice    string `json:"notice,omitempty" doc:"A notice to show before the user deposits. It says what their wallet must be able to sign later."`
 }
 
-// PreviewRequest asks what a text would do now.
+// PreviewRequest asks what a message would do now.
 type PreviewRequest struct {
 	Text string `json:"text"`
 }
 
-// Preview is what a text would do now, signature, nonce and expiry aside.
+// Preview is what a message would do now, regardless of its signature, nonce and expiry.
 type Preview struct {
 	Meta
 	PayeeWarnings

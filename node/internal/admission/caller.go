@@ -8,17 +8,16 @@ import (
 	"strings"
 )
 
-// Proxies are reverse proxies whose word about who calls is taken.
+// Proxies are the reverse proxies that are trusted to report the caller's address.
 type Proxies []netip.Prefix
 
 func (p Proxies) has(a netip.Addr) bool {
 	return slices.ContainsFunc(p, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
-// callerOf is who calls, for limits; "" for this machine's own users. Each proxy adds
-// whom it heard to the right end of X-Forwarded-For, so that is read from there: the
-// first that is no proxy of ours is the caller, and what stands left of him he may have
-// made up.
+// callerOf returns the address that limits apply to, or "" for a local user. Each proxy appends its peer to
+// X-Forwarded-For, so the header is read from the right. The first address that is not a trusted proxy is the caller,
+// who may have forged everything to its left.
 func (p Proxies) callerOf(r *http.Request) string {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
@@ -34,17 +33,17 @@ func (p Proxies) callerOf(r *http.Request) string {
 	for i := len(heard) - 1; i >= 0 && p.has(at); i-- {
 		a, err := parseHop(strings.TrimSpace(heard[i]))
 		if err != nil {
-			break // a proxy that tells nothing counts as the caller
+			break // A proxy that names no valid caller counts as the caller.
 		}
 		at = a
 	}
 	if at.IsLoopback() && peer.IsLoopback() {
-		return "" // whoever has the machine has the node
+		return "" // A user of this machine already controls the node.
 	}
 	return customer(at)
 }
 
-// customer is an address as limits count it: IPv6 by /64, which is what one customer gets.
+// customer returns the unit that limits count: an IPv4 address, or the IPv6 /64 that one customer gets.
 func customer(a netip.Addr) string {
 	if a.Is4() {
 		return a.String()

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Connections. One address holds a part of them, or idle ones would shut out all others
-// at no cost. Users of this machine, who have no other limits, leave room for the rest.
+// Connection limits. One address gets only a share, because idle connections could otherwise lock out all other callers
+// at no cost. Local users, who have no other limits, must leave room for the rest.
 const (
 	maxConns        = 1024
 	maxAddressConns = 128
@@ -17,8 +17,7 @@ const (
 	maxProxyConns = maxConns * 3 / 4
 )
 
-// ShareConnections returns the ConnState function of a server that holds each address to its
-// part of the connections.
+// ShareConnections returns a server's ConnState function that limits each address to its share of the connections.
 func ShareConnections(proxies Proxies) func(net.Conn, http.ConnState) {
 	s := &shares{proxies: proxies, by: map[string]map[net.Conn]time.Time{}}
 	return s.turn
@@ -28,17 +27,16 @@ func ShareConnections(proxies Proxies) func(net.Conn, http.ConnState) {
 // connections that a proxy cannot reuse because a user does not read a finished answer.
 const proxyShare = "proxies"
 
-// shares holds each address to its part of the connections. A new one takes the place of
-// the one that has been without a call for longest, which its client expects to lose at
-// any time; where all have calls it is closed itself.
+// shares limits each address to its share of the connections. A new connection replaces the one that has been idle
+// longest, which its client expects to lose at any time. If none is idle, the new one is closed.
 type shares struct {
 	proxies Proxies
 
 	mu sync.Mutex
-	by map[string]map[net.Conn]time.Time // since when there is no call; zero: there is one
+	by map[string]map[net.Conn]time.Time // idle since; zero during a call
 }
 
-// turn is told of each new state of a connection, of new ones before they are served.
+// turn receives each change of a connection's state. It sees a new connection before that is served.
 func (s *shares) turn(c net.Conn, state http.ConnState) {
 	who, most := s.proxies.shareOf(c.RemoteAddr())
 	if who == "" {
@@ -51,7 +49,7 @@ func (s *shares) turn(c net.Conn, state http.ConnState) {
 		own = map[net.Conn]time.Time{}
 		s.by[who] = own
 	}
-	_, open := own[c] // it may have lost its place already
+	_, open := own[c] // It may have been replaced already.
 	switch {
 	case state == http.StateNew:
 		own[c] = time.Now()
@@ -89,8 +87,7 @@ func drop(own map[net.Conn]time.Time, newest net.Conn) {
 	c.Close()
 }
 
-// shareOf is whose share a connection counts to, and how many that is; "" for those of
-// a unix socket.
+// shareOf returns the name and size of a connection's share. The name is "" for a Unix socket.
 func (p Proxies) shareOf(a net.Addr) (who string, most int) {
 	tcp, ok := a.(*net.TCPAddr)
 	if !ok {
@@ -106,8 +103,7 @@ func (p Proxies) shareOf(a net.Addr) (who string, most int) {
 	return customer(ip), maxAddressConns
 }
 
-// Bound limits the open connections of a listener: one more waits in the
-// kernel's queue instead of taking memory here.
+// Bound limits the open connections of a listener. Further ones wait in the kernel's queue and use no memory here.
 func Bound(l net.Listener) net.Listener {
 	return &bounded{Listener: l, room: make(chan struct{}, maxConns), closed: make(chan struct{})}
 }

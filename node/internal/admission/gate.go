@@ -46,13 +46,13 @@ type Class struct {
 // Refusal says which limit a call has hit.
 type Refusal struct {
 	Limit string
-	Own   bool          // it is the caller's own share, and not a total
+	Own   bool          // The caller's own share was exceeded, not a total.
 	After time.Duration // when another try is worthwhile
 }
 
 func (r *Refusal) Error() string { return "limit reached: " + r.Limit }
 
-// Status is the HTTP status for the refusal.
+// Status returns the HTTP status for the refusal.
 func (r *Refusal) Status() int {
 	if r.Own {
 		return http.StatusTooManyRequests
@@ -91,13 +91,13 @@ func NewGate(proxies Proxies, refuse func(http.ResponseWriter, *Refusal)) *Gate 
 
 type callKey struct{}
 
-// callOf is nil for a context that passed no gate.
+// callOf returns nil for a context that passed no gate.
 func callOf(ctx context.Context) *call {
 	c, _ := ctx.Value(callKey{}).(*call)
 	return c
 }
 
-// Caller is the address that a call counts against, or "" if its caller has no limits.
+// Caller returns the address that a call counts against, or "" if its caller has no limits.
 func Caller(ctx context.Context) string {
 	if c := callOf(ctx); c != nil && c.caller != nil {
 		return c.caller.name

@@ -176,7 +176,7 @@ func TestPlacesAreSharedAndQueued(t *testing.T) {
 	}
 }
 
-// A handler that only writes, as that of the books does, must not deliver half an answer as if it were whole.
+// A handler that only writes, like that of the ledger download, must not deliver a truncated response as complete.
 func TestAnAnswerThatIsCutShortFails(t *testing.T) {
 	var cut context.CancelFunc
 	h := newTestGate().handlerOf(&Class{WriteWait: time.Minute}, func(w http.ResponseWriter, _ *http.Request) {

@@ -19,35 +19,34 @@ import (
 //
 //	"coffer-backup/1\n" ‖ 4 bytes, big-endian: length of the header ‖ header, CBOR ‖ age file over the content, CBOR
 //
-// The header is in clear, so that an operator can tell files apart without the
-// passphrase. Nothing vouches for it but the content, which holds its hash.
+// The header is not encrypted, so that an operator can tell files apart without the passphrase. It is authenticated
+// only by its hash in the content.
 const (
 	backupMagic = "coffer-backup/1\n"
-	// MaxBytes: ten KeyShares of 50 KiB, and 100 bytes a joined session.
+	// MaxBytes allows for ten key shares of 50 KiB, and 100 bytes for each joined session.
 	MaxBytes        = 64 << 20
 	maxBackupHeader = 64 << 10
 )
 
 var (
-	// ErrBackupKey: neither passphrase nor identity opens the backup.
+	// ErrBackupKey means that no passphrase or identity decrypts the backup.
 	ErrBackupKey = errors.New("backup: wrong passphrase or identity")
-	// ErrBackup: the file is damaged, or is no backup.
+	// ErrBackup means that the file is damaged or is not a backup.
 	ErrBackup = errors.New("backup: the file is damaged or invalid")
-	// ErrNotHeld: the node does not hold what it would sign with.
+	// ErrNotHeld means that the node lacks a key share that it needs for signing.
 	ErrNotHeld = errors.New("backup: this node holds no active key share")
 )
 
-// BackupHeader is what a backup says of itself in clear.
+// BackupHeader is the unencrypted description of a backup.
 type BackupHeader struct {
 	Cluster ledger.Hash     `cbor:"1,keyasint" json:"cluster"` // genesis hash
 	Name    string          `cbor:"2,keyasint" json:"name"`    // of the cluster
 	Node    ledger.MemberID `cbor:"3,keyasint" json:"node"`
-	Epoch   uint64          `cbor:"4,keyasint" json:"epoch"` // in force when it was made, by the node's own ledger
+	Epoch   uint64          `cbor:"4,keyasint" json:"epoch"` // current at its creation, by the node's ledger
 	Keys    []BackupKey     `cbor:"5,keyasint" json:"keys"`
 	Millis  uint64          `cbor:"6,keyasint" json:"millis"` // Unix time of its creation
-	// Height of the ledger where Epoch came into force. 0: the node had noted no
-	// epoch, and the newest KeyShares that were ever in force are taken for those
-	// that are.
+	// Height is the log index at which Epoch was activated. It is 0 if the node had recorded no epoch, and the newest
+	// key shares that were ever active then count as the active ones.
 	Height uint64 `cbor:"7,keyasint" json:"height"`
 }
 
@@ -60,8 +59,8 @@ type BackupKey struct {
 	M     uint64 `cbor:"5,keyasint" json:"m"` // signers needed
 	N     uint64 `cbor:"6,keyasint" json:"n"` // holders
 	Pub   []byte `cbor:"7,keyasint" json:"pub"`
-	// InForce: the cluster signs with it in the header's epoch; one a key. After a
-	// rollback that is not the newest.
+	// InForce marks the one share of each key with which the cluster signs in the header's epoch. After a rollback,
+	// that is not the newest share.
 	InForce bool `cbor:"8,keyasint" json:"in_force"`
 }
 
@@ -77,11 +76,11 @@ type backupContent struct {
 	Joined  []keystore.JoinedLine `cbor:"4,keyasint"`
 	Genesis []byte                `cbor:"5,keyasint"`
 	Config  []byte                `cbor:"6,keyasint"` // node.toml
-	Seq     uint64                `cbor:"7,keyasint"` // attestations numbered so far, at most
+	Seq     uint64                `cbor:"7,keyasint"` // upper bound of the attestation numbers used so far
 }
 
-// stagedOnly: all are of epochs to come. A node's first backup is so, since it is made
-// before others hear that its key shares are ready.
+// stagedOnly reports whether all shares belong to future epochs. This holds for a node's first backup, which is made
+// before the node reports that its key shares are ready.
 func stagedOnly(epoch uint64, ids []keystore.ShareID) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id keystore.ShareID) bool { return id.Epoch <= epoch })
 }
@@ -119,8 +118,7 @@ func backupKey(s keystore.KeyShare) BackupKey {
 	return BackupKey{Key: s.ID.Key, Curve: s.Curve, Epoch: s.ID.Epoch, Try: s.ID.Try, M: uint64(s.M), N: uint64(len(s.Parties)), Pub: s.Pub}
 }
 
-// ReadBackupHeader reads what a backup says of itself in clear. Nothing of it is
-// checked.
+// ReadBackupHeader reads a backup's unencrypted header without verifying it.
 func ReadBackupHeader(path string) (BackupHeader, error) {
 	h, _, _, err := Split(path)
 	return h, err
@@ -159,7 +157,7 @@ func ShareIDs(h BackupHeader) (ids []keystore.ShareID) {
 	return ids
 }
 
-// activeShares are the KeyShares that the cluster signed with when the backup was made.
+// activeShares returns the key shares that the cluster signed with when the backup was made.
 func (h BackupHeader) activeShares() (ids []keystore.ShareID) {
 	for _, k := range h.Keys {
 		if k.InForce {

@@ -13,8 +13,8 @@ const backupPass = "a passphrase of the backup"
 
 var quietLog = slog.New(slog.DiscardHandler)
 
-// computes leaves a test out that computes for long on one goroutine, where -short is given:
-// the race detector finds nothing in it, and makes it ten times as slow.
+// computes skips a long single-threaded test under -short. The race detector finds nothing in such a test, and makes it
+// ten times as slow.
 func computes(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -18,9 +18,9 @@ func MayWrite(path string) error {
 	return nil
 }
 
-// WriteNewFile writes a file with mode 0600 under another name first, so that what carries
-// path is whole, and syncs it and its folder. A stick or a share may know no modes, no hard
-// links, and no way to sync a folder; the file is on it all the same.
+// WriteNewFile writes a new file with mode 0600, and syncs it and its directory. It writes under a temporary name
+// first, so that a file at path is always complete. It also works on removable drives and network shares that support
+// no modes, no hard links or no directory sync.
 func WriteNewFile(path string, b []byte) error {
 	return WriteCheckedFile(path, b, holdsExactly(b))
 }
@@ -36,8 +36,7 @@ func holdsExactly(want []byte) func(path string) error {
 	}
 }
 
-// WriteCheckedFile gives the file its name only if check, which is told where it lies until
-// then, finds nothing wrong.
+// WriteCheckedFile is WriteNewFile, but gives the file its name only if check accepts it at its temporary path.
 func WriteCheckedFile(path string, b []byte, check func(path string) error) error {
 	if err := MayWrite(path); err != nil {
 		return err
@@ -63,13 +62,13 @@ func WriteCheckedFile(path string, b []byte, check func(path string) error) erro
 	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
-// place gives a whole file its name, unless somebody else has made one of that name.
+// place gives a complete file its name, unless a file of that name exists.
 func place(from, path string) error {
 	err := os.Link(from, path)
 	if err == nil || errors.Is(err, os.ErrExist) {
 		return err
 	}
-	// Without hard links the name is taken first, by an empty file that is then replaced.
+	// Without hard links, an empty file reserves the name and is then replaced.
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func init() {
 	}
 }
 
-// A stick has no hard links, and some shares cannot sync a folder.
+// Removable drives have no hard links, and some network shares cannot sync a directory.
 func TestNewFileOnAStickOrShare(t *testing.T) {
 	if !unit.Supported {
 		t.Skip("plays the stick by a filter of system calls")
@@ -57,7 +57,7 @@ func TestNewFileOnAStickOrShare(t *testing.T) {
 	}
 }
 
-// What cannot be read again as it was written gets no name, and leaves nothing.
+// A file that cannot be read back correctly gets no name and is removed.
 func TestBackupThatTheDiskChanged(t *testing.T) {
 	dir := t.TempDir()
 	err := WriteCheckedFile(filepath.Join(dir, "b"), []byte("x"), func(path string) error {

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
-// What must not be restored is refused by name, and leaves no node behind.
+// Each forbidden restore fails with its own error, and leaves no node behind.
 func TestRestoreRefusals(t *testing.T) {
 	computes(t)
 	d := datadirtest.NewOperators(t, false)

@@ -16,9 +16,8 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// Seal packs what the keystore holds. With all, a KeyShare in force that is not there
-// is an error; without, the backup is of those that are, so that a member that lost one can
-// still be dealt another.
+// Seal creates a backup of the keystore. If all is true, a missing active key share is an error. Otherwise the backup
+// has the shares that exist, so that a member that has lost one can still receive a new one.
 func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, config []byte, all bool, to []age.Recipient) (h BackupHeader, out []byte, err error) {
 	c := backupContent{Seed: key.Seed(), Genesis: ledger.Marshal(g), Config: config}
 	defer c.wipe()
@@ -57,9 +56,9 @@ func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, confi
 	return h, out, err
 }
 
-// take reads the KeyShares that belong into the backup, and names them in its header. Of a
-// keystore that was restored it takes what was made there since: its joined set has a gap,
-// which is of the others, and a backup of a backup would hide that.
+// take reads the key shares that belong in the backup, and lists them in its header. From a restored keystore it takes
+// only the shares created since the restore. The record of joined sessions has a gap for the older shares, and a backup
+// of a backup would hide that gap.
 func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now datadir.InForce, states map[keystore.ShareID]keystore.ShareState, all bool) error {
 	_, restored, err := ks.Restored()
 	if err != nil {
@@ -86,7 +85,7 @@ func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now datadir
 			return fmt.Errorf("%w: %w", ErrNotHeld, err)
 		}
 	}
-	if !signing { // those of an earlier epoch alone would pass for a backup
+	if !signing { // Shares of an earlier epoch alone must not pass for a backup.
 		for i := len(c.Shares) - 1; i >= 0; i-- {
 			if c.Shares[i].ID.Epoch <= h.Epoch {
 				c.Shares[i].Wipe()
@@ -103,10 +102,9 @@ func (c *backupContent) take(ks *keystore.Keystore, h *BackupHeader, now datadir
 	return fmt.Errorf("%w (epoch %d)", ErrNotHeld, now.Epoch)
 }
 
-// planBackup picks what a seat that comes back may need: the KeyShares in force;
-// of each key the newest before them, which a rollback puts in force again; and
-// those that are staged for an epoch to come. One that a rollback left is none of
-// these: nothing leads back to it, and m copies of it sign for the same addresses.
+// planBackup selects the key shares that a restored member may need: the active ones, the previous share of each key,
+// which a rollback reactivates, and those staged for a future epoch. It omits shares that a rollback has abandoned.
+// They can never become active again, and m copies of them could sign for the same addresses.
 func planBackup(now datadir.InForce, states map[keystore.ShareID]keystore.ShareState) []keystore.ShareID {
 	before := map[string]keystore.ShareID{}
 	for _, id := range now.Shares {
@@ -121,7 +119,7 @@ func planBackup(now datadir.InForce, states map[keystore.ShareID]keystore.ShareS
 	})
 	for _, id := range now.Shares {
 		if _, held := states[id]; !held {
-			ids = append(ids, id) // and whoever reads it says that it is not there
+			ids = append(ids, id) // The caller reports it as missing.
 		}
 	}
 	return ids

@@ -10,10 +10,9 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// What a backup holds: what signs, what a rollback brings back, what a flip may
-// bring; not what a rollback left, nor tries that led to nothing. Without a note the
-// newest that were ever in force are taken for those that are. Seen failing with
-// everything that is not wiped taken ("after a rollback", "staged").
+// A backup holds the active key shares, those that a rollback restores, and those staged for an epoch activation. It
+// omits those that a rollback or a failed try has abandoned. If no epoch was recorded, the newest shares that were ever
+// active count as the active ones.
 func TestPlanBackup(t *testing.T) {
 	id := func(epoch, try uint64) keystore.ShareID { return keystore.ShareID{Key: "k", Epoch: epoch, Try: try} }
 	const S, A, R, W = keystore.Staged, keystore.Active, keystore.Retired, keystore.Wiped

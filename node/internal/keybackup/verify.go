@@ -52,7 +52,7 @@ func openBackup(path string, by []age.Identity) (h BackupHeader, c *backupConten
 func decodeBackup(h BackupHeader, header, plain []byte) (*backupContent, error) {
 	c := new(backupContent)
 	if err := ledger.Unmarshal(plain, c); err != nil {
-		return nil, fmt.Errorf("%w: the content cannot be decoded", ErrBackup) // the decoder's words might quote it
+		return nil, fmt.Errorf("%w: the content cannot be decoded", ErrBackup) // The decoder's error might quote secrets.
 	}
 	if err := c.check(h, header); err != nil {
 		c.wipe()
@@ -93,7 +93,7 @@ func (c *backupContent) check(h BackupHeader, header []byte) error {
 		if k.InForce {
 			signs[k.Key] = true
 		}
-		k.InForce = false // a KeyShare itself does not know
+		k.InForce = false // A key share does not record this.
 		if !bytes.Equal(ledger.Marshal(backupKey(*s)), ledger.Marshal(k)) {
 			return fmt.Errorf("%w: key share %s does not match the header", ErrBackup, s.ID)
 		}

@@ -16,9 +16,8 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// A backup with one flipped bit anywhere, one cut short and one whose header or
-// content is another's do not verify. Seen failing with "header byte … flipped"
-// without the content's hash of the header.
+// Verification fails for a backup with a flipped bit, for a truncated one, and for one with another backup's header or
+// content. The test fails without the header's hash in the content.
 func TestDamagedBackups(t *testing.T) {
 	computes(t)
 	d := datadirtest.NewOperators(t, false)
@@ -77,9 +76,8 @@ func TestDamagedBackups(t *testing.T) {
 	}
 }
 
-// A KeyShare that does not belong to the public commitments of its epoch is
-// found by verifying, though the file is whole: a backup made by a node whose
-// disk lied. Seen failing with "with another secret: <nil>" without the audit.
+// Verification finds a key share that does not match its epoch's public commitments although the file is intact, as
+// after a disk error on the node. The test fails without the audit of the shares.
 func TestVerifyChecksCommitments(t *testing.T) {
 	computes(t)
 	d := datadirtest.NewOperators(t, true)
