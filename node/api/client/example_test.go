@@ -215,7 +215,7 @@ type exampleNetwork struct {
 
 func startExampleNetwork() exampleNetwork {
 	cluster := apitest.NewWithKeys(exampleTB{})
-	return exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
+	return exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{History: cluster.History()})), cluster}
 }
 
 // fundedAccount opens an account for a new wallet, and supplies base units of an asset to it.
@@ -238,6 +238,7 @@ func orPanic[T any](v T, err error) T {
 // exampleTB lets package apitest run outside a test.
 type exampleTB struct{ testing.TB }
 
+func (exampleTB) Context() context.Context          { return context.Background() }
 func (exampleTB) Helper()                           {}
 func (exampleTB) Fatal(args ...any)                 { log.Panic(args...) }
 func (exampleTB) Fatalf(format string, args ...any) { log.Panicf(format, args...) }
