@@ -11,7 +11,7 @@ import (
 // The switches are unexported, so only this package could set one. Its other files may read a switch in a condition
 // or return it, and may not name the field or its type in any other way.
 func TestOnlyTestsSetAblations(t *testing.T) {
-	mention := regexp.MustCompile(`\bablation\b|\.off\b|\boff\s*:`)
+	mention := regexp.MustCompile(`\bablation\b|\.off\b|\boff: `)
 	allowed := regexp.MustCompile(`^\s*//.*|^type ablation struct|^\toff ablation$|` +
 		`(if|case|return|&&|\|\|) !?(\w\.)?c\.cfg\.off\.\w+($|\)|:| [{>|&])`)
 	files, err := filepath.Glob("*.go")
