@@ -33,12 +33,12 @@ type Member struct {
 
 	mu      sync.Mutex
 	view    *ledger.State
-	changed chan struct{}
+	changed chan struct{} // made only by Watch, because a channel cannot outlive its synctest bubble
 }
 
 // At returns a member that has applied v, and has no identity and no chains.
 func At(v *ledger.State) *Member {
-	return &Member{Logger: slog.New(slog.DiscardHandler), counters: metrics.New(prometheus.NewRegistry()), view: v, changed: make(chan struct{})}
+	return &Member{Logger: slog.New(slog.DiscardHandler), counters: metrics.New(prometheus.NewRegistry()), view: v}
 }
 
 // New returns member i of a cluster, at the cluster's current state.
@@ -55,19 +55,29 @@ func Of(m worker.Member) *Member { return m.(*Member) }
 func (m *Member) Show(v *ledger.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	close(m.changed)
-	m.view, m.changed = v, make(chan struct{})
+	if m.changed != nil {
+		close(m.changed)
+	}
+	m.view, m.changed = v, nil
 }
 
 func (m *Member) Self() ledger.MemberID      { return m.ID }
 func (m *Member) Log() *slog.Logger          { return m.Logger }
 func (m *Member) Metrics() *metrics.Counters { return m.counters }
 func (m *Member) Proof() worker.Proof        { return m.Consensus }
-func (m *Member) View() *ledger.State        { v, _ := m.Watch(); return v }
+
+func (m *Member) View() *ledger.State {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.view
+}
 
 func (m *Member) Watch() (*ledger.State, <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.changed == nil {
+		m.changed = make(chan struct{})
+	}
 	return m.view, m.changed
 }
 
