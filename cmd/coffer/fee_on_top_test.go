@@ -61,12 +61,10 @@ func TestPaymentThatCouldFallShortIsRejected(t *testing.T) {
 	c.succeeds("payout-list add " + link)
 }
 
-// The repeated command adds another fee, and must still recognize the request that it signed before.
-func TestFeeOnTopIsPaidOnceAfterALostAnswer(t *testing.T) {
-	b := newBorrower(t)
-	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
-	line := strings.Fields("withdraw 0.01 btc --fee-on-top --to " + btcPayee)
-	ctx, cancel := context.WithCancel(t.Context())
+// interrupt runs a command and cancels it when it posts its request, which therefore stays pending.
+func (b *borrower) interrupt(line ...string) {
+	b.t.Helper()
+	ctx, cancel := context.WithCancel(b.t.Context())
 	defer cancel()
 	interrupt := func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != "/v1/requests" {
@@ -77,10 +75,30 @@ func TestFeeOnTopIsPaidOnceAfterALostAnswer(t *testing.T) {
 	}
 	b.intercept.Store(&interrupt)
 	if out, _ := runCoffer(ctx, line...); !strings.Contains(out, "The outcome is not known") {
-		t.Fatal(out)
+		b.t.Fatal(out)
 	}
 	b.intercept.Store(nil)
+}
+
+// The repeated command adds another fee, and must still recognize the request that it signed before.
+func TestFeeOnTopIsPaidOnceAfterALostAnswer(t *testing.T) {
+	b := newBorrower(t)
+	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
+	line := strings.Fields("withdraw 0.01 btc --fee-on-top --to " + btcPayee)
+	b.interrupt(line...)
 	if out := b.run(append(line, "--max-fee", "0.0001")...); !strings.Contains(out, "executed once") {
 		t.Error(out)
+	}
+}
+
+// Earlier releases did not add the fee to a payment link's amount. They saved the same request as for a plain address.
+func TestPaymentLinkIsPaidOnceAfterAnUpgrade(t *testing.T) {
+	b := newBorrower(t)
+	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
+	for amount, want := range map[string]string{"0.01": "executed once", "0.02": "Run this command again if you still want it"} {
+		b.interrupt("withdraw", "0.01", "btc", "--to", btcPayee)
+		if out, _ := runCoffer(t.Context(), "withdraw", amount, "btc", "--to", "bitcoin:"+btcPayee+"?amount="+amount); !strings.Contains(out, want) {
+			t.Errorf("a link for %s BTC: want %q in:\n%s", amount, want, out)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -206,7 +207,8 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		if err := f.forget(x.Text); err != nil {
 			return nil, err
 		}
-		if x.TypedMax && s.typedMax || x.PayeeAmount != "" && x.PayeeAmount == s.payeeAmount {
+		// Earlier releases added no fee to a payment link's amount, and saved no PayeeAmount.
+		if x.TypedMax && s.typedMax || s.payeeAmount != "" && cmp.Or(x.PayeeAmount, old.Amount.Units) == s.payeeAmount {
 			old.Amount = next.Amount
 		}
 		switch {
