@@ -48,7 +48,7 @@ func (w *who) look(ctx context.Context, s *session) (*client.Client, string, err
 func (w *who) resolve(ctx context.Context, s *session, wallet *client.Wallet, c *client.Client, signs bool) (client.Signer, string, error) {
 	signer, err := wallet.Signer(w.with)
 	if err != nil {
-		return nil, "", &exitError{exitUsage, err}
+		return nil, "", usageError(err)
 	}
 	if w.account == "" {
 		id, err := s.theirs(ctx, c, wallet, signer, signs)
@@ -98,7 +98,7 @@ deposit addresses.`,
 		}
 		signer, err := wallet.Signer(w.with)
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		ids, err := c.AccountsOf(ctx, signer.ID())
 		if err == nil && len(ids) == 0 {
@@ -201,7 +201,7 @@ also the ICRC-1 form of the same account for wallets.`,
 		others := make([]*client.Client, len(also))
 		for i, url := range also {
 			if others[i], err = client.New(nodeURL(url), wallet.Pin()); err != nil {
-				return &exitError{exitUsage, err}
+				return usageError(err)
 			}
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)

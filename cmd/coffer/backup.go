@@ -64,7 +64,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 // keyError gives a wrong key its exit code.
 func keyError(err error) error {
 	if errors.Is(err, node.ErrBackupKey) || errors.Is(err, keystore.ErrPassphrase) {
-		return &exitError{exitPassphrase, err}
+		return withExitCode(exitPassphrase, err)
 	}
 	return err
 }

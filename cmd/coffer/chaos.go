@@ -69,7 +69,7 @@ exact timing depends on the machine.`,
 				err = printChaos(out, r)
 			}
 			if err == nil && !r.OK {
-				err = &shownError{errors.New("chaos: at least one check failed; see the report")}
+				err = alreadyShown(errors.New("chaos: at least one check failed; see the report"))
 			}
 			return err
 		},

@@ -59,7 +59,8 @@ func TestComposeServices(t *testing.T) {
 		}
 		for _, v := range s.Volumes {
 			if mount, _ := v.(string); strings.HasPrefix(mount, "./") {
-				if file, _, _ := strings.Cut(mount, ":"); !fileExists(filepath.Join("operator", file)) {
+				file, _, _ := strings.Cut(mount, ":")
+				if _, err := os.Stat(filepath.Join("operator", file)); err != nil {
 					t.Errorf("%s mounts %s, which does not exist", name, file)
 				}
 			}

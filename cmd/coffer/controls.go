@@ -43,7 +43,7 @@ func (o *control) run(ctx context.Context, s *session, cmd address.Command, co f
 	}
 	cmd.Signer = signer.ID()
 	if cmd.Account, err = client.ParseAccount(account); err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	action, err := c.Prepare(ctx, cmd)
 	if err != nil {
@@ -77,7 +77,7 @@ KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --
 			}
 			signer, err := w.Signer(a[0])
 			if err != nil {
-				return nil, &exitError{exitUsage, err}
+				return nil, usageError(err)
 			}
 			return signer, nil
 		})

@@ -97,9 +97,9 @@ func (r doctorReport) print(w io.Writer, asJSON bool) (err error) {
 	case err != nil:
 		return err
 	case r.Incomplete:
-		return &shownError{errors.New("the checks did not finish: use --timeout to wait longer")}
+		return alreadyShown(errors.New("the checks did not finish: use --timeout to wait longer"))
 	case !r.OK:
-		return &shownError{fmt.Errorf("%s failed", counting(r.Failed, "check"))}
+		return alreadyShown(fmt.Errorf("%s failed", counting(r.Failed, "check")))
 	}
 	return nil
 }

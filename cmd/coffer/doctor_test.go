@@ -120,7 +120,11 @@ func TestDoctor(t *testing.T) {
 			chain(strings.Replace(plain.URL, "http", "https", 1), doctorPassword) +
 			chain(plain.URL+"/echo/"+doctorKey, doctorPassword))
 		out, err := runDoctor(t, dir, "--json")
-		var report doctorReport
+		var report struct {
+			OK      bool
+			Failed  int
+			Results []node.Diagnosis
+		}
 		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 6 || exitCode(t.Context(), err) != exitFailed || err == nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

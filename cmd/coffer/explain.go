@@ -42,7 +42,7 @@ shows each step. It exits with code 1 if a figure differs from the record.`,
 		if err := s.show(x, func(p *printer) { explainRows(p, x) }); err != nil || x.Agrees {
 			return err
 		}
-		return &shownError{fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs)}
+		return alreadyShown(fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs))
 	})
 	cmd.Flags().StringVar(&account, "account", "", requestAccountUsage)
 	return cmd

@@ -97,7 +97,7 @@ browser.`,
 				return err
 			}
 			if tell(r, nil); r.Alarm != "" {
-				return &shownError{errors.New(r.Alarm)}
+				return alreadyShown(errors.New(r.Alarm))
 			}
 			return nil
 		}

@@ -200,7 +200,7 @@ func statementPeriod(cmd *cobra.Command, statement bool, from, to string) (clien
 	}
 	period, err := client.ParsePeriod(from, to)
 	if err != nil {
-		return period, &exitError{exitUsage, err}
+		return period, usageError(err)
 	}
 	return period, nil
 }

@@ -42,7 +42,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
 			for _, url := range apis {
 				n, err := client.New(url, nil)
 				if err != nil {
-					return &exitError{exitUsage, err}
+					return usageError(err)
 				}
 				h.Nodes = append(h.Nodes, n)
 			}

@@ -28,7 +28,7 @@ func nodeURL(text string) string {
 func units(text string, a client.Asset) (string, error) {
 	n, err := typed.Amount(text, a.Decimals, a.Symbol, a.ID)
 	if err != nil {
-		return "", &exitError{exitUsage, err}
+		return "", usageError(err)
 	}
 	return n, nil
 }
@@ -109,7 +109,7 @@ func addressOn(ctx context.Context, c *client.Client, text string, wallets bool)
 	}
 	a, err := typed.Address(text, chains...)
 	if err != nil {
-		return a, &exitError{exitUsage, err}
+		return a, usageError(err)
 	}
 	return a, nil
 }
@@ -156,7 +156,7 @@ func (s *session) accountNamed(ctx context.Context, c *client.Client, text strin
 			why = errOnlyLoans
 		}
 	}
-	return "", &exitError{exitUsage, why}
+	return "", usageError(why)
 }
 
 // hintOthers names the account of the wallet file's other key, where this one has none:

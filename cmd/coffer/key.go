@@ -54,7 +54,7 @@ a check.`,
 			return err
 		}
 		if !sound(k) {
-			return &shownError{errKeyAudit}
+			return alreadyShown(errKeyAudit)
 		}
 		return nil
 	})

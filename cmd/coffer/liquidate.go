@@ -44,7 +44,7 @@ func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
 	}
 	l := client.Liquidation{Borrower: a[3], Debt: debt.ID, Collateral: coll.ID, Amount: a[0]}
 	if _, err := client.ParseAccount(l.Borrower); err != nil {
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	}
 	if l.Amount, err = unitsOrMax(l.Amount, debt); err != nil {
 		return err

@@ -184,12 +184,12 @@ func (b *bot) run() error {
 			return b.lost
 		case base.Err() != nil:
 			b.say(botEvent{Event: "stopped", Account: b.Account})
-			return &shownError{errors.New("interrupted")}
+			return alreadyShown(errors.New("interrupted"))
 		case exitCode(base, err) == exitUsage:
 			return err
 		case err != nil && (b.once || hopeless(err)):
 			b.say(botEvent{Event: "error", Error: err.Error()})
-			return &shownError{err}
+			return alreadyShown(err)
 		case err != nil && !errors.Is(err, client.ErrNothingSupplied):
 			if b.watching = false; b.failed != err.Error() {
 				b.say(botEvent{Event: "error", Error: err.Error()})

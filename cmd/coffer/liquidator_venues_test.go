@@ -89,16 +89,23 @@ func TestLiquidatorCommandWithVenuesAndWithdrawals(t *testing.T) {
 			}
 		}
 	}
-	low, down := newMockVenue(t, "39000"), newMockVenue(t, "39000")
-	down.down.Store(true)
+	venue := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/down/") {
+			panic(http.ErrAbortHandler)
+		}
+		symbol := path.Base(r.URL.Path)
+		fmt.Fprintf(w, `{"asset":%q,"price":%q,"time":%q}`, symbol, map[string]string{"BTC": "39000", "USDT": "1"}[symbol], time.Now().Format(time.RFC3339))
+	}))
+	defer venue.Close()
+	low, down := venue.URL+"/low/{asset}", venue.URL+"/down/{asset}"
 	file := filepath.Join(t.TempDir(), "venue")
-	if err := os.WriteFile(file, []byte(low.url+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(low+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const withdraw = " --withdraw-to btc=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 	expect("--reserve usdt.eth=100,000.00", "reserved for liquidations (RESERVE)")
 	expect("--venues @"+file, "UNPROFITABLE")
-	expect("--json --venues "+down.url, `"event":"warning"`, `"code":"NO_VENUE_PRICE"`)
+	expect("--json --venues "+down, `"event":"warning"`, `"code":"NO_VENUE_PRICE"`)
 	expect("--reserve usdt.eth=99500"+withdraw, "filled offer", "BTC of seized collateral for a fee of at most")
 
 	c.Settle()
@@ -107,8 +114,8 @@ func TestLiquidatorCommandWithVenuesAndWithdrawals(t *testing.T) {
 	c.Prices(map[string]uint64{"btc": 41_000, "eth": 2_500, "usdt.eth": 1})
 	c.Tick(601 * time.Second)
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}})
-	expect("--no-offers --venues "+low.url+","+down.url, "UNPROFITABLE")
-	expect("--no-offers --venues "+down.url+withdraw,
+	expect("--no-offers --venues "+low+","+down, "UNPROFITABLE")
+	expect("--no-offers --venues "+down+withdraw,
 		"liquidations use its oracle price", "liquidated", "skipped the withdrawal of btc for now", "seized collateral that stays supplied: 0.88")
 }
 

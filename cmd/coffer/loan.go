@@ -48,7 +48,7 @@ until you withdraw them.` + feeOnTopHelp,
 		}
 		signer, err := wallet.Signer(with)
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		asset, err := c.AssetNamed(ctx, a[1])
 		if err != nil {

@@ -17,11 +17,13 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// The exit codes of coffer. Scripts rely on them.
 const (
-	exitFailed  = 1
-	exitUsage   = 2
-	exitUnknown = 4 // 3 is a wrong passphrase, of node start
-	exitSignal  = 130
+	exitFailed     = 1   // The request was rejected, or the command failed.
+	exitUsage      = 2   // The command was used incorrectly.
+	exitPassphrase = 3   // The passphrase is wrong, so a restart would not help.
+	exitUnknown    = 4   // The outcome of a submitted request is not known yet.
+	exitSignal     = 130 // The command was interrupted.
 )
 
 func main() { os.Exit(run()) }
@@ -63,7 +65,7 @@ var plain = strings.NewReplacer("context canceled", "interrupted", "context dead
 	"connect: connection refused", "connect: connection refused. Check that the node is running and that --api or $COFFER_API is correct",
 	"http: server gave HTTP response to HTTPS client", "the server uses plain HTTP, so its URL must start with http://")
 
-// exitError is an error that chooses its exit code.
+// exitError is an error that determines the exit code.
 type exitError struct {
 	code int
 	err  error
@@ -78,11 +80,19 @@ type shownError struct{ err error }
 func (e *shownError) Error() string { return e.err.Error() }
 func (e *shownError) Unwrap() error { return e.err }
 
-// usagef is an error in how a command was called.
-func usagef(format string, args ...any) error {
-	return &exitError{exitUsage, fmt.Errorf(format, args...)}
-}
+// withExitCode makes err end the program with the given exit code.
+func withExitCode(code int, err error) error { return &exitError{code, err} }
 
+// alreadyShown marks err as the error of a command that has printed its JSON document.
+func alreadyShown(err error) error { return &shownError{err} }
+
+// usageError marks err as an error in how a command was called.
+func usageError(err error) error { return withExitCode(exitUsage, err) }
+
+// usagef formats an error in how a command was called.
+func usagef(format string, args ...any) error { return usageError(fmt.Errorf(format, args...)) }
+
+// exitCode returns the exit code of a command that ran with ctx and failed with err.
 func exitCode(ctx context.Context, err error) int {
 	var e *exitError
 	switch {
@@ -142,24 +152,22 @@ Environment:
 		} else if ok && cmd.Flags().Lookup(flag) != nil {
 			return usagef("-%s: this flag needs two dashes: --%s", flag, flag)
 		}
-		return &exitError{exitUsage, err}
+		return usageError(err)
 	})
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", terminalWidth)))
-	group := func(title string, cmds ...*cobra.Command) {
+	group := func(title string, cmds []*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, c := range cmds {
 			c.GroupID = title
 		}
 		root.AddCommand(cmds...)
 	}
-	group("Lending and borrowing", newWalletCmd(), newAccountCmd(), newDepositAddressCmd(),
-		newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd())
-	group("Liquidation", newLiquidateCmd(), newLiquidatorCmd(), newCoverDeficitCmd())
-	group("Queries and monitoring", newPositionCmd(), newMarketsCmd(), newTreasuryCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(), newExplainCmd(), newStatusCmd(),
-		newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(), newProofCmd(), newVerifyProofCmd(), newWebCmd(), newHookCmd(), newNotifyCmd())
-	group("Node operation", newNodeCmd(), newVotesCmd(), newVoteCmd(), newPauseCmd(), newResumeCmd(), newWeighCmd(), newDrilledCmd(), newKeyCmd(), newBondCmd())
-	group("Theft insurance", newGuardianCmd(), newEvidenceCmd(), newRedeemCmd())
-	group("Testing and benchmarks", newTestnetCmd(), newStressCmd(), newBenchCmd(), newChaosCmd())
+	group("Lending and borrowing", lendingCommands())
+	group("Liquidation", liquidationCommands())
+	group("Queries and monitoring", queriesCommands())
+	group("Node operation", operationCommands())
+	group("Theft insurance", insuranceCommands())
+	group("Testing and benchmarks", testtoolsCommands())
 	root.AddCommand(newVersionCmd(), newCompletionCmd())
 	secondsToo(root)
 	addPayeeFlags(root, root)
@@ -204,7 +212,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 			for i, name := range cmd.SuggestionsFor(strings.ToLower(a[0])) {
 				err = fmt.Errorf("%w%s%s %s", err, map[bool]string{true: ": did you mean ", false: " or "}[i == 0], cmd.CommandPath(), name)
 			}
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		return nil
 	}

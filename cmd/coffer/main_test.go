@@ -118,7 +118,7 @@ func TestScripts(t *testing.T) {
 				for id, sig := range held.Signatures {
 					res.Keys = append(res.Keys, node.DrilledAt{Key: id, Signature: sig})
 				}
-				b, err := json.Marshal(drillOutput{OK: true, Drill: res})
+				b, err := json.Marshal(map[string]any{"ok": true, "drill": res})
 				ts.Check(err)
 				ts.Check(os.WriteFile(ts.MkAbs(a[1]), b, 0o600))
 			},
@@ -368,7 +368,7 @@ func TestScaled(t *testing.T) {
 // Stdout of a failed --json command is one JSON document.
 func TestJSONErrorsCarryTheCode(t *testing.T) {
 	var out bytes.Buffer
-	cmd := newStatusCmd()
+	cmd := new(cobra.Command)
 	cmd.SetOut(&out)
 	cmd.SetErr(io.Discard)
 	printJSONError(cmd, &client.Problem{Code: "HEALTH_FACTOR", Status: 422})
@@ -387,7 +387,7 @@ func TestExitCodes(t *testing.T) {
 		want int
 	}{
 		{ctx, usagef("no"), exitUsage},
-		{ctx, args(cobra.NoArgs)(newStatusCmd(), []string{"x"}), exitUsage},
+		{ctx, args(cobra.NoArgs)(new(cobra.Command), []string{"x"}), exitUsage},
 		{ctx, &client.Problem{Code: "HEALTH_FACTOR"}, exitFailed},
 		{ctx, &client.MismatchError{}, exitFailed},
 		{ctx, later(fmt.Errorf("post: %w", context.DeadlineExceeded)), exitUnknown},

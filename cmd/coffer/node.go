@@ -15,9 +15,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// exitPassphrase: the passphrase does not open the keystore. No retry loop.
-const exitPassphrase = 3
-
 func newNodeCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "node", Short: "Set up, run and recover a node",

@@ -111,7 +111,7 @@ func readDestinations(file string) ([]notify.Destination, error) {
 	}
 	destinations, err := notify.ParseDestinations(text)
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, usageError(err)
 	}
 	return destinations, nil
 }
@@ -153,7 +153,7 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 		}
 		node, err := client.New(url, nil)
 		if err != nil {
-			return nil, &exitError{exitUsage, err}
+			return nil, usageError(err)
 		}
 		nodes = append(nodes, node)
 	}

@@ -81,13 +81,16 @@ func TestPayeesAtTheCommandLine(t *testing.T) {
 	}
 }
 
-func TestDepositAddressesComeWithAWarning(t *testing.T) {
-	c := newPayeeCLI(t)
+func TestEveryChainHasADepositWarning(t *testing.T) {
 	for _, chain := range address.Chains() {
 		if depositChains[chain.Name].mistakes == "" {
 			t.Errorf("chain %s has no warning", chain.Name)
 		}
 	}
+}
+
+func TestDepositAddressesComeWithAWarning(t *testing.T) {
+	c := newPayeeCLI(t)
 	for asset, want := range map[string][]string{
 		"btc": {"Bitcoin regtest", "inscriptions"}, "usdt.eth": {apitest.EthereumCAIP2, apitest.Token, "another network"},
 		"usdc.sol": {"Solana", apitest.USDCMint}, "usdc.icp": {"Internet Computer", apitest.USDCLedger},

@@ -36,7 +36,7 @@ func atPrompt[T any](read func() (T, error)) (T, error) {
 		}
 		fmt.Fprintln(os.Stderr)
 		var none T
-		return none, &exitError{exitSignal, errors.New("interrupted before anything was changed")}
+		return none, withExitCode(exitSignal, errors.New("interrupted before anything was changed"))
 	}
 }
 

@@ -113,7 +113,7 @@ func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.Acco
 	}
 	if account != "" {
 		if account, err = client.AccountID(account); err != nil {
-			return h, nil, &exitError{exitUsage, err}
+			return h, nil, usageError(err)
 		}
 		whose = func(got ledger.AccountID) error {
 			if got != account {

@@ -45,7 +45,7 @@ the same fraction of their claim, regardless of when they submit it.`,
 		}
 		signer, err := w.Signer(key)
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return usageError(err)
 		}
 		return s.redeem(cmd.Context(), w, signer, typed.Clean(account), to, nodeURL(url), yes)
 	}

@@ -106,7 +106,7 @@ func (s *session) client(pin *client.Pin) (*client.Client, error) {
 	}
 	c, err := client.New(nodeURL(url), pin)
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, usageError(err)
 	}
 	return c, nil
 }
@@ -172,7 +172,7 @@ func (s *session) note(format string, args ...any) {
 // later marks an error after which the outcome is not known.
 func later(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return &exitError{exitUnknown, err}
+		return withExitCode(exitUnknown, err)
 	}
 	return err
 }

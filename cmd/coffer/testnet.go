@@ -115,7 +115,7 @@ moves all funds to new keys while a loan is running.`,
 				}
 			}
 			if printed == nil && err != nil {
-				return &shownError{fmt.Errorf("demo: %w", err)}
+				return alreadyShown(fmt.Errorf("demo: %w", err))
 			}
 			return printed
 		},
@@ -248,7 +248,7 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	}
 	a, err := typed.Address(to, chains...)
 	if err != nil {
-		return r, &exitError{exitUsage, err}
+		return r, usageError(err)
 	}
 	r.Address = a.Address
 	r.Amount, err = plainAmount(amount, decimals, r.Asset)
@@ -259,7 +259,7 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 func plainAmount(text string, decimals uint8, symbol string, also ...string) (string, error) {
 	units, err := typed.Amount(text, decimals, symbol, also...)
 	if err != nil {
-		return "", &exitError{exitUsage, err}
+		return "", usageError(err)
 	}
 	number, _, _ := strings.Cut(address.Amount{Units: units, Decimals: decimals}.String(), " ")
 	return strings.TrimSuffix(strings.TrimRight(number, "0"), "."), nil

@@ -149,9 +149,10 @@ func TestWrongTestnetSettings(t *testing.T) {
 		"was created with the relaxed settings": {"--settings", " Model", "--dir", storedTestnet(t, `{}`)},
 		"was created with the model settings":   {"--settings", "relaxed", "--dir", storedTestnet(t, `{"model":true}`)},
 	} {
-		root := newRootCmd()
-		root.SetArgs(append([]string{"testnet"}, flags...))
-		if err := root.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), cause) {
+		cmd := newTestnetCmd()
+		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		cmd.SetArgs(flags)
+		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%v: got %v, want %q", flags, err, cause)
 		}
 	}

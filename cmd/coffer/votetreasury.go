@@ -81,7 +81,7 @@ func typedGrants(a []string, asset client.Asset) (grants []client.Grant, err err
 		}
 		var g client.Grant
 		if g.Account, err = client.AccountID(account); err != nil {
-			return nil, &exitError{exitUsage, err}
+			return nil, usageError(err)
 		}
 		if g.Amount, err = units(amount, asset); err != nil {
 			return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // borrower is a new wallet on a node whose answers a test can replace.
@@ -185,7 +186,10 @@ func TestAnAccountThatOnlyTheNodeNamesIsPointedOut(t *testing.T) {
 
 func TestPositionNeverAsksForCollateralAtAStrangersAddress(t *testing.T) {
 	b := newBorrower(t)
-	open := func() (loan openedLoan) {
+	open := func() (loan struct {
+		Account       string
+		Supply, Repay client.Address
+	}) {
 		out := b.run("open-loan", "10000", "usdt.eth", "--collateral", "0.5", "--to", "0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
 			"--return-to", "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "--yes", "--json")
 		if err := json.Unmarshal([]byte(regexp.MustCompile(`(?m)^\{"account".*`).FindString(out)), &loan); err != nil {

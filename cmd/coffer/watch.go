@@ -43,7 +43,7 @@ recovers, and at the start if it is already below a level.`,
 		for _, n := range nodes {
 			other, err := client.New(nodeURL(n), nil)
 			if err != nil {
-				return &exitError{exitUsage, err}
+				return usageError(err)
 			}
 			all = append(all, other)
 		}

@@ -49,7 +49,7 @@ cluster's operators publish. After that, it rejects any node that reports differ
 			}
 			routes, err := web.Routes(web.Built(), web.Start{Nodes: apis, Pin: pin})
 			if err != nil {
-				return &exitError{exitUsage, err}
+				return usageError(err)
 			}
 			l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			if err != nil {
@@ -90,7 +90,7 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 	nodes := make([]*client.Client, len(apis))
 	for i, url := range apis {
 		if nodes[i], err = client.New(url, pin); err != nil {
-			return nil, "", &exitError{exitUsage, err}
+			return nil, "", usageError(err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), 20*time.Second)
