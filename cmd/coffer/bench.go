@@ -32,16 +32,7 @@ func newBenchSignCmd() *cobra.Command {
   * FROST signatures (BIP-340 and Ed25519), compared with signatures by tss-lib.
   * A Bitcoin transaction with 100 Taproot inputs.
   * The generation of pre-parameters, compared with the generator of tss-lib.
-  * The delay that a failed member adds to a signature, if enough members remain for a retry.
-
-The goals are upper limits:
-
-  ECDSA, compared with tss-lib                     1.05 of the CPU time, 1.5 of the wall time
-  FROST BIP-340, compared with tss-lib's ECDSA     0.005 of the CPU time
-  FROST Ed25519, compared with tss-lib's Ed25519   0.02 of the CPU time
-  pre-parameters, compared with tss-lib            0.25 of the CPU time
-  100 Taproot inputs                               1 second
-  delay caused by a failed member                  2 seconds`,
+  * The delay that a failed member adds to a signature, if enough members remain for a retry.`,
 		Example: "  coffer bench sign --json\n  coffer bench sign --rounds 10 --library 2",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {

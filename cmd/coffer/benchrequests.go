@@ -30,9 +30,7 @@ accepted and changes the ledger. The requests are signed before the measurement 
 signatures is a large part of the cost, so the result depends on --wallet. The CPU columns show
 the processor time that the three members together spend on one request.
 
-The first run builds etcd and rqlite at pinned versions, which takes several minutes.
-
-The goals with 64 clients are 0.6 of the throughput of etcd and 1.0 of that of rqlite.`,
+The first run builds etcd and rqlite at pinned versions, which takes several minutes.`,
 		Example: "  coffer bench requests --json\n  coffer bench requests --duration 1s --rounds 1 --clients 1,64 --without rqlite",
 		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
