@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// who adds the flags that choose signer and account.
+// who holds the flags that select the signing key and the account.
 type who struct{ with, account string }
 
 // Usage texts of flags that several commands define.
@@ -20,12 +20,13 @@ const (
 	yesUsage  = "sign without asking for confirmation"
 )
 
+// flags adds --with and --account to cmd.
 func (w *who) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&w.with, "with", "btc", withUsage)
 	cmd.Flags().StringVar(&w.account, "account", "", "account ID, or the address of a wallet that controls the account (default: the account of the selected key)")
 }
 
-// signer gives the key that signs, and the account that it signs for.
+// signer returns a client, the selected key, and the account for which it signs.
 func (w *who) signer(ctx context.Context, s *session) (*client.Client, client.Signer, string, error) {
 	wallet, c, err := s.wallet()
 	if err != nil {
@@ -35,7 +36,7 @@ func (w *who) signer(ctx context.Context, s *session) (*client.Client, client.Si
 	return c, signer, id, err
 }
 
-// look gives the account to look at.
+// look returns a client and the account that a query shows.
 func (w *who) look(ctx context.Context, s *session) (*client.Client, string, error) {
 	wallet, c, err := s.wallet()
 	if err != nil {
@@ -45,6 +46,8 @@ func (w *who) look(ctx context.Context, s *session) (*client.Client, string, err
 	return c, id, err
 }
 
+// resolve returns the selected key and account. signs says that the command signs a request or directs
+// coins, for which the key's own account is preferred to one that it is linked to.
 func (w *who) resolve(ctx context.Context, s *session, wallet *client.Wallet, c *client.Client, signs bool) (client.Signer, string, error) {
 	signer, err := wallet.Signer(w.with)
 	if err != nil {

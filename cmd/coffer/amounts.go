@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// quoteRows show how much to send for a result, how long that holds, and what is on its way.
+// quoteRows shows how much to send for a result, how long that is valid, and what is already on its way.
 func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimals uint8, symbol string) {
 	indent := label[:len(label)-len(strings.TrimLeft(label, " "))] + "  "
 	if q.Amount == "0" {
@@ -76,6 +76,7 @@ func maxDeposit(pool client.Pool) string {
 	return pool.MaxDeposit
 }
 
+// deficitOf describes a pool's deficit in a phrase.
 func deficitOf(pool client.Pool) string {
 	return "a deficit of " + humanUp(pool.Deficit, pool.Decimals, pool.Symbol)
 }

@@ -120,7 +120,7 @@ all members, because no member can prove that it did not sign.`,
 	})
 }
 
-// newBondAskCmd asks for an action about a bond; the asset is its last argument.
+// newBondAskCmd makes cmd submit a request about a bond. Its last argument is the asset.
 func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 	var o control
 	var member string
@@ -151,7 +151,7 @@ func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 	return cmd
 }
 
-// memberNamed finds who holds a seat, or held one and still has a bond in the pool.
+// memberNamed finds a current member, or a former one that still has a bond in the pool.
 func memberNamed(ctx context.Context, c *client.Client, name, pool string) (ledger.MemberID, error) {
 	var members client.Members
 	if err := c.Get(ctx, "/v1/members", nil, &members); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// What an operator should see to is in coffer status, and how long his disk suffices.
+// coffer status shows what needs the operator's attention, and how long the disk space will last.
 func TestStatusSaysWhatToSeeTo(t *testing.T) {
 	days := 34
 	var out bytes.Buffer

@@ -12,9 +12,8 @@ import (
 	"github.com/coffer-network/coffer/node"
 )
 
-// coffer node start --check shows no password, by neither way of printing, and says which
-// chain's node does not answer without making an error of it: the unit runs it before each
-// start, when that node may still be on its way.
+// coffer node start --check shows no password in either output format. It reports an unreachable chain
+// node without failing, because systemd runs it before each start, when that node may still be starting.
 func TestStartCheck(t *testing.T) {
 	dir := t.TempDir()
 	id, err := node.Init(dir, []byte("correct horse"))

@@ -11,20 +11,19 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Requests about the account itself: who controls it and where its coins may go.
-
-// control is what they have in common.
+// control holds the flags of a signed request that makes no payout.
 type control struct {
 	who
 	yes bool
 }
 
+// flags adds --with, --account and --yes to cmd.
 func (o *control) flags(cmd *cobra.Command) {
 	o.who.flags(cmd)
 	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
 }
 
-// run shows, signs and posts one request. co also signs, if it is not nil.
+// run shows, signs and submits one request. If co is not nil, it returns a second key that also signs.
 func (o *control) run(ctx context.Context, s *session, cmd address.Command, co func(*client.Wallet) (client.Signer, error)) error {
 	wallet, c, err := s.wallet()
 	if err != nil {

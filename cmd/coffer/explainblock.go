@@ -8,8 +8,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// explainBlock handles a number that is no liquidation's, and may be the block index of a deposit
-// or payout on the Internet Computer. If it is not, the error of the first attempt stands.
+// explainBlock handles a number that is not a liquidation's, and may be the block index of a deposit or
+// payout on the Internet Computer. If it is not, explainBlock returns the error of the first attempt.
 func (s *session) explainBlock(ctx context.Context, c *client.Client, number uint64, account string, first error) error {
 	if !client.IsCode(first, "UNKNOWN_LIQUIDATION") {
 		return first

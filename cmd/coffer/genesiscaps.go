@@ -22,7 +22,7 @@ func outflowCaps(p ledger.PoolParam) []outflowCap {
 
 // describeCaps prints a pool's outflow caps, and the most that they let leave in 24 hours.
 func describeCaps(out io.Writer, g ledger.Genesis, p ledger.PoolParam) {
-	asset := g.Assets[slices.IndexFunc(g.Assets, func(a ledger.AssetParam) bool { return a.ID == p.Asset })] // Validate has found it.
+	asset := g.Assets[slices.IndexFunc(g.Assets, func(a ledger.AssetParam) bool { return a.ID == p.Asset })] // Validate has checked that it exists.
 	amount := func(units fixed.Int) string { return unrounded(units.String(), asset.Decimals, asset.Symbol) }
 	caps := outflowCaps(p)
 	fmt.Fprintf(out, "caps     %s: payouts may take %s per hour and %s per day\n", p.Asset, caps[0].describe(amount), caps[1].describe(amount))

@@ -27,8 +27,8 @@ var networkAliases = map[string]string{
 	"ic": "icp", "internet-computer": "icp",
 }
 
-// writeGenesisModel writes a genesis for earnest use on public networks, with what only its
-// operators know left open.
+// writeGenesisModel writes a genesis template for production use on public networks. It has placeholders
+// for the values that only the operators know.
 func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	on, err := readNetworks(networks)
 	if err != nil {
@@ -65,7 +65,7 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	})
 }
 
-// readNetworks finds public networks by what people call them, one of a chain.
+// readNetworks finds public networks by their common names, at most one for each chain.
 func readNetworks(texts []string) (on []address.Network, err error) {
 	all := address.Networks()
 	for _, name := range strings.Fields(strings.Join(texts, " ")) {

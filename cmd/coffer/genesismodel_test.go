@@ -15,7 +15,7 @@ import (
 
 var leftOpen = regexp.MustCompile(`'<[^>]*>'`)
 
-// filled is a model with every open place filled in.
+// filled returns a model with every placeholder filled in.
 func filled(model string) string {
 	n := 0
 	return leftOpen.ReplaceAllStringFunc(model, func(what string) string {
@@ -34,8 +34,8 @@ func filled(model string) string {
 	})
 }
 
-// A model is for earnest use: no open place is taken for an answer, and with them filled it
-// has the delays of the specifications, and caps that protect something.
+// A model is meant for production. No placeholder is accepted as a value, and a completed model has the
+// delays of the specifications and effective caps.
 func TestGenesisModels(t *testing.T) {
 	for networks, chains := range map[string]string{
 		"signet,sepolia":                      "bip122:00000008819873e925422c1ff0f99f7c eip155:11155111",
@@ -115,7 +115,7 @@ func checkNewSettingsSuffice(t *testing.T, g ledger.Genesis) {
 	}
 }
 
-// What is checked is said in words, and nothing is written.
+// The check describes the genesis in words, and writes no file.
 func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 	model, err := genesisCmd(t, "--networks", "signet,sepolia")
 	if err != nil {

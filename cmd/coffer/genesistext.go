@@ -18,12 +18,12 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// readGenesis makes a genesis from the text that an operator edited. What is a rule of
-// the encoding, such as the order of lists, is not his to keep.
+// readGenesis reads a genesis from the TOML file that an operator edited. It applies the rules of the
+// encoding itself, such as the order of lists.
 func readGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true) }
 
-// readEntries is readGenesis for a file that need not have Params: some entries of the
-// lists, as a vote brings them.
+// readEntries is readGenesis for a file that, unless whole is set, has only some entries of the lists, as
+// in a proposal to list a chain or an asset.
 func readEntries(path string, whole bool) (ledger.Genesis, error) {
 	return readEditedEntries(path, whole, ratios)
 }
@@ -87,7 +87,7 @@ func readEditedEntries(path string, whole bool, edit func([]byte) ([]byte, error
 	return g, nil
 }
 
-// inOrder sorts a list, and names what stands in it twice.
+// inOrder sorts a list, and rejects an entry that it contains twice.
 func inOrder[T any](what string, list []T, key func(T) string) error {
 	slices.SortStableFunc(list, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
 	for i := 1; i < len(list); i++ {
@@ -98,9 +98,8 @@ func inOrder[T any](what string, list []T, key func(T) string) error {
 	return nil
 }
 
-// badParams names the parameters that are missing or out of bounds. Each is tried alone
-// among the values of the specifications, since the ledger names the bound and not the
-// key.
+// badParams names the parameters that are missing or out of bounds. It tries each one alone among the
+// default values, because the ledger's error names the bound and not the key.
 func badParams(p ledger.Params) error {
 	var errs []error
 	given := reflect.ValueOf(p)
@@ -132,12 +131,13 @@ var ratioKeys = []string{
 	"floatdiscountbps",
 }
 
-// isRatio: also as votes name a parameter, cap_hour_bps.
+// isRatio reports whether a key is in basis points. It also accepts the names that votes use, such as
+// cap_hour_bps.
 func isRatio(key string) bool {
 	return slices.Contains(ratioKeys, strings.ToLower(strings.ReplaceAll(key, "_", "")))
 }
 
-// ratios writes "75 %" as 7500. Bare numbers are basis points, as ever.
+// ratios rewrites the percentages in a TOML text as basis points, such as "75 %" as 7500.
 func ratios(b []byte) ([]byte, error) {
 	r := rewriter{text: b}
 	var p unstable.Parser
@@ -150,14 +150,14 @@ func ratios(b []byte) ([]byte, error) {
 	if err := errors.Join(r.open...); err != nil {
 		return nil, err
 	}
-	return append(r.out, b[r.read:]...), nil // what is no TOML the decoder says better
+	return append(r.out, b[r.read:]...), nil // The decoder reports syntax errors more clearly.
 }
 
 // rewriter copies a text with some of its values changed.
 type rewriter struct {
 	text, out []byte
-	read      int     // of text, that is in out
-	open      []error // what a model leaves to its operators, and they left as it was
+	read      int     // the number of bytes of text that have been copied to out
+	open      []error // the placeholders that have not been filled in
 }
 
 func (r *rewriter) walk(n *unstable.Node) error {
@@ -226,8 +226,8 @@ func blockHeight(_, text string) (uint64, error) {
 	return height, nil
 }
 
-// basisPoints reads a percentage. A Bonus is written with the whole in it, 10500 for 5 %,
-// and "105 %" is taken for the same.
+// basisPoints reads a percentage. A Bonus is stored with the principal, as 10500 for 5%, so "5%" and
+// "105%" mean the same.
 func basisPoints(key, text string) (uint64, error) {
 	number, percent := strings.CutSuffix(typed.Clean(text), "%")
 	units, err := typed.Amount(number, 2, "%")

@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 )
 
-// lendingGenesis has assets and pools in their order.
+// lendingGenesis has sorted assets and pools.
 func lendingGenesis() ledger.Genesis {
 	g := testGenesis()
 	g.Chains = append([]ledger.ChainParam{{Name: "btc", CAIP2: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328", Start: 1_234_567, Final: 6, BlockSubsidy: 1, MinRate: 1, MaxRate: 2}}, g.Chains...)
@@ -31,7 +31,7 @@ func lendingGenesis() ledger.Genesis {
 	return g
 }
 
-// made is the genesis that a text makes.
+// made returns the genesis that a text produces.
 func made(t *testing.T, text []byte) (ledger.Genesis, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -58,7 +58,7 @@ func genesisText(t *testing.T, g ledger.Genesis) string {
 	return text
 }
 
-// Whoever edits the text as people do makes the same genesis as everybody else.
+// The usual ways of editing the text all produce the same genesis.
 func TestGenesisTextAsOperatorsWriteIt(t *testing.T) {
 	g := lendingGenesis()
 	text := genesisText(t, g)

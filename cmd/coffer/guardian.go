@@ -39,7 +39,8 @@ offline machine.`,
 	return cmd
 }
 
-// guardianCmd gives cmd the folder of a guardian.
+// guardianCmd gives cmd the flags --dir and --json, and makes it run do with the guardian of that
+// directory.
 func guardianCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, g *guardian.Guardian, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
@@ -85,11 +86,11 @@ browser.`,
 				return
 			}
 			shown := r
-			if r.Warning == last.Warning { // People read it once.
+			if r.Warning == last.Warning { // The text output shows a warning only once.
 				shown.Warning = ""
 			}
 			last = r
-			_ = s.show(r, func(p *printer) { printLook(p, shown) }) // standard output gone: the folder has it
+			_ = s.show(r, func(p *printer) { printLook(p, shown) }) // A closed output must not stop the watch.
 		}
 		if once {
 			r, err := g.Look(ctx)

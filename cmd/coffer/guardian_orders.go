@@ -105,6 +105,7 @@ guardian who agrees signs the order with "coffer guardian sign FILE --clear MEMB
 	}))
 }
 
+// newGuardianRollCmd returns the command that creates the order to renew an external bond.
 func newGuardianRollCmd() *cobra.Command {
 	return orderCmd(&cobra.Command{
 		Use: "roll MEMBER", Short: "Create the order that renews a member's external bond for 60 days",
@@ -180,10 +181,11 @@ func printPayments(p *printer, pays []guardian.Payment) {
 		} else if account == "" {
 			account = "(renewed bond, or reserve for later claims)"
 		}
-		p.row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // exact: guardians sign it
+		p.row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // The amount is unrounded, because guardians sign it.
 	}
 }
 
+// readOrder reads an order file.
 func readOrder(file string) (*guardian.Order, error) {
 	var o guardian.Order
 	if err := userfile.ReadJSON(file, userfile.MaxData, &o); err != nil {
@@ -192,6 +194,7 @@ func readOrder(file string) (*guardian.Order, error) {
 	return &o, nil
 }
 
+// writeOrder creates or replaces an order file.
 func writeOrder(file string, o *guardian.Order) error {
 	b, err := json.MarshalIndent(o, "", "  ")
 	if err != nil {

@@ -53,7 +53,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
 			h.Secret = string(b)
 			h.Told = func(id string, body []byte, failed error) {
 				var e client.HookEvent
-				_ = json.Unmarshal(body, &e) // it was made from one
+				_ = json.Unmarshal(body, &e) // The body was encoded from this type.
 				switch {
 				case failed != nil:
 					fmt.Fprintf(cmd.ErrOrStderr(), "coffer: event %s (%s) was not delivered and will be retried: %v\n", id, e.Type, failed)
@@ -66,7 +66,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
 			if err := h.Run(cmd.Context()); !errors.Is(err, cmd.Context().Err()) || err == nil {
 				return err
 			}
-			return nil // ended by its user
+			return nil // The user stopped the command.
 		},
 	}
 	f := cmd.Flags()
@@ -83,7 +83,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
 	return cmd
 }
 
-// nodesNamed are the nodes of --api, given once for each, or of the environment.
+// nodesNamed returns the URLs of the --api flags, or else that of $COFFER_API.
 func nodesNamed(apis []string) ([]string, error) {
 	if env := os.Getenv("COFFER_API"); len(apis) == 0 && env != "" {
 		apis = []string{env}

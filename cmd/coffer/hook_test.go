@@ -45,7 +45,7 @@ func TestHookOutlivesItselfAndItsNode(t *testing.T) {
 		select {
 		case code := <-answer:
 			w.WriteHeader(code)
-		case <-r.Context().Done(): // whoever posted it is gone
+		case <-r.Context().Done(): // The sender has disconnected.
 		}
 	}))
 	t.Cleanup(program.Close)
@@ -83,7 +83,7 @@ func TestHookOutlivesItselfAndItsNode(t *testing.T) {
 	kill := hook()
 	take()
 	lost := next()
-	kill() // the program has the event, and the hook no answer
+	kill() // The program has the event, but the hook has no response.
 	c.Deposit(account, "btc", ledger.PurposeSupply, 2_000_000)
 	kill = hook()
 	if again := next(); again != lost {
@@ -99,8 +99,8 @@ func TestHookOutlivesItselfAndItsNode(t *testing.T) {
 
 	node.CloseClientConnections()
 	node.Close()
-	c.Deposit(account, "btc", ledger.PurposeSupply, 3_000_000) // while the hook hears nobody
-	serveAt(t, addr, c.Replica())                              // which has applied the log anew
+	c.Deposit(account, "btc", ledger.PurposeSupply, 3_000_000) // The hook has no node at this time.
+	serveAt(t, addr, c.Replica())                              // This node has replayed the log.
 	want := events(t, c, account, begin)
 	for len(taken) < len(want) {
 		take()
@@ -133,7 +133,7 @@ func serveAt(t *testing.T, addr string, c *apitest.Cluster) *httptest.Server {
 	return s
 }
 
-// events are those of an account, by the ids that posts have.
+// events returns an account's events, by the IDs under which the hook posts them.
 func events(t *testing.T, c *apitest.Cluster, account string, after uint64) (out []string) {
 	t.Helper()
 	rs, _, err := c.History().After(after, 1000)

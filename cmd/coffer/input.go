@@ -13,18 +13,18 @@ import (
 	"github.com/coffer-network/coffer/node/loopback"
 )
 
-// What people type becomes canonical here, before anything is rendered or asked for.
+// This file converts typed input to its canonical form, before it is shown or sent.
 
-// nodeURL is the address of a node: of this machine host:port is enough.
+// nodeURL normalizes the URL of a node. For a loopback address, host:port is enough.
 func nodeURL(text string) string {
-	text = strings.TrimSuffix(strings.TrimRight(typed.Clean(text), "/"), "/v1") // as examples of calls have it
+	text = strings.TrimSuffix(strings.TrimRight(typed.Clean(text), "/"), "/v1") // The API's examples include /v1.
 	if host, _, err := net.SplitHostPort(text); err == nil && loopback.Is(host) {
 		return "http://" + text
 	}
 	return text
 }
 
-// units reads an amount that a person typed, in whole tokens.
+// units converts a typed amount of whole coins to base units.
 func units(text string, a client.Asset) (string, error) {
 	n, err := typed.Amount(text, a.Decimals, a.Symbol, a.ID)
 	if err != nil {
@@ -33,7 +33,7 @@ func units(text string, a client.Asset) (string, error) {
 	return n, nil
 }
 
-// unitsOf is units for a flag, which the refusal names.
+// unitsOf is units for the value of a required flag, which the error names.
 func unitsOf(flag, text string, a client.Asset) (string, error) {
 	if text == "" {
 		return "", usagef("%s is required: specify an amount of %s", flag, a.Symbol)
@@ -45,7 +45,7 @@ func unitsOf(flag, text string, a client.Asset) (string, error) {
 	return n, nil
 }
 
-// unitsOrMax is units where all there is may be asked for.
+// unitsOrMax is units for an amount that may also be max.
 func unitsOrMax(text string, a client.Asset) (string, error) {
 	if typed.IsMax(text) {
 		return typed.Max, nil
@@ -76,9 +76,8 @@ func payoutAsOutflow(a []string) []string {
 	return a
 }
 
-// payTo reads an address that an asset is paid to, of the flag that was typed. amount
-// is what goes there in base units, "" where it is not known: a payment link may ask
-// for another.
+// payTo reads the value of a flag as the address to which an asset is paid. amount is the payment in base
+// units, or "" if it is not known. A payment link that asks for another amount is rejected.
 func payTo(flag, to string, a client.Asset, amount string) (string, error) {
 	if to == "" {
 		return "", usagef("no destination address specified: pass %s", flag)
@@ -96,8 +95,8 @@ func payTo(flag, to string, a client.Asset, amount string) (string, error) {
 	return p.String(), nil
 }
 
-// addressOn reads an address of any chain on which the cluster pays, and with wallets
-// of those whose wallets sign besides.
+// addressOn reads an address on any chain on which the cluster pays. If wallets is set, it also accepts
+// the chains whose wallets can only sign.
 func addressOn(ctx context.Context, c *client.Client, text string, wallets bool) (address.CAIP10, error) {
 	g, err := c.Grammar(ctx)
 	if err != nil {
@@ -114,16 +113,16 @@ func addressOn(ctx context.Context, c *client.Client, text string, wallets bool)
 	return a, nil
 }
 
-// theirs is the account that a command is about where none is named. A wallet that
-// was linked to one may have opened a second: what is looked up is the first, what is
-// signed is of the own one as ever, and both are named.
+// theirs returns the account that a command uses if none is named. A wallet that is linked to one account
+// may also have opened its own. Queries then use the first account, requests use the wallet's own, and the
+// user is told of both.
 func (s *session) theirs(ctx context.Context, c *client.Client, wallet *client.Wallet, by client.Signer, signs bool) (string, error) {
 	own := wallet.Pin().AccountOf(by.ID())
 	ids, err := c.AccountsOf(ctx, by.ID())
 	if err != nil && !signs {
 		return "", err
 	}
-	if len(ids) == 0 { // or the node does not answer, which the next call says
+	if len(ids) == 0 { // If the node is unreachable, the next call reports that.
 		s.hintOthers(ctx, c, wallet, by)
 		return own, nil
 	}
@@ -141,7 +140,7 @@ func (s *session) theirs(ctx context.Context, c *client.Client, wallet *client.W
 	return id, nil
 }
 
-// accountNamed is the account of an id, or of a wallet that controls one.
+// accountNamed resolves an account ID, or the address of a wallet that controls an account.
 func (s *session) accountNamed(ctx context.Context, c *client.Client, text string) (string, error) {
 	id, why := client.AccountID(text)
 	if why == nil {
@@ -159,8 +158,8 @@ func (s *session) accountNamed(ctx context.Context, c *client.Client, text strin
 	return "", usageError(why)
 }
 
-// hintOthers names the account of the wallet file's other key, where this one has none:
-// who opens a second account finds it empty.
+// hintOthers names the account of another key in the wallet file, for a key that has none. The user might
+// otherwise open a second account and find it empty.
 func (s *session) hintOthers(ctx context.Context, c *client.Client, wallet *client.Wallet, by client.Signer) {
 	for _, with := range client.SignerNames() {
 		other, err := wallet.Signer(with)

@@ -10,7 +10,7 @@ import (
 )
 
 // The API's codes, states and event names never change, because scripts rely on them. This file
-// translates them for people. A value that only a newer node knows is shown as it came.
+// translates them for people. A value that only a newer node knows is shown unchanged.
 
 // reason explains a code in a clause, followed by the code itself for searching the manual.
 func reason(code string) string {
@@ -20,6 +20,7 @@ func reason(code string) string {
 	return code
 }
 
+// codeTexts explains each code of the ledger and the liquidator in a clause.
 var codeTexts = map[ledger.Code]string{
 	ledger.OK:                  "the request was accepted",
 	ledger.AccountExists:       "the account is already open",
@@ -97,7 +98,7 @@ func verdict(code string) string {
 	return "rejected: " + reason(code)
 }
 
-// resultRows show how and where the ledger decided a request.
+// resultRows shows how the ledger decided a request, and at which log entry.
 func resultRows(p *printer, code string, logIndex uint64) {
 	if code == string(ledger.OK) {
 		p.row("result", fmt.Sprint("accepted at log entry ", logIndex))
@@ -110,34 +111,41 @@ func resultRows(p *printer, code string, logIndex uint64) {
 // labels translates one of the API's enumerations.
 type labels map[string]string
 
+// of returns the label of a value, or the value itself if it has none.
 func (l labels) of(value string) string { return cmp.Or(l[value], value) }
 
+// payoutStates labels the states of a payout.
 var payoutStates = labels{
 	"QUEUED": "queued", "PLANNED": "being sent", "MINED": "confirming", "CANCELLING": "being canceled", "PAID": "paid",
 	"UNPAID_PROVEN": "not paid", "REFUNDED": "refunded", "HOLD": "on hold",
 }
 
+// payoutKinds labels the kinds of payouts.
 var payoutKinds = labels{
 	"borrow": "loan", "withdraw": "withdrawal", "refund": "claim of a suspended deposit", "sweep": "sweep to a vault",
 	"gas": "gas for a sweep", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
 	"move": "move to new keys",
 }
 
+// attemptKinds labels the kinds of a batch's attempts.
 var attemptKinds = labels{
 	"first": "first attempt", "retry": "retry with other signers", "bump": "fee increase",
 	"reprice": "repriced at the current fee", "cancel": "cancellation",
 }
 
+// depositStates labels the states of a deposit.
 var depositStates = labels{
 	"SEEN": "seen by this node, not attested yet", "WAITING": "waiting for its sweep to a vault", "SWEEPING": "being swept to a vault",
 	"CREDITED": "credited", "SUSPENSE": "suspended", "SMALL": "too small to credit", "HELD": "on hold until the operators vote",
 	"UNDONE": "reversed by a chain reorganization", "LOST": "stolen from an address of a retired key",
 }
 
+// loanPhases labels the phases of a simple loan.
 var loanPhases = labels{
 	"WAITING": "not granted yet", "GRANTED": "granted", "OVER": "not granted, collateral to be refunded", "RETURNED": "not granted, closed",
 }
 
+// statuses labels the statuses that are not plain words already.
 var statuses = labels{"action_required": "action required"}
 
 // withStatus adds the status to a state's label, unless the label already says as much.
@@ -148,9 +156,10 @@ func withStatus(label, status string) string {
 	return label + " (" + statuses.of(status) + ")"
 }
 
+// operations labels the operations that a pool can block.
 var operations = labels{"supply": "supplying", "withdraw": "withdrawing", "borrow": "borrowing"}
 
-// waits complete "waiting for".
+// waits completes the phrase "waiting for".
 var waits = labels{
 	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of payout planning",
 	"prior outflow": "an earlier payout", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",

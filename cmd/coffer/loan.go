@@ -179,7 +179,7 @@ func (s *session) showReturnTerms(t client.LoanTerms) {
 	}
 }
 
-// loanRows show how far a simple loan came.
+// loanRows shows the progress of an account's simple loan, if it has one.
 func loanRows(p *printer, a *client.Account) {
 	if a.Loan == nil {
 		return

@@ -16,8 +16,8 @@ import (
 // plainWord matches the arguments that a shell takes as they are.
 var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 
-// loanCommand is a command for an account, with the flags by which this session chose its
-// node, wallet and key.
+// loanCommand returns a command line for an account, with the flags by which this session chose its node,
+// wallet and key.
 func (s *session) loanCommand(account, words string) string {
 	return "coffer " + words + " --account " + account + s.chosenFlags("with", "file", "dir", "api")
 }
@@ -161,7 +161,8 @@ func (s *session) showPenalty(p *client.Preview) {
 	}
 }
 
-// bareAddress is the address of a CAIP-10 id, as wallets show it.
+// bareAddress returns the address in a CAIP-10 ID, as wallets show it.
 func bareAddress(caip10 string) string { return caip10[strings.LastIndexByte(caip10, ':')+1:] }
 
+// isZero reports whether an amount in base units is zero or empty.
 func isZero(units string) bool { return strings.Trim(units, "0") == "" }

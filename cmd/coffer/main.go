@@ -67,14 +67,14 @@ var plain = strings.NewReplacer("context canceled", "interrupted", "context dead
 
 // exitError is an error that determines the exit code.
 type exitError struct {
-	code int
+	code int // the exit code
 	err  error
 }
 
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-// shownError is an error whose JSON document is on standard output already.
+// shownError is an error whose JSON document is already on standard output.
 type shownError struct{ err error }
 
 func (e *shownError) Error() string { return e.err.Error() }
@@ -195,8 +195,8 @@ func (s seconds) Set(text string) error {
 	return s.Value.Set(text)
 }
 
-// args makes a wrong number of arguments a usage error, and stops what opens a wallet
-// before it is sent anywhere or shown again.
+// args makes a wrong number of arguments a usage error. It also rejects an argument that looks like a
+// wallet's secret, before it can be sent anywhere or repeated in an error.
 func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, a []string) error {
 		for _, text := range append([]string{strings.Join(a, " ")}, a...) {

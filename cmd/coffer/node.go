@@ -84,7 +84,8 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 	return cmd
 }
 
-// newNodeStartCmd runs the node that node.toml describes, with what as changes in it; nil: nothing.
+// newNodeStartCmd returns the command that runs the node of node.toml. If as is not nil, it changes the
+// configuration first.
 func newNodeStartCmd(as func(*node.Config)) *cobra.Command {
 	var f nodeFlags
 	var check, offline, debug bool

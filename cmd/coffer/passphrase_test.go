@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A backup leaves the machine, so its passphrase must be long. A keystore opens with what
-// a script of a release gave it.
+// A backup leaves the machine, so its passphrase must be long. A keystore still opens with a short
+// passphrase that an earlier release accepted.
 func TestNewPassphrasesAreLong(t *testing.T) {
 	dir := t.TempDir()
 	short := filepath.Join(dir, "short")
@@ -24,7 +24,7 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 		t.Errorf("a backup took 7 bytes, or gave no reason: %v", err)
 	}
 
-	// Changed, the keystore opens with the new one alone.
+	// After the change, only the new passphrase opens the keystore.
 	long := filepath.Join(dir, "long")
 	if err := os.WriteFile(long, []byte("correct horse battery\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -10,19 +10,18 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// pathFlags are the flags that name files or folders. A shell replaces ~ only where a
-// word begins with it, so --dir=~/n1 and a quoted '~/n1' arrive here as they are.
+// pathFlags are the flags that name files or directories. A shell expands ~ only at the start of an
+// unquoted word, so --dir=~/n1 and '~/n1' arrive unexpanded.
 var pathFlags = map[string]bool{
 	"dir": true, "file": true, "new-file": true, "out": true, "verify": true, "from": true, "backup": true, "config": true, "pin": true, "state": true, "secret-file": true,
 	"passphrase-file": true, "new-passphrase-file": true, "backup-passphrase-file": true, "identity-file": true,
 	"genesis": true, "gas": true, "html": true,
 }
 
-// pathVariables are the environment variables that do.
+// pathVariables are the environment variables that name files.
 var pathVariables = []string{"COFFER_WALLET", "BTCD"}
 
-// expandPaths puts the home directory in the place of ~ wherever a command takes a
-// path.
+// expandPaths replaces ~ with the home directory wherever a command takes a path.
 func expandPaths(cmd *cobra.Command) error {
 	var errs []error
 	hint := func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", text) }

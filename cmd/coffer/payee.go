@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// consentFlag is the flag with which the user allows a payout to a doubtful payee.
 const consentFlag = "allow-doubtful-payee"
 
 // payingCommands are the commands in which a user names a payee.
@@ -61,6 +62,7 @@ func (s *session) checkPayee(c *client.Client, caip10 string) error {
 	return s.checkPayees(c, &address.Command{To: to})
 }
 
+// feeOnTopUsage is the usage text of --fee-on-top.
 const feeOnTopUsage = "add the maximum fee to the amount, so that the payee receives at least AMOUNT"
 
 // feeOnTopHelp ends the help of the commands that have --fee-on-top.

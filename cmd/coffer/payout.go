@@ -17,18 +17,19 @@ import (
 	"golang.org/x/term"
 )
 
-// payout is what borrow, withdraw and claim have in common.
+// payout holds the flags of a request that can make a payout, such as a borrow or a withdrawal.
 type payout struct {
 	who
 	action string
 	to     string
 	maxFee string
 	yes    bool
-	paid   bool
+	paid   bool // --until-paid
 
 	feeOnTop bool
 }
 
+// flags adds the flags of a payout to cmd.
 func (o *payout) flags(cmd *cobra.Command) {
 	o.who.flags(cmd)
 	f := cmd.Flags()
@@ -90,6 +91,7 @@ func newClaimCmd() *cobra.Command {
 	return cmd
 }
 
+// run prepares, signs and submits a borrow, a withdrawal or a claim. A claim has no amount.
 func (o *payout) run(ctx context.Context, s *session, amount, assetName string) (err error) {
 	defer func() {
 		if err != nil && o.action != address.ActionBorrow { // The coins may be in a simple loan.
@@ -154,8 +156,8 @@ func (o *payout) settleOnly(ctx context.Context, s *session, c *client.Client, s
 	return o.result(ctx, s, c, r)
 }
 
-// ask shows a prepared request, and signs and sends it once it is agreed to.
-// paid is the asset that leaves, stated the one that the amount is in.
+// ask shows a prepared request, and signs and submits it once the user agrees. paid is the asset that is
+// paid out, and stated is the asset of the request's amount.
 func (o *payout) ask(ctx context.Context, s *session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
 	r, err := s.send(ctx, c, signer, nil, action, s.quote(ctx, c, action, paid), o.yes)
 	if err != nil {
@@ -191,7 +193,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 	return nil
 }
 
-// quote tells what signing would do, before it is signed.
+// quote returns a function that shows what a request would do, before it is signed.
 func (s *session) quote(ctx context.Context, c *client.Client, a client.Action, paid client.Asset) func() error {
 	return func() error {
 		preview, err := c.Preview(ctx, a)
@@ -206,7 +208,7 @@ func (s *session) quote(ctx context.Context, c *client.Client, a client.Action, 
 // previewLine prints one labeled line of the preview that precedes signing.
 func (s *session) previewLine(label, text string) { s.note("%-19s  %s", label, text) }
 
-// showPreview shows one.
+// showPreview shows the fee and the effect of a request, or why it would be rejected.
 func (s *session) showPreview(p *client.Preview, a client.Asset) {
 	if p.Code != "OK" {
 		problem := &client.Problem{Code: p.Code, Detail: cmp.Or(p.Detail, codeTexts[ledger.Code(p.Code)]), Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}
@@ -276,7 +278,7 @@ func shownHealth(h *client.Health) string {
 	return *h.HealthFactorShown
 }
 
-// explain adds what the refusal's numbers mean to people.
+// explain adds the figures of a rejection to its error, in whole coins.
 func explain(err error, a client.Asset) error {
 	var p *client.Problem
 	if !errors.As(err, &p) || p.Found == "" || p.Accepted != "" {
@@ -291,7 +293,7 @@ func explain(err error, a client.Asset) error {
 	return err
 }
 
-// confirm asks on a terminal. Elsewhere a command that was typed was meant.
+// confirm asks the user to agree to signing. It asks only on a terminal, and not with --yes or --json.
 func (s *session) confirm(yes bool) error {
 	in, ok := s.cmd.InOrStdin().(*os.File)
 	if yes || s.json || !ok || !term.IsTerminal(int(in.Fd())) {

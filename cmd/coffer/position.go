@@ -94,7 +94,7 @@ func blockedBy(pool client.Pool, operation string) string {
 	return ""
 }
 
-// positionRows show an account's health, its assets, and what it can borrow or would have to send.
+// positionRows shows an account's health, its assets, and what it can borrow or would have to send.
 func positionRows(p *printer, h client.Health, pools []client.Pool) {
 	healthRows(p, h)
 	assetTable(p, h, pools)
@@ -125,6 +125,7 @@ func positionRows(p *printer, h client.Health, pools []client.Pool) {
 	}
 }
 
+// healthRows shows an account's health factor, LTV, collateral and debt.
 func healthRows(p *printer, h client.Health) {
 	hf := "∞ (no debt)"
 	switch {
@@ -148,7 +149,7 @@ func healthRows(p *printer, h client.Health) {
 	}
 }
 
-// assetTable has a row for each asset that the account holds or owes.
+// assetTable shows a row for each asset that the account holds or owes.
 func assetTable(p *printer, h client.Health, pools []client.Pool) {
 	held := slices.DeleteFunc(slices.Clone(h.Positions), func(x client.Position) bool {
 		return isZero(x.Supplied) && isZero(x.Owed) && x.Suspense == nil

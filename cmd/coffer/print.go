@@ -11,10 +11,10 @@ import (
 	"github.com/coffer-network/coffer/node/api/display"
 )
 
-// terminalWidth is that of a terminal that nobody made wider.
+// terminalWidth is the default width of a terminal, in columns.
 const terminalWidth = 80
 
-// printer aligns the columns of the rows between two lines that have none.
+// printer collects rows and aligns their columns. A row with a single cell ends a block of aligned rows.
 type printer struct {
 	w     io.Writer
 	lines []printed
@@ -26,9 +26,10 @@ type printed struct {
 	under bool // it says more of the line above
 }
 
+// newPrinter returns a printer that writes to w when it is flushed.
 func newPrinter(w io.Writer) *printer { return &printer{w: w} }
 
-// row prints cells; a last empty one would leave trailing spaces.
+// row adds a row. Its last cell should not be empty, because that would leave trailing spaces.
 func (p *printer) row(cells ...any) {
 	if p.apart {
 		p.lines, p.apart = append(p.lines, printed{cells: []string{""}}), false
@@ -56,8 +57,8 @@ func (p *printer) remark(sentence string) {
 	p.under(line)
 }
 
-// under says what has no room in the row above, such as ids, which are copied and so
-// never cut: as many parts on a line as the terminal holds.
+// under adds text that does not fit in the row above, with as many parts on a line as the terminal holds.
+// A part is never split, because it may be an ID that the reader copies.
 func (p *printer) under(parts ...string) {
 	text := ""
 	for _, part := range parts {
@@ -77,6 +78,7 @@ func (p *printer) under(parts ...string) {
 	}
 }
 
+// flush writes the collected rows.
 func (p *printer) flush() error {
 	var out strings.Builder
 	for len(p.lines) > 0 {
@@ -146,7 +148,7 @@ func readable(units string, decimals uint8, symbol string, r display.Rounding) s
 	return strings.TrimSpace(units + " " + symbol) // "max"
 }
 
-// usd writes USD · 10⁸ with cents, rounded down.
+// usd formats a value in USD · 10⁸ with cents, rounded down.
 func usd(value string) string {
 	text, _ := display.USD(value, display.Down)
 	return orDash(text)
@@ -176,7 +178,7 @@ func liquidationPrice(value, side string) string {
 	return orDash(text)
 }
 
-// percent writes a RAY ratio with two decimals, rounded down.
+// percent formats a ratio in RAY (10²⁷) with two decimals, rounded down.
 func percent(ray string) string {
 	switch text := scaled(ray, 25, 2); {
 	case text == "–":
@@ -188,7 +190,7 @@ func percent(ray string) string {
 	}
 }
 
-// scaled writes n/10^digits with so many decimals, rounded down.
+// scaled formats n/10^digits with the given number of decimals, rounded down.
 func scaled(n string, digits, decimals int) string {
 	v, ok := new(big.Int).SetString(n, 10)
 	if !ok {
@@ -202,12 +204,12 @@ func scaled(n string, digits, decimals int) string {
 	return s[:len(s)-decimals] + "." + s[len(s)-decimals:]
 }
 
-// bps writes a ratio in bps as a percentage.
+// bps formats basis points as a percentage.
 func bps(n uint64) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%02d", n/100, n%100), "0"), ".") + "%"
 }
 
-// counting writes a number with its noun, which takes an s in the plural.
+// counting formats a number with its noun, which takes an s in the plural.
 func counting[N int | uint64](n N, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -215,8 +217,7 @@ func counting[N int | uint64](n N, noun string) string {
 	return fmt.Sprint(n, " ", noun)
 }
 
-// ago is how long before now something was. Two clocks may differ, and nothing is seen
-// before it happened.
+// ago formats the time from t to now. It is never negative, although the two clocks may differ.
 func ago(t *time.Time, now time.Time) string {
 	if t == nil || t.IsZero() || t.Unix() == 0 {
 		return "never"
@@ -224,6 +225,7 @@ func ago(t *time.Time, now time.Time) string {
 	return max(0, now.Sub(*t)).Truncate(time.Second).String() + " ago"
 }
 
+// orDash returns s, or a dash if s is empty.
 func orDash(s string) string {
 	if s == "" {
 		return "–"

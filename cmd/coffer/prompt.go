@@ -10,11 +10,11 @@ import (
 	"golang.org/x/term"
 )
 
-// atPrompt reads what a person types on the terminal, and gives up at Ctrl-C and
-// SIGTERM: who waits for a line would not hear of them.
+// atPrompt calls read, which waits for input on the terminal. It gives up at Ctrl-C or SIGTERM, which a
+// blocked read would not notice.
 func atPrompt[T any](read func() (T, error)) (T, error) {
 	fd := int(os.Stdin.Fd())
-	state, _ := term.GetState(fd) // a read without echo leaves it changed
+	state, _ := term.GetState(fd) // An interrupted read would leave the echo off.
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(ended)
@@ -40,6 +40,7 @@ func atPrompt[T any](read func() (T, error)) (T, error) {
 	}
 }
 
+// readPassword reads a line from the terminal without echoing it.
 func readPassword() ([]byte, error) {
 	return atPrompt(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
 }

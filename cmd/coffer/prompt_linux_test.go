@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// terminal opens both ends of a new one.
+// terminal opens both ends of a new pseudoterminal.
 func terminal(t *testing.T) (user, program *os.File) {
 	t.Helper()
 	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -75,7 +75,7 @@ func TestReadingAPromptDoesNotUseUpTheTimeout(t *testing.T) {
 	}
 }
 
-// Who is asked something may press Ctrl-C, and whoever runs it may end it.
+// A prompt ends at Ctrl-C and at SIGTERM.
 func TestPromptsEnd(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
@@ -100,7 +100,7 @@ func TestPromptsEnd(t *testing.T) {
 			if asked, err := out.ReadString(':'); err != nil || !strings.Contains(asked, "Passphrase") {
 				t.Fatalf("asked %q: %v", asked, err)
 			}
-			time.Sleep(100 * time.Millisecond) // until it reads
+			time.Sleep(100 * time.Millisecond) // Wait until the command reads.
 			if err := end(cmd.Process, user); err != nil {
 				t.Fatal(err)
 			}

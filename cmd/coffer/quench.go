@@ -107,7 +107,7 @@ func quenchError(err error) error {
 	return keyError(err)
 }
 
-// quenched prints what a step came to.
+// quenched prints the result of a step of a disaster recovery.
 func (f *nodeFlags) quenched(cmd *cobra.Command, doc map[string]any, text string) error {
 	if f.json {
 		doc["ok"] = true
@@ -117,7 +117,7 @@ func (f *nodeFlags) quenched(cmd *cobra.Command, doc map[string]any, text string
 	return nil
 }
 
-// showQuench is the page that operators look at before they sign.
+// showQuench prints the summary that operators review before they sign.
 func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	e := q.State.Epoch()
 	names := func(ms []ledger.MemberID) string {

@@ -51,7 +51,7 @@ func payoutState(o *client.Outflow) string {
 	return payoutStates.of(o.State)
 }
 
-// signingRows show how the cluster planned and signed a payout.
+// signingRows shows how the cluster planned and signed a payout.
 func signingRows(p *printer, o *client.OutflowDetail) {
 	if o.Batch != 0 {
 		p.row("batch", fmt.Sprintf("%d (anchor binding %d)", o.Batch, o.Binding))

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// What scripts call and read stays: commands, flags, numbers of arguments, exit
-// codes and the fields of JSON output.
+// Everything that scripts rely on stays: commands, flags, numbers of arguments, exit codes and the fields
+// of JSON output.
 func TestReleased(t *testing.T) {
 	f := released.Facts{}
 	for meaning, code := range map[string]int{
@@ -36,7 +36,7 @@ func TestReleased(t *testing.T) {
 	var walk func(cmd *cobra.Command, of string)
 	walk = func(cmd *cobra.Command, of string) {
 		if cmd.Hidden {
-			return // such as coffer testnet ethnode: of this program alone
+			return // Only the program itself runs hidden commands, such as coffer testnet ethnode.
 		}
 		f.Add(of, "command")
 		for _, alias := range cmd.Aliases {
@@ -48,7 +48,7 @@ func TestReleased(t *testing.T) {
 			}
 		}
 		cmd.InitDefaultHelpFlag()
-		cmd.InheritedFlags() // merges them
+		cmd.InheritedFlags() // This merges them into Flags.
 		cmd.Flags().VisitAll(func(x *pflag.Flag) {
 			if x.Hidden {
 				return

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// catchHangups keeps SIGHUP from ending the process, and hands it over; the last one is kept
-// until somebody takes it.
+// catchHangups delivers SIGHUP on a channel instead of letting it end the process. One signal is kept
+// until it is received.
 func catchHangups() (<-chan os.Signal, func()) {
 	c := make(chan os.Signal, 1)
 	signal.Notify(c, syscall.SIGHUP)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A hangup is handed over, and does not end the process: without, this test's would end.
+// SIGHUP is delivered on the channel. If it were not caught, it would end the test's process.
 func TestHangupIsCaught(t *testing.T) {
 	c, forget := catchHangups()
 	defer forget()

@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// repayment says what ends a debt: coins, and no signature.
+// repayment is the output of coffer repay: the transfer that repays a debt without a signed request.
 type repayment struct {
 	Account string         `json:"account"`
 	Asset   string         `json:"asset"`
 	Owed    string         `json:"owed"`
-	Send    string         `json:"send"` // what was typed, or a little more than is owed, since interest goes on; what is left is supplied
+	Send    string         `json:"send"` // the typed amount, or the debt plus a margin for interest; a surplus is supplied
 	Address client.Address `json:"address"`
 
 	Quote *client.DepositQuote `json:"quote,omitempty"` // of the whole debt; nodes of earlier releases give none

@@ -44,7 +44,8 @@ cancel it.`,
 	return cmd
 }
 
-// rulesRows say which rules are in force, whose program knows which, and what to type.
+// rulesRows shows the protocol version in force, the versions that the members support, and the command
+// for an upgrade.
 func rulesRows(p *printer, r *client.Rules) {
 	p.row("protocol", fmt.Sprintf("version %d", r.InForce))
 	differ := false

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A mark that an editor puts before a passphrase makes no new keystore that nobody could
-// open by typing, and still opens an old one.
+// A passphrase file with a byte-order mark cannot create a keystore, because nobody could type that
+// passphrase. It still opens an existing one.
 func TestPassphraseFileWithAMark(t *testing.T) {
 	for text, want := range map[string]string{
 		"correct horse battery\r\n": "correct horse battery", "correct horse battery": "correct horse battery", "\ufeffcorrect horse battery\n": "",

@@ -18,12 +18,12 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// send shows a prepared request, and signs and posts it once it is agreed to. co also
-// signs, if it is not nil; quote, if given, shows what signing would do.
+// send shows a prepared request, and signs and submits it once the user agrees. If co is not nil, it also
+// signs. If quote is not nil, it shows what the request would do.
 //
-// What was signed is on the disk before it leaves, beside the wallet, and stays there
-// until its result is known. After a lost connection the same command sends the same
-// text, which counts once; a new one would be a second loan.
+// The signed request is saved next to the wallet before it is sent, and stays there until its result is
+// known. After a lost connection, the same command resends the same text, which is executed only once. A
+// newly signed request would be a second loan.
 //
 // ctx may expire while the user reads the request, so a caller must use startTimeout for later calls.
 func (s *session) send(ctx context.Context, c *client.Client, signer, co client.Signer, a client.Action, quote func() error, yes bool) (*client.Request, error) {
@@ -55,7 +55,7 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 		return nil, err
 	}
 	defer done()
-	if list, err := sent.read(); err != nil || len(list) > others { // by another command, while this one asked
+	if list, err := sent.read(); err != nil || len(list) > others { // Another command signed during the prompt.
 		return nil, errors.Join(err, errors.New("nothing was signed, because another command has just used this wallet for a request whose outcome is not known yet. Run this command again"))
 	}
 	x, err := c.Sign(signer, co, a)
@@ -94,8 +94,8 @@ func (s *session) settleSent(ctx context.Context, c *client.Client, next address
 	return r, len(list), errors.Join(err, unread)
 }
 
-// alone waits until no other command sends with the wallet, in another terminal: each
-// would forget what the other has signed.
+// alone waits for an exclusive lock on the wallet file. Two commands that send at the same time would
+// overwrite each other's saved requests.
 func (s *session) alone(ctx context.Context, wallet string) (done func(), err error) {
 	f, err := os.Open(wallet)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *session) alone(ctx context.Context, wallet string) (done func(), err er
 	}
 	for told := false; ; told = true {
 		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); !errors.Is(err, syscall.EWOULDBLOCK) {
-			return func() { f.Close() }, nil // some shares have no locks
+			return func() { f.Close() }, nil // Some network file systems have no locks.
 		}
 		if !told {
 			s.note("Waiting for another command that is using this wallet.")
@@ -117,7 +117,7 @@ func (s *session) alone(ctx context.Context, wallet string) (done func(), err er
 	}
 }
 
-// decided reports whether an answer is the ledger's, and final for that text.
+// decided reports whether err is the ledger's final decision on a request.
 func decided(err error) bool {
 	var p *client.Problem
 	return errors.As(err, &p) && !client.Retryable(err)
@@ -130,7 +130,7 @@ func sentBeside(wallet string) sentFile { return sentFile(wallet + ".sent") }
 
 type sentRequest struct {
 	client.Submission
-	// TypedMax says that the amount stands for max, which is another number once the request has counted.
+	// TypedMax says that the amount was typed as max, which resolves to another number after the request.
 	TypedMax bool `json:"typedMax,omitempty"`
 	// PayeeAmount is the amount to which the fee was added. The sum changes with the fee quote.
 	PayeeAmount string `json:"payeeAmount,omitempty"`
@@ -181,10 +181,9 @@ func (f sentFile) forget(text string) error {
 	return f.write(slices.DeleteFunc(list, func(x sentRequest) bool { return x.Text == text }))
 }
 
-// settle sends again what this wallet's signer, or anybody for the account, sent before
-// without learning its result. If that was what next asks for and it counted, it is the
-// answer; if it was something else, next has to be typed again, for its numbers are
-// of before.
+// settle resends the saved requests of the same signer or account. If one of them asks for the same as
+// next and was executed, settle returns its result. If a different one was executed, settle fails, because
+// next was prepared from outdated figures.
 func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next address.Command) (*client.Request, error) {
 	list, err := f.read()
 	if err != nil || len(list) == 0 {
@@ -197,7 +196,7 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 	for _, x := range list {
 		old, err := g.Parse(x.Text)
 		if err != nil || old.Cluster != next.Cluster || old.Signer != next.Signer && old.Account != next.Account {
-			continue // of another cluster or account: it is in nobody's way
+			continue // A request of another cluster or account does not conflict.
 		}
 		s.note("Resending an earlier request whose outcome was not known:\n\n%s\n", x.Text)
 		r, err := counted(ctx, c, x.Submission, hex.EncodeToString(old.Account[:]), time.Unix(old.Expires, 0))
@@ -224,8 +223,7 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 	return nil, nil
 }
 
-// counted posts a text again and finds its result, also one that the ledger has
-// followed by many others.
+// counted resends a request and returns its result, even if many later requests have followed it.
 func counted(ctx context.Context, c *client.Client, x client.Submission, account string, until time.Time) (*client.Request, error) {
 	r, err := c.SubmitText(ctx, x, account)
 	if err == nil || !decided(err) {
@@ -241,10 +239,10 @@ func counted(ctx context.Context, c *client.Client, x client.Submission, account
 	return nil, err
 }
 
-// asksSame compares what two requests ask for, apart from what is made anew for each.
+// asksSame compares two requests, apart from the fields that are generated anew for each.
 func asksSame(a, b address.Command) bool {
 	if a.Action == address.ActionOpenLoan {
-		a.Account = b.Account // a new one for each loan
+		a.Account = b.Account // Each loan has a new account.
 	}
 	a.Nonce, a.Expires, a.MaxFee = b.Nonce, b.Expires, b.MaxFee
 	a.Terms.Until, a.Terms.MinPrice = b.Terms.Until, b.Terms.MinPrice

@@ -14,21 +14,20 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// session is what every client command has: where the node is, which wallet,
-// how to print.
+// session holds what every client command needs: the node, the wallet and the output format.
 type session struct {
 	cmd     *cobra.Command
 	api     string
-	dir     string
-	file    string
-	json    bool
-	timeout time.Duration
+	dir     string        // --dir
+	file    string        // --file
+	json    bool          // --json
+	timeout time.Duration // --timeout
 
 	typedMax    bool   // the user typed max, and the request may name a number for it
 	payeeAmount string // with the fee on top, the base units that the payee must receive
 }
 
-// clientCmd gives cmd the flags of a client command and runs it with a session.
+// clientCmd gives cmd the flags of a client command, with --file if wallet is set, and makes it run do.
 func clientCmd(cmd *cobra.Command, wallet bool, do func(ctx context.Context, s *session, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
@@ -56,7 +55,7 @@ func (s *session) startTimeout() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(s.cmd.Context(), s.timeout)
 }
 
-// askCmd is a client command that needs no wallet: it asks the node.
+// askCmd is clientCmd for a query that needs no wallet.
 func askCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *client.Client, args []string) error) *cobra.Command {
 	return clientCmd(cmd, false, func(ctx context.Context, s *session, a []string) error {
 		c, err := s.client(nil)
@@ -67,7 +66,7 @@ func askCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *clie
 	})
 }
 
-// testnetFile is what a running testnet leaves for clients.
+// testnetFile is the part of a testnet's network.json that clients read.
 type testnetFile struct {
 	API []string `json:"api"`
 }
@@ -98,7 +97,7 @@ func (s *session) url() (string, error) {
 	return t.API[0], nil
 }
 
-// client asks the node, with a wallet's pin or without one.
+// client returns a client for the selected node. pin may be nil.
 func (s *session) client(pin *client.Pin) (*client.Client, error) {
 	url, err := s.url()
 	if err != nil {
@@ -111,6 +110,7 @@ func (s *session) client(pin *client.Pin) (*client.Client, error) {
 	return c, nil
 }
 
+// walletFile returns the path of the selected wallet file.
 func (s *session) walletFile() (string, error) {
 	if s.file != "" {
 		return s.file, nil
@@ -128,7 +128,7 @@ func (s *session) walletFile() (string, error) {
 	return filepath.Join(home, "coffer", "wallet.json"), nil
 }
 
-// wallet loads the wallet and a client that follows its pin.
+// wallet loads the wallet, and returns it with a client that checks the node against its pin.
 func (s *session) wallet() (*client.Wallet, *client.Client, error) {
 	name, err := s.walletFile()
 	if err != nil {
@@ -152,7 +152,7 @@ func (s *session) wallet() (*client.Wallet, *client.Client, error) {
 	return w, c, nil
 }
 
-// show prints v as JSON, or what text writes.
+// show prints v with --json, and otherwise the rows that text adds.
 func (s *session) show(v any, text func(p *printer)) error {
 	if s.json {
 		return json.NewEncoder(s.cmd.OutOrStdout()).Encode(v)
@@ -162,14 +162,15 @@ func (s *session) show(v any, text func(p *printer)) error {
 	return p.flush()
 }
 
-// note prints to people only.
+// note prints a line on standard output, except with --json.
 func (s *session) note(format string, args ...any) {
 	if !s.json {
 		fmt.Fprintf(s.cmd.OutOrStdout(), format+"\n", args...)
 	}
 }
 
-// later marks an error after which the outcome is not known.
+// later gives a timeout or an interruption the exit code for an unknown outcome. It returns other errors
+// unchanged.
 func later(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return withExitCode(exitUnknown, err)

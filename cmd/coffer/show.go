@@ -188,6 +188,7 @@ func newRequestCmd() *cobra.Command {
 	return cmd
 }
 
+// showRequest shows the result of a request.
 func (s *session) showRequest(r *client.Request) error {
 	return s.show(r, func(p *printer) {
 		p.row("request", r.ID)

@@ -39,6 +39,7 @@ refill the floats. "coffer liquidator" fills them.`,
 	})
 }
 
+// readTreasuries reads the treasuries of all pools, and explains if the node is too old to report them.
 func readTreasuries(ctx context.Context, c *client.Client) (*client.Treasuries, error) {
 	all, err := c.Treasuries(ctx)
 	if client.IsCode(err, "UNKNOWN_PATH") {

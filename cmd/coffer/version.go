@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version says what this program is: two that differ in any of it may not decide alike.
+// version identifies this build. Two builds that differ in any part of it may apply the log differently.
 func version() string {
 	r := node.ThisRelease()
 	commit := "commit unknown"
@@ -21,7 +21,7 @@ func version() string {
 func newVersionCmd() *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the release, the commit and the supported protocol versions",
-		Example: "  coffer version", Args: args(cobra.NoArgs), Hidden: true, // --version says the same
+		Example: "  coffer version", Args: args(cobra.NoArgs), Hidden: true, // --version prints the same.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "coffer", version())
 			return err

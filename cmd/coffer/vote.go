@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// controlCmd gives cmd the flags of an operator's command and runs it against
-// the control socket of his own node.
+// controlCmd gives cmd the flags of an operator's command, and makes it run do with the control socket of
+// the operator's node.
 func controlCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *client.Control, args []string) error) *cobra.Command {
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
@@ -295,6 +295,7 @@ func onOff(word, on, off string) (string, error) {
 	return "", usagef("%q: expected on or off", word)
 }
 
+// showSaid shows where the ledger recorded an operator's submission, unless err is set.
 func (s *session) showSaid(r *client.Said, err error) error {
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// What operators propose to list: chains, and assets with their pools.
+// This file has the proposals that list a chain, or an asset with its pool.
 
 const listingForm = `
 
@@ -78,7 +78,7 @@ floors for its outflow caps requires protocol version 4.` + listingForm,
 	})
 }
 
-// keysOf are a parameter's keys and values, as JSON has them.
+// keysOf returns a parameter's keys and values in their JSON form.
 func keysOf[T ledger.ChainParam | ledger.AssetParam | ledger.PoolParam](from T) (keys map[string]any) {
 	b, err := json.Marshal(from)
 	if err == nil {

@@ -21,11 +21,13 @@ const (
 	loanReadEvery = 25 * time.Millisecond
 )
 
+// errOnlyLoans is the error for a wallet whose only accounts are those of simple loans.
 var errOnlyLoans = errors.New("this wallet has simple loans but no other account: pass a loan's ID to --account")
 
 // walletKey is a wallet's address, with its name for --with if it is a key of the wallet file.
 type walletKey struct{ address, with string }
 
+// walletKeys returns all keys of a wallet file.
 func walletKeys(wallet *client.Wallet) (keys []walletKey) {
 	for _, with := range client.SignerNames() {
 		if signer, err := wallet.Signer(with); err == nil {

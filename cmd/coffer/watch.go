@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// watchFor is how long a stream goes on where nobody says how long.
+// watchFor is the default of --timeout for a stream.
 const watchFor = 24 * time.Hour
 
 func newWatchCmd() *cobra.Command {
@@ -51,7 +51,7 @@ recovers, and at the start if it is already below a level.`,
 		if len(topics) == 0 {
 			topics = []string{"markets", "cluster"}
 		}
-		for i, kind := range topics[:len(topics)-1] { // outflow 17, as lists print it
+		for i, kind := range topics[:len(topics)-1] { // Accept "outflow 17", as lists print it.
 			if kind == "payout" {
 				kind, topics[i] = "outflow", "outflow"
 			}
@@ -63,7 +63,7 @@ recovers, and at the start if it is already below a level.`,
 		topics = slices.DeleteFunc(topics, func(t string) bool { return t == "" })
 		err := client.WatchLevels(ctx, all, topics, levels, after, s.frames(ctx, all))
 		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoAnswer) && asked {
-			return nil // as long as was asked for
+			return nil // The requested time has passed.
 		}
 		return err
 	})
@@ -72,12 +72,12 @@ recovers, and at the start if it is already below a level.`,
 	levelsFlag(cmd, &levels)
 	f := cmd.Flags().Lookup("timeout")
 	f.DefValue = watchFor.String()
-	_ = f.Value.Set(f.DefValue) // not through the flags: they would take it for the user's
+	_ = f.Value.Set(f.DefValue) // FlagSet.Set would mark the flag as passed by the user.
 	return cmd
 }
 
-// frames prints each frame: as a JSON line, or as lines for people, with amounts in whole
-// coins as soon as one of the nodes says what an asset is.
+// frames returns a function that prints a frame as a JSON line or as text. The text has amounts in whole
+// coins once a node has described the assets.
 func (s *session) frames(ctx context.Context, nodes []*client.Client) func(client.Frame) error {
 	out := s.cmd.OutOrStdout()
 	var assets map[string]client.Asset
@@ -92,7 +92,7 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 		}
 		return strings.TrimSpace(units + " " + asset)
 	}
-	local := "" // told last: it comes each time that a chain is read
+	local := "" // The last local frame that was printed. Each poll of a chain repeats it.
 	return func(f client.Frame) error {
 		if s.json {
 			return json.NewEncoder(out).Encode(map[string]any{"frame": f.Kind, "id": f.ID, "node": f.Node, "data": f.Data})
@@ -131,7 +131,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 	if err := json.Unmarshal(data, &x); err != nil {
 		return nil, err
 	}
-	line := func(note string, parts ...string) { // a long note has one of its own
+	line := func(note string, parts ...string) { // A long note gets its own line.
 		parts = slices.DeleteFunc(parts, func(p string) bool { return p == "" })
 		text := fmt.Sprintf("%d  %s  %s", x.LogIndex, x.Time.Format(time.RFC3339), strings.Join(parts, " "))
 		switch note = strings.TrimSpace(note); {
@@ -156,21 +156,21 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 		switch e.Name {
 		case "price", "price-alert", "price-report", "evidence-e1":
-			units, note = e.Asset+" "+coinPrice(e.Amount), "" // the note has the same price again, or who read it where
+			units, note = e.Asset+" "+coinPrice(e.Amount), "" // The note repeats the price or names its source.
 		case "liquidated":
-			note = fmt.Sprintf("for the calculation, run coffer explain %d", x.LogIndex) // the note is its record
+			note = fmt.Sprintf("for the calculation, run coffer explain %d", x.LogIndex) // The note is the raw record.
 		case "insured":
-			units, note = e.Amount+" supply shares of "+e.Asset, "" // shares, which have no unit
+			units, note = e.Amount+" supply shares of "+e.Asset, "" // Shares have no unit.
 		case "objection":
 			units = usd(e.Amount)
 		case "outflow":
-			name, kind, note, outflow = outflow+" queued:", payoutKinds.of(kind), "", "" // the note is its kind again
+			name, kind, note, outflow = outflow+" queued:", payoutKinds.of(kind), "", "" // The note repeats the kind.
 		case "outflow-state":
 			name, kind, note, outflow = outflow+" "+payoutStates.of(note)+":", payoutKinds.of(kind), "", ""
 		case "loan-over":
 			note = reason(note)
 		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:
-			note = "" // a supply index, and a record in JSON
+			note = "" // The note is a supply index or a JSON record.
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord
 			if json.Unmarshal([]byte(e.Note), &r) == nil {
@@ -237,7 +237,7 @@ func (v levelsValue) Set(text string) (err error) {
 	return err
 }
 
-// localLines are what one node alone saw.
+// localLines describes what one node has seen but the ledger has not recorded.
 func localLines(data []byte, amount func(asset, units string) string) (lines []string, err error) {
 	var x client.LocalFrame
 	if err := json.Unmarshal(data, &x); err != nil {

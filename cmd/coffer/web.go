@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// webPort is the same each time: browsers keep what a page remembers by its address.
+// webPort is fixed, because browsers key a page's stored data by its origin.
 const webPort = 7300
 
 func newWebCmd() *cobra.Command {
@@ -72,8 +72,8 @@ cluster's operators publish. After that, it rejects any node that reports differ
 	return cmd
 }
 
-// pinOf is the pin in file, or a new one where there is none. Nodes that say otherwise are
-// refused; one that is silent is the app's to pass over.
+// pinOf returns the pin in file, which it creates on first use, and the file's path. It fails if a node
+// contradicts the pin. After the first use, an unreachable node is left to the app to skip.
 func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string, error) {
 	if file == "" {
 		home, err := os.UserConfigDir()

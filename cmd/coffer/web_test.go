@@ -18,7 +18,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// webRun runs coffer web until the test ends, or returns why it does not run.
+// webRun runs coffer web until the test ends, or returns the error with which it fails to start.
 func webRun(t *testing.T, args ...string) (url string, err error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

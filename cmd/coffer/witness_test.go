@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// A seat is restored only where its former life is known to be over: not while ledger time
-// stands still with it among the living.
+// A member is restored only if its previous node is known to have stopped. That is not known if the
+// ledger's time stopped while the node was still running.
 func TestWitnessDoubtsWhileTimeStandsStill(t *testing.T) {
 	id := ledger.MemberID{7}
 	now := time.Now().UTC().Truncate(time.Second)
