@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -51,7 +52,7 @@ func (w *who) look(ctx context.Context, s *session) (*client.Client, string, err
 func (w *who) resolve(ctx context.Context, s *session, wallet *client.Wallet, c *client.Client, signs bool) (client.Signer, string, error) {
 	signer, err := wallet.Signer(w.with)
 	if err != nil {
-		return nil, "", usageError(err)
+		return nil, "", cli.UsageError(err)
 	}
 	if w.account == "" {
 		id, err := s.theirs(ctx, c, wallet, signer, signs)
@@ -66,7 +67,7 @@ func newAccountCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "account", Short: "Show your account's controllers, deposit addresses and balances",
 		Example: "  coffer account open\n  coffer account\n  coffer account --with eth --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, w.namingLoans("account", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
@@ -93,7 +94,7 @@ func newAccountOpenCmd() *cobra.Command {
 		Long: `Opens an account that the selected key controls. From then on, the cluster watches the account's
 deposit addresses.`,
 		Example: "  coffer account open\n  coffer account open --with eth",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -101,7 +102,7 @@ deposit addresses.`,
 		}
 		signer, err := wallet.Signer(w.with)
 		if err != nil {
-			return usageError(err)
+			return cli.UsageError(err)
 		}
 		ids, err := c.AccountsOf(ctx, signer.ID())
 		if err == nil && len(ids) == 0 {
@@ -112,7 +113,7 @@ deposit addresses.`,
 		}
 		a, err := c.Open(ctx, signer)
 		if err != nil {
-			return later(err)
+			return cli.Pending(err)
 		}
 		return s.showAccount(ctx, c, a)
 	})
@@ -132,16 +133,16 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 	if len(a.Addresses) > 0 {
 		s.warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
 	}
-	return s.show(a, func(p *printer) {
-		p.row("account", a.ID)
+	return s.show(a, func(p *cli.Printer) {
+		p.Row("account", a.ID)
 		for _, w := range a.Controllers {
-			p.row("controller", w)
+			p.Row("controller", w)
 		}
-		p.row("next nonce", a.NextNonce)
+		p.Row("next nonce", a.NextNonce)
 		for _, x := range a.Addresses {
-			p.row(x.Purpose+" address on "+x.Chain, x.Pay())
+			p.Row(x.Purpose+" address on "+x.Chain, x.Pay())
 			if x.ICRC1 != "" {
-				p.row("", x.ICRC1)
+				p.Row("", x.ICRC1)
 			}
 		}
 		if l := a.PayoutList; l != nil {
@@ -152,13 +153,13 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 			case l.Required:
 				rule = "required"
 			}
-			p.row("payout list", rule)
+			p.Row("payout list", rule)
 			for _, x := range l.Addresses {
 				to := x.To
 				if x.Pending {
 					to += " from " + x.From.Format("2006-01-02T15:04:05Z")
 				}
-				p.row("  listed address", to)
+				p.Row("  listed address", to)
 			}
 		}
 		loanRows(p, a)
@@ -184,10 +185,10 @@ use that node.
 On the Internet Computer, it prints the 64-digit account identifier that exchanges ask for, and
 also the ICRC-1 form of the same account for wallets.`,
 		Example: "  coffer deposit-address btc\n  coffer deposit-address usdt.eth --purpose repay\n  coffer deposit-address btc --also http://127.0.0.1:7002",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		if purpose = strings.ToLower(typed.Clean(purpose)); purpose != client.Supply && purpose != client.Repay {
-			return usagef("--purpose %q: must be %s or %s", purpose, client.Supply, client.Repay)
+			return cli.Usagef("--purpose %q: must be %s or %s", purpose, client.Supply, client.Repay)
 		}
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -203,8 +204,8 @@ also the ICRC-1 form of the same account for wallets.`,
 		}
 		others := make([]*client.Client, len(also))
 		for i, url := range also {
-			if others[i], err = client.New(nodeURL(url), wallet.Pin()); err != nil {
-				return usageError(err)
+			if others[i], err = client.New(cli.NodeURL(url), wallet.Pin()); err != nil {
+				return cli.UsageError(err)
 			}
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
@@ -221,7 +222,7 @@ also the ICRC-1 form of the same account for wallets.`,
 		if purpose == client.Supply && !s.json {
 			s.showDepositLimits(ctx, c, asset)
 		}
-		return s.show(at, func(p *printer) { p.row(at.Pay()) })
+		return s.show(at, func(p *cli.Printer) { p.Row(at.Pay()) })
 	})
 	w.flags(cmd)
 	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "purpose of the deposit: supply or repay")

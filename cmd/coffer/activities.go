@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -22,21 +23,21 @@ topping up a deposit that is below the minimum.
 In JSON, the status is action_required, processing, confirming, active, completed, failed or
 expired. A credited deposit or repayment can remain active there.`,
 		Example: "  coffer activities\n  coffer activities --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, of.namingLoans("activities", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := s.accountOrOwn(ctx, of)
 		if err != nil {
 			return err
 		}
 		if limit < 1 {
-			return usagef("--limit %d: must be at least 1", limit)
+			return cli.Usagef("--limit %d: must be at least 1", limit)
 		}
 		l, err := c.Activities(ctx, id, cursor, limit)
 		if err != nil {
 			return err
 		}
-		return s.show(l, func(p *printer) {
-			p.row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
+		return s.show(l, func(p *cli.Printer) {
+			p.Row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
 			for _, x := range append(l.Local, l.Activities...) {
 				activityRow(p, x)
 			}
@@ -52,16 +53,16 @@ expired. A credited deposit or repayment can remain active there.`,
 const cursorUsage = "continue from this cursor, which the previous page printed"
 
 // pageRows end a page of a list that begins at the log entry since.
-func pageRows(p *printer, next string, since uint64) {
+func pageRows(p *cli.Printer, next string, since uint64) {
 	if next != "" {
-		p.row("For the next page, pass --cursor " + next)
+		p.Row("For the next page, pass --cursor " + next)
 	}
 	if since > 1 {
-		p.row(fmt.Sprintf("This node's history is complete from log entry %d onward.", since))
+		p.Row(fmt.Sprintf("This node's history is complete from log entry %d onward.", since))
 	}
 }
 
-func activityRow(p *printer, x client.Activity) {
+func activityRow(p *cli.Printer, x client.Activity) {
 	confirmations := "–"
 	if x.Required > 0 {
 		confirmations = fmt.Sprintf("%d/%d", min(x.Confirmations, x.Required), x.Required)
@@ -79,16 +80,16 @@ func activityRow(p *printer, x client.Activity) {
 	if x.Shortfall != nil && x.Kind != "loan" { // A loan's Detail names the amount, which is in another asset.
 		decimals, symbol := x.Decimals, x.Symbol
 		if x.Shortfall.TopUp {
-			todo = fmt.Sprintf("%s short of the minimum of %s: %s", exact(x.Shortfall.Missing, decimals, symbol), exact(x.Shortfall.Minimum, decimals, symbol), todo)
+			todo = fmt.Sprintf("%s short of the minimum of %s: %s", cli.Exact(x.Shortfall.Missing, decimals, symbol), cli.Exact(x.Shortfall.Minimum, decimals, symbol), todo)
 			if until := x.Shortfall.ValidUntil; until != nil {
 				todo += ". This amount is valid until " + until.Format(time.RFC3339)
 			}
 		} else { // to send what is missing would be a second deposit that is too small
-			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", exact(x.Shortfall.Minimum, decimals, symbol), todo)
+			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", cli.Exact(x.Shortfall.Minimum, decimals, symbol), todo)
 		}
 	}
-	p.row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
-	p.under(reference, todo)
+	p.Row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), cli.Unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
+	p.Under(reference, todo)
 }
 
 // activityStatus names the status of an activity. The API calls a credited deposit or repayment

@@ -5,35 +5,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/big"
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // quoteRows shows how much to send for a result, how long that is valid, and what is already on its way.
-func quoteRows(p *printer, label, result string, q *client.DepositQuote, decimals uint8, symbol string) {
+func quoteRows(p *cli.Printer, label, result string, q *client.DepositQuote, decimals uint8, symbol string) {
 	indent := label[:len(label)-len(strings.TrimLeft(label, " "))] + "  "
 	if q.Amount == "0" {
-		p.row(label, "nothing more: enough is already on its way")
+		p.Row(label, "nothing more: enough is already on its way")
 	} else {
-		p.row(label, exact(q.Amount, decimals, symbol)+" "+result)
-		p.row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
+		p.Row(label, cli.Exact(q.Amount, decimals, symbol)+" "+result)
+		p.Row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
 	}
 	if q.Incoming != "0" {
-		p.row(indent+"already on its way", human(q.Incoming, decimals, symbol))
+		p.Row(indent+"already on its way", cli.Human(q.Incoming, decimals, symbol))
 	}
 	switch {
 	case q.Amount == "0":
 	case q.Blocked == "":
-		p.row(indent+"fees", "included (any surplus is credited to you)")
+		p.Row(indent+"fees", "included (any surplus is credited to you)")
 	case q.Blocked == "HALTED" || q.Blocked == "PRICE_STALE":
-		p.row(indent+"warning", "the fee is unknown, so check again before you send")
+		p.Row(indent+"warning", "the fee is unknown, so check again before you send")
 	default:
-		p.row(indent+"warning", "a deposit would be suspended now: "+reason(q.Blocked))
+		p.Row(indent+"warning", "a deposit would be suspended now: "+reason(q.Blocked))
 	}
 }
 
@@ -44,7 +44,7 @@ func (s *session) showDepositLimits(ctx context.Context, c *client.Client, asset
 	if err != nil {
 		return
 	}
-	if !isZero(d.Deficit) {
+	if !cli.IsZero(d.Deficit) {
 		s.warn("This pool has %s. If it is not covered, lenders bear it.", deficitOf(d.Pool))
 	}
 	most := maxDeposit(d.Pool)
@@ -52,19 +52,19 @@ func (s *session) showDepositLimits(ctx context.Context, c *client.Client, asset
 	case d.Paused || d.Frozen:
 		s.warn("The pool is paused or frozen. A deposit would be suspended, not supplied.")
 		return
-	case most != "" && (isZero(most) || isLess(most, d.MinDeposit)):
+	case most != "" && (cli.IsZero(most) || cli.IsLess(most, d.MinDeposit)):
 		s.warn("The pool is at its supply cap or cover limit. A deposit would be suspended, not supplied.")
 		return
 	case d.MinDepositUntil == nil:
 		s.warn("The node cannot quote the minimum deposit now. A small deposit may not be credited.")
 	default:
 		s.warn("Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.",
-			exact(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
+			cli.Exact(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
 	}
 	if most != "" {
 		s.warn("Send at most %s, which is the room that the pool has left.\n"+
 			"A deposit that does not fit when it arrives is suspended in full, and claiming it costs a fee.",
-			exact(most, asset.Decimals, asset.Symbol))
+			cli.Exact(most, asset.Decimals, asset.Symbol))
 	}
 }
 
@@ -78,14 +78,7 @@ func maxDeposit(pool client.Pool) string {
 
 // deficitOf describes a pool's deficit in a phrase.
 func deficitOf(pool client.Pool) string {
-	return "a deficit of " + humanUp(pool.Deficit, pool.Decimals, pool.Symbol)
-}
-
-// isLess compares two amounts in base units. It is false if either is not a number.
-func isLess(a, b string) bool {
-	x, okX := new(big.Int).SetString(a, 10)
-	y, okY := new(big.Int).SetString(b, 10)
-	return okX && okY && x.Cmp(y) < 0
+	return "a deficit of " + cli.HumanUp(pool.Deficit, pool.Decimals, pool.Symbol)
 }
 
 var errCannotBorrow = errors.New("the account cannot borrow")
@@ -104,7 +97,7 @@ func (s *session) most(ctx context.Context, c *client.Client, action, account st
 			errCannotBorrow, asset.Symbol, because(limitCode(a.Health, action, asset.ID)))
 	case most != typed.Max:
 		done := map[string]string{address.ActionBorrow: "borrowed", address.ActionWithdraw: "withdrawn", address.ActionRepayFromSupply: "repaid"}[action]
-		s.note("At most %s can be %s now%s.", exact(most, asset.Decimals, asset.Symbol), done, because(limitCode(a.Health, action, asset.ID)))
+		s.note("At most %s can be %s now%s.", cli.Exact(most, asset.Decimals, asset.Symbol), done, because(limitCode(a.Health, action, asset.ID)))
 	}
 	return most, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -56,7 +57,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 	defer clear(pass)
 	id, err := age.NewScryptIdentity(string(pass))
 	if err != nil {
-		return nil, usagef("the backup's passphrase is empty")
+		return nil, cli.Usagef("the backup's passphrase is empty")
 	}
 	return []age.Identity{id}, nil
 }
@@ -64,7 +65,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 // keyError gives a wrong key its exit code.
 func keyError(err error) error {
 	if errors.Is(err, node.ErrBackupKey) || errors.Is(err, keystore.ErrPassphrase) {
-		return withExitCode(exitPassphrase, err)
+		return cli.WithExitCode(cli.ExitPassphrase, err)
 	}
 	return err
 }
@@ -93,7 +94,7 @@ signing threshold) can spend all funds in custody.
 
 Exits with code 3 if a passphrase or identity file is wrong.`,
 		Example: "  coffer node backup --dir ./n1 --out ./n1.backup\n  coffer node backup --verify ./n1.backup",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if verify != "" {
 				ids, err := keys.identities()
@@ -107,7 +108,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 				return printBackup(cmd, "verified", verify, h, f.json)
 			}
 			if f.dir == "" || out == "" {
-				return usagef("pass --dir and --out to write a backup, or --verify to check one")
+				return cli.Usagef("pass --dir and --out to write a backup, or --verify to check one")
 			}
 			to, err := recipientsOf(recipients, keys)
 			if err != nil {
@@ -138,7 +139,7 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 	for _, t := range texts {
 		r, err := age.ParseX25519Recipient(t)
 		if err != nil {
-			return nil, usagef("a --recipient is not an age public key, which begins with age1")
+			return nil, cli.Usagef("a --recipient is not an age public key, which begins with age1")
 		}
 		to = append(to, r)
 	}
@@ -177,10 +178,10 @@ the next resharing, which an operator proposes with "coffer vote refresh".
 
 Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 		Example: "  coffer node restore --dir ./n1 --from ./n1.backup --node http://127.0.0.1:8002",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if alone == (len(urls) > 0) {
-				return usagef("pass either --node with the API address of another node, or --no-cluster if no node is reachable")
+				return cli.Usagef("pass either --node with the API address of another node, or --no-cluster if no node is reachable")
 			}
 			h, err := node.ReadBackupHeader(from)
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api"
@@ -74,15 +75,15 @@ func TestBackupCommands(t *testing.T) {
 
 	wantExit := func(code int, err error) {
 		t.Helper()
-		var e *exitError
-		if !errors.As(err, &e) || e.code != code {
+		var e *cli.ExitError
+		if !errors.As(err, &e) || e.Code != code {
 			t.Errorf("got %v, want exit code %d", err, code)
 		}
 	}
 	_, err = nodeCmd(t, "backup", "--dir", dir, "--out", file, "--passphrase-file", old, "--backup-passphrase-file", short)
-	wantExit(exitUsage, err)
+	wantExit(cli.ExitUsage, err)
 	_, err = nodeCmd(t, "backup", "--dir", dir, "--out", file, "--passphrase-file", wrong, "--backup-passphrase-file", pass)
-	wantExit(exitPassphrase, err)
+	wantExit(cli.ExitPassphrase, err)
 	if _, err = nodeCmd(t, "backup", "--dir", dir, "--out", file, "--passphrase-file", old, "--backup-passphrase-file", open); err == nil {
 		t.Error("took a passphrase that others can read")
 	}
@@ -98,14 +99,14 @@ func TestBackupCommands(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	_, err = nodeCmd(t, "backup", "--verify", file, "--backup-passphrase-file", wrong)
-	wantExit(exitPassphrase, err)
+	wantExit(cli.ExitPassphrase, err)
 
 	c := apitest.NewWithKeys(t)
 	srv := httptest.NewServer(api.New(c, api.Config{History: c.History()}))
 	defer srv.Close()
 	to := filepath.Join(t.TempDir(), "new")
 	_, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old)
-	wantExit(exitUsage, err)
+	wantExit(cli.ExitUsage, err)
 	if _, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--node", srv.URL); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
 		t.Errorf("a node of another cluster is a witness: %v", err)
 	}

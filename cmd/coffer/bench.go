@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/spf13/cobra"
 )
@@ -12,7 +13,7 @@ func newBenchCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bench", Short: "Run benchmarks that compare Coffer with a baseline",
 		Example: "  coffer bench sign --json\n  coffer bench requests --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd())
@@ -34,7 +35,7 @@ func newBenchSignCmd() *cobra.Command {
   * The generation of pre-parameters, compared with the generator of tss-lib.
   * The delay that a failed member adds to a signature, if enough members remain for a retry.`,
 		Example: "  coffer bench sign --json\n  coffer bench sign --rounds 10 --library 2",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b.Progress = testnet.NewProgress(cmd.ErrOrStderr())
 			f, err := b.Run(cmd.Context())

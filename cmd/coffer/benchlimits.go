@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/spf13/cobra"
 )
@@ -25,7 +26,7 @@ snapshots, proofs, quotes and forged requests.
 The command fails if a call of the ordinary client is rejected, or if one of its payouts is not
 signed within a minute.`,
 		Example: "  coffer bench limits\n  coffer bench limits --dir ./net --duration 5s --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if b.Self, err = os.Executable(); err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/spf13/cobra"
 )
@@ -32,7 +33,7 @@ the processor time that the three members together spend on one request.
 
 The first run builds etcd and rqlite at pinned versions, which takes several minutes.`,
 		Example: "  coffer bench requests --json\n  coffer bench requests --duration 1s --rounds 1 --clients 1,64 --without rqlite",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if b.Self, err = os.Executable(); err != nil {
 				return err

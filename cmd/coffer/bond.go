@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
 )
 
 const bondHelp = `A bond is money that an operator locks as insurance for depositors. Without a subcommand, this
@@ -34,13 +34,13 @@ func newBondCmd() *cobra.Command {
 	cmd := askCmd(&cobra.Command{
 		Use: "bond", Short: "List and manage the bonds that insure depositors against losses", Long: bondHelp,
 		Example: "  coffer bond\n  coffer bond lock 0.5 btc --member node-1\n  coffer bond script 79be667e… --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
 		bonds, err := c.Bonds(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(bonds, func(p *printer) { printBonds(p, bonds) })
+		return s.show(bonds, func(p *cli.Printer) { printBonds(p, bonds) })
 	})
 	cmd.AddCommand(newBondScriptCmd(), newGuardianRollCmd(),
 		newBondAskCmd(&cobra.Command{
@@ -49,48 +49,48 @@ func newBondCmd() *cobra.Command {
 already locked such a bond, yours must be larger. It then replaces that bond, which is returned to
 its owner.`,
 			Example: "  coffer bond lock 0.5 btc --member node-1\n  coffer bond add 2000 usdt.eth --member node-1 --yes --json",
-			Args:    args(cobra.ExactArgs(2)),
+			Args:    cli.Args(cobra.ExactArgs(2)),
 		}, address.ActionLockBond),
 		newBondAskCmd(&cobra.Command{
 			Use: "release ASSET", Short: "Release what remains of a bond, 90 days after the member has left",
 			Example: "  coffer bond release btc --member node-1",
-			Args:    args(cobra.ExactArgs(1)),
+			Args:    cli.Args(cobra.ExactArgs(1)),
 		}, address.ActionReleaseBond),
 	)
 	return cmd
 }
 
-func printBonds(p *printer, all *client.Bonds) {
-	p.row("First-loss cover: " + bps(all.CoverBps) + " of deposits. Bad debt up to this amount does not reach depositors.")
+func printBonds(p *cli.Printer, all *client.Bonds) {
+	p.Row("First-loss cover: " + cli.Bps(all.CoverBps) + " of deposits. Bad debt up to this amount does not reach depositors.")
 	if len(all.Bonds) > 0 {
-		p.row("MEMBER", "POOL BOND", "LOCKED BY", "RELEASABLE")
+		p.Row("MEMBER", "POOL BOND", "LOCKED BY", "RELEASABLE")
 	}
 	for _, b := range all.Bonds {
 		opens := "90 days after leaving"
 		if b.Opens != nil {
 			opens = b.Opens.Format(time.RFC3339)
 		}
-		p.row(b.Member, human(b.Amount, b.Decimals, b.Symbol), b.Owner, opens)
+		p.Row(b.Member, cli.Human(b.Amount, b.Decimals, b.Symbol), b.Owner, opens)
 		for _, o := range b.Owes {
-			p.row("", "owes "+humanUp(o.Amount, o.Decimals, o.Symbol), "repaid first from a new bond in "+o.Symbol)
+			p.Row("", "owes "+cli.HumanUp(o.Amount, o.Decimals, o.Symbol), "repaid first from a new bond in "+o.Symbol)
 		}
 	}
 	for _, f := range all.Faults {
 		if f.Due != nil {
-			p.row(f.Member, "approved conflicting histories", "penalty due at "+f.Due.Format(time.RFC3339))
+			p.Row(f.Member, "approved conflicting histories", "penalty due at "+f.Due.Format(time.RFC3339))
 		}
 	}
-	p.row("")
-	p.row("Theft cover: " + theftCoverText(all) + ".")
+	p.Row("")
+	p.Row("Theft cover: " + theftCoverText(all) + ".")
 	if len(all.External) > 0 {
-		p.row("MEMBER", "EXTERNAL BOND", "VALID FOR", "COIN")
+		p.Row("MEMBER", "EXTERNAL BOND", "VALID FOR", "COIN")
 	}
 	for _, b := range all.External {
 		counts := "expired"
 		if b.Blocks > 0 {
 			counts = fmt.Sprintf("%d days", (b.Blocks+143)/144)
 		}
-		p.row(b.Member, human(b.Amount, b.Decimals, b.Symbol), counts, b.Outpoint[:16]+"…")
+		p.Row(b.Member, cli.Human(b.Amount, b.Decimals, b.Symbol), counts, b.Outpoint[:16]+"…")
 	}
 }
 
@@ -107,15 +107,15 @@ final. After 90 days you can reclaim it with KEY.
 Guardians can spend the bond at any time. If funds are stolen from custody, they take the bonds of
 all members, because no member can prove that it did not sign.`,
 		Example: "  coffer bond script 79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798 --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		b, err := c.BondScript(ctx, a[0])
 		if err != nil {
 			return err
 		}
-		return s.show(b, func(p *printer) {
-			p.row("address", b.Address)
-			p.row("descriptor", b.Descriptor)
+		return s.show(b, func(p *cli.Printer) {
+			p.Row("address", b.Address)
+			p.Row("descriptor", b.Descriptor)
 		})
 	})
 }
@@ -138,7 +138,7 @@ func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 			return err
 		}
 		if len(a) == 2 {
-			amount, err := units(a[0], asset)
+			amount, err := cli.Units(a[0], asset)
 			if err != nil {
 				return err
 			}
@@ -173,7 +173,7 @@ func memberNamed(ctx context.Context, c *client.Client, name, pool string) (ledg
 	name = typed.Clean(name)
 	id, ok := ids[name]
 	if !ok {
-		return ledger.MemberID{}, usagef("--member %q: expected one of %s", name, strings.Join(names, ", "))
+		return ledger.MemberID{}, cli.Usagef("--member %q: expected one of %s", name, strings.Join(names, ", "))
 	}
 	var out ledger.MemberID
 	return out, out.UnmarshalText([]byte(id))

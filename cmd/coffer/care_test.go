@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -12,9 +13,9 @@ import (
 func TestStatusSaysWhatToSeeTo(t *testing.T) {
 	days := 34
 	var out bytes.Buffer
-	p := newPrinter(&out)
+	p := cli.NewPrinter(&out)
 	statusRows(p, &client.Status{Local: client.LocalStatus{Care: []string{"backup: none"}, DiskDays: &days}}, nil)
-	if err := p.flush(); err != nil {
+	if err := p.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")

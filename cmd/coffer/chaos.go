@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet"
@@ -47,7 +48,7 @@ It exits with code 1 if a check fails. With --json, the last line is the report 
 docs/protocol/consensus.md, section 13. The same seed produces the same plan of faults, but their
 exact timing depends on the machine.`,
 		Example: "  coffer chaos --seed 7 --duration 5m --json\n  coffer chaos --duration 60s --untimed\n  coffer chaos --fault oversized-entry --duration 20s",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			out := cmd.OutOrStdout()
 			c.Say = io.Writer(out)
@@ -69,7 +70,7 @@ exact timing depends on the machine.`,
 				err = printChaos(out, r)
 			}
 			if err == nil && !r.OK {
-				err = alreadyShown(errors.New("chaos: at least one check failed; see the report"))
+				err = cli.AlreadyShown(errors.New("chaos: at least one check failed; see the report"))
 			}
 			return err
 		},

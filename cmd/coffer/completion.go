@@ -1,6 +1,9 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/spf13/cobra"
+)
 
 func newCompletionCmd() *cobra.Command {
 	var bare bool
@@ -12,7 +15,7 @@ fish. In bash, the script needs the package bash-completion. In zsh, run compini
 		Example: `  source <(coffer completion zsh)
   coffer completion fish > ~/.config/fish/completions/coffer.fish`,
 		ValidArgs: []string{"bash", "zsh", "fish", "powershell"},
-		Args:      args(cobra.MaximumNArgs(1)),
+		Args:      cli.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if len(a) == 0 {
 				return cmd.Help()
@@ -32,7 +35,7 @@ fish. In bash, the script needs the package bash-completion. In zsh, run compini
 			case shell == "powershell":
 				return root.GenPowerShellCompletionWithDesc(out)
 			}
-			return usagef("there is no completion for %q: choose bash, zsh, fish or powershell", a[0])
+			return cli.Usagef("there is no completion for %q: choose bash, zsh, fish or powershell", a[0])
 		},
 	}
 	cmd.Flags().BoolVar(&bare, "no-descriptions", false, "do not show a description beside each completion")

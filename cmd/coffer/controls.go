@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -42,7 +43,7 @@ func (o *control) run(ctx context.Context, s *session, cmd address.Command, co f
 	}
 	cmd.Signer = signer.ID()
 	if cmd.Account, err = client.ParseAccount(account); err != nil {
-		return usageError(err)
+		return cli.UsageError(err)
 	}
 	action, err := c.Prepare(ctx, cmd)
 	if err != nil {
@@ -50,7 +51,7 @@ func (o *control) run(ctx context.Context, s *session, cmd address.Command, co f
 	}
 	r, err := s.send(ctx, c, signer, second, action, nil, o.yes)
 	if err != nil {
-		return later(err)
+		return cli.Pending(err)
 	}
 	return s.showRequest(r)
 }
@@ -65,7 +66,7 @@ current key and the new key sign this request. The account must have received at
 
 KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --new-file.`,
 		Example: "  coffer account link eth\n  coffer account link btc --with eth --new-file spare.json --json",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		return o.run(ctx, s, address.Command{Action: address.ActionLinkWallet}, func(w *client.Wallet) (client.Signer, error) {
 			if file != "" {
@@ -76,7 +77,7 @@ KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --
 			}
 			signer, err := w.Signer(a[0])
 			if err != nil {
-				return nil, usageError(err)
+				return nil, cli.UsageError(err)
 			}
 			return signer, nil
 		})
@@ -92,13 +93,13 @@ func newAccountUnlinkCmd() *cobra.Command {
 		Use: "unlink WALLET", Short: "Remove a controller from your account",
 		Long:    "WALLET is a controller as coffer account shows it. You cannot remove the last controller.",
 		Example: "  coffer account unlink eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		c, err := s.client(nil)
 		if err != nil {
 			return err
 		}
-		id, err := addressOn(ctx, c, a[0], true)
+		id, err := cli.AddressOn(ctx, c, a[0], true)
 		if err != nil {
 			return fmt.Errorf("wallet %s: %w", typed.Printable(a[0]), err)
 		}
@@ -125,14 +126,14 @@ coffer account to see the list and its pending changes.`,
 		var o control
 		verb := x.use[:len(x.use)-len(" ADDRESS")]
 		sub := clientCmd(&cobra.Command{
-			Use: x.use, Short: x.short, Args: args(cobra.ExactArgs(1)),
+			Use: x.use, Short: x.short, Args: cli.Args(cobra.ExactArgs(1)),
 			Example: "  coffer payout-list " + verb + " eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F --yes --json",
 		}, true, func(ctx context.Context, s *session, a []string) error {
 			c, err := s.client(nil)
 			if err != nil {
 				return err
 			}
-			to, err := addressOn(ctx, c, a[0], false)
+			to, err := cli.AddressOn(ctx, c, a[0], false)
 			if err != nil {
 				return fmt.Errorf("address %s: %w", typed.Printable(a[0]), err)
 			}
@@ -145,10 +146,10 @@ coffer account to see the list and its pending changes.`,
 	require := clientCmd(&cobra.Command{
 		Use: "require yes|no", Short: "Enforce the payout list now (yes), or stop after the delay (no)",
 		Example: "  coffer payout-list require yes\n  coffer payout-list require no --json",
-		Args:    args(cobra.ExactArgs(1)), ValidArgs: []string{"yes", "no"},
+		Args:    cli.Args(cobra.ExactArgs(1)), ValidArgs: []string{"yes", "no"},
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		if a[0] = strings.ToLower(typed.Clean(a[0])); a[0] != "yes" && a[0] != "no" {
-			return usagef("%q: must be yes or no", a[0])
+			return cli.Usagef("%q: must be yes or no", a[0])
 		}
 		return o.run(ctx, s, address.Command{Action: address.ActionRequirePayoutList, On: a[0] == "yes"}, nil)
 	})
@@ -167,13 +168,13 @@ no transaction has ever been planned for it.
 Without a number, signs a request that only consumes the account's next nonce. A request that you
 signed with that nonce but have not submitted can then no longer be executed.`,
 		Example: "  coffer cancel 17\n  coffer cancel --yes --json",
-		Args:    args(cobra.MaximumNArgs(1)),
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		cmd := address.Command{Action: address.ActionCancel}
 		if len(a) == 1 {
-			n, err := payoutNumber(a[0])
+			n, err := cli.PayoutNumber(a[0])
 			if err != nil || n == 0 {
-				return usagef("%q is not a payout number", a[0])
+				return cli.Usagef("%q is not a payout number", a[0])
 			}
 			cmd = address.Command{Action: address.ActionCancelOutflow, Outflow: n}
 		}
@@ -190,7 +191,7 @@ func newRepayFromSupplyCmd() *cobra.Command {
 		Long: `Repays debt from the account's supply of the same asset. No coins move on a chain, so there is no
 fee. The amount max repays as much as your debt and your supply allow.`,
 		Example: "  coffer repay-from-supply max usdt.eth\n  coffer repay-from-supply 250.50 usdt.eth --yes --json",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -205,7 +206,7 @@ fee. The amount max repays as much as your debt and your supply allow.`,
 			return err
 		}
 		cmd := address.Command{Action: address.ActionRepayFromSupply, Pool: asset.ID, Amount: g.MaxAmount(asset.ID)}
-		n, err := unitsOrMax(a[0], asset)
+		n, err := cli.UnitsOrMax(a[0], asset)
 		if err != nil {
 			return err
 		}

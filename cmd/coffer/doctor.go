@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -28,10 +29,10 @@ while the node is running. It tests broadcasting with one byte, which cannot be 
 
 Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 		Example: "  coffer node doctor --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if timeout <= 0 {
-				return usagef("--timeout must be positive")
+				return cli.Usagef("--timeout must be positive")
 			}
 			cfg, err := node.LoadConfig(dir)
 			if err != nil {
@@ -97,9 +98,9 @@ func (r doctorReport) print(w io.Writer, asJSON bool) (err error) {
 	case err != nil:
 		return err
 	case r.Incomplete:
-		return alreadyShown(errors.New("the checks did not finish: use --timeout to wait longer"))
+		return cli.AlreadyShown(errors.New("the checks did not finish: use --timeout to wait longer"))
 	case !r.OK:
-		return alreadyShown(fmt.Errorf("%s failed", counting(r.Failed, "check")))
+		return cli.AlreadyShown(fmt.Errorf("%s failed", cli.Counting(r.Failed, "check")))
 	}
 	return nil
 }
@@ -130,6 +131,6 @@ func (r doctorReport) text() string {
 		}
 		fmt.Fprintln(&out)
 	}
-	fmt.Fprintf(&out, "%s, %s\n", counting(r.Failed, "failed check"), counting(r.Warnings, "warning"))
+	fmt.Fprintf(&out, "%s, %s\n", cli.Counting(r.Failed, "failed check"), cli.Counting(r.Warnings, "warning"))
 	return out.String()
 }

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet/icpnode"
@@ -125,7 +126,7 @@ func TestDoctor(t *testing.T) {
 			Failed  int
 			Results []node.Diagnosis
 		}
-		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 6 || exitCode(t.Context(), err) != exitFailed || err == nil {
+		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 6 || cli.ExitCode(t.Context(), err) != cli.ExitFailed || err == nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		for i, want := range []string{"certificate is not valid", "rejected the credentials", "wrong network", "does not use TLS", "cannot be used"} {

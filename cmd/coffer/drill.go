@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -46,13 +47,13 @@ clears the reminder in "coffer status" and the DrillOld alert until the next dri
 Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 		Example: `  coffer node drill --backup ./n1.backup --name 2026-05-01 --listen /ip4/127.0.0.1/tcp/9101 \
     --peer 8f…c2=/ip4/127.0.0.1/tcp/9102 --peer 41…0d=/ip4/127.0.0.1/tcp/9103`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, p := range peers {
 				id, addr, ok := strings.Cut(p, "=")
 				m, err := hex.DecodeString(id)
 				if !ok || err != nil || len(m) != len(ledger.MemberID{}) {
-					return usagef("--peer %q: expected MEMBER=MULTIADDR, where MEMBER is a member ID of 64 hex digits", p)
+					return cli.Usagef("--peer %q: expected MEMBER=MULTIADDR, where MEMBER is a member ID of 64 hex digits", p)
 				}
 				o.Peers = append(o.Peers, p2p.Peer{ID: p2p.ID(m), Addr: addr, Role: p2p.Member})
 			}
@@ -101,18 +102,18 @@ func newDrilledCmd() *cobra.Command {
 The ledger verifies the signatures in the file against the cluster's keys. It rejects a drill that
 did not use the active key shares, and a drill that is already recorded.`,
 		Example: "  coffer node drill --backup ./n1.backup --name 2026-05-01 --json … > drill.json\n  coffer record-drill drill.json --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		b, err := userfile.Read(a[0], userfile.MaxSettings)
 		if err == nil {
 			b, err = typed.File(b)
 		}
 		if err != nil {
-			return usagef("drill: %v", err)
+			return cli.Usagef("drill: %v", err)
 		}
 		var held drillOutput
 		if err := json.Unmarshal(b, &held); err != nil || held.Drill.Name == "" {
-			return usagef("%s is not the output of coffer node drill --json", a[0])
+			return cli.Usagef("%s is not the output of coffer node drill --json", a[0])
 		}
 		d := client.Drilled{Name: held.Drill.Name, Signatures: map[string]string{}}
 		for _, k := range held.Drill.Keys {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -28,9 +29,9 @@ accepted. For a deposit or payout, it shows what the transfer is waiting for.
 For a liquidation, the node recalculates every figure from the record in the log, and the command
 shows each step. It exits with code 1 if a figure differs from the record.`,
 		Example: "  coffer explain 4711\n  coffer explain payout 17\n  coffer explain 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --json",
-		Args:    args(func(cmd *cobra.Command, a []string) error { return oneReference(cmd, payoutAsOutflow(a)) }),
+		Args:    cli.Args(func(cmd *cobra.Command, a []string) error { return oneReference(cmd, cli.PayoutAsOutflow(a)) }),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = typed.Reference(strings.Join(payoutAsOutflow(a), " "))
+		a[0] = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
 		id, err := typed.Number(a[0], "liquidation")
 		if _, hash := typed.Hex(a[0], sha256.Size); err != nil || hash == nil {
 			return s.explainNamed(ctx, c, a[0], account)
@@ -39,10 +40,10 @@ shows each step. It exits with code 1 if a figure differs from the record.`,
 		if err != nil {
 			return s.explainBlock(ctx, c, id, account, err)
 		}
-		if err := s.show(x, func(p *printer) { explainRows(p, x) }); err != nil || x.Agrees {
+		if err := s.show(x, func(p *cli.Printer) { explainRows(p, x) }); err != nil || x.Agrees {
 			return err
 		}
-		return alreadyShown(fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs))
+		return cli.AlreadyShown(fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs))
 	})
 	cmd.Flags().StringVar(&account, "account", "", requestAccountUsage)
 	return cmd
@@ -73,9 +74,9 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 			return s.outflowWhy(ctx, c, id)
 		}
 		if paidByTransaction(name, x) {
-			return s.show(x, func(p *printer) { onItsWay(p, x) })
+			return s.show(x, func(p *cli.Printer) { onItsWay(p, x) })
 		}
-		return usagef("%s matches a record of type %s, which has nothing to explain: use coffer show", typed.Shown(name), x.Kind)
+		return cli.Usagef("%s matches a record of type %s, which has nothing to explain: use coffer show", typed.Shown(name), x.Kind)
 	}
 	if unknown != nil {
 		return fmt.Errorf("%w. No deposit or payout has this transaction ID either%s", unknown, unknownHint(name))
@@ -83,7 +84,7 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 	if namesTransaction(name) {
 		return fmt.Errorf("%s: this node has no record of a deposit or payout with this transaction%s", name, unknownHint(name))
 	}
-	return usagef("%s is not a liquidation number, a request ID (64 hex digits), or the transaction of a deposit or payout", typed.Shown(name))
+	return cli.Usagef("%s is not a liquidation number, a request ID (64 hex digits), or the transaction of a deposit or payout", typed.Shown(name))
 }
 
 // paidByTransaction reports whether the query is the hash of a transaction that paid the address x.
@@ -94,40 +95,40 @@ func paidByTransaction(query string, x client.Find) bool {
 }
 
 // onItsWay: a transaction paid an address of ours, and is not counted yet.
-func onItsWay(p *printer, x client.Find) {
-	p.row("paid to", x.ID)
-	p.row("state", "not credited yet: ETH is credited only after its block is final")
+func onItsWay(p *cli.Printer, x client.Find) {
+	p.Row("paid to", x.ID)
+	p.Row("state", "not credited yet: ETH is credited only after its block is final")
 }
 
-func explainRows(p *printer, x *client.Explanation) {
+func explainRows(p *cli.Printer, x *client.Explanation) {
 	l := x.Liquidation
-	p.row("liquidation", fmt.Sprintf("%d at %s", l.ID, l.Time.Format(time.RFC3339)))
-	p.row("borrower", l.Borrower)
-	p.row("liquidator", l.Liquidator)
+	p.Row("liquidation", fmt.Sprintf("%d at %s", l.ID, l.Time.Format(time.RFC3339)))
+	p.Row("borrower", l.Borrower)
+	p.Row("liquidator", l.Liquidator)
 	for _, g := range x.Legs {
-		if !isZero(g.Collateral) {
-			p.row(g.Pool+" collateral", fmt.Sprintf("%s, worth %s at %s (liquidation threshold %s)",
-				unrounded(g.Collateral, g.Decimals, g.Symbol), usd(g.CollateralValue), coinPrice(g.Low), bps(g.LT)))
+		if !cli.IsZero(g.Collateral) {
+			p.Row(g.Pool+" collateral", fmt.Sprintf("%s, worth %s at %s (liquidation threshold %s)",
+				cli.Unrounded(g.Collateral, g.Decimals, g.Symbol), cli.USD(g.CollateralValue), cli.CoinPrice(g.Low), cli.Bps(g.LT)))
 		}
-		if !isZero(g.Debt) {
-			p.row(g.Pool+" debt", fmt.Sprintf("%s, worth %s at %s", unrounded(g.Debt, g.Decimals, g.Symbol), usdUp(g.DebtValue), coinPriceUp(g.High)))
+		if !cli.IsZero(g.Debt) {
+			p.Row(g.Pool+" debt", fmt.Sprintf("%s, worth %s at %s", cli.Unrounded(g.Debt, g.Decimals, g.Symbol), cli.USDUp(g.DebtValue), cli.CoinPriceUp(g.High)))
 		}
-		p.row(g.Pool+" price", fmt.Sprintf("from round %d, closed at %s", g.Round, g.Closed.Format(time.RFC3339)))
+		p.Row(g.Pool+" price", fmt.Sprintf("from round %d, closed at %s", g.Round, g.Closed.Format(time.RFC3339)))
 	}
 	for _, st := range x.Steps {
 		words := st.Words
 		if !st.Agrees {
 			words += fmt.Sprintf(" (MISMATCH: the log records %s, but the recalculation gives %s)", st.Recorded, st.Computed)
 		}
-		p.row(st.What, words)
+		p.Row(st.What, words)
 	}
 	if l.Outflow != 0 {
-		p.row("payout", fmt.Sprintf("%d sends the collateral to the liquidator", l.Outflow))
+		p.Row("payout", fmt.Sprintf("%d sends the collateral to the liquidator", l.Outflow))
 	}
 	if x.Agrees {
-		p.row("verified", "yes, every figure in the log matches the recalculation")
+		p.Row("verified", "yes, every figure in the log matches the recalculation")
 	} else {
-		p.row("verified", "NO: "+x.Differs)
+		p.Row("verified", "NO: "+x.Differs)
 	}
 }
 
@@ -137,10 +138,10 @@ func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account 
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *printer) {
-		p.row("request", w.Request)
+	return s.show(w, func(p *cli.Printer) {
+		p.Row("request", w.Request)
 		if w.Code == "" { // Otherwise the result says it.
-			p.row("state", w.State)
+			p.Row("state", w.State)
 		}
 		if w.Action != "" {
 			what := w.Action
@@ -148,32 +149,32 @@ func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account 
 			case w.Amount == "max":
 				what += " max " + w.Symbol
 			case w.Symbol != "":
-				what += " " + unrounded(w.Amount, w.Decimals, w.Symbol)
+				what += " " + cli.Unrounded(w.Amount, w.Decimals, w.Symbol)
 			}
-			p.row("requested", what)
+			p.Row("requested", what)
 		}
 		if w.Code != "" {
 			resultRows(p, w.Code, w.LogIndex)
 		}
-		p.row("details", w.Detail)
+		p.Row("details", w.Detail)
 		if w.Limit != "" || w.Found != "" {
-			p.row("raw figures", fmt.Sprintf("limit %s, actual %s", orDash(w.Limit), orDash(w.Found)))
+			p.Row("raw figures", fmt.Sprintf("limit %s, actual %s", cli.OrDash(w.Limit), cli.OrDash(w.Found)))
 		}
 		if w.Accepted != "" {
-			p.row("hint", w.Accepted)
+			p.Row("hint", w.Accepted)
 		}
 		if w.MostNow != "" {
-			p.row("maximum now", human(w.MostNow, w.Decimals, w.Symbol))
+			p.Row("maximum now", cli.Human(w.MostNow, w.Decimals, w.Symbol))
 		}
 		if w.State == "refused" {
 			if w.NonceUsed {
-				p.row("next nonce", fmt.Sprintf("%d (sign a new request to try again)", w.NextNonce))
+				p.Row("next nonce", fmt.Sprintf("%d (sign a new request to try again)", w.NextNonce))
 			} else {
-				p.row("next nonce", fmt.Sprintf("%d (this request did not consume a nonce)", w.NextNonce))
+				p.Row("next nonce", fmt.Sprintf("%d (this request did not consume a nonce)", w.NextNonce))
 			}
 		}
 		if w.Outflow != nil {
-			p.row("payout", w.Outflow.Outflow)
+			p.Row("payout", w.Outflow.Outflow)
 			whyRows(p, w.Outflow)
 		}
 	})
@@ -192,7 +193,7 @@ The transaction alone is enough if it made only one deposit.
 With --account, the command also finds deposits that this node has seen but a quorum of members has
 not attested yet.`,
 		Example: "  coffer inflow 9f0c…:0\n  coffer inflow 9f0c…:0 --why --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
 		if why {
 			return s.inflowWhy(ctx, c, a[0], account)
@@ -202,20 +203,20 @@ not attested yet.`,
 			return err
 		}
 		asset := assetOrUnits(ctx, c, f.Asset)
-		return s.show(f, func(p *printer) {
-			p.row("deposit", f.ID)
-			p.row("account", f.Account)
-			p.row("purpose", orDash(f.Purpose))
-			p.row("amount", unrounded(f.Amount, asset.Decimals, asset.Symbol))
-			p.row("state", withStatus(depositStates.of(f.State), f.Status))
-			p.row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, f.Required))
+		return s.show(f, func(p *cli.Printer) {
+			p.Row("deposit", f.ID)
+			p.Row("account", f.Account)
+			p.Row("purpose", cli.OrDash(f.Purpose))
+			p.Row("amount", cli.Unrounded(f.Amount, asset.Decimals, asset.Symbol))
+			p.Row("state", withStatus(depositStates.of(f.State), f.Status))
+			p.Row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, f.Required))
 			for _, x := range f.Credits {
 				when := fmt.Sprintf("at log entry %d, %s", x.LogIndex, x.Time.Format(time.RFC3339))
 				if x.Reason == "" {
-					p.row("credited", when)
+					p.Row("credited", when)
 				} else {
-					p.row("suspended", when)
-					p.row("reason", reason(x.Reason))
+					p.Row("suspended", when)
+					p.Row("reason", reason(x.Reason))
 				}
 			}
 			shortRows(p, f.Shortfall, asset)
@@ -236,15 +237,15 @@ func (s *session) inflowWhy(ctx context.Context, c *client.Client, id, account s
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *printer) {
-		p.row("deposit", w.Inflow)
-		p.row("state", withStatus(depositStates.of(w.State), w.Status))
-		p.row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
-		p.row("details", w.Detail)
+	return s.show(w, func(p *cli.Printer) {
+		p.Row("deposit", w.Inflow)
+		p.Row("state", withStatus(depositStates.of(w.State), w.Status))
+		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
+		p.Row("details", w.Detail)
 		shortRows(p, w.Shortfall, assetOrUnits(ctx, c, f.Asset))
 		waitingRows(p, w.WaitingFor)
 		if w.Sweep != nil {
-			p.row("swept by payout", w.Sweep.Outflow)
+			p.Row("swept by payout", w.Sweep.Outflow)
 			whyRows(p, w.Sweep)
 		}
 	})
@@ -261,17 +262,17 @@ func assetOrUnits(ctx context.Context, c *client.Client, asset string) client.As
 	return x
 }
 
-func shortRows(p *printer, x *client.Short, a client.Asset) {
-	amount := func(units string) string { return exact(units, a.Decimals, a.Symbol) }
+func shortRows(p *cli.Printer, x *client.Short, a client.Asset) {
+	amount := func(units string) string { return cli.Exact(units, a.Decimals, a.Symbol) }
 	if x == nil {
 		return
 	}
 	if !x.TopUp {
-		p.row("minimum", amount(x.Minimum)+" in a single deposit (smaller ones are not added up)")
+		p.Row("minimum", amount(x.Minimum)+" in a single deposit (smaller ones are not added up)")
 		return
 	}
-	p.row("missing", fmt.Sprintf("%s of the minimum of %s. Send it to the same address to have the total credited", amount(x.Missing), amount(x.Minimum)))
+	p.Row("missing", fmt.Sprintf("%s of the minimum of %s. Send it to the same address to have the total credited", amount(x.Missing), amount(x.Minimum)))
 	if x.ValidUntil != nil {
-		p.row("valid until", x.ValidUntil.Format(time.RFC3339))
+		p.Row("valid until", x.ValidUntil.Format(time.RFC3339))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -44,11 +45,11 @@ cluster that has such a mistake, pass its "cluster" line with --cluster.
 
 A pool without an outflow cap gets the default of 5% of custody per hour and 20% per day.`,
 		Example: "  coffer node genesis --networks signet,sepolia > genesis.toml\n  coffer node genesis --from genesis.toml --check\n  coffer node genesis --from genesis.toml --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case networks != nil && (from != "" || dir != "" || cluster != "" || check || asJSON):
-				return usagef("--networks prints a template and cannot be combined with other flags, except --guardians")
+				return cli.Usagef("--networks prints a template and cannot be combined with other flags, except --guardians")
 			case networks != nil:
 				err := writeGenesisModel(cmd.OutOrStdout(), networks, guardians)
 				if err == nil && guardians == nil {
@@ -56,13 +57,13 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				}
 				return err
 			case guardians != nil:
-				return usagef("--guardians requires --networks; in an existing file, set Guardians under [Params]")
+				return cli.Usagef("--guardians requires --networks; in an existing file, set Guardians under [Params]")
 			case check && (from == "" || dir != ""):
-				return usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
+				return cli.Usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
 			case cluster != "" && from == "":
-				return usagef("--cluster requires --from FILE")
+				return cli.Usagef("--cluster requires --from FILE")
 			case dir == "" && !check:
-				return usagef("--dir is required: pass the node's data directory")
+				return cli.Usagef("--dir is required: pass the node's data directory")
 			}
 			if from == "" {
 				g, err := node.LoadGenesis(dir)
@@ -154,13 +155,13 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 		} else {
 			fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
 		}
-		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", human(fmt.Sprint(c.MinRate), 0, ""), human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[c.Name])
+		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", cli.Human(fmt.Sprint(c.MinRate), 0, ""), cli.Human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[c.Name])
 	}
 	for _, a := range g.Assets {
 		fmt.Fprintf(out, "asset    %s: %s\n", a.ID, describeAsset(a))
 	}
 	for _, p := range g.Pools { // in percent: whoever wrote 75 for 75 % sees it here
-		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, bps(p.LTV), bps(p.LT))
+		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, cli.Bps(p.LTV), cli.Bps(p.LT))
 		describeCaps(out, g, p)
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {

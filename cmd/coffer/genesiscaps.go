@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -23,7 +24,7 @@ func outflowCaps(p ledger.PoolParam) []outflowCap {
 // describeCaps prints a pool's outflow caps, and the most that they let leave in 24 hours.
 func describeCaps(out io.Writer, g ledger.Genesis, p ledger.PoolParam) {
 	asset := g.Assets[slices.IndexFunc(g.Assets, func(a ledger.AssetParam) bool { return a.ID == p.Asset })] // Validate has checked that it exists.
-	amount := func(units fixed.Int) string { return unrounded(units.String(), asset.Decimals, asset.Symbol) }
+	amount := func(units fixed.Int) string { return cli.Unrounded(units.String(), asset.Decimals, asset.Symbol) }
 	caps := outflowCaps(p)
 	fmt.Fprintf(out, "caps     %s: payouts may take %s per hour and %s per day\n", p.Asset, caps[0].describe(amount), caps[1].describe(amount))
 	var floors []string
@@ -51,7 +52,7 @@ func describeCaps(out io.Writer, g ledger.Genesis, p ledger.PoolParam) {
 }
 
 func (c outflowCap) describe(amount func(fixed.Int) string) string {
-	share := bps(c.bps) + " of custody"
+	share := cli.Bps(c.bps) + " of custody"
 	switch {
 	case c.bps == 0 && c.most.IsZero():
 		return "any amount"

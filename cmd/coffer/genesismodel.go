@@ -9,6 +9,7 @@ import (
 	"text/template"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -42,10 +43,10 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	}
 	if guardians != nil {
 		if of[address.NamespaceBitcoin] == nil {
-			return usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
+			return cli.Usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
 		}
 		if guardians, err = guardianKeys(guardians); err != nil {
-			return usagef("--guardians: %w", err)
+			return cli.Usagef("--guardians: %w", err)
 		}
 	}
 	name := "coffer-" + strings.Join(names, "-")
@@ -81,9 +82,9 @@ func readNetworks(texts []string) (on []address.Network, err error) {
 		a, b := on[i-1], on[i]
 		switch {
 		case strings.SplitN(a.CAIP2, ":", 2)[0] == strings.SplitN(b.CAIP2, ":", 2)[0]:
-			return nil, usagef("--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain", a.Name, b.Name)
+			return nil, cli.Usagef("--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain", a.Name, b.Name)
 		case a.Test != b.Test:
-			return nil, usagef("--networks: %s and %s cannot be combined, because worthless test coins could be used to borrow real ones", a.Name, b.Name)
+			return nil, cli.Usagef("--networks: %s and %s cannot be combined, because worthless test coins could be used to borrow real ones", a.Name, b.Name)
 		}
 	}
 	if len(on) == 0 {
@@ -105,5 +106,5 @@ func unknownNetwork(name string, all []address.Network) error {
 	} else if strings.Contains(strings.ToLower(name), "main") {
 		hint = "; the main networks are bitcoin, ethereum, solana and icp"
 	}
-	return usagef("--networks %s: expected at most one network of each chain, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
+	return cli.Usagef("--networks %s: expected at most one network of each chain, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
 }

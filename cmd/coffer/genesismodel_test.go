@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
@@ -131,12 +132,12 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"btc: payouts may take " + bps(500) + " of custody per hour and " + bps(2_000) + " of custody per day\n",
+		"btc: payouts may take " + cli.Bps(500) + " of custody per hour and " + cli.Bps(2_000) + " of custody per day\n",
 		"floors: 1.20 BTC per hour and 1.20 BTC per day",
 		"in 24 hours, up to 120,000.00 USDT can leave a small pool",
 		"in 24 hours, at most 2.00 BTC can leave a pool that holds its supply cap of 2.00 BTC",
 		"paying out half of custody takes at least 36 hours once the shares exceed the floors",
-		"fee rate from " + human("1500", 0, "") + " to " + human("200000", 0, "sat/kvB"),
+		"fee rate from " + cli.Human("1500", 0, "") + " to " + cli.Human("200000", 0, "sat/kvB"),
 		"take effect 2 days after the vote, lower ratios after 7 days",
 		"chain    btc on signet",
 		`operated by "operator 2"`,

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/spf13/cobra"
 )
 
 func newGuardianCmd() *cobra.Command {
@@ -32,7 +32,7 @@ offline machine.`,
 		Example: `  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org \
     --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie
   coffer guardian watch --dir ./g1`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianAcceptCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), newGuardianRollCmd(), newGuardianReturnCmd(), newGuardianSignCmd(), newGuardianSendCmd())
@@ -74,7 +74,7 @@ With --listen it serves the snapshot to depositors and accepts their claims, eve
 the cluster are offline. Depositors run "coffer redeem --guardian URL" or open the URL in a
 browser.`,
 		Example: "  coffer guardian watch --dir ./g1\n  coffer guardian watch --dir ./g1 --once --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, _ []string) error {
 		var last guardian.Report
 		tell := func(r guardian.Report, err error) {
@@ -90,7 +90,7 @@ browser.`,
 				shown.Warning = ""
 			}
 			last = r
-			_ = s.show(r, func(p *printer) { printLook(p, shown) }) // A closed output must not stop the watch.
+			_ = s.show(r, func(p *cli.Printer) { printLook(p, shown) }) // A closed output must not stop the watch.
 		}
 		if once {
 			r, err := g.Look(ctx)
@@ -98,18 +98,18 @@ browser.`,
 				return err
 			}
 			if tell(r, nil); r.Alarm != "" {
-				return alreadyShown(errors.New(r.Alarm))
+				return cli.AlreadyShown(errors.New(r.Alarm))
 			}
 			return nil
 		}
 		if every <= 0 {
-			return usagef("--every must be positive, for example 1m")
+			return cli.Usagef("--every must be positive, for example 1m")
 		}
 		var l net.Listener
 		if listen != "" {
 			var err error
 			if l, err = net.Listen("tcp", listen); err != nil {
-				return usagef("--listen: %w", err)
+				return cli.Usagef("--listen: %w", err)
 			}
 		}
 		return g.Watch(ctx, every, l, tell)
@@ -121,24 +121,24 @@ browser.`,
 	return cmd
 }
 
-func printLook(p *printer, r guardian.Report) {
+func printLook(p *cli.Printer, r guardian.Report) {
 	if r.Height > 0 {
-		p.row(r.Time.Format(time.RFC3339), fmt.Sprintf("snapshot at height %d", r.Height), "owed "+human(fmt.Sprint(r.Claims), 8, "BTC"), "bonds "+human(fmt.Sprint(r.Bonds), 8, "BTC"))
-		p.row("root", r.Root.String())
+		p.Row(r.Time.Format(time.RFC3339), fmt.Sprintf("snapshot at height %d", r.Height), "owed "+cli.Human(fmt.Sprint(r.Claims), 8, "BTC"), "bonds "+cli.Human(fmt.Sprint(r.Bonds), 8, "BTC"))
+		p.Row("root", r.Root.String())
 	} else {
-		p.row("snapshot", "none has passed the checks yet")
+		p.Row("snapshot", "none has passed the checks yet")
 	}
 	if r.NewestHeight > 0 {
-		p.row("newest root", fmt.Sprintf("%s at height %d is waiting: %s", r.NewestRoot, r.NewestHeight, r.Waiting))
+		p.Row("newest root", fmt.Sprintf("%s at height %d is waiting: %s", r.NewestRoot, r.NewestHeight, r.Waiting))
 	}
 	if r.Warning != "" {
-		p.row("warning", r.Warning)
+		p.Row("warning", r.Warning)
 	}
 	if r.KeyFingerprint != "" {
-		p.row("key fingerprint", r.KeyFingerprint)
+		p.Row("key fingerprint", r.KeyFingerprint)
 	}
 	if r.Alarm != "" {
-		p.row("ALARM", r.Alarm)
+		p.Row("ALARM", r.Alarm)
 	}
 }
 
@@ -153,7 +153,7 @@ automatically.
 The finding applies only to this guardian. Slashing the bonds still requires a quorum of guardians
 who have reached the same conclusion.`,
 		Example: "  coffer guardian judge 'the USDT vault was emptied by 0x5f…, nodes 1 to 3 are gone' --dir ./g1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(_ context.Context, s *session, g *guardian.Guardian, a []string) error {
 		if err := g.Judge(strings.TrimSpace(a[0])); err != nil {
 			return err
@@ -162,7 +162,7 @@ who have reached the same conclusion.`,
 		if err != nil {
 			return err
 		}
-		return s.show(t, func(p *printer) { p.row(t.String()) })
+		return s.show(t, func(p *cli.Printer) { p.Row(t.String()) })
 	})
 }
 
@@ -170,7 +170,7 @@ func newEvidenceCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "evidence", Short: "Check or submit evidence of theft or of conflicting approvals",
 		Example: "  coffer evidence check theft.evidence --dir ./g1\n  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(controlCmd(&cobra.Command{
@@ -182,7 +182,7 @@ so no crash, clock error or network failure can make an honest member do this.
 After three days (with the default delays), the member loses 5% of its pool bonds, unless the
 members cancel the penalty with "coffer vote waive".`,
 		Example: "  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		b, err := userfile.Read(a[0], userfile.MaxData)
 		if err != nil {
@@ -200,31 +200,31 @@ For evidence of conflicting approvals, the command verifies the signatures and n
 
 --dir is a directory created by "coffer guardian init". One created with --watch-only is enough.`,
 		Example: "  coffer evidence check theft.evidence --dir ./g1 --json",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
 		if b, err := userfile.Read(a[0], userfile.MaxData); err == nil && !bytes.HasPrefix(b, []byte("{")) {
 			names, err := g.CheckContradiction(a[0])
 			if err != nil {
 				return err
 			}
-			return s.show(map[string]any{"members": names}, func(p *printer) {
-				p.row("approved conflicting histories", strings.Join(names, ", "))
+			return s.show(map[string]any{"members": names}, func(p *cli.Printer) {
+				p.Row("approved conflicting histories", strings.Join(names, ", "))
 			})
 		}
 		t, err := g.CheckEvidence(ctx, a[0])
 		if err != nil {
 			return fmt.Errorf("the file does not show a theft: %w", err)
 		}
-		return s.show(t, func(p *printer) {
-			p.row("chain", t.Chain)
+		return s.show(t, func(p *cli.Printer) {
+			p.Row("chain", t.Chain)
 			if t.Asset != "" {
-				p.row("missing", t.Missing+" base units of "+t.Asset)
+				p.Row("missing", t.Missing+" base units of "+t.Asset)
 			} else {
-				p.row("coin", t.Coin)
-				p.row("spent by", t.TxID)
+				p.Row("coin", t.Coin)
+				p.Row("spent by", t.TxID)
 			}
-			p.row("in block", fmt.Sprint(t.Height))
-			p.row("Your own chain node shows this loss, and your copy of the ledger does not explain it.")
+			p.Row("in block", fmt.Sprint(t.Height))
+			p.Row("Your own chain node shows this loss, and your copy of the ledger does not explain it.")
 		})
 	}))
 	return cmd

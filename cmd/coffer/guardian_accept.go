@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/spf13/cobra"
 )
 
 func newGuardianAcceptCmd() *cobra.Command {
@@ -23,19 +23,19 @@ The command checks nothing but the members' signatures. First find out what caus
 and compare the root with those of the other guardians. Evidence of a theft is kept as long as
 coins are missing.`,
 		Example: "  coffer guardian accept 5f6c… --dir ./g1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
 		var root ledger.Hash
 		if err := root.UnmarshalText([]byte(strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"))); err != nil {
-			return usagef("ROOT %q: expected a state root of 64 hex digits, as coffer guardian watch prints it", a[0])
+			return cli.Usagef("ROOT %q: expected a state root of 64 hex digits, as coffer guardian watch prints it", a[0])
 		}
 		if err := g.Accept(ctx, root); err != nil {
 			return err
 		}
 		height := g.Books().Height
-		return s.show(map[string]any{"root": root, "height": height}, func(p *printer) {
-			p.row("accepted root", root.String())
-			p.row("height", fmt.Sprint(height))
+		return s.show(map[string]any{"root": root, "height": height}, func(p *cli.Printer) {
+			p.Row("accepted root", root.String())
+			p.Row("height", fmt.Sprint(height))
 		})
 	})
 }

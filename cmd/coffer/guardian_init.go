@@ -7,11 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/guardian"
-	"github.com/coffer-network/coffer/node/secret"
+	"github.com/spf13/cobra"
 )
 
 // guardianSettingFlags are the flags of "guardian init" that say what to watch.
@@ -49,7 +48,7 @@ To add or change a setting, run the command again with only that flag, and resta
     --node https://node-1.example.org --node https://node-2.example.org \
     --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie
   coffer guardian init --dir ./g1 --ethereum http://127.0.0.1:8545 --venues kraken,coinbase`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
@@ -72,10 +71,10 @@ To add or change a setting, run the command again with only that flag, and resta
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]string{"key": key}, func(p *printer) {
-			p.row("directory", o.dir)
+		return s.show(map[string]string{"key": key}, func(p *cli.Printer) {
+			p.Row("directory", o.dir)
 			if key != "" {
-				p.row("public key", key)
+				p.Row("public key", key)
 			}
 		})
 	}
@@ -127,19 +126,19 @@ func (o *guardianInit) change() (key string, err error) {
 // apply returns the settings with the values of the selected flags.
 func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) bool) (guardian.Settings, error) {
 	if selected("genesis") && s.Genesis.UnmarshalText([]byte(typed.Clean(o.genesis))) != nil {
-		return s, usagef("--genesis %q: expected a genesis hash of 64 hex digits", o.genesis)
+		return s, cli.Usagef("--genesis %q: expected a genesis hash of 64 hex digits", o.genesis)
 	}
 	if selected("node") {
 		s.Nodes = nil
 		for _, n := range o.given.Nodes {
-			s.Nodes = append(s.Nodes, nodeURL(n))
+			s.Nodes = append(s.Nodes, cli.NodeURL(n))
 		}
 	}
 	if selected("bitcoin") {
-		s.Bitcoin = nodeURL(o.given.Bitcoin)
+		s.Bitcoin = cli.NodeURL(o.given.Bitcoin)
 	}
 	if len(s.Nodes) == 0 || s.Bitcoin == "" {
-		return s, usagef("--node and --bitcoin are both required: a guardian compares the cluster's log with their own Bitcoin node")
+		return s, cli.Usagef("--node and --bitcoin are both required: a guardian compares the cluster's log with their own Bitcoin node")
 	}
 	if selected("cookie-file") {
 		s.Cookie = o.given.Cookie
@@ -153,7 +152,7 @@ func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) boo
 	var errs []error
 	set := func(flag, text string, to *string) {
 		if selected(flag) {
-			value, err := endpointArgument(flag, text)
+			value, err := cli.EndpointArgument(flag, text)
 			*to, errs = value, append(errs, err)
 		}
 	}
@@ -169,21 +168,4 @@ func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) boo
 		}
 	}
 	return s, errors.Join(errs...)
-}
-
-// endpointArgument returns an address as it was typed, or the content of the file that @FILE names.
-// Unlike nodeURL it keeps the path, in which providers put API keys and versions.
-func endpointArgument(flag, text string) (string, error) {
-	text = typed.Clean(text)
-	if file, ok := strings.CutPrefix(text, "@"); ok {
-		content, err := secret.Read(file)
-		if err != nil {
-			return "", usagef("--%s: %w", flag, err)
-		}
-		text = typed.Clean(string(content))
-	}
-	if strings.Contains(text, "://") {
-		return text, nil
-	}
-	return nodeURL(text), nil
 }

@@ -5,14 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/spf13/cobra"
 )
 
 // orderCmd makes cmd create an order and write it to a file.
@@ -31,7 +31,7 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 			sign += " --clear " + typed.Clean(a[0])
 		}
 		s.note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
-		return s.show(pays, func(p *printer) { printPayments(p, pays) })
+		return s.show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&out, "out", "order.json", "order file to write")
 	return cmd
@@ -59,7 +59,7 @@ func withEarlierOrders(cmd *cobra.Command) *cobra.Command {
 func guardianMember(g *guardian.Guardian, name string) (ledger.MemberID, error) {
 	id, ok := g.MemberNamed(typed.Clean(name))
 	if !ok {
-		return id, usagef("the guardian's snapshot has no member named %q", name)
+		return id, cli.Usagef("the guardian's snapshot has no member named %q", name)
 	}
 	return id, nil
 }
@@ -79,7 +79,7 @@ Publish theft.evidence first. A guardian signs the order only after the notice p
 three days from when they found the theft (see --notice of "coffer guardian init"). Collect the
 signatures within a day, and wait for the order to confirm before you create the next one.`,
 		Example: "  coffer guardian slash --dir ./g1 --out slash.json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, g *guardian.Guardian, _ []string) (*guardian.Order, []guardian.Payment, error) {
 		return g.NewSlash(ctx)
 	}))
@@ -95,7 +95,7 @@ exceed all claims. It pays the Taproot (BIP-86) address of the operator's bond k
 With n members and a signing threshold of m, the guardians can clear at most n - m members. Each
 guardian who agrees signs the order with "coffer guardian sign FILE --clear MEMBER".`,
 		Example: "  coffer guardian return node-4 --dir ./g1 --out return.json",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
 		member, err := guardianMember(g, a[0])
 		if err != nil {
@@ -110,7 +110,7 @@ func newGuardianRollCmd() *cobra.Command {
 	return orderCmd(&cobra.Command{
 		Use: "roll MEMBER", Short: "Create the order that renews a member's external bond for 60 days",
 		Example: "  coffer guardian roll node-1 --dir ./g1 --out roll.json",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
 		member, err := guardianMember(g, a[0])
 		if err != nil {
@@ -135,7 +135,7 @@ func newGuardianSignCmd() *cobra.Command {
 	cmd := guardianCmd(&cobra.Command{
 		Use: "sign FILE", Short: "Check an order against your own snapshot and sign it",
 		Example: "  coffer guardian sign slash.json --dir ./g2",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
 		o, err := readOrder(a[0])
 		if err != nil {
@@ -148,7 +148,7 @@ func newGuardianSignCmd() *cobra.Command {
 		if err := writeOrder(a[0], o); err != nil {
 			return err
 		}
-		return s.show(pays, func(p *printer) { printPayments(p, pays) })
+		return s.show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&cleared, "clear", "", "member whom you have cleared, if the order returns a bond")
 	return withEarlierOrders(cmd)
@@ -158,7 +158,7 @@ func newGuardianSendCmd() *cobra.Command {
 	return guardianCmd(&cobra.Command{
 		Use: "send FILE", Short: "Broadcast an order that a quorum of guardians has signed",
 		Example: "  coffer guardian send slash.json --dir ./g1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
 		o, err := readOrder(a[0])
 		if err != nil {
@@ -168,12 +168,12 @@ func newGuardianSendCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]string{"txid": txid}, func(p *printer) { p.row("transaction", txid) })
+		return s.show(map[string]string{"txid": txid}, func(p *cli.Printer) { p.Row("transaction", txid) })
 	})
 }
 
-func printPayments(p *printer, pays []guardian.Payment) {
-	p.row("AMOUNT", "TO", "ACCOUNT")
+func printPayments(p *cli.Printer, pays []guardian.Payment) {
+	p.Row("AMOUNT", "TO", "ACCOUNT")
 	for _, x := range pays {
 		account := x.Account
 		if x.Member != (ledger.MemberID{}) {
@@ -181,7 +181,7 @@ func printPayments(p *printer, pays []guardian.Payment) {
 		} else if account == "" {
 			account = "(renewed bond, or reserve for later claims)"
 		}
-		p.row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // The amount is unrounded, because guardians sign it.
+		p.Row(address.Amount{Units: fmt.Sprint(x.Sats), Decimals: 8, Symbol: "BTC"}, x.To, account) // The amount is unrounded, because guardians sign it.
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -35,13 +36,13 @@ amounts add up to the account's balances, where debt is negative.
 takes a year, a month or a day in UTC, and both are included: --from 2024 --to 2024 is that year.
 For another time zone, give the times at which the period begins and ends, with their offset.`,
 		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --statement --from 2024-04-06 --to 2025-04-05 > tax-year.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, of.namingLoans("history", func(ctx context.Context, s *session, _ []string) error {
 		if asCSV && s.json {
-			return usagef("--csv and --json cannot be used together")
+			return cli.Usagef("--csv and --json cannot be used together")
 		}
 		if statement && (asCSV || s.json || cursor != "" || s.cmd.Flags().Changed("limit")) {
-			return usagef("--statement always exports the whole history or period as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
+			return cli.Usagef("--statement always exports the whole history or period as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
 		}
 		period, err := statementPeriod(s.cmd, statement, from, to)
 		if err != nil {
@@ -55,7 +56,7 @@ For another time zone, give the times at which the period begins and ends, with 
 			return s.periodCSV(ctx, c, id, period)
 		}
 		if limit < 1 {
-			return usagef("--limit %d: must be at least 1 (to export all rows, use --csv without --limit)", limit)
+			return cli.Usagef("--limit %d: must be at least 1 (to export all rows, use --csv without --limit)", limit)
 		}
 		if (asCSV || statement) && !s.cmd.Flags().Changed("limit") {
 			limit = 0
@@ -70,19 +71,19 @@ For another time zone, give the times at which the period begins and ends, with 
 		case statement:
 			return s.statementCSV(h)
 		}
-		return s.show(h, func(p *printer) {
-			p.row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
+		return s.show(h, func(p *cli.Printer) {
+			p.Row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
 			for _, x := range h.Rows {
 				name, why := what(x)
-				p.row(x.LogIndex, x.Time.Format(time.RFC3339), name, unrounded(x.Amount, x.Decimals, x.Symbol), orDash(payoutStates.of(x.State)))
+				p.Row(x.LogIndex, x.Time.Format(time.RFC3339), name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(payoutStates.of(x.State)))
 				price, fee := "", ""
 				if x.Price != "" {
-					price = "price " + coinPrice(x.Price)
+					price = "price " + cli.CoinPrice(x.Price)
 				}
 				if x.Fee != "" {
-					fee = "fee " + unrounded(x.Fee, x.Decimals, x.Symbol)
+					fee = "fee " + cli.Unrounded(x.Fee, x.Decimals, x.Symbol)
 				}
-				p.under(why, reference(x), price, fee)
+				p.Under(why, reference(x), price, fee)
 			}
 			pageRows(p, h.Next, h.Since)
 		})
@@ -193,14 +194,14 @@ func statementPeriod(cmd *cobra.Command, statement bool, from, to string) (clien
 	for _, name := range []string{"from", "to"} {
 		switch flag := cmd.Flags().Lookup(name); {
 		case flag.Changed && !statement:
-			return client.Period{}, usagef("--%s selects the period of a statement: add --statement", name)
+			return client.Period{}, cli.Usagef("--%s selects the period of a statement: add --statement", name)
 		case flag.Changed && flag.Value.String() == "":
-			return client.Period{}, usagef("--%s is empty: give a date such as 2024-03-31, or leave the flag out", name)
+			return client.Period{}, cli.Usagef("--%s is empty: give a date such as 2024-03-31, or leave the flag out", name)
 		}
 	}
 	period, err := client.ParsePeriod(from, to)
 	if err != nil {
-		return period, usageError(err)
+		return period, cli.UsageError(err)
 	}
 	return period, nil
 }

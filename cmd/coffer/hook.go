@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/spf13/cobra"
@@ -33,7 +34,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
     --secret-file ./hook.secret --state ./hook.json
   coffer hook --topics markets --to http://127.0.0.1:8080/ \
     --secret-file ./hook.secret --state ./hook.json --json`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if apis, err = nodesNamed(apis); err != nil {
@@ -42,7 +43,7 @@ one of the --levels, or has recovered. It does not wait for other events that ar
 			for _, url := range apis {
 				n, err := client.New(url, nil)
 				if err != nil {
-					return usageError(err)
+					return cli.UsageError(err)
 				}
 				h.Nodes = append(h.Nodes, n)
 			}
@@ -89,11 +90,11 @@ func nodesNamed(apis []string) ([]string, error) {
 		apis = []string{env}
 	}
 	if len(apis) == 0 {
-		return nil, usagef("no nodes specified: pass --api https://host once for each node, or set COFFER_API")
+		return nil, cli.Usagef("no nodes specified: pass --api https://host once for each node, or set COFFER_API")
 	}
 	out := make([]string, len(apis))
 	for i := range apis {
-		out[i] = nodeURL(apis[i])
+		out[i] = cli.NodeURL(apis[i])
 	}
 	return out, nil
 }

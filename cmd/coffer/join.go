@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -43,14 +44,14 @@ are reshared to include it. No address changes.
 writes a node.toml for you to complete.`,
 		Example: `  coffer node join --dir ./n5 --from http://127.0.0.1:7001 --genesis 9f2c… --name node-5 \
     --operator 'Eve' --listen /ip4/10.0.0.5/tcp/7105 --api 127.0.0.1:7005`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			hash = strings.TrimPrefix(strings.ToLower(typed.Clean(hash)), "0x")
 			if b, err := hex.DecodeString(hash); err != nil || len(b) != 32 {
-				return usagef("--genesis %q: expected the SHA-256 of genesis.cbor in hex; get it from another operator", hash)
+				return cli.Usagef("--genesis %q: expected the SHA-256 of genesis.cbor in hex; get it from another operator", hash)
 			}
 			if err := o.Check(); err != nil {
-				return usagef("%w", err)
+				return cli.Usagef("%w", err)
 			}
 			if addr == "" {
 				addr = o.Listen
@@ -145,7 +146,7 @@ The committee shrinks by one member. If the signing threshold (m) or the number 
 Byzantine members (f) would have to decrease too, the other operators must use "coffer vote evict"
 instead.`,
 		Example: "  coffer node leave --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		said, err := c.Leave(ctx)
 		if err != nil {

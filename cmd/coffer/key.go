@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -17,13 +18,13 @@ func newKeyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Inspect your node's key shares",
 		Example: "  coffer key list --dir ./n1\n  coffer key audit --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := controlCmd(&cobra.Command{
 		Use: "list", Short: "List your running node's key shares with their epoch, state and holders",
 		Example: "  coffer key list --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		k, err := c.KeyShares(ctx, false)
 		if err != nil {
@@ -44,7 +45,7 @@ Compare the transcript hash with the other operators. It is the same for every h
 The audit takes up to a second for each share. It exits with code 1 if a share is missing or fails
 a check.`,
 		Example: "  coffer key audit --dir ./n1 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		k, err := c.KeyShares(ctx, true)
 		if err != nil {
@@ -54,7 +55,7 @@ a check.`,
 			return err
 		}
 		if !sound(k) {
-			return alreadyShown(errKeyAudit)
+			return cli.AlreadyShown(errKeyAudit)
 		}
 		return nil
 	})
@@ -72,23 +73,23 @@ func sound(k *client.KeyShares) bool {
 }
 
 func (s *session) showKeys(k *client.KeyShares) error {
-	return s.show(k, func(p *printer) {
+	return s.show(k, func(p *cli.Printer) {
 		for _, x := range k.Shares {
-			p.row(x.Key, fmt.Sprintf("epoch %d try %d, %s", x.Epoch, x.Try, x.State))
+			p.Row(x.Key, fmt.Sprintf("epoch %d try %d, %s", x.Epoch, x.Try, x.State))
 			if x.PublicKey != "" {
-				p.row("", fmt.Sprintf("%s, threshold %d of %d: %s", x.Curve, x.Needed, len(x.Holders), strings.Join(x.Holders, ", ")))
-				p.row("", "public key "+x.PublicKey)
-				p.row("", "transcript "+x.Transcript)
+				p.Row("", fmt.Sprintf("%s, threshold %d of %d: %s", x.Curve, x.Needed, len(x.Holders), strings.Join(x.Holders, ", ")))
+				p.Row("", "public key "+x.PublicKey)
+				p.Row("", "transcript "+x.Transcript)
 			}
 			if x.Kept != "" {
-				p.row("", "kept: "+x.Kept)
+				p.Row("", "kept: "+x.Kept)
 			}
 			if x.Audit != "" {
-				p.row("", "audit: "+x.Audit)
+				p.Row("", "audit: "+x.Audit)
 			}
 		}
 		for _, m := range k.Missing {
-			p.row("MISSING", m)
+			p.Row("MISSING", m)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -20,7 +21,7 @@ to sign with it until the key shares are refreshed. This command lists the sets.
 --clear resets the counts immediately, whether or not the node is running. Use it only if you know
 that the cause was harmless. See LateSigningFailures in the runbook.`,
 		Example: "  coffer key failures --dir ./n1\n  coffer key failures --clear --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
 	cmd.Flags().StringVar(&s.dir, "dir", ".", "data directory of the node")
@@ -31,20 +32,20 @@ that the cause was harmless. See LateSigningFailures in the runbook.`,
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]any{"sets": sets, "aside": aside}, func(p *printer) {
+		return s.show(map[string]any{"sets": sets, "aside": aside}, func(p *cli.Printer) {
 			if len(sets) == 0 {
-				p.row("No late signing failures are recorded.")
+				p.Row("No late signing failures are recorded.")
 			}
 			for _, set := range sets {
-				p.row(strings.Join(set.Names, ", "), fmt.Sprintf("%s with the shares of %s, epoch %d try %d", set.Standing, set.Key, set.Epoch, set.Try))
-				p.row("", fmt.Sprintf("sessions rejected: %d, abandoned: %d, interruptions: %d", set.Rejected, set.Abandoned, set.Interruptions))
-				p.row("", fmt.Sprintf("last at %s: %s", set.Last.Format(time.RFC3339), set.Reason))
+				p.Row(strings.Join(set.Names, ", "), fmt.Sprintf("%s with the shares of %s, epoch %d try %d", set.Standing, set.Key, set.Epoch, set.Try))
+				p.Row("", fmt.Sprintf("sessions rejected: %d, abandoned: %d, interruptions: %d", set.Rejected, set.Abandoned, set.Interruptions))
+				p.Row("", fmt.Sprintf("last at %s: %s", set.Last.Format(time.RFC3339), set.Reason))
 				if len(set.Suspects) > 0 {
-					p.row("", "suspected: "+strings.Join(set.Suspects, ", "))
+					p.Row("", "suspected: "+strings.Join(set.Suspects, ", "))
 				}
 			}
 			if aside != "" {
-				p.row("Cleared", "the old record is now "+aside)
+				p.Row("Cleared", "the old record is now "+aside)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -99,13 +100,13 @@ func verdict(code string) string {
 }
 
 // resultRows shows how the ledger decided a request, and at which log entry.
-func resultRows(p *printer, code string, logIndex uint64) {
+func resultRows(p *cli.Printer, code string, logIndex uint64) {
 	if code == string(ledger.OK) {
-		p.row("result", fmt.Sprint("accepted at log entry ", logIndex))
+		p.Row("result", fmt.Sprint("accepted at log entry ", logIndex))
 		return
 	}
-	p.row("result", fmt.Sprint("rejected at log entry ", logIndex))
-	p.row("reason", reason(code))
+	p.Row("result", fmt.Sprint("rejected at log entry ", logIndex))
+	p.Row("reason", reason(code))
 }
 
 // labels translates one of the API's enumerations.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -23,7 +24,7 @@ func newLiquidateCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "liquidate AMOUNT|max DEBT-ASSET COLLATERAL-ASSET BORROWER", Short: "Repay an unhealthy loan in exchange for its collateral", Long: liquidateHelp,
 		Example: "  coffer liquidate max usdt.eth btc 5f1c…e2 --yes --json\n  coffer liquidate 2500 usdt.eth btc 5f1c…e2 --to bcrt1q… --max-fee 0.0002",
-		Args:    args(cobra.ExactArgs(4)),
+		Args:    cli.Args(cobra.ExactArgs(4)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.liquidate(ctx, s, a) })
 	o.flags(cmd)
 	return cmd
@@ -44,23 +45,23 @@ func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
 	}
 	l := client.Liquidation{Borrower: a[3], Debt: debt.ID, Collateral: coll.ID, Amount: a[0]}
 	if _, err := client.ParseAccount(l.Borrower); err != nil {
-		return usageError(err)
+		return cli.UsageError(err)
 	}
-	if l.Amount, err = unitsOrMax(l.Amount, debt); err != nil {
+	if l.Amount, err = cli.UnitsOrMax(l.Amount, debt); err != nil {
 		return err
 	}
 	switch {
 	case o.to != "":
-		if l.AutoWithdrawTo, err = payTo("--to", o.to, coll, ""); err != nil {
+		if l.AutoWithdrawTo, err = cli.PayTo("--to", o.to, coll, ""); err != nil {
 			return err
 		}
 		if o.maxFee != "" {
-			if l.MaxFee, err = unitsOf("--max-fee", o.maxFee, coll); err != nil {
+			if l.MaxFee, err = cli.UnitsOf("--max-fee", o.maxFee, coll); err != nil {
 				return err
 			}
 		}
 	case o.maxFee != "" || o.paid:
-		return usagef("--max-fee and --until-paid apply only to a withdrawal, so they require --to")
+		return cli.Usagef("--max-fee and --until-paid apply only to a withdrawal, so they require --to")
 	}
 	action, err := c.PrepareLiquidation(ctx, signer.ID(), account, l)
 	if err != nil {
@@ -76,7 +77,7 @@ func newCoverDeficitCmd() *cobra.Command {
 		Long: `Gives up part of the account's supply in a pool to reduce that pool's deficit. No more than the
 deficit is taken. Only the insurance accounts listed in the cluster's parameters can do this.`,
 		Example: "  coffer cover-deficit 1200 usdt.eth\n  coffer cover-deficit 0.05 btc --with eth --yes --json",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.cover(ctx, s, a[0], a[1]) })
 	o.who.flags(cmd)
 	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
@@ -92,7 +93,7 @@ func (o *payout) cover(ctx context.Context, s *session, amount, assetName string
 	if err != nil {
 		return err
 	}
-	if amount, err = units(amount, asset); err != nil {
+	if amount, err = cli.Units(amount, asset); err != nil {
 		return err
 	}
 	action, err := c.PrepareCover(ctx, signer.ID(), account, asset.ID, amount)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/venues"
@@ -110,25 +111,25 @@ func newLiquidatorCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
 		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		b.session = s
 		if b.every < time.Second {
-			return usagef("--every %s: must be at least 1s", b.every)
+			return cli.Usagef("--every %s: must be at least 1s", b.every)
 		}
-		usd, err := units(least, client.Asset{Symbol: "USD", Decimals: 8})
+		usd, err := cli.Units(least, client.Asset{Symbol: "USD", Decimals: 8})
 		if err != nil {
-			return usagef("--least: %w", err)
+			return cli.Usagef("--least: %w", err)
 		}
 		b.Least, _ = new(big.Int).SetString(usd, 10)
 		for _, x := range b.to {
 			if asset, to, ok := strings.Cut(x, "="); !ok || asset == "" || to == "" {
-				return usagef("--withdraw-to %q: must have the form ASSET=ADDRESS", x)
+				return cli.Usagef("--withdraw-to %q: must have the form ASSET=ADDRESS", x)
 			}
 		}
 		for _, x := range b.reserves {
 			if asset, amount, ok := strings.Cut(x, "="); !ok || asset == "" || amount == "" {
-				return usagef("--reserve %q: must have the form ASSET=AMOUNT", x)
+				return cli.Usagef("--reserve %q: must have the form ASSET=AMOUNT", x)
 			}
 		}
 		if b.venues, err = openVenues(sources); err != nil {
@@ -144,7 +145,7 @@ func newLiquidatorCmd() *cobra.Command {
 			return b.fund(ctx)
 		}
 		if b.MinDiscountBps, err = typed.Percent(minDiscount); err != nil {
-			return usagef("--min-discount: %w", err)
+			return cli.Usagef("--min-discount: %w", err)
 		}
 		if !noOffers {
 			b.OnFill = func(f client.Filled) { b.say(botEvent{Event: "filled", Filled: &f}) }
@@ -184,12 +185,12 @@ func (b *bot) run() error {
 			return b.lost
 		case base.Err() != nil:
 			b.say(botEvent{Event: "stopped", Account: b.Account})
-			return alreadyShown(errors.New("interrupted"))
-		case exitCode(base, err) == exitUsage:
+			return cli.AlreadyShown(errors.New("interrupted"))
+		case cli.ExitCode(base, err) == cli.ExitUsage:
 			return err
 		case err != nil && (b.once || hopeless(err)):
 			b.say(botEvent{Event: "error", Error: err.Error()})
-			return alreadyShown(err)
+			return cli.AlreadyShown(err)
 		case err != nil && !errors.Is(err, client.ErrNothingSupplied):
 			if b.watching = false; b.failed != err.Error() {
 				b.say(botEvent{Event: "error", Error: err.Error()})
@@ -277,12 +278,12 @@ func (b *bot) learn(ctx context.Context) error {
 		name, addr, _ := strings.Cut(x, "=")
 		asset, err := b.Client.AssetNamed(ctx, name)
 		if err != nil {
-			return usagef("--withdraw-to %s: %w", x, err)
+			return cli.Usagef("--withdraw-to %s: %w", x, err)
 		}
 		if to[asset.ID] != "" {
-			return usagef("--withdraw-to %s: %s is specified twice", x, asset.ID)
+			return cli.Usagef("--withdraw-to %s: %s is specified twice", x, asset.ID)
 		}
-		if to[asset.ID], err = payTo("--withdraw-to "+x, addr, asset, ""); err != nil {
+		if to[asset.ID], err = cli.PayTo("--withdraw-to "+x, addr, asset, ""); err != nil {
 			return err
 		}
 		if err := b.checkPayee(b.Client, to[asset.ID]); err != nil {
@@ -307,13 +308,13 @@ func (b *bot) readReserves(ctx context.Context) (map[string]*big.Int, error) {
 		asset, err := b.Client.AssetNamed(ctx, name)
 		switch {
 		case err != nil:
-			return nil, usagef("--reserve %s: %w", x, err)
+			return nil, cli.Usagef("--reserve %s: %w", x, err)
 		case !asset.Pool:
-			return nil, usagef("--reserve %s: %s has no pool", x, asset.ID)
+			return nil, cli.Usagef("--reserve %s: %s has no pool", x, asset.ID)
 		case reserves[asset.ID] != nil:
-			return nil, usagef("--reserve %s: %s is specified twice", x, asset.ID)
+			return nil, cli.Usagef("--reserve %s: %s is specified twice", x, asset.ID)
 		}
-		n, err := unitsOf("--reserve", amount, asset)
+		n, err := cli.UnitsOf("--reserve", amount, asset)
 		if err != nil {
 			return nil, err
 		}
@@ -355,8 +356,8 @@ func (b *bot) say(e botEvent) {
 
 // words tell an event to people.
 func (b *bot) words(e botEvent) string {
-	amount := func(pool, n string) string { return human(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
-	cost := func(pool, n string) string { return humanUp(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
+	amount := func(pool, n string) string { return cli.Human(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
+	cost := func(pool, n string) string { return cli.HumanUp(n, b.assets[pool].Decimals, b.assets[pool].Symbol) }
 	switch e.Event {
 	case "watching":
 		has := make([]string, len(e.Supplied))
@@ -373,9 +374,9 @@ func (b *bot) words(e botEvent) string {
 	case "liquidated":
 		l := e.Liquidated
 		if l.WrittenOff != "" {
-			return fmt.Sprintf("triggered the write-off of bad debt of account %s: %s", l.Borrower, usdUp(l.WrittenOff))
+			return fmt.Sprintf("triggered the write-off of bad debt of account %s: %s", l.Borrower, cli.USDUp(l.WrittenOff))
 		}
-		s := fmt.Sprintf("liquidated %s: repaid %s, received %s, profit %s", l.Borrower, cost(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), usd(l.Profit))
+		s := fmt.Sprintf("liquidated %s: repaid %s, received %s, profit %s", l.Borrower, cost(l.Debt, l.Repaid), amount(l.Collateral, l.Gained), cli.USD(l.Profit))
 		if l.Outflow != 0 {
 			s += fmt.Sprintf(". Payout %d withdraws the collateral for a fee of at most %s", l.Outflow, cost(l.Collateral, l.MaxFee))
 		}
@@ -385,10 +386,10 @@ func (b *bot) words(e botEvent) string {
 		return s
 	case "filled":
 		f := e.Filled
-		return fmt.Sprintf("filled offer %d of %s: repaid %s, received %s, profit %s", f.Offer, f.Borrower, cost(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), usd(f.Profit))
+		return fmt.Sprintf("filled offer %d of %s: repaid %s, received %s, profit %s", f.Offer, f.Borrower, cost(f.Debt, f.Repaid), amount(f.Collateral, f.Gained), cli.USD(f.Profit))
 	case "refilled":
 		r := e.Refilled
-		return fmt.Sprintf("filled the float offer of %s: paid %s, received %s, profit %s", r.Pool, cost(r.CoinPool, r.Paid), amount(r.Pool, r.Bought), usd(r.Profit))
+		return fmt.Sprintf("filled the float offer of %s: paid %s, received %s, profit %s", r.Pool, cost(r.CoinPool, r.Paid), amount(r.Pool, r.Bought), cli.USD(r.Profit))
 	case "withdrawn":
 		w := e.Withdrawn
 		return fmt.Sprintf("payout %d withdraws %s of seized collateral for a fee of at most %s, and %s remains to be withdrawn",
@@ -396,7 +397,7 @@ func (b *bot) words(e botEvent) string {
 	case "unwithdrawn":
 		left := make([]string, len(e.Unwithdrawn))
 		for i, x := range e.Unwithdrawn {
-			left[i] = exact(x.Amount, b.assets[x.Pool].Decimals, b.assets[x.Pool].Symbol)
+			left[i] = cli.Exact(x.Amount, b.assets[x.Pool].Decimals, b.assets[x.Pool].Symbol)
 		}
 		return "seized collateral that stays supplied: " + strings.Join(left, ", ") + ". The next run will not withdraw it, so use coffer withdraw"
 	case "skipped":

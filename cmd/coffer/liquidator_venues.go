@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/venues"
@@ -52,7 +53,7 @@ func openVenues(given []string) ([]*venues.Venue, error) {
 	var sources []*venues.Venue
 	httpClient, seen := venues.Client(), map[string]bool{}
 	for _, text := range given {
-		source, err := endpointArgument("venues", text)
+		source, err := cli.EndpointArgument("venues", text)
 		if err != nil {
 			return nil, err
 		}
@@ -62,10 +63,10 @@ func openVenues(given []string) ([]*venues.Venue, error) {
 		}
 		v, err := open(source, httpClient)
 		if err != nil {
-			return nil, usagef("--venues: %w", err)
+			return nil, cli.Usagef("--venues: %w", err)
 		}
 		if seen[source] {
-			return nil, usagef("--venues: %s is specified twice, so its price would count twice", v.Name())
+			return nil, cli.Usagef("--venues: %s is specified twice, so its price would count twice", v.Name())
 		}
 		sources, seen[source] = append(sources, v), true
 	}

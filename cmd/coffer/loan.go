@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -40,7 +41,7 @@ and any overpayment goes to --overpayment-to. With --refund-to instead, both sta
 until you withdraw them.` + feeOnTopHelp,
 		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
     --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
-		Args: args(cobra.ExactArgs(2)),
+		Args: cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		wallet, c, err := s.wallet()
 		if err != nil {
@@ -48,7 +49,7 @@ until you withdraw them.` + feeOnTopHelp,
 		}
 		signer, err := wallet.Signer(with)
 		if err != nil {
-			return usageError(err)
+			return cli.UsageError(err)
 		}
 		asset, err := c.AssetNamed(ctx, a[1])
 		if err != nil {
@@ -59,13 +60,13 @@ until you withdraw them.` + feeOnTopHelp,
 			return err
 		}
 		t := client.LoanTerms{Pool: asset.ID, CollateralPool: collateral.ID}
-		if t.Amount, err = units(a[0], asset); err != nil {
+		if t.Amount, err = cli.Units(a[0], asset); err != nil {
 			return err
 		}
-		if t.Collateral, err = unitsOf("--collateral", against, collateral); err != nil {
+		if t.Collateral, err = cli.UnitsOf("--collateral", against, collateral); err != nil {
 			return err
 		}
-		if t.To, err = payTo("--to", to, asset, t.Amount); err != nil {
+		if t.To, err = cli.PayTo("--to", to, asset, t.Amount); err != nil {
 			return err
 		}
 		if typed.NamesAmount(to, asset.CAIP2) && back.returnTo != "" && back.overpaymentTo == "" {
@@ -79,7 +80,7 @@ until you withdraw them.` + feeOnTopHelp,
 			return err
 		}
 		if maxFee != "" {
-			if t.MaxFee, err = unitsOf("--max-fee", maxFee, asset); err != nil {
+			if t.MaxFee, err = cli.UnitsOf("--max-fee", maxFee, asset); err != nil {
 				return err
 			}
 		}
@@ -99,13 +100,13 @@ until you withdraw them.` + feeOnTopHelp,
 		}
 		r, err := s.send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
-			return later(s.explainFeeOnTop(explain(err, asset), action.Command, asset))
+			return cli.Pending(s.explainFeeOnTop(explain(err, asset), action.Command, asset))
 		}
 		ctx, cancel := s.startTimeout()
 		defer cancel()
 		acc, err := c.Account(ctx, r.Account)
 		if err != nil {
-			return later(err)
+			return cli.Pending(err)
 		}
 		out := openedLoan{Account: r.Account, Refund: t.RefundTo, Loan: acc.Loan}
 		if out.Supply, err = c.DepositAddress(ctx, r.Account, collateral, client.Supply); err != nil {
@@ -116,11 +117,11 @@ until you withdraw them.` + feeOnTopHelp,
 		}
 		s.warnDeposit(collateral, "collateral")
 		s.warnDeposit(asset, "repayment")
-		err = s.show(out, func(p *printer) {
-			p.row("account", out.Account)
-			p.row("send collateral to", out.Supply.Pay())
-			p.row("send repayments to", out.Repay.Pay())
-			p.row("refunds go to", out.Refund)
+		err = s.show(out, func(p *cli.Printer) {
+			p.Row("account", out.Account)
+			p.Row("send collateral to", out.Supply.Pay())
+			p.Row("send repayments to", out.Repay.Pay())
+			p.Row("refunds go to", out.Refund)
 			loanRows(p, acc)
 		})
 		if err != nil {
@@ -150,20 +151,20 @@ type loanAddresses struct{ returnTo, overpaymentTo, refundTo string }
 func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset) (err error) {
 	switch {
 	case f.returnTo == "" && f.refundTo == "":
-		return usagef("no return address for the collateral: pass --return-to to have it returned automatically after you repay, or pass --refund-to to withdraw it yourself")
+		return cli.Usagef("no return address for the collateral: pass --return-to to have it returned automatically after you repay, or pass --refund-to to withdraw it yourself")
 	case f.returnTo != "" && f.refundTo != "":
-		return usagef("--return-to and --refund-to cannot be used together. --return-to also receives the refund if the loan is not granted")
+		return cli.Usagef("--return-to and --refund-to cannot be used together. --return-to also receives the refund if the loan is not granted")
 	case f.returnTo == "" && f.overpaymentTo != "":
-		return usagef("--overpayment-to requires --return-to")
+		return cli.Usagef("--overpayment-to requires --return-to")
 	case f.returnTo == "":
-		t.RefundTo, err = payTo("--refund-to", f.refundTo, collateral, "")
+		t.RefundTo, err = cli.PayTo("--refund-to", f.refundTo, collateral, "")
 		return err
 	}
 	t.AutoReturn = true
-	if t.RefundTo, err = payTo("--return-to", f.returnTo, collateral, ""); err != nil || strings.EqualFold(f.overpaymentTo, "none") {
+	if t.RefundTo, err = cli.PayTo("--return-to", f.returnTo, collateral, ""); err != nil || strings.EqualFold(f.overpaymentTo, "none") {
 		return err
 	}
-	t.OverpaymentTo, err = payTo("--overpayment-to", cmp.Or(f.overpaymentTo, t.To), asset, "")
+	t.OverpaymentTo, err = cli.PayTo("--overpayment-to", cmp.Or(f.overpaymentTo, t.To), asset, "")
 	return err
 }
 
@@ -173,29 +174,29 @@ func (s *session) showReturnTerms(t client.LoanTerms) {
 		s.previewLine("After repayment", "the collateral stays in the account until you withdraw it (see --return-to)")
 		return
 	}
-	s.previewLine("After repayment", "the collateral is returned to "+bareAddress(t.RefundTo))
+	s.previewLine("After repayment", "the collateral is returned to "+cli.BareAddress(t.RefundTo))
 	if t.OverpaymentTo != "" {
-		s.previewLine("Overpayment", "is returned to "+bareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
+		s.previewLine("Overpayment", "is returned to "+cli.BareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
 	}
 }
 
 // loanRows shows the progress of an account's simple loan, if it has one.
-func loanRows(p *printer, a *client.Account) {
+func loanRows(p *cli.Printer, a *client.Account) {
 	if a.Loan == nil {
 		return
 	}
-	p.row("loan", withStatus(loanPhases.of(a.Loan.Phase), a.Loan.Status))
-	p.row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
+	p.Row("loan", withStatus(loanPhases.of(a.Loan.Phase), a.Loan.Status))
+	p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
 	for _, x := range a.Health.Positions {
 		switch {
 		case x.Pool != a.Loan.CollateralPool:
 		case a.Loan.Deposit != nil:
 			quoteRows(p, "collateral to send", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
 		case a.Loan.Missing != "": // from a node of an earlier release
-			p.row("collateral to send", exact(a.Loan.Missing, x.Decimals, x.Symbol))
+			p.Row("collateral to send", cli.Exact(a.Loan.Missing, x.Decimals, x.Symbol))
 		}
 	}
 	if a.Loan.Waits != "" {
-		p.row("delayed because", reason(a.Loan.Waits))
+		p.Row("delayed because", reason(a.Loan.Waits))
 	}
 }

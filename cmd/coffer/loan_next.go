@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -53,8 +54,8 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 	case l.Phase == "GRANTED":
 		s.note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
-		s.note("\nThe loan was not granted in time. Any collateral is refunded to %s.", bareAddress(l.RefundTo))
-	case isZero(l.Missing):
+		s.note("\nThe loan was not granted in time. Any collateral is refunded to %s.", cli.BareAddress(l.RefundTo))
+	case cli.IsZero(l.Missing):
 		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
 		s.note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", reason(l.Deposit.Blocked), follow)
@@ -72,14 +73,14 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		}
 		s.note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
 			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
-			exact(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
+			cli.Exact(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
 }
 
 func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 	l := a.Loan
-	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !isZero(p.Owed) }); i >= 0 {
+	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !cli.IsZero(p.Owed) }); i >= 0 {
 		if onItsWayInFull(a.Health.Positions[i].Repayment) {
 			return "Next: wait. Your repayment is on its way:" + follow
 		}
@@ -100,7 +101,7 @@ func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 }
 
 func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, follow string) string {
-	to := bareAddress(r.To)
+	to := cli.BareAddress(r.To)
 	switch {
 	case r.State == client.ReturnComplete && r.Outflow != 0:
 		return fmt.Sprintf("The %s was returned to %s (payout %d).", what, to, r.Outflow)
@@ -125,11 +126,11 @@ func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, 
 func (s *session) takeOut(a *client.Account, pool, to string) string {
 	var lines string
 	for _, p := range a.Health.Positions {
-		if p.Pool == pool && !isZero(p.Supplied) {
-			lines += "\n  " + s.loanCommand(a.ID, "withdraw max "+pool+" --to "+bareAddress(to))
+		if p.Pool == pool && !cli.IsZero(p.Supplied) {
+			lines += "\n  " + s.loanCommand(a.ID, "withdraw max "+pool+" --to "+cli.BareAddress(to))
 		}
 		if p.Pool == pool && p.Suspense != nil {
-			lines += "\n  " + s.loanCommand(a.ID, "claim "+pool+" --to "+bareAddress(to))
+			lines += "\n  " + s.loanCommand(a.ID, "claim "+pool+" --to "+cli.BareAddress(to))
 		}
 	}
 	return lines
@@ -142,7 +143,7 @@ func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) 
 	}
 	then := "this command shows how to withdraw your collateral"
 	if r := a.Loan.AutoReturn; r != nil && r.Collateral.State != client.ReturnFailed {
-		then = "your collateral is sent to " + bareAddress(r.Collateral.To) + " without another signature.\nFollow it with"
+		then = "your collateral is sent to " + cli.BareAddress(r.Collateral.To) + " without another signature.\nFollow it with"
 	}
 	next := "send the repayment"
 	if onItsWayInFull(q) {
@@ -152,17 +153,11 @@ func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) 
 }
 
 // onItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
-func onItsWayInFull(q *client.DepositQuote) bool { return q != nil && isZero(q.Amount) }
+func onItsWayInFull(q *client.DepositQuote) bool { return q != nil && cli.IsZero(q.Amount) }
 
 // showPenalty prints what a liquidation would cost, if the node has said so.
 func (s *session) showPenalty(p *client.Preview) {
 	if p.LiquidationPenalty != nil {
-		s.previewLine("Liquidation penalty", bps(*p.LiquidationPenalty)+" of the debt that a liquidator repays, taken from your collateral")
+		s.previewLine("Liquidation penalty", cli.Bps(*p.LiquidationPenalty)+" of the debt that a liquidator repays, taken from your collateral")
 	}
 }
-
-// bareAddress returns the address in a CAIP-10 ID, as wallets show it.
-func bareAddress(caip10 string) string { return caip10[strings.LastIndexByte(caip10, ':')+1:] }
-
-// isZero reports whether an amount in base units is zero or empty.
-func isZero(units string) bool { return strings.Trim(units, "0") == "" }

@@ -11,19 +11,11 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-)
-
-// The exit codes of coffer. Scripts rely on them.
-const (
-	exitFailed     = 1   // The request was rejected, or the command failed.
-	exitUsage      = 2   // The command was used incorrectly.
-	exitPassphrase = 3   // The passphrase is wrong, so a restart would not help.
-	exitUnknown    = 4   // The outcome of a submitted request is not known yet.
-	exitSignal     = 130 // The command was interrupted.
 )
 
 func main() { os.Exit(run()) }
@@ -37,13 +29,13 @@ func run() int {
 	if err == nil {
 		return 0
 	}
-	code := exitCode(ctx, err)
-	var shown *shownError
-	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON && code != exitUsage && !errors.As(err, &shown) {
+	code := cli.ExitCode(ctx, err)
+	var shown *cli.ShownError
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON && code != cli.ExitUsage && !errors.As(err, &shown) {
 		printJSONError(cmd, err)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(plain.Replace(err.Error())))
-	if code == exitUsage {
+	if code == cli.ExitUsage {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Try '%s --help'.\n", cmd.CommandPath())
 	}
 	return code
@@ -64,45 +56,6 @@ func commandFirst(a []string) []string {
 var plain = strings.NewReplacer("context canceled", "interrupted", "context deadline exceeded", "timed out (use --timeout to wait longer)",
 	"connect: connection refused", "connect: connection refused. Check that the node is running and that --api or $COFFER_API is correct",
 	"http: server gave HTTP response to HTTPS client", "the server uses plain HTTP, so its URL must start with http://")
-
-// exitError is an error that determines the exit code.
-type exitError struct {
-	code int // the exit code
-	err  error
-}
-
-func (e *exitError) Error() string { return e.err.Error() }
-func (e *exitError) Unwrap() error { return e.err }
-
-// shownError is an error whose JSON document is already on standard output.
-type shownError struct{ err error }
-
-func (e *shownError) Error() string { return e.err.Error() }
-func (e *shownError) Unwrap() error { return e.err }
-
-// withExitCode makes err end the program with the given exit code.
-func withExitCode(code int, err error) error { return &exitError{code, err} }
-
-// alreadyShown marks err as the error of a command that has printed its JSON document.
-func alreadyShown(err error) error { return &shownError{err} }
-
-// usageError marks err as an error in how a command was called.
-func usageError(err error) error { return withExitCode(exitUsage, err) }
-
-// usagef formats an error in how a command was called.
-func usagef(format string, args ...any) error { return usageError(fmt.Errorf(format, args...)) }
-
-// exitCode returns the exit code of a command that ran with ctx and failed with err.
-func exitCode(ctx context.Context, err error) int {
-	var e *exitError
-	switch {
-	case errors.As(err, &e):
-		return e.code
-	case ctx.Err() != nil:
-		return exitSignal
-	}
-	return exitFailed
-}
 
 // printJSONError is the last line of standard output of a failed command.
 func printJSONError(cmd *cobra.Command, err error) {
@@ -140,7 +93,7 @@ Environment:
   coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F`,
 		SilenceErrors: true, SilenceUsage: true,
 		Version: version(),
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return expandPaths(cmd) },
@@ -148,13 +101,13 @@ Environment:
 	root.SetVersionTemplate("coffer {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if _, flag, ok := strings.Cut(err.Error(), " in -"); ok && strings.Trim(flag[:1], "0123456789.,") == "" {
-			return usagef("-%s: an amount cannot be negative", flag)
+			return cli.Usagef("-%s: an amount cannot be negative", flag)
 		} else if ok && cmd.Flags().Lookup(flag) != nil {
-			return usagef("-%s: this flag needs two dashes: --%s", flag, flag)
+			return cli.Usagef("-%s: this flag needs two dashes: --%s", flag, flag)
 		}
-		return usageError(err)
+		return cli.UsageError(err)
 	})
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", terminalWidth)))
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", cli.TerminalWidth)))
 	group := func(title string, cmds []*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, c := range cmds {
@@ -193,27 +146,4 @@ func (s seconds) Set(text string) error {
 		text += "s"
 	}
 	return s.Value.Set(text)
-}
-
-// args makes a wrong number of arguments a usage error. It also rejects an argument that looks like a
-// wallet's secret, before it can be sent anywhere or repeated in an error.
-func args(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, a []string) error {
-		for _, text := range append([]string{strings.Join(a, " ")}, a...) {
-			if what := typed.Secret(text); what != "" {
-				return usagef("an argument looks like %s, which no command accepts. Nothing was sent, but your shell may have saved it in its history, so move your coins to a new wallet", what)
-			}
-		}
-		if err := check(cmd, a); err != nil {
-			if !cmd.HasSubCommands() {
-				return usagef("%w\nUsage: %s", err, strings.TrimSuffix(cmd.UseLine(), " [flags]"))
-			}
-			cmd.SuggestionsMinimumDistance = 2 // letters
-			for i, name := range cmd.SuggestionsFor(strings.ToLower(a[0])) {
-				err = fmt.Errorf("%w%s%s %s", err, map[bool]string{true: ": did you mean ", false: " or "}[i == 0], cmd.CommandPath(), name)
-			}
-			return usageError(err)
-		}
-		return nil
-	}
 }

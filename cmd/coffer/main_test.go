@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api"
@@ -311,23 +312,6 @@ func TestEveryCommandHasAnExampleAndJSON(t *testing.T) {
 	walk(newRootCmd())
 }
 
-func TestUnits(t *testing.T) {
-	usdt := client.Asset{Symbol: "USDT", Decimals: 6}
-	for in, want := range map[string]string{
-		"15000": "15000000000", "0.5": "500000", "000.100": "100000", "0": "0", "1.000001": "1000001", "1,5": "1500000", "1 000": "1000000000",
-		"340282366920938463463374607431768.211455": "340282366920938463463374607431768211455",
-	} {
-		if got, err := units(in, usdt); err != nil || got != want {
-			t.Errorf("units(%s) = %s, %v; want %s", in, got, err, want)
-		}
-	}
-	for _, in := range []string{"", ".", "1..", ".5", "-1", "+1", "1e6", "1,500", "1 00", "0x1", "1.0000001", "340282366920938463463374607431768.211456", "１"} {
-		if got, err := units(in, usdt); err == nil {
-			t.Errorf("units(%q) = %s, want a refusal", in, got)
-		}
-	}
-}
-
 // The faucet and the price feed take what the other commands take.
 func TestTestnetAsTyped(t *testing.T) {
 	const eth, btc = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F", "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
@@ -343,24 +327,6 @@ func TestTestnetAsTyped(t *testing.T) {
 		r, err := faucetRequest(tc.asset, tc.to, tc.amount)
 		if got := r.Asset + " " + r.Address + " " + r.Amount; err == nil && got != tc.want || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s %s %s: %s %v, want %s", tc.asset, tc.to, tc.amount, got, err, tc.want)
-		}
-	}
-}
-
-func TestScaled(t *testing.T) {
-	for _, tc := range []struct {
-		n        string
-		digits   int
-		decimals int
-		want     string
-	}{
-		{"888888888888888888", 18, 2, "0.88"},
-		{"5000000000000", 8, 2, "50000.00"},
-		{"0", 8, 2, "0.00"},
-		{"x", 8, 2, "–"},
-	} {
-		if got := scaled(tc.n, tc.digits, tc.decimals); got != tc.want {
-			t.Errorf("scaled(%s) = %s, want %s", tc.n, got, tc.want)
 		}
 	}
 }
@@ -386,14 +352,14 @@ func TestExitCodes(t *testing.T) {
 		err  error
 		want int
 	}{
-		{ctx, usagef("no"), exitUsage},
-		{ctx, args(cobra.NoArgs)(new(cobra.Command), []string{"x"}), exitUsage},
-		{ctx, &client.Problem{Code: "HEALTH_FACTOR"}, exitFailed},
-		{ctx, &client.MismatchError{}, exitFailed},
-		{ctx, later(fmt.Errorf("post: %w", context.DeadlineExceeded)), exitUnknown},
-		{gone, errors.New("interrupted"), exitSignal},
+		{ctx, cli.Usagef("no"), cli.ExitUsage},
+		{ctx, cli.Args(cobra.NoArgs)(new(cobra.Command), []string{"x"}), cli.ExitUsage},
+		{ctx, &client.Problem{Code: "HEALTH_FACTOR"}, cli.ExitFailed},
+		{ctx, &client.MismatchError{}, cli.ExitFailed},
+		{ctx, cli.Pending(fmt.Errorf("post: %w", context.DeadlineExceeded)), cli.ExitUnknown},
+		{gone, errors.New("interrupted"), cli.ExitSignal},
 	} {
-		if got := exitCode(tc.ctx, tc.err); got != tc.want {
+		if got := cli.ExitCode(tc.ctx, tc.err); got != tc.want {
 			t.Errorf("%v exits %d, want %d", tc.err, got, tc.want)
 		}
 	}

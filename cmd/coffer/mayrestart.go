@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -20,7 +21,7 @@ reason and exits with code 1.
 The permission is valid for two minutes, and no other node is given permission during that time.
 Scripts on all machines can therefore run this command before a restart, even simultaneously.`,
 		Example: "  coffer node may-restart --dir ./n1 && systemctl restart coffer",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := node.MayRestart(cmd.Context(), dir)
 			if err != nil {

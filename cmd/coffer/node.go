@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -19,7 +20,7 @@ func newNodeCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newNodeInitCmd(), newNodeGenesisCmd(), newNodeStartCmd(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
@@ -55,7 +56,7 @@ one that shows every setting and its default.
 You enter the keystore's passphrase twice on the terminal, or supply it with --passphrase-file or
 --passphrase-command. It is never read from a flag or an environment variable.`,
 		Example: "  coffer node init --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			pass, err := f.readNew()
 			if err != nil {
@@ -103,7 +104,7 @@ that command and verifies the passphrase, unless you pass --offline.
 
 Exits with code 3 if the passphrase is wrong.`,
 		Example: "  coffer node start --dir ./n1 --passphrase-file ./pass",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := node.LoadConfig(f.dir)
 			if err != nil {
@@ -185,13 +186,13 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	for _, p := range g.Pools {
 		a, _ := g.Listing().Asset(p.Asset)
 		fmt.Fprintf(out, "minimums %s: supply %s, borrow %s, withdraw %s\n", p.Asset,
-			unrounded(p.MinSupply.String(), a.Decimals, a.Symbol), unrounded(p.MinBorrow.String(), a.Decimals, a.Symbol), unrounded(p.MinWithdraw.String(), a.Decimals, a.Symbol))
+			cli.Unrounded(p.MinSupply.String(), a.Decimals, a.Symbol), cli.Unrounded(p.MinBorrow.String(), a.Decimals, a.Symbol), cli.Unrounded(p.MinWithdraw.String(), a.Decimals, a.Symbol))
 	}
 	free, err := node.FreeDisk(cfg.Dir)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "disk     %s free; %s\n", human(fmt.Sprint(free>>20), 0, "MiB"), cfg.Disk)
+	fmt.Fprintf(out, "disk     %s free; %s\n", cli.Human(fmt.Sprint(free>>20), 0, "MiB"), cfg.Disk)
 	if to := cfg.BackupTo; to.Folder != "" {
 		fmt.Fprintf(out, "backup   to %s, encrypted to %s\n", to.Folder, strings.Join(to.Recipients, ", "))
 	}
@@ -241,7 +242,7 @@ const minPassphrase = 12
 func longEnough(p []byte, err error) ([]byte, error) {
 	if err == nil && len(p) < minPassphrase {
 		defer clear(p)
-		return nil, usagef("the passphrase has only %d bytes; use at least %d, because anyone with a copy of the encrypted file can try unlimited guesses", len(p), minPassphrase)
+		return nil, cli.Usagef("the passphrase has only %d bytes; use at least %d, because anyone with a copy of the encrypted file can try unlimited guesses", len(p), minPassphrase)
 	}
 	return p, err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/notify"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -48,7 +49,7 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
   coffer notify --file alice.json --secret-file ./notify.secret \
     --api http://127.0.0.1:7001 --api http://127.0.0.1:7002
   coffer notify 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --levels 1.3,1.1 --secret-file ./notify.secret`,
-		Args: args(noDestinations),
+		Args: cli.Args(noDestinations),
 		RunE: func(cmd *cobra.Command, a []string) (err error) {
 			s.cmd = cmd
 			config.Failed = func(err error) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(err.Error())) }
@@ -96,7 +97,7 @@ func readDestinations(file string) ([]notify.Destination, error) {
 	text := os.Getenv("COFFER_NOTIFY")
 	switch {
 	case looksLikeURL(file):
-		return nil, usagef("--secret-file takes the name of a file that contains the URL, not the URL itself")
+		return nil, cli.Usagef("--secret-file takes the name of a file that contains the URL, not the URL itself")
 	case file != "":
 		b, err := secret.Read(file)
 		if err == nil {
@@ -107,11 +108,11 @@ func readDestinations(file string) ([]notify.Destination, error) {
 		}
 		text = string(b)
 	case text == "":
-		return nil, usagef("no destination specified: put a URL such as %s in --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
+		return nil, cli.Usagef("no destination specified: put a URL such as %s in --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
 	}
 	destinations, err := notify.ParseDestinations(text)
 	if err != nil {
-		return nil, usageError(err)
+		return nil, cli.UsageError(err)
 	}
 	return destinations, nil
 }
@@ -121,7 +122,7 @@ func (s *session) sendTrial(ctx context.Context, destinations []notify.Destinati
 	for _, d := range destinations {
 		err := d.Send(ctx, notify.TrialMessage())
 		if err == nil {
-			err = s.show(map[string]any{"sent": d.String()}, func(p *printer) { p.row("test message sent to", d.String()) })
+			err = s.show(map[string]any{"sent": d.String()}, func(p *cli.Printer) { p.Row("test message sent to", d.String()) })
 		}
 		errs = append(errs, err)
 	}
@@ -140,7 +141,7 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 	if slices.ContainsFunc(apis, func(u string) bool {
 		return looksLikeURL(u) && !strings.HasPrefix(strings.ToLower(typed.Clean(u)), "http")
 	}) {
-		return nil, usagef("--api takes a node's http or https URL: put destinations in --secret-file or $COFFER_NOTIFY")
+		return nil, cli.Usagef("--api takes a node's http or https URL: put destinations in --secret-file or $COFFER_NOTIFY")
 	}
 	urls, err := nodesNamed(apis)
 	if err != nil {
@@ -153,7 +154,7 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 		}
 		node, err := client.New(url, nil)
 		if err != nil {
-			return nil, usageError(err)
+			return nil, cli.UsageError(err)
 		}
 		nodes = append(nodes, node)
 	}
@@ -164,7 +165,7 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 // returns the names that identify the default state file. These are the accounts, as in earlier
 // releases, and the wallets that have no account. Simple loans are left out, as they come and go.
 func (s *session) notifyTargets(ctx context.Context, config *notify.Config, named []string) (identity []string, err error) {
-	if err := args(noDestinations)(s.cmd, named); err != nil {
+	if err := cli.Args(noDestinations)(s.cmd, named); err != nil {
 		return nil, err
 	}
 	addWallet := func(unknown error, addresses ...string) error {
@@ -184,7 +185,7 @@ func (s *session) notifyTargets(ctx context.Context, config *notify.Config, name
 	for _, text := range named {
 		if id, err := client.AccountID(text); err == nil {
 			config.Accounts = append(config.Accounts, id)
-		} else if err := addWallet(usagef("%s is neither an account ID nor the address of a wallet that has an account or a simple loan", typed.Shown(text)), text); err != nil {
+		} else if err := addWallet(cli.Usagef("%s is neither an account ID nor the address of a wallet that has an account or a simple loan", typed.Shown(text)), text); err != nil {
 			return nil, err
 		}
 	}
@@ -193,13 +194,13 @@ func (s *session) notifyTargets(ctx context.Context, config *notify.Config, name
 		if err != nil {
 			return nil, err
 		}
-		if err := addWallet(usagef("%s has no account and no simple loan", name), addresses...); err != nil {
+		if err := addWallet(cli.Usagef("%s has no account and no simple loan", name), addresses...); err != nil {
 			return nil, err
 		}
 	}
 	slices.Sort(config.Accounts)
 	if config.Accounts = slices.Compact(config.Accounts); len(config.Accounts) > notify.MaxAccounts {
-		return nil, usagef("%d accounts were specified, but at most %d can be watched", len(config.Accounts), notify.MaxAccounts)
+		return nil, cli.Usagef("%d accounts were specified, but at most %d can be watched", len(config.Accounts), notify.MaxAccounts)
 	}
 	slices.Sort(identity)
 	return append(identity, config.Accounts...), nil
@@ -224,7 +225,7 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config, identit
 	if config.StateFile == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
-			return usagef("cannot determine the default state file: pass --state FILE (%w)", err)
+			return cli.Usagef("cannot determine the default state file: pass --state FILE (%w)", err)
 		}
 		sum := sha256.Sum256([]byte(strings.Join(identity, ",")))
 		config.StateFile = filepath.Join(dir, "coffer", fmt.Sprintf("notify-%x.json", sum[:6]))
@@ -239,7 +240,7 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config, identit
 	}
 	watched := slices.Clone(config.Accounts)
 	if len(config.Wallets) > 0 {
-		watched = append(watched, "all simple loans of "+counting(len(config.Wallets), "wallet key"))
+		watched = append(watched, "all simple loans of "+cli.Counting(len(config.Wallets), "wallet key"))
 	}
 	fmt.Fprintf(log, "coffer: watching %s, with warnings below the health factors %s. The state file is %s\n", strings.Join(watched, ", "), config.Levels, config.StateFile)
 	if len(config.Nodes) == 1 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
@@ -24,7 +25,7 @@ func runCoffer(ctx context.Context, arguments ...string) (text string, code int)
 	root.SetOut(&out)
 	root.SetErr(&out)
 	if err := root.ExecuteContext(ctx); err != nil {
-		return out.String() + err.Error(), exitCode(ctx, err)
+		return out.String() + err.Error(), cli.ExitCode(ctx, err)
 	}
 	return out.String(), 0
 }
@@ -62,7 +63,7 @@ func TestNotifyWatchesAWalletFile(t *testing.T) {
 		return a.ID
 	}
 	run("wallet", "new")
-	if out, code := runCoffer(ctx, "notify"); code != exitUsage || !strings.Contains(out, "has no account") {
+	if out, code := runCoffer(ctx, "notify"); code != cli.ExitUsage || !strings.Contains(out, "has no account") {
 		t.Errorf("without an account: %d, %s", code, out)
 	}
 	c.Deposit(open("btc"), "usdt.eth", ledger.PurposeSupply, 100_000_000_000)
@@ -81,7 +82,7 @@ func TestNotifyDoesNotRepeatAMisplacedDestination(t *testing.T) {
 	t.Setenv("COFFER_API", node.URL)
 	t.Setenv("COFFER_NOTIFY", url)
 	for i, arguments := range [][]string{{url}, {"--account", url}, {"--api", url}, {"--secret-file", url}} {
-		if out, code := runCoffer(t.Context(), append([]string{"notify"}, arguments...)...); code != exitUsage || strings.Contains(out, "hushhush") {
+		if out, code := runCoffer(t.Context(), append([]string{"notify"}, arguments...)...); code != cli.ExitUsage || strings.Contains(out, "hushhush") {
 			t.Errorf("case %d: exit code %d, or the secret was repeated", i, code)
 		}
 	}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strings"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
 )
 
 func newObjectCmd() *cobra.Command {
@@ -27,7 +27,7 @@ depositor_veto.
 
 Run coffer votes to list the proposals. The first few digits of HASH are enough.`,
 		Example: "  coffer veto 3b1f0c52",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		c, err := s.client(nil)
 		if err != nil {
@@ -45,7 +45,7 @@ Run coffer votes to list the proposals. The first few digits of HASH are enough.
 			}
 		}
 		if len(found) != 1 {
-			return usagef("%q matches %d open proposals, but must match exactly one: run coffer votes to list them", a[0], len(found))
+			return cli.Usagef("%q matches %d open proposals, but must match exactly one: run coffer votes to list them", a[0], len(found))
 		}
 		ask := address.Command{Action: address.ActionObject}
 		if err := (*ledger.Hash)(&ask.Proposal).UnmarshalText([]byte(found[0].Hash)); err != nil {

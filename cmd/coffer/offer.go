@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -45,7 +46,7 @@ func newRepayWithCollateralCmd() *cobra.Command {
 		Long: repayWithCollateralHelp, SuggestFor: []string{"offer", "protect", "sell", "stop-loss"},
 		Example: "  coffer repay-with-collateral 5000 usdt.eth --sell btc\n" +
 			"  coffer repay-with-collateral max usdt.eth --below 1.15 --restore 1.4",
-		Args: args(cobra.ExactArgs(2)),
+		Args: cli.Args(cobra.ExactArgs(2)),
 	}, true, o.place)
 	o.flags(cmd)
 	f := cmd.Flags()
@@ -76,7 +77,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 		return err
 	}
 	t.Pool, t.CollateralPool = debt.ID, coll.ID
-	if t.Amount, err = unitsOrMax(a[0], debt); err != nil {
+	if t.Amount, err = cli.UnitsOrMax(a[0], debt); err != nil {
 		return err
 	}
 	if lifetime != 0 {
@@ -89,7 +90,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	prepare := func() (client.Action, error) { return c.PrepareOffer(ctx, signer.ID(), account, t) }
 	switch {
 	case o.minPrice != "":
-		t.MinPrice, err = unitsOf("--min-price", o.minPrice, debt)
+		t.MinPrice, err = cli.UnitsOf("--min-price", o.minPrice, debt)
 	case t.Trigger == 0:
 		t.MinPrice, err = defaultMinPrice(ctx, c, prepare, debt)
 	}
@@ -102,7 +103,7 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	}
 	r, err := s.send(ctx, c, signer, nil, action, s.quoteOffer(ctx, c, action, debt, coll), o.yes)
 	if err != nil {
-		return later(err)
+		return cli.Pending(err)
 	}
 	s.note("Offer %d is open. You can see it with coffer position, and cancel it with:\n  %s", r.LogIndex, s.loanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
 	return s.showRequest(r)
@@ -111,16 +112,16 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 // ratios reads the flags that need no node.
 func (o *offerFlags) ratios() (t client.OfferTerms, lifetime time.Duration, err error) {
 	if t.DiscountBps, err = typed.Percent(o.discount); err != nil {
-		return t, 0, usagef("--discount: %w", err)
+		return t, 0, cli.Usagef("--discount: %w", err)
 	}
 	if t.Trigger, err = typed.HealthFactor(o.below); err != nil {
-		return t, 0, usagef("--below: %w", err)
+		return t, 0, cli.Usagef("--below: %w", err)
 	}
 	if t.Target, err = typed.HealthFactor(o.restore); err != nil {
-		return t, 0, usagef("--restore: %w", err)
+		return t, 0, cli.Usagef("--restore: %w", err)
 	}
 	if (t.Trigger == 0) != (t.Target == 0) || t.Trigger != 0 && t.Target <= t.Trigger {
-		return t, 0, usagef("a standing offer needs --below and a higher --restore, such as --below 1.15 --restore 1.4")
+		return t, 0, cli.Usagef("a standing offer needs --below and a higher --restore, such as --below 1.15 --restore 1.4")
 	}
 	if o.lifetime == "" {
 		return t, 0, nil
@@ -131,7 +132,7 @@ func (o *offerFlags) ratios() (t client.OfferTerms, lifetime time.Duration, err 
 		lifetime = d
 	}
 	if lifetime <= 0 {
-		return t, 0, usagef("--for %s: must be a duration such as 30m, 12h or 30d", typed.Shown(o.lifetime))
+		return t, 0, cli.Usagef("--for %s: must be a duration such as 30m, 12h or 30d", typed.Shown(o.lifetime))
 	}
 	return t, lifetime, nil
 }
@@ -157,7 +158,7 @@ func (o *offerFlags) collateral(ctx context.Context, c *client.Client, account s
 	case 1:
 		return c.AssetNamed(ctx, supplied[0])
 	}
-	return client.Asset{}, usagef("the account has several collateral assets: pass --sell %s", strings.Join(supplied, " or --sell "))
+	return client.Asset{}, cli.Usagef("the account has several collateral assets: pass --sell %s", strings.Join(supplied, " or --sell "))
 }
 
 // defaultMinPrice previews an offer without a price limit, and derives one from its sale price.
@@ -198,7 +199,7 @@ func (s *session) quoteOffer(ctx context.Context, c *client.Client, a client.Act
 
 // describeOffer states an offer's terms and what it would do now, one sentence to a line.
 func describeOffer(o client.Offer, debt, coll client.Asset) []string {
-	owed := func(units string) string { return unrounded(units, debt.Decimals, debt.Symbol) }
+	owed := func(units string) string { return cli.Unrounded(units, debt.Decimals, debt.Symbol) }
 	what := "all " + debt.Symbol + " debt"
 	switch {
 	case o.Amount != "":
@@ -206,7 +207,7 @@ func describeOffer(o client.Offer, debt, coll client.Asset) []string {
 	case o.Trigger != "":
 		what = debt.Symbol + " debt"
 	}
-	lines := []string{fmt.Sprintf("Sells %s at a discount of %s to repay %s.", coll.Symbol, bps(o.DiscountBps), what)}
+	lines := []string{fmt.Sprintf("Sells %s at a discount of %s to repay %s.", coll.Symbol, cli.Bps(o.DiscountBps), what)}
 	if o.Trigger != "" {
 		lines = append(lines, fmt.Sprintf("Sells whenever the health factor is below %s, enough to restore %s.", o.Trigger, o.Target))
 	}
@@ -216,7 +217,7 @@ func describeOffer(o client.Offer, debt, coll client.Asset) []string {
 	lines = append(lines, "Expires at "+o.Expires.UTC().Format(time.RFC3339)+".")
 	switch {
 	case o.Code == "OK":
-		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", humanUp(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
+		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", cli.HumanUp(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
 	case o.Opens != nil:
 		lines = append(lines, "Your payout list delays the offer until "+o.Opens.UTC().Format(time.RFC3339)+".")
 	case o.Code != "NOT_TRIGGERED":
@@ -226,7 +227,7 @@ func describeOffer(o client.Offer, debt, coll client.Asset) []string {
 }
 
 // offerRows prints the open offers of an account.
-func offerRows(p *printer, a *client.Account) {
+func offerRows(p *cli.Printer, a *client.Account) {
 	asset := func(pool string) client.Asset {
 		if i := slices.IndexFunc(a.Health.Positions, func(x client.Position) bool { return x.Pool == pool }); i >= 0 {
 			return client.Asset{Symbol: a.Health.Positions[i].Symbol, Decimals: a.Health.Positions[i].Decimals}
@@ -234,9 +235,9 @@ func offerRows(p *printer, a *client.Account) {
 		return client.Asset{Symbol: pool}
 	}
 	for _, o := range a.Offers {
-		p.row(fmt.Sprint("offer ", o.ID), "repay "+o.Pool+" with "+o.CollateralPool)
+		p.Row(fmt.Sprint("offer ", o.ID), "repay "+o.Pool+" with "+o.CollateralPool)
 		for _, line := range describeOffer(o, asset(o.Pool), asset(o.CollateralPool)) {
-			p.under(line)
+			p.Under(line)
 		}
 	}
 }
@@ -247,7 +248,7 @@ func newCancelOfferCmd() *cobra.Command {
 		Use: "cancel-offer [OFFER]", Short: "Cancel an offer to sell collateral",
 		Long:    "OFFER is the number that coffer position shows. You may leave it out if only one offer is open.",
 		Example: "  coffer cancel-offer\n  coffer cancel-offer 1207 --yes --json",
-		Args:    args(cobra.MaximumNArgs(1)),
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		id, err := o.offerNamed(ctx, s, a)
 		if err != nil {
@@ -264,7 +265,7 @@ func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint6
 	if len(a) == 1 {
 		id, err := typed.Number(a[0], "offer")
 		if err != nil {
-			return 0, usagef("%s is not an offer number: run coffer position to list your offers", typed.Shown(a[0]))
+			return 0, cli.Usagef("%s is not an offer number: run coffer position to list your offers", typed.Shown(a[0]))
 		}
 		return id, nil
 	}
@@ -282,5 +283,5 @@ func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint6
 	case 1:
 		return account.Offers[0].ID, nil
 	}
-	return 0, usagef("the account has %d open offers: specify one by the number that coffer position shows", len(account.Offers))
+	return 0, cli.Usagef("the account has %d open offers: specify one by the number that coffer position shows", len(account.Offers))
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -25,7 +26,7 @@ Exits with code 3 if the current passphrase is wrong.`,
 		Example: `  coffer node passphrase --dir ./n1
   coffer node passphrase --dir ./n1 --passphrase-file ./pass --new-passphrase-file ./pass.new \
     && mv ./pass.new ./pass`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			old, err := f.read(false)
 			if err != nil {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 )
 
 // A backup leaves the machine, so its passphrase must be long. A keystore still opens with a short
@@ -39,7 +41,7 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 	if err := change(short, long); err != nil {
 		t.Fatal(err)
 	}
-	if err := change(short, long); exitCode(t.Context(), err) != exitPassphrase {
+	if err := change(short, long); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
 		t.Errorf("the old passphrase still opens: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/passcommand"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -47,13 +48,13 @@ func (s *passphraseSource) read(isNew bool) ([]byte, error) {
 		}
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		return nil, usagef("cannot prompt for the passphrase without a terminal: pass --%s-file or --%[1]s-command", s.name)
+		return nil, cli.Usagef("cannot prompt for the passphrase without a terminal: pass --%s-file or --%[1]s-command", s.name)
 	}
 	ask := func(prompt string) func() ([]byte, error) {
 		return func() ([]byte, error) {
 			fmt.Fprint(os.Stderr, prompt)
 			defer fmt.Fprintln(os.Stderr)
-			return readPassword()
+			return cli.ReadPassword()
 		}
 	}
 	return confirmed(isNew, ask(s.prompt), ask("Repeat the passphrase: "), "the passphrases do not match")
@@ -61,11 +62,11 @@ func (s *passphraseSource) read(isNew bool) ([]byte, error) {
 
 func (s *passphraseSource) parseCommand() (passcommand.Command, error) {
 	if s.file != "" {
-		return passcommand.Command{}, usagef("pass either --%s-file or --%[1]s-command", s.name)
+		return passcommand.Command{}, cli.Usagef("pass either --%s-file or --%[1]s-command", s.name)
 	}
 	command, err := passcommand.Parse(s.command)
 	if err != nil {
-		return command, usagef("--%s-command: %w", s.name, err)
+		return command, cli.Usagef("--%s-command: %w", s.name, err)
 	}
 	return command, nil
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/coffer-network/coffer/node"
 )
 
 func TestEveryPassphraseFileHasACommand(t *testing.T) {
@@ -41,7 +41,7 @@ func TestPassphraseCommand(t *testing.T) {
 	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", "sh -c 'echo different in process $$'"); err == nil || !strings.Contains(err.Error(), "a different passphrase") {
 		t.Fatalf("a command whose output varies: %v", err)
 	}
-	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", command, "--passphrase-file", file); exitCode(t.Context(), err) != exitUsage {
+	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", command, "--passphrase-file", file); cli.ExitCode(t.Context(), err) != cli.ExitUsage {
 		t.Fatalf("both a command and a file: %v", err)
 	}
 	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", command); err != nil {
@@ -53,7 +53,7 @@ func TestPassphraseCommand(t *testing.T) {
 	if err := node.SaveGenesis(dir, testGenesis()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nodeCmd(t, "start", "--check", "--dir", dir, "--passphrase-command", "echo wrong"); exitCode(t.Context(), err) != exitPassphrase {
+	if _, err := nodeCmd(t, "start", "--check", "--dir", dir, "--passphrase-command", "echo wrong"); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
 		t.Errorf("--check with a wrong passphrase: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/home"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -31,7 +32,7 @@ func expandPaths(cmd *cobra.Command) error {
 			err = os.Setenv(name, path)
 		}
 		if err != nil {
-			errs = append(errs, usagef("%s: %w", name, err))
+			errs = append(errs, cli.Usagef("%s: %w", name, err))
 		}
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -43,7 +44,7 @@ func expandPaths(cmd *cobra.Command) error {
 			err = f.Value.Set(path)
 		}
 		if err != nil {
-			errs = append(errs, usagef("--%s: %w", f.Name, err))
+			errs = append(errs, cli.Usagef("--%s: %w", f.Name, err))
 		}
 	})
 	return errors.Join(errs...)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -40,7 +41,7 @@ func (s *session) checkPayees(c *client.Client, cmd *address.Command) error {
 	w := client.WarningsOf(cmd)
 	if w.PayeeDoubt != "" {
 		if consents, _ := s.cmd.Flags().GetBool(consentFlag); !consents { // a command without the flag cannot consent
-			return usagef("%w. %s.\nNothing was signed. If you are sure that you control this address, add --%s", client.ErrDoubtfulPayee, w.PayeeDoubt, consentFlag)
+			return cli.Usagef("%w. %s.\nNothing was signed. If you are sure that you control this address, add --%s", client.ErrDoubtfulPayee, w.PayeeDoubt, consentFlag)
 		}
 		for _, to := range cmd.Payees() {
 			c.AllowDoubtfulPayee(to)
@@ -80,7 +81,7 @@ func (s *session) noteFeeOnTop(flag bool, to string, payee *string, units string
 		return nil
 	}
 	if units == typed.Max {
-		return usagef("--fee-on-top: %w", client.ErrFeeOnTop)
+		return cli.Usagef("--fee-on-top: %w", client.ErrFeeOnTop)
 	}
 	s.payeeAmount = units
 	return nil
@@ -92,15 +93,15 @@ func explainLargeFee(err error, a client.Asset) error {
 	if !ok {
 		return err
 	}
-	return usagef("a maximum fee of %s would add more than 5%% to the payment, and the payee receives its unused part: to accept that, pass --fee-on-top and --max-fee",
-		exact(large.MaxFee, a.Decimals, a.Symbol))
+	return cli.Usagef("a maximum fee of %s would add more than 5%% to the payment, and the payee receives its unused part: to accept that, pass --fee-on-top and --max-fee",
+		cli.Exact(large.MaxFee, a.Decimals, a.Symbol))
 }
 
 // showFeeOnTop explains why a request names more than the amount that was typed.
 func (s *session) showFeeOnTop(cmd address.Command, a client.Asset) {
 	if s.payeeAmount != "" {
-		s.previewLine("Payee receives", "at least "+unrounded(s.payeeAmount, a.Decimals, a.Symbol))
-		s.previewLine("Fee on top", unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol)+", of which the payee receives any unused part")
+		s.previewLine("Payee receives", "at least "+cli.Unrounded(s.payeeAmount, a.Decimals, a.Symbol))
+		s.previewLine("Fee on top", cli.Unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol)+", of which the payee receives any unused part")
 	}
 }
 
@@ -110,7 +111,7 @@ func (s *session) explainFeeOnTop(err error, cmd address.Command, a client.Asset
 		return err
 	}
 	return fmt.Errorf("%w\nThe requested amount is %s for the payee plus a maximum fee of %s (see --max-fee)",
-		err, unrounded(s.payeeAmount, a.Decimals, a.Symbol), unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol))
+		err, cli.Unrounded(s.payeeAmount, a.Decimals, a.Symbol), cli.Unrounded(cmd.MaxFee.Units, a.Decimals, a.Symbol))
 }
 
 // warn prints a line for people on standard error, where it does not disturb scripts.

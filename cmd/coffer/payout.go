@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -58,7 +59,7 @@ func newBorrowCmd() *cobra.Command {
 			"From protocol version 4 on, any supply of ASSET in your account then repays the new debt.\n" +
 			"The amount max borrows as much as is possible now." + payoutHelp,
 		Example: "  coffer borrow 15000 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F\n  coffer borrow 0.1 btc --to bcrt1q… --with eth --yes --json",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, a[0], a[1]) })
 	o.flags(cmd)
 	return cmd
@@ -72,7 +73,7 @@ func newWithdrawCmd() *cobra.Command {
 		Long: "Withdraws ASSET from your account's supply and pays it to the address in --to. The amount max\n" +
 			"withdraws as much as is possible now." + payoutHelp,
 		Example: "  coffer withdraw max btc --to bcrt1q…\n  coffer withdraw 250.50 usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --max-fee 3",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, a[0], a[1]) })
 	o.flags(cmd)
 	return cmd
@@ -85,7 +86,7 @@ func newClaimCmd() *cobra.Command {
 		Long: "Pays your suspended deposits of ASSET to the address in --to. A deposit is suspended if it cannot be\n" +
 			"credited, for example because it is below the minimum." + payoutHelp,
 		Example: "  coffer claim usdt.eth --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error { return o.run(ctx, s, "", a[0]) })
 	o.flags(cmd)
 	return cmd
@@ -108,14 +109,14 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 	}
 	p := client.Payout{Pool: asset.ID}
 	if o.to == "" {
-		return usagef("no destination address specified: pass --to")
+		return cli.Usagef("no destination address specified: pass --to")
 	}
 	if o.action != address.ActionClaim {
-		if p.Amount, err = unitsOrMax(amount, asset); err != nil {
+		if p.Amount, err = cli.UnitsOrMax(amount, asset); err != nil {
 			return err
 		}
 	}
-	if p.To, err = payTo("--to", o.to, asset, p.Amount); err != nil {
+	if p.To, err = cli.PayTo("--to", o.to, asset, p.Amount); err != nil {
 		return err
 	}
 	p.FeeOnTop = o.feeOnTop
@@ -130,7 +131,7 @@ func (o *payout) run(ctx context.Context, s *session, amount, assetName string) 
 		}
 	}
 	if o.maxFee != "" {
-		if p.MaxFee, err = unitsOf("--max-fee", o.maxFee, asset); err != nil {
+		if p.MaxFee, err = cli.UnitsOf("--max-fee", o.maxFee, asset); err != nil {
 			return err
 		}
 	}
@@ -151,7 +152,7 @@ func (o *payout) settleOnly(ctx context.Context, s *session, c *client.Client, s
 	}
 	r, _, err := s.settleSent(ctx, c, action.Command)
 	if r == nil {
-		return later(cmp.Or(err, cause))
+		return cli.Pending(cmp.Or(err, cause))
 	}
 	return o.result(ctx, s, c, r)
 }
@@ -161,7 +162,7 @@ func (o *payout) settleOnly(ctx context.Context, s *session, c *client.Client, s
 func (o *payout) ask(ctx context.Context, s *session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
 	r, err := s.send(ctx, c, signer, nil, action, s.quote(ctx, c, action, paid), o.yes)
 	if err != nil {
-		return later(s.explainFeeOnTop(explain(err, stated), action.Command, paid))
+		return cli.Pending(s.explainFeeOnTop(explain(err, stated), action.Command, paid))
 	}
 	ctx, cancel := s.startTimeout()
 	defer cancel()
@@ -182,7 +183,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 		return client.Settled(o)
 	})
 	if err != nil {
-		return later(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
+		return cli.Pending(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
 	}
 	if err := s.showReceipt(d); err != nil {
 		return err
@@ -216,16 +217,16 @@ func (s *session) showPreview(p *client.Preview, a client.Asset) {
 		return
 	}
 	if p.Fee != "" {
-		s.previewLine("Current fee", humanUp(p.Fee, a.Decimals, a.Symbol))
+		s.previewLine("Current fee", cli.HumanUp(p.Fee, a.Decimals, a.Symbol))
 	}
 	if p.Fee != "" && s.payeeAmount == "" {
-		s.previewLine("You receive", human(p.Net, a.Decimals, a.Symbol))
+		s.previewLine("You receive", cli.Human(p.Net, a.Decimals, a.Symbol))
 	}
 	if p.ExpectedAfterCaps != nil {
 		s.previewLine("Payout expected", "around "+p.ExpectedAfterCaps.Format(time.RFC3339)+", because of the outflow cap")
 	}
 	if p.RepaidFromSupply != "" {
-		s.previewLine("From your supply", human(p.RepaidFromSupply, a.Decimals, a.Symbol)+" repays debt immediately")
+		s.previewLine("From your supply", cli.Human(p.RepaidFromSupply, a.Decimals, a.Symbol)+" repays debt immediately")
 	}
 	switch {
 	case p.After == nil:
@@ -246,11 +247,11 @@ func (s *session) showTerms(p *client.Preview) {
 	if h.LTV == nil || h.Debt == "0" {
 		return
 	}
-	s.previewLine("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", bps(*h.LTV), bps(h.MaxLTV), bps(h.LiquidationLTV)))
+	s.previewLine("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", cli.Bps(*h.LTV), cli.Bps(h.MaxLTV), cli.Bps(h.LiquidationLTV)))
 	for _, x := range h.Positions {
 		if x.Pool == p.Pool && x.FullRepay != "" && p.PoolAfter != nil {
-			s.previewLine("Borrow APY", percent(p.PoolAfter.BorrowAPY))
-			s.previewLine("Full repayment", humanUp(x.FullRepay, x.Decimals, x.Symbol)+" if you repay within an hour")
+			s.previewLine("Borrow APY", cli.Percent(p.PoolAfter.BorrowAPY))
+			s.previewLine("Full repayment", cli.HumanUp(x.FullRepay, x.Decimals, x.Symbol)+" if you repay within an hour")
 		}
 	}
 	var sold []string
@@ -264,7 +265,7 @@ func (s *session) showTerms(p *client.Preview) {
 		case x.Collateral == "0":
 			moves = "rises to"
 		}
-		sold = append(sold, x.Symbol+" "+moves+" "+liquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
+		sold = append(sold, x.Symbol+" "+moves+" "+cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
 	}
 	if len(sold) > 0 {
 		s.previewLine("Liquidation price", strings.Join(sold, ", or "))
@@ -286,9 +287,9 @@ func explain(err error, a client.Asset) error {
 	}
 	switch p.Code {
 	case "HEALTH_FACTOR":
-		return fmt.Errorf("%w: the health factor would be %s", err, scaled(p.Found, 18, 2))
+		return fmt.Errorf("%w: the health factor would be %s", err, cli.Scaled(p.Found, 18, 2))
 	case "FEE_TOO_HIGH", "NO_LIQUIDITY", "BELOW_MIN", "INSUFFICIENT_BALANCE", "BORROW_CAP":
-		return fmt.Errorf("%w: the limit is %s and the actual amount is %s", err, unrounded(p.Limit, a.Decimals, a.Symbol), unrounded(p.Found, a.Decimals, a.Symbol))
+		return fmt.Errorf("%w: the limit is %s and the actual amount is %s", err, cli.Unrounded(p.Limit, a.Decimals, a.Symbol), cli.Unrounded(p.Found, a.Decimals, a.Symbol))
 	}
 	return err
 }
@@ -300,8 +301,8 @@ func (s *session) confirm(yes bool) error {
 		return nil
 	}
 	fmt.Fprint(s.cmd.OutOrStdout(), "\nSign and send? [y/N] ")
-	line, err := atPrompt(func() (string, error) { return bufio.NewReader(in).ReadString('\n') })
-	if e := new(exitError); errors.As(err, &e) {
+	line, err := cli.AtPrompt(func() (string, error) { return bufio.NewReader(in).ReadString('\n') })
+	if e := new(cli.ExitError); errors.As(err, &e) {
 		return err
 	}
 	if answer := strings.ToLower(strings.TrimSpace(line)); err != nil || answer != "y" && answer != "yes" {

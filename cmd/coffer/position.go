@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -28,7 +29,7 @@ Nodes see a transfer only once it is in a block. If the account already has coll
 deposit is pending, --wait watches for a new one for ten seconds. To wait for a transfer that may
 take longer to appear, pass its transaction ID with --deposit.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, w.namingLoans("position", func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
@@ -44,13 +45,13 @@ take longer to appear, pass its transaction ID with --deposit.`,
 			err = s.awaitCollateral(ctx, c, id, newDepositPolls)
 		}
 		if err != nil {
-			return later(err)
+			return cli.Pending(err)
 		}
 		a, err := c.Account(ctx, id)
 		if err != nil {
 			return err
 		}
-		err = s.show(a.Health, func(p *printer) {
+		err = s.show(a.Health, func(p *cli.Printer) {
 			loanRows(p, a)
 			positionRows(p, a.Health, poolsOrNone(ctx, c))
 			offerRows(p, a)
@@ -95,28 +96,28 @@ func blockedBy(pool client.Pool, operation string) string {
 }
 
 // positionRows shows an account's health, its assets, and what it can borrow or would have to send.
-func positionRows(p *printer, h client.Health, pools []client.Pool) {
+func positionRows(p *cli.Printer, h client.Health, pools []client.Pool) {
 	healthRows(p, h)
 	assetTable(p, h, pools)
 	for _, x := range h.Positions {
-		if isZero(x.MaxBorrow) {
+		if cli.IsZero(x.MaxBorrow) {
 			continue
 		}
 		if code := blockedBy(poolIn(pools, x.Pool), "borrow"); code != "" {
-			p.row(x.Pool+" available to borrow", "none")
-			p.remark("Nothing can be borrowed now" + because(code) + ".")
+			p.Row(x.Pool+" available to borrow", "none")
+			p.Remark("Nothing can be borrowed now" + because(code) + ".")
 			continue
 		}
-		p.row(x.Pool+" available to borrow", human(h.ResolveMax(address.ActionBorrow, x.Pool), x.Decimals, x.Symbol))
+		p.Row(x.Pool+" available to borrow", cli.Human(h.ResolveMax(address.ActionBorrow, x.Pool), x.Decimals, x.Symbol))
 		if code := x.MaxBorrowLimit; code != "" && code != "MAX_LTV" && code != "HEALTH_FACTOR" {
-			p.remark("You cannot borrow more" + because(code) + ".")
+			p.Remark("You cannot borrow more" + because(code) + ".")
 		}
 	}
 	for _, x := range h.Positions {
 		if x.Repayment != nil {
 			quoteRows(p, x.Pool+" full repayment", "to clear the debt", x.Repayment, x.Decimals, x.Symbol)
-		} else if !isZero(x.FullRepay) {
-			p.row(x.Pool+" full repayment", exact(x.FullRepay, x.Decimals, x.Symbol))
+		} else if !cli.IsZero(x.FullRepay) {
+			p.Row(x.Pool+" full repayment", cli.Exact(x.FullRepay, x.Decimals, x.Symbol))
 		}
 		if t := x.TopUp; t != nil {
 			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
@@ -126,7 +127,7 @@ func positionRows(p *printer, h client.Health, pools []client.Pool) {
 }
 
 // healthRows shows an account's health factor, LTV, collateral and debt.
-func healthRows(p *printer, h client.Health) {
+func healthRows(p *cli.Printer, h client.Health) {
 	hf := "∞ (no debt)"
 	switch {
 	case h.Unknown != "":
@@ -134,49 +135,49 @@ func healthRows(p *printer, h client.Health) {
 	case h.HealthFactorShown != nil:
 		hf = *h.HealthFactorShown
 	}
-	p.row("health factor", hf)
-	if h.LTV != nil && !isZero(h.Debt) {
-		p.row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", bps(*h.LTV), bps(h.MaxLTV), bps(h.LiquidationLTV)))
+	p.Row("health factor", hf)
+	if h.LTV != nil && !cli.IsZero(h.Debt) {
+		p.Row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", cli.Bps(*h.LTV), cli.Bps(h.MaxLTV), cli.Bps(h.LiquidationLTV)))
 	}
-	p.row("collateral", usd(h.Collateral))
-	p.row("debt", usdUp(h.Debt))
+	p.Row("collateral", cli.USD(h.Collateral))
+	p.Row("debt", cli.USDUp(h.Debt))
 	if h.Warning {
-		p.row("warning", "the LTV is at or above 80% of its limit")
+		p.Row("warning", "the LTV is at or above 80% of its limit")
 	}
 	if d := h.Delay; d != nil {
 		why := map[string]string{"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
-		p.row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
+		p.Row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
 	}
 }
 
 // assetTable shows a row for each asset that the account holds or owes.
-func assetTable(p *printer, h client.Health, pools []client.Pool) {
+func assetTable(p *cli.Printer, h client.Health, pools []client.Pool) {
 	held := slices.DeleteFunc(slices.Clone(h.Positions), func(x client.Position) bool {
-		return isZero(x.Supplied) && isZero(x.Owed) && x.Suspense == nil
+		return cli.IsZero(x.Supplied) && cli.IsZero(x.Owed) && x.Suspense == nil
 	})
-	p.gap()
+	p.Gap()
 	if len(held) == 0 {
 		return
 	}
-	p.row("POOL", "SUPPLIED", "WITHDRAWABLE", "BORROWED", "LIQUIDATION PRICE")
+	p.Row("POOL", "SUPPLIED", "WITHDRAWABLE", "BORROWED", "LIQUIDATION PRICE")
 	for _, x := range held {
 		pool := poolIn(pools, x.Pool)
 		supplied, free, limit, owed, price := "–", "–", "", "–", "–"
-		if !isZero(x.Supplied) {
-			supplied = humanSupplied(x.Supplied, x.Decimals, x.Symbol)
+		if !cli.IsZero(x.Supplied) {
+			supplied = cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol)
 			free, limit = withdrawable(h, x, pool)
 		}
-		if !isZero(x.Owed) {
-			owed = humanUp(x.Owed, x.Decimals, x.Symbol)
+		if !cli.IsZero(x.Owed) {
+			owed = cli.HumanUp(x.Owed, x.Decimals, x.Symbol)
 		}
 		if x.LiquidationPrice != "" {
-			price = strings.TrimSpace(x.LiquidationSide() + " " + liquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
+			price = strings.TrimSpace(x.LiquidationSide() + " " + cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
 		}
-		p.row(x.Pool, supplied, free, owed, price)
-		p.remark(limit)
+		p.Row(x.Pool, supplied, free, owed, price)
+		p.Remark(limit)
 		assetRemarks(p, x, pool)
 	}
-	p.gap()
+	p.Gap()
 }
 
 // withdrawable says how much of a supplied balance can be withdrawn now, and why the rest cannot.
@@ -186,38 +187,38 @@ func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount,
 	switch code := blockedBy(pool, "withdraw"); {
 	case code != "":
 		return "none", nothing + because(code) + "."
-	case isZero(x.MaxWithdraw):
+	case cli.IsZero(x.MaxWithdraw):
 		return "none", nothing + because(x.MaxWithdrawLimit) + "."
-	case x.MaxWithdraw == pool.PayoutFee.Fee || isLess(x.MaxWithdraw, pool.PayoutFee.Fee):
+	case x.MaxWithdraw == pool.PayoutFee.Fee || cli.IsLess(x.MaxWithdraw, pool.PayoutFee.Fee):
 		return "none", nothing + ", because the amount would not cover the payout fee."
 	case isNearFee(x.MaxWithdraw, pool.PayoutFee):
-		return human(x.MaxWithdraw, x.Decimals, x.Symbol), "This amount is close to the payout fee. It may need a lower --max-fee, or be too small to pay."
+		return cli.Human(x.MaxWithdraw, x.Decimals, x.Symbol), "This amount is close to the payout fee. It may need a lower --max-fee, or be too small to pay."
 	case x.MaxWithdraw == x.Supplied:
 		return "all (max)", ""
 	}
-	return human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + because(x.MaxWithdrawLimit) + "."
+	return cli.Human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + because(x.MaxWithdrawLimit) + "."
 }
 
 // isNearFee reports whether an amount is below twice the suggested maximum fee. A payout must cover
 // its maximum fee and the smallest amount that its chain can pay.
 func isNearFee(units string, quote client.FeeQuote) bool {
 	suggested, ok := new(big.Int).SetString(quote.Suggested, 10)
-	return ok && isLess(units, suggested.Lsh(suggested, 1).String())
+	return ok && cli.IsLess(units, suggested.Lsh(suggested, 1).String())
 }
 
-func assetRemarks(p *printer, x client.Position, pool client.Pool) {
-	if !isZero(x.Supplied) && !isZero(pool.Deficit) {
-		p.remark("The pool has " + deficitOf(pool) + ". If it is not covered, lenders bear it.")
+func assetRemarks(p *cli.Printer, x client.Position, pool client.Pool) {
+	if !cli.IsZero(x.Supplied) && !cli.IsZero(pool.Deficit) {
+		p.Remark("The pool has " + deficitOf(pool) + ". If it is not covered, lenders bear it.")
 	}
 	if x.Collateral != x.Supplied {
-		p.remark("Only " + humanSupplied(x.Collateral, x.Decimals, x.Symbol) + " counts as collateral so far.")
+		p.Remark("Only " + cli.HumanSupplied(x.Collateral, x.Decimals, x.Symbol) + " counts as collateral so far.")
 	}
 	switch c := x.Suspense; {
 	case c == nil:
 	case c.TooSmall:
-		p.remark(human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + reason(c.Reason) + ".")
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + reason(c.Reason) + ".")
 	default:
-		p.remark(human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + reason(c.Reason) + ".")
-		p.under("To get it back, run coffer claim " + x.Pool + " --to ADDRESS")
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + reason(c.Reason) + ".")
+		p.Under("To get it back, run coffer claim " + x.Pool + " --to ADDRESS")
 	}
 }

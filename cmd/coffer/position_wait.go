@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -112,7 +113,7 @@ func depositProgress(h client.Health, deposits *client.Inflows) string {
 		return "A deposit has been seen. Waiting for it to be credited."
 	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return p.Collateral != p.Supplied }):
 		return "The deposit is credited. It will count as collateral once its block is final."
-	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return !isZero(p.Supplied) }):
+	case slices.ContainsFunc(h.Positions, func(p client.Position) bool { return !cli.IsZero(p.Supplied) }):
 		return ""
 	case slices.ContainsFunc(deposits.Inflows, func(x client.Inflow) bool { return x.Status == "action_required" }):
 		return "Waiting for a deposit. An earlier one was not credited, and coffer activities says why."

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/spf13/cobra"
@@ -105,7 +106,7 @@ func TestPromptsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			_ = cmd.Wait()
-			if code := cmd.ProcessState.ExitCode(); code != exitSignal {
+			if code := cmd.ProcessState.ExitCode(); code != cli.ExitSignal {
 				t.Errorf("exit code %d (%s)", code, cmd.ProcessState)
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -26,7 +27,7 @@ tree of all accounts, the certificate for the tree's root, and every committee s
 
 Save the output in a file. You can check it offline with coffer verify-proof.`,
 		Example: "  coffer proof > proof.json\n  coffer proof --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 > proof.json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session, _ []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
@@ -58,7 +59,7 @@ instead, specify the account with --account.
 A valid proof shows that your account is included in the liabilities. It does not show that all
 other accounts are included, or that the cluster holds the coins.`,
 		Example: "  coffer verify-proof proof.json --file wallet.json\n  coffer verify-proof proof.json --genesis HASH",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			pinned, whose, err := pinned(genesis, wallet, account)
 			if err != nil {
@@ -93,7 +94,7 @@ other accounts are included, or that the cluster holds the coins.`,
 // never from the proof.
 func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.AccountID) error, err error) {
 	if (text == "") == (wallet == "") {
-		return h, nil, usagef("a trusted genesis hash is required: pass either --genesis or --file")
+		return h, nil, cli.Usagef("a trusted genesis hash is required: pass either --genesis or --file")
 	}
 	whose = func(ledger.AccountID) error { return nil }
 	if wallet != "" {
@@ -113,7 +114,7 @@ func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.Acco
 	}
 	if account != "" {
 		if account, err = client.AccountID(account); err != nil {
-			return h, nil, usageError(err)
+			return h, nil, cli.UsageError(err)
 		}
 		whose = func(got ledger.AccountID) error {
 			if got != account {
@@ -124,7 +125,7 @@ func pinned(text, wallet, account string) (h ledger.Hash, whose func(ledger.Acco
 	}
 	b, err := typed.Hex(text, len(h))
 	if err != nil {
-		return h, nil, usagef("genesis hash %q: must be 64 hex digits", text)
+		return h, nil, cli.Usagef("genesis hash %q: must be 64 hex digits", text)
 	}
 	return ledger.Hash(b), whose, nil
 }
@@ -165,7 +166,7 @@ func showProven(cmd *cobra.Command, got ledger.Proven, g ledger.Genesis) {
 	out := cmd.OutOrStdout()
 	fmt.Fprintf(out, "The proof for account %s is valid.\nIt is one of %d accounts in cluster %s at log entry %d.\n", got.Account, got.Accounts, g.ClusterName(), got.RootHeight)
 	for _, x := range got.Pools {
-		units := func(v string) string { return unrounded(v, x.Decimals, x.Pool) }
+		units := func(v string) string { return cli.Unrounded(v, x.Decimals, x.Pool) }
 		fmt.Fprintf(out, "%s: the account is owed %s", x.Pool, units(x.Supplied.String()))
 		if !x.Suspended.IsZero() {
 			fmt.Fprintf(out, " plus %s in suspended deposits", units(x.Suspended.String()))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
@@ -133,16 +134,16 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 			"holders": names(q.Holders), "signatures_needed": e.Q(), "replayed": q.Replayed, "overridden": append([]string{}, q.Overridden...),
 		}, "")
 	}
-	p := newPrinter(cmd.OutOrStdout())
-	p.row("MEMBER", "LEDGER UP TO", "LAST LOG ENTRY", "KEY SHARES")
+	p := cli.NewPrinter(cmd.OutOrStdout())
+	p.Row("MEMBER", "LEDGER UP TO", "LAST LOG ENTRY", "KEY SHARES")
 	for _, h := range q.Seats {
 		ledgerOf := fmt.Sprint("height ", h.Height)
 		if h.Restored {
 			ledgerOf = "none, restored from a backup"
 		}
-		p.row(q.Name(h.Self), ledgerOf, fmt.Sprintf("%d of term %d", h.Index, h.Term), len(h.Shares))
+		p.Row(q.Name(h.Self), ledgerOf, fmt.Sprintf("%d of term %d", h.Index, h.Term), len(h.Shares))
 	}
-	if err := p.flush(); err != nil {
+	if err := p.Flush(); err != nil {
 		return err
 	}
 	w := cmd.OutOrStdout()

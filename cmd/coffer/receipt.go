@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -16,15 +17,15 @@ func verboseFlag(cmd *cobra.Command) {
 // showReceipt shows a payout to its owner.
 func (s *session) showReceipt(o *client.OutflowDetail) error {
 	verbose, _ := s.cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
-	return s.show(o, func(p *printer) {
-		p.row("payout", o.ID)
-		p.row("state", payoutState(&o.Outflow))
-		p.row("type", payoutKinds.of(o.Kind))
-		p.row("to", o.To)
-		p.row("amount", unrounded(o.Gross, o.Decimals, o.Symbol))
-		p.row("max fee", unrounded(o.MaxFee, o.Decimals, o.Symbol))
-		p.row("fee", unrounded(o.Fee, o.Decimals, o.Symbol))
-		p.row("amount after fee", unrounded(o.Net, o.Decimals, o.Symbol))
+	return s.show(o, func(p *cli.Printer) {
+		p.Row("payout", o.ID)
+		p.Row("state", payoutState(&o.Outflow))
+		p.Row("type", payoutKinds.of(o.Kind))
+		p.Row("to", o.To)
+		p.Row("amount", cli.Unrounded(o.Gross, o.Decimals, o.Symbol))
+		p.Row("max fee", cli.Unrounded(o.MaxFee, o.Decimals, o.Symbol))
+		p.Row("fee", cli.Unrounded(o.Fee, o.Decimals, o.Symbol))
+		p.Row("amount after fee", cli.Unrounded(o.Net, o.Decimals, o.Symbol))
 		if verbose {
 			signingRows(p, o)
 		}
@@ -32,9 +33,9 @@ func (s *session) showReceipt(o *client.OutflowDetail) error {
 		if n := len(o.Local.Sent); tx == "" && n > 0 {
 			tx = o.Local.Sent[n-1].TxID // The ledger records the ID only when the payout is settled.
 		}
-		p.row("transaction", orDash(tx))
+		p.Row("transaction", cli.OrDash(tx))
 		if o.State == "MINED" && !o.Paid {
-			p.row("confirmations", fmt.Sprintf("%d of %d", min(o.Confirmations, o.Required), o.Required))
+			p.Row("confirmations", fmt.Sprintf("%d of %d", min(o.Confirmations, o.Required), o.Required))
 		}
 	})
 }
@@ -52,15 +53,15 @@ func payoutState(o *client.Outflow) string {
 }
 
 // signingRows shows how the cluster planned and signed a payout.
-func signingRows(p *printer, o *client.OutflowDetail) {
+func signingRows(p *cli.Printer, o *client.OutflowDetail) {
 	if o.Batch != 0 {
-		p.row("batch", fmt.Sprintf("%d (anchor binding %d)", o.Batch, o.Binding))
-		p.row("anchor", o.Anchor)
+		p.Row("batch", fmt.Sprintf("%d (anchor binding %d)", o.Batch, o.Binding))
+		p.Row("anchor", o.Anchor)
 	}
 	for _, a := range o.Attempts {
-		p.row(fmt.Sprint("attempt ", a.Attempt), fmt.Sprintf("%s, assigned to %s", attemptKinds.of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
+		p.Row(fmt.Sprint("attempt ", a.Attempt), fmt.Sprintf("%s, assigned to %s", attemptKinds.of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
 	}
 	for _, x := range o.Local.Signed {
-		p.row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))
+		p.Row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -47,9 +48,9 @@ func TestActivitiesShowWhatIsFinished(t *testing.T) {
 		`active +1/1\n`:     {Kind: "borrow", State: "PAID", Status: "active", Confirmations: 22, Required: 1},
 	} {
 		var out bytes.Buffer
-		p := newPrinter(&out)
+		p := cli.NewPrinter(&out)
 		activityRow(p, x)
-		if err := p.flush(); err != nil || !regexp.MustCompile(want).Match(out.Bytes()) {
+		if err := p.Flush(); err != nil || !regexp.MustCompile(want).Match(out.Bytes()) {
 			t.Errorf("got %q, %v; want %s", &out, err, want)
 		}
 	}

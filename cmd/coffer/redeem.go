@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/spf13/cobra"
 )
 
 func newRedeemCmd() *cobra.Command {
@@ -23,7 +23,7 @@ The command downloads the last state snapshot before the theft from the guardian
 Your wallet then signs a message that names the Bitcoin address to pay. Every depositor receives
 the same fraction of their claim, regardless of when they submit it.`,
 		Example: "  coffer redeem --to bc1q… --guardian https://guardian.example.org",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}
 	s := &session{cmd: cmd}
 	f := cmd.Flags()
@@ -45,16 +45,16 @@ the same fraction of their claim, regardless of when they submit it.`,
 		}
 		signer, err := w.Signer(key)
 		if err != nil {
-			return usageError(err)
+			return cli.UsageError(err)
 		}
-		return s.redeem(cmd.Context(), w, signer, typed.Clean(account), to, nodeURL(url), yes)
+		return s.redeem(cmd.Context(), w, signer, typed.Clean(account), to, cli.NodeURL(url), yes)
 	}
 	return cmd
 }
 
 func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Signer, account, to, url string, yes bool) error {
 	if url == "" {
-		return usagef("--guardian is required: pass the URL of a guardian")
+		return cli.Usagef("--guardian is required: pass the URL of a guardian")
 	}
 	var genesis ledger.Hash
 	if err := genesis.UnmarshalText([]byte(w.Pin().Genesis)); err != nil {
@@ -70,7 +70,7 @@ func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Si
 		err = typed.ErrLinkAmount
 	}
 	if err != nil {
-		return usagef("--to: %w", err)
+		return cli.Usagef("--to: %w", err)
 	}
 	in, err := guardian.Request(books, signer, account, payee.Address)
 	if err != nil {
@@ -84,8 +84,8 @@ func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Si
 	if err != nil {
 		return fmt.Errorf("the guardian did not accept the claim: %w", err)
 	}
-	return s.show(p, func(out *printer) {
-		out.row("claim", human(fmt.Sprint(p.Sats), 8, "BTC"), "(reduced if the bonds do not cover all claims)")
-		out.row("pay to", p.To, "(in the guardians' next transaction)")
+	return s.show(p, func(out *cli.Printer) {
+		out.Row("claim", cli.Human(fmt.Sprint(p.Sats), 8, "BTC"), "(reduced if the bonds do not cover all claims)")
+		out.Row("pay to", p.To, "(in the guardians' next transaction)")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -22,7 +23,7 @@ What remains of the old log is moved to DIR/raft.lost-N. Delete it once the node
 An intact log is left unchanged unless you pass --force. The node does not vote until it has
 caught up, so use --force only while the other members can elect a leader without it.`,
 		Example: "  coffer node refetch --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			pass, err := f.read(false)
 			if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/released"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,12 +15,12 @@ import (
 func TestReleased(t *testing.T) {
 	f := released.Facts{}
 	for meaning, code := range map[string]int{
-		"done": 0, "refused or failed": exitFailed, "used wrongly": exitUsage, "wrong passphrase": exitPassphrase,
-		"posted, outcome not known": exitUnknown, "interrupted": exitSignal,
+		"done": 0, "refused or failed": cli.ExitFailed, "used wrongly": cli.ExitUsage, "wrong passphrase": cli.ExitPassphrase,
+		"posted, outcome not known": cli.ExitUnknown, "interrupted": cli.ExitSignal,
 	} {
 		f.Add("exit codes", meaning, fmt.Sprint(code))
 	}
-	source := released.Load(t, "cmd/coffer").Commands()
+	source := released.Load(t, "cmd/coffer/...").Commands()
 	if err := source.PrintedBy(f, "JSON of a failed command", "printJSONError"); err != nil {
 		t.Error(err)
 	}

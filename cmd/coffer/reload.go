@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -32,7 +33,7 @@ The node applies the whole file or none of it. It rejects a file that fails
 "coffer node start --check". It also rejects a file that changes a setting that needs a restart,
 and names that setting. In both cases the node keeps its current settings.`,
 		Example: "  coffer node reload --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := node.Reload(cmd.Context(), dir)
 			if err != nil {

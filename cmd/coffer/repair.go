@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -26,7 +27,7 @@ approvals, and no vote is needed.
 
 The machine's clock must be correct. If the command is interrupted, run it again.`,
 		Example: "  coffer node repair --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			pass, err := f.read(false)
 			if err != nil {

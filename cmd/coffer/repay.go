@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -35,7 +36,7 @@ simple loans on standard error, with the command that repays each.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
-		Args:    args(cobra.RangeArgs(1, 2)),
+		Args:    cli.Args(cobra.RangeArgs(1, 2)),
 	}, true, w.namingLoans("repay", func(ctx context.Context, s *session, a []string) error {
 		c, id, err := w.look(ctx, s)
 		if err != nil {
@@ -47,7 +48,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		}
 		part := typed.Max
 		if len(a) == 2 {
-			if part, err = unitsOrMax(a[0], asset); err != nil {
+			if part, err = cli.UnitsOrMax(a[0], asset); err != nil {
 				return err
 			}
 		}
@@ -61,7 +62,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				out.Owed, out.Send, out.Quote = p.Owed, p.FullRepay, p.Repayment
 			}
 		}
-		if isZero(out.Owed) {
+		if cli.IsZero(out.Owed) {
 			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
 		if part != typed.Max {
@@ -72,20 +73,20 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		}
 		defer s.showAfterRepayment(acc, out.Quote)
 		s.warnDeposit(asset, client.Repay)
-		return s.show(out, func(p *printer) {
-			p.row("current debt", humanUp(out.Owed, asset.Decimals, asset.Symbol))
-			switch send := exact(out.Send, asset.Decimals, asset.Symbol); {
+		return s.show(out, func(p *cli.Printer) {
+			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
+			switch send := cli.Exact(out.Send, asset.Decimals, asset.Symbol); {
 			case part != typed.Max:
-				p.row("send", send)
+				p.Row("send", send)
 			case out.Quote == nil:
-				p.row("send", send+" within an hour to clear the debt")
+				p.Row("send", send+" within an hour to clear the debt")
 			default:
 				quoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
 				if !onItsWayInFull(out.Quote) {
-					p.row("  interest", "included until the repayment is credited, at the pool's highest rate")
+					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}
 			}
-			p.row("to", out.Address.Pay())
+			p.Row("to", out.Address.Pay())
 		})
 	}))
 	w.flags(cmd)
@@ -100,11 +101,11 @@ func (s *session) partialRepayment(units string, q *client.DepositQuote, asset c
 	}
 	wanted, _ := fixed.Parse(units)
 	if least, err := fixed.Parse(q.Minimum); err == nil && wanted.Less(least) {
-		s.note("%s is too small to be credited, so the minimum is shown instead.", exact(units, asset.Decimals, asset.Symbol))
+		s.note("%s is too small to be credited, so the minimum is shown instead.", cli.Exact(units, asset.Decimals, asset.Symbol))
 		units = q.Minimum
 	}
 	if q.Fee != "0" {
-		s.note("A network fee of about %s is deducted, and the rest reduces the debt.", humanUp(q.Fee, asset.Decimals, asset.Symbol))
+		s.note("A network fee of about %s is deducted, and the rest reduces the debt.", cli.HumanUp(q.Fee, asset.Decimals, asset.Symbol))
 	}
 	return units
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
 )
 
 func newRepinCmd() *cobra.Command {
@@ -22,7 +22,7 @@ Take the fingerprint from what several operators and guardians publish, never fr
 you use. A false fingerprint would send your deposits to an attacker. The wallet never returns to
 older keys.`,
 		Example: "  coffer wallet repin FINGERPRINT\n  coffer wallet repin FINGERPRINT --pin ./pin.json",
-		Args:    args(cobra.MinimumNArgs(1)),
+		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, true, func(ctx context.Context, s *session, a []string) error {
 		c, err := s.clientToRepin(pinFile)
 		if err != nil {
@@ -31,7 +31,7 @@ older keys.`,
 		if err := c.Repin(ctx, strings.Join(strings.Fields(strings.Join(a, " ")), "")); err != nil { // It may be published in groups.
 			return err
 		}
-		return s.show(c.Pin(), func(p *printer) { pinRows(p, c.Pin()) })
+		return s.show(c.Pin(), func(p *cli.Printer) { pinRows(p, c.Pin()) })
 	})
 	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web instead of the wallet")
 	cmd.MarkFlagsMutuallyExclusive("pin", "file")
@@ -56,14 +56,14 @@ func (s *session) clientToRepin(pinFile string) (*client.Client, error) {
 	return c, nil
 }
 
-func pinRows(p *printer, pin *client.Pin) {
-	p.row("cluster", pin.Cluster)
-	p.row("genesis", pin.Genesis)
+func pinRows(p *cli.Printer, pin *client.Pin) {
+	p.Row("cluster", pin.Cluster)
+	p.Row("genesis", pin.Genesis)
 	for _, k := range pin.NewestKeys() {
-		p.row("key "+k.Key, fmt.Sprintf("%s %s", k.Scheme, k.MasterPub))
+		p.Row("key "+k.Key, fmt.Sprintf("%s %s", k.Scheme, k.MasterPub))
 	}
 	if pin.Rotated != nil {
-		p.row("key fingerprint", pin.Fingerprint())
+		p.Row("key fingerprint", pin.Fingerprint())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -20,11 +21,11 @@ deposits that were missed, or that reached an address long before the address wa
 Like any deposit, one that the scan finds is credited only when a quorum of members has attested
 it. That many operators must therefore run this command.`,
 		Example: "  coffer node rescan btc 250000 --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			height, err := strconv.ParseUint(a[1], 10, 64)
 			if err != nil {
-				return usagef("HEIGHT %q is not a block number", a[1])
+				return cli.Usagef("HEIGHT %q is not a block number", a[1])
 			}
 			if err := node.Rescan(cmd.Context(), dir, a[0], height); err != nil {
 				return err

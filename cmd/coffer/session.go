@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -40,7 +41,7 @@ func clientCmd(cmd *cobra.Command, wallet bool, do func(ctx context.Context, s *
 	}
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		if s.timeout <= 0 {
-			return usagef("--timeout %s: must be greater than 0", s.timeout)
+			return cli.Usagef("--timeout %s: must be greater than 0", s.timeout)
 		}
 		ctx, cancel := s.startTimeout()
 		defer cancel()
@@ -80,7 +81,7 @@ func (s *session) url() (string, error) {
 		if env := os.Getenv("COFFER_API"); env != "" {
 			return env, nil
 		}
-		return "", usagef("no node specified: pass --api http://host:port, set COFFER_API, or pass a testnet's --dir")
+		return "", cli.Usagef("no node specified: pass --api http://host:port, set COFFER_API, or pass a testnet's --dir")
 	}
 	name := filepath.Join(s.dir, "network.json")
 	b, err := os.ReadFile(name)
@@ -103,9 +104,9 @@ func (s *session) client(pin *client.Pin) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.New(nodeURL(url), pin)
+	c, err := client.New(cli.NodeURL(url), pin)
 	if err != nil {
-		return nil, usageError(err)
+		return nil, cli.UsageError(err)
 	}
 	return c, nil
 }
@@ -123,7 +124,7 @@ func (s *session) walletFile() (string, error) {
 	}
 	home, err := os.UserConfigDir()
 	if err != nil {
-		return "", usagef("cannot determine the default wallet file: pass --file (%w)", err)
+		return "", cli.Usagef("cannot determine the default wallet file: pass --file (%w)", err)
 	}
 	return filepath.Join(home, "coffer", "wallet.json"), nil
 }
@@ -153,13 +154,13 @@ func (s *session) wallet() (*client.Wallet, *client.Client, error) {
 }
 
 // show prints v with --json, and otherwise the rows that text adds.
-func (s *session) show(v any, text func(p *printer)) error {
+func (s *session) show(v any, text func(p *cli.Printer)) error {
 	if s.json {
 		return json.NewEncoder(s.cmd.OutOrStdout()).Encode(v)
 	}
-	p := newPrinter(s.cmd.OutOrStdout())
+	p := cli.NewPrinter(s.cmd.OutOrStdout())
 	text(p)
-	return p.flush()
+	return p.Flush()
 }
 
 // note prints a line on standard output, except with --json.
@@ -167,13 +168,4 @@ func (s *session) note(format string, args ...any) {
 	if !s.json {
 		fmt.Fprintf(s.cmd.OutOrStdout(), format+"\n", args...)
 	}
-}
-
-// later gives a timeout or an interruption the exit code for an unknown outcome. It returns other errors
-// unchanged.
-func later(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return withExitCode(exitUnknown, err)
-	}
-	return err
 }

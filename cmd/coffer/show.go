@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -18,50 +19,50 @@ func newMarketsCmd() *cobra.Command {
 		SuggestFor: []string{"market", "pools", "pool", "rates", "prices"},
 		Use:        "markets", Short: "Show each pool's price, utilization, APYs, limits and payout fee",
 		Example: "  coffer markets\n  coffer markets --api http://127.0.0.1:7002 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
 		pools, err := c.Pools(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(pools, func(p *printer) {
-			p.row("POOL", "PRICE", "SUPPLIED", "BORROWED", "UTILIZATION")
+		return s.show(pools, func(p *cli.Printer) {
+			p.Row("POOL", "PRICE", "SUPPLIED", "BORROWED", "UTILIZATION")
 			for _, x := range pools.Pools {
 				price := "none yet"
 				if x.Price != nil {
-					price = coinPrice(x.Price.Low)
+					price = cli.CoinPrice(x.Price.Low)
 					if x.Price.Stale {
 						price += " (stale)"
 					}
 				}
-				p.row(x.ID, price, humanSupplied(x.Supplied, x.Decimals, x.Symbol), humanUp(x.Borrowed, x.Decimals, x.Symbol), percent(x.Utilisation))
+				p.Row(x.ID, price, cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol), cli.HumanUp(x.Borrowed, x.Decimals, x.Symbol), cli.Percent(x.Utilisation))
 			}
-			p.row("")
-			p.row("POOL", "SUPPLY APY", "BORROW APY", "MAX LTV", "LIQ. THRESHOLD", "PAYOUT FEE")
+			p.Row("")
+			p.Row("POOL", "SUPPLY APY", "BORROW APY", "MAX LTV", "LIQ. THRESHOLD", "PAYOUT FEE")
 			for _, x := range pools.Pools {
 				fee := "unknown"
 				if x.PayoutFee.Unknown == "" {
-					fee = humanUp(x.PayoutFee.Fee, x.Decimals, x.Symbol)
+					fee = cli.HumanUp(x.PayoutFee.Fee, x.Decimals, x.Symbol)
 				}
-				p.row(x.ID, percent(x.SupplyAPY), percent(x.BorrowAPY), bps(x.LTV), bps(x.LT), fee)
+				p.Row(x.ID, cli.Percent(x.SupplyAPY), cli.Percent(x.BorrowAPY), cli.Bps(x.LTV), cli.Bps(x.LT), fee)
 			}
 			capTable(p, pools.Pools)
-			p.gap()
+			p.Gap()
 			for _, x := range pools.Pools {
-				if !isZero(x.Deficit) {
-					p.row(x.ID, deficitOf(x)+", which lenders bear unless covered")
+				if !cli.IsZero(x.Deficit) {
+					p.Row(x.ID, deficitOf(x)+", which lenders bear unless covered")
 				}
 				if x.CoverBps > 0 {
-					p.row(x.ID, "first-loss cover: "+bps(x.CoverBps)+" of deposits")
+					p.Row(x.ID, "first-loss cover: "+cli.Bps(x.CoverBps)+" of deposits")
 				}
 				if x.PayoutFee.Unknown != "" {
-					p.row(x.ID, "no fee quote: "+reason(x.PayoutFee.Unknown))
+					p.Row(x.ID, "no fee quote: "+reason(x.PayoutFee.Unknown))
 				}
 				for _, b := range x.Blocks {
-					p.row(x.ID, operations.of(b.Operation)+" is unavailable: "+reason(b.Code))
+					p.Row(x.ID, operations.of(b.Operation)+" is unavailable: "+reason(b.Code))
 				}
 				if x.Queued > 0 {
-					p.row(x.ID, fmt.Sprintf("%s queued, %s in total", counting(x.Queued, "payout"), human(x.QueuedAmount, x.Decimals, x.Symbol)))
+					p.Row(x.ID, fmt.Sprintf("%s queued, %s in total", cli.Counting(x.Queued, "payout"), cli.Human(x.QueuedAmount, x.Decimals, x.Symbol)))
 				}
 			}
 		})
@@ -69,15 +70,15 @@ func newMarketsCmd() *cobra.Command {
 }
 
 // capTable lists the pools that limit deposits or loans, with the room that each limit leaves.
-func capTable(p *printer, pools []client.Pool) {
+func capTable(p *cli.Printer, pools []client.Pool) {
 	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return maxDeposit(x) == "" && x.BorrowRoom == nil })
 	if len(pools) == 0 {
 		return
 	}
-	p.gap()
-	p.row("POOL", "SUPPLY CAP", "ROOM TO SUPPLY", "BORROW CAP", "ROOM TO BORROW")
+	p.Gap()
+	p.Row("POOL", "SUPPLY CAP", "ROOM TO SUPPLY", "BORROW CAP", "ROOM TO BORROW")
 	for _, x := range pools {
-		amount := func(units string) string { return human(units, x.Decimals, x.Symbol) }
+		amount := func(units string) string { return cli.Human(units, x.Decimals, x.Symbol) }
 		supplyCap, borrowCap, borrowRoom := "none", "none", "–"
 		if x.SupplyRoom != nil {
 			supplyCap = amount(x.SupplyCap)
@@ -85,7 +86,7 @@ func capTable(p *printer, pools []client.Pool) {
 		if x.BorrowRoom != nil {
 			borrowCap, borrowRoom = amount(x.BorrowCap), amount(*x.BorrowRoom)
 		}
-		p.row(x.ID, supplyCap, amount(maxDeposit(x)), borrowCap, borrowRoom)
+		p.Row(x.ID, supplyCap, amount(maxDeposit(x)), borrowCap, borrowRoom)
 	}
 }
 
@@ -94,11 +95,11 @@ func newOutflowCmd() *cobra.Command {
 	cmd := clientCmd(&cobra.Command{
 		Use: "outflow ID", Short: "Show a payout's state, fee and transaction",
 		Example: "  coffer outflow 17\n  coffer outflow 17 --why",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(ctx context.Context, s *session, a []string) error {
-		id, err := payoutNumber(a[0])
+		id, err := cli.PayoutNumber(a[0])
 		if err != nil {
-			return usagef("%q is not a payout number", a[0])
+			return cli.Usagef("%q is not a payout number", a[0])
 		}
 		c, err := s.client(nil)
 		if err != nil {
@@ -124,26 +125,26 @@ func (s *session) outflowWhy(ctx context.Context, c *client.Client, id uint64) e
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *printer) {
-		p.row("payout", id)
+	return s.show(w, func(p *cli.Printer) {
+		p.Row("payout", id)
 		whyRows(p, w)
 	})
 }
 
-func whyRows(p *printer, w *client.Why) {
-	p.row("state", payoutStates.of(w.State))
+func whyRows(p *cli.Printer, w *client.Why) {
+	p.Row("state", payoutStates.of(w.State))
 	waitingRows(p, w.WaitingFor)
 	if len(w.PassedOver) > 0 {
-		p.row("asked to sign last", strings.Join(w.PassedOver, ", ")+", because of a proven signing fault (see coffer status)")
+		p.Row("asked to sign last", strings.Join(w.PassedOver, ", ")+", because of a proven signing fault (see coffer status)")
 	}
 	if w.Next != nil {
-		p.row("next", fmt.Sprintf("%s at %s", w.Next.What, w.Next.At.Format(time.RFC3339)))
+		p.Row("next", fmt.Sprintf("%s at %s", w.Next.What, w.Next.At.Format(time.RFC3339)))
 	}
 }
 
-func waitingRows(p *printer, list []client.Waiting) {
+func waitingRows(p *cli.Printer, list []client.Waiting) {
 	if len(list) == 0 {
-		p.row("waiting for", "nothing")
+		p.Row("waiting for", "nothing")
 	}
 	for _, x := range list {
 		what := waits.of(x.What)
@@ -156,7 +157,7 @@ func waitingRows(p *printer, list []client.Waiting) {
 		if x.Need != "" {
 			what += "; needs " + x.Need
 		}
-		p.row("waiting for", what)
+		p.Row("waiting for", what)
 	}
 }
 
@@ -168,10 +169,10 @@ func newRequestCmd() *cobra.Command {
 		Use: "request ID", Short: "Show the result of a signed request",
 		Long:    "ID is the SHA-256 hash of the signed message. Commands that submit a request print it.",
 		Example: "  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f\n  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --wait 20s\n  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --why",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
 		if why && wait > 0 {
-			return usagef("--why and --wait cannot be used together")
+			return cli.Usagef("--why and --wait cannot be used together")
 		}
 		if why {
 			return s.requestWhy(ctx, c, a[0], account)
@@ -190,15 +191,15 @@ func newRequestCmd() *cobra.Command {
 
 // showRequest shows the result of a request.
 func (s *session) showRequest(r *client.Request) error {
-	return s.show(r, func(p *printer) {
-		p.row("request", r.ID)
+	return s.show(r, func(p *cli.Printer) {
+		p.Row("request", r.ID)
 		if r.Phase != "applied" {
-			p.row("state", "pending")
+			p.Row("state", "pending")
 			return
 		}
 		resultRows(p, r.Code, r.LogIndex)
 		if r.Outflow != 0 {
-			p.row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, statuses.of(r.Status), r.Outflow))
+			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, statuses.of(r.Status), r.Outflow))
 		}
 	})
 }
@@ -207,55 +208,55 @@ func newStatusCmd() *cobra.Command {
 	return askCmd(&cobra.Command{
 		Use: "status", Short: "Show the state of a node and its cluster",
 		Example: "  coffer status\n  coffer status --api http://127.0.0.1:7003 --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
 		st, err := c.Status(ctx)
 		if err != nil {
 			return err
 		}
 		assets, _ := c.Assets(ctx) // without them amounts are in base units
-		return s.show(st, func(p *printer) {
+		return s.show(st, func(p *cli.Printer) {
 			statusRows(p, st, assets)
 			for _, x := range poolsOrNone(ctx, c) {
-				if !isZero(x.Deficit) {
-					p.row("deficit "+x.ID, humanUp(x.Deficit, x.Decimals, x.Symbol))
+				if !cli.IsZero(x.Deficit) {
+					p.Row("deficit "+x.ID, cli.HumanUp(x.Deficit, x.Decimals, x.Symbol))
 				}
 			}
 			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
-				p.row("theft cover", theftCoverText(bonds))
+				p.Row("theft cover", theftCoverText(bonds))
 			}
 		})
 	})
 }
 
-func statusRows(p *printer, st *client.Status, assets map[string]client.Asset) {
+func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asset) {
 	amount := func(asset, units string) string {
 		a, ok := assets[asset]
 		if !ok {
 			return units
 		}
-		return unrounded(units, a.Decimals, a.Symbol)
+		return cli.Unrounded(units, a.Decimals, a.Symbol)
 	}
 	now := st.Now
 	if now.IsZero() { // a node of the first release
 		now = st.LedgerTime
 	}
-	p.row("node", fmt.Sprintf("%s (%s), version %s", st.Name, st.Role, orDash(st.Version)))
+	p.Row("node", fmt.Sprintf("%s (%s), version %s", st.Name, st.Role, cli.OrDash(st.Version)))
 	rulesRows(p, &st.Rules)
-	p.row("leader", orDash(st.Leader))
-	p.row("applied", fmt.Sprintf("log entry %d, %d behind", st.Applied, st.Lag))
-	p.row("cluster", st.Cluster)
-	p.row("checkpoint", orDash(cmp.Or(st.Pin, st.Checkpoint)))
-	p.row("committee", fmt.Sprintf("epoch %d: %d of %d must sign, %d may be offline, %d may be Byzantine", st.Epoch, st.M, st.N, st.N-st.M, st.F))
+	p.Row("leader", cli.OrDash(st.Leader))
+	p.Row("applied", fmt.Sprintf("log entry %d, %d behind", st.Applied, st.Lag))
+	p.Row("cluster", st.Cluster)
+	p.Row("checkpoint", cli.OrDash(cmp.Or(st.Pin, st.Checkpoint)))
+	p.Row("committee", fmt.Sprintf("epoch %d: %d of %d must sign, %d may be offline, %d may be Byzantine", st.Epoch, st.M, st.N, st.N-st.M, st.F))
 	switch {
 	case st.MaySpare > 0:
-		p.row("spare signers", fmt.Sprint(st.MaySpare))
+		p.Row("spare signers", fmt.Sprint(st.MaySpare))
 	case st.MaySpare == 0:
-		p.row("spare signers", "none: payouts will stall if another member goes offline")
+		p.Row("spare signers", "none: payouts will stall if another member goes offline")
 	default:
-		p.row("payouts stalled", "signing needs "+counting(-st.MaySpare, "more online member"))
+		p.Row("payouts stalled", "signing needs "+cli.Counting(-st.MaySpare, "more online member"))
 	}
-	p.row("ledger time", ledgerTime(st, now))
+	p.Row("ledger time", ledgerTime(st, now))
 	for _, m := range st.Members {
 		state := "active"
 		if !m.Present {
@@ -269,52 +270,52 @@ func statusRows(p *printer, st *client.Status, assets map[string]client.Asset) {
 				state += ", in quarantine until " + x.Until.Format(time.RFC3339)
 			}
 		}
-		p.row("member "+m.Name, state+", last seen "+ago(m.LastHeard, now))
+		p.Row("member "+m.Name, state+", last seen "+cli.Ago(m.LastHeard, now))
 		if b := m.Blamed; b != nil {
 			text := fmt.Sprintf("%s of the signing protocol, most recently %s (check %s, round %d, batch %d, evidence %.8s)",
-				counting(b.Proofs, "proven violation"), ago(&b.At, now), b.Check, b.Round, b.Batch, b.Evidence)
+				cli.Counting(b.Proofs, "proven violation"), cli.Ago(&b.At, now), b.Check, b.Round, b.Batch, b.Evidence)
 			if b.LastUntil != nil {
 				text += "; asked to sign last until " + b.LastUntil.Format(time.RFC3339)
 			}
-			p.row("", text)
+			p.Row("", text)
 		}
 	}
 	committeeRows(p, st)
 	for _, c := range st.Chains {
-		text := fmt.Sprintf("height %d, reached %s", c.Height, ago(c.Reached, now))
+		text := fmt.Sprintf("height %d, reached %s", c.Height, cli.Ago(c.Reached, now))
 		if l := c.Local; l != nil {
 			if l.Read.IsZero() {
 				text += "; not read by this node yet"
 			} else {
-				text += fmt.Sprintf("; this node read block %d %s", l.Height, ago(&l.Read, now))
+				text += fmt.Sprintf("; this node read block %d %s", l.Height, cli.Ago(&l.Read, now))
 			}
 			if l.Failing != "" {
 				text += ": " + l.Failing
 			}
 		}
-		p.row("chain "+c.Name, text)
+		p.Row("chain "+c.Name, text)
 	}
 	for _, id := range slices.Sorted(maps.Keys(st.Prices)) {
 		if x := st.Prices[id]; x != nil {
-			text := fmt.Sprintf("%s, %ds old", coinPrice(x.Low), x.Age)
+			text := fmt.Sprintf("%s, %ds old", cli.CoinPrice(x.Low), x.Age)
 			if x.Stale {
 				text += ", stale"
 			}
 			if x.Suspect {
 				text += ", jumped and not confirmed yet"
 			}
-			p.row("price "+id, text)
+			p.Row("price "+id, text)
 		}
 	}
 	for _, state := range slices.Sorted(maps.Keys(st.Open)) {
 		text := fmt.Sprint(st.Open[state])
 		if t, ok := st.OpenSince[state]; ok {
-			text += ", the oldest created " + ago(&t, now)
+			text += ", the oldest created " + cli.Ago(&t, now)
 		}
-		p.row("payouts "+payoutStates.of(state), text)
+		p.Row("payouts "+payoutStates.of(state), text)
 	}
 	for _, x := range st.Caps {
-		p.row("outflow cap "+x.Asset, fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window))
+		p.Row("outflow cap "+x.Asset, fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window))
 	}
 	for _, x := range st.Custody {
 		text := "no balance attested yet"
@@ -332,42 +333,42 @@ func statusRows(p *printer, st *client.Status, assets map[string]client.Asset) {
 			text += ": " + amount(x.Asset, x.Missing) + " MISSING"
 		}
 		if x.Good != nil {
-			text += ", last fully backed " + ago(x.Good, now)
+			text += ", last fully backed " + cli.Ago(x.Good, now)
 		}
-		p.row("custody "+x.Asset, text)
+		p.Row("custody "+x.Asset, text)
 		if x.Halted != "" {
-			p.row("halted "+x.Asset, x.Halted)
+			p.Row("halted "+x.Asset, x.Halted)
 		}
 	}
-	p.row("this node", fmt.Sprintf("%s running, %s, key shares: %s", counting(st.Local.Sessions, "signing session"),
-		counting(st.Local.PreParams, "pre-parameter set"), orDash(strings.Join(st.Local.Keys, ", "))))
+	p.Row("this node", fmt.Sprintf("%s running, %s, key shares: %s", cli.Counting(st.Local.Sessions, "signing session"),
+		cli.Counting(st.Local.PreParams, "pre-parameter set"), cli.OrDash(strings.Join(st.Local.Keys, ", "))))
 	if st.Local.DiskDays != nil {
-		p.row("disk", fmt.Sprintf("enough space for %s at last week's growth rate", counting(*st.Local.DiskDays, "day")))
+		p.Row("disk", fmt.Sprintf("enough space for %s at last week's growth rate", cli.Counting(*st.Local.DiskDays, "day")))
 	}
 	for _, n := range st.Needs {
-		p.row("still needed", n.What)
+		p.Row("still needed", n.What)
 	}
 	for _, what := range st.Local.Care {
-		p.row("needs attention", what)
+		p.Row("needs attention", what)
 	}
 	if st.DrillDue != nil {
-		p.row("last drill", lastDrill(st))
+		p.Row("last drill", lastDrill(st))
 	}
 	if st.BorrowOff {
-		p.row("borrowing", "disabled")
+		p.Row("borrowing", "disabled")
 	}
 	for _, why := range st.NotReady {
-		p.row("not ready", why)
+		p.Row("not ready", why)
 	}
 	if st.Paused != nil {
-		p.row("payouts paused", fmt.Sprintf("by %s until %s", st.Paused.By, st.Paused.Until.Format(time.RFC3339)))
+		p.Row("payouts paused", fmt.Sprintf("by %s until %s", st.Paused.By, st.Paused.Until.Format(time.RFC3339)))
 	}
 	if st.CatchingUp {
-		p.row("catching up", "requests are delayed until the ledger's clock is current")
+		p.Row("catching up", "requests are delayed until the ledger's clock is current")
 	}
 	for _, halt := range []string{st.Halted, st.Local.Halted} {
 		if halt != "" {
-			p.row("halted", halt)
+			p.Row("halted", halt)
 		}
 	}
 }
@@ -388,15 +389,15 @@ var (
 )
 
 // committeeRows says how the committee is changing, and on whom that waits.
-func committeeRows(p *printer, st *client.Status) {
+func committeeRows(p *cli.Printer, st *client.Status) {
 	for _, x := range st.Seats {
 		switch x.State {
 		case "candidate":
-			p.row("candidate "+x.Name, "the vote is open until "+x.Until.Format(time.RFC3339))
+			p.Row("candidate "+x.Name, "the vote is open until "+x.Until.Format(time.RFC3339))
 		case "admitted", "resharing":
-			p.row(x.State+" "+x.Name, "has no active key share yet")
+			p.Row(x.State+" "+x.Name, "has no active key share yet")
 		case "retired":
-			p.row("retired "+x.Name, fmt.Sprintf("last served in epoch %d", x.Epoch))
+			p.Row("retired "+x.Name, fmt.Sprintf("last served in epoch %d", x.Epoch))
 		}
 	}
 	for _, c := range st.Changes {
@@ -407,13 +408,13 @@ func committeeRows(p *printer, st *client.Status) {
 		if c.Out != "" {
 			text += c.Out + " leaves; "
 		}
-		p.row("pending change", c.Kind+": "+text+"afterwards "+c.After)
+		p.Row("pending change", c.Kind+": "+text+"afterwards "+c.After)
 		why := c.Why
 		if len(c.For) > 0 {
 			why += ": " + strings.Join(c.For, ", ")
 		}
 		if why != "" {
-			p.row("  delayed", why)
+			p.Row("  delayed", why)
 		}
 	}
 	if n := st.Next; n != nil {
@@ -421,8 +422,8 @@ func committeeRows(p *printer, st *client.Status) {
 		if n.Deadline != nil {
 			text += "; deadline " + n.Deadline.Format(time.RFC3339)
 		}
-		p.row(fmt.Sprintf("epoch %d", n.Number), text)
-		p.row("  progress", n.Why)
+		p.Row(fmt.Sprintf("epoch %d", n.Number), text)
+		p.Row("  progress", n.Why)
 		for _, k := range n.Keys {
 			text := fmt.Sprintf("%s, attempt %d", k.Stage, k.Try)
 			if k.Tries != 0 {
@@ -437,19 +438,19 @@ func committeeRows(p *printer, st *client.Status) {
 			if len(k.Blamed) > 0 {
 				text += "; blamed: " + strings.Join(k.Blamed, ", ")
 			}
-			p.row("  key "+k.Key, text)
+			p.Row("  key "+k.Key, text)
 		}
 	}
 	if r := st.Rotation; r != nil {
-		p.row("key rotation", rotationProgress(*r))
-		p.row("key fingerprint", r.Fingerprint)
+		p.Row("key rotation", rotationProgress(*r))
+		p.Row("key fingerprint", r.Fingerprint)
 	}
 	if d := st.Dropped; d != nil {
 		text := fmt.Sprintf("%s, abandoned %s (%s)", epochKinds.of(d.Kind), epochEndings.of(d.How), d.Time.Format(time.RFC3339))
 		if len(d.Missing) > 0 {
 			text += "; not ready: " + strings.Join(d.Missing, ", ")
 		}
-		p.row(fmt.Sprintf("epoch %d not activated", d.Number), text)
+		p.Row(fmt.Sprintf("epoch %d not activated", d.Number), text)
 	}
 }
 
@@ -468,7 +469,7 @@ func rotationProgress(r client.Rotation) string {
 func lastDrill(st *client.Status) string {
 	text := "none with the current key shares"
 	if st.Drilled != nil {
-		text = ago(st.Drilled, st.LedgerTime)
+		text = cli.Ago(st.Drilled, st.LedgerTime)
 	}
 	if st.DrillDue.Before(st.LedgerTime) {
 		text += ", OVERDUE since " + st.DrillDue.Format(time.DateOnly)

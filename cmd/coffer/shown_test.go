@@ -1,22 +1,12 @@
 package main
 
 import (
-	"errors"
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 )
-
-// A failed demo's result stays the last line: its error is no second document.
-func TestShownErrorKeepsItsCause(t *testing.T) {
-	cause := errors.New("the chain says no")
-	err := error(alreadyShown(cause))
-	var shown *shownError
-	if !errors.As(err, &shown) || !errors.Is(err, cause) || err.Error() != cause.Error() {
-		t.Errorf("%v hides its cause or itself", err)
-	}
-}
 
 // A drill that is due is told in capitals, whether one was held or none.
 func TestLastDrill(t *testing.T) {
@@ -25,8 +15,8 @@ func TestLastDrill(t *testing.T) {
 	for want, st := range map[string]*client.Status{
 		"none with the current key shares":                           {DrillDue: day(1)},
 		"none with the current key shares, OVERDUE since 2026-05-31": {DrillDue: day(-1)},
-		ago(day(-2), now): {Drilled: day(-2), DrillDue: day(28)},
-		ago(day(-31), now) + ", OVERDUE since 2026-05-31": {Drilled: day(-31), DrillDue: day(-1)},
+		cli.Ago(day(-2), now):                                        {Drilled: day(-2), DrillDue: day(28)},
+		cli.Ago(day(-31), now) + ", OVERDUE since 2026-05-31":        {Drilled: day(-31), DrillDue: day(-1)},
 	} {
 		st.LedgerTime = now
 		if got := lastDrill(st); got != want {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -23,9 +24,9 @@ func TestStatusAges(t *testing.T) {
 		},
 	}
 	var out bytes.Buffer
-	p := newPrinter(&out)
+	p := cli.NewPrinter(&out)
 	statusRows(p, st, nil)
-	if err := p.flush(); err != nil {
+	if err := p.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/pricefile"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/stress"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -58,7 +59,7 @@ code is 0 even if there is bad debt.`,
 		Example: `  coffer stress
   coffer stress --genesis genesis.toml --scenario bank-run --html report.html
   coffer stress --prices btc=btc.csv --prices eth=eth.csv --gas gwei.csv --capital 20%`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := flags.parse(&cfg); err != nil {
 				return err
@@ -98,13 +99,13 @@ code is 0 even if there is bad debt.`,
 // parse checks the flags that name no file.
 func (f *stressFlags) parse(cfg *stress.Config) error {
 	if cfg.Loans < 1 || cfg.Loans > stress.MaxLoans {
-		return usagef("--loans must be between 1 and %d", stress.MaxLoans)
+		return cli.Usagef("--loans must be between 1 and %d", stress.MaxLoans)
 	}
 	if cfg.Duration != 0 && (cfg.Duration < time.Minute || cfg.Duration > stress.MaxDuration) {
-		return usagef("--duration must be between 1m and %.0fh", stress.MaxDuration.Hours())
+		return cli.Usagef("--duration must be between 1m and %.0fh", stress.MaxDuration.Hours())
 	}
 	if _, err := stress.FindScenario(cfg.Scenario); cfg.Scenario != "" && err != nil {
-		return usagef("--scenario: %w", err)
+		return cli.Usagef("--scenario: %w", err)
 	}
 	number, isPercentage := strings.CutSuffix(typed.Clean(f.capital), "%")
 	units, err := typed.Amount(number, 2, "%")
@@ -113,19 +114,19 @@ func (f *stressFlags) parse(cfg *stress.Config) error {
 	}
 	// Without its sign, 0.05 could mean 5% or 0.05%.
 	if err != nil || cfg.CapitalBps > maxCapitalBps || !isPercentage && cfg.CapitalBps > 0 && cfg.CapitalBps <= 100 {
-		return usagef("--capital %s: expected a percentage of the debt from 0%% to %d%%, such as 5%%", typed.Shown(f.capital), maxCapitalBps/100)
+		return cli.Usagef("--capital %s: expected a percentage of the debt from 0%% to %d%%, such as 5%%", typed.Shown(f.capital), maxCapitalBps/100)
 	}
 	if f.debt != "" {
 		if units, err = typed.Amount(f.debt, 8, "coins"); err != nil {
-			return usagef("--debt: %w", err)
+			return cli.Usagef("--debt: %w", err)
 		}
 		if cfg.Debt, err = strconv.ParseFloat(units+"e-8", 64); err != nil || cfg.Debt == 0 {
-			return usagef("--debt %s: expected an amount above zero", typed.Shown(f.debt))
+			return cli.Usagef("--debt %s: expected an amount above zero", typed.Shown(f.debt))
 		}
 	}
 	if f.from != "" {
 		if cfg.From, err = pricefile.ParseTime(f.from); err != nil {
-			return usagef("--from: %w", err)
+			return cli.Usagef("--from: %w", err)
 		}
 	}
 	return nil
@@ -140,10 +141,10 @@ func (f *stressFlags) readFiles(cmd *cobra.Command, cfg *stress.Config) (err err
 	for _, value := range f.prices {
 		asset, path, _ := strings.Cut(value, "=")
 		if asset == "" || path == "" {
-			return usagef("--prices %s: expected an asset and a file, such as btc=prices.csv", typed.Shown(value))
+			return cli.Usagef("--prices %s: expected an asset and a file, such as btc=prices.csv", typed.Shown(value))
 		}
 		if path, err = home.Expand(path, func(hint string) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", hint) }); err != nil {
-			return usagef("--prices: %w", err)
+			return cli.Usagef("--prices: %w", err)
 		}
 		series, err := pricefile.Read(path)
 		if err != nil {
@@ -168,11 +169,11 @@ func checkPagePath(path string, inputs []string) error {
 	}
 	page, err := os.Stat(path)
 	if err == nil && page.IsDir() {
-		return usagef("--html %s is a directory: name a file, such as report.html", path)
+		return cli.Usagef("--html %s is a directory: name a file, such as report.html", path)
 	}
 	for _, input := range inputs {
 		if info, inputErr := os.Stat(input); err == nil && inputErr == nil && os.SameFile(page, info) {
-			return usagef("--html %s would overwrite an input of the run: name another file", path)
+			return cli.Usagef("--html %s would overwrite an input of the run: name another file", path)
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 )
 
 func runStress(flags ...string) (stdout, stderr string, err error) {
@@ -99,7 +101,7 @@ func TestStressUsageErrors(t *testing.T) {
 		"is not a time":            {"--from", "yesterday"},
 		"would overwrite an input": {"--prices", "btc=" + prices, "--html", prices},
 	} {
-		if _, _, err := runStress(flags...); err == nil || !strings.Contains(err.Error(), want) || exitCode(t.Context(), err) != exitUsage {
+		if _, _, err := runStress(flags...); err == nil || !strings.Contains(err.Error(), want) || cli.ExitCode(t.Context(), err) != cli.ExitUsage {
 			t.Errorf("%v: got %v, want a usage error with %s", flags, err, want)
 		}
 	}

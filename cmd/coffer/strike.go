@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -28,7 +29,7 @@ until the members lift the halt with "coffer vote unhalt".
 
 Keep these lines in node.toml, because a node that replays the log needs them again.`,
 		Example: "  coffer node skip-entry --dir ./n1 4711:9f2c…",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			pass, err := f.read(false)
 			if err != nil {

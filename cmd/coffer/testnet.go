@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -47,7 +48,7 @@ moves all funds to new keys while a loan is running.`,
   coffer testnet --settings model
   coffer testnet --demo --json
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
-		Args: args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			out := cmd.OutOrStdout()
 			say := io.Writer(out)
@@ -115,7 +116,7 @@ moves all funds to new keys while a loan is running.`,
 				}
 			}
 			if printed == nil && err != nil {
-				return alreadyShown(fmt.Errorf("demo: %w", err))
+				return cli.AlreadyShown(fmt.Errorf("demo: %w", err))
 			}
 			return printed
 		},
@@ -201,7 +202,7 @@ func newFaucetCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins to an address",
 		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net",
-		Args:    args(cobra.ExactArgs(3)),
+		Args:    cli.Args(cobra.ExactArgs(3)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			r, err := faucetRequest(a[0], a[1], a[2])
 			if err != nil {
@@ -244,11 +245,11 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	case "ICP":
 		chains, decimals = []string{icp}, 8
 	default:
-		return r, usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC and ICP if their chains are running", typed.Shown(asset))
+		return r, cli.Usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC and ICP if their chains are running", typed.Shown(asset))
 	}
 	a, err := typed.Address(to, chains...)
 	if err != nil {
-		return r, usageError(err)
+		return r, cli.UsageError(err)
 	}
 	r.Address = a.Address
 	r.Amount, err = plainAmount(amount, decimals, r.Asset)
@@ -259,7 +260,7 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 func plainAmount(text string, decimals uint8, symbol string, also ...string) (string, error) {
 	units, err := typed.Amount(text, decimals, symbol, also...)
 	if err != nil {
-		return "", usageError(err)
+		return "", cli.UsageError(err)
 	}
 	number, _, _ := strings.Cut(address.Amount{Units: units, Decimals: decimals}.String(), " ")
 	return strings.TrimSuffix(strings.TrimRight(number, "0"), "."), nil
@@ -270,7 +271,7 @@ func newPriceCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "price ASSET USD", Short: "Set an asset's price in the test price feed",
 		Example: "  coffer testnet price BTC 30000 --dir ./net",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctl, err := testnet.DialControl(c.dir)
 			if err != nil {
@@ -297,7 +298,7 @@ func newStopCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "stop NODE", Short: "Stop one node while the others keep running",
 		Example: "  coffer testnet stop node-4 --dir ./net\n  coffer testnet stop node-4 --kill --dir ./net",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctl, err := testnet.DialControl(c.dir)
 			if err != nil {
@@ -319,7 +320,7 @@ func newStartCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "start NODE", Short: "Start a stopped node",
 		Example: "  coffer testnet start node-4 --dir ./net",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			ctl, err := testnet.DialControl(c.dir)
 			if err != nil {
@@ -340,13 +341,13 @@ func newMineCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "mine [BLOCKS]", Short: "Mine Bitcoin blocks now",
 		Example: "  coffer testnet mine 6 --dir ./net",
-		Args:    args(cobra.MaximumNArgs(1)),
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			blocks := 1
 			if len(a) == 1 {
 				var err error
 				if blocks, err = strconv.Atoi(a[0]); err != nil {
-					return usagef("%q is not a number of blocks", a[0])
+					return cli.Usagef("%q is not a number of blocks", a[0])
 				}
 			}
 			ctl, err := testnet.DialControl(c.dir)

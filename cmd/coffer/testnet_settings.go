@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/testnet"
@@ -35,7 +36,7 @@ func (s *settingsFlag) model(dir string, demo demoFlag) (*ledger.Genesis, error)
 	case err != nil:
 		return nil, err
 	case stored != "" && asked != "" && asked != stored:
-		return nil, usagef("the testnet in %s was created with the %s settings, and cannot change to --settings %s: omit the flag to resume it, or pass a new --dir", dir, stored, asked)
+		return nil, cli.Usagef("the testnet in %s was created with the %s settings, and cannot change to --settings %s: omit the flag to resume it, or pass a new --dir", dir, stored, asked)
 	case stored != "" || asked == testnet.SettingsRelaxed || asked == "" && demo != demoLending:
 		return nil, nil
 	}

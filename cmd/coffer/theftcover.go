@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -19,7 +20,7 @@ var weakCoverLimit = fmt.Sprintf("not insured, because the cover limit is effect
 
 // theftCoverText says whether a running cluster's deposits are insured against theft.
 func theftCoverText(b *client.Bonds) string {
-	cover := bps(b.TheftCoverBps)
+	cover := cli.Bps(b.TheftCoverBps)
 	text := "not insured, because the cluster does not limit supply to what the bonds cover (now " + cover + ")"
 	switch {
 	case b.Insured:
@@ -30,7 +31,7 @@ func theftCoverText(b *client.Bonds) string {
 		text = weakCoverLimit
 	}
 	if b.CoverRoom != nil {
-		text += "; room for " + usd(*b.CoverRoom) + " of new supply"
+		text += "; room for " + cli.USD(*b.CoverRoom) + " of new supply"
 	}
 	return text
 }
@@ -42,11 +43,11 @@ func genesisCoverText(g ledger.Genesis) string {
 	case len(p.Guardians) == 0:
 		return "not insured, because there are no guardians"
 	case p.TheftCoverBps < ledger.FullCoverBps:
-		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", bps(p.TheftCoverBps))
+		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", cli.Bps(p.TheftCoverBps))
 	case g.Version < ledger.CoverLimit.Since():
 		return weakCoverLimit
 	}
-	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", bps(p.TheftCoverBps))
+	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", cli.Bps(p.TheftCoverBps))
 }
 
 // guardianKeys reads the public keys of guardians as people paste them, and sorts them.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -26,13 +27,13 @@ func newTreasuryCmd() *cobra.Command {
 It also lists the float offers. These sell the tokens that users paid for gas, and their proceeds
 refill the floats. "coffer liquidator" fills them.`,
 		Example: "  coffer treasury\n  coffer treasury --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
 		all, err := readTreasuries(ctx, c)
 		if err != nil {
 			return err
 		}
-		return s.show(all, func(p *printer) {
+		return s.show(all, func(p *cli.Printer) {
 			treasuryRows(p, all.Pools)
 			floatOfferRows(p, all)
 		})
@@ -48,21 +49,21 @@ func readTreasuries(ctx context.Context, c *client.Client) (*client.Treasuries, 
 	return all, err
 }
 
-func treasuryRows(p *printer, pools []client.Treasury) {
+func treasuryRows(p *cli.Printer, pools []client.Treasury) {
 	table := func(header []any, amounts func(client.Treasury) []string) {
-		p.row(header...)
+		p.Row(header...)
 		for _, t := range pools {
 			cells := []any{t.Pool}
 			for _, n := range amounts(t) {
-				cells = append(cells, human(n, t.Decimals, t.Symbol))
+				cells = append(cells, cli.Human(n, t.Decimals, t.Symbol))
 			}
-			p.row(cells...)
+			p.Row(cells...)
 		}
 	}
 	table([]any{"POOL", "INTEREST", "FEES", "GAS COSTS"}, func(t client.Treasury) []string { return []string{t.Interest, t.Fees, t.GasCosts} })
-	p.row("")
+	p.Row("")
 	table([]any{"POOL", "LOSSES", "INSURANCE", "PAID"}, func(t client.Treasury) []string { return []string{t.Losses, t.InsuranceShare, t.PaidByVotes} })
-	p.row("")
+	p.Row("")
 	table([]any{"POOL", "BALANCE", "RESERVE", "PAYABLE"}, func(t client.Treasury) []string {
 		if t.Blocked != "" {
 			t.Payable = "0"
@@ -71,12 +72,12 @@ func treasuryRows(p *printer, pools []client.Treasury) {
 	})
 	for _, t := range pools {
 		if t.Blocked != "" {
-			p.row(t.Pool + " cannot pay now: " + t.Blocked)
+			p.Row(t.Pool + " cannot pay now: " + t.Blocked)
 		}
 	}
 }
 
-func floatOfferRows(p *printer, all *client.Treasuries) {
+func floatOfferRows(p *cli.Printer, all *client.Treasuries) {
 	if len(all.FloatOffers) == 0 {
 		return
 	}
@@ -84,13 +85,13 @@ func floatOfferRows(p *printer, all *client.Treasuries) {
 	for _, t := range all.Pools {
 		pools[t.Pool] = t
 	}
-	p.row("")
-	p.row("FLOAT OFFER", "FOR SALE", "COST", "DISCOUNT")
+	p.Row("")
+	p.Row("FLOAT OFFER", "FOR SALE", "COST", "DISCOUNT")
 	for _, o := range all.FloatOffers {
 		token, coin := pools[o.Pool], pools[o.CoinPool]
-		p.row(o.Pool, human(o.Amount, token.Decimals, token.Symbol), humanUp(o.Cost, coin.Decimals, coin.Symbol), bps(o.DiscountBps))
+		p.Row(o.Pool, cli.Human(o.Amount, token.Decimals, token.Symbol), cli.HumanUp(o.Cost, coin.Decimals, coin.Symbol), cli.Bps(o.DiscountBps))
 		if o.Code != "OK" {
-			p.under(fmt.Sprintf("cannot be filled now: %s (%s)", o.Detail, o.Code))
+			p.Under(fmt.Sprintf("cannot be filled now: %s (%s)", o.Detail, o.Code))
 		}
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
@@ -21,7 +22,7 @@ func version() string {
 func newVersionCmd() *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the release, the commit and the supported protocol versions",
-		Example: "  coffer version", Args: args(cobra.NoArgs), Hidden: true, // --version prints the same.
+		Example: "  coffer version", Args: cli.Args(cobra.NoArgs), Hidden: true, // --version prints the same.
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "coffer", version())
 			return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -24,11 +25,11 @@ func controlCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *
 	f.DurationVar(&s.timeout, "timeout", time.Minute, "maximum time to wait for the command")
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		if s.timeout <= 0 {
-			return usagef("--timeout %s: must be greater than 0", s.timeout)
+			return cli.Usagef("--timeout %s: must be greater than 0", s.timeout)
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
 		defer cancel()
-		return later(do(ctx, s, client.NewControl(s.dir), a))
+		return cli.Pending(do(ctx, s, client.NewControl(s.dir), a))
 	}
 	return cmd
 }
@@ -45,7 +46,7 @@ in these help texts are the defaults, and a cluster's genesis can set others.
 
 "coffer votes" shows the open proposals, who has agreed, and when they take effect.`,
 		Example: "  coffer vote param ltv=7400 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
@@ -57,7 +58,7 @@ in these help texts are the defaults, and a cluster's genesis can set others.
 
 const reasonUsage = "public reason, which becomes part of the proposal"
 
-var errNoReason = usagef("--text is required: give the public reason for the proposal")
+var errNoReason = cli.Usagef("--text is required: give the public reason for the proposal")
 
 // proposeCmd is a command that brings a proposal: read makes it of flags and
 // arguments.
@@ -106,28 +107,28 @@ all.
   a lower theft_cover_bps                          7 days (2 days before protocol version 4)
   anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1\n  coffer vote param max_rate=1000000000000 --chain eth --text 'allow 1,000 gwei' --dir ./n1",
-		Args:    args(cobra.MinimumNArgs(1)),
+		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {
 		p := client.Proposal{Kind: "set"}
 		for _, x := range a {
 			name, value, ok := strings.Cut(x, "=")
 			if !ok || name == "" {
-				return p, usagef("%q: expected NAME=VALUE", x)
+				return p, cli.Usagef("%q: expected NAME=VALUE", x)
 			}
 			if isRatio(name) && strings.HasSuffix(typed.Clean(value), "%") {
 				points, err := basisPoints(name, value)
 				if err != nil {
-					return p, usagef("%s: %w", name, err)
+					return p, cli.Usagef("%s: %w", name, err)
 				}
 				value = strconv.FormatUint(points, 10)
 			}
 			switch ofChain := isChainSetting(name); {
 			case chain != "" && pool != "":
-				return p, usagef("--chain and --pool cannot be combined: make two proposals")
+				return p, cli.Usagef("--chain and --pool cannot be combined: make two proposals")
 			case chain != "" && !ofChain: // A pool can have the same name as its chain.
-				return p, usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
+				return p, cli.Usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
 			case chain == "" && ofChain:
-				return p, usagef("%s is a parameter of a chain: name the chain with --chain", name)
+				return p, cli.Usagef("%s is a parameter of a chain: name the chain with --chain", name)
 			}
 			p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
 		}
@@ -151,7 +152,7 @@ immediately. Turning it off needs a quorum of members, and takes effect after an
 The flags paused, frozen and withdraw-off apply to one pool and need --pool. The flag borrow-off
 applies to one pool or, without --pool, to all pools.`,
 		Example: "  coffer vote flag frozen on --pool btc --text 'price feeds disagree' --dir ./n1\n  coffer vote flag borrow-off off --text 'prices are stable again' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(pool string, a []string) (client.Proposal, error) {
 		kind, err := onOff(a[1], "stop", "lift")
 		return client.Proposal{Kind: kind, Pool: pool, Flag: a[0]}, err
@@ -166,7 +167,7 @@ the pool's treasury pays what it can, and the rest is deducted from all supplier
 their supply, including what they have withdrawn since the deficit froze the pool. Before protocol
 version 4, the treasury and withdrawals get no such treatment, and bad debt needs this vote too.`,
 		Example: "  coffer vote socialise btc --text 'nothing else is left' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "socialise", Pool: a[0]}, nil
 	})
@@ -176,7 +177,7 @@ func newVoteSchemeCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "scheme eip712 on|off", Short: "Propose to enable or disable an optional signature scheme",
 		Example: "  coffer vote scheme eip712 on --text 'wallets ask for it' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		value, err := onOff(a[1], "true", "false")
 		return client.Proposal{Kind: "set", Changes: []client.Setting{{Name: a[0], Value: value}}}, err
@@ -187,7 +188,7 @@ func newVoteHaltCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "halt", Short: "Propose to halt all payouts, or those of one asset, until a vote lifts the halt",
 		Example: "  coffer vote halt --text 'unplanned transaction' --dir ./n1\n  coffer vote halt --pool usdt.eth --text 'its issuer froze the vault' --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(pool string, _ []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "stop", Flag: "halt", Pool: pool}, nil
 	})
@@ -203,7 +204,7 @@ node shows now, and not to any later one.
 Payouts of an asset resume only after the next reconciliation shows that custody covers what the
 ledger owes. If it does not, the asset is halted again.`,
 		Example: "  coffer vote unhalt --text 'explained: see the incident report' --dir ./n1\n  coffer vote unhalt --pool btc --text 'the coins were brought back' --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(pool string, _ []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "lift", Flag: "halt", Pool: pool}, nil
 	})
@@ -213,7 +214,7 @@ func newVoteResumeCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "resume", Short: "Propose to end the pauses that other members have imposed",
 		Example: "  coffer vote resume --text 'a false alarm' --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, false, func(string, []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "resume"}, nil
 	})
@@ -223,7 +224,7 @@ func newVoteWaiveCmd() *cobra.Command {
 	return proposeCmd(&cobra.Command{
 		Use: "waive MEMBER", Short: "Propose to waive a member's penalty for conflicting approvals caused by a bug",
 		Example: "  coffer vote waive node-3 --text 'release 0.2.1 lost approvals' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "waive", Halt: a[0]}, nil
 	})
@@ -238,7 +239,7 @@ func newVoteYesCmd(yes bool) *cobra.Command {
 		Use: word + " HASH", Short: short,
 		Long:    short + ".\n\nHASH is the proposal's hash as \"coffer votes\" shows it, or a unique prefix of it.",
 		Example: "  coffer vote " + word + " 3b1f0c52 --dir ./n2",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		return s.showSaid(c.Vote(ctx, strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"), yes))
 	})
@@ -254,7 +255,7 @@ that were already sent continue.
 
 To stop payouts for longer, use "coffer vote halt".`,
 		Example: "  coffer pause --for 30m --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		return s.showSaid(c.Pause(ctx, span))
 	})
@@ -266,7 +267,7 @@ func newResumeCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
 		Use: "resume", Short: "End your own pause early",
 		Example: "  coffer resume --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
 		return s.showSaid(c.Resume(ctx))
 	})
@@ -279,7 +280,7 @@ func newWeighCmd() *cobra.Command {
 does this once a minute anyway, and this command starts a reconciliation immediately.
 "coffer status" shows the result.`,
 		Example: "  coffer reconcile usdt.eth --dir ./n1\n  coffer status",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		return s.showSaid(c.Weigh(ctx, a[0]))
 	})
@@ -292,7 +293,7 @@ func onOff(word, on, off string) (string, error) {
 	case "off":
 		return off, nil
 	}
-	return "", usagef("%q: expected on or off", word)
+	return "", cli.Usagef("%q: expected on or off", word)
 }
 
 // showSaid shows where the ledger recorded an operator's submission, unless err is set.
@@ -300,11 +301,11 @@ func (s *session) showSaid(r *client.Said, err error) error {
 	if err != nil {
 		return err
 	}
-	return s.show(r, func(p *printer) {
+	return s.show(r, func(p *cli.Printer) {
 		if r.Hash != "" {
-			p.row("proposal", r.Hash)
+			p.Row("proposal", r.Hash)
 		}
-		p.row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
+		p.Row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
 	})
 }
 
@@ -313,13 +314,13 @@ func newVotesCmd() *cobra.Command {
 	cmd := askCmd(&cobra.Command{
 		Use: "votes", Short: "List proposals, their votes and when they take effect",
 		Example: "  coffer votes\n  coffer votes --settings --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
 		v, err := c.Votes(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(v, func(p *printer) {
+		return s.show(v, func(p *cli.Printer) {
 			if settings {
 				settingRows(p, v)
 				return
@@ -331,13 +332,13 @@ func newVotesCmd() *cobra.Command {
 	return cmd
 }
 
-func settingRows(p *printer, v *client.Votes) {
-	p.row("POOL", "PARAMETER", "VALUE")
+func settingRows(p *cli.Printer, v *client.Votes) {
+	p.Row("POOL", "PARAMETER", "VALUE")
 	for _, x := range v.Settings {
 		if isChainSetting(x.Name) {
 			x.Pool = "chain " + x.Pool
 		}
-		p.row(orDash(x.Pool), x.Name, orDash(x.Value))
+		p.Row(cli.OrDash(x.Pool), x.Name, cli.OrDash(x.Value))
 	}
 }
 
@@ -349,38 +350,38 @@ var proposalStates = map[string]string{
 	"refused":      "could not be applied",
 }
 
-func voteRows(p *printer, v *client.Votes) {
+func voteRows(p *cli.Printer, v *client.Votes) {
 	if v.Paused != nil {
-		p.row("payouts paused", fmt.Sprintf("by %s until %s", v.Paused.By, v.Paused.Until.Format(time.RFC3339)))
+		p.Row("payouts paused", fmt.Sprintf("by %s until %s", v.Paused.By, v.Paused.Until.Format(time.RFC3339)))
 	}
 	if len(v.Proposals) == 0 {
-		p.row("open proposals", "none")
+		p.Row("open proposals", "none")
 	}
 	for _, b := range v.Proposals {
-		p.row("proposal", fmt.Sprintf("%s by %s: %s", b.Hash, b.By, b.Proposal.Text))
+		p.Row("proposal", fmt.Sprintf("%s by %s: %s", b.Hash, b.By, b.Proposal.Text))
 		for _, e := range b.Effects {
-			p.row("  changes", e)
+			p.Row("  changes", e)
 		}
-		p.row("  state", cmp.Or(proposalStates[b.State], b.State))
-		p.row("  yes", fmt.Sprintf("%d of %d: %s", len(b.Yes), b.Needs, orDash(strings.Join(b.Yes, ", "))))
+		p.Row("  state", cmp.Or(proposalStates[b.State], b.State))
+		p.Row("  yes", fmt.Sprintf("%d of %d: %s", len(b.Yes), b.Needs, cli.OrDash(strings.Join(b.Yes, ", "))))
 		if len(b.No) > 0 {
-			p.row("  no", strings.Join(b.No, ", "))
+			p.Row("  no", strings.Join(b.No, ", "))
 		}
 		switch {
 		case b.Effective != nil:
-			p.row("  takes effect", b.Effective.Format(time.RFC3339))
+			p.Row("  takes effect", b.Effective.Format(time.RFC3339))
 		case b.SecondFrom != nil:
-			p.row("  second vote from", b.SecondFrom.Format(time.RFC3339))
+			p.Row("  second vote from", b.SecondFrom.Format(time.RFC3339))
 		case b.DelaySeconds == 0:
-			p.row("  delay", "none")
+			p.Row("  delay", "none")
 		default:
-			p.row("  delay", span(b.DelaySeconds)+" after it passes")
+			p.Row("  delay", span(b.DelaySeconds)+" after it passes")
 		}
 		if b.Expires != nil {
-			p.row("  expires", b.Expires.Format(time.RFC3339))
+			p.Row("  expires", b.Expires.Format(time.RFC3339))
 		}
 		if b.ObjectUntil != nil {
-			p.row("  veto", bps(b.ObjectedBps)+" of deposits so far (more than half stops it), open until "+b.ObjectUntil.Format(time.RFC3339))
+			p.Row("  veto", cli.Bps(b.ObjectedBps)+" of deposits so far (more than half stops it), open until "+b.ObjectUntil.Format(time.RFC3339))
 		}
 	}
 	for _, d := range v.Decided {
@@ -388,6 +389,6 @@ func voteRows(p *printer, v *client.Votes) {
 		if d.Code != "" {
 			how += " because " + reason(d.Code)
 		}
-		p.row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, how, d.Time.Format(time.RFC3339), d.Proposal.Text))
+		p.Row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, how, d.Time.Format(time.RFC3339), d.Proposal.Text))
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -21,10 +22,10 @@ An account can be debited once for each transaction, until 30 days after the end
 The proposal needs protocol version 4. If the ledger still has the payout as QUEUED, use
 "coffer vote leave-hold 0 paid" instead.`,
 		Example: "  coffer vote debit 5c1e… btc 10000000 --txid 9f2c… --text 'a lost withdrawal' --dir ./n1",
-		Args:    args(cobra.ExactArgs(3)),
+		Args:    cli.Args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		if txid == "" {
-			return client.Proposal{}, usagef("--txid is required: name the transaction that made the payout")
+			return client.Proposal{}, cli.Usagef("--txid is required: name the transaction that made the payout")
 		}
 		return client.Proposal{Kind: "debit", Account: a[0], Asset: a[1], Amount: a[2], TxID: txid}, nil
 	})

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -27,14 +28,14 @@ Before voting, each operator must add an endpoint for the chain to node.toml and
 "coffer node reload". A node without one rejects its operator's vote. Propose the chain's assets
 with "coffer vote asset", which you can do on the same day.` + listingForm,
 		Example: "  coffer vote chain icp.toml --text 'ICP as collateral' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
 		g, err := readEntries(a[0], false)
 		if err != nil {
 			return p, err
 		}
 		if len(g.Chains) != 1 {
-			return p, usagef("%s has %d [[Chains]] entries, but must have exactly one", a[0], len(g.Chains))
+			return p, cli.Usagef("%s has %d [[Chains]] entries, but must have exactly one", a[0], len(g.Chains))
 		}
 		return client.Proposal{Kind: "chain", Add: &client.Addition{Chain: keysOf(g.Chains[0])}}, nil
 	})
@@ -50,7 +51,7 @@ added.
 A node rejects its operator's vote unless enough of its price venues list the asset. A pool with
 floors for its outflow caps requires protocol version 4.` + listingForm,
 		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
-		Args:    args(cobra.RangeArgs(1, 2)),
+		Args:    cli.Args(cobra.RangeArgs(1, 2)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
 		g, err := readEntries(a[0], false)
 		if err != nil {
@@ -63,18 +64,18 @@ floors for its outflow caps requires protocol version 4.` + listingForm,
 		case len(g.Assets) == 1:
 			id = g.Assets[0].ID
 		default:
-			return p, usagef("%s has %d [[Assets]] entries: name the asset to propose after the file name", a[0], len(g.Assets))
+			return p, cli.Usagef("%s has %d [[Assets]] entries: name the asset to propose after the file name", a[0], len(g.Assets))
 		}
 		asset, ok := g.Listing().Asset(id)
 		if !ok {
-			return p, usagef("%s has no [[Assets]] entry with the ID %q", a[0], id)
+			return p, cli.Usagef("%s has no [[Assets]] entry with the ID %q", a[0], id)
 		}
 		for _, pool := range g.Pools {
 			if pool.Asset == id {
 				return client.Proposal{Kind: "asset", Add: &client.Addition{Asset: keysOf(asset), Pool: keysOf(pool)}}, nil
 			}
 		}
-		return p, usagef("%s has no [[Pools]] entry for asset %s", a[0], id)
+		return p, cli.Usagef("%s has no [[Pools]] entry for asset %s", a[0], id)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -37,7 +38,7 @@ After a disaster recovery, a payout that the lost history made can still be QUEU
 give 0 as the batch, with the outcome paid, --outflow and --txid. This needs protocol version 4.`,
 		Example: "  coffer vote leave-hold 17 requeue --txid 9f2c… --text 'see the incident report' --dir ./n1\n" +
 			"  coffer vote leave-hold 0 paid --outflow 412 --txid 9f2c… --text 'paid before' --dir ./n1",
-		Args: args(cobra.ExactArgs(2)),
+		Args: cli.Args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		p.Kind, p.Outcome = "leave-hold", a[1]
 		if a[0] == "0" && p.Outflow != 0 {
@@ -63,7 +64,7 @@ payout spend the same coin, so only one of them can confirm.
 If the cancellation confirms, the payouts are refunded or queued again, as you choose. If the
 original transaction confirms, they are paid.`,
 		Example: "  coffer vote cancel 17 refund --text 'the payee cannot be paid' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return batchOf(client.Proposal{Kind: "cancel", Outcome: a[1]}, a[0])
 	})
@@ -72,7 +73,7 @@ original transaction confirms, they are paid.`,
 func batchOf(p client.Proposal, text string) (client.Proposal, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return p, usagef("batch %q: expected a number greater than 0", text)
+		return p, cli.Usagef("batch %q: expected a number greater than 0", text)
 	}
 	p.Batch = n
 	return p, nil
@@ -85,7 +86,7 @@ func newVoteTopUpCmd() *cobra.Command {
 reimburses it afterwards. This proposal moves SATS satoshis to the pool vault in advance, as
 reimbursement for its next payouts. The coins stay in the cluster's custody.`,
 		Example: "  coffer vote top-up 2000000 --text 'small payouts are delayed' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "top-up", Amount: a[0]}, nil
 	})
@@ -105,7 +106,7 @@ that the members have seen them in a final block. An earlier vote is rejected wi
 From protocol version 4 on, fees refill the gas floats as long as someone fills the float offers.
 Before you send coins, check "coffer treasury" for unfilled offers, which "coffer liquidator" fills.`,
 		Example: "  coffer vote float btc 3b1f…:0 5000000 --text 'float for May' --dir ./n1\n  coffer vote float gas 0x71C7… 1000000000000000000 --text 'gas for May' --dir ./n1",
-		Args:    args(cobra.ExactArgs(3)),
+		Args:    cli.Args(cobra.ExactArgs(3)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		switch a[0] {
 		case "btc":
@@ -113,7 +114,7 @@ Before you send coins, check "coffer treasury" for unfilled offers, which "coffe
 		case "gas":
 			return client.Proposal{Kind: "gas-float", Address: a[1], Amount: a[2]}, nil
 		}
-		return client.Proposal{}, usagef("%q: expected btc or gas", a[0])
+		return client.Proposal{}, cli.Usagef("%q: expected btc or gas", a[0])
 	})
 }
 
@@ -130,7 +131,7 @@ On Ethereum, name the asset of a pool and the amount in base units. The amount c
 unattributed balance that "coffer status" shows. For ETH in the gas vault, use "coffer vote float"
 instead.`,
 		Example: "  coffer vote book 3b1f…:1 120000 --text 'sent by mistake, unclaimed for a month' --dir ./n1",
-		Args:    args(cobra.ExactArgs(2)),
+		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		if !strings.Contains(a[0], ":") {
 			return client.Proposal{Kind: "book", Asset: a[0], Amount: a[1]}, nil
@@ -150,7 +151,7 @@ Vote for it only if somebody else has the key. A lost payout stays valid, and ca
 that the vault holds or receives later. Transactions of the vault that Coffer did not plan do not
 halt payouts after this vote. The proposal needs protocol version 4.`,
 		Example: "  coffer vote abandon 0x71C7… --text 'a thief takes the gas' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "abandon", Address: a[0]}, nil
 	})

@@ -3,6 +3,7 @@ package main
 import (
 	"strconv"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -31,7 +32,7 @@ func seatCmd(cmd *cobra.Command, kind string, row bool, read func(*client.Seats,
 				continue
 			}
 			if *x.value < 0 {
-				return client.Proposal{}, usagef("--%s %d: must not be negative", x.flag, *x.value)
+				return client.Proposal{}, cli.Usagef("--%s %d: must not be negative", x.flag, *x.value)
 			}
 			if s.Row == nil {
 				s.Row = &client.Row{}
@@ -60,9 +61,9 @@ func newcomer(cmd *cobra.Command, in *client.Newcomer) *cobra.Command {
 func described(in *client.Newcomer, id string) error {
 	switch in.ID = id; {
 	case in.Name == "":
-		return usagef("--name is required: pass the name of the new member")
+		return cli.Usagef("--name is required: pass the name of the new member")
 	case in.Operator == "":
-		return usagef("--operator is required: pass the name of the new member's operator")
+		return cli.Usagef("--operator is required: pass the name of the new member's operator")
 	}
 	return nil
 }
@@ -81,7 +82,7 @@ The signing threshold stays the same unless you pass --m. "coffer votes" shows t
 threshold and committee size.`,
 		Example: `  coffer vote admit 3b1f… --name node-5 --operator Eve --addr /ip4/10.0.0.5/tcp/7101 --m 4 \
     --text 'Eve joins' --dir ./n1`,
-		Args: args(cobra.ExactArgs(1)),
+		Args: cli.Args(cobra.ExactArgs(1)),
 	}, "admit", true, func(s *client.Seats, a []string) error {
 		s.In = &in
 		return described(&in, a[0])
@@ -103,7 +104,7 @@ the keys. The size of the committee stays the same.
 second quarantine still applies, during which the outflow caps are reduced to a quarter.`,
 		Example: `  coffer vote replace node-4 3b1f… --name node-4b --operator Dan --urgent \
     --text 'disk lost' --dir ./n1`,
-		Args: args(cobra.ExactArgs(2)),
+		Args: cli.Args(cobra.ExactArgs(2)),
 	}, "replace", true, func(s *client.Seats, a []string) error {
 		s.In, s.Out, s.Urgent = &in, a[0], urgent
 		return described(&in, a[1])
@@ -121,7 +122,7 @@ the resharing.
 An eviction cannot be rolled back. The key shares of the previous epoch are erased as soon as the
 new ones have produced a signature.`,
 		Example: "  coffer vote evict node-4 --text 'signed two prices for one round' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, "evict", true, func(s *client.Seats, a []string) error {
 		s.Out = a[0]
 		return nil
@@ -137,7 +138,7 @@ signing threshold (--m), the number of tolerated Byzantine members (--f) and the
 Refresh the key shares every 30 days, after an eviction, after a restore from backup, and whenever
 you suspect that a share has leaked. If m shares may have leaked, use "coffer vote rekey".`,
 		Example: "  coffer vote refresh --text 'monthly' --dir ./n1\n  coffer vote refresh --m 4 --text 'four must sign' --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, "refresh", true, func(*client.Seats, []string) error { return nil })
 }
 
@@ -152,7 +153,7 @@ The proposal takes effect as soon as a quorum agrees, and it cannot be rolled ba
 take part, so first replace any member that is offline or under suspicion. "coffer status" shows
 the progress. It requires protocol version 4.`,
 		Example: "  coffer vote rekey --text 'three backups were stolen' --dir ./n1",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 	}, "rekey", false, func(*client.Seats, []string) error { return nil })
 }
 
@@ -165,7 +166,7 @@ A node that was about to join stays admitted, but needs another vote to become a
 An epoch cannot be abandoned once its activation has begun, because the activation may already be
 certified. EPOCH defaults to the epoch that your node shows as being prepared.`,
 		Example: "  coffer vote abort --text 'node-5 is gone' --dir ./n1",
-		Args:    args(cobra.MaximumNArgs(1)),
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, "abort", false, epochArg)
 }
 
@@ -177,7 +178,7 @@ epoch's activation, but not after an eviction. Follow it with "coffer vote refre
 
 EPOCH is the epoch to return to, and defaults to the previous one.`,
 		Example: "  coffer vote rollback --text 'the new key shares do not sign' --dir ./n1",
-		Args:    args(cobra.MaximumNArgs(1)),
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, "rollback", false, epochArg)
 }
 
@@ -187,7 +188,7 @@ func epochArg(s *client.Seats, a []string) error {
 	}
 	n, err := strconv.ParseUint(a[0], 10, 64)
 	if err != nil || n == 0 {
-		return usagef("epoch %q: expected a number greater than 0", a[0])
+		return cli.Usagef("epoch %q: expected a number greater than 0", a[0])
 	}
 	s.Epoch = n
 	return nil

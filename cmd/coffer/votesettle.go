@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/spf13/cobra"
-
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
 )
 
 func newVoteSettleCmd() *cobra.Command {
@@ -28,7 +28,7 @@ that you have checked, run this command with your own copy and the same --text.
 
 The proposal requires protocol version 4.`,
 		Example: "  coffer vote settle order.json --text 'paid by the guardians' --dir ./n1",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		order, err := readOrder(a[0])
 		if err != nil {

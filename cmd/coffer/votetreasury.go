@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -27,7 +28,7 @@ collateral by more than the reserve.
 
 The proposal requires protocol version 4.`,
 		Example: "  coffer vote treasury usdt.eth 5f0c9a1e…=100 a1ebd91b…=250.50 --text 'hosting for May' --dir ./n1",
-		Args:    args(cobra.MinimumNArgs(2)),
+		Args:    cli.Args(cobra.MinimumNArgs(2)),
 	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
 		if text == "" {
 			return errNoReason
@@ -64,7 +65,7 @@ func treasuryNamed(pools []client.Treasury, name string) (client.Asset, error) {
 		}
 	}
 	if len(bySymbol) != 1 {
-		return client.Asset{}, usagef("pool %s: expected one of %s", typed.Shown(name), strings.Join(ids, ", "))
+		return client.Asset{}, cli.Usagef("pool %s: expected one of %s", typed.Shown(name), strings.Join(ids, ", "))
 	}
 	return bySymbol[0], nil
 }
@@ -72,25 +73,25 @@ func treasuryNamed(pools []client.Treasury, name string) (client.Asset, error) {
 // typedGrants reads arguments of the form ACCOUNT=AMOUNT.
 func typedGrants(a []string, asset client.Asset) (grants []client.Grant, err error) {
 	if len(a) > ledger.MaxGrants {
-		return nil, usagef("a proposal can pay at most %d accounts", ledger.MaxGrants)
+		return nil, cli.Usagef("a proposal can pay at most %d accounts", ledger.MaxGrants)
 	}
 	for _, x := range a {
 		account, amount, ok := strings.Cut(x, "=")
 		if !ok {
-			return nil, usagef("%s: expected ACCOUNT=AMOUNT", typed.Shown(x))
+			return nil, cli.Usagef("%s: expected ACCOUNT=AMOUNT", typed.Shown(x))
 		}
 		var g client.Grant
 		if g.Account, err = client.AccountID(account); err != nil {
-			return nil, usageError(err)
+			return nil, cli.UsageError(err)
 		}
-		if g.Amount, err = units(amount, asset); err != nil {
+		if g.Amount, err = cli.Units(amount, asset); err != nil {
 			return nil, err
 		}
 		switch {
-		case isZero(g.Amount):
-			return nil, usagef("the amount for account %s must be greater than 0", g.Account)
+		case cli.IsZero(g.Amount):
+			return nil, cli.Usagef("the amount for account %s must be greater than 0", g.Account)
 		case slices.ContainsFunc(grants, func(other client.Grant) bool { return other.Account == g.Account }):
-			return nil, usagef("account %s is specified twice", g.Account)
+			return nil, cli.Usagef("account %s is specified twice", g.Account)
 		}
 		grants = append(grants, g)
 	}

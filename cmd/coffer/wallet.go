@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -11,7 +12,7 @@ func newWalletCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "wallet", Short: "Create, show or repin a wallet file for test networks",
 		Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet show",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
@@ -24,12 +25,12 @@ The wallet pins the identity of the node's cluster: its name, genesis hash and m
 Compare the printed values with those that the cluster's operators publish. Later commands reject
 any node that reports different ones.`,
 			Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet new --dir /tmp/coffer --file ./wallet.json --json",
-			Args:    args(cobra.NoArgs),
+			Args:    cli.Args(cobra.NoArgs),
 		}, true, walletNew),
 		clientCmd(&cobra.Command{
 			Use: "show", Short: "Show the wallet's addresses and pinned cluster, but no private keys",
 			Example: "  coffer wallet show\n  coffer wallet show --file ./wallet.json --json",
-			Args:    args(cobra.NoArgs),
+			Args:    cli.Args(cobra.NoArgs),
 		}, true, walletShow),
 		newRepinCmd(),
 	)
@@ -106,18 +107,18 @@ func (s *session) showWallet(file string, w *client.Wallet) error {
 	if by := w.SignerICP(); by != nil {
 		r.ICP = by.ID().String()
 	}
-	return s.show(r, func(p *printer) {
-		p.row("wallet", file)
-		p.row("btc", r.BTC)
-		p.row("p2tr", r.P2TR)
-		p.row("eth", r.ETH)
+	return s.show(r, func(p *cli.Printer) {
+		p.Row("wallet", file)
+		p.Row("btc", r.BTC)
+		p.Row("p2tr", r.P2TR)
+		p.Row("eth", r.ETH)
 		if r.SOL != "" {
-			p.row("sol", r.SOL)
+			p.Row("sol", r.SOL)
 		}
 		if r.ICP != "" {
-			p.row("icp", r.ICP)
+			p.Row("icp", r.ICP)
 		}
-		p.row("account", r.Account)
+		p.Row("account", r.Account)
 		pinRows(p, pin)
 	})
 }

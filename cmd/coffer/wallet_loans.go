@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -102,7 +103,7 @@ func (w *who) namingLoans(words string, do commandFunc) commandFunc {
 
 // nameLoans names the wallet's open simple loans after a command that ended with outcome.
 func (w *who) nameLoans(s *session, words string, outcome error) {
-	var exit *exitError
+	var exit *cli.ExitError
 	if errors.As(outcome, &exit) && !errors.Is(outcome, errOnlyLoans) || errors.Is(outcome, context.DeadlineExceeded) {
 		return
 	}
@@ -118,7 +119,7 @@ func (w *who) nameLoans(s *session, words string, outcome error) {
 // hintLoans prints the result of openLoans on standard error.
 func (s *session) hintLoans(loans []walletLoan, err error, command func(walletLoan) string) {
 	if len(loans) > 0 {
-		s.hint("this wallet has %s. Each simple loan has its own account:%s", counting(len(loans), "open simple loan"), listLoans(loans, command))
+		s.hint("this wallet has %s. Each simple loan has its own account:%s", cli.Counting(len(loans), "open simple loan"), listLoans(loans, command))
 	}
 	if err != nil {
 		s.hint("the wallet's simple loans could not all be looked up: %s", oneLine(err.Error()))
@@ -151,7 +152,7 @@ func (l walletLoan) complete(words string) string {
 		return words
 	}
 	for _, p := range l.Health.Positions {
-		if !isZero(p.Owed) && plainWord.MatchString(p.Pool) {
+		if !cli.IsZero(p.Owed) && plainWord.MatchString(p.Pool) {
 			return "repay " + p.Pool
 		}
 	}
@@ -164,14 +165,14 @@ func (l walletLoan) summary() string {
 		parts = append(parts, loanPhases.of(l.Loan.Phase))
 	}
 	for _, p := range l.Health.Positions {
-		if !isZero(p.Owed) {
-			parts = append(parts, "owes "+humanUp(p.Owed, p.Decimals, p.Symbol))
+		if !cli.IsZero(p.Owed) {
+			parts = append(parts, "owes "+cli.HumanUp(p.Owed, p.Decimals, p.Symbol))
 		}
-		if !isZero(p.Supplied) {
-			parts = append(parts, "holds "+humanSupplied(p.Supplied, p.Decimals, p.Symbol))
+		if !cli.IsZero(p.Supplied) {
+			parts = append(parts, "holds "+cli.HumanSupplied(p.Supplied, p.Decimals, p.Symbol))
 		}
-		if p.Suspense != nil && !isZero(p.Suspense.Amount) {
-			parts = append(parts, human(p.Suspense.Amount, p.Decimals, p.Symbol)+" suspended")
+		if p.Suspense != nil && !cli.IsZero(p.Suspense.Amount) {
+			parts = append(parts, cli.Human(p.Suspense.Amount, p.Decimals, p.Symbol)+" suspended")
 		}
 	}
 	if l.Outflows > 0 {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -92,7 +93,7 @@ func TestRepayRejectsAStrangersLoan(t *testing.T) {
 	t.Setenv("COFFER_WALLET", filepath.Join(t.TempDir(), "wallet.json"))
 	b.run("wallet", "new")
 	b.answerWallets("eip155", http.StatusOK, map[string]any{"loans": []string{strangers}})
-	if out, code := runCoffer(t.Context(), "repay", "usdt.eth"); code != exitFailed || strings.Contains(out, strangers) {
+	if out, code := runCoffer(t.Context(), "repay", "usdt.eth"); code != cli.ExitFailed || strings.Contains(out, strangers) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
@@ -106,7 +107,7 @@ func TestAFailedLoanLookup(t *testing.T) {
 	if out := b.run("position"); !strings.Contains(out, "could not all be looked up") {
 		t.Errorf("position does not mention the failure:\n%s", out)
 	}
-	if out, code := runCoffer(t.Context(), "repay", "usdt.eth"); code != exitFailed {
+	if out, code := runCoffer(t.Context(), "repay", "usdt.eth"); code != cli.ExitFailed {
 		t.Errorf("repay chose a loan from an incomplete list:\n%s", out)
 	}
 	b.answerWallets("", http.StatusBadGateway, nil)
@@ -222,7 +223,7 @@ func TestRepayFailsOnceTheAccountOwesNothing(t *testing.T) {
 	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 50_000_000)
 	loan := b.borrow("eth")
 	out, code := runCoffer(t.Context(), "repay", "usdt.eth", "--with", "btc", "--json")
-	if code != exitFailed || strings.Contains(out, `"send"`) || !strings.Contains(out, "coffer repay usdt.eth --account "+loan) {
+	if code != cli.ExitFailed || strings.Contains(out, `"send"`) || !strings.Contains(out, "coffer repay usdt.eth --account "+loan) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
@@ -231,7 +232,7 @@ func TestANodeCannotChooseTheLoanThatIsRepaid(t *testing.T) {
 	b := newBorrower(t)
 	b.borrow("eth")
 	b.answerWallets("eip155", http.StatusOK, map[string]any{"loans": []string{b.borrow("eth")}})
-	if out, code := runCoffer(t.Context(), "repay", "usdt.eth", "--json"); code != exitFailed {
+	if out, code := runCoffer(t.Context(), "repay", "usdt.eth", "--json"); code != cli.ExitFailed {
 		t.Errorf("repay quoted the one of two loans that the node listed:\n%s", out)
 	}
 }

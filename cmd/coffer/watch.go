@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -36,14 +37,14 @@ recovers, and at the start if it is already below a level.`,
   coffer watch outflow:17 --after 4711 --json
   coffer watch account:5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 \
     --other http://127.0.0.1:7002 --other http://127.0.0.1:7003`,
-		Args: args(cobra.MaximumNArgs(64)),
+		Args: cli.Args(cobra.MaximumNArgs(64)),
 	}
 	cmd = askCmd(cmd, func(ctx context.Context, s *session, c *client.Client, topics []string) error {
 		all := []*client.Client{c}
 		for _, n := range nodes {
-			other, err := client.New(nodeURL(n), nil)
+			other, err := client.New(cli.NodeURL(n), nil)
 			if err != nil {
-				return usageError(err)
+				return cli.UsageError(err)
 			}
 			all = append(all, other)
 		}
@@ -88,7 +89,7 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 			cancel()
 		}
 		if a, ok := assets[asset]; ok {
-			return unrounded(units, a.Decimals, a.Symbol)
+			return cli.Unrounded(units, a.Decimals, a.Symbol)
 		}
 		return strings.TrimSpace(units + " " + asset)
 	}
@@ -137,7 +138,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		switch note = strings.TrimSpace(note); {
 		case note == "":
 			lines = append(lines, text)
-		case len(text)+len(note) < terminalWidth:
+		case len(text)+len(note) < cli.TerminalWidth:
 			lines = append(lines, text+" "+note)
 		default:
 			lines = append(lines, text, "  "+note)
@@ -156,13 +157,13 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 		switch e.Name {
 		case "price", "price-alert", "price-report", "evidence-e1":
-			units, note = e.Asset+" "+coinPrice(e.Amount), "" // The note repeats the price or names its source.
+			units, note = e.Asset+" "+cli.CoinPrice(e.Amount), "" // The note repeats the price or names its source.
 		case "liquidated":
 			note = fmt.Sprintf("for the calculation, run coffer explain %d", x.LogIndex) // The note is the raw record.
 		case "insured":
 			units, note = e.Amount+" supply shares of "+e.Asset, "" // Shares have no unit.
 		case "objection":
-			units = usd(e.Amount)
+			units = cli.USD(e.Amount)
 		case "outflow":
 			name, kind, note, outflow = outflow+" queued:", payoutKinds.of(kind), "", "" // The note repeats the kind.
 		case "outflow-state":
@@ -197,7 +198,7 @@ func healthLines(data []byte) ([]string, error) {
 	}
 	state := "∞ (no debt)"
 	if x.HealthFactor != nil {
-		state = scaled(*x.HealthFactor, 18, 2)
+		state = cli.Scaled(*x.HealthFactor, 18, 2)
 		switch {
 		case x.Change == client.HealthRecovered:
 			state += ", recovered"
@@ -209,9 +210,9 @@ func healthLines(data []byte) ([]string, error) {
 	if x.Level == 0 {
 		return lines, nil
 	}
-	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s. Add collateral or repay to avoid liquidation.", usd(x.Collateral), usdUp(x.Debt)))
+	lines = append(lines, fmt.Sprintf("  collateral %s, debt %s. Add collateral or repay to avoid liquidation.", cli.USD(x.Collateral), cli.USDUp(x.Debt)))
 	for _, p := range x.LiquidationPrices {
-		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, liquidationPrice(p.Price, p.Side)))
+		lines = append(lines, fmt.Sprintf("  liquidation price of %s: %s", p.Pool, cli.LiquidationPrice(p.Price, p.Side)))
 	}
 	return lines, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -31,9 +32,9 @@ command also lists its open simple loans.
 The command is read-only and signs nothing. It does not list the account's deposit addresses. Use
 "coffer deposit-address" for those, because it verifies them.`,
 		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
-		Args:    args(oneReference),
+		Args:    cli.Args(oneReference),
 	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
-		a[0] = typed.Reference(strings.Join(payoutAsOutflow(a), " "))
+		a[0] = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
 		f, err := c.Search(ctx, a[0])
 		if err != nil {
 			return err
@@ -49,7 +50,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 			}
 			out.Account.Addresses = nil // not checked against pinned keys
 		}
-		return s.show(out, func(p *printer) {
+		return s.show(out, func(p *cli.Printer) {
 			several := map[string]bool{}
 			for _, x := range f.Finds {
 				several[x.Account] = true
@@ -60,16 +61,16 @@ The command is read-only and signs nothing. It does not list the account's depos
 					continue
 				}
 				if x.Kind == "ignored" {
-					p.row("transaction", x.ID)
-					p.row("not credited", x.Detail)
+					p.Row("transaction", x.ID)
+					p.Row("not credited", x.Detail)
 					continue
 				}
 				if len(several) > 1 && x.Account != "" && x.Kind != "account" {
-					p.row(x.Kind, x.ID, "in account "+x.Account)
+					p.Row(x.Kind, x.ID, "in account "+x.Account)
 					continue
 				}
 				if out.Account == nil || x.Kind != "account" || x.ID != out.Account.ID { // that one begins the rows below
-					p.row(x.Kind, x.ID)
+					p.Row(x.Kind, x.ID)
 				}
 			}
 			if out.Account != nil {
@@ -101,9 +102,9 @@ func oneReference(cmd *cobra.Command, a []string) error {
 	return cobra.ExactArgs(1)(cmd, a)
 }
 
-func accountRows(p *printer, a *client.Account, pools []client.Pool) {
-	p.row("account", a.ID)
+func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
+	p.Row("account", a.ID)
 	healthRows(p, a.Health)
-	p.row("open payouts", a.Outflows)
+	p.Row("open payouts", a.Outflows)
 	assetTable(p, a.Health, pools)
 }

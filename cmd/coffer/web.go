@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/web"
@@ -37,7 +38,7 @@ On first use, the command pins the cluster's name, genesis hash and master publi
 that all the specified nodes agree on them. Compare the printed values with those that the
 cluster's operators publish. After that, it rejects any node that reports different ones.`,
 		Example: "  coffer web --api https://node-1.example.org --api https://node-2.example.org\n  coffer web --api http://127.0.0.1:7001 --pin ./pin.json --json",
-		Args:    args(cobra.NoArgs),
+		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			apis, err := nodesNamed(apis)
 			if err != nil {
@@ -49,7 +50,7 @@ cluster's operators publish. After that, it rejects any node that reports differ
 			}
 			routes, err := web.Routes(web.Built(), web.Start{Nodes: apis, Pin: pin})
 			if err != nil {
-				return usageError(err)
+				return cli.UsageError(err)
 			}
 			l, err := net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			if err != nil {
@@ -78,7 +79,7 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 	if file == "" {
 		home, err := os.UserConfigDir()
 		if err != nil {
-			return nil, "", usagef("cannot determine the default pin file: pass --pin (%w)", err)
+			return nil, "", cli.Usagef("cannot determine the default pin file: pass --pin (%w)", err)
 		}
 		file = filepath.Join(home, "coffer", "pin.json")
 	}
@@ -90,7 +91,7 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 	nodes := make([]*client.Client, len(apis))
 	for i, url := range apis {
 		if nodes[i], err = client.New(url, pin); err != nil {
-			return nil, "", usageError(err)
+			return nil, "", cli.UsageError(err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), 20*time.Second)

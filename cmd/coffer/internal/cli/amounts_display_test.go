@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"math/big"
@@ -29,7 +29,7 @@ func TestAmountFormats(t *testing.T) {
 		{"1234", 0, "sat", "1,234", "1,234", "1,234", "1234"},
 		{"max", 8, "BTC", "max", "max", "max", "max"},
 	} {
-		for i, format := range []func(string, uint8, string) string{human, humanUp, unrounded, exact} {
+		for i, format := range []func(string, uint8, string) string{Human, HumanUp, Unrounded, Exact} {
 			want := []string{tc.down, tc.up, tc.full, tc.typed}[i] + " " + tc.symbol
 			if got := format(tc.units, tc.decimals, tc.symbol); got != want {
 				t.Errorf("format %d of %s: %q, want %q", i, tc.units, got, want)
@@ -40,18 +40,18 @@ func TestAmountFormats(t *testing.T) {
 
 func TestDollarsAndPercentages(t *testing.T) {
 	for _, tc := range [][2]string{
-		{usd("123456999999"), "$1,234.56"}, {usdUp("123456000001"), "$1,234.57"}, {usdUp("123456000000"), "$1,234.56"},
-		{usd("400000"), "$0.004"}, {usd("0"), "$0.00"}, {usd("-150000000"), "-$1.50"}, {usd(""), "–"},
-		{bps(7500), "75%"}, {bps(10_000), "100%"}, {bps(4001), "40.01%"}, {bps(50), "0.5%"}, {bps(0), "0%"},
-		{percent("32" + strings.Repeat("0", 24)), "3.20%"}, {percent("1"), "<0.01%"}, {percent("0"), "0.00%"}, {percent(""), "–"},
-		{human("", 8, "BTC"), "–"},
-		{coinPrice("227272727"), "$2.272"}, {coinPrice("1234"), "$0.00001234"}, {coinPrice("5000012345678"), "$50,000.12"},
-		{coinPrice("99980001"), "$0.9998"}, {coinPrice("0"), "$0.00"}, {coinPrice(""), "–"}, {coinPriceUp("99999000"), "$1.00"},
-		{liquidationPrice("62500065", "below"), "$0.6251"}, {liquidationPrice("62509999", "above"), "$0.625"},
-		{liquidationPrice("62500065", ""), "$0.62500065"},
-		{humanSupplied("59999999", 8, "BTC"), "0.60 BTC"}, {humanSupplied("59999996", 8, "BTC"), "0.59999996 BTC"},
-		{humanSupplied("99999998", 6, "USDT"), "100.00 USDT"}, {humanSupplied("99", 8, "BTC"), "0.00000099 BTC"},
-		{humanSupplied("599999999999999999", 18, "ETH"), "0.60 ETH"},
+		{USD("123456999999"), "$1,234.56"}, {USDUp("123456000001"), "$1,234.57"}, {USDUp("123456000000"), "$1,234.56"},
+		{USD("400000"), "$0.004"}, {USD("0"), "$0.00"}, {USD("-150000000"), "-$1.50"}, {USD(""), "–"},
+		{Bps(7500), "75%"}, {Bps(10_000), "100%"}, {Bps(4001), "40.01%"}, {Bps(50), "0.5%"}, {Bps(0), "0%"},
+		{Percent("32" + strings.Repeat("0", 24)), "3.20%"}, {Percent("1"), "<0.01%"}, {Percent("0"), "0.00%"}, {Percent(""), "–"},
+		{Human("", 8, "BTC"), "–"},
+		{CoinPrice("227272727"), "$2.272"}, {CoinPrice("1234"), "$0.00001234"}, {CoinPrice("5000012345678"), "$50,000.12"},
+		{CoinPrice("99980001"), "$0.9998"}, {CoinPrice("0"), "$0.00"}, {CoinPrice(""), "–"}, {CoinPriceUp("99999000"), "$1.00"},
+		{LiquidationPrice("62500065", "below"), "$0.6251"}, {LiquidationPrice("62509999", "above"), "$0.625"},
+		{LiquidationPrice("62500065", ""), "$0.62500065"},
+		{HumanSupplied("59999999", 8, "BTC"), "0.60 BTC"}, {HumanSupplied("59999996", 8, "BTC"), "0.59999996 BTC"},
+		{HumanSupplied("99999998", 6, "USDT"), "100.00 USDT"}, {HumanSupplied("99", 8, "BTC"), "0.00000099 BTC"},
+		{HumanSupplied("599999999999999999", 18, "ETH"), "0.60 ETH"},
 	} {
 		if tc[0] != tc[1] {
 			t.Errorf("%q, want %q", tc[0], tc[1])
@@ -70,16 +70,51 @@ func TestShownAmountsCanBePasted(t *testing.T) {
 			n.Mul(n, power(rng.IntN(int(a.Decimals)+4)))
 			compare := func(format func(string, uint8, string) string) int {
 				shown := format(n.String(), a.Decimals, a.Symbol)
-				text, err := units(shown, a)
+				text, err := Units(shown, a)
 				pasted, ok := new(big.Int).SetString(text, 10)
 				if err != nil || !ok || pasted.Sign() == 0 {
 					t.Fatalf("%s is shown as %q, which is read as %q: %v", n, shown, text, err)
 				}
 				return pasted.Cmp(n)
 			}
-			if compare(human) > 0 || compare(humanUp) < 0 || compare(unrounded) != 0 || compare(exact) != 0 {
+			if compare(Human) > 0 || compare(HumanUp) < 0 || compare(Unrounded) != 0 || compare(Exact) != 0 {
 				t.Fatalf("%s base units of %s are rounded the wrong way", n, a.Symbol)
 			}
+		}
+	}
+}
+
+func TestUnits(t *testing.T) {
+	usdt := client.Asset{Symbol: "USDT", Decimals: 6}
+	for in, want := range map[string]string{
+		"15000": "15000000000", "0.5": "500000", "000.100": "100000", "0": "0", "1.000001": "1000001", "1,5": "1500000", "1 000": "1000000000",
+		"340282366920938463463374607431768.211455": "340282366920938463463374607431768211455",
+	} {
+		if got, err := Units(in, usdt); err != nil || got != want {
+			t.Errorf("units(%s) = %s, %v; want %s", in, got, err, want)
+		}
+	}
+	for _, in := range []string{"", ".", "1..", ".5", "-1", "+1", "1e6", "1,500", "1 00", "0x1", "1.0000001", "340282366920938463463374607431768.211456", "１"} {
+		if got, err := Units(in, usdt); err == nil {
+			t.Errorf("units(%q) = %s, want a refusal", in, got)
+		}
+	}
+}
+
+func TestScaled(t *testing.T) {
+	for _, tc := range []struct {
+		n        string
+		digits   int
+		decimals int
+		want     string
+	}{
+		{"888888888888888888", 18, 2, "0.88"},
+		{"5000000000000", 8, 2, "50000.00"},
+		{"0", 8, 2, "0.00"},
+		{"x", 8, 2, "–"},
+	} {
+		if got := Scaled(tc.n, tc.digits, tc.decimals); got != tc.want {
+			t.Errorf("scaled(%s) = %s, want %s", tc.n, got, tc.want)
 		}
 	}
 }

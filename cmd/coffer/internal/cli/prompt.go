@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"errors"
@@ -10,9 +10,9 @@ import (
 	"golang.org/x/term"
 )
 
-// atPrompt calls read, which waits for input on the terminal. It gives up at Ctrl-C or SIGTERM, which a
+// AtPrompt calls read, which waits for input on the terminal. It gives up at Ctrl-C or SIGTERM, which a
 // blocked read would not notice.
-func atPrompt[T any](read func() (T, error)) (T, error) {
+func AtPrompt[T any](read func() (T, error)) (T, error) {
 	fd := int(os.Stdin.Fd())
 	state, _ := term.GetState(fd) // An interrupted read would leave the echo off.
 	ended := make(chan os.Signal, 1)
@@ -36,11 +36,11 @@ func atPrompt[T any](read func() (T, error)) (T, error) {
 		}
 		fmt.Fprintln(os.Stderr)
 		var none T
-		return none, withExitCode(exitSignal, errors.New("interrupted before anything was changed"))
+		return none, WithExitCode(ExitSignal, errors.New("interrupted before anything was changed"))
 	}
 }
 
-// readPassword reads a line from the terminal without echoing it.
-func readPassword() ([]byte, error) {
-	return atPrompt(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
+// ReadPassword reads a line from the terminal without echoing it.
+func ReadPassword() ([]byte, error) {
+	return AtPrompt(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
 }

@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/loopback"
+	"github.com/coffer-network/coffer/node/secret"
+	"github.com/spf13/cobra"
+)
+
+// This file converts typed input to its canonical form, before it is shown or sent.
+
+// NodeURL normalizes the URL of a node. For a loopback address, host:port is enough.
+func NodeURL(text string) string {
+	text = strings.TrimSuffix(strings.TrimRight(typed.Clean(text), "/"), "/v1") // The API's examples include /v1.
+	if host, _, err := net.SplitHostPort(text); err == nil && loopback.Is(host) {
+		return "http://" + text
+	}
+	return text
+}
+
+// Units converts a typed amount of whole coins to base units.
+func Units(text string, a client.Asset) (string, error) {
+	n, err := typed.Amount(text, a.Decimals, a.Symbol, a.ID)
+	if err != nil {
+		return "", UsageError(err)
+	}
+	return n, nil
+}
+
+// UnitsOf is units for the value of a required flag, which the error names.
+func UnitsOf(flag, text string, a client.Asset) (string, error) {
+	if text == "" {
+		return "", Usagef("%s is required: specify an amount of %s", flag, a.Symbol)
+	}
+	n, err := Units(text, a)
+	if err != nil {
+		return "", Usagef("%s: %w", flag, err)
+	}
+	return n, nil
+}
+
+// UnitsOrMax is units for an amount that may also be max.
+func UnitsOrMax(text string, a client.Asset) (string, error) {
+	if typed.IsMax(text) {
+		return typed.Max, nil
+	}
+	n, err := Units(text, a)
+	if err != nil {
+		return "", Usagef("%w (or use max for the largest possible amount)", err)
+	}
+	return n, nil
+}
+
+// PayoutNumber reads the number of a payout, which may follow the word payout or outflow.
+func PayoutNumber(text string) (uint64, error) {
+	if n, err := typed.Number(text, "payout"); err == nil {
+		return n, nil
+	}
+	return typed.Number(text, "outflow")
+}
+
+// PayoutAsOutflow joins the two arguments "payout 17", as lists print them, into the API's name
+// for that payout. It leaves other arguments as they are.
+func PayoutAsOutflow(a []string) []string {
+	if len(a) > 0 && len(a) <= 2 && strings.HasPrefix(strings.ToLower(a[0]), "payout") {
+		if n, err := PayoutNumber(strings.Join(a, " ")); err == nil {
+			return []string{fmt.Sprint("outflow:", n)}
+		}
+	}
+	return a
+}
+
+// PayTo reads the value of a flag as the address to which an asset is paid. amount is the payment in base
+// units, or "" if it is not known. A payment link that asks for another amount is rejected.
+func PayTo(flag, to string, a client.Asset, amount string) (string, error) {
+	if to == "" {
+		return "", Usagef("no destination address specified: pass %s", flag)
+	}
+	p, err := typed.ReadPayee(to, a.CAIP2)
+	if err == nil {
+		err = p.FitsAsset(amount, a.Token, a.Decimals, a.Symbol)
+	}
+	if err == nil && amount == "" && typed.NamesAmount(to, a.CAIP2) {
+		err = typed.ErrLinkAmount
+	}
+	if err != nil {
+		return "", Usagef("%s: %w", flag, err)
+	}
+	return p.String(), nil
+}
+
+// AddressOn reads an address on any chain on which the cluster pays. If wallets is set, it also accepts
+// the chains whose wallets can only sign.
+func AddressOn(ctx context.Context, c *client.Client, text string, wallets bool) (address.CAIP10, error) {
+	g, err := c.Grammar(ctx)
+	if err != nil {
+		return address.CAIP10{}, err
+	}
+	chains := slices.Clone(g.Chains)
+	if wallets {
+		chains = append(chains, g.Wallets...)
+	}
+	a, err := typed.Address(text, chains...)
+	if err != nil {
+		return a, UsageError(err)
+	}
+	return a, nil
+}
+
+// EndpointArgument returns an address as it was typed, or the content of the file that @FILE names.
+// Unlike NodeURL it keeps the path, in which providers put API keys and versions.
+func EndpointArgument(flag, text string) (string, error) {
+	text = typed.Clean(text)
+	if file, ok := strings.CutPrefix(text, "@"); ok {
+		content, err := secret.Read(file)
+		if err != nil {
+			return "", Usagef("--%s: %w", flag, err)
+		}
+		text = typed.Clean(string(content))
+	}
+	if strings.Contains(text, "://") {
+		return text, nil
+	}
+	return NodeURL(text), nil
+}
+
+// Args makes a wrong number of arguments a usage error. It also rejects an argument that looks like a
+// wallet's secret, before it can be sent anywhere or repeated in an error.
+func Args(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, a []string) error {
+		for _, text := range append([]string{strings.Join(a, " ")}, a...) {
+			if what := typed.Secret(text); what != "" {
+				return Usagef("an argument looks like %s, which no command accepts. Nothing was sent, but your shell may have saved it in its history, so move your coins to a new wallet", what)
+			}
+		}
+		if err := check(cmd, a); err != nil {
+			if !cmd.HasSubCommands() {
+				return Usagef("%w\nUsage: %s", err, strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+			}
+			cmd.SuggestionsMinimumDistance = 2 // letters
+			for i, name := range cmd.SuggestionsFor(strings.ToLower(a[0])) {
+				err = fmt.Errorf("%w%s%s %s", err, map[bool]string{true: ": did you mean ", false: " or "}[i == 0], cmd.CommandPath(), name)
+			}
+			return UsageError(err)
+		}
+		return nil
+	}
+}
