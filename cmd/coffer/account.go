@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -162,8 +163,8 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 				p.Row("  listed address", to)
 			}
 		}
-		loanRows(p, a)
-		positionRows(p, a.Health, poolsOrNone(ctx, c))
+		view.LoanRows(p, a)
+		view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -88,7 +89,7 @@ func activityRow(p *cli.Printer, x client.Activity) {
 			todo = fmt.Sprintf("each deposit must be at least %s (smaller ones are not added up): %s", cli.Exact(x.Shortfall.Minimum, decimals, symbol), todo)
 		}
 	}
-	p.Row(x.Time.Format(time.RFC3339), eventLabel(x.Kind), cli.Unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
+	p.Row(x.Time.Format(time.RFC3339), view.EventLabel(x.Kind), cli.Unrounded(x.Amount, x.Decimals, x.Symbol), activityStatus(x), confirmations)
 	p.Under(reference, todo)
 }
 
@@ -97,7 +98,7 @@ func activityRow(p *cli.Printer, x client.Activity) {
 func activityStatus(x client.Activity) string {
 	switch {
 	case x.State != "CREDITED" || x.Status != "active":
-		return statuses.of(x.Status)
+		return view.Statuses.Of(x.Status)
 	case x.Confirmations < x.Required:
 		return "confirming"
 	}

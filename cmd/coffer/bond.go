@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -81,7 +82,7 @@ func printBonds(p *cli.Printer, all *client.Bonds) {
 		}
 	}
 	p.Row("")
-	p.Row("Theft cover: " + theftCoverText(all) + ".")
+	p.Row("Theft cover: " + view.TheftCoverText(all) + ".")
 	if len(all.External) > 0 {
 		p.Row("MEMBER", "EXTERNAL BOND", "VALID FOR", "COIN")
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -154,7 +155,7 @@ func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account 
 			p.Row("requested", what)
 		}
 		if w.Code != "" {
-			resultRows(p, w.Code, w.LogIndex)
+			view.ResultRows(p, w.Code, w.LogIndex)
 		}
 		p.Row("details", w.Detail)
 		if w.Limit != "" || w.Found != "" {
@@ -208,7 +209,7 @@ not attested yet.`,
 			p.Row("account", f.Account)
 			p.Row("purpose", cli.OrDash(f.Purpose))
 			p.Row("amount", cli.Unrounded(f.Amount, asset.Decimals, asset.Symbol))
-			p.Row("state", withStatus(depositStates.of(f.State), f.Status))
+			p.Row("state", view.WithStatus(view.DepositStates.Of(f.State), f.Status))
 			p.Row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, f.Required))
 			for _, x := range f.Credits {
 				when := fmt.Sprintf("at log entry %d, %s", x.LogIndex, x.Time.Format(time.RFC3339))
@@ -216,7 +217,7 @@ not attested yet.`,
 					p.Row("credited", when)
 				} else {
 					p.Row("suspended", when)
-					p.Row("reason", reason(x.Reason))
+					p.Row("reason", view.Reason(x.Reason))
 				}
 			}
 			shortRows(p, f.Shortfall, asset)
@@ -239,7 +240,7 @@ func (s *session) inflowWhy(ctx context.Context, c *client.Client, id, account s
 	}
 	return s.show(w, func(p *cli.Printer) {
 		p.Row("deposit", w.Inflow)
-		p.Row("state", withStatus(depositStates.of(w.State), w.Status))
+		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
 		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
 		p.Row("details", w.Detail)
 		shortRows(p, w.Shortfall, assetOrUnits(ctx, c, f.Asset))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -75,7 +76,7 @@ For another time zone, give the times at which the period begins and ends, with 
 			p.Row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
 			for _, x := range h.Rows {
 				name, why := what(x)
-				p.Row(x.LogIndex, x.Time.Format(time.RFC3339), name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(payoutStates.of(x.State)))
+				p.Row(x.LogIndex, x.Time.Format(time.RFC3339), name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(view.PayoutStates.Of(x.State)))
 				price, fee := "", ""
 				if x.Price != "" {
 					price = "price " + cli.CoinPrice(x.Price)
@@ -119,15 +120,15 @@ func (s *session) accountOrOwn(ctx context.Context, of who) (*client.Client, str
 func what(x client.HistoryRow) (name, why string) {
 	switch {
 	case x.Kind == "suspense":
-		return eventLabel(x.Kind), reason(x.Note)
+		return view.EventLabel(x.Kind), view.Reason(x.Note)
 	case x.Kind == "request" && x.Code != "OK":
-		return x.Kind + " " + x.Note, verdict(x.Code)
+		return x.Kind + " " + x.Note, view.Verdict(x.Code)
 	case x.Kind == "request":
 		return x.Kind + " " + x.Note, ""
 	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):
-		return eventLabel(x.Kind), balanceChange(x)
+		return view.EventLabel(x.Kind), balanceChange(x)
 	}
-	return eventLabel(x.Kind), ""
+	return view.EventLabel(x.Kind), ""
 }
 
 // balanceChange describes a row that changed one balance.

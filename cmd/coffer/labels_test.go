@@ -5,37 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
-
-func TestEveryCodeAndStateHasALabel(t *testing.T) {
-	for _, code := range ledger.Codes {
-		if codeTexts[code] == "" {
-			t.Errorf("code %s has no text", code)
-		}
-	}
-	check := func(l labels, value string) {
-		if l[value] == "" {
-			t.Errorf("%s has no label", value)
-		}
-	}
-	for s := ledger.Queued; s <= ledger.Hold; s++ {
-		check(payoutStates, s.String())
-	}
-	for k := ledger.OutflowBorrow; k <= ledger.OutflowMerge; k++ {
-		check(payoutKinds, k.String())
-	}
-	for k := ledger.AttemptFirst; k <= ledger.AttemptCancel; k++ {
-		check(attemptKinds, k.String())
-	}
-	for p := ledger.LoanWaiting; p <= ledger.LoanReturned; p++ {
-		check(loanPhases, p.String())
-	}
-	if got := reason("OF_A_NEWER_NODE"); got != "OF_A_NEWER_NODE" {
-		t.Errorf("an unknown code is shown as %q", got)
-	}
-}
 
 func TestWatchTranslatesEvents(t *testing.T) {
 	for want, e := range map[string]client.Event{

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/venues"
@@ -437,5 +438,5 @@ func skipReason(code string) string {
 	if text, ok := skipTexts[code]; ok {
 		return text + " (" + code + ")"
 	}
-	return reason(code)
+	return view.Reason(code)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -122,7 +123,7 @@ until you withdraw them.` + feeOnTopHelp,
 			p.Row("send collateral to", out.Supply.Pay())
 			p.Row("send repayments to", out.Repay.Pay())
 			p.Row("refunds go to", out.Refund)
-			loanRows(p, acc)
+			view.LoanRows(p, acc)
 		})
 		if err != nil {
 			return err
@@ -177,26 +178,5 @@ func (s *session) showReturnTerms(t client.LoanTerms) {
 	s.previewLine("After repayment", "the collateral is returned to "+cli.BareAddress(t.RefundTo))
 	if t.OverpaymentTo != "" {
 		s.previewLine("Overpayment", "is returned to "+cli.BareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
-	}
-}
-
-// loanRows shows the progress of an account's simple loan, if it has one.
-func loanRows(p *cli.Printer, a *client.Account) {
-	if a.Loan == nil {
-		return
-	}
-	p.Row("loan", withStatus(loanPhases.of(a.Loan.Phase), a.Loan.Status))
-	p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
-	for _, x := range a.Health.Positions {
-		switch {
-		case x.Pool != a.Loan.CollateralPool:
-		case a.Loan.Deposit != nil:
-			quoteRows(p, "collateral to send", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
-		case a.Loan.Missing != "": // from a node of an earlier release
-			p.Row("collateral to send", cli.Exact(a.Loan.Missing, x.Decimals, x.Symbol))
-		}
-	}
-	if a.Loan.Waits != "" {
-		p.Row("delayed because", reason(a.Loan.Waits))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -58,7 +59,7 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 	case cli.IsZero(l.Missing):
 		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
-		s.note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", reason(l.Deposit.Blocked), follow)
+		s.note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", view.Reason(l.Deposit.Blocked), follow)
 	default:
 		asset, err := c.AssetNamed(ctx, l.CollateralPool)
 		if err != nil {
@@ -117,7 +118,7 @@ func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, 
 	case r.Waits == "DESTINATION_NOT_LISTED":
 		return fmt.Sprintf("The %s cannot be sent until %s is on the account's payout list:\n  %s", what, to, s.loanCommand(a.ID, "payout-list add "+to))
 	case r.Waits != "":
-		return fmt.Sprintf("The %s cannot be sent yet, because %s. Coffer keeps trying:%s", what, reason(r.Waits), follow)
+		return fmt.Sprintf("The %s cannot be sent yet, because %s. Coffer keeps trying:%s", what, view.Reason(r.Waits), follow)
 	}
 	return fmt.Sprintf("The %s will be sent to %s shortly:%s", what, to, follow)
 }

@@ -1,17 +1,16 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -191,54 +190,9 @@ func (s *session) quoteOffer(ctx context.Context, c *client.Client, a client.Act
 		case p.Offer == nil:
 			s.showPreview(p, debt)
 		default:
-			s.note("%s", strings.Join(describeOffer(*p.Offer, debt, coll), "\n"))
+			s.note("%s", strings.Join(view.DescribeOffer(*p.Offer, debt, coll), "\n"))
 		}
 		return nil
-	}
-}
-
-// describeOffer states an offer's terms and what it would do now, one sentence to a line.
-func describeOffer(o client.Offer, debt, coll client.Asset) []string {
-	owed := func(units string) string { return cli.Unrounded(units, debt.Decimals, debt.Symbol) }
-	what := "all " + debt.Symbol + " debt"
-	switch {
-	case o.Amount != "":
-		what = "up to " + owed(o.Amount)
-	case o.Trigger != "":
-		what = debt.Symbol + " debt"
-	}
-	lines := []string{fmt.Sprintf("Sells %s at a discount of %s to repay %s.", coll.Symbol, cli.Bps(o.DiscountBps), what)}
-	if o.Trigger != "" {
-		lines = append(lines, fmt.Sprintf("Sells whenever the health factor is below %s, enough to restore %s.", o.Trigger, o.Target))
-	}
-	if o.MinPrice != "0" {
-		lines = append(lines, fmt.Sprintf("Does not sell for less than %s per %s.", owed(o.MinPrice), coll.Symbol))
-	}
-	lines = append(lines, "Expires at "+o.Expires.UTC().Format(time.RFC3339)+".")
-	switch {
-	case o.Code == "OK":
-		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", cli.HumanUp(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
-	case o.Opens != nil:
-		lines = append(lines, "Your payout list delays the offer until "+o.Opens.UTC().Format(time.RFC3339)+".")
-	case o.Code != "NOT_TRIGGERED":
-		lines = append(lines, "Cannot be filled now: "+cmp.Or(o.Detail, reason(o.Code))+".")
-	}
-	return lines
-}
-
-// offerRows prints the open offers of an account.
-func offerRows(p *cli.Printer, a *client.Account) {
-	asset := func(pool string) client.Asset {
-		if i := slices.IndexFunc(a.Health.Positions, func(x client.Position) bool { return x.Pool == pool }); i >= 0 {
-			return client.Asset{Symbol: a.Health.Positions[i].Symbol, Decimals: a.Health.Positions[i].Decimals}
-		}
-		return client.Asset{Symbol: pool}
-	}
-	for _, o := range a.Offers {
-		p.Row(fmt.Sprint("offer ", o.ID), "repay "+o.Pool+" with "+o.CollateralPool)
-		for _, line := range describeOffer(o, asset(o.Pool), asset(o.CollateralPool)) {
-			p.Under(line)
-		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -178,7 +179,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 	d, err := c.WaitOutflow(ctx, r.Outflow, time.Second, func(o *client.OutflowDetail) bool {
 		if o.State != last {
 			last = o.State
-			s.note("Payout %d: %s", o.ID, payoutStates.of(o.State))
+			s.note("Payout %d: %s", o.ID, view.PayoutStates.Of(o.State))
 		}
 		return client.Settled(o)
 	})
@@ -189,7 +190,7 @@ func (o *payout) result(ctx context.Context, s *session, c *client.Client, r *cl
 		return err
 	}
 	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
-		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, payoutStates.of(d.State))
+		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, view.PayoutStates.Of(d.State))
 	}
 	return nil
 }
@@ -212,7 +213,7 @@ func (s *session) previewLine(label, text string) { s.note("%-19s  %s", label, t
 // showPreview shows the fee and the effect of a request, or why it would be rejected.
 func (s *session) showPreview(p *client.Preview, a client.Asset) {
 	if p.Code != "OK" {
-		problem := &client.Problem{Code: p.Code, Detail: cmp.Or(p.Detail, codeTexts[ledger.Code(p.Code)]), Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}
+		problem := &client.Problem{Code: p.Code, Detail: cmp.Or(p.Detail, view.CodeTexts[ledger.Code(p.Code)]), Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}
 		s.note("This request would be rejected now: %s", explain(problem, a))
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -20,7 +21,7 @@ func (s *session) showReceipt(o *client.OutflowDetail) error {
 	return s.show(o, func(p *cli.Printer) {
 		p.Row("payout", o.ID)
 		p.Row("state", payoutState(&o.Outflow))
-		p.Row("type", payoutKinds.of(o.Kind))
+		p.Row("type", view.PayoutKinds.Of(o.Kind))
 		p.Row("to", o.To)
 		p.Row("amount", cli.Unrounded(o.Gross, o.Decimals, o.Symbol))
 		p.Row("max fee", cli.Unrounded(o.MaxFee, o.Decimals, o.Symbol))
@@ -45,11 +46,11 @@ func (s *session) showReceipt(o *client.OutflowDetail) error {
 func payoutState(o *client.Outflow) string {
 	switch {
 	case o.Paid: // On Solana, this is true a minute before the state is PAID.
-		return payoutStates.of("PAID")
+		return view.PayoutStates.Of("PAID")
 	case o.Status == "action_required":
-		return withStatus(payoutStates.of(o.State), o.Status)
+		return view.WithStatus(view.PayoutStates.Of(o.State), o.Status)
 	}
-	return payoutStates.of(o.State)
+	return view.PayoutStates.Of(o.State)
 }
 
 // signingRows shows how the cluster planned and signed a payout.
@@ -59,7 +60,7 @@ func signingRows(p *cli.Printer, o *client.OutflowDetail) {
 		p.Row("anchor", o.Anchor)
 	}
 	for _, a := range o.Attempts {
-		p.Row(fmt.Sprint("attempt ", a.Attempt), fmt.Sprintf("%s, assigned to %s", attemptKinds.of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
+		p.Row(fmt.Sprint("attempt ", a.Attempt), fmt.Sprintf("%s, assigned to %s", view.AttemptKinds.Of(a.Kind), strings.Join(a.Roster[:min(a.M, len(a.Roster))], ", ")))
 	}
 	for _, x := range o.Local.Signed {
 		p.Row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -81,7 +82,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			case out.Quote == nil:
 				p.Row("send", send+" within an hour to clear the debt")
 			default:
-				quoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
+				view.QuoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
 				if !onItsWayInFull(out.Quote) {
 					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}

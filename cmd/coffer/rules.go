@@ -2,12 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -38,57 +37,9 @@ cancel it.`,
 		if err != nil {
 			return err
 		}
-		return s.show(r, func(p *cli.Printer) { rulesRows(p, r) })
+		return s.show(r, func(p *cli.Printer) { view.RulesRows(p, r) })
 	})
 	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote (default: the reason of earlier voters)")
 	cmd.Flags().BoolVar(&no, "no", false, "withdraw your vote, or vote to cancel a decided upgrade")
 	return cmd
-}
-
-// rulesRows shows the protocol version in force, the versions that the members support, and the command
-// for an upgrade.
-func rulesRows(p *cli.Printer, r *client.Rules) {
-	p.Row("protocol", fmt.Sprintf("version %d", r.InForce))
-	differ := false
-	for _, x := range r.Programs {
-		differ = differ || x.Release != r.Programs[0].Release || x.Commit != r.Programs[0].Commit || x.Rules != r.Programs[0].Rules
-	}
-	newest := r.InForce
-	for _, x := range r.Programs {
-		newest = max(newest, x.Rules)
-		if !differ {
-			continue
-		}
-		text := "unknown, because the node is not connected"
-		if x.Release != "" {
-			text = fmt.Sprintf("%s, supports protocol versions up to %d", strings.TrimSpace(x.Release+" "+x.Commit), x.Rules)
-		}
-		p.Row("  release of "+x.Name, text)
-	}
-	if d := r.Decided; d != nil {
-		p.Row("  decided", fmt.Sprintf("version %d takes effect at %s: %s", d.Version, d.From.Format(time.RFC3339), d.Text))
-	}
-	for _, v := range r.Votes {
-		what := fmt.Sprintf("for version %d", v.To)
-		if v.Off {
-			what = fmt.Sprintf("to cancel version %d", v.To)
-		}
-		if !v.Counts {
-			what += ", pending until every node supports it"
-		}
-		p.Row("  vote of "+v.By, what+": "+v.Text)
-	}
-	switch {
-	case r.Decided != nil || newest == r.InForce:
-	case r.Ready == newest:
-		p.Row("  ready", fmt.Sprintf("every node supports version %d; to upgrade, run: coffer vote rules %d --dir NODE_DIR", newest, newest))
-	default:
-		var late []string
-		for _, x := range r.Programs {
-			if x.Rules < newest {
-				late = append(late, x.Name)
-			}
-		}
-		p.Row("  not ready", fmt.Sprintf("version %d is waiting for %s: start, upgrade or evict these nodes", newest, strings.Join(late, ", ")))
-	}
 }

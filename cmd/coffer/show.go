@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -50,16 +51,16 @@ func newMarketsCmd() *cobra.Command {
 			p.Gap()
 			for _, x := range pools.Pools {
 				if !cli.IsZero(x.Deficit) {
-					p.Row(x.ID, deficitOf(x)+", which lenders bear unless covered")
+					p.Row(x.ID, view.DeficitOf(x)+", which lenders bear unless covered")
 				}
 				if x.CoverBps > 0 {
 					p.Row(x.ID, "first-loss cover: "+cli.Bps(x.CoverBps)+" of deposits")
 				}
 				if x.PayoutFee.Unknown != "" {
-					p.Row(x.ID, "no fee quote: "+reason(x.PayoutFee.Unknown))
+					p.Row(x.ID, "no fee quote: "+view.Reason(x.PayoutFee.Unknown))
 				}
 				for _, b := range x.Blocks {
-					p.Row(x.ID, operations.of(b.Operation)+" is unavailable: "+reason(b.Code))
+					p.Row(x.ID, view.Operations.Of(b.Operation)+" is unavailable: "+view.Reason(b.Code))
 				}
 				if x.Queued > 0 {
 					p.Row(x.ID, fmt.Sprintf("%s queued, %s in total", cli.Counting(x.Queued, "payout"), cli.Human(x.QueuedAmount, x.Decimals, x.Symbol)))
@@ -71,7 +72,7 @@ func newMarketsCmd() *cobra.Command {
 
 // capTable lists the pools that limit deposits or loans, with the room that each limit leaves.
 func capTable(p *cli.Printer, pools []client.Pool) {
-	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return maxDeposit(x) == "" && x.BorrowRoom == nil })
+	pools = slices.DeleteFunc(slices.Clone(pools), func(x client.Pool) bool { return view.MaxDeposit(x) == "" && x.BorrowRoom == nil })
 	if len(pools) == 0 {
 		return
 	}
@@ -86,7 +87,7 @@ func capTable(p *cli.Printer, pools []client.Pool) {
 		if x.BorrowRoom != nil {
 			borrowCap, borrowRoom = amount(x.BorrowCap), amount(*x.BorrowRoom)
 		}
-		p.Row(x.ID, supplyCap, amount(maxDeposit(x)), borrowCap, borrowRoom)
+		p.Row(x.ID, supplyCap, amount(view.MaxDeposit(x)), borrowCap, borrowRoom)
 	}
 }
 
@@ -132,7 +133,7 @@ func (s *session) outflowWhy(ctx context.Context, c *client.Client, id uint64) e
 }
 
 func whyRows(p *cli.Printer, w *client.Why) {
-	p.Row("state", payoutStates.of(w.State))
+	p.Row("state", view.PayoutStates.Of(w.State))
 	waitingRows(p, w.WaitingFor)
 	if len(w.PassedOver) > 0 {
 		p.Row("asked to sign last", strings.Join(w.PassedOver, ", ")+", because of a proven signing fault (see coffer status)")
@@ -147,12 +148,12 @@ func waitingRows(p *cli.Printer, list []client.Waiting) {
 		p.Row("waiting for", "nothing")
 	}
 	for _, x := range list {
-		what := waits.of(x.What)
+		what := view.Waits.Of(x.What)
 		if x.Peer != "" {
 			what += " (" + x.Peer + ")"
 		}
 		if x.Have != "" {
-			what += ": " + reason(x.Have) // This may be a code.
+			what += ": " + view.Reason(x.Have) // This may be a code.
 		}
 		if x.Need != "" {
 			what += "; needs " + x.Need
@@ -197,9 +198,9 @@ func (s *session) showRequest(r *client.Request) error {
 			p.Row("state", "pending")
 			return
 		}
-		resultRows(p, r.Code, r.LogIndex)
+		view.ResultRows(p, r.Code, r.LogIndex)
 		if r.Outflow != 0 {
-			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, statuses.of(r.Status), r.Outflow))
+			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, view.Statuses.Of(r.Status), r.Outflow))
 		}
 	})
 }
@@ -217,13 +218,13 @@ func newStatusCmd() *cobra.Command {
 		assets, _ := c.Assets(ctx) // without them amounts are in base units
 		return s.show(st, func(p *cli.Printer) {
 			statusRows(p, st, assets)
-			for _, x := range poolsOrNone(ctx, c) {
+			for _, x := range view.PoolsOrNone(ctx, c) {
 				if !cli.IsZero(x.Deficit) {
 					p.Row("deficit "+x.ID, cli.HumanUp(x.Deficit, x.Decimals, x.Symbol))
 				}
 			}
 			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
-				p.Row("theft cover", theftCoverText(bonds))
+				p.Row("theft cover", view.TheftCoverText(bonds))
 			}
 		})
 	})
@@ -242,7 +243,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 		now = st.LedgerTime
 	}
 	p.Row("node", fmt.Sprintf("%s (%s), version %s", st.Name, st.Role, cli.OrDash(st.Version)))
-	rulesRows(p, &st.Rules)
+	view.RulesRows(p, &st.Rules)
 	p.Row("leader", cli.OrDash(st.Leader))
 	p.Row("applied", fmt.Sprintf("log entry %d, %d behind", st.Applied, st.Lag))
 	p.Row("cluster", st.Cluster)
@@ -312,7 +313,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 		if t, ok := st.OpenSince[state]; ok {
 			text += ", the oldest created " + cli.Ago(&t, now)
 		}
-		p.Row("payouts "+payoutStates.of(state), text)
+		p.Row("payouts "+view.PayoutStates.Of(state), text)
 	}
 	for _, x := range st.Caps {
 		p.Row("outflow cap "+x.Asset, fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window))
@@ -384,8 +385,8 @@ func ledgerTime(st *client.Status, now time.Time) string {
 
 // epochKinds and epochEndings translate why an epoch is prepared, and why one was abandoned.
 var (
-	epochKinds   = labels{"keygen": "key generation", "rekey": "key rotation"}
-	epochEndings = labels{"vote": "by vote", "deadline": "at its deadline", "tries": "after too many attempts", "rollback": "by a rollback"}
+	epochKinds   = view.Labels{"keygen": "key generation", "rekey": "key rotation"}
+	epochEndings = view.Labels{"vote": "by vote", "deadline": "at its deadline", "tries": "after too many attempts", "rollback": "by a rollback"}
 )
 
 // committeeRows says how the committee is changing, and on whom that waits.
@@ -418,7 +419,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 		}
 	}
 	if n := st.Next; n != nil {
-		text := fmt.Sprintf("%s; afterwards %s", epochKinds.of(n.Kind), n.After)
+		text := fmt.Sprintf("%s; afterwards %s", epochKinds.Of(n.Kind), n.After)
 		if n.Deadline != nil {
 			text += "; deadline " + n.Deadline.Format(time.RFC3339)
 		}
@@ -446,7 +447,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 		p.Row("key fingerprint", r.Fingerprint)
 	}
 	if d := st.Dropped; d != nil {
-		text := fmt.Sprintf("%s, abandoned %s (%s)", epochKinds.of(d.Kind), epochEndings.of(d.How), d.Time.Format(time.RFC3339))
+		text := fmt.Sprintf("%s, abandoned %s (%s)", epochKinds.Of(d.Kind), epochEndings.Of(d.How), d.Time.Format(time.RFC3339))
 		if len(d.Missing) > 0 {
 			text += "; not ready: " + strings.Join(d.Missing, ", ")
 		}

@@ -6,35 +6,14 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
-	"github.com/coffer-network/coffer/node/api/client"
 )
 
 const noGuardiansWarning = `Warning: this genesis names no guardians, so deposits are not insured against theft by the operators.
 To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints.`
-
-// weakCoverLimit explains why a cluster with enough bonds and a sufficient limit is still not insured.
-var weakCoverLimit = fmt.Sprintf("not insured, because the cover limit is effective only from protocol version %d on", ledger.CoverLimit.Since())
-
-// theftCoverText says whether a running cluster's deposits are insured against theft.
-func theftCoverText(b *client.Bonds) string {
-	cover := cli.Bps(b.TheftCoverBps)
-	text := "not insured, because the cluster does not limit supply to what the bonds cover (now " + cover + ")"
-	switch {
-	case b.Insured:
-		text = "external bonds cover " + cover + " of deposits"
-	case b.TheftCoverBps < ledger.FullCoverBps:
-		text = "not insured, because external bonds cover only " + cover + " of deposits"
-	case b.CoverLimitBps >= ledger.FullCoverBps:
-		text = weakCoverLimit
-	}
-	if b.CoverRoom != nil {
-		text += "; room for " + cli.USD(*b.CoverRoom) + " of new supply"
-	}
-	return text
-}
 
 // genesisCoverText says whether a genesis insures deposits against theft.
 func genesisCoverText(g ledger.Genesis) string {
@@ -45,7 +24,7 @@ func genesisCoverText(g ledger.Genesis) string {
 	case p.TheftCoverBps < ledger.FullCoverBps:
 		return fmt.Sprintf("not insured, because external bonds have to cover only %s of deposits", cli.Bps(p.TheftCoverBps))
 	case g.Version < ledger.CoverLimit.Since():
-		return weakCoverLimit
+		return view.WeakCoverLimit
 	}
 	return fmt.Sprintf("supply is accepted only while external bonds cover %s of it", cli.Bps(p.TheftCoverBps))
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // testGuardians are points of the curve in ascending order.
@@ -64,7 +64,7 @@ func TestGenesisModelWithGuardians(t *testing.T) {
 	}
 	older := strings.Replace(model, fmt.Sprint("Version = ", ledger.NewestRules), "Version = 3", 1)
 	older = regexp.MustCompile(`(?m)^(Cap\w+Floor|FloatDiscountBps) = .*$`).ReplaceAllString(older, "") // These need version 4.
-	if summary := genesisSummary(t, older); !strings.Contains(summary, weakCoverLimit) {
+	if summary := genesisSummary(t, older); !strings.Contains(summary, view.WeakCoverLimit) {
 		t.Errorf("under protocol version 3:\n%s", summary)
 	}
 }
@@ -87,20 +87,6 @@ func TestGuardiansFlagMistakes(t *testing.T) {
 	} {
 		if out, err := genesisCmd(t, flags...); err == nil || !strings.Contains(err.Error(), cause) || out != "" {
 			t.Errorf("%q: %v, want %q", flags, err, cause)
-		}
-	}
-}
-
-func TestTheftCoverText(t *testing.T) {
-	room := "1000000000000"
-	for want, b := range map[string]client.Bonds{
-		"external bonds cover 130% of deposits; room for $10,000.00 of new supply":                  {TheftCoverBps: 13_000, Insured: true, CoverRoom: &room},
-		"not insured, because external bonds cover only 99.99% of deposits":                         {TheftCoverBps: 9_999},
-		"not insured, because the cluster does not limit supply to what the bonds cover (now 130%)": {TheftCoverBps: 13_000},
-		"not insured, because the cover limit is effective only from protocol version 4 on":         {TheftCoverBps: 13_000, CoverLimitBps: 12_500},
-	} {
-		if got := theftCoverText(&b); got != want {
-			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -29,7 +29,7 @@ refill the floats. "coffer liquidator" fills them.`,
 		Example: "  coffer treasury\n  coffer treasury --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
-		all, err := readTreasuries(ctx, c)
+		all, err := view.ReadTreasuries(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -38,15 +38,6 @@ refill the floats. "coffer liquidator" fills them.`,
 			floatOfferRows(p, all)
 		})
 	})
-}
-
-// readTreasuries reads the treasuries of all pools, and explains if the node is too old to report them.
-func readTreasuries(ctx context.Context, c *client.Client) (*client.Treasuries, error) {
-	all, err := c.Treasuries(ctx)
-	if client.IsCode(err, "UNKNOWN_PATH") {
-		return nil, errors.New("the node's release does not report treasuries: upgrade the node")
-	}
-	return all, err
 }
 
 func treasuryRows(p *cli.Printer, pools []client.Treasury) {

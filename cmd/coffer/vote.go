@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -387,7 +388,7 @@ func voteRows(p *cli.Printer, v *client.Votes) {
 	for _, d := range v.Decided {
 		how := cmp.Or(proposalStates[d.State], d.State)
 		if d.Code != "" {
-			how += " because " + reason(d.Code)
+			how += " because " + view.Reason(d.Code)
 		}
 		p.Row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, how, d.Time.Format(time.RFC3339), d.Proposal.Text))
 	}

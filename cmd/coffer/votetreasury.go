@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -33,7 +34,7 @@ The proposal requires protocol version 4.`,
 		if text == "" {
 			return errNoReason
 		}
-		all, err := readTreasuries(ctx, c.Client)
+		all, err := view.ReadTreasuries(ctx, c.Client)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -162,7 +163,7 @@ func (l walletLoan) complete(words string) string {
 func (l walletLoan) summary() string {
 	var parts []string
 	if l.Loan != nil && l.Loan.Phase != "GRANTED" {
-		parts = append(parts, loanPhases.of(l.Loan.Phase))
+		parts = append(parts, view.LoanPhases.Of(l.Loan.Phase))
 	}
 	for _, p := range l.Health.Positions {
 		if !cli.IsZero(p.Owed) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -145,10 +146,10 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		}
 	}
 	if x.Request != "" {
-		line("request "+x.Request, x.Action, verdict(x.Code))
+		line("request "+x.Request, x.Action, view.Verdict(x.Code))
 	}
 	for _, e := range x.Events {
-		name, kind, units, note, outflow := eventLabel(e.Name), e.Kind, "", e.Note, ""
+		name, kind, units, note, outflow := view.EventLabel(e.Name), e.Kind, "", e.Note, ""
 		if e.Amount != "" {
 			units = amount(e.Asset, e.Amount)
 		}
@@ -165,26 +166,26 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 		case "objection":
 			units = cli.USD(e.Amount)
 		case "outflow":
-			name, kind, note, outflow = outflow+" queued:", payoutKinds.of(kind), "", "" // The note repeats the kind.
+			name, kind, note, outflow = outflow+" queued:", view.PayoutKinds.Of(kind), "", "" // The note repeats the kind.
 		case "outflow-state":
-			name, kind, note, outflow = outflow+" "+payoutStates.of(note)+":", payoutKinds.of(kind), "", ""
+			name, kind, note, outflow = outflow+" "+view.PayoutStates.Of(note)+":", view.PayoutKinds.Of(kind), "", ""
 		case "loan-over":
-			note = reason(note)
+			note = view.Reason(note)
 		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:
 			note = "" // The note is a supply index or a JSON record.
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord
 			if json.Unmarshal([]byte(e.Note), &r) == nil {
-				name, units, note = r.Action, verdict(string(r.Code)), "request "+r.ID.String()
+				name, units, note = r.Action, view.Verdict(string(r.Code)), "request "+r.ID.String()
 			}
 		}
 		code := client.SetAsideReason(e.Name, e.Note)
 		if code != "" {
-			name, note = eventLabel("suspended"), strings.TrimSuffix(note, code)
+			name, note = view.EventLabel("suspended"), strings.TrimSuffix(note, code)
 		}
 		line(note, name, kind, units, outflow)
 		if code != "" {
-			lines = append(lines, "  "+reason(code)+": run coffer activities to see what you can do")
+			lines = append(lines, "  "+view.Reason(code)+": run coffer activities to see what you can do")
 		}
 	}
 	return lines, nil

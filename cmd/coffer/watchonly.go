@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -74,7 +75,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 				}
 			}
 			if out.Account != nil {
-				accountRows(p, out.Account, poolsOrNone(ctx, c))
+				accountRows(p, out.Account, view.PoolsOrNone(ctx, c))
 			}
 		})
 	})
@@ -104,7 +105,7 @@ func oneReference(cmd *cobra.Command, a []string) error {
 
 func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
 	p.Row("account", a.ID)
-	healthRows(p, a.Health)
+	view.HealthRows(p, a.Health)
 	p.Row("open payouts", a.Outflows)
-	assetTable(p, a.Health, pools)
+	view.AssetTable(p, a.Health, pools)
 }

@@ -1,4 +1,4 @@
-package main
+package view
 
 import (
 	"cmp"
@@ -13,16 +13,16 @@ import (
 // The API's codes, states and event names never change, because scripts rely on them. This file
 // translates them for people. A value that only a newer node knows is shown unchanged.
 
-// reason explains a code in a clause, followed by the code itself for searching the manual.
-func reason(code string) string {
-	if text, ok := codeTexts[ledger.Code(code)]; ok {
+// Reason explains a code in a clause, followed by the code itself for searching the manual.
+func Reason(code string) string {
+	if text, ok := CodeTexts[ledger.Code(code)]; ok {
 		return text + " (" + code + ")"
 	}
 	return code
 }
 
-// codeTexts explains each code of the ledger and the liquidator in a clause.
-var codeTexts = map[ledger.Code]string{
+// CodeTexts explains each code of the ledger and the liquidator in a clause.
+var CodeTexts = map[ledger.Code]string{
 	ledger.OK:                  "the request was accepted",
 	ledger.AccountExists:       "the account is already open",
 	ledger.AccountLinked:       "the wallet is already linked to an account",
@@ -91,90 +91,90 @@ var codeTexts = map[ledger.Code]string{
 	client.SkipUnprofitable: "the profit would be too small",
 }
 
-// verdict says how the ledger decided a request.
-func verdict(code string) string {
+// Verdict says how the ledger decided a request.
+func Verdict(code string) string {
 	if code == string(ledger.OK) {
 		return "accepted"
 	}
-	return "rejected: " + reason(code)
+	return "rejected: " + Reason(code)
 }
 
-// resultRows shows how the ledger decided a request, and at which log entry.
-func resultRows(p *cli.Printer, code string, logIndex uint64) {
+// ResultRows shows how the ledger decided a request, and at which log entry.
+func ResultRows(p *cli.Printer, code string, logIndex uint64) {
 	if code == string(ledger.OK) {
 		p.Row("result", fmt.Sprint("accepted at log entry ", logIndex))
 		return
 	}
 	p.Row("result", fmt.Sprint("rejected at log entry ", logIndex))
-	p.Row("reason", reason(code))
+	p.Row("reason", Reason(code))
 }
 
-// labels translates one of the API's enumerations.
-type labels map[string]string
+// Labels translates one of the API's enumerations.
+type Labels map[string]string
 
-// of returns the label of a value, or the value itself if it has none.
-func (l labels) of(value string) string { return cmp.Or(l[value], value) }
+// Of returns the label of a value, or the value itself if it has none.
+func (l Labels) Of(value string) string { return cmp.Or(l[value], value) }
 
-// payoutStates labels the states of a payout.
-var payoutStates = labels{
+// PayoutStates labels the states of a payout.
+var PayoutStates = Labels{
 	"QUEUED": "queued", "PLANNED": "being sent", "MINED": "confirming", "CANCELLING": "being canceled", "PAID": "paid",
 	"UNPAID_PROVEN": "not paid", "REFUNDED": "refunded", "HOLD": "on hold",
 }
 
-// payoutKinds labels the kinds of payouts.
-var payoutKinds = labels{
+// PayoutKinds labels the kinds of payouts.
+var PayoutKinds = Labels{
 	"borrow": "loan", "withdraw": "withdrawal", "refund": "claim of a suspended deposit", "sweep": "sweep to a vault",
 	"gas": "gas for a sweep", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
 	"move": "move to new keys",
 }
 
-// attemptKinds labels the kinds of a batch's attempts.
-var attemptKinds = labels{
+// AttemptKinds labels the kinds of a batch's attempts.
+var AttemptKinds = Labels{
 	"first": "first attempt", "retry": "retry with other signers", "bump": "fee increase",
 	"reprice": "repriced at the current fee", "cancel": "cancellation",
 }
 
-// depositStates labels the states of a deposit.
-var depositStates = labels{
+// DepositStates labels the states of a deposit.
+var DepositStates = Labels{
 	"SEEN": "seen by this node, not attested yet", "WAITING": "waiting for its sweep to a vault", "SWEEPING": "being swept to a vault",
 	"CREDITED": "credited", "SUSPENSE": "suspended", "SMALL": "too small to credit", "HELD": "on hold until the operators vote",
 	"UNDONE": "reversed by a chain reorganization", "LOST": "stolen from an address of a retired key",
 }
 
-// loanPhases labels the phases of a simple loan.
-var loanPhases = labels{
+// LoanPhases labels the phases of a simple loan.
+var LoanPhases = Labels{
 	"WAITING": "not granted yet", "GRANTED": "granted", "OVER": "not granted, collateral to be refunded", "RETURNED": "not granted, closed",
 }
 
-// statuses labels the statuses that are not plain words already.
-var statuses = labels{"action_required": "action required"}
+// Statuses labels the statuses that are not plain words already.
+var Statuses = Labels{"action_required": "action required"}
 
-// withStatus adds the status to a state's label, unless the label already says as much.
-func withStatus(label, status string) string {
+// WithStatus adds the status to a state's label, unless the label already says as much.
+func WithStatus(label, status string) string {
 	if status == "" || status == label {
 		return label
 	}
-	return label + " (" + statuses.of(status) + ")"
+	return label + " (" + Statuses.Of(status) + ")"
 }
 
-// operations labels the operations that a pool can block.
-var operations = labels{"supply": "supplying", "withdraw": "withdrawing", "borrow": "borrowing"}
+// Operations labels the operations that a pool can block.
+var Operations = Labels{"supply": "supplying", "withdraw": "withdrawing", "borrow": "borrowing"}
 
-// waits completes the phrase "waiting for".
-var waits = labels{
+// Waits completes the phrase "waiting for".
+var Waits = Labels{
 	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of payout planning",
 	"prior outflow": "an earlier payout", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
 	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
 	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim",
 }
 
-// eventLabel names a ledger event, or the kind of a history row or an activity. Most names need
+// EventLabel names a ledger event, or the kind of a history row or an activity. Most names need
 // only spaces in place of their hyphens.
-func eventLabel(name string) string {
+func EventLabel(name string) string {
 	return cmp.Or(eventLabels[name], strings.ReplaceAll(name, "-", " "))
 }
 
-var eventLabels = labels{
+var eventLabels = Labels{
 	"account": "account opened", "opened": "account opened", "suspense": "deposit suspended", "suspended": "deposit suspended",
 	"suspense-applied": "deposit applied", "inflow-waiting": "deposit seen", "inflow-held": "deposit on hold",
 	"inflow-lost": "deposit stolen", "repay-seen": "repayment seen", "reversed": "deposit reversed",
@@ -195,4 +195,21 @@ var eventLabels = labels{
 	"epoch": "epoch activated", "epoch-dropped": "epoch abandoned", "keygen-disagreement": "key generation results differ",
 	"change-void": "committee change voided", "chain-addressed": "chain addresses derived", "quarantine-over": "quarantine ended",
 	"proposal-first": "proposal passed its first vote", "proposal-step": "proposal applied in part", "proposal-refused": "proposal rejected",
+}
+
+var limitReasons = map[string]string{
+	"MAX_LTV":       "the collateral must keep the debt within the loan-to-value limit",
+	"HEALTH_FACTOR": "the collateral must keep the health factor at or above 1",
+	"NO_LIQUIDITY":  "the pool has no more liquidity",
+	"OUTFLOW_CAP":   "the hourly outflow cap limits each request",
+	"BORROW_CAP":    "the pool's borrow cap leaves no more room",
+	"DEFICIT_LIMIT": "the pool's deficit limits each lender to their share of what is left",
+}
+
+// Because is the clause that gives the reason for a limit, or "" if the reason is not known.
+func Because(code string) string {
+	if code == "" {
+		return ""
+	}
+	return ", because " + cmp.Or(limitReasons[code], Reason(code))
 }

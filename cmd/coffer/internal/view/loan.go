@@ -1,0 +1,77 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// LoanRows shows the progress of an account's simple loan, if it has one.
+func LoanRows(p *cli.Printer, a *client.Account) {
+	if a.Loan == nil {
+		return
+	}
+	p.Row("loan", WithStatus(LoanPhases.Of(a.Loan.Phase), a.Loan.Status))
+	p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
+	for _, x := range a.Health.Positions {
+		switch {
+		case x.Pool != a.Loan.CollateralPool:
+		case a.Loan.Deposit != nil:
+			QuoteRows(p, "collateral to send", "to get the loan", a.Loan.Deposit, x.Decimals, x.Symbol)
+		case a.Loan.Missing != "": // from a node of an earlier release
+			p.Row("collateral to send", cli.Exact(a.Loan.Missing, x.Decimals, x.Symbol))
+		}
+	}
+	if a.Loan.Waits != "" {
+		p.Row("delayed because", Reason(a.Loan.Waits))
+	}
+}
+
+// DescribeOffer states an offer's terms and what it would do now, one sentence to a line.
+func DescribeOffer(o client.Offer, debt, coll client.Asset) []string {
+	owed := func(units string) string { return cli.Unrounded(units, debt.Decimals, debt.Symbol) }
+	what := "all " + debt.Symbol + " debt"
+	switch {
+	case o.Amount != "":
+		what = "up to " + owed(o.Amount)
+	case o.Trigger != "":
+		what = debt.Symbol + " debt"
+	}
+	lines := []string{fmt.Sprintf("Sells %s at a discount of %s to repay %s.", coll.Symbol, cli.Bps(o.DiscountBps), what)}
+	if o.Trigger != "" {
+		lines = append(lines, fmt.Sprintf("Sells whenever the health factor is below %s, enough to restore %s.", o.Trigger, o.Target))
+	}
+	if o.MinPrice != "0" {
+		lines = append(lines, fmt.Sprintf("Does not sell for less than %s per %s.", owed(o.MinPrice), coll.Symbol))
+	}
+	lines = append(lines, "Expires at "+o.Expires.UTC().Format(time.RFC3339)+".")
+	switch {
+	case o.Code == "OK":
+		lines = append(lines, fmt.Sprintf("Can be filled now: %s for %s.", cli.HumanUp(o.Sold, coll.Decimals, coll.Symbol), owed(o.Repaid)))
+	case o.Opens != nil:
+		lines = append(lines, "Your payout list delays the offer until "+o.Opens.UTC().Format(time.RFC3339)+".")
+	case o.Code != "NOT_TRIGGERED":
+		lines = append(lines, "Cannot be filled now: "+cmp.Or(o.Detail, Reason(o.Code))+".")
+	}
+	return lines
+}
+
+// OfferRows prints the open offers of an account.
+func OfferRows(p *cli.Printer, a *client.Account) {
+	asset := func(pool string) client.Asset {
+		if i := slices.IndexFunc(a.Health.Positions, func(x client.Position) bool { return x.Pool == pool }); i >= 0 {
+			return client.Asset{Symbol: a.Health.Positions[i].Symbol, Decimals: a.Health.Positions[i].Decimals}
+		}
+		return client.Asset{Symbol: pool}
+	}
+	for _, o := range a.Offers {
+		p.Row(fmt.Sprint("offer ", o.ID), "repay "+o.Pool+" with "+o.CollateralPool)
+		for _, line := range DescribeOffer(o, asset(o.Pool), asset(o.CollateralPool)) {
+			p.Under(line)
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package view
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// PoolsOrNone reads the pools for output that is still of use without them.
+func PoolsOrNone(ctx context.Context, c *client.Client) []client.Pool {
+	pools, err := c.Pools(ctx)
+	if err != nil {
+		return nil
+	}
+	return pools.Pools
+}
+
+// poolIn finds a pool by its ID. It returns the zero value if the pool is not in the list.
+func poolIn(pools []client.Pool, id string) client.Pool {
+	if i := slices.IndexFunc(pools, func(pool client.Pool) bool { return pool.ID == id }); i >= 0 {
+		return pools[i]
+	}
+	return client.Pool{}
+}
+
+// blockedBy is the code with which a pool rejects an operation for all accounts, or "". A lack of
+// liquidity is left out, because a position's limits already include it.
+func blockedBy(pool client.Pool, operation string) string {
+	for _, b := range pool.Blocks {
+		if b.Operation == operation && b.Code != "NO_LIQUIDITY" {
+			return b.Code
+		}
+	}
+	return ""
+}
+
+// PositionRows shows an account's health, its assets, and what it can borrow or would have to send.
+func PositionRows(p *cli.Printer, h client.Health, pools []client.Pool) {
+	HealthRows(p, h)
+	AssetTable(p, h, pools)
+	for _, x := range h.Positions {
+		if cli.IsZero(x.MaxBorrow) {
+			continue
+		}
+		if code := blockedBy(poolIn(pools, x.Pool), "borrow"); code != "" {
+			p.Row(x.Pool+" available to borrow", "none")
+			p.Remark("Nothing can be borrowed now" + Because(code) + ".")
+			continue
+		}
+		p.Row(x.Pool+" available to borrow", cli.Human(h.ResolveMax(address.ActionBorrow, x.Pool), x.Decimals, x.Symbol))
+		if code := x.MaxBorrowLimit; code != "" && code != "MAX_LTV" && code != "HEALTH_FACTOR" {
+			p.Remark("You cannot borrow more" + Because(code) + ".")
+		}
+	}
+	for _, x := range h.Positions {
+		if x.Repayment != nil {
+			QuoteRows(p, x.Pool+" full repayment", "to clear the debt", x.Repayment, x.Decimals, x.Symbol)
+		} else if !cli.IsZero(x.FullRepay) {
+			p.Row(x.Pool+" full repayment", cli.Exact(x.FullRepay, x.Decimals, x.Symbol))
+		}
+		if t := x.TopUp; t != nil {
+			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
+			QuoteRows(p, x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
+		}
+	}
+}
+
+// HealthRows shows an account's health factor, LTV, collateral and debt.
+func HealthRows(p *cli.Printer, h client.Health) {
+	hf := "∞ (no debt)"
+	switch {
+	case h.Unknown != "":
+		hf = "unknown: " + Reason(h.Unknown)
+	case h.HealthFactorShown != nil:
+		hf = *h.HealthFactorShown
+	}
+	p.Row("health factor", hf)
+	if h.LTV != nil && !cli.IsZero(h.Debt) {
+		p.Row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", cli.Bps(*h.LTV), cli.Bps(h.MaxLTV), cli.Bps(h.LiquidationLTV)))
+	}
+	p.Row("collateral", cli.USD(h.Collateral))
+	p.Row("debt", cli.USDUp(h.Debt))
+	if h.Warning {
+		p.Row("warning", "the LTV is at or above 80% of its limit")
+	}
+	if d := h.Delay; d != nil {
+		why := map[string]string{"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
+		p.Row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
+	}
+}
+
+// AssetTable shows a row for each asset that the account holds or owes.
+func AssetTable(p *cli.Printer, h client.Health, pools []client.Pool) {
+	held := slices.DeleteFunc(slices.Clone(h.Positions), func(x client.Position) bool {
+		return cli.IsZero(x.Supplied) && cli.IsZero(x.Owed) && x.Suspense == nil
+	})
+	p.Gap()
+	if len(held) == 0 {
+		return
+	}
+	p.Row("POOL", "SUPPLIED", "WITHDRAWABLE", "BORROWED", "LIQUIDATION PRICE")
+	for _, x := range held {
+		pool := poolIn(pools, x.Pool)
+		supplied, free, limit, owed, price := "–", "–", "", "–", "–"
+		if !cli.IsZero(x.Supplied) {
+			supplied = cli.HumanSupplied(x.Supplied, x.Decimals, x.Symbol)
+			free, limit = withdrawable(h, x, pool)
+		}
+		if !cli.IsZero(x.Owed) {
+			owed = cli.HumanUp(x.Owed, x.Decimals, x.Symbol)
+		}
+		if x.LiquidationPrice != "" {
+			price = strings.TrimSpace(x.LiquidationSide() + " " + cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
+		}
+		p.Row(x.Pool, supplied, free, owed, price)
+		p.Remark(limit)
+		assetRemarks(p, x, pool)
+	}
+	p.Gap()
+}
+
+// withdrawable says how much of a supplied balance can be withdrawn now, and why the rest cannot.
+// An amount can be pasted into a command. The whole balance is "max", as commands name it.
+func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount, why string) {
+	const nothing = "Nothing can be withdrawn now"
+	switch code := blockedBy(pool, "withdraw"); {
+	case code != "":
+		return "none", nothing + Because(code) + "."
+	case cli.IsZero(x.MaxWithdraw):
+		return "none", nothing + Because(x.MaxWithdrawLimit) + "."
+	case x.MaxWithdraw == pool.PayoutFee.Fee || cli.IsLess(x.MaxWithdraw, pool.PayoutFee.Fee):
+		return "none", nothing + ", because the amount would not cover the payout fee."
+	case isNearFee(x.MaxWithdraw, pool.PayoutFee):
+		return cli.Human(x.MaxWithdraw, x.Decimals, x.Symbol), "This amount is close to the payout fee. It may need a lower --max-fee, or be too small to pay."
+	case x.MaxWithdraw == x.Supplied:
+		return "all (max)", ""
+	}
+	return cli.Human(h.ResolveMax(address.ActionWithdraw, x.Pool), x.Decimals, x.Symbol), "You cannot withdraw more" + Because(x.MaxWithdrawLimit) + "."
+}
+
+// isNearFee reports whether an amount is below twice the suggested maximum fee. A payout must cover
+// its maximum fee and the smallest amount that its chain can pay.
+func isNearFee(units string, quote client.FeeQuote) bool {
+	suggested, ok := new(big.Int).SetString(quote.Suggested, 10)
+	return ok && cli.IsLess(units, suggested.Lsh(suggested, 1).String())
+}
+
+func assetRemarks(p *cli.Printer, x client.Position, pool client.Pool) {
+	if !cli.IsZero(x.Supplied) && !cli.IsZero(pool.Deficit) {
+		p.Remark("The pool has " + DeficitOf(pool) + ". If it is not covered, lenders bear it.")
+	}
+	if x.Collateral != x.Supplied {
+		p.Remark("Only " + cli.HumanSupplied(x.Collateral, x.Decimals, x.Symbol) + " counts as collateral so far.")
+	}
+	switch c := x.Suspense; {
+	case c == nil:
+	case c.TooSmall:
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + Reason(c.Reason) + ".")
+	default:
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + Reason(c.Reason) + ".")
+		p.Under("To get it back, run coffer claim " + x.Pool + " --to ADDRESS")
+	}
+}
+
+// QuoteRows shows how much to send for a result, how long that is valid, and what is already on its way.
+func QuoteRows(p *cli.Printer, label, result string, q *client.DepositQuote, decimals uint8, symbol string) {
+	indent := label[:len(label)-len(strings.TrimLeft(label, " "))] + "  "
+	if q.Amount == "0" {
+		p.Row(label, "nothing more: enough is already on its way")
+	} else {
+		p.Row(label, cli.Exact(q.Amount, decimals, symbol)+" "+result)
+		p.Row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
+	}
+	if q.Incoming != "0" {
+		p.Row(indent+"already on its way", cli.Human(q.Incoming, decimals, symbol))
+	}
+	switch {
+	case q.Amount == "0":
+	case q.Blocked == "":
+		p.Row(indent+"fees", "included (any surplus is credited to you)")
+	case q.Blocked == "HALTED" || q.Blocked == "PRICE_STALE":
+		p.Row(indent+"warning", "the fee is unknown, so check again before you send")
+	default:
+		p.Row(indent+"warning", "a deposit would be suspended now: "+Reason(q.Blocked))
+	}
+}
+
+// MaxDeposit is the largest deposit that a pool has room for, or "" if there is no limit.
+func MaxDeposit(pool client.Pool) string {
+	if pool.MaxDeposit == "" && pool.SupplyRoom != nil { // Nodes of earlier releases report only the cap.
+		return *pool.SupplyRoom
+	}
+	return pool.MaxDeposit
+}
+
+// DeficitOf describes a pool's deficit in a phrase.
+func DeficitOf(pool client.Pool) string {
+	return "a deficit of " + cli.HumanUp(pool.Deficit, pool.Decimals, pool.Symbol)
+}
