@@ -7,70 +7,21 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
-// who holds the flags that select the signing key and the account.
-type who struct{ with, account string }
-
-// Usage texts of flags that several commands define.
-const (
-	withUsage = "wallet key to use: btc (P2WPKH), p2tr, eth, eip712 (the eth key, signing typed data), sol or icp"
-	yesUsage  = "sign without asking for confirmation"
-)
-
-// flags adds --with and --account to cmd.
-func (w *who) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&w.with, "with", "btc", withUsage)
-	cmd.Flags().StringVar(&w.account, "account", "", "account ID, or the address of a wallet that controls the account (default: the account of the selected key)")
-}
-
-// signer returns a client, the selected key, and the account for which it signs.
-func (w *who) signer(ctx context.Context, s *session) (*client.Client, client.Signer, string, error) {
-	wallet, c, err := s.wallet()
-	if err != nil {
-		return nil, nil, "", err
-	}
-	signer, id, err := w.resolve(ctx, s, wallet, c, true)
-	return c, signer, id, err
-}
-
-// look returns a client and the account that a query shows.
-func (w *who) look(ctx context.Context, s *session) (*client.Client, string, error) {
-	wallet, c, err := s.wallet()
-	if err != nil {
-		return nil, "", err
-	}
-	_, id, err := w.resolve(ctx, s, wallet, c, false)
-	return c, id, err
-}
-
-// resolve returns the selected key and account. signs says that the command signs a request or directs
-// coins, for which the key's own account is preferred to one that it is linked to.
-func (w *who) resolve(ctx context.Context, s *session, wallet *client.Wallet, c *client.Client, signs bool) (client.Signer, string, error) {
-	signer, err := wallet.Signer(w.with)
-	if err != nil {
-		return nil, "", cli.UsageError(err)
-	}
-	if w.account == "" {
-		id, err := s.theirs(ctx, c, wallet, signer, signs)
-		return signer, id, err
-	}
-	id, err := s.accountNamed(ctx, c, w.account)
-	return signer, id, err
-}
-
 func newAccountCmd() *cobra.Command {
-	var w who
-	cmd := clientCmd(&cobra.Command{
+	var w session.Who
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "account", Short: "Show your account's controllers, deposit addresses and balances",
 		Example: "  coffer account open\n  coffer account\n  coffer account --with eth --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, w.namingLoans("account", func(ctx context.Context, s *session, _ []string) error {
-		c, id, err := w.look(ctx, s)
+	}, true, w.NamingLoans("account", func(ctx context.Context, s *session.Session, _ []string) error {
+		c, id, err := w.Look(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -81,60 +32,60 @@ func newAccountCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.showAccount(ctx, c, a)
+		return showAccount(ctx, s, c, a)
 	}))
-	w.flags(cmd)
+	w.Flags(cmd)
 	cmd.AddCommand(newAccountOpenCmd(), newAccountLinkCmd(), newAccountUnlinkCmd())
 	return cmd
 }
 
 func newAccountOpenCmd() *cobra.Command {
-	var w who
-	cmd := clientCmd(&cobra.Command{
+	var w session.Who
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "open", Short: "Open an account for your wallet",
 		Long: `Opens an account that the selected key controls. From then on, the cluster watches the account's
 deposit addresses.`,
 		Example: "  coffer account open\n  coffer account open --with eth",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
-		wallet, c, err := s.wallet()
+	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
+		wallet, c, err := s.Wallet()
 		if err != nil {
 			return err
 		}
-		signer, err := wallet.Signer(w.with)
+		signer, err := wallet.Signer(w.With)
 		if err != nil {
 			return cli.UsageError(err)
 		}
 		ids, err := c.AccountsOf(ctx, signer.ID())
 		if err == nil && len(ids) == 0 {
-			s.hintOthers(ctx, c, wallet, signer)
+			s.HintOthers(ctx, c, wallet, signer)
 		}
 		if err == nil && len(ids) > 0 && ids[0] != wallet.Pin().AccountOf(signer.ID()) {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this wallet is already linked to account %s\n", ids[0])
+			fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this wallet is already linked to account %s\n", ids[0])
 		}
 		a, err := c.Open(ctx, signer)
 		if err != nil {
 			return cli.Pending(err)
 		}
-		return s.showAccount(ctx, c, a)
+		return showAccount(ctx, s, c, a)
 	})
-	cmd.Flags().StringVar(&w.with, "with", "btc", withUsage)
+	cmd.Flags().StringVar(&w.With, "with", "btc", session.WithUsage)
 	cmd.Flags().Bool("yes", false, "has no effect, because this command never asks for confirmation")
 	return cmd
 }
 
 // showAccount shows the addresses only if each is the one derived here.
-func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.Account) error {
+func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *client.Account) error {
 	if err := c.CheckAddresses(ctx, a); err != nil {
-		if err := s.warnOfNewKeys(err); err != nil {
+		if err := s.WarnOfNewKeys(err); err != nil {
 			return err
 		}
 		a.Addresses = nil
 	}
 	if len(a.Addresses) > 0 {
-		s.warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
+		s.Warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
 	}
-	return s.show(a, func(p *cli.Printer) {
+	return s.Show(a, func(p *cli.Printer) {
 		p.Row("account", a.ID)
 		for _, w := range a.Controllers {
 			p.Row("controller", w)
@@ -169,10 +120,10 @@ func (s *session) showAccount(ctx context.Context, c *client.Client, a *client.A
 }
 
 func newDepositAddressCmd() *cobra.Command {
-	var w who
+	var w session.Who
 	var purpose string
 	var also []string
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		SuggestFor: []string{"supply", "lend", "receive", "address"},
 		Use:        "deposit-address ASSET", Short: "Show and verify the address for supplying or repaying an asset",
 		Long: `Shows the address to which you send ASSET. Coins sent to the supply address are supplied, and
@@ -187,15 +138,15 @@ On the Internet Computer, it prints the 64-digit account identifier that exchang
 also the ICRC-1 form of the same account for wallets.`,
 		Example: "  coffer deposit-address btc\n  coffer deposit-address usdt.eth --purpose repay\n  coffer deposit-address btc --also http://127.0.0.1:7002",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
 		if purpose = strings.ToLower(typed.Clean(purpose)); purpose != client.Supply && purpose != client.Repay {
 			return cli.Usagef("--purpose %q: must be %s or %s", purpose, client.Supply, client.Repay)
 		}
-		wallet, c, err := s.wallet()
+		wallet, c, err := s.Wallet()
 		if err != nil {
 			return err
 		}
-		_, id, err := w.resolve(ctx, s, wallet, c, true) // coins go where they went
+		_, id, err := w.Resolve(ctx, s, wallet, c, true) // coins go where they went
 		if err != nil {
 			return err
 		}
@@ -216,16 +167,16 @@ also the ICRC-1 form of the same account for wallets.`,
 		if err != nil {
 			return err
 		}
-		s.warnDeposit(asset, purpose)
-		if at.ICRC1 != "" && !s.json { // apart, so that a script gets one address
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
+		s.WarnDeposit(asset, purpose)
+		if at.ICRC1 != "" && !s.JSON { // apart, so that a script gets one address
+			fmt.Fprintf(s.Cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
 		}
-		if purpose == client.Supply && !s.json {
-			s.showDepositLimits(ctx, c, asset)
+		if purpose == client.Supply && !s.JSON {
+			showDepositLimits(ctx, s, c, asset)
 		}
-		return s.show(at, func(p *cli.Printer) { p.Row(at.Pay()) })
+		return s.Show(at, func(p *cli.Printer) { p.Row(at.Pay()) })
 	})
-	w.flags(cmd)
+	w.Flags(cmd)
 	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "purpose of the deposit: supply or repay")
 	cmd.Flags().StringSliceVar(&also, "also", nil, "URLs of additional nodes that must report the same address")
 	return cmd

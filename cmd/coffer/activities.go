@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
 func newActivitiesCmd() *cobra.Command {
-	var of who
+	var of session.Who
 	var cursor string
 	var limit int
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "activities", Short: "List an account's activities with their progress and next steps",
 		Long: `Lists deposits, repayments, borrows, withdrawals, claims, liquidations and simple loans, newest
 first. Each row shows the status, the confirmations and anything that you need to do, such as
@@ -25,8 +26,8 @@ In JSON, the status is action_required, processing, confirming, active, complete
 expired. A credited deposit or repayment can remain active there.`,
 		Example: "  coffer activities\n  coffer activities --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, of.namingLoans("activities", func(ctx context.Context, s *session, _ []string) error {
-		c, id, err := s.accountOrOwn(ctx, of)
+	}, true, of.NamingLoans("activities", func(ctx context.Context, s *session.Session, _ []string) error {
+		c, id, err := accountOrOwn(ctx, s, of)
 		if err != nil {
 			return err
 		}
@@ -37,7 +38,7 @@ expired. A credited deposit or repayment can remain active there.`,
 		if err != nil {
 			return err
 		}
-		return s.show(l, func(p *cli.Printer) {
+		return s.Show(l, func(p *cli.Printer) {
 			p.Row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
 			for _, x := range append(l.Local, l.Activities...) {
 				activityRow(p, x)
@@ -45,7 +46,7 @@ expired. A credited deposit or repayment can remain active there.`,
 			pageRows(p, l.Next, l.Since)
 		})
 	}))
-	of.flags(cmd)
+	of.Flags(cmd)
 	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
 	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows")
 	return cmd

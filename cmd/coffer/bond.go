@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -32,16 +33,16 @@ after 90 days. Guardians, who are not operators, can spend it at any time to pay
 on honest guardians.`
 
 func newBondCmd() *cobra.Command {
-	cmd := askCmd(&cobra.Command{
+	cmd := session.QueryCommand(&cobra.Command{
 		Use: "bond", Short: "List and manage the bonds that insure depositors against losses", Long: bondHelp,
 		Example: "  coffer bond\n  coffer bond lock 0.5 btc --member node-1\n  coffer bond script 79be667e… --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 		bonds, err := c.Bonds(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(bonds, func(p *cli.Printer) { printBonds(p, bonds) })
+		return s.Show(bonds, func(p *cli.Printer) { printBonds(p, bonds) })
 	})
 	cmd.AddCommand(newBondScriptCmd(), newGuardianRollCmd(),
 		newBondAskCmd(&cobra.Command{
@@ -96,7 +97,7 @@ func printBonds(p *cli.Printer, all *client.Bonds) {
 }
 
 func newBondScriptCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: "script KEY", Short: "Show the Bitcoin address for your node's external bond",
 		Long: `Registers KEY for your member, and prints the address and descriptor of its external bond. KEY is
 an x-only public key (64 hex digits) from a wallet that you keep on another machine. Import the
@@ -109,12 +110,12 @@ Guardians can spend the bond at any time. If funds are stolen from custody, they
 all members, because no member can prove that it did not sign.`,
 		Example: "  coffer bond script 79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798 --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		b, err := c.BondScript(ctx, a[0])
 		if err != nil {
 			return err
 		}
-		return s.show(b, func(p *cli.Printer) {
+		return s.Show(b, func(p *cli.Printer) {
 			p.Row("address", b.Address)
 			p.Row("descriptor", b.Descriptor)
 		})
@@ -123,10 +124,10 @@ all members, because no member can prove that it did not sign.`,
 
 // newBondAskCmd makes cmd submit a request about a bond. Its last argument is the asset.
 func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
-	var o control
+	var o session.AccountRequest
 	var member string
-	cmd = clientCmd(cmd, true, func(ctx context.Context, s *session, a []string) error {
-		c, err := s.client(nil)
+	cmd = session.ClientCommand(cmd, true, func(ctx context.Context, s *session.Session, a []string) error {
+		c, err := s.Client(nil)
 		if err != nil {
 			return err
 		}
@@ -145,9 +146,9 @@ func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 			}
 			ask.Amount = address.Amount{Units: amount, Symbol: asset.Symbol, Decimals: asset.Decimals}
 		}
-		return o.run(ctx, s, ask, nil)
+		return o.Run(ctx, s, ask, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	cmd.Flags().StringVar(&member, "member", "", "name of the member, as coffer status shows it")
 	return cmd
 }

@@ -6,60 +6,17 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
-// control holds the flags of a signed request that makes no payout.
-type control struct {
-	who
-	yes bool
-}
-
-// flags adds --with, --account and --yes to cmd.
-func (o *control) flags(cmd *cobra.Command) {
-	o.who.flags(cmd)
-	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
-}
-
-// run shows, signs and submits one request. If co is not nil, it returns a second key that also signs.
-func (o *control) run(ctx context.Context, s *session, cmd address.Command, co func(*client.Wallet) (client.Signer, error)) error {
-	wallet, c, err := s.wallet()
-	if err != nil {
-		return err
-	}
-	signer, account, err := o.resolve(ctx, s, wallet, c, true)
-	if err != nil {
-		return err
-	}
-	var second client.Signer
-	if co != nil {
-		if second, err = co(wallet); err != nil {
-			return err
-		}
-		cmd.NewWallet = second.ID()
-	}
-	cmd.Signer = signer.ID()
-	if cmd.Account, err = client.ParseAccount(account); err != nil {
-		return cli.UsageError(err)
-	}
-	action, err := c.Prepare(ctx, cmd)
-	if err != nil {
-		return err
-	}
-	r, err := s.send(ctx, c, signer, second, action, nil, o.yes)
-	if err != nil {
-		return cli.Pending(err)
-	}
-	return s.showRequest(r)
-}
-
 func newAccountLinkCmd() *cobra.Command {
-	var o control
+	var o session.AccountRequest
 	var file string
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "link KEY", Short: "Add another key as a controller of your account",
 		Long: `Adds KEY as a controller, so that it can sign requests for the account on its own. Both the
 current key and the new key sign this request. The account must have received at least one deposit.
@@ -67,8 +24,8 @@ current key and the new key sign this request. The account must have received at
 KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --new-file.`,
 		Example: "  coffer account link eth\n  coffer account link btc --with eth --new-file spare.json --json",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		return o.run(ctx, s, address.Command{Action: address.ActionLinkWallet}, func(w *client.Wallet) (client.Signer, error) {
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		return o.Run(ctx, s, address.Command{Action: address.ActionLinkWallet}, func(w *client.Wallet) (client.Signer, error) {
 			if file != "" {
 				var err error
 				if w, err = client.LoadWallet(file); err != nil {
@@ -82,20 +39,20 @@ KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --
 			return signer, nil
 		})
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	cmd.Flags().StringVar(&file, "new-file", "", "wallet file that holds the new key (default: the same as --file)")
 	return cmd
 }
 
 func newAccountUnlinkCmd() *cobra.Command {
-	var o control
-	cmd := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "unlink WALLET", Short: "Remove a controller from your account",
 		Long:    "WALLET is a controller as coffer account shows it. You cannot remove the last controller.",
 		Example: "  coffer account unlink eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		c, err := s.client(nil)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		c, err := s.Client(nil)
 		if err != nil {
 			return err
 		}
@@ -103,9 +60,9 @@ func newAccountUnlinkCmd() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("wallet %s: %w", typed.Printable(a[0]), err)
 		}
-		return o.run(ctx, s, address.Command{Action: address.ActionUnlinkWallet, Wallet: id}, nil)
+		return o.Run(ctx, s, address.Command{Action: address.ActionUnlinkWallet, Wallet: id}, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	return cmd
 }
 
@@ -123,13 +80,13 @@ coffer account to see the list and its pending changes.`,
 		{"add ADDRESS", "Add an address to the payout list, effective after the delay", address.ActionAddPayoutAddress},
 		{"remove ADDRESS", "Remove an address from the payout list immediately", address.ActionRemovePayoutAddress},
 	} {
-		var o control
+		var o session.AccountRequest
 		verb := x.use[:len(x.use)-len(" ADDRESS")]
-		sub := clientCmd(&cobra.Command{
+		sub := session.ClientCommand(&cobra.Command{
 			Use: x.use, Short: x.short, Args: cli.Args(cobra.ExactArgs(1)),
 			Example: "  coffer payout-list " + verb + " eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F --yes --json",
-		}, true, func(ctx context.Context, s *session, a []string) error {
-			c, err := s.client(nil)
+		}, true, func(ctx context.Context, s *session.Session, a []string) error {
+			c, err := s.Client(nil)
 			if err != nil {
 				return err
 			}
@@ -137,30 +94,30 @@ coffer account to see the list and its pending changes.`,
 			if err != nil {
 				return fmt.Errorf("address %s: %w", typed.Printable(a[0]), err)
 			}
-			return o.run(ctx, s, address.Command{Action: x.action, To: to}, nil)
+			return o.Run(ctx, s, address.Command{Action: x.action, To: to}, nil)
 		})
-		o.flags(sub)
+		o.Flags(sub)
 		cmd.AddCommand(sub)
 	}
-	var o control
-	require := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	require := session.ClientCommand(&cobra.Command{
 		Use: "require yes|no", Short: "Enforce the payout list now (yes), or stop after the delay (no)",
 		Example: "  coffer payout-list require yes\n  coffer payout-list require no --json",
 		Args:    cli.Args(cobra.ExactArgs(1)), ValidArgs: []string{"yes", "no"},
-	}, true, func(ctx context.Context, s *session, a []string) error {
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
 		if a[0] = strings.ToLower(typed.Clean(a[0])); a[0] != "yes" && a[0] != "no" {
 			return cli.Usagef("%q: must be yes or no", a[0])
 		}
-		return o.run(ctx, s, address.Command{Action: address.ActionRequirePayoutList, On: a[0] == "yes"}, nil)
+		return o.Run(ctx, s, address.Command{Action: address.ActionRequirePayoutList, On: a[0] == "yes"}, nil)
 	})
-	o.flags(require)
+	o.Flags(require)
 	cmd.AddCommand(require)
 	return cmd
 }
 
 func newCancelCmd() *cobra.Command {
-	var o control
-	cmd := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "cancel [PAYOUT]", Short: "Cancel a queued payout, or invalidate a signed request",
 		Long: `With a payout number, cancels that payout. This is possible only while the payout is queued and
 no transaction has ever been planned for it.
@@ -169,7 +126,7 @@ Without a number, signs a request that only consumes the account's next nonce. A
 signed with that nonce but have not submitted can then no longer be executed.`,
 		Example: "  coffer cancel 17\n  coffer cancel --yes --json",
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
 		cmd := address.Command{Action: address.ActionCancel}
 		if len(a) == 1 {
 			n, err := cli.PayoutNumber(a[0])
@@ -178,22 +135,22 @@ signed with that nonce but have not submitted can then no longer be executed.`,
 			}
 			cmd = address.Command{Action: address.ActionCancelOutflow, Outflow: n}
 		}
-		return o.run(ctx, s, cmd, nil)
+		return o.Run(ctx, s, cmd, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	return cmd
 }
 
 func newRepayFromSupplyCmd() *cobra.Command {
-	var o control
-	cmd := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "repay-from-supply AMOUNT|max ASSET", Short: "Repay debt from your supply of the same asset",
 		Long: `Repays debt from the account's supply of the same asset. No coins move on a chain, so there is no
 fee. The amount max repays as much as your debt and your supply allow.`,
 		Example: "  coffer repay-from-supply max usdt.eth\n  coffer repay-from-supply 250.50 usdt.eth --yes --json",
 		Args:    cli.Args(cobra.ExactArgs(2)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		wallet, c, err := s.wallet()
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		wallet, c, err := s.Wallet()
 		if err != nil {
 			return err
 		}
@@ -211,19 +168,19 @@ fee. The amount max repays as much as your debt and your supply allow.`,
 			return err
 		}
 		if n == typed.Max {
-			_, account, err := o.resolve(ctx, s, wallet, c, true)
+			_, account, err := o.Resolve(ctx, s, wallet, c, true)
 			if err != nil {
 				return err
 			}
-			if n, err = s.most(ctx, c, cmd.Action, account, asset); err != nil {
+			if n, err = s.Most(ctx, c, cmd.Action, account, asset); err != nil {
 				return err
 			}
 		}
 		if n != typed.Max {
 			cmd.Amount = g.Amount(asset.ID, n)
 		}
-		return o.run(ctx, s, cmd, nil)
+		return o.Run(ctx, s, cmd, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	return cmd
 }

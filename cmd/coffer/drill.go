@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -94,7 +95,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 }
 
 func newDrilledCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: "record-drill FILE", Aliases: []string{"drilled"}, Short: "Record a completed recovery drill in the ledger",
 		Long: `Submits the result of a recovery drill through your running node. FILE is the output of
 "coffer node drill --json" from any participant.
@@ -103,7 +104,7 @@ The ledger verifies the signatures in the file against the cluster's keys. It re
 did not use the active key shares, and a drill that is already recorded.`,
 		Example: "  coffer node drill --backup ./n1.backup --name 2026-05-01 --json … > drill.json\n  coffer record-drill drill.json --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		b, err := userfile.Read(a[0], userfile.MaxSettings)
 		if err == nil {
 			b, err = typed.File(b)
@@ -119,6 +120,6 @@ did not use the active key shares, and a drill that is already recorded.`,
 		for _, k := range held.Drill.Keys {
 			d.Signatures[k.Key] = k.Signature
 		}
-		return s.showSaid(c.Drilled(ctx, d))
+		return s.ShowSaid(c.Drilled(ctx, d))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -19,7 +20,7 @@ import (
 
 func newExplainCmd() *cobra.Command {
 	var account string
-	cmd := askCmd(&cobra.Command{
+	cmd := session.QueryCommand(&cobra.Command{
 		Use: "explain ID", Short: "Explain a request's result, a pending transfer or a liquidation",
 		Long: `ID is a request ID, the transaction of a deposit or payout, "payout" followed by a number, or the
 number of a liquidation.
@@ -31,17 +32,17 @@ For a liquidation, the node recalculates every figure from the record in the log
 shows each step. It exits with code 1 if a figure differs from the record.`,
 		Example: "  coffer explain 4711\n  coffer explain payout 17\n  coffer explain 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --json",
 		Args:    cli.Args(func(cmd *cobra.Command, a []string) error { return oneReference(cmd, cli.PayoutAsOutflow(a)) }),
-	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		a[0] = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
 		id, err := typed.Number(a[0], "liquidation")
 		if _, hash := typed.Hex(a[0], sha256.Size); err != nil || hash == nil {
-			return s.explainNamed(ctx, c, a[0], account)
+			return explainNamed(ctx, s, c, a[0], account)
 		}
 		x, err := c.Explain(ctx, id)
 		if err != nil {
-			return s.explainBlock(ctx, c, id, account, err)
+			return explainBlock(ctx, s, c, id, account, err)
 		}
-		if err := s.show(x, func(p *cli.Printer) { explainRows(p, x) }); err != nil || x.Agrees {
+		if err := s.Show(x, func(p *cli.Printer) { explainRows(p, x) }); err != nil || x.Agrees {
 			return err
 		}
 		return cli.AlreadyShown(fmt.Errorf("liquidation %d: the recalculated figures differ from the log: %s", id, x.Differs))
@@ -51,10 +52,10 @@ shows each step. It exits with code 1 if a figure differs from the record.`,
 }
 
 // explainNamed says why what a name stands for is as it is.
-func (s *session) explainNamed(ctx context.Context, c *client.Client, name, account string) error {
+func explainNamed(ctx context.Context, s *session.Session, c *client.Client, name, account string) error {
 	var unknown error
 	if id, err := typed.Hex(name, sha256.Size); err == nil {
-		if unknown = s.requestWhy(ctx, c, hex.EncodeToString(id), account); !client.IsCode(unknown, "UNKNOWN_REQUEST") {
+		if unknown = requestWhy(ctx, s, c, hex.EncodeToString(id), account); !client.IsCode(unknown, "UNKNOWN_REQUEST") {
 			return unknown
 		}
 	}
@@ -66,16 +67,16 @@ func (s *session) explainNamed(ctx context.Context, c *client.Client, name, acco
 		x := f.Finds[0]
 		switch x.Kind {
 		case "inflow", "ignored":
-			return s.inflowWhy(ctx, c, x.ID, cmp.Or(account, x.Account))
+			return inflowWhy(ctx, s, c, x.ID, cmp.Or(account, x.Account))
 		case "outflow":
 			id, err := typed.Number(x.ID, "outflow")
 			if err != nil {
 				return err
 			}
-			return s.outflowWhy(ctx, c, id)
+			return outflowWhy(ctx, s, c, id)
 		}
 		if paidByTransaction(name, x) {
-			return s.show(x, func(p *cli.Printer) { onItsWay(p, x) })
+			return s.Show(x, func(p *cli.Printer) { onItsWay(p, x) })
 		}
 		return cli.Usagef("%s matches a record of type %s, which has nothing to explain: use coffer show", typed.Shown(name), x.Kind)
 	}
@@ -134,12 +135,12 @@ func explainRows(p *cli.Printer, x *client.Explanation) {
 }
 
 // requestWhy shows why a request came to what it came to.
-func (s *session) requestWhy(ctx context.Context, c *client.Client, id, account string) error {
+func requestWhy(ctx context.Context, s *session.Session, c *client.Client, id, account string) error {
 	w, err := c.RequestWhy(ctx, id, account)
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *cli.Printer) {
+	return s.Show(w, func(p *cli.Printer) {
 		p.Row("request", w.Request)
 		if w.Code == "" { // Otherwise the result says it.
 			p.Row("state", w.State)
@@ -186,7 +187,7 @@ const requestAccountUsage = "account that made the request, needed if the node d
 func newInflowCmd() *cobra.Command {
 	var why bool
 	var account string
-	cmd := askCmd(&cobra.Command{
+	cmd := session.QueryCommand(&cobra.Command{
 		Use: "inflow ID", Short: "Show a deposit's state, confirmations and any shortfall",
 		Long: `ID is TRANSACTION:OUTPUT for bitcoin, TRANSACTION:POSITION for tokens, and ADDRESS@HEIGHT for ETH.
 The transaction alone is enough if it made only one deposit.
@@ -195,16 +196,16 @@ With --account, the command also finds deposits that this node has seen but a qu
 not attested yet.`,
 		Example: "  coffer inflow 9f0c…:0\n  coffer inflow 9f0c…:0 --why --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		if why {
-			return s.inflowWhy(ctx, c, a[0], account)
+			return inflowWhy(ctx, s, c, a[0], account)
 		}
 		f, err := c.Inflow(ctx, a[0], account)
 		if err != nil {
 			return err
 		}
 		asset := assetOrUnits(ctx, c, f.Asset)
-		return s.show(f, func(p *cli.Printer) {
+		return s.Show(f, func(p *cli.Printer) {
 			p.Row("deposit", f.ID)
 			p.Row("account", f.Account)
 			p.Row("purpose", cli.OrDash(f.Purpose))
@@ -229,7 +230,7 @@ not attested yet.`,
 }
 
 // inflowWhy shows what a deposit waits for.
-func (s *session) inflowWhy(ctx context.Context, c *client.Client, id, account string) error {
+func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, account string) error {
 	f, err := c.Inflow(ctx, id, account)
 	if err != nil {
 		return err
@@ -238,7 +239,7 @@ func (s *session) inflowWhy(ctx context.Context, c *client.Client, id, account s
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *cli.Printer) {
+	return s.Show(w, func(p *cli.Printer) {
 		p.Row("deposit", w.Inflow)
 		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
 		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
@@ -41,13 +42,13 @@ offline machine.`,
 
 // guardianCmd gives cmd the flags --dir and --json, and makes it run do with the guardian of that
 // directory.
-func guardianCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, g *guardian.Guardian, args []string) error) *cobra.Command {
-	s := &session{cmd: cmd}
+func guardianCmd(cmd *cobra.Command, do func(ctx context.Context, s *session.Session, g *guardian.Guardian, args []string) error) *cobra.Command {
+	s := &session.Session{Cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&s.dir, "dir", ".", "the guardian's directory")
-	f.BoolVar(&s.json, "json", false, "print one JSON document")
+	f.StringVar(&s.Dir, "dir", ".", "the guardian's directory")
+	f.BoolVar(&s.JSON, "json", false, "print one JSON document")
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
-		g, err := guardian.Open(s.dir)
+		g, err := guardian.Open(s.Dir)
 		if err != nil {
 			return err
 		}
@@ -75,7 +76,7 @@ the cluster are offline. Depositors run "coffer redeem --guardian URL" or open t
 browser.`,
 		Example: "  coffer guardian watch --dir ./g1\n  coffer guardian watch --dir ./g1 --once --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, g *guardian.Guardian, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, _ []string) error {
 		var last guardian.Report
 		tell := func(r guardian.Report, err error) {
 			if err != nil {
@@ -90,7 +91,7 @@ browser.`,
 				shown.Warning = ""
 			}
 			last = r
-			_ = s.show(r, func(p *cli.Printer) { printLook(p, shown) }) // A closed output must not stop the watch.
+			_ = s.Show(r, func(p *cli.Printer) { printLook(p, shown) }) // A closed output must not stop the watch.
 		}
 		if once {
 			r, err := g.Look(ctx)
@@ -154,7 +155,7 @@ The finding applies only to this guardian. Slashing the bonds still requires a q
 who have reached the same conclusion.`,
 		Example: "  coffer guardian judge 'the USDT vault was emptied by 0x5f…, nodes 1 to 3 are gone' --dir ./g1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(_ context.Context, s *session, g *guardian.Guardian, a []string) error {
+	}, func(_ context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		if err := g.Judge(strings.TrimSpace(a[0])); err != nil {
 			return err
 		}
@@ -162,7 +163,7 @@ who have reached the same conclusion.`,
 		if err != nil {
 			return err
 		}
-		return s.show(t, func(p *cli.Printer) { p.Row(t.String()) })
+		return s.Show(t, func(p *cli.Printer) { p.Row(t.String()) })
 	})
 }
 
@@ -173,7 +174,7 @@ func newEvidenceCmd() *cobra.Command {
 		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(controlCmd(&cobra.Command{
+	cmd.AddCommand(session.ControlCommand(&cobra.Command{
 		Use: "submit FILE", Short: "Submit evidence that a member approved conflicting histories",
 		Long: `Submits a file that a node wrote to DIR/raft/contradictions. It proves that a member approved
 two different heads at the same height. A member writes each approval to disk before sending it,
@@ -183,12 +184,12 @@ After three days (with the default delays), the member loses 5% of its pool bond
 members cancel the penalty with "coffer vote waive".`,
 		Example: "  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		b, err := userfile.Read(a[0], userfile.MaxData)
 		if err != nil {
 			return err
 		}
-		return s.showSaid(c.SubmitEvidence(ctx, b))
+		return s.ShowSaid(c.SubmitEvidence(ctx, b))
 	}), guardianCmd(&cobra.Command{
 		Use: "check FILE", Short: "Check evidence of theft or of conflicting approvals",
 		Long: `Evidence of a theft only tells the command where to look. The command replays the cluster's log
@@ -201,13 +202,13 @@ For evidence of conflicting approvals, the command verifies the signatures and n
 --dir is a directory created by "coffer guardian init". One created with --watch-only is enough.`,
 		Example: "  coffer evidence check theft.evidence --dir ./g1 --json",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		if b, err := userfile.Read(a[0], userfile.MaxData); err == nil && !bytes.HasPrefix(b, []byte("{")) {
 			names, err := g.CheckContradiction(a[0])
 			if err != nil {
 				return err
 			}
-			return s.show(map[string]any{"members": names}, func(p *cli.Printer) {
+			return s.Show(map[string]any{"members": names}, func(p *cli.Printer) {
 				p.Row("approved conflicting histories", strings.Join(names, ", "))
 			})
 		}
@@ -215,7 +216,7 @@ For evidence of conflicting approvals, the command verifies the signatures and n
 		if err != nil {
 			return fmt.Errorf("the file does not show a theft: %w", err)
 		}
-		return s.show(t, func(p *cli.Printer) {
+		return s.Show(t, func(p *cli.Printer) {
 			p.Row("chain", t.Chain)
 			if t.Asset != "" {
 				p.Row("missing", t.Missing+" base units of "+t.Asset)

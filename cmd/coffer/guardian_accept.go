@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/guardian"
@@ -24,7 +25,7 @@ and compare the root with those of the other guardians. Evidence of a theft is k
 coins are missing.`,
 		Example: "  coffer guardian accept 5f6c… --dir ./g1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		var root ledger.Hash
 		if err := root.UnmarshalText([]byte(strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"))); err != nil {
 			return cli.Usagef("ROOT %q: expected a state root of 64 hex digits, as coffer guardian watch prints it", a[0])
@@ -33,7 +34,7 @@ coins are missing.`,
 			return err
 		}
 		height := g.Books().Height
-		return s.show(map[string]any{"root": root, "height": height}, func(p *cli.Printer) {
+		return s.Show(map[string]any{"root": root, "height": height}, func(p *cli.Printer) {
 			p.Row("accepted root", root.String())
 			p.Row("height", fmt.Sprint(height))
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/guardian"
 	"github.com/spf13/cobra"
@@ -50,7 +51,7 @@ To add or change a setting, run the command again with only that flag, and resta
   coffer guardian init --dir ./g1 --ethereum http://127.0.0.1:8545 --venues kraken,coinbase`,
 		Args: cli.Args(cobra.NoArgs),
 	}
-	s := &session{cmd: cmd}
+	s := &session.Session{Cmd: cmd}
 	f := cmd.Flags()
 	o := &guardianInit{changed: f.Changed}
 	f.StringVar(&o.dir, "dir", ".", "directory to create or change")
@@ -65,13 +66,13 @@ To add or change a setting, run the command again with only that flag, and resta
 	f.DurationVar(&o.patience, "patience", 24*time.Hour, "how long to wait for a new snapshot before raising an alarm, or before treating an unexplained loss as theft")
 	f.DurationVar(&o.notice, "notice", 72*time.Hour, "how long to wait after finding a theft before signing an order that slashes bonds")
 	f.BoolVar(&o.watchOnly, "watch-only", false, "do not create a key")
-	f.BoolVar(&s.json, "json", false, "print one JSON document")
+	f.BoolVar(&s.JSON, "json", false, "print one JSON document")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		key, err := o.run()
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]string{"key": key}, func(p *cli.Printer) {
+		return s.Show(map[string]string{"key": key}, func(p *cli.Printer) {
 			p.Row("directory", o.dir)
 			if key != "" {
 				p.Row("public key", key)

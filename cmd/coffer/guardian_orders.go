@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
@@ -18,7 +19,7 @@ import (
 // orderCmd makes cmd create an order and write it to a file.
 func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, []string) (*guardian.Order, []guardian.Payment, error)) *cobra.Command {
 	var out string
-	cmd = guardianCmd(cmd, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+	cmd = guardianCmd(cmd, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		o, pays, err := do(ctx, g, a)
 		if err != nil {
 			return err
@@ -30,8 +31,8 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		if o.Why == guardian.Return {
 			sign += " --clear " + typed.Clean(a[0])
 		}
-		s.note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
-		return s.show(pays, func(p *cli.Printer) { printPayments(p, pays) })
+		s.Note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
+		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&out, "out", "order.json", "order file to write")
 	return cmd
@@ -136,7 +137,7 @@ func newGuardianSignCmd() *cobra.Command {
 		Use: "sign FILE", Short: "Check an order against your own snapshot and sign it",
 		Example: "  coffer guardian sign slash.json --dir ./g2",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		o, err := readOrder(a[0])
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func newGuardianSignCmd() *cobra.Command {
 		if err := writeOrder(a[0], o); err != nil {
 			return err
 		}
-		return s.show(pays, func(p *cli.Printer) { printPayments(p, pays) })
+		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&cleared, "clear", "", "member whom you have cleared, if the order returns a bond")
 	return withEarlierOrders(cmd)
@@ -159,7 +160,7 @@ func newGuardianSendCmd() *cobra.Command {
 		Use: "send FILE", Short: "Broadcast an order that a quorum of guardians has signed",
 		Example: "  coffer guardian send slash.json --dir ./g1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, g *guardian.Guardian, a []string) error {
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		o, err := readOrder(a[0])
 		if err != nil {
 			return err
@@ -168,7 +169,7 @@ func newGuardianSendCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]string{"txid": txid}, func(p *cli.Printer) { p.Row("transaction", txid) })
+		return s.Show(map[string]string{"txid": txid}, func(p *cli.Printer) { p.Row("transaction", txid) })
 	})
 }
 

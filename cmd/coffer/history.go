@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -18,10 +19,10 @@ import (
 
 func newHistoryCmd() *cobra.Command {
 	var asCSV, statement bool
-	var of who
+	var of session.Who
 	var cursor, from, to string
 	var limit int
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "history", Short: "Show or export an account's history, with prices and fees",
 		Long: `Shows the account's history as far back as the node keeps it, newest first. The first column is
 the number of the log entry. Use --cursor to continue where a page ended.
@@ -38,28 +39,28 @@ takes a year, a month or a day in UTC, and both are included: --from 2024 --to 2
 For another time zone, give the times at which the period begins and ends, with their offset.`,
 		Example: "  coffer history\n  coffer history --statement > statement.csv\n  coffer history --statement --from 2024-04-06 --to 2025-04-05 > tax-year.csv\n  coffer history --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --csv > history.csv\n  coffer history --limit 10 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, of.namingLoans("history", func(ctx context.Context, s *session, _ []string) error {
-		if asCSV && s.json {
+	}, true, of.NamingLoans("history", func(ctx context.Context, s *session.Session, _ []string) error {
+		if asCSV && s.JSON {
 			return cli.Usagef("--csv and --json cannot be used together")
 		}
-		if statement && (asCSV || s.json || cursor != "" || s.cmd.Flags().Changed("limit")) {
+		if statement && (asCSV || s.JSON || cursor != "" || s.Cmd.Flags().Changed("limit")) {
 			return cli.Usagef("--statement always exports the whole history or period as CSV, so it cannot be used with --csv, --json, --cursor or --limit")
 		}
-		period, err := statementPeriod(s.cmd, statement, from, to)
+		period, err := statementPeriod(s.Cmd, statement, from, to)
 		if err != nil {
 			return err
 		}
-		c, id, err := s.accountOrOwn(ctx, of)
+		c, id, err := accountOrOwn(ctx, s, of)
 		if err != nil {
 			return err
 		}
 		if period != (client.Period{}) {
-			return s.periodCSV(ctx, c, id, period)
+			return periodCSV(ctx, s, c, id, period)
 		}
 		if limit < 1 {
 			return cli.Usagef("--limit %d: must be at least 1 (to export all rows, use --csv without --limit)", limit)
 		}
-		if (asCSV || statement) && !s.cmd.Flags().Changed("limit") {
+		if (asCSV || statement) && !s.Cmd.Flags().Changed("limit") {
 			limit = 0
 		}
 		h, err := c.History(ctx, id, cursor, limit)
@@ -68,11 +69,11 @@ For another time zone, give the times at which the period begins and ends, with 
 		}
 		switch {
 		case asCSV:
-			return s.historyCSV(h)
+			return historyCSV(s, h)
 		case statement:
-			return s.statementCSV(h)
+			return statementCSV(s, h)
 		}
-		return s.show(h, func(p *cli.Printer) {
+		return s.Show(h, func(p *cli.Printer) {
 			p.Row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
 			for _, x := range h.Rows {
 				name, why := what(x)
@@ -93,27 +94,27 @@ For another time zone, give the times at which the period begins and ends, with 
 	cmd.Flags().BoolVar(&statement, "statement", false, "print CSV for spreadsheets and tax tools, with signed amounts in whole coins and USD values")
 	cmd.Flags().StringVar(&from, "from", "", "first year, month or day of the statement, such as 2024, 2024-04 or 2024-04-06 (default: the start of the history)")
 	cmd.Flags().StringVar(&to, "to", "", "last year, month or day of the statement (default: now)")
-	of.flags(cmd)
+	of.Flags(cmd)
 	cmd.Flags().StringVar(&cursor, "cursor", "", cursorUsage)
 	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of rows; --csv exports all rows unless this is set")
 	return cmd
 }
 
 // accountOrOwn is a client and an account: the named one, or the wallet's.
-func (s *session) accountOrOwn(ctx context.Context, of who) (*client.Client, string, error) {
-	if account := of.account; account != "" {
-		c, err := s.client(nil)
+func accountOrOwn(ctx context.Context, s *session.Session, of session.Who) (*client.Client, string, error) {
+	if account := of.Account; account != "" {
+		c, err := s.Client(nil)
 		if err != nil {
 			return nil, "", err
 		}
-		if id, err := s.accountNamed(ctx, c, account); err == nil {
+		if id, err := s.AccountNamed(ctx, c, account); err == nil {
 			account = id // else the node says what is wrong
-		} else if errors.Is(err, errOnlyLoans) {
+		} else if errors.Is(err, session.ErrOnlyLoans) {
 			return nil, "", err
 		}
 		return c, account, nil
 	}
-	return of.look(ctx, s)
+	return of.Look(ctx, s)
 }
 
 // what a row is about, and why it came to less than that.
@@ -159,8 +160,8 @@ func reference(x client.HistoryRow) string {
 }
 
 // historyCSV writes the page with the columns of the HTTP form.
-func (s *session) historyCSV(h *client.History) error {
-	w := csv.NewWriter(s.cmd.OutOrStdout())
+func historyCSV(s *session.Session, h *client.History) error {
+	w := csv.NewWriter(s.Cmd.OutOrStdout())
 	w.Write(client.HistoryColumns) // Error below tells
 	for _, x := range h.Rows {
 		w.Write(x.Columns())
@@ -170,23 +171,23 @@ func (s *session) historyCSV(h *client.History) error {
 }
 
 // statementCSV writes the same file as the API's statement.
-func (s *session) statementCSV(h *client.History) error {
+func statementCSV(s *session.Session, h *client.History) error {
 	moved := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.Final })
 	signed := slices.ContainsFunc(h.Rows, func(x client.HistoryRow) bool { return x.SuppliedChange+x.OwedChange+x.SuspenseChange != "" })
 	if moved && !signed {
 		return errors.New("this node's release does not report balance changes: use a node with a newer release, or use --csv")
 	}
-	s.warnOfShortHistory(h)
+	warnOfShortHistory(s, h)
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {
 		lines = append(lines, x.Statement()...)
 	}
-	return csv.NewWriter(s.cmd.OutOrStdout()).WriteAll(lines)
+	return csv.NewWriter(s.Cmd.OutOrStdout()).WriteAll(lines)
 }
 
-func (s *session) warnOfShortHistory(h *client.History) {
+func warnOfShortHistory(s *session.Session, h *client.History) {
 	if h.Since > 1 {
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
+		fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
 	}
 }
 
@@ -208,7 +209,7 @@ func statementPeriod(cmd *cobra.Command, statement bool, from, to string) (clien
 }
 
 // periodCSV writes the statement of a period, which only the node can compute.
-func (s *session) periodCSV(ctx context.Context, c *client.Client, id string, period client.Period) error {
+func periodCSV(ctx context.Context, s *session.Session, c *client.Client, id string, period client.Period) error {
 	lines, err := c.Statement(ctx, id, period)
 	if err != nil {
 		return err
@@ -218,7 +219,7 @@ func (s *session) periodCSV(ctx context.Context, c *client.Client, id string, pe
 		if err != nil {
 			return err
 		}
-		s.warnOfShortHistory(h)
+		warnOfShortHistory(s, h)
 	}
-	return csv.NewWriter(s.cmd.OutOrStdout()).WriteAll(lines)
+	return csv.NewWriter(s.Cmd.OutOrStdout()).WriteAll(lines)
 }

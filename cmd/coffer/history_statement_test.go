@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -13,10 +14,10 @@ import (
 func TestAnIncompleteStatementSaysSo(t *testing.T) {
 	for since, want := range map[uint64]bool{1: false, 4711: true} {
 		var warning strings.Builder
-		s := session{cmd: &cobra.Command{}}
-		s.cmd.SetOut(io.Discard)
-		s.cmd.SetErr(&warning)
-		if err := s.statementCSV(&client.History{Since: since}); err != nil || strings.Contains(warning.String(), "may be incomplete") != want {
+		s := &session.Session{Cmd: &cobra.Command{}}
+		s.Cmd.SetOut(io.Discard)
+		s.Cmd.SetErr(&warning)
+		if err := statementCSV(s, &client.History{Since: since}); err != nil || strings.Contains(warning.String(), "may be incomplete") != want {
 			t.Errorf("since %d: %q, %v", since, &warning, err)
 		}
 	}

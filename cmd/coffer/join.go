@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
@@ -134,7 +135,7 @@ func quoted(s string) string {
 }
 
 func newNodeLeaveCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: "leave", Short: "Remove this node from the committee",
 		Long: `Announces through the running node in --dir that it is leaving. The keys are reshared among the
 remaining members with this node's help, and its membership ends when that is complete.
@@ -147,12 +148,12 @@ Byzantine members (f) would have to decrease too, the other operators must use "
 instead.`,
 		Example: "  coffer node leave --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, _ []string) error {
 		said, err := c.Leave(ctx)
 		if err != nil {
 			return err
 		}
-		s.note("Keep the node running until coffer status reports that it can be shut down permanently.\nIts key shares are erased by then.")
-		return s.showSaid(said, nil)
+		s.Note("Keep the node running until coffer status reports that it can be shut down permanently.\nIts key shares are erased by then.")
+		return s.ShowSaid(said, nil)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -21,18 +22,18 @@ func newKeyCmd() *cobra.Command {
 		Args:    cli.Args(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := controlCmd(&cobra.Command{
+	list := session.ControlCommand(&cobra.Command{
 		Use: "list", Short: "List your running node's key shares with their epoch, state and holders",
 		Example: "  coffer key list --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, _ []string) error {
 		k, err := c.KeyShares(ctx, false)
 		if err != nil {
 			return err
 		}
-		return s.showKeys(k)
+		return showKeys(s, k)
 	})
-	audit := controlCmd(&cobra.Command{
+	audit := session.ControlCommand(&cobra.Command{
 		Use: "audit", Short: "Check your running node's key shares against their public commitments",
 		Long: `Decrypts each key share of your running node and checks three things:
 
@@ -46,12 +47,12 @@ The audit takes up to a second for each share. It exits with code 1 if a share i
 a check.`,
 		Example: "  coffer key audit --dir ./n1 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, _ []string) error {
 		k, err := c.KeyShares(ctx, true)
 		if err != nil {
 			return err
 		}
-		if err := s.showKeys(k); err != nil {
+		if err := showKeys(s, k); err != nil {
 			return err
 		}
 		if !sound(k) {
@@ -72,8 +73,8 @@ func sound(k *client.KeyShares) bool {
 	return len(k.Missing) == 0
 }
 
-func (s *session) showKeys(k *client.KeyShares) error {
-	return s.show(k, func(p *cli.Printer) {
+func showKeys(s *session.Session, k *client.KeyShares) error {
+	return s.Show(k, func(p *cli.Printer) {
 		for _, x := range k.Shares {
 			p.Row(x.Key, fmt.Sprintf("epoch %d try %d, %s", x.Epoch, x.Try, x.State))
 			if x.PublicKey != "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
 )
@@ -23,16 +24,16 @@ that the cause was harmless. See LateSigningFailures in the runbook.`,
 		Example: "  coffer key failures --dir ./n1\n  coffer key failures --clear --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
 	}
-	s := &session{cmd: cmd}
-	cmd.Flags().StringVar(&s.dir, "dir", ".", "data directory of the node")
-	cmd.Flags().BoolVar(&s.json, "json", false, "print one JSON document")
+	s := &session.Session{Cmd: cmd}
+	cmd.Flags().StringVar(&s.Dir, "dir", ".", "data directory of the node")
+	cmd.Flags().BoolVar(&s.JSON, "json", false, "print one JSON document")
 	cmd.Flags().BoolVar(&reset, "clear", false, "reset the counts, so that the node signs with every set again")
 	cmd.RunE = func(*cobra.Command, []string) error {
-		sets, aside, err := node.SigningFailures(s.dir, reset)
+		sets, aside, err := node.SigningFailures(s.Dir, reset)
 		if err != nil {
 			return err
 		}
-		return s.show(map[string]any{"sets": sets, "aside": aside}, func(p *cli.Printer) {
+		return s.Show(map[string]any{"sets": sets, "aside": aside}, func(p *cli.Printer) {
 			if len(sets) == 0 {
 				p.Row("No late signing failures are recorded.")
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -20,18 +21,18 @@ The request is shown before it is signed. On a terminal, you are asked to confir
 pass --yes or --json.`
 
 func newLiquidateCmd() *cobra.Command {
-	o := &payout{action: address.ActionLiquidate}
-	cmd := clientCmd(&cobra.Command{
+	o := &session.Payout{Action: address.ActionLiquidate}
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "liquidate AMOUNT|max DEBT-ASSET COLLATERAL-ASSET BORROWER", Short: "Repay an unhealthy loan in exchange for its collateral", Long: liquidateHelp,
 		Example: "  coffer liquidate max usdt.eth btc 5f1c…e2 --yes --json\n  coffer liquidate 2500 usdt.eth btc 5f1c…e2 --to bcrt1q… --max-fee 0.0002",
 		Args:    cli.Args(cobra.ExactArgs(4)),
-	}, true, func(ctx context.Context, s *session, a []string) error { return o.liquidate(ctx, s, a) })
-	o.flags(cmd)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error { return liquidate(ctx, o, s, a) })
+	o.Flags(cmd)
 	return cmd
 }
 
-func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
-	c, signer, account, err := o.signer(ctx, s)
+func liquidate(ctx context.Context, o *session.Payout, s *session.Session, a []string) error {
+	c, signer, account, err := o.Signer(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -51,41 +52,41 @@ func (o *payout) liquidate(ctx context.Context, s *session, a []string) error {
 		return err
 	}
 	switch {
-	case o.to != "":
-		if l.AutoWithdrawTo, err = cli.PayTo("--to", o.to, coll, ""); err != nil {
+	case o.To != "":
+		if l.AutoWithdrawTo, err = cli.PayTo("--to", o.To, coll, ""); err != nil {
 			return err
 		}
-		if o.maxFee != "" {
-			if l.MaxFee, err = cli.UnitsOf("--max-fee", o.maxFee, coll); err != nil {
+		if o.MaxFee != "" {
+			if l.MaxFee, err = cli.UnitsOf("--max-fee", o.MaxFee, coll); err != nil {
 				return err
 			}
 		}
-	case o.maxFee != "" || o.paid:
+	case o.MaxFee != "" || o.Paid:
 		return cli.Usagef("--max-fee and --until-paid apply only to a withdrawal, so they require --to")
 	}
 	action, err := c.PrepareLiquidation(ctx, signer.ID(), account, l)
 	if err != nil {
 		return err
 	}
-	return o.ask(ctx, s, c, signer, action, coll, debt)
+	return o.Ask(ctx, s, c, signer, action, coll, debt)
 }
 
 func newCoverDeficitCmd() *cobra.Command {
-	o := &payout{action: address.ActionCoverDeficit}
-	cmd := clientCmd(&cobra.Command{
+	o := &session.Payout{Action: address.ActionCoverDeficit}
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "cover-deficit AMOUNT ASSET", Short: "Cover a pool's deficit from an insurance account",
 		Long: `Gives up part of the account's supply in a pool to reduce that pool's deficit. No more than the
 deficit is taken. Only the insurance accounts listed in the cluster's parameters can do this.`,
 		Example: "  coffer cover-deficit 1200 usdt.eth\n  coffer cover-deficit 0.05 btc --with eth --yes --json",
 		Args:    cli.Args(cobra.ExactArgs(2)),
-	}, true, func(ctx context.Context, s *session, a []string) error { return o.cover(ctx, s, a[0], a[1]) })
-	o.who.flags(cmd)
-	cmd.Flags().BoolVar(&o.yes, "yes", false, yesUsage)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error { return cover(ctx, o, s, a[0], a[1]) })
+	o.Who.Flags(cmd)
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, session.YesUsage)
 	return cmd
 }
 
-func (o *payout) cover(ctx context.Context, s *session, amount, assetName string) error {
-	c, signer, account, err := o.signer(ctx, s)
+func cover(ctx context.Context, o *session.Payout, s *session.Session, amount, assetName string) error {
+	c, signer, account, err := o.Signer(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -100,5 +101,5 @@ func (o *payout) cover(ctx context.Context, s *session, amount, assetName string
 	if err != nil {
 		return err
 	}
-	return o.ask(ctx, s, c, signer, action, asset, asset)
+	return o.Ask(ctx, s, c, signer, action, asset, asset)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -86,7 +87,7 @@ type botAddress struct {
 
 // bot is the liquidator at work.
 type bot struct {
-	*session
+	*session.Session
 	client.Liquidator
 	every  time.Duration
 	once   bool
@@ -103,18 +104,18 @@ type bot struct {
 }
 
 func newLiquidatorCmd() *cobra.Command {
-	var w who
+	var w session.Who
 	b := &bot{}
 	var fund, noOffers bool
 	var minDiscount string
 	var least string
 	var sources []string
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
 		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
-		b.session = s
+	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
+		b.Session = s
 		if b.every < time.Second {
 			return cli.Usagef("--every %s: must be at least 1s", b.every)
 		}
@@ -136,7 +137,7 @@ func newLiquidatorCmd() *cobra.Command {
 		if b.venues, err = openVenues(sources); err != nil {
 			return err
 		}
-		if b.Client, b.Signer, b.Account, err = w.signer(ctx, s); err != nil {
+		if b.Liquidator.Client, b.Signer, b.Account, err = w.Signer(ctx, s); err != nil {
 			return err
 		}
 		if fund {
@@ -156,7 +157,7 @@ func newLiquidatorCmd() *cobra.Command {
 		return b.run()
 	})
 	f := cmd.Flags()
-	w.flags(cmd)
+	w.Flags(cmd)
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&b.once, "once", false, "run one round and exit")
 	f.BoolVar(&fund, "fund", false, "show the addresses for funding the bot and exit")
@@ -173,9 +174,9 @@ func newLiquidatorCmd() *cobra.Command {
 // run goes round until it is interrupted. Only what asking again cannot mend
 // ends it before.
 func (b *bot) run() error {
-	base := b.cmd.Context()
+	base := b.Cmd.Context()
 	for {
-		ctx, cancel := context.WithTimeout(base, b.timeout)
+		ctx, cancel := context.WithTimeout(base, b.Timeout)
 		err := b.round(ctx)
 		cancel()
 		if base.Err() != nil || b.once || hopeless(err) {
@@ -235,7 +236,7 @@ func (b *bot) round(ctx context.Context) error {
 		}
 	}
 	if !b.watching {
-		a, err := b.Client.Account(ctx, b.Account)
+		a, err := b.Liquidator.Client.Account(ctx, b.Account)
 		if client.IsCode(err, "UNKNOWN_ACCOUNT") {
 			return fmt.Errorf("%w (run coffer account open)", err)
 		}
@@ -260,7 +261,7 @@ func (b *bot) round(ctx context.Context) error {
 		return err
 	}
 	if b.watching = false; !b.unfed {
-		if err := b.warnOfNewKeys(b.fund(ctx)); err != nil {
+		if err := b.WarnOfNewKeys(b.fund(ctx)); err != nil {
 			return err
 		}
 		b.unfed = true
@@ -270,14 +271,14 @@ func (b *bot) round(ctx context.Context) error {
 
 // learn reads what assets there are, and where they may leave to.
 func (b *bot) learn(ctx context.Context) error {
-	assets, err := b.Client.Assets(ctx)
+	assets, err := b.Liquidator.Client.Assets(ctx)
 	if err != nil {
 		return err
 	}
 	to := map[string]string{}
 	for _, x := range b.to {
 		name, addr, _ := strings.Cut(x, "=")
-		asset, err := b.Client.AssetNamed(ctx, name)
+		asset, err := b.Liquidator.Client.AssetNamed(ctx, name)
 		if err != nil {
 			return cli.Usagef("--withdraw-to %s: %w", x, err)
 		}
@@ -287,7 +288,7 @@ func (b *bot) learn(ctx context.Context) error {
 		if to[asset.ID], err = cli.PayTo("--withdraw-to "+x, addr, asset, ""); err != nil {
 			return err
 		}
-		if err := b.checkPayee(b.Client, to[asset.ID]); err != nil {
+		if err := b.CheckPayee(b.Liquidator.Client, to[asset.ID]); err != nil {
 			return err
 		}
 	}
@@ -306,7 +307,7 @@ func (b *bot) readReserves(ctx context.Context) (map[string]*big.Int, error) {
 	reserves := map[string]*big.Int{}
 	for _, x := range b.reserves {
 		name, amount, _ := strings.Cut(x, "=")
-		asset, err := b.Client.AssetNamed(ctx, name)
+		asset, err := b.Liquidator.Client.AssetNamed(ctx, name)
 		switch {
 		case err != nil:
 			return nil, cli.Usagef("--reserve %s: %w", x, err)
@@ -331,11 +332,11 @@ func (b *bot) fund(ctx context.Context) error {
 		if !b.assets[id].Pool {
 			continue
 		}
-		a, err := b.Client.DepositAddress(ctx, b.Account, b.assets[id], client.Supply)
+		a, err := b.Liquidator.Client.DepositAddress(ctx, b.Account, b.assets[id], client.Supply)
 		if err != nil {
 			return err
 		}
-		b.warnDeposit(b.assets[id], id)
+		b.WarnDeposit(b.assets[id], id)
 		e.Addresses = append(e.Addresses, botAddress{id, a.Pay()})
 	}
 	b.say(e)
@@ -348,7 +349,7 @@ func (b *bot) say(e botEvent) {
 		return
 	}
 	e.Time = time.Now().UTC().Truncate(time.Millisecond)
-	if out := b.cmd.OutOrStdout(); b.json {
+	if out := b.Cmd.OutOrStdout(); b.JSON {
 		b.lost = json.NewEncoder(out).Encode(e)
 	} else {
 		_, b.lost = fmt.Fprintln(out, e.Time.Format(time.RFC3339), b.words(e))

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -27,7 +28,7 @@ func newOpenLoanCmd() *cobra.Command {
 	var with, against, collateralAsset, to, maxFee string
 	var back loanAddresses
 	var yes, feeOnTop bool
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, which needs only one signature",
 		Long: `Opens a new account with the loan terms that you sign, and prints its collateral and repayment
 addresses. Both are derived locally and compared with the addresses that the node reports.
@@ -39,12 +40,12 @@ late is refunded. To repay, send the amount that you owe to the repayment addres
 
 With --return-to, the collateral is returned to that address automatically once the debt is repaid,
 and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
-until you withdraw them.` + feeOnTopHelp,
+until you withdraw them.` + session.FeeOnTopHelp,
 		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
     --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
 		Args: cli.Args(cobra.ExactArgs(2)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		wallet, c, err := s.wallet()
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		wallet, c, err := s.Wallet()
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ until you withdraw them.` + feeOnTopHelp,
 			return err
 		}
 		t.FeeOnTop = feeOnTop
-		if err := s.noteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
+		if err := s.NoteFeeOnTop(feeOnTop, to, &t.To, t.Amount, asset); err != nil {
 			return err
 		}
 		if maxFee != "" {
@@ -90,20 +91,20 @@ until you withdraw them.` + feeOnTopHelp,
 			return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
 		}
 		if err != nil {
-			return explainLargeFee(err, asset)
+			return session.ExplainLargeFee(err, asset)
 		}
 		preview := func() error {
-			defer s.showReturnTerms(t)
-			return s.quote(ctx, c, action, asset)()
+			defer showReturnTerms(s, t)
+			return s.Quote(ctx, c, action, asset)()
 		}
 		if err := c.FollowKeys(ctx); err != nil { // A loan is of no use without its deposit addresses.
 			return err
 		}
-		r, err := s.send(ctx, c, signer, nil, action, preview, yes)
+		r, err := s.Send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
-			return cli.Pending(s.explainFeeOnTop(explain(err, asset), action.Command, asset))
+			return cli.Pending(s.ExplainFeeOnTop(session.Explain(err, asset), action.Command, asset))
 		}
-		ctx, cancel := s.startTimeout()
+		ctx, cancel := s.StartTimeout()
 		defer cancel()
 		acc, err := c.Account(ctx, r.Account)
 		if err != nil {
@@ -116,9 +117,9 @@ until you withdraw them.` + feeOnTopHelp,
 		if out.Repay, err = c.DepositAddress(ctx, r.Account, asset, client.Repay); err != nil {
 			return err
 		}
-		s.warnDeposit(collateral, "collateral")
-		s.warnDeposit(asset, "repayment")
-		err = s.show(out, func(p *cli.Printer) {
+		s.WarnDeposit(collateral, "collateral")
+		s.WarnDeposit(asset, "repayment")
+		err = s.Show(out, func(p *cli.Printer) {
 			p.Row("account", out.Account)
 			p.Row("send collateral to", out.Supply.Pay())
 			p.Row("send repayments to", out.Repay.Pay())
@@ -128,10 +129,10 @@ until you withdraw them.` + feeOnTopHelp,
 		if err != nil {
 			return err
 		}
-		return s.showNextStep(ctx, c, acc, true)
+		return s.ShowNextStep(ctx, c, acc, true)
 	})
 	f := cmd.Flags()
-	f.StringVar(&with, "with", "btc", withUsage)
+	f.StringVar(&with, "with", "btc", session.WithUsage)
 	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
 	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
 	f.StringVar(&to, "to", "", "address that receives the loan")
@@ -139,8 +140,8 @@ until you withdraw them.` + feeOnTopHelp,
 	f.StringVar(&back.overpaymentTo, "overpayment-to", "", "address that receives an overpayment, or none to keep it in the account; requires --return-to (default: the address in --to)")
 	f.StringVar(&back.refundTo, "refund-to", "", "address to which the collateral is refunded only if the loan is not granted; an alternative to --return-to")
 	f.StringVar(&maxFee, "max-fee", "", "maximum payout fee, in the borrowed asset (default: the node's suggestion)")
-	f.BoolVar(&feeOnTop, "fee-on-top", false, feeOnTopUsage)
-	f.BoolVar(&yes, "yes", false, yesUsage)
+	f.BoolVar(&feeOnTop, "fee-on-top", false, session.FeeOnTopUsage)
+	f.BoolVar(&yes, "yes", false, session.YesUsage)
 	return cmd
 }
 
@@ -170,13 +171,13 @@ func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset)
 }
 
 // showReturnTerms says before signing what will happen after the repayment.
-func (s *session) showReturnTerms(t client.LoanTerms) {
+func showReturnTerms(s *session.Session, t client.LoanTerms) {
 	if !t.AutoReturn {
-		s.previewLine("After repayment", "the collateral stays in the account until you withdraw it (see --return-to)")
+		s.PreviewLine("After repayment", "the collateral stays in the account until you withdraw it (see --return-to)")
 		return
 	}
-	s.previewLine("After repayment", "the collateral is returned to "+cli.BareAddress(t.RefundTo))
+	s.PreviewLine("After repayment", "the collateral is returned to "+cli.BareAddress(t.RefundTo))
 	if t.OverpaymentTo != "" {
-		s.previewLine("Overpayment", "is returned to "+cli.BareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
+		s.PreviewLine("Overpayment", "is returned to "+cli.BareAddress(t.OverpaymentTo)+" (see --overpayment-to)")
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/notify"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/secret"
@@ -22,7 +23,7 @@ import (
 
 func newNotifyCmd() *cobra.Command {
 	config := notify.Config{Levels: client.DefaultLevels()}
-	var s session
+	var s session.Session
 	var apis, named []string
 	var secretFile string
 	var test bool
@@ -51,33 +52,33 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
   coffer notify 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --levels 1.3,1.1 --secret-file ./notify.secret`,
 		Args: cli.Args(noDestinations),
 		RunE: func(cmd *cobra.Command, a []string) (err error) {
-			s.cmd = cmd
+			s.Cmd = cmd
 			config.Failed = func(err error) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(err.Error())) }
 			if config.Destinations, err = readDestinations(secretFile); err != nil {
 				return err
 			}
 			if test {
-				return s.sendTrial(cmd.Context(), config.Destinations)
+				return sendTrial(cmd.Context(), &s, config.Destinations)
 			}
-			if config.Nodes, err = s.notifyNodes(apis); err != nil {
+			if config.Nodes, err = notifyNodes(&s, apis); err != nil {
 				return err
 			}
-			identity, err := s.notifyTargets(cmd.Context(), &config, append(a, named...))
+			identity, err := notifyTargets(cmd.Context(), &s, &config, append(a, named...))
 			if err != nil {
 				return err
 			}
-			return s.runNotifier(cmd.Context(), config, identity)
+			return runNotifier(cmd.Context(), &s, config, identity)
 		},
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&apis, "api", nil, "URL of a node to follow; repeat for several nodes (default: all nodes of the testnet in --dir, or else $COFFER_API)")
-	f.StringVar(&s.dir, "dir", "", "directory of a running testnet")
-	f.StringVar(&s.file, "file", "", "wallet file whose accounts and simple loans to watch (default: your usual wallet file, if no account is specified)")
+	f.StringVar(&s.Dir, "dir", "", "directory of a running testnet")
+	f.StringVar(&s.File, "file", "", "wallet file whose accounts and simple loans to watch (default: your usual wallet file, if no account is specified)")
 	f.StringSliceVar(&named, "account", nil, "account ID or wallet address to watch, the same as ACCOUNT")
 	f.StringVar(&secretFile, "secret-file", "", "file with the destinations' URLs (default: the URLs in $COFFER_NOTIFY)")
 	f.StringVar(&config.StateFile, "state", "", "file that records which messages were sent (default: a file in your configuration directory)")
 	f.BoolVar(&test, "test", false, "send a test message to every destination and exit")
-	f.BoolVar(&s.json, "json", false, "print each message as a line of JSON")
+	f.BoolVar(&s.JSON, "json", false, "print each message as a line of JSON")
 	levelsFlag(cmd, &config.Levels)
 	return cmd
 }
@@ -117,24 +118,24 @@ func readDestinations(file string) ([]notify.Destination, error) {
 	return destinations, nil
 }
 
-func (s *session) sendTrial(ctx context.Context, destinations []notify.Destination) error {
+func sendTrial(ctx context.Context, s *session.Session, destinations []notify.Destination) error {
 	var errs []error
 	for _, d := range destinations {
 		err := d.Send(ctx, notify.TrialMessage())
 		if err == nil {
-			err = s.show(map[string]any{"sent": d.String()}, func(p *cli.Printer) { p.Row("test message sent to", d.String()) })
+			err = s.Show(map[string]any{"sent": d.String()}, func(p *cli.Printer) { p.Row("test message sent to", d.String()) })
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
-	if len(apis) == 0 && s.dir != "" {
-		var network testnetFile
-		b, err := os.ReadFile(filepath.Join(s.dir, "network.json"))
+func notifyNodes(s *session.Session, apis []string) ([]*client.Client, error) {
+	if len(apis) == 0 && s.Dir != "" {
+		var network session.TestnetFile
+		b, err := os.ReadFile(filepath.Join(s.Dir, "network.json"))
 		if err != nil || json.Unmarshal(b, &network) != nil || len(network.API) == 0 {
-			return nil, fmt.Errorf("no testnet is running in %s: start one with coffer testnet --dir %s", s.dir, s.dir)
+			return nil, fmt.Errorf("no testnet is running in %s: start one with coffer testnet --dir %s", s.Dir, s.Dir)
 		}
 		apis = network.API
 	}
@@ -164,8 +165,8 @@ func (s *session) notifyNodes(apis []string) ([]*client.Client, error) {
 // notifyTargets sets the accounts and wallets to watch: the named ones, and the wallet file's. It
 // returns the names that identify the default state file. These are the accounts, as in earlier
 // releases, and the wallets that have no account. Simple loans are left out, as they come and go.
-func (s *session) notifyTargets(ctx context.Context, config *notify.Config, named []string) (identity []string, err error) {
-	if err := cli.Args(noDestinations)(s.cmd, named); err != nil {
+func notifyTargets(ctx context.Context, s *session.Session, config *notify.Config, named []string) (identity []string, err error) {
+	if err := cli.Args(noDestinations)(s.Cmd, named); err != nil {
 		return nil, err
 	}
 	addWallet := func(unknown error, addresses ...string) error {
@@ -189,8 +190,8 @@ func (s *session) notifyTargets(ctx context.Context, config *notify.Config, name
 			return nil, err
 		}
 	}
-	if len(named) == 0 || s.file != "" {
-		name, addresses, err := s.walletAddresses()
+	if len(named) == 0 || s.File != "" {
+		name, addresses, err := walletAddresses(s)
 		if err != nil {
 			return nil, err
 		}
@@ -207,21 +208,21 @@ func (s *session) notifyTargets(ctx context.Context, config *notify.Config, name
 }
 
 // walletAddresses returns the name of the wallet file and the addresses of all its keys.
-func (s *session) walletAddresses() (name string, addresses []string, err error) {
-	if name, err = s.walletFile(); err != nil {
+func walletAddresses(s *session.Session) (name string, addresses []string, err error) {
+	if name, err = s.WalletFile(); err != nil {
 		return "", nil, err
 	}
 	wallet, err := client.LoadWallet(name)
 	if err != nil {
 		return "", nil, err
 	}
-	for _, key := range walletKeys(wallet) {
-		addresses = append(addresses, key.address)
+	for _, key := range session.WalletKeys(wallet) {
+		addresses = append(addresses, key.Address)
 	}
 	return name, addresses, nil
 }
 
-func (s *session) runNotifier(ctx context.Context, config notify.Config, identity []string) error {
+func runNotifier(ctx context.Context, s *session.Session, config notify.Config, identity []string) error {
 	if config.StateFile == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
@@ -230,9 +231,9 @@ func (s *session) runNotifier(ctx context.Context, config notify.Config, identit
 		sum := sha256.Sum256([]byte(strings.Join(identity, ",")))
 		config.StateFile = filepath.Join(dir, "coffer", fmt.Sprintf("notify-%x.json", sum[:6]))
 	}
-	out, log := s.cmd.OutOrStdout(), s.cmd.ErrOrStderr()
+	out, log := s.Cmd.OutOrStdout(), s.Cmd.ErrOrStderr()
 	config.Queued = func(m notify.Message) {
-		if s.json {
+		if s.JSON {
 			_ = json.NewEncoder(out).Encode(m) // A closed output must not stop the warnings.
 			return
 		}

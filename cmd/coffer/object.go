@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -13,8 +14,8 @@ import (
 )
 
 func newObjectCmd() *cobra.Command {
-	var o control
-	cmd := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "veto HASH", Short: "Vote as a depositor to veto a proposal that has passed",
 		Aliases: []string{"object"},
 		Long: `Casts your account's vote against a proposal that the members have passed and that is waiting for
@@ -28,8 +29,8 @@ depositor_veto.
 Run coffer votes to list the proposals. The first few digits of HASH are enough.`,
 		Example: "  coffer veto 3b1f0c52",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		c, err := s.client(nil)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		c, err := s.Client(nil)
 		if err != nil {
 			return err
 		}
@@ -51,8 +52,8 @@ Run coffer votes to list the proposals. The first few digits of HASH are enough.
 		if err := (*ledger.Hash)(&ask.Proposal).UnmarshalText([]byte(found[0].Hash)); err != nil {
 			return err
 		}
-		return o.run(ctx, s, ask, nil)
+		return o.Run(ctx, s, ask, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	return cmd
 }

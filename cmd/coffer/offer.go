@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -34,20 +35,20 @@ const oneTimePriceBps = 9_800
 
 // offerFlags are the flags of repay-with-collateral.
 type offerFlags struct {
-	control
+	session.AccountRequest
 	sell, discount, minPrice, below, restore, lifetime string
 }
 
 func newRepayWithCollateralCmd() *cobra.Command {
 	var o offerFlags
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "repay-with-collateral AMOUNT|max ASSET", Short: "Sell collateral to repay debt, now or when the health factor falls",
 		Long: repayWithCollateralHelp, SuggestFor: []string{"offer", "protect", "sell", "stop-loss"},
 		Example: "  coffer repay-with-collateral 5000 usdt.eth --sell btc\n" +
 			"  coffer repay-with-collateral max usdt.eth --below 1.15 --restore 1.4",
 		Args: cli.Args(cobra.ExactArgs(2)),
 	}, true, o.place)
-	o.flags(cmd)
+	o.Flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.sell, "sell", "", "collateral asset to sell (default: your only collateral asset)")
 	f.StringVar(&o.discount, "discount", "1%", "discount on the oracle price, at most the collateral's liquidation bonus")
@@ -58,12 +59,12 @@ func newRepayWithCollateralCmd() *cobra.Command {
 	return cmd
 }
 
-func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
+func (o *offerFlags) place(ctx context.Context, s *session.Session, a []string) error {
 	t, lifetime, err := o.ratios()
 	if err != nil {
 		return err
 	}
-	c, signer, account, err := o.signer(ctx, s)
+	c, signer, account, err := o.Signer(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -100,12 +101,12 @@ func (o *offerFlags) place(ctx context.Context, s *session, a []string) error {
 	if err != nil {
 		return err
 	}
-	r, err := s.send(ctx, c, signer, nil, action, s.quoteOffer(ctx, c, action, debt, coll), o.yes)
+	r, err := s.Send(ctx, c, signer, nil, action, quoteOffer(ctx, s, c, action, debt, coll), o.Yes)
 	if err != nil {
 		return cli.Pending(err)
 	}
-	s.note("Offer %d is open. You can see it with coffer position, and cancel it with:\n  %s", r.LogIndex, s.loanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
-	return s.showRequest(r)
+	s.Note("Offer %d is open. You can see it with coffer position, and cancel it with:\n  %s", r.LogIndex, s.LoanCommand(account, fmt.Sprint("cancel-offer ", r.LogIndex)))
+	return s.ShowRequest(r)
 }
 
 // ratios reads the flags that need no node.
@@ -181,41 +182,41 @@ func defaultMinPrice(ctx context.Context, c *client.Client, prepare func() (clie
 }
 
 // quoteOffer says what an offer would do, before it is signed.
-func (s *session) quoteOffer(ctx context.Context, c *client.Client, a client.Action, debt, coll client.Asset) func() error {
+func quoteOffer(ctx context.Context, s *session.Session, c *client.Client, a client.Action, debt, coll client.Asset) func() error {
 	return func() error {
 		p, err := c.Preview(ctx, a)
 		switch {
 		case err != nil:
 			return err
 		case p.Offer == nil:
-			s.showPreview(p, debt)
+			s.ShowPreview(p, debt)
 		default:
-			s.note("%s", strings.Join(view.DescribeOffer(*p.Offer, debt, coll), "\n"))
+			s.Note("%s", strings.Join(view.DescribeOffer(*p.Offer, debt, coll), "\n"))
 		}
 		return nil
 	}
 }
 
 func newCancelOfferCmd() *cobra.Command {
-	var o control
-	cmd := clientCmd(&cobra.Command{
+	var o session.AccountRequest
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "cancel-offer [OFFER]", Short: "Cancel an offer to sell collateral",
 		Long:    "OFFER is the number that coffer position shows. You may leave it out if only one offer is open.",
 		Example: "  coffer cancel-offer\n  coffer cancel-offer 1207 --yes --json",
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		id, err := o.offerNamed(ctx, s, a)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		id, err := offerNamed(ctx, &o, s, a)
 		if err != nil {
 			return err
 		}
-		return o.run(ctx, s, address.Command{Action: address.ActionCancelOffer, Offer: id}, nil)
+		return o.Run(ctx, s, address.Command{Action: address.ActionCancelOffer, Offer: id}, nil)
 	})
-	o.flags(cmd)
+	o.Flags(cmd)
 	return cmd
 }
 
 // offerNamed is the offer that the argument names, or else the account's only one.
-func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint64, error) {
+func offerNamed(ctx context.Context, o *session.AccountRequest, s *session.Session, a []string) (uint64, error) {
 	if len(a) == 1 {
 		id, err := typed.Number(a[0], "offer")
 		if err != nil {
@@ -223,7 +224,7 @@ func (o *control) offerNamed(ctx context.Context, s *session, a []string) (uint6
 		}
 		return id, nil
 	}
-	c, _, id, err := o.signer(ctx, s)
+	c, _, id, err := o.Signer(ctx, s)
 	if err != nil {
 		return 0, err
 	}

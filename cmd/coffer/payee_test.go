@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
@@ -78,14 +77,6 @@ func TestPayeesAtTheCommandLine(t *testing.T) {
 	c.fails("withdraw 5 icp --allow-doubtful-payee --to ryjl3-tyaaa-aaaaa-aaaba-cai", "system canister")
 	if _, stderr := c.succeeds("payout-list add --allow-doubtful-payee " + offCurve); !strings.Contains(stderr, "cannot attach a memo") {
 		t.Errorf("no warning about memos: %q", stderr)
-	}
-}
-
-func TestEveryChainHasADepositWarning(t *testing.T) {
-	for _, chain := range address.Chains() {
-		if depositChains[chain.Name].mistakes == "" {
-			t.Errorf("chain %s has no warning", chain.Name)
-		}
 	}
 }
 

@@ -4,15 +4,16 @@ import (
 	"context"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/spf13/cobra"
 )
 
 func newPositionCmd() *cobra.Command {
-	var w who
+	var w session.Who
 	var wait bool
 	var deposit string
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
 		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
 		Long: `Shows the position of your account, with a row for each asset that it holds or owes. Each simple
@@ -24,8 +25,8 @@ deposit is pending, --wait watches for a new one for ten seconds. To wait for a 
 take longer to appear, pass its transaction ID with --deposit.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, w.namingLoans("position", func(ctx context.Context, s *session, _ []string) error {
-		c, id, err := w.look(ctx, s)
+	}, true, w.NamingLoans("position", func(ctx context.Context, s *session.Session, _ []string) error {
+		c, id, err := w.Look(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -34,9 +35,9 @@ take longer to appear, pass its transaction ID with --deposit.`,
 		}
 		switch {
 		case deposit != "":
-			err = s.awaitDeposit(ctx, c, id, deposit)
+			err = awaitDeposit(ctx, s, c, id, deposit)
 		case wait:
-			err = s.awaitCollateral(ctx, c, id, newDepositPolls)
+			err = awaitCollateral(ctx, s, c, id, newDepositPolls)
 		}
 		if err != nil {
 			return cli.Pending(err)
@@ -45,7 +46,7 @@ take longer to appear, pass its transaction ID with --deposit.`,
 		if err != nil {
 			return err
 		}
-		err = s.show(a.Health, func(p *cli.Printer) {
+		err = s.Show(a.Health, func(p *cli.Printer) {
 			view.LoanRows(p, a)
 			view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
 			view.OfferRows(p, a)
@@ -53,9 +54,9 @@ take longer to appear, pass its transaction ID with --deposit.`,
 		if err != nil {
 			return err
 		}
-		return s.showNextStep(ctx, c, a, false)
+		return s.ShowNextStep(ctx, c, a, false)
 	}))
-	w.flags(cmd)
+	w.Flags(cmd)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the account has collateral and no deposit is pending")
 	cmd.Flags().StringVar(&deposit, "deposit", "", "like --wait, but first wait for the deposit with this transaction ID")
 	return cmd

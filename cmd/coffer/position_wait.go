@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -20,8 +21,8 @@ var depositPoll = time.Second
 const newDepositPolls = 10
 
 // awaitDeposit waits until the node knows the deposit of a transaction, and then for its credit.
-func (s *session) awaitDeposit(ctx context.Context, c *client.Client, account, transaction string) error {
-	s.note("Waiting for the transaction to appear.")
+func awaitDeposit(ctx context.Context, s *session.Session, c *client.Client, account, transaction string) error {
+	s.Note("Waiting for the transaction to appear.")
 	for {
 		f, err := c.Search(ctx, typed.Reference(transaction))
 		if err != nil {
@@ -33,7 +34,7 @@ func (s *session) awaitDeposit(ctx context.Context, c *client.Client, account, t
 			case x.Kind == "ignored":
 				return fmt.Errorf("the transfer will not be credited: %s", x.Detail)
 			case x.Kind == "inflow":
-				if err := s.awaitCollateral(ctx, c, account, 0); err != nil {
+				if err := awaitCollateral(ctx, s, c, account, 0); err != nil {
 					return err
 				}
 				return checkCredited(ctx, c, account, x.ID)
@@ -62,7 +63,7 @@ func checkCredited(ctx context.Context, c *client.Client, account, id string) er
 
 // awaitCollateral waits until the account has supply, all of it counts as collateral, and no deposit
 // is pending. If that is so from the start, it looks for a new deposit up to spare more times.
-func (s *session) awaitCollateral(ctx context.Context, c *client.Client, account string, spare int) error {
+func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, account string, spare int) error {
 	var said, newest string
 	for first := true; ; first = false {
 		// The deposits are read first, so that one that is credited meanwhile is in one of the answers.
@@ -87,7 +88,7 @@ func (s *session) awaitCollateral(ctx context.Context, c *client.Client, account
 		case spare == 0:
 			return nil
 		case spare == 1 || limited && time.Until(deadline) < 3*depositPoll:
-			s.note("No new deposit has appeared. To wait for one, pass its transaction ID with --deposit.")
+			s.Note("No new deposit has appeared. To wait for one, pass its transaction ID with --deposit.")
 			return nil
 		default:
 			spare--
@@ -95,7 +96,7 @@ func (s *session) awaitCollateral(ctx context.Context, c *client.Client, account
 		}
 		if progress != said {
 			said = progress
-			s.note("%s", progress)
+			s.Note("%s", progress)
 		}
 		if err := pauseBetweenPolls(ctx); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/spf13/cobra"
@@ -65,13 +66,13 @@ func TestReadingAPromptDoesNotUseUpTheTimeout(t *testing.T) {
 	user, program := terminal(t)
 	timeout, endTimeout := context.WithCancel(t.Context())
 	defer endTimeout()
-	cmd, o := new(cobra.Command), &payout{action: address.ActionWithdraw}
-	o.flags(cmd)
-	o.to, o.paid = ethPayee, true
+	cmd, o := new(cobra.Command), &session.Payout{Action: address.ActionWithdraw}
+	o.Flags(cmd)
+	o.To, o.Paid = ethPayee, true
 	cmd.SetContext(t.Context())
 	cmd.SetIn(program)
 	cmd.SetOut(&lateAnswer{paysWhenQueued{b: b}, user, endTimeout})
-	if err := o.run(timeout, &session{cmd: cmd, timeout: time.Minute}, "100", "usdt.eth"); err != nil || timeout.Err() == nil {
+	if err := o.Run(timeout, &session.Session{Cmd: cmd, Timeout: time.Minute}, "100", "usdt.eth"); err != nil || timeout.Err() == nil {
 		t.Fatalf("the command ended with %v, and its first timeout with %v", err, timeout.Err())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -19,8 +20,8 @@ import (
 const maxProof = 64 << 20
 
 func newProofCmd() *cobra.Command {
-	var w who
-	cmd := clientCmd(&cobra.Command{
+	var w session.Who
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "proof", Short: "Export a proof that the cluster's liabilities include your balance",
 		Long: `Prints a proof of liabilities as JSON. It contains your account's leaf and path in the Merkle sum
 tree of all accounts, the certificate for the tree's root, and every committee since the genesis.
@@ -28,8 +29,8 @@ tree of all accounts, the certificate for the tree's root, and every committee s
 Save the output in a file. You can check it offline with coffer verify-proof.`,
 		Example: "  coffer proof > proof.json\n  coffer proof --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 > proof.json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, true, func(ctx context.Context, s *session, _ []string) error {
-		c, id, err := w.look(ctx, s)
+	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
+		c, id, err := w.Look(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -37,9 +38,9 @@ Save the output in a file. You can check it offline with coffer verify-proof.`,
 		if err != nil {
 			return err
 		}
-		return json.NewEncoder(s.cmd.OutOrStdout()).Encode(p)
+		return json.NewEncoder(s.Cmd.OutOrStdout()).Encode(p)
 	})
-	w.flags(cmd)
+	w.Flags(cmd)
 	return cmd
 }
 

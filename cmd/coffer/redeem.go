@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -25,17 +26,17 @@ the same fraction of their claim, regardless of when they submit it.`,
 		Example: "  coffer redeem --to bc1q… --guardian https://guardian.example.org",
 		Args:    cli.Args(cobra.NoArgs),
 	}
-	s := &session{cmd: cmd}
+	s := &session.Session{Cmd: cmd}
 	f := cmd.Flags()
 	f.StringVar(&to, "to", "", "Bitcoin address that receives the payment")
 	f.StringVar(&url, "guardian", "", "URL of a guardian")
-	f.StringVar(&s.file, "file", "", "wallet file (default: $COFFER_WALLET, or wallet.json in your configuration directory)")
+	f.StringVar(&s.File, "file", "", "wallet file (default: $COFFER_WALLET, or wallet.json in your configuration directory)")
 	f.StringVar(&key, "with", "btc", "wallet key that controls the account: btc, p2tr, eth, sol or icp")
 	f.StringVar(&account, "account", "", "account ID, such as that of a simple loan (default: the account of this key)")
 	f.BoolVar(&yes, "yes", false, "sign without asking for confirmation")
-	f.BoolVar(&s.json, "json", false, "print one JSON document")
+	f.BoolVar(&s.JSON, "json", false, "print one JSON document")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		name, err := s.walletFile()
+		name, err := s.WalletFile()
 		if err != nil {
 			return err
 		}
@@ -47,12 +48,12 @@ the same fraction of their claim, regardless of when they submit it.`,
 		if err != nil {
 			return cli.UsageError(err)
 		}
-		return s.redeem(cmd.Context(), w, signer, typed.Clean(account), to, cli.NodeURL(url), yes)
+		return redeem(cmd.Context(), s, w, signer, typed.Clean(account), to, cli.NodeURL(url), yes)
 	}
 	return cmd
 }
 
-func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Signer, account, to, url string, yes bool) error {
+func redeem(ctx context.Context, s *session.Session, w *client.Wallet, signer client.Signer, account, to, url string, yes bool) error {
 	if url == "" {
 		return cli.Usagef("--guardian is required: pass the URL of a guardian")
 	}
@@ -76,15 +77,15 @@ func (s *session) redeem(ctx context.Context, w *client.Wallet, signer client.Si
 	if err != nil {
 		return err
 	}
-	s.note("%s", in.Text)
-	if err := s.confirm(yes); err != nil {
+	s.Note("%s", in.Text)
+	if err := s.Confirm(yes); err != nil {
 		return err
 	}
 	p, err := guardian.Ask(ctx, url, in)
 	if err != nil {
 		return fmt.Errorf("the guardian did not accept the claim: %w", err)
 	}
-	return s.show(p, func(out *cli.Printer) {
+	return s.Show(p, func(out *cli.Printer) {
 		out.Row("claim", cli.Human(fmt.Sprint(p.Sats), 8, "BTC"), "(reduced if the bonds do not cover all claims)")
 		out.Row("pay to", p.To, "(in the guardians' next transaction)")
 	})

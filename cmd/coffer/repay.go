@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -24,8 +25,8 @@ type repayment struct {
 }
 
 func newRepayCmd() *cobra.Command {
-	var w who
-	cmd := clientCmd(&cobra.Command{
+	var w session.Who
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "repay [AMOUNT] ASSET", Short: "Show how much to send, and where, to repay a debt",
 		Long: `You repay a debt by sending coins to the account's repay address, so this command signs nothing.
 Without AMOUNT, it shows the amount that clears the debt, less any repayments that are already on
@@ -38,8 +39,8 @@ simple loans on standard error, with the command that repays each.
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
 		Args:    cli.Args(cobra.RangeArgs(1, 2)),
-	}, true, w.namingLoans("repay", func(ctx context.Context, s *session, a []string) error {
-		c, id, err := w.look(ctx, s)
+	}, true, w.NamingLoans("repay", func(ctx context.Context, s *session.Session, a []string) error {
+		c, id, err := w.Look(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -67,14 +68,14 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
 		if part != typed.Max {
-			out.Send = s.partialRepayment(part, out.Quote, asset)
+			out.Send = partialRepayment(s, part, out.Quote, asset)
 		}
 		if out.Address, err = c.DepositAddress(ctx, acc.ID, asset, client.Repay); err != nil {
 			return err
 		}
-		defer s.showAfterRepayment(acc, out.Quote)
-		s.warnDeposit(asset, client.Repay)
-		return s.show(out, func(p *cli.Printer) {
+		defer s.ShowAfterRepayment(acc, out.Quote)
+		s.WarnDeposit(asset, client.Repay)
+		return s.Show(out, func(p *cli.Printer) {
 			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
 			switch send := cli.Exact(out.Send, asset.Decimals, asset.Symbol); {
 			case part != typed.Max:
@@ -83,30 +84,30 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				p.Row("send", send+" within an hour to clear the debt")
 			default:
 				view.QuoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
-				if !onItsWayInFull(out.Quote) {
+				if !session.OnItsWayInFull(out.Quote) {
 					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}
 			}
 			p.Row("to", out.Address.Pay())
 		})
 	}))
-	w.flags(cmd)
+	w.Flags(cmd)
 	return cmd
 }
 
 // partialRepayment returns the amount that was typed, or the smallest transfer that is credited
 // if that is more. It also says what is deducted from it.
-func (s *session) partialRepayment(units string, q *client.DepositQuote, asset client.Asset) string {
+func partialRepayment(s *session.Session, units string, q *client.DepositQuote, asset client.Asset) string {
 	if q == nil {
 		return units
 	}
 	wanted, _ := fixed.Parse(units)
 	if least, err := fixed.Parse(q.Minimum); err == nil && wanted.Less(least) {
-		s.note("%s is too small to be credited, so the minimum is shown instead.", cli.Exact(units, asset.Decimals, asset.Symbol))
+		s.Note("%s is too small to be credited, so the minimum is shown instead.", cli.Exact(units, asset.Decimals, asset.Symbol))
 		units = q.Minimum
 	}
 	if q.Fee != "0" {
-		s.note("A network fee of about %s is deducted, and the rest reduces the debt.", cli.HumanUp(q.Fee, asset.Decimals, asset.Symbol))
+		s.Note("A network fee of about %s is deducted, and the rest reduces the debt.", cli.HumanUp(q.Fee, asset.Decimals, asset.Symbol))
 	}
 	return units
 }

@@ -2,18 +2,18 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
 func newRepinCmd() *cobra.Command {
 	var pinFile string
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "repin FINGERPRINT", Short: "Accept the cluster's new keys after a key rotation",
 		Long: `Pins the keys with this fingerprint, from which your deposit addresses are then derived. You need
 this command only if too few of the cluster's founding members have signed the new keys.
@@ -23,15 +23,15 @@ you use. A false fingerprint would send your deposits to an attacker. The wallet
 older keys.`,
 		Example: "  coffer wallet repin FINGERPRINT\n  coffer wallet repin FINGERPRINT --pin ./pin.json",
 		Args:    cli.Args(cobra.MinimumNArgs(1)),
-	}, true, func(ctx context.Context, s *session, a []string) error {
-		c, err := s.clientToRepin(pinFile)
+	}, true, func(ctx context.Context, s *session.Session, a []string) error {
+		c, err := clientToRepin(s, pinFile)
 		if err != nil {
 			return err
 		}
 		if err := c.Repin(ctx, strings.Join(strings.Fields(strings.Join(a, " ")), "")); err != nil { // It may be published in groups.
 			return err
 		}
-		return s.show(c.Pin(), func(p *cli.Printer) { pinRows(p, c.Pin()) })
+		return s.Show(c.Pin(), func(p *cli.Printer) { pinRows(p, c.Pin()) })
 	})
 	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web instead of the wallet")
 	cmd.MarkFlagsMutuallyExclusive("pin", "file")
@@ -39,16 +39,16 @@ older keys.`,
 }
 
 // clientToRepin returns a client that stores new keys in a pin file, or else in the wallet.
-func (s *session) clientToRepin(pinFile string) (*client.Client, error) {
+func clientToRepin(s *session.Session, pinFile string) (*client.Client, error) {
 	if pinFile == "" {
-		_, c, err := s.wallet()
+		_, c, err := s.Wallet()
 		return c, err
 	}
 	pin, err := client.LoadPin(pinFile)
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.client(pin)
+	c, err := s.Client(pin)
 	if err != nil {
 		return nil, err
 	}
@@ -65,14 +65,4 @@ func pinRows(p *cli.Printer, pin *client.Pin) {
 	if pin.Rotated != nil {
 		p.Row("key fingerprint", pin.Fingerprint())
 	}
-}
-
-// warnOfNewKeys prints err if it only says that the cluster's new keys are unconfirmed, and
-// returns any other error. It serves commands that are useful without a deposit address.
-func (s *session) warnOfNewKeys(err error) error {
-	if !errors.Is(err, client.ErrKeysUnconfirmed) {
-		return err
-	}
-	fmt.Fprintln(s.cmd.ErrOrStderr(), "coffer:", err)
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -14,7 +15,7 @@ import (
 func newVoteRulesCmd() *cobra.Command {
 	var text string
 	var no bool
-	cmd := controlCmd(&cobra.Command{
+	cmd := session.ControlCommand(&cobra.Command{
 		Use: "rules VERSION", Short: "Vote for a new protocol version",
 		Long: `Votes to upgrade the cluster to a newer protocol version. Install a release that supports it on
 every node first. "coffer status" shows which nodes still need it.
@@ -28,7 +29,7 @@ cluster.
 cancel it.`,
 		Example: "  coffer vote rules 4 --dir ./n1\n  coffer vote rules 4 --no --text 'a fault was found' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		to, err := strconv.ParseUint(strings.TrimSpace(a[0]), 10, 32)
 		if err != nil || to == 0 {
 			return cli.Usagef("%q is not a protocol version: expected a number such as 4", a[0])
@@ -37,7 +38,7 @@ cancel it.`,
 		if err != nil {
 			return err
 		}
-		return s.show(r, func(p *cli.Printer) { view.RulesRows(p, r) })
+		return s.Show(r, func(p *cli.Printer) { view.RulesRows(p, r) })
 	})
 	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote (default: the reason of earlier voters)")
 	cmd.Flags().BoolVar(&no, "no", false, "withdraw your vote, or vote to cancel a decided upgrade")

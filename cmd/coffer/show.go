@@ -10,23 +10,24 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
 func newMarketsCmd() *cobra.Command {
-	return askCmd(&cobra.Command{
+	return session.QueryCommand(&cobra.Command{
 		SuggestFor: []string{"market", "pools", "pool", "rates", "prices"},
 		Use:        "markets", Short: "Show each pool's price, utilization, APYs, limits and payout fee",
 		Example: "  coffer markets\n  coffer markets --api http://127.0.0.1:7002 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 		pools, err := c.Pools(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(pools, func(p *cli.Printer) {
+		return s.Show(pools, func(p *cli.Printer) {
 			p.Row("POOL", "PRICE", "SUPPLIED", "BORROWED", "UTILIZATION")
 			for _, x := range pools.Pools {
 				price := "none yet"
@@ -93,40 +94,40 @@ func capTable(p *cli.Printer, pools []client.Pool) {
 
 func newOutflowCmd() *cobra.Command {
 	var why bool
-	cmd := clientCmd(&cobra.Command{
+	cmd := session.ClientCommand(&cobra.Command{
 		Use: "outflow ID", Short: "Show a payout's state, fee and transaction",
 		Example: "  coffer outflow 17\n  coffer outflow 17 --why",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, false, func(ctx context.Context, s *session, a []string) error {
+	}, false, func(ctx context.Context, s *session.Session, a []string) error {
 		id, err := cli.PayoutNumber(a[0])
 		if err != nil {
 			return cli.Usagef("%q is not a payout number", a[0])
 		}
-		c, err := s.client(nil)
+		c, err := s.Client(nil)
 		if err != nil {
 			return err
 		}
 		if why {
-			return s.outflowWhy(ctx, c, id)
+			return outflowWhy(ctx, s, c, id)
 		}
 		o, err := c.Outflow(ctx, id)
 		if err != nil {
 			return err
 		}
-		return s.showReceipt(o)
+		return s.ShowReceipt(o)
 	})
 	cmd.Flags().BoolVar(&why, "why", false, "show what the payout is waiting for")
-	verboseFlag(cmd)
+	session.VerboseFlag(cmd)
 	return cmd
 }
 
 // outflowWhy shows what a payout waits for.
-func (s *session) outflowWhy(ctx context.Context, c *client.Client, id uint64) error {
+func outflowWhy(ctx context.Context, s *session.Session, c *client.Client, id uint64) error {
 	w, err := c.Why(ctx, id)
 	if err != nil {
 		return err
 	}
-	return s.show(w, func(p *cli.Printer) {
+	return s.Show(w, func(p *cli.Printer) {
 		p.Row("payout", id)
 		whyRows(p, w)
 	})
@@ -166,23 +167,23 @@ func newRequestCmd() *cobra.Command {
 	var why bool
 	var account string
 	var wait time.Duration
-	cmd := askCmd(&cobra.Command{
+	cmd := session.QueryCommand(&cobra.Command{
 		Use: "request ID", Short: "Show the result of a signed request",
 		Long:    "ID is the SHA-256 hash of the signed message. Commands that submit a request print it.",
 		Example: "  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f\n  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --wait 20s\n  coffer request 3b1f0c52d1e14c0f5f7a0f6bb5d2f7f3c0a1b2c3d4e5f60718293a4b5c6d7e8f --why",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		if why && wait > 0 {
 			return cli.Usagef("--why and --wait cannot be used together")
 		}
 		if why {
-			return s.requestWhy(ctx, c, a[0], account)
+			return requestWhy(ctx, s, c, a[0], account)
 		}
 		r, err := c.Request(ctx, a[0], account, wait)
 		if err != nil {
 			return err
 		}
-		return s.showRequest(r)
+		return s.ShowRequest(r)
 	})
 	cmd.Flags().BoolVar(&why, "why", false, "explain the result and show what would have been accepted")
 	cmd.Flags().StringVar(&account, "account", "", requestAccountUsage)
@@ -190,33 +191,18 @@ func newRequestCmd() *cobra.Command {
 	return cmd
 }
 
-// showRequest shows the result of a request.
-func (s *session) showRequest(r *client.Request) error {
-	return s.show(r, func(p *cli.Printer) {
-		p.Row("request", r.ID)
-		if r.Phase != "applied" {
-			p.Row("state", "pending")
-			return
-		}
-		view.ResultRows(p, r.Code, r.LogIndex)
-		if r.Outflow != 0 {
-			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, view.Statuses.Of(r.Status), r.Outflow))
-		}
-	})
-}
-
 func newStatusCmd() *cobra.Command {
-	return askCmd(&cobra.Command{
+	return session.QueryCommand(&cobra.Command{
 		Use: "status", Short: "Show the state of a node and its cluster",
 		Example: "  coffer status\n  coffer status --api http://127.0.0.1:7003 --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 		st, err := c.Status(ctx)
 		if err != nil {
 			return err
 		}
 		assets, _ := c.Assets(ctx) // without them amounts are in base units
-		return s.show(st, func(p *cli.Printer) {
+		return s.Show(st, func(p *cli.Printer) {
 			statusRows(p, st, assets)
 			for _, x := range view.PoolsOrNone(ctx, c) {
 				if !cli.IsZero(x.Deficit) {

@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
 
 func newTreasuryCmd() *cobra.Command {
-	return askCmd(&cobra.Command{
+	return session.QueryCommand(&cobra.Command{
 		Use: "treasury", Short: "Show the balance, income and gas costs of each pool's treasury",
 		Long: `Shows what each pool's treasury holds, and its totals since protocol version 4 took effect.
 
@@ -28,12 +29,12 @@ It also lists the float offers. These sell the tokens that users paid for gas, a
 refill the floats. "coffer liquidator" fills them.`,
 		Example: "  coffer treasury\n  coffer treasury --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 		all, err := view.ReadTreasuries(ctx, c)
 		if err != nil {
 			return err
 		}
-		return s.show(all, func(p *cli.Printer) {
+		return s.Show(all, func(p *cli.Printer) {
 			treasuryRows(p, all.Pools)
 			floatOfferRows(p, all)
 		})

@@ -9,31 +9,13 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
-
-// controlCmd gives cmd the flags of an operator's command, and makes it run do with the control socket of
-// the operator's node.
-func controlCmd(cmd *cobra.Command, do func(ctx context.Context, s *session, c *client.Control, args []string) error) *cobra.Command {
-	s := &session{cmd: cmd}
-	f := cmd.Flags()
-	f.StringVar(&s.dir, "dir", ".", "data directory of your running node")
-	f.BoolVar(&s.json, "json", false, "print one JSON document")
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "maximum time to wait for the command")
-	cmd.RunE = func(cmd *cobra.Command, a []string) error {
-		if s.timeout <= 0 {
-			return cli.Usagef("--timeout %s: must be greater than 0", s.timeout)
-		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
-		defer cancel()
-		return cli.Pending(do(ctx, s, client.NewControl(s.dir), a))
-	}
-	return cmd
-}
 
 func newVoteCmd() *cobra.Command {
 	cmd := &cobra.Command{
@@ -65,7 +47,7 @@ var errNoReason = cli.Usagef("--text is required: give the public reason for the
 // arguments.
 func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []string) (client.Proposal, error)) *cobra.Command {
 	var text, pool string
-	controlCmd(cmd, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	session.ControlCommand(cmd, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		p, err := read(pool, a)
 		if err != nil {
 			return err
@@ -74,7 +56,7 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 			return errNoReason
 		}
 		p.Text = text
-		return s.showSaid(c.Propose(ctx, p))
+		return s.ShowSaid(c.Propose(ctx, p))
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	if pooled {
@@ -236,19 +218,19 @@ func newVoteYesCmd(yes bool) *cobra.Command {
 	if !yes {
 		word, short = "no", "Vote against an open proposal, or withdraw your vote before it passes"
 	}
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: word + " HASH", Short: short,
 		Long:    short + ".\n\nHASH is the proposal's hash as \"coffer votes\" shows it, or a unique prefix of it.",
 		Example: "  coffer vote " + word + " 3b1f0c52 --dir ./n2",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
-		return s.showSaid(c.Vote(ctx, strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"), yes))
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
+		return s.ShowSaid(c.Vote(ctx, strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"), yes))
 	})
 }
 
 func newPauseCmd() *cobra.Command {
 	var span time.Duration
-	cmd := controlCmd(&cobra.Command{
+	cmd := session.ControlCommand(&cobra.Command{
 		Use: "pause", Short: "Pause all payouts immediately, without a vote",
 		Long: `Stops the cluster from planning and signing payouts. One operator can do this alone, for at most
 an hour at a time and twice in 24 hours. Deposits, repayments and the tracking of transactions
@@ -257,33 +239,33 @@ that were already sent continue.
 To stop payouts for longer, use "coffer vote halt".`,
 		Example: "  coffer pause --for 30m --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
-		return s.showSaid(c.Pause(ctx, span))
+	}, func(ctx context.Context, s *session.Session, c *client.Control, _ []string) error {
+		return s.ShowSaid(c.Pause(ctx, span))
 	})
 	cmd.Flags().DurationVar(&span, "for", 30*time.Minute, "duration of the pause, from 1s to 1h")
 	return cmd
 }
 
 func newResumeCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: "resume", Short: "End your own pause early",
 		Example: "  coffer resume --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Control, _ []string) error {
-		return s.showSaid(c.Resume(ctx))
+	}, func(ctx context.Context, s *session.Session, c *client.Control, _ []string) error {
+		return s.ShowSaid(c.Resume(ctx))
 	})
 }
 
 func newWeighCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	return session.ControlCommand(&cobra.Command{
 		Use: "reconcile ASSET", Aliases: []string{"weigh"}, Short: "Reconcile an asset's custody with the ledger now",
 		Long: `Asks the members to compare the coins in custody with what the ledger owes in ASSET. The cluster
 does this once a minute anyway, and this command starts a reconciliation immediately.
 "coffer status" shows the result.`,
 		Example: "  coffer reconcile usdt.eth --dir ./n1\n  coffer status",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
-		return s.showSaid(c.Weigh(ctx, a[0]))
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
+		return s.ShowSaid(c.Weigh(ctx, a[0]))
 	})
 }
 
@@ -297,31 +279,18 @@ func onOff(word, on, off string) (string, error) {
 	return "", cli.Usagef("%q: expected on or off", word)
 }
 
-// showSaid shows where the ledger recorded an operator's submission, unless err is set.
-func (s *session) showSaid(r *client.Said, err error) error {
-	if err != nil {
-		return err
-	}
-	return s.show(r, func(p *cli.Printer) {
-		if r.Hash != "" {
-			p.Row("proposal", r.Hash)
-		}
-		p.Row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
-	})
-}
-
 func newVotesCmd() *cobra.Command {
 	var settings bool
-	cmd := askCmd(&cobra.Command{
+	cmd := session.QueryCommand(&cobra.Command{
 		Use: "votes", Short: "List proposals, their votes and when they take effect",
 		Example: "  coffer votes\n  coffer votes --settings --json",
 		Args:    cli.Args(cobra.NoArgs),
-	}, func(ctx context.Context, s *session, c *client.Client, _ []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 		v, err := c.Votes(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(v, func(p *cli.Printer) {
+		return s.Show(v, func(p *cli.Printer) {
 			if settings {
 				settingRows(p, v)
 				return

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -15,7 +16,7 @@ import (
 
 func newVoteTreasuryCmd() *cobra.Command {
 	var text string
-	cmd := controlCmd(&cobra.Command{
+	cmd := session.ControlCommand(&cobra.Command{
 		Use: "treasury POOL ACCOUNT=AMOUNT...", Short: "Propose to pay accounts from a pool's treasury",
 		Long: `Proposes to move part of the treasury of POOL to up to 16 open accounts, which can withdraw it like
 any supply. Give each AMOUNT in whole coins, such as 100 for 100 USDT.
@@ -30,7 +31,7 @@ collateral by more than the reserve.
 The proposal requires protocol version 4.`,
 		Example: "  coffer vote treasury usdt.eth 5f0c9a1e…=100 a1ebd91b…=250.50 --text 'hosting for May' --dir ./n1",
 		Args:    cli.Args(cobra.MinimumNArgs(2)),
-	}, func(ctx context.Context, s *session, c *client.Control, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
 		if text == "" {
 			return errNoReason
 		}
@@ -46,7 +47,7 @@ The proposal requires protocol version 4.`,
 		if err != nil {
 			return err
 		}
-		return s.showSaid(c.Propose(ctx, client.Proposal{Kind: "treasury", Text: text, Pool: asset.ID, Grants: grants}))
+		return s.ShowSaid(c.Propose(ctx, client.Proposal{Kind: "treasury", Text: text, Pool: asset.ID, Grants: grants}))
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	return cmd

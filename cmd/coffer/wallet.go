@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -16,7 +17,7 @@ func newWalletCmd() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		clientCmd(&cobra.Command{
+		session.ClientCommand(&cobra.Command{
 			Use: "new", Short: "Create a wallet and pin it to a cluster",
 			Long: `Generates keys for a test network and saves them in a wallet file. An existing file is never
 overwritten. The keys are not encrypted, so do not use them for coins of real value.
@@ -27,7 +28,7 @@ any node that reports different ones.`,
 			Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet new --dir /tmp/coffer --file ./wallet.json --json",
 			Args:    cli.Args(cobra.NoArgs),
 		}, true, walletNew),
-		clientCmd(&cobra.Command{
+		session.ClientCommand(&cobra.Command{
 			Use: "show", Short: "Show the wallet's addresses and pinned cluster, but no private keys",
 			Example: "  coffer wallet show\n  coffer wallet show --file ./wallet.json --json",
 			Args:    cli.Args(cobra.NoArgs),
@@ -49,12 +50,12 @@ type walletReport struct {
 	Pin     *client.Pin `json:"pin"`
 }
 
-func walletNew(ctx context.Context, s *session, _ []string) error {
-	c, err := s.client(nil)
+func walletNew(ctx context.Context, s *session.Session, _ []string) error {
+	c, err := s.Client(nil)
 	if err != nil {
 		return err
 	}
-	file, err := s.walletFile()
+	file, err := s.WalletFile()
 	if err != nil {
 		return err
 	}
@@ -67,10 +68,10 @@ func walletNew(ctx context.Context, s *session, _ []string) error {
 		return err
 	}
 	// Rotated keys are never trusted on first use, so that the first keys still identify the cluster.
-	if c, err = s.client(pin); err != nil {
+	if c, err = s.Client(pin); err != nil {
 		return err
 	}
-	if err := s.warnOfNewKeys(c.FollowKeys(ctx)); err != nil {
+	if err := s.WarnOfNewKeys(c.FollowKeys(ctx)); err != nil {
 		return err
 	}
 	w, err := client.NewWallet(c.Pin())
@@ -80,11 +81,11 @@ func walletNew(ctx context.Context, s *session, _ []string) error {
 	if err := w.Save(file); err != nil {
 		return err
 	}
-	return s.showWallet(file, w)
+	return showWallet(s, file, w)
 }
 
-func walletShow(_ context.Context, s *session, _ []string) error {
-	file, err := s.walletFile()
+func walletShow(_ context.Context, s *session.Session, _ []string) error {
+	file, err := s.WalletFile()
 	if err != nil {
 		return err
 	}
@@ -92,10 +93,10 @@ func walletShow(_ context.Context, s *session, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return s.showWallet(file, w)
+	return showWallet(s, file, w)
 }
 
-func (s *session) showWallet(file string, w *client.Wallet) error {
+func showWallet(s *session.Session, file string, w *client.Wallet) error {
 	pin := w.Pin()
 	r := walletReport{
 		File: file, BTC: w.SignerBTC().ID().String(), P2TR: w.SignerP2TR().ID().String(), ETH: w.SignerETH().ID().String(),
@@ -107,7 +108,7 @@ func (s *session) showWallet(file string, w *client.Wallet) error {
 	if by := w.SignerICP(); by != nil {
 		r.ICP = by.ID().String()
 	}
-	return s.show(r, func(p *cli.Printer) {
+	return s.Show(r, func(p *cli.Printer) {
 		p.Row("wallet", file)
 		p.Row("btc", r.BTC)
 		p.Row("p2tr", r.P2TR)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -40,7 +41,7 @@ recovers, and at the start if it is already below a level.`,
     --other http://127.0.0.1:7002 --other http://127.0.0.1:7003`,
 		Args: cli.Args(cobra.MaximumNArgs(64)),
 	}
-	cmd = askCmd(cmd, func(ctx context.Context, s *session, c *client.Client, topics []string) error {
+	cmd = session.QueryCommand(cmd, func(ctx context.Context, s *session.Session, c *client.Client, topics []string) error {
 		all := []*client.Client{c}
 		for _, n := range nodes {
 			other, err := client.New(cli.NodeURL(n), nil)
@@ -49,7 +50,7 @@ recovers, and at the start if it is already below a level.`,
 			}
 			all = append(all, other)
 		}
-		asked := s.cmd.Flags().Changed("timeout")
+		asked := s.Cmd.Flags().Changed("timeout")
 		if len(topics) == 0 {
 			topics = []string{"markets", "cluster"}
 		}
@@ -63,7 +64,7 @@ recovers, and at the start if it is already below a level.`,
 			}
 		}
 		topics = slices.DeleteFunc(topics, func(t string) bool { return t == "" })
-		err := client.WatchLevels(ctx, all, topics, levels, after, s.frames(ctx, all))
+		err := client.WatchLevels(ctx, all, topics, levels, after, frames(ctx, s, all))
 		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoAnswer) && asked {
 			return nil // The requested time has passed.
 		}
@@ -80,8 +81,8 @@ recovers, and at the start if it is already below a level.`,
 
 // frames returns a function that prints a frame as a JSON line or as text. The text has amounts in whole
 // coins once a node has described the assets.
-func (s *session) frames(ctx context.Context, nodes []*client.Client) func(client.Frame) error {
-	out := s.cmd.OutOrStdout()
+func frames(ctx context.Context, s *session.Session, nodes []*client.Client) func(client.Frame) error {
+	out := s.Cmd.OutOrStdout()
 	var assets map[string]client.Asset
 	amount := func(asset, units string) string {
 		for i := 0; assets == nil && i < len(nodes); i++ {
@@ -96,7 +97,7 @@ func (s *session) frames(ctx context.Context, nodes []*client.Client) func(clien
 	}
 	local := "" // The last local frame that was printed. Each poll of a chain repeats it.
 	return func(f client.Frame) error {
-		if s.json {
+		if s.JSON {
 			return json.NewEncoder(out).Encode(map[string]any{"frame": f.Kind, "id": f.ID, "node": f.Node, "data": f.Data})
 		}
 		var lines []string

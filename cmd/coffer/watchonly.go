@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -23,7 +24,7 @@ type found struct {
 }
 
 func newShowCmd() *cobra.Command {
-	return askCmd(&cobra.Command{
+	return session.QueryCommand(&cobra.Command{
 		Use: "show QUERY", Short: "Look up an account, deposit or payout without a wallet",
 		Long: `Finds what QUERY refers to, and shows the account that it belongs to. QUERY can be an account ID,
 an address, a wallet, a transaction ID, a request hash, a payout number or a member name. A Solana
@@ -34,7 +35,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 "coffer deposit-address" for those, because it verifies them.`,
 		Example: "  coffer show 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44\n  coffer show bcrt1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l --json\n  coffer show 17",
 		Args:    cli.Args(oneReference),
-	}, func(ctx context.Context, s *session, c *client.Client, a []string) error {
+	}, func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		a[0] = typed.Reference(strings.Join(cli.PayoutAsOutflow(a), " "))
 		f, err := c.Search(ctx, a[0])
 		if err != nil {
@@ -51,7 +52,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 			}
 			out.Account.Addresses = nil // not checked against pinned keys
 		}
-		return s.show(out, func(p *cli.Printer) {
+		return s.Show(out, func(p *cli.Printer) {
 			several := map[string]bool{}
 			for _, x := range f.Finds {
 				several[x.Account] = true

@@ -1,4 +1,4 @@
-package main
+package session
 
 import (
 	"cmp"
@@ -34,12 +34,12 @@ func networkName(a client.Asset) string {
 	return name + " (network " + a.CAIP2 + ")"
 }
 
-// warnDeposit says which network and token an address accepts, before the user sends coins to it.
+// WarnDeposit says which network and token an address accepts, before the user sends coins to it.
 // what names the address.
-func (s *session) warnDeposit(a client.Asset, what string) {
+func (s *Session) WarnDeposit(a client.Asset, what string) {
 	chain, token := depositChains[a.Chain], ""
 	if a.Token != "" {
 		token = " (" + cmp.Or(chain.token, "token") + " " + a.Token + ")"
 	}
-	s.warn("Send only %s%s on %s to the %s address.\n%s", a.Symbol, token, networkName(a), what, chain.mistakes)
+	s.Warn("Send only %s%s on %s to the %s address.\n%s", a.Symbol, token, networkName(a), what, chain.mistakes)
 }

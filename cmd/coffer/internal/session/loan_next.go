@@ -1,4 +1,4 @@
-package main
+package session
 
 import (
 	"context"
@@ -18,16 +18,16 @@ import (
 // plainWord matches the arguments that a shell takes as they are.
 var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 
-// loanCommand returns a command line for an account, with the flags by which this session chose its node,
+// LoanCommand returns a command line for an account, with the flags by which this session chose its node,
 // wallet and key.
-func (s *session) loanCommand(account, words string) string {
-	return "coffer " + words + " --account " + account + s.chosenFlags("with", "file", "dir", "api")
+func (s *Session) LoanCommand(account, words string) string {
+	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "file", "dir", "api")
 }
 
-// chosenFlags repeats those of the named flags that were passed, each after a space.
-func (s *session) chosenFlags(names ...string) (line string) {
+// ChosenFlags repeats those of the named flags that were passed, each after a space.
+func (s *Session) ChosenFlags(names ...string) (line string) {
 	for _, name := range names {
-		f := s.cmd.Flags().Lookup(name)
+		f := s.Cmd.Flags().Lookup(name)
 		if f == nil || !f.Changed {
 			continue
 		}
@@ -43,23 +43,23 @@ func (s *session) chosenFlags(names ...string) (line string) {
 	return line
 }
 
-// showNextStep prints the next step of an account's simple loan. It prints nothing for other
+// ShowNextStep prints the next step of an account's simple loan. It prints nothing for other
 // accounts, and nothing with --json. warned says that the collateral's network has been named already.
-func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
-	if a.Loan == nil || s.json {
+func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
+	if a.Loan == nil || s.JSON {
 		return nil
 	}
-	follow := "\n  " + s.loanCommand(a.ID, "position")
+	follow := "\n  " + s.LoanCommand(a.ID, "position")
 	l := a.Loan
 	switch {
 	case l.Phase == "GRANTED":
-		s.note("\n%s", s.stepOfGrantedLoan(a, follow))
+		s.Note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
-		s.note("\nThe loan was not granted in time. Any collateral is refunded to %s.", cli.BareAddress(l.RefundTo))
+		s.Note("\nThe loan was not granted in time. Any collateral is refunded to %s.", cli.BareAddress(l.RefundTo))
 	case cli.IsZero(l.Missing):
-		s.note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
+		s.Note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
-		s.note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", view.Reason(l.Deposit.Blocked), follow)
+		s.Note("\nNext: wait, and do not send collateral yet.\nIt might not be credited, because %s. Check again with:%s", view.Reason(l.Deposit.Blocked), follow)
 	default:
 		asset, err := c.AssetNamed(ctx, l.CollateralPool)
 		if err != nil {
@@ -67,26 +67,26 @@ func (s *session) showNextStep(ctx context.Context, c *client.Client, a *client.
 		}
 		at, err := c.DepositAddress(ctx, a.ID, asset, client.Supply)
 		if err != nil {
-			return s.warnOfNewKeys(err)
+			return s.WarnOfNewKeys(err)
 		}
 		if !warned {
-			s.warnDeposit(asset, "collateral")
+			s.WarnDeposit(asset, "collateral")
 		}
-		s.note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
+		s.Note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
 			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
 			cli.Exact(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
 }
 
-func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
+func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 	l := a.Loan
 	if i := slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return !cli.IsZero(p.Owed) }); i >= 0 {
-		if onItsWayInFull(a.Health.Positions[i].Repayment) {
+		if OnItsWayInFull(a.Health.Positions[i].Repayment) {
 			return "Next: wait. Your repayment is on its way:" + follow
 		}
 		return fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
-			l.Outflow, a.ID, s.loanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
+			l.Outflow, a.ID, s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
 	if l.AutoReturn == nil {
 		if left := s.takeOut(a, l.CollateralPool, l.RefundTo); left != "" {
@@ -101,7 +101,7 @@ func (s *session) stepOfGrantedLoan(a *client.Account, follow string) string {
 	return text
 }
 
-func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, follow string) string {
+func (s *Session) stepOfReturn(a *client.Account, what string, r client.Return, follow string) string {
 	to := cli.BareAddress(r.To)
 	switch {
 	case r.State == client.ReturnComplete && r.Outflow != 0:
@@ -116,7 +116,7 @@ func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, 
 	case r.State == client.ReturnConfirming:
 		return fmt.Sprintf("The %s will be sent to %s once your Bitcoin deposit is final:%s", what, to, follow)
 	case r.Waits == "DESTINATION_NOT_LISTED":
-		return fmt.Sprintf("The %s cannot be sent until %s is on the account's payout list:\n  %s", what, to, s.loanCommand(a.ID, "payout-list add "+to))
+		return fmt.Sprintf("The %s cannot be sent until %s is on the account's payout list:\n  %s", what, to, s.LoanCommand(a.ID, "payout-list add "+to))
 	case r.Waits != "":
 		return fmt.Sprintf("The %s cannot be sent yet, because %s. Coffer keeps trying:%s", what, view.Reason(r.Waits), follow)
 	}
@@ -124,21 +124,21 @@ func (s *session) stepOfReturn(a *client.Account, what string, r client.Return, 
 }
 
 // takeOut returns the commands that pay out what an account holds of an asset, each on a new line.
-func (s *session) takeOut(a *client.Account, pool, to string) string {
+func (s *Session) takeOut(a *client.Account, pool, to string) string {
 	var lines string
 	for _, p := range a.Health.Positions {
 		if p.Pool == pool && !cli.IsZero(p.Supplied) {
-			lines += "\n  " + s.loanCommand(a.ID, "withdraw max "+pool+" --to "+cli.BareAddress(to))
+			lines += "\n  " + s.LoanCommand(a.ID, "withdraw max "+pool+" --to "+cli.BareAddress(to))
 		}
 		if p.Pool == pool && p.Suspense != nil {
-			lines += "\n  " + s.loanCommand(a.ID, "claim "+pool+" --to "+cli.BareAddress(to))
+			lines += "\n  " + s.LoanCommand(a.ID, "claim "+pool+" --to "+cli.BareAddress(to))
 		}
 	}
 	return lines
 }
 
-// showAfterRepayment prints what follows the repayment of a simple loan.
-func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) {
+// ShowAfterRepayment prints what follows the repayment of a simple loan.
+func (s *Session) ShowAfterRepayment(a *client.Account, q *client.DepositQuote) {
 	if a.Loan == nil {
 		return
 	}
@@ -147,18 +147,18 @@ func (s *session) showAfterRepayment(a *client.Account, q *client.DepositQuote) 
 		then = "your collateral is sent to " + cli.BareAddress(r.Collateral.To) + " without another signature.\nFollow it with"
 	}
 	next := "send the repayment"
-	if onItsWayInFull(q) {
+	if OnItsWayInFull(q) {
 		next = "wait for the repayment that you sent"
 	}
-	s.note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.loanCommand(a.ID, "position"))
+	s.Note("\nNext: %s. Once the whole debt is repaid,\n%s:\n  %s", next, then, s.LoanCommand(a.ID, "position"))
 }
 
-// onItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
-func onItsWayInFull(q *client.DepositQuote) bool { return q != nil && cli.IsZero(q.Amount) }
+// OnItsWayInFull reports whether a quote asks for nothing more. Nodes of earlier releases give no quote.
+func OnItsWayInFull(q *client.DepositQuote) bool { return q != nil && cli.IsZero(q.Amount) }
 
 // showPenalty prints what a liquidation would cost, if the node has said so.
-func (s *session) showPenalty(p *client.Preview) {
+func (s *Session) showPenalty(p *client.Preview) {
 	if p.LiquidationPenalty != nil {
-		s.previewLine("Liquidation penalty", cli.Bps(*p.LiquidationPenalty)+" of the debt that a liquidator repays, taken from your collateral")
+		s.PreviewLine("Liquidation penalty", cli.Bps(*p.LiquidationPenalty)+" of the debt that a liquidator repays, taken from your collateral")
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package session
 
 import (
 	"fmt"
@@ -10,15 +10,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// verboseFlag gives a command that prints a receipt the flag that adds the technical details.
-func verboseFlag(cmd *cobra.Command) {
+// VerboseFlag gives a command that prints a receipt the flag that adds the technical details.
+func VerboseFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("verbose", false, "also show the payout's batch, anchor, attempts and signers")
 }
 
-// showReceipt shows a payout to its owner.
-func (s *session) showReceipt(o *client.OutflowDetail) error {
-	verbose, _ := s.cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
-	return s.show(o, func(p *cli.Printer) {
+// ShowReceipt shows a payout to its owner.
+func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
+	verbose, _ := s.Cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
+	return s.Show(o, func(p *cli.Printer) {
 		p.Row("payout", o.ID)
 		p.Row("state", payoutState(&o.Outflow))
 		p.Row("type", view.PayoutKinds.Of(o.Kind))
@@ -65,4 +65,32 @@ func signingRows(p *cli.Printer, o *client.OutflowDetail) {
 	for _, x := range o.Local.Signed {
 		p.Row("signed", fmt.Sprintf("attempt %d, input %d, turn %d, by %s", x.Attempt, x.Input, x.Turn, strings.Join(x.Parties, ", ")))
 	}
+}
+
+// ShowRequest shows the result of a request.
+func (s *Session) ShowRequest(r *client.Request) error {
+	return s.Show(r, func(p *cli.Printer) {
+		p.Row("request", r.ID)
+		if r.Phase != "applied" {
+			p.Row("state", "pending")
+			return
+		}
+		view.ResultRows(p, r.Code, r.LogIndex)
+		if r.Outflow != 0 {
+			p.Row("payout", fmt.Sprintf("%d (%s), follow it with coffer outflow %d", r.Outflow, view.Statuses.Of(r.Status), r.Outflow))
+		}
+	})
+}
+
+// ShowSaid shows where the ledger recorded an operator's submission, unless err is set.
+func (s *Session) ShowSaid(r *client.Said, err error) error {
+	if err != nil {
+		return err
+	}
+	return s.Show(r, func(p *cli.Printer) {
+		if r.Hash != "" {
+			p.Row("proposal", r.Hash)
+		}
+		p.Row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
+	})
 }

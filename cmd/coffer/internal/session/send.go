@@ -1,4 +1,4 @@
-package main
+package session
 
 import (
 	"cmp"
@@ -18,16 +18,16 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// send shows a prepared request, and signs and submits it once the user agrees. If co is not nil, it also
+// Send shows a prepared request, and signs and submits it once the user agrees. If co is not nil, it also
 // signs. If quote is not nil, it shows what the request would do.
 //
 // The signed request is saved next to the wallet before it is sent, and stays there until its result is
 // known. After a lost connection, the same command resends the same text, which is executed only once. A
 // newly signed request would be a second loan.
 //
-// ctx may expire while the user reads the request, so a caller must use startTimeout for later calls.
-func (s *session) send(ctx context.Context, c *client.Client, signer, co client.Signer, a client.Action, quote func() error, yes bool) (*client.Request, error) {
-	name, err := s.walletFile()
+// ctx may expire while the user reads the request, so a caller must use StartTimeout for later calls.
+func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.Signer, a client.Action, quote func() error, yes bool) (*client.Request, error) {
+	name, err := s.WalletFile()
 	if err != nil {
 		return nil, err
 	}
@@ -39,16 +39,16 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 	if err := s.checkPayees(c, &a.Command); err != nil {
 		return nil, err
 	}
-	s.note("%s\n", a.Text)
+	s.Note("%s\n", a.Text)
 	if quote != nil {
 		if err := quote(); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.confirm(yes); err != nil {
+	if err := s.Confirm(yes); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.startTimeout()
+	ctx, cancel := s.StartTimeout()
 	defer cancel()
 	done, err := s.alone(ctx, name)
 	if err != nil {
@@ -79,8 +79,8 @@ func (s *session) send(ctx context.Context, c *client.Client, signer, co client.
 
 // settleSent settles the wallet's earlier requests as sentFile.settle does. It also returns how
 // many remain, which are those of other accounts.
-func (s *session) settleSent(ctx context.Context, c *client.Client, next address.Command) (_ *client.Request, others int, _ error) {
-	name, err := s.walletFile()
+func (s *Session) settleSent(ctx context.Context, c *client.Client, next address.Command) (_ *client.Request, others int, _ error) {
+	name, err := s.WalletFile()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -96,7 +96,7 @@ func (s *session) settleSent(ctx context.Context, c *client.Client, next address
 
 // alone waits for an exclusive lock on the wallet file. Two commands that send at the same time would
 // overwrite each other's saved requests.
-func (s *session) alone(ctx context.Context, wallet string) (done func(), err error) {
+func (s *Session) alone(ctx context.Context, wallet string) (done func(), err error) {
 	f, err := os.Open(wallet)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (s *session) alone(ctx context.Context, wallet string) (done func(), err er
 			return func() { f.Close() }, nil // Some network file systems have no locks.
 		}
 		if !told {
-			s.note("Waiting for another command that is using this wallet.")
+			s.Note("Waiting for another command that is using this wallet.")
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
@@ -184,7 +184,7 @@ func (f sentFile) forget(text string) error {
 // settle resends the saved requests of the same signer or account. If one of them asks for the same as
 // next and was executed, settle returns its result. If a different one was executed, settle fails, because
 // next was prepared from outdated figures.
-func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next address.Command) (*client.Request, error) {
+func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next address.Command) (*client.Request, error) {
 	list, err := f.read()
 	if err != nil || len(list) == 0 {
 		return nil, err
@@ -198,7 +198,7 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		if err != nil || old.Cluster != next.Cluster || old.Signer != next.Signer && old.Account != next.Account {
 			continue // A request of another cluster or account does not conflict.
 		}
-		s.note("Resending an earlier request whose outcome was not known:\n\n%s\n", x.Text)
+		s.Note("Resending an earlier request whose outcome was not known:\n\n%s\n", x.Text)
 		r, err := counted(ctx, c, x.Submission, hex.EncodeToString(old.Account[:]), time.Unix(old.Expires, 0))
 		if err != nil && !decided(err) {
 			return nil, fmt.Errorf("no new request can be signed until the outcome of your earlier request is known: %w", err)
@@ -212,9 +212,9 @@ func (f sentFile) settle(ctx context.Context, s *session, c *client.Client, next
 		}
 		switch {
 		case err != nil:
-			s.note("The earlier request was rejected: %v\n", err)
+			s.Note("The earlier request was rejected: %v\n", err)
 		case asksSame(*old, next):
-			s.note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
+			s.Note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
 			return r, nil
 		default:
 			return nil, fmt.Errorf("your earlier %s request (%s) was executed, so nothing new was signed. Run this command again if you still want it", old.Action, r.ID)

@@ -1,0 +1,266 @@
+package session
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+)
+
+// Payout holds the flags of a request that can make a payout, such as a borrow or a withdrawal.
+type Payout struct {
+	Who
+	Action string
+	To     string
+	MaxFee string
+	Yes    bool
+	Paid   bool // --until-paid
+
+	feeOnTop bool
+}
+
+// Flags adds the flags of a payout to cmd.
+func (o *Payout) Flags(cmd *cobra.Command) {
+	o.Who.Flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&o.To, "to", "", "destination address on the asset's chain")
+	f.StringVar(&o.MaxFee, "max-fee", "", "maximum payout fee, in the asset that is paid out (default: the node's suggestion)")
+	f.BoolVar(&o.Yes, "yes", false, YesUsage)
+	f.BoolVar(&o.Paid, "until-paid", false, "wait until the payout is final on its chain (see --timeout)")
+	VerboseFlag(cmd)
+	if o.Action == address.ActionBorrow || o.Action == address.ActionWithdraw {
+		f.BoolVar(&o.feeOnTop, "fee-on-top", false, FeeOnTopUsage)
+		cmd.Long += FeeOnTopHelp + " The default of\n--max-fee is then close to the current fee. If the fee rises above it, the payout waits."
+	}
+}
+
+// Run prepares, signs and submits a borrow, a withdrawal or a claim. A claim has no amount.
+func (o *Payout) Run(ctx context.Context, s *Session, amount, assetName string) (err error) {
+	defer func() {
+		if err != nil && o.Action != address.ActionBorrow { // The coins may be in a simple loan.
+			o.nameLoans(s, "position", err)
+		}
+	}()
+	c, signer, account, err := o.Signer(ctx, s)
+	if err != nil {
+		return err
+	}
+	asset, err := c.AssetNamed(ctx, assetName)
+	if err != nil {
+		return err
+	}
+	p := client.Payout{Pool: asset.ID}
+	if o.To == "" {
+		return cli.Usagef("no destination address specified: pass --to")
+	}
+	if o.Action != address.ActionClaim {
+		if p.Amount, err = cli.UnitsOrMax(amount, asset); err != nil {
+			return err
+		}
+	}
+	if p.To, err = cli.PayTo("--to", o.To, asset, p.Amount); err != nil {
+		return err
+	}
+	p.FeeOnTop = o.feeOnTop
+	if err := s.NoteFeeOnTop(o.feeOnTop, o.To, &p.To, p.Amount, asset); err != nil {
+		return err
+	}
+	if p.Amount == "max" {
+		if p.Amount, err = s.Most(ctx, c, o.Action, account, asset); errors.Is(err, errCannotBorrow) {
+			return o.settleOnly(ctx, s, c, signer, account, p, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if o.MaxFee != "" {
+		if p.MaxFee, err = cli.UnitsOf("--max-fee", o.MaxFee, asset); err != nil {
+			return err
+		}
+	}
+	action, err := c.PreparePayout(ctx, o.Action, signer.ID(), account, p)
+	if err != nil {
+		return ExplainLargeFee(err, asset)
+	}
+	return o.Ask(ctx, s, c, signer, action, asset, asset)
+}
+
+// settleOnly handles a borrow max for which nothing is left. The cause may be the same command,
+// whose answer was lost: then its result is shown. Otherwise the error stands.
+func (o *Payout) settleOnly(ctx context.Context, s *Session, c *client.Client, signer client.Signer, account string, p client.Payout, cause error) error {
+	p.Amount, p.MaxFee = "1", "0" // Neither is compared, and nothing is signed.
+	action, err := c.PreparePayout(ctx, o.Action, signer.ID(), account, p)
+	if err != nil {
+		return cause
+	}
+	r, _, err := s.settleSent(ctx, c, action.Command)
+	if r == nil {
+		return cli.Pending(cmp.Or(err, cause))
+	}
+	return o.result(ctx, s, c, r)
+}
+
+// Ask shows a prepared request, and signs and submits it once the user agrees. paid is the asset that is
+// paid out, and stated is the asset of the request's amount.
+func (o *Payout) Ask(ctx context.Context, s *Session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
+	r, err := s.Send(ctx, c, signer, nil, action, s.Quote(ctx, c, action, paid), o.Yes)
+	if err != nil {
+		return cli.Pending(s.ExplainFeeOnTop(Explain(err, stated), action.Command, paid))
+	}
+	ctx, cancel := s.StartTimeout()
+	defer cancel()
+	return o.result(ctx, s, c, r)
+}
+
+// result shows an applied request, or with --until-paid its payout.
+func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *client.Request) error {
+	if !o.Paid {
+		return s.ShowRequest(r)
+	}
+	last := ""
+	d, err := c.WaitOutflow(ctx, r.Outflow, time.Second, func(o *client.OutflowDetail) bool {
+		if o.State != last {
+			last = o.State
+			s.Note("Payout %d: %s", o.ID, view.PayoutStates.Of(o.State))
+		}
+		return client.Settled(o)
+	})
+	if err != nil {
+		return cli.Pending(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
+	}
+	if err := s.ShowReceipt(d); err != nil {
+		return err
+	}
+	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
+		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, view.PayoutStates.Of(d.State))
+	}
+	return nil
+}
+
+// Quote returns a function that shows what a request would do, before it is signed.
+func (s *Session) Quote(ctx context.Context, c *client.Client, a client.Action, paid client.Asset) func() error {
+	return func() error {
+		preview, err := c.Preview(ctx, a)
+		if err == nil {
+			s.showFeeOnTop(a.Command, paid)
+			s.ShowPreview(preview, paid)
+		}
+		return err
+	}
+}
+
+// PreviewLine prints one labeled line of the preview that precedes signing.
+func (s *Session) PreviewLine(label, text string) { s.Note("%-19s  %s", label, text) }
+
+// ShowPreview shows the fee and the effect of a request, or why it would be rejected.
+func (s *Session) ShowPreview(p *client.Preview, a client.Asset) {
+	if p.Code != "OK" {
+		problem := &client.Problem{Code: p.Code, Detail: cmp.Or(p.Detail, view.CodeTexts[ledger.Code(p.Code)]), Limit: p.Limit, Found: p.Found, Accepted: p.Accepted}
+		s.Note("This request would be rejected now: %s", Explain(problem, a))
+		return
+	}
+	if p.Fee != "" {
+		s.PreviewLine("Current fee", cli.HumanUp(p.Fee, a.Decimals, a.Symbol))
+	}
+	if p.Fee != "" && s.payeeAmount == "" {
+		s.PreviewLine("You receive", cli.Human(p.Net, a.Decimals, a.Symbol))
+	}
+	if p.ExpectedAfterCaps != nil {
+		s.PreviewLine("Payout expected", "around "+p.ExpectedAfterCaps.Format(time.RFC3339)+", because of the outflow cap")
+	}
+	if p.RepaidFromSupply != "" {
+		s.PreviewLine("From your supply", cli.Human(p.RepaidFromSupply, a.Decimals, a.Symbol)+" repays debt immediately")
+	}
+	switch {
+	case p.After == nil:
+		return
+	case p.Before == nil: // an account that a loan opens
+		s.PreviewLine("Health factor", shownHealth(p.After))
+	default:
+		s.PreviewLine("Health factor", shownHealth(p.Before)+" → "+shownHealth(p.After))
+	}
+	s.showTerms(p)
+	s.showPenalty(p)
+}
+
+// showTerms shows what an account that owes something would stand at: how near its limits, what ends the debt in the
+// action's pool, and at which prices its collateral is sold.
+func (s *Session) showTerms(p *client.Preview) {
+	h := p.After
+	if h.LTV == nil || h.Debt == "0" {
+		return
+	}
+	s.PreviewLine("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", cli.Bps(*h.LTV), cli.Bps(h.MaxLTV), cli.Bps(h.LiquidationLTV)))
+	for _, x := range h.Positions {
+		if x.Pool == p.Pool && x.FullRepay != "" && p.PoolAfter != nil {
+			s.PreviewLine("Borrow APY", cli.Percent(p.PoolAfter.BorrowAPY))
+			s.PreviewLine("Full repayment", cli.HumanUp(x.FullRepay, x.Decimals, x.Symbol)+" if you repay within an hour")
+		}
+	}
+	var sold []string
+	for _, x := range h.Positions {
+		moves := "reaches"
+		switch {
+		case x.LiquidationPrice == "":
+			continue
+		case x.Owed == "0":
+			moves = "falls to"
+		case x.Collateral == "0":
+			moves = "rises to"
+		}
+		sold = append(sold, x.Symbol+" "+moves+" "+cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
+	}
+	if len(sold) > 0 {
+		s.PreviewLine("Liquidation price", strings.Join(sold, ", or "))
+	}
+}
+
+func shownHealth(h *client.Health) string {
+	if h.HealthFactorShown == nil {
+		return "∞"
+	}
+	return *h.HealthFactorShown
+}
+
+// Explain adds the figures of a rejection to its error, in whole coins.
+func Explain(err error, a client.Asset) error {
+	var p *client.Problem
+	if !errors.As(err, &p) || p.Found == "" || p.Accepted != "" {
+		return err
+	}
+	switch p.Code {
+	case "HEALTH_FACTOR":
+		return fmt.Errorf("%w: the health factor would be %s", err, cli.Scaled(p.Found, 18, 2))
+	case "FEE_TOO_HIGH", "NO_LIQUIDITY", "BELOW_MIN", "INSUFFICIENT_BALANCE", "BORROW_CAP":
+		return fmt.Errorf("%w: the limit is %s and the actual amount is %s", err, cli.Unrounded(p.Limit, a.Decimals, a.Symbol), cli.Unrounded(p.Found, a.Decimals, a.Symbol))
+	}
+	return err
+}
+
+// Confirm asks the user to agree to signing. It asks only on a terminal, and not with --yes or --json.
+func (s *Session) Confirm(yes bool) error {
+	in, ok := s.Cmd.InOrStdin().(*os.File)
+	if yes || s.JSON || !ok || !term.IsTerminal(int(in.Fd())) {
+		return nil
+	}
+	fmt.Fprint(s.Cmd.OutOrStdout(), "\nSign and send? [y/N] ")
+	line, err := cli.AtPrompt(func() (string, error) { return bufio.NewReader(in).ReadString('\n') })
+	if e := new(cli.ExitError); errors.As(err, &e) {
+		return err
+	}
+	if answer := strings.ToLower(strings.TrimSpace(line)); err != nil || answer != "y" && answer != "yes" {
+		return errors.New("canceled: nothing was signed")
+	}
+	return nil
+}
