@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/ledger"
@@ -44,7 +45,7 @@ func newBondCmd() *cobra.Command {
 		}
 		return s.Show(bonds, func(p *cli.Printer) { printBonds(p, bonds) })
 	})
-	cmd.AddCommand(newBondScriptCmd(), newGuardianRollCmd(),
+	cmd.AddCommand(newBondScriptCmd(), insurance.RollCommand(),
 		newBondAskCmd(&cobra.Command{
 			Use: "lock AMOUNT ASSET", Aliases: []string{"add"}, Short: "Lock supply as a member's bond, or add to the bond",
 			Long: `Locks part of your account's supply as the member's bond in that asset. If another account has

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -119,7 +120,7 @@ Environment:
 	group("Liquidation", liquidationCommands())
 	group("Queries and monitoring", queriesCommands())
 	group("Node operation", operationCommands())
-	group("Theft insurance", insuranceCommands())
+	group("Theft insurance", insurance.Commands())
 	group("Testing and benchmarks", testtoolsCommands())
 	root.AddCommand(newVersionCmd(), newCompletionCmd())
 	secondsToo(root)

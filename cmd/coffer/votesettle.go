@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -30,7 +31,7 @@ The proposal requires protocol version 4.`,
 		Example: "  coffer vote settle order.json --text 'paid by the guardians' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
-		order, err := readOrder(a[0])
+		order, err := insurance.ReadOrder(a[0])
 		if err != nil {
 			return client.Proposal{}, err
 		}

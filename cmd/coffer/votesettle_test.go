@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -55,7 +56,7 @@ func TestVoteSettleSettlesAnOrderFile(t *testing.T) {
 	refused(slashFile, "coffer vote halt")
 	c.Stop("", ledger.FlagHalt)
 
-	order, err := readOrder(slashFile)
+	order, err := insurance.ReadOrder(slashFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +66,7 @@ func TestVoteSettleSettlesAnOrderFile(t *testing.T) {
 	}
 	order.Payments[0].Account = strings.Repeat("0", 32)
 	altered := filepath.Join(t.TempDir(), "altered.json")
-	if err := writeOrder(altered, order); err != nil {
+	if err := insurance.WriteOrder(altered, order); err != nil {
 		t.Fatal(err)
 	}
 	refused(altered, "differ")

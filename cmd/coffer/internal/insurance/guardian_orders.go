@@ -1,4 +1,4 @@
-package main
+package insurance
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		if err != nil {
 			return err
 		}
-		if err := writeOrder(out, o); err != nil {
+		if err := WriteOrder(out, o); err != nil {
 			return err
 		}
 		sign := "coffer guardian sign " + out
@@ -44,7 +44,7 @@ func withEarlierOrders(cmd *cobra.Command) *cobra.Command {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, a []string) error {
 		for _, file := range *files {
-			o, err := readOrder(file)
+			o, err := ReadOrder(file)
 			if err != nil {
 				return err
 			}
@@ -106,8 +106,8 @@ guardian who agrees signs the order with "coffer guardian sign FILE --clear MEMB
 	}))
 }
 
-// newGuardianRollCmd returns the command that creates the order to renew an external bond.
-func newGuardianRollCmd() *cobra.Command {
+// RollCommand returns the command that creates the order to renew an external bond.
+func RollCommand() *cobra.Command {
 	return orderCmd(&cobra.Command{
 		Use: "roll MEMBER", Short: "Create the order that renews a member's external bond for 60 days",
 		Example: "  coffer guardian roll node-1 --dir ./g1 --out roll.json",
@@ -138,7 +138,7 @@ func newGuardianSignCmd() *cobra.Command {
 		Example: "  coffer guardian sign slash.json --dir ./g2",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
-		o, err := readOrder(a[0])
+		o, err := ReadOrder(a[0])
 		if err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func newGuardianSignCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := writeOrder(a[0], o); err != nil {
+		if err := WriteOrder(a[0], o); err != nil {
 			return err
 		}
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
@@ -161,7 +161,7 @@ func newGuardianSendCmd() *cobra.Command {
 		Example: "  coffer guardian send slash.json --dir ./g1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
-		o, err := readOrder(a[0])
+		o, err := ReadOrder(a[0])
 		if err != nil {
 			return err
 		}
@@ -186,8 +186,8 @@ func printPayments(p *cli.Printer, pays []guardian.Payment) {
 	}
 }
 
-// readOrder reads an order file.
-func readOrder(file string) (*guardian.Order, error) {
+// ReadOrder reads an order file.
+func ReadOrder(file string) (*guardian.Order, error) {
 	var o guardian.Order
 	if err := userfile.ReadJSON(file, userfile.MaxData, &o); err != nil {
 		return nil, fmt.Errorf("read the order file: %w", err)
@@ -195,8 +195,8 @@ func readOrder(file string) (*guardian.Order, error) {
 	return &o, nil
 }
 
-// writeOrder creates or replaces an order file.
-func writeOrder(file string, o *guardian.Order) error {
+// WriteOrder creates or replaces an order file.
+func WriteOrder(file string, o *guardian.Order) error {
 	b, err := json.MarshalIndent(o, "", "  ")
 	if err != nil {
 		return err

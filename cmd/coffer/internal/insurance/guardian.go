@@ -1,4 +1,4 @@
-package main
+package insurance
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ offline machine.`,
 		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianAcceptCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), newGuardianRollCmd(), newGuardianReturnCmd(), newGuardianSignCmd(), newGuardianSendCmd())
+	cmd.AddCommand(newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianAcceptCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), RollCommand(), newGuardianReturnCmd(), newGuardianSignCmd(), newGuardianSendCmd())
 	return cmd
 }
 
