@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/internal/mishap"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/testnet"
@@ -89,7 +90,7 @@ exact timing depends on the machine.`,
 // newTroubledNodeCmd runs an honest node whose clock and disk a chaos run controls.
 func newTroubledNodeCmd() *cobra.Command {
 	var file string
-	cmd := newNodeStartCmd(nil)
+	cmd := operation.NodeStartCommand(nil)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		g, err := node.LoadGenesis(cmd.Flag("dir").Value.String())
 		if err != nil {
@@ -111,7 +112,7 @@ func newTroubledNodeCmd() *cobra.Command {
 func newTraitorCmd() *cobra.Command {
 	var of, fault, marker string
 	var liar node.Traitor = traitor.New()
-	cmd := newNodeStartCmd(func(c *node.Config) { c.TraitorOf, c.Traitor = of, liar })
+	cmd := operation.NodeStartCommand(func(c *node.Config) { c.TraitorOf, c.Traitor = of, liar })
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if fault == "" {
 			return nil

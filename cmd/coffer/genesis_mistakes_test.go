@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/node"
 )
 
@@ -73,7 +74,7 @@ func TestPermanentMistakes(t *testing.T) {
 			if _, err := node.LoadGenesis(dir); err == nil {
 				t.Fatal("the rejected genesis was written")
 			}
-			existing, err := readGenesis(file)
+			existing, err := operation.ReadGenesis(file)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -13,7 +14,7 @@ import (
 func TestModelFloorsHaveSimilarValue(t *testing.T) {
 	const floorUSD = 60_000 // As the model's comment states, with its prices.
 	prices := map[string]float64{"BTC": 50_000, "ETH": 3_000, "SOL": 150, "ICP": 5, "USDT": 1, "USDC": 1}
-	g, err := mainNetworkModel()
+	g, err := operation.MainNetworkModel()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,27 +29,6 @@ func TestModelFloorsHaveSimilarValue(t *testing.T) {
 			if usd := units / math.Pow10(int(a.Decimals)) * prices[a.Symbol]; math.Abs(usd-floorUSD) > floorUSD/10 {
 				t.Errorf("a floor of %s is worth $%.0f", p.Asset, usd)
 			}
-		}
-	}
-}
-
-func TestMostThatCanLeaveInADay(t *testing.T) {
-	n := fixed.New
-	for name, tc := range map[string]struct {
-		pool ledger.PoolParam
-		want uint64 // With a custody of 10,000. 0: no limit.
-	}{
-		"shares":                          {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000}, 4_000},
-		"a floor below the share":         {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000, CapDayFloor: n(1_000)}, 4_000},
-		"a floor above the share":         {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000, CapDayFloor: n(3_000)}, 6_000},
-		"an amount below the floor":       {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000, CapDayFloor: n(3_000), CapDay: n(700)}, 1_400},
-		"a tight hourly cap":              {ledger.PoolParam{CapHourBps: 100, CapDayBps: 2_000}, 2_500},
-		"only an hourly cap":              {ledger.PoolParam{CapHourBps: 100}, 2_500},
-		"an hourly floor above the daily": {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000, CapHourFloor: n(5_000)}, 7_000},
-		"only a daily cap":                {ledger.PoolParam{CapDayBps: 2_000}, 0},
-	} {
-		if got, capped := mostInADay(tc.pool, n(10_000)); capped != (tc.want > 0) || capped && got != n(tc.want) {
-			t.Errorf("%s: %s, %t; want %d", name, got, capped, tc.want)
 		}
 	}
 }
@@ -70,7 +50,7 @@ func TestSolanaMaxRateMustCoverRentBeforeVersion4(t *testing.T) {
 		for i := range g.Pools {
 			g.Pools[i].CapHourFloor, g.Pools[i].CapDayFloor = fixed.Int{}, fixed.Int{}
 		}
-		if err := checkGenesis(g, "", ""); (err != nil) != tc.rejected || tc.rejected && !strings.Contains(err.Error(), "at least 2000000") {
+		if err := operation.CheckGenesis(g, "", ""); (err != nil) != tc.rejected || tc.rejected && !strings.Contains(err.Error(), "at least 2000000") {
 			t.Errorf("%+v: %v", tc, err)
 		}
 	}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -134,32 +132,5 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 				t.Errorf("%s: %v, want %q", name, err, want)
 			}
 		}
-	}
-}
-
-// Every parameter that the ledger demands is named where it is missing.
-func TestMissingParametersAreNamed(t *testing.T) {
-	p := reflect.TypeOf(ledger.Params{})
-	demanded := 0
-	for i := range p.NumField() {
-		params := ledger.DefaultParams()
-		field := reflect.ValueOf(&params).Elem().Field(i)
-		if field.Kind() != reflect.Uint64 {
-			continue
-		}
-		field.SetUint(0)
-		err, refused := badParams(params), params.Validate()
-		if (err == nil) != (refused == nil) || err != nil && !strings.HasPrefix(err.Error(), fmt.Sprintf("Params.%s is missing", p.Field(i).Name)) {
-			t.Errorf("%s: %v, the ledger says %v", p.Field(i).Name, err, refused)
-		}
-		if refused != nil {
-			demanded++
-		}
-	}
-	if demanded < 20 {
-		t.Errorf("%d parameters are demanded: the test looks at the wrong ones", demanded)
-	}
-	if err := badParams(ledger.Params{}); err == nil || strings.Count(err.Error(), "is missing") < 20 {
-		t.Errorf("none given: %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -119,7 +120,7 @@ Environment:
 	group("Lending and borrowing", lendingCommands())
 	group("Liquidation", liquidationCommands())
 	group("Queries and monitoring", queriesCommands())
-	group("Node operation", operationCommands())
+	group("Node operation", operation.Commands())
 	group("Theft insurance", insurance.Commands())
 	group("Testing and benchmarks", testtoolsCommands())
 	root.AddCommand(newVersionCmd(), newCompletionCmd())

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/pricefile"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/stress"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -134,7 +135,7 @@ func (f *stressFlags) parse(cfg *stress.Config) error {
 
 // readFiles reads the input files, and checks that the page can be written before the run begins.
 func (f *stressFlags) readFiles(cmd *cobra.Command, cfg *stress.Config) (err error) {
-	if cfg.Genesis, cfg.GenesisName, err = readStressGenesis(f.genesis); err != nil {
+	if cfg.Genesis, cfg.GenesisName, err = operation.ReadAnyGenesis(f.genesis); err != nil {
 		return err
 	}
 	inputs := []string{f.genesis, f.gas}

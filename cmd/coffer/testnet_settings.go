@@ -1,16 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/testnet"
-	"github.com/pelletier/go-toml/v2"
 )
 
 // settingsFlag is the value of --settings. It is empty if the flag was not given.
@@ -40,27 +38,9 @@ func (s *settingsFlag) model(dir string, demo demoFlag) (*ledger.Genesis, error)
 	case stored != "" || asked == testnet.SettingsRelaxed || asked == "" && demo != demoLending:
 		return nil, nil
 	}
-	g, err := mainNetworkModel()
+	g, err := operation.MainNetworkModel()
 	if err != nil {
 		return nil, fmt.Errorf("read the model genesis: %w", err)
 	}
 	return &g, nil
-}
-
-// placeholderLine matches a line of the model whose value the operators have to fill in.
-var placeholderLine = regexp.MustCompile(`(?m)^\w+ = '<.*$`)
-
-// mainNetworkModel returns the model genesis for all main networks, with zero values in place of
-// its placeholders.
-func mainNetworkModel() (g ledger.Genesis, err error) {
-	var model bytes.Buffer
-	if err := writeGenesisModel(&model, []string{"bitcoin", "ethereum", "solana", "icp"}, nil); err != nil {
-		return g, err
-	}
-	text, err := ratios(placeholderLine.ReplaceAll(model.Bytes(), nil))
-	if err != nil {
-		return g, err
-	}
-	err = toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&g)
-	return g, err
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/testnet"
 )
 
@@ -60,7 +61,7 @@ func TestModelTestnetDiffersOnlyAsListed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	model, err := mainNetworkModel()
+	model, err := operation.MainNetworkModel()
 	if err != nil {
 		t.Fatal(err)
 	}

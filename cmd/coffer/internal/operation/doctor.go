@@ -1,0 +1,136 @@
+package operation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/node"
+	"github.com/spf13/cobra"
+)
+
+func newNodeDoctorCmd() *cobra.Command {
+	var dir string
+	var asJSON bool
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Test the chain endpoints and price venues",
+		Long: `Makes every kind of call that the node needs to each chain endpoint and price venue in node.toml,
+and decodes recent blocks. It reports what is wrong and what to do about it, such as too little
+history, a missing method, a low limit, the wrong network or a chain node that lags.
+
+The command changes nothing and needs no passphrase. You can run it before the first start or
+while the node is running. It tests broadcasting with one byte, which cannot be a transaction.
+
+Exits with code 1 if a check fails. Warnings do not change the exit code.`,
+		Example: "  coffer node doctor --dir ./n1",
+		Args:    cli.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if timeout <= 0 {
+				return cli.Usagef("--timeout must be positive")
+			}
+			cfg, err := node.LoadConfig(dir)
+			if err != nil {
+				return err
+			}
+			g, err := node.LoadGenesis(dir)
+			if err != nil {
+				return err
+			}
+			notes, err := cfg.Check(g)
+			if err != nil {
+				return fmt.Errorf("configuration: %w", err)
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			defer cancel()
+			results, err := cfg.Diagnose(ctx, g)
+			if err != nil {
+				return fmt.Errorf("configuration: %w", err)
+			}
+			return newDoctorReport(notes, results, ctx.Err() != nil).print(cmd.OutOrStdout(), asJSON)
+		},
+	}
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	cmd.Flags().DurationVar(&timeout, "timeout", 2*time.Minute, "maximum time for all checks")
+	_ = cmd.MarkFlagRequired("dir") // The flag was defined above.
+	return cmd
+}
+
+// doctorReport is the output of coffer node doctor.
+type doctorReport struct {
+	OK         bool             `json:"ok"`
+	Failed     int              `json:"failed"`
+	Warnings   int              `json:"warnings"`
+	Incomplete bool             `json:"incomplete,omitempty"` // The time ran out, or the command was interrupted.
+	Notes      []string         `json:"notes"`                // Warnings about the configuration.
+	Results    []node.Diagnosis `json:"results"`
+}
+
+func newDoctorReport(notes []string, results []node.Diagnosis, incomplete bool) doctorReport {
+	r := doctorReport{Warnings: len(notes), Incomplete: incomplete, Notes: append([]string{}, notes...), Results: results}
+	for _, d := range results {
+		for _, c := range d.Checks {
+			if c.Failed() {
+				r.Failed++
+			} else if c.Warns() {
+				r.Warnings++
+			}
+		}
+	}
+	r.OK = r.Failed == 0 && !incomplete
+	return r
+}
+
+// print writes the report, and returns an error unless it is OK.
+func (r doctorReport) print(w io.Writer, asJSON bool) (err error) {
+	if asJSON {
+		err = json.NewEncoder(w).Encode(r)
+	} else {
+		_, err = io.WriteString(w, r.text())
+	}
+	switch {
+	case err != nil:
+		return err
+	case r.Incomplete:
+		return cli.AlreadyShown(errors.New("the checks did not finish: use --timeout to wait longer"))
+	case !r.OK:
+		return cli.AlreadyShown(fmt.Errorf("%s failed", cli.Counting(r.Failed, "check")))
+	}
+	return nil
+}
+
+func (r doctorReport) text() string {
+	var out strings.Builder
+	for _, note := range r.Notes {
+		fmt.Fprintf(&out, "warning: %s\n\n", note)
+	}
+	for _, d := range r.Results {
+		fmt.Fprintln(&out, strings.TrimSpace(d.Subject+" "+d.URL))
+		width := 0
+		for _, c := range d.Checks {
+			width = max(width, len(c.Name))
+		}
+		for _, c := range d.Checks {
+			status := string(c.Status)
+			if c.Failed() {
+				status = strings.ToUpper(status)
+			}
+			fmt.Fprintf(&out, "  %-7s  %-*s  %s\n", status, width, c.Name, c.Summary)
+			if c.Error != "" {
+				fmt.Fprintf(&out, "%11sError: %s\n", "", c.Error)
+			}
+			if c.Advice != "" {
+				fmt.Fprintf(&out, "%11sTo do: %s\n", "", c.Advice)
+			}
+		}
+		fmt.Fprintln(&out)
+	}
+	fmt.Fprintf(&out, "%s, %s\n", cli.Counting(r.Failed, "failed check"), cli.Counting(r.Warnings, "warning"))
+	return out.String()
+}

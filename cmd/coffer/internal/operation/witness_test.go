@@ -1,0 +1,44 @@
+package operation
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// A member is restored only if its previous node is known to have stopped. That is not known if the
+// ledger's time stopped while the node was still running.
+func TestWitnessDoubtsWhileTimeStandsStill(t *testing.T) {
+	id := ledger.MemberID{7}
+	now := time.Now().UTC().Truncate(time.Second)
+	at := func(d time.Duration) *time.Time { x := now.Add(-d); return &x }
+	for name, x := range map[string]struct {
+		ledgerTime, heard *time.Time
+		present, live     bool
+	}{
+		"runs":          {at(0), at(time.Second), true, true},
+		"long gone":     {at(0), at(time.Minute), false, false},
+		"never heard":   {at(0), nil, false, false},
+		"stands still":  {at(time.Hour), at(time.Hour), false, true},
+		"gone before":   {at(time.Hour), at(2 * time.Hour), false, false},
+		"on a line yet": {at(0), at(0), false, true},
+	} {
+		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(client.Status{
+				LedgerTime: *x.ledgerTime, Now: now, Members: []client.Member{{ID: id.String(), Present: x.present, LastHeard: x.heard}},
+			})
+		}))
+		w, err := askWitness(t.Context(), srv.URL, node.BackupHeader{Node: id})
+		srv.Close()
+		if err != nil || w.Live != x.live {
+			t.Errorf("%s: live %v, want %v (%v)", name, w.Live, x.live, err)
+		}
+	}
+}
