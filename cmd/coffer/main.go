@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/testtools"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -122,7 +123,7 @@ Environment:
 	group("Queries and monitoring", queriesCommands())
 	group("Node operation", operation.Commands())
 	group("Theft insurance", insurance.Commands())
-	group("Testing and benchmarks", testtoolsCommands())
+	group("Testing and benchmarks", testtools.Commands())
 	root.AddCommand(newVersionCmd(), newCompletionCmd())
 	secondsToo(root)
 	addPayeeFlags(root, root)

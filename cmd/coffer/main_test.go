@@ -312,25 +312,6 @@ func TestEveryCommandHasAnExampleAndJSON(t *testing.T) {
 	walk(newRootCmd())
 }
 
-// The faucet and the price feed take what the other commands take.
-func TestTestnetAsTyped(t *testing.T) {
-	const eth, btc = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F", "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
-	for _, tc := range []struct{ asset, to, amount, want string }{
-		{"btc", " " + strings.ToUpper(btc), "0,1", "BTC " + btc + " 0.1"},
-		{"BTC", "bitcoin:" + btc, "100 000 sat", "BTC " + btc + " 0.001"},
-		{"usdt.eth", strings.ToLower(eth), "30000 USDT", "USDT " + eth + " 30000"},
-		{"eth", "ethereum:" + eth, "1", "ETH " + eth + " 1"},
-		{"usdt", btc, "1", "is a Bitcoin address"},
-		{"btc", btc, "1,000", "could mean 1000 or 1.000"},
-		{"doge", btc, "1", "it gives BTC, ETH and USDT"},
-	} {
-		r, err := faucetRequest(tc.asset, tc.to, tc.amount)
-		if got := r.Asset + " " + r.Address + " " + r.Amount; err == nil && got != tc.want || err != nil && !strings.Contains(err.Error(), tc.want) {
-			t.Errorf("%s %s %s: %s %v, want %s", tc.asset, tc.to, tc.amount, got, err, tc.want)
-		}
-	}
-}
-
 // Stdout of a failed --json command is one JSON document.
 func TestJSONErrorsCarryTheCode(t *testing.T) {
 	var out bytes.Buffer

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -105,56 +103,6 @@ func TestModelTestnetDiffersOnlyAsListed(t *testing.T) {
 	for path, value := range b {
 		if field, ok := strings.CutPrefix(path, "Pools[usdc.icp]."); ok && field != "Asset" && value != a["Pools[usdc.sol]."+field] {
 			t.Errorf("%s is %s, which differs from the model's pool of USDC", path, value)
-		}
-	}
-}
-
-// storedTestnet returns a directory with the given network.json.
-func storedTestnet(t *testing.T, network string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "network.json"), []byte(network), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-func TestWhichTestnetsGetTheModel(t *testing.T) {
-	empty, relaxed, model := t.TempDir(), storedTestnet(t, `{}`), storedTestnet(t, `{"model":true}`)
-	for name, tc := range map[string]struct {
-		dir      string
-		settings settingsFlag
-		demo     demoFlag
-		want     bool
-	}{
-		"no flag":                        {empty, "", "", false},
-		"the flag":                       {empty, "model", "", true},
-		"the lending demo":               {empty, "", demoLending, true},
-		"the lending demo, relaxed":      {empty, "relaxed", demoLending, false},
-		"the insurance demo":             {empty, "", demoInsurance, false},
-		"the rekey demo":                 {empty, "", demoRekey, false},
-		"the demo on an earlier network": {relaxed, "", demoLending, false},
-		"resumed with the same flag":     {model, "model", "", false},
-		"resumed without the flag":       {model, "", "", false},
-	} {
-		g, err := tc.settings.model(tc.dir, tc.demo)
-		if err != nil || (g != nil) != tc.want {
-			t.Errorf("%s: gets the model: %t, %v", name, g != nil, err)
-		}
-	}
-}
-
-func TestWrongTestnetSettings(t *testing.T) {
-	for cause, flags := range map[string][]string{
-		"expected model or relaxed":             {"--settings", "modle", "--dir", t.TempDir()},
-		"was created with the relaxed settings": {"--settings", " Model", "--dir", storedTestnet(t, `{}`)},
-		"was created with the model settings":   {"--settings", "relaxed", "--dir", storedTestnet(t, `{"model":true}`)},
-	} {
-		cmd := newTestnetCmd()
-		cmd.SilenceErrors, cmd.SilenceUsage = true, true
-		cmd.SetArgs(flags)
-		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), cause) {
-			t.Errorf("%v: got %v, want %q", flags, err, cause)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package testtools
 
 import (
 	"encoding/json"

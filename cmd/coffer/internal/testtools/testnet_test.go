@@ -1,0 +1,77 @@
+package testtools
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The faucet and the price feed take what the other commands take.
+func TestTestnetAsTyped(t *testing.T) {
+	const eth, btc = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F", "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
+	for _, tc := range []struct{ asset, to, amount, want string }{
+		{"btc", " " + strings.ToUpper(btc), "0,1", "BTC " + btc + " 0.1"},
+		{"BTC", "bitcoin:" + btc, "100 000 sat", "BTC " + btc + " 0.001"},
+		{"usdt.eth", strings.ToLower(eth), "30000 USDT", "USDT " + eth + " 30000"},
+		{"eth", "ethereum:" + eth, "1", "ETH " + eth + " 1"},
+		{"usdt", btc, "1", "is a Bitcoin address"},
+		{"btc", btc, "1,000", "could mean 1000 or 1.000"},
+		{"doge", btc, "1", "it gives BTC, ETH and USDT"},
+	} {
+		r, err := faucetRequest(tc.asset, tc.to, tc.amount)
+		if got := r.Asset + " " + r.Address + " " + r.Amount; err == nil && got != tc.want || err != nil && !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s %s %s: %s %v, want %s", tc.asset, tc.to, tc.amount, got, err, tc.want)
+		}
+	}
+}
+
+// storedTestnet returns a directory with the given network.json.
+func storedTestnet(t *testing.T, network string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "network.json"), []byte(network), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestWhichTestnetsGetTheModel(t *testing.T) {
+	empty, relaxed, model := t.TempDir(), storedTestnet(t, `{}`), storedTestnet(t, `{"model":true}`)
+	for name, tc := range map[string]struct {
+		dir      string
+		settings settingsFlag
+		demo     demoFlag
+		want     bool
+	}{
+		"no flag":                        {empty, "", "", false},
+		"the flag":                       {empty, "model", "", true},
+		"the lending demo":               {empty, "", demoLending, true},
+		"the lending demo, relaxed":      {empty, "relaxed", demoLending, false},
+		"the insurance demo":             {empty, "", demoInsurance, false},
+		"the rekey demo":                 {empty, "", demoRekey, false},
+		"the demo on an earlier network": {relaxed, "", demoLending, false},
+		"resumed with the same flag":     {model, "model", "", false},
+		"resumed without the flag":       {model, "", "", false},
+	} {
+		g, err := tc.settings.model(tc.dir, tc.demo)
+		if err != nil || (g != nil) != tc.want {
+			t.Errorf("%s: gets the model: %t, %v", name, g != nil, err)
+		}
+	}
+}
+
+func TestWrongTestnetSettings(t *testing.T) {
+	for cause, flags := range map[string][]string{
+		"expected model or relaxed":             {"--settings", "modle", "--dir", t.TempDir()},
+		"was created with the relaxed settings": {"--settings", " Model", "--dir", storedTestnet(t, `{}`)},
+		"was created with the model settings":   {"--settings", "relaxed", "--dir", storedTestnet(t, `{"model":true}`)},
+	} {
+		cmd := newTestnetCmd()
+		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		cmd.SetArgs(flags)
+		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%v: got %v, want %q", flags, err, cause)
+		}
+	}
+}
