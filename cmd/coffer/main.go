@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/testtools"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -120,7 +121,7 @@ Environment:
 	}
 	group("Lending and borrowing", lendingCommands())
 	group("Liquidation", liquidationCommands())
-	group("Queries and monitoring", queriesCommands())
+	group("Queries and monitoring", queries.Commands())
 	group("Node operation", operation.Commands())
 	group("Theft insurance", insurance.Commands())
 	group("Testing and benchmarks", testtools.Commands())

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 )
@@ -125,8 +126,8 @@ func TestAnICPAddressIsNotTakenForATransaction(t *testing.T) {
 
 // TestWaitIncludesASecondDeposit lets a deposit advance by one stage whenever the command polls a route.
 func TestWaitIncludesASecondDeposit(t *testing.T) {
-	defer func(d time.Duration) { depositPoll = d }(depositPoll)
-	depositPoll = time.Millisecond
+	defer func(d time.Duration) { queries.DepositPoll = d }(queries.DepositPoll)
+	queries.DepositPoll = time.Millisecond
 	txid := strings.Repeat("ab", 32)
 	for _, tc := range []struct {
 		flag, route    string
@@ -167,8 +168,8 @@ func TestWaitIncludesASecondDeposit(t *testing.T) {
 }
 
 func TestWaitIsNotHeldUpByDust(t *testing.T) {
-	defer func(d time.Duration) { depositPoll = d }(depositPoll)
-	depositPoll = time.Millisecond
+	defer func(d time.Duration) { queries.DepositPoll = d }(queries.DepositPoll)
+	queries.DepositPoll = time.Millisecond
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.Deposit(c.account, "usdt.eth", ledger.PurposeSupply, 1)

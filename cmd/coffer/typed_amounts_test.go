@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
@@ -141,8 +142,8 @@ func TestBalanceAboveTheFeeIsNotCalledTooSmall(t *testing.T) {
 }
 
 func TestWaitingForADepositThatIsSuspended(t *testing.T) {
-	defer func(d time.Duration) { depositPoll = d }(depositPoll)
-	depositPoll = time.Millisecond
+	defer func(d time.Duration) { queries.DepositPoll = d }(queries.DepositPoll)
+	queries.DepositPoll = time.Millisecond
 	c, _ := newLendingCLI(t)
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	c.set("btc", "supply_cap", "110000000")

@@ -1,7 +1,8 @@
-package main
+package queries
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -41,5 +42,20 @@ func TestStatusAges(t *testing.T) {
 	}
 	if strings.Contains(text, " -") || strings.Contains(text, "2562047h") {
 		t.Errorf("an age that is none:\n%s", out.String())
+	}
+}
+
+func TestActivitiesShowWhatIsFinished(t *testing.T) {
+	for want, x := range map[string]client.Activity{
+		`completed +2/2\n`:  {Kind: "repay", State: "CREDITED", Status: "active", Confirmations: 6, Required: 2},
+		`confirming +1/2\n`: {Kind: "supply", State: "CREDITED", Status: "active", Confirmations: 1, Required: 2},
+		`active +1/1\n`:     {Kind: "borrow", State: "PAID", Status: "active", Confirmations: 22, Required: 1},
+	} {
+		var out bytes.Buffer
+		p := cli.NewPrinter(&out)
+		activityRow(p, x)
+		if err := p.Flush(); err != nil || !regexp.MustCompile(want).Match(out.Bytes()) {
+			t.Errorf("got %q, %v; want %s", &out, err, want)
+		}
 	}
 }

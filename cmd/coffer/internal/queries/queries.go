@@ -1,9 +1,11 @@
-package main
+// Package queries holds the commands that read from a node and sign nothing: positions, markets,
+// history, proofs, streams of events, notifications and the web app.
+package queries
 
 import "github.com/spf13/cobra"
 
-// queriesCommands returns the commands of the group.
-func queriesCommands() []*cobra.Command {
+// Commands returns the commands of the group.
+func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newPositionCmd(), newMarketsCmd(), newTreasuryCmd(), newOutflowCmd(), newInflowCmd(), newRequestCmd(),
 		newExplainCmd(), newStatusCmd(), newActivitiesCmd(), newHistoryCmd(), newWatchCmd(), newShowCmd(),

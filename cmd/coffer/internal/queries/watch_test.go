@@ -1,4 +1,4 @@
-package main
+package queries
 
 import (
 	"encoding/json"
@@ -24,5 +24,13 @@ func TestWatchTranslatesEvents(t *testing.T) {
 		if text := strings.Join(lines, "\n"); err != nil || !strings.Contains(text, want) {
 			t.Errorf("%s: %q, %v; want %q", e.Name, text, err, want)
 		}
+	}
+}
+
+func TestWatchShowsHealth(t *testing.T) {
+	lines, err := healthLines([]byte(`{"account":"ab","logIndex":9,"change":"fell","levelBps":12000,"healthFactor":"1199000000000000000",
+		"collateralValue":"3000000000000","debtValue":"2000000000000","liquidationPrices":[{"pool":"btc","liquidationPrice":"2500000000000"}]}`))
+	if text := strings.Join(lines, "\n"); err != nil || !strings.Contains(text, "health factor 1.19, below 1.2: account ab") || !strings.Contains(text, "price of btc: $25") {
+		t.Errorf("%s: %v", text, err)
 	}
 }
