@@ -27,7 +27,7 @@ func TestReleased(t *testing.T) {
 	for _, name := range source.Environment() {
 		f.Add("environment", name)
 	}
-	events, err := source.Words("cmd/coffer", "botEvent.Event")
+	events, err := source.Words("cmd/coffer/internal/liquidation", "botEvent.Event")
 	if err != nil {
 		t.Error(err)
 	}
