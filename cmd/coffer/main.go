@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/lending"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/liquidation"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/operation"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/queries"
@@ -120,7 +121,7 @@ Environment:
 		}
 		root.AddCommand(cmds...)
 	}
-	group("Lending and borrowing", lendingCommands())
+	group("Lending and borrowing", lending.Commands())
 	group("Liquidation", liquidation.Commands())
 	group("Queries and monitoring", queries.Commands())
 	group("Node operation", operation.Commands())

@@ -1,9 +1,11 @@
-package main
+// Package lending holds the commands of lenders and borrowers: wallets, accounts, deposit addresses,
+// loans, withdrawals and repayments.
+package lending
 
 import "github.com/spf13/cobra"
 
-// lendingCommands returns the commands of the group.
-func lendingCommands() []*cobra.Command {
+// Commands returns the commands of the group.
+func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(),
 		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(),
