@@ -35,7 +35,7 @@ func Units(text string, a client.Asset) (string, error) {
 	return n, nil
 }
 
-// UnitsOf is units for the value of a required flag, which the error names.
+// UnitsOf is Units for the value of a required flag, which the error names.
 func UnitsOf(flag, text string, a client.Asset) (string, error) {
 	if text == "" {
 		return "", Usagef("%s is required: specify an amount of %s", flag, a.Symbol)
@@ -47,7 +47,7 @@ func UnitsOf(flag, text string, a client.Asset) (string, error) {
 	return n, nil
 }
 
-// UnitsOrMax is units for an amount that may also be max.
+// UnitsOrMax is Units for an amount that may also be max.
 func UnitsOrMax(text string, a client.Asset) (string, error) {
 	if typed.IsMax(text) {
 		return typed.Max, nil

@@ -117,17 +117,17 @@ func Human(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Down)
 }
 
-// HumanSupplied is human for a supplied balance, which hides the rounding of shares.
+// HumanSupplied is Human for a supplied balance, which hides the rounding of shares.
 func HumanSupplied(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Supplied)
 }
 
-// HumanUp is human for a debt or a fee, which is rounded up.
+// HumanUp is Human for a debt or a fee, which is rounded up.
 func HumanUp(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Up)
 }
 
-// Unrounded is human for a figure that the reader adds up or compares with another record.
+// Unrounded is Human for a figure that the reader adds up or compares with another record.
 func Unrounded(units string, decimals uint8, symbol string) string {
 	return readable(units, decimals, symbol, display.Unrounded)
 }
@@ -154,7 +154,7 @@ func USD(value string) string {
 	return OrDash(text)
 }
 
-// USDUp is usd for a debt, which is rounded up.
+// USDUp is USD for a debt, which is rounded up.
 func USDUp(value string) string {
 	text, _ := display.USD(value, display.Up)
 	return OrDash(text)

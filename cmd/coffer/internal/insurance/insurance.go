@@ -4,7 +4,7 @@ package insurance
 
 import "github.com/spf13/cobra"
 
-// Commands returns the commands of the group.
+// Commands returns the top-level commands of this group.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{newGuardianCmd(), newEvidenceCmd(), newRedeemCmd()}
 }

@@ -162,9 +162,9 @@ func reference(x client.HistoryRow) string {
 // historyCSV writes the page with the columns of the HTTP form.
 func historyCSV(s *session.Session, h *client.History) error {
 	w := csv.NewWriter(s.Cmd.OutOrStdout())
-	w.Write(client.HistoryColumns) // Error below tells
+	_ = w.Write(client.HistoryColumns) // w.Error reports any failure.
 	for _, x := range h.Rows {
-		w.Write(x.Columns())
+		_ = w.Write(x.Columns())
 	}
 	w.Flush()
 	return w.Error()
