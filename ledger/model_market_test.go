@@ -44,7 +44,7 @@ func modelSettings(g *Genesis) {
 	fourChains(g)
 	g.Assets = slices.DeleteFunc(g.Assets, func(a AssetParam) bool { return a.ID == "usdc.icp" })
 	g.Pools, g.Params = nil, Params{}
-	model, _, _ := strings.Cut(string(must(os.ReadFile("../cmd/coffer/genesismodel.toml"))), "{{- if .Guardians}}")
+	model, _, _ := strings.Cut(string(must(os.ReadFile("../cmd/coffer/internal/operation/genesismodel.toml"))), "{{- if .Guardians}}")
 	model = regexp.MustCompile(`\{\{if \.Test\}\}[^{]*\{\{else\}\}([^{]*)\{\{end\}\}`).ReplaceAllString(model, "$1")
 	setting := regexp.MustCompile(`^(\w+) = '?([\w.%]+)'?( |$)`)
 	var section string

@@ -12,7 +12,7 @@ func TestReleased(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compares tables, a minute under the race detector")
 	}
-	f, own := released.Facts{}, released.Load(t, "node")
+	f, own := released.Facts{}, released.Load(t, "node node/internal/signing")
 	for name, labels := range exported() {
 		f.Add("metrics", name, labels...)
 	}
@@ -23,11 +23,11 @@ func TestReleased(t *testing.T) {
 		in                      *released.Source
 		subject, name, encoding string
 	}
-	alerts, venues := released.Load(t, "node/alert"), released.Load(t, "node/venues")
+	alerts, venues, screening := released.Load(t, "node/alert"), released.Load(t, "node/venues"), released.Load(t, "node/internal/policy")
 	for _, x := range []read{
 		{alerts, "webhook", "Alert", "json"},
-		{own, "question to the screening service", "screened", "json"},
-		{own, "answer of the screening service", "ask.a", "json"},
+		{screening, "question to the screening service", "screened", "json"},
+		{screening, "answer of the screening service", "ask.a", "json"},
 		{venues, "answer of a price server", "server.a", "json"},
 	} {
 		if err := x.in.Type(f, x.subject, x.name, x.encoding); err != nil {

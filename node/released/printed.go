@@ -43,7 +43,7 @@ func (s *Source) Commands() *Commands {
 			}
 			above = append(above, n)
 			lit, ok := n.(*ast.CompositeLit)
-			if !ok || !strings.HasSuffix(s.pkg.TypesInfo.TypeOf(lit).String(), "cobra.Command") {
+			if !ok || s.pkg.TypesInfo.TypeOf(lit).String() != "github.com/spf13/cobra.Command" {
 				return true
 			}
 			m := made{from: scope(above)}

@@ -116,7 +116,7 @@ func TestCorrections(t *testing.T) {
 // The JSON output of commands is derived without running them. Maps are described by their keys, wherever
 // those are set.
 func TestPrinted(t *testing.T) {
-	s := Load(t, "cmd/coffer")
+	s := Load(t, "cmd/coffer/...")
 	f := Facts{}
 	if err := s.Commands().Printed(f, "x", "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net"); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"go/ast"
 	"go/constant"
 	"go/types"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,10 +29,26 @@ type flow struct {
 	value ast.Expr
 }
 
-// Load parses the package in a directory of this module.
-func Load(t *testing.T, dir string) *Source {
+// Load parses the packages of this module that a space-separated list of directories or patterns names.
+// They form one source, so values can be followed between them. Types are looked up in the topmost one.
+func Load(t *testing.T, dirs string) *Source {
 	t.Helper()
-	return newSource(load(t, packages.LoadSyntax, module+dir)[0])
+	var patterns []string
+	for dir := range strings.FieldsSeq(dirs) {
+		patterns = append(patterns, module+dir)
+	}
+	ps := load(t, packages.LoadSyntax, patterns...)
+	slices.SortFunc(ps, func(a, b *packages.Package) int { return strings.Compare(a.PkgPath, b.PkgPath) })
+	top := ps[0]
+	for _, p := range ps[1:] {
+		top.Syntax = append(top.Syntax, p.Syntax...)
+		top.Imports[p.PkgPath] = p
+		maps.Copy(top.Imports, p.Imports)
+		maps.Copy(top.TypesInfo.Types, p.TypesInfo.Types)
+		maps.Copy(top.TypesInfo.Defs, p.TypesInfo.Defs)
+		maps.Copy(top.TypesInfo.Uses, p.TypesInfo.Uses)
+	}
+	return newSource(top)
 }
 
 func load(t *testing.T, mode packages.LoadMode, patterns ...string) []*packages.Package {

@@ -24,7 +24,7 @@ func TestSaidPricesOutliveTheProcess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := NewSender(workertest.At(nil), key, ks, nil)
+		n, err := NewSender(workertest.New(plantest.Running(t), 0), key, ks, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
