@@ -97,7 +97,7 @@ func newSide(name string) *side {
 // used is the processor time of the members so far.
 func (s *side) used() (d time.Duration) {
 	for _, p := range s.members {
-		d += cpuOf(p.Pid())
+		d += CPUTime(p.Pid())
 	}
 	return d
 }
@@ -485,7 +485,7 @@ func (b RequestBench) etcd(ctx context.Context, dir string, size int) (*side, er
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
 		if err != nil {
-			return 0, fmt.Errorf("%w: %s", err, lastLine(stderr.String()))
+			return 0, fmt.Errorf("%w: %s", err, LastLine(stderr.String()))
 		}
 		var r struct{ Puts int64 }
 		return r.Puts, json.Unmarshal(out, &r)

@@ -25,14 +25,14 @@ var (
 )
 
 var (
-	bitcoinNode = tool{
-		name: "coffer-btcd", pkg: "github.com/btcsuite/btcd", quick: true, expected: 30 * time.Second,
-		files: map[string]string{"go.mod": btcdMod, "go.sum": btcdSum},
+	bitcoinNode = Tool{
+		Name: "coffer-btcd", Pkg: "github.com/btcsuite/btcd", Quick: true, Expected: 30 * time.Second,
+		Files: map[string]string{"go.mod": btcdMod, "go.sum": btcdSum},
 	}
-	ethereumNode = tool{
-		name: "coffer-ethnode", pkg: "./testnet/ethnode", quick: true, expected: 80 * time.Second,
-		cgo:   "0", // Pebble then takes its zstd from Go code, and a minute of compiling C is saved.
-		files: map[string]string{"go.mod": coffer.Mod, "go.sum": coffer.Sum, "testnet/ethnode/main.go": ethNodeSource},
+	ethereumNode = Tool{
+		Name: "coffer-ethnode", Pkg: "./testnet/ethnode", Quick: true, Expected: 80 * time.Second,
+		CGO:   "0", // Pebble then takes its zstd from Go code, and a minute of compiling C is saved.
+		Files: map[string]string{"go.mod": coffer.Mod, "go.sum": coffer.Sum, "testnet/ethnode/main.go": ethNodeSource},
 	}
 )
 
@@ -45,27 +45,10 @@ func FindBTCD(ctx context.Context, progress Progress) (string, error) {
 		}
 		return filepath.Abs(path)
 	}
-	return bitcoinNode.find(ctx, progress)
+	return bitcoinNode.Find(ctx, progress)
 }
 
 // FindEthNode returns the path of the Ethereum node's program.
 func FindEthNode(ctx context.Context, progress Progress) (string, error) {
-	return ethereumNode.find(ctx, progress)
-}
-
-// find returns the program of package coffer-testnet, beside this one or in PATH, or else builds it. The names are
-// ours alone: what somebody has in PATH as btcd may be too old.
-func (t tool) find(ctx context.Context, progress Progress) (string, error) {
-	if self, err := os.Executable(); err == nil {
-		if path := filepath.Join(filepath.Dir(self), t.name); isExecutable(path) {
-			return path, nil
-		}
-	}
-	if path, err := exec.LookPath(t.name); err == nil {
-		return filepath.Abs(path)
-	}
-	if _, err := exec.LookPath("go"); err != nil {
-		return "", fmt.Errorf("a testnet needs %s: install the package coffer-testnet, or Go 1.26 or later, which builds it once", t.name)
-	}
-	return t.build(ctx, progress)
+	return ethereumNode.Find(ctx, progress)
 }

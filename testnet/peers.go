@@ -14,38 +14,38 @@ import (
 
 // peer is a program of others that is measured beside ours, or drives one.
 type peer struct {
-	tool
+	Tool
 	module string // where its nested module lies in a checkout
 }
 
 var (
-	etcdServer   = peer{tool{name: "etcd", pkg: "go.etcd.io/etcd/server/v3", expected: 90 * time.Second}, "testnet/etcd"}
-	etcdPut      = peer{tool{name: "etcd-put", pkg: "./put", expected: 15 * time.Second}, "testnet/etcd"}
-	rqliteServer = peer{tool{name: "rqlited", pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", cgo: "1", expected: 4 * time.Minute}, "testnet/rqlite"}
+	etcdServer   = peer{Tool{Name: "etcd", Pkg: "go.etcd.io/etcd/server/v3", Expected: 90 * time.Second}, "testnet/etcd"}
+	etcdPut      = peer{Tool{Name: "etcd-put", Pkg: "./put", Expected: 15 * time.Second}, "testnet/etcd"}
+	rqliteServer = peer{Tool{Name: "rqlited", Pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", CGO: "1", Expected: 4 * time.Minute}, "testnet/rqlite"}
 )
 
 // build returns the program's path.
 func (p peer) build(ctx context.Context, progress Progress) (string, error) {
 	module, err := findNested(p.module)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: run from one, or set --without to leave it out", p.name, err)
+		return "", fmt.Errorf("%s: %w: run from one, or set --without to leave it out", p.Name, err)
 	}
 	if _, err := exec.LookPath("go"); err != nil {
-		return "", fmt.Errorf("the go command, which builds %s once, is not in PATH: install Go 1.26 or later", p.name)
+		return "", fmt.Errorf("the go command, which builds %s once, is not in PATH: install Go 1.26 or later", p.Name)
 	}
-	p.files = map[string]string{}
+	p.Files = map[string]string{}
 	err = fs.WalkDir(os.DirFS(module), ".", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
 		b, err := os.ReadFile(filepath.Join(module, path))
-		p.files[path] = string(b)
+		p.Files[path] = string(b)
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("build %s: %w", p.name, err)
+		return "", fmt.Errorf("build %s: %w", p.Name, err)
 	}
-	return p.tool.build(ctx, progress)
+	return p.Build(ctx, progress)
 }
 
 const rootModule = "github.com/coffer-network/coffer"

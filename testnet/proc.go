@@ -102,7 +102,7 @@ func (p *Proc) start() error {
 	// HOME is the testnet's: a child must not read or write the user's own ~/.btcd and the like.
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.cfg.Dir, "TMPDIR=" + os.TempDir()}, p.cfg.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = ChildAttributes()
 
 	started := make(chan error)
 	go func() {

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// childAttributes puts the child into a group of its own and ties its life to the testnet's.
-func childAttributes() *syscall.SysProcAttr {
+// ChildAttributes puts the child into a group of its own and ties its life to the testnet's.
+func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// cpuOf is the processor time that a process has used, its threads and the kernel's work for it included; 0 once it is gone.
-func cpuOf(pid int) time.Duration {
+// CPUTime is the processor time that a process has used, its threads and the kernel's work for it included; 0 once it is gone.
+func CPUTime(pid int) time.Duration {
 	const tick = time.Second / 100 // USER_HZ, on every platform we release for
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

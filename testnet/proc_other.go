@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// childAttributes puts the child into a group of its own. Outside Linux a testnet that is itself killed with
+// ChildAttributes puts the child into a group of its own. Outside Linux a testnet that is itself killed with
 // SIGKILL leaves its children behind: there is no parent-death signal.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+func ChildAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// cpuOf is known on Linux alone.
-func cpuOf(int) time.Duration { return 0 }
+// CPUTime is known on Linux alone.
+func CPUTime(int) time.Duration { return 0 }

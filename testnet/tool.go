@@ -15,24 +15,24 @@ import (
 	"time"
 )
 
-// tool is a program that is built once, from files of a Go module of its own, into the user's cache folder. So
-// nothing of it comes into ours.
-type tool struct {
-	name     string
-	pkg      string
-	files    map[string]string // by path in the module: go.mod, go.sum, and source that is ours
-	cgo      string            // the value of CGO_ENABLED; empty: the user's
-	quick    bool              // the speed of the build matters more than that of the program
-	expected time.Duration     // what the first build takes on two cores with its modules downloaded
+// Tool is a program that is built once into the user's cache directory. It has its own Go module, so that its
+// dependencies do not become Coffer's.
+type Tool struct {
+	Name     string
+	Pkg      string
+	Files    map[string]string // by path in the module: go.mod, go.sum and Coffer's own source files
+	CGO      string            // the value of CGO_ENABLED; if empty, the user's value applies
+	Quick    bool              // the speed of the build matters more than that of the program
+	Expected time.Duration     // duration of the first build on two cores, without downloads
 }
 
-// build returns the program's path.
-func (t tool) build(ctx context.Context, progress Progress) (path string, err error) {
+// Build builds the program unless the cache has it, and returns its path.
+func (t Tool) Build(ctx context.Context, progress Progress) (path string, err error) {
 	dir, err := t.cacheDir(ctx)
 	if err != nil {
-		return "", fmt.Errorf("locate %s in the cache: %w", t.name, err)
+		return "", fmt.Errorf("locate %s in the cache: %w", t.Name, err)
 	}
-	path = filepath.Join(dir, t.name)
+	path = filepath.Join(dir, t.Name)
 	if isExecutable(path) {
 		return path, nil
 	}
@@ -40,32 +40,32 @@ func (t tool) build(ctx context.Context, progress Progress) (path string, err er
 	if err := os.MkdirAll(module, 0o755); err != nil {
 		return "", fmt.Errorf("create the build cache: %w", err)
 	}
-	task := progress.Begin("Building "+t.name, Size{Expected: t.expected})
+	task := progress.Begin("Building "+t.Name, Size{Expected: t.Expected})
 	defer func() { task.End(err) }()
 	unlock, err := waitLock(ctx, path+".lock")
 	if err != nil {
-		return "", fmt.Errorf("build %s: %w", t.name, err)
+		return "", fmt.Errorf("build %s: %w", t.Name, err)
 	}
 	defer unlock()
-	if isExecutable(path) { // the process we waited for built it
+	if isExecutable(path) { // The process that held the lock has built it.
 		return path, nil
 	}
-	for name, text := range t.files {
+	for name, text := range t.Files {
 		if err := writeSource(filepath.Join(module, filepath.FromSlash(name)), text); err != nil {
-			return "", fmt.Errorf("build %s: %w", t.name, err)
+			return "", fmt.Errorf("build %s: %w", t.Name, err)
 		}
 	}
-	build := t.goCommand(ctx, module, slices.Concat([]string{"build", "-buildvcs=false", "-o", path + ".new"}, t.quickFlags(ctx, module), []string{t.pkg})...)
+	build := t.goCommand(ctx, module, slices.Concat([]string{"build", "-buildvcs=false", "-o", path + ".new"}, t.quickFlags(ctx, module), []string{t.Pkg})...)
 	var output bytes.Buffer
 	build.Stdout, build.Stderr = &output, &output
 	if err := build.Run(); err != nil {
 		if ctx.Err() != nil {
-			return "", fmt.Errorf("build %s: %w", t.name, ctx.Err())
+			return "", fmt.Errorf("build %s: %w", t.Name, ctx.Err())
 		}
-		return "", fmt.Errorf("build %s in %s: %w: %s", t.name, module, err, lastLine(output.String()))
+		return "", fmt.Errorf("build %s in %s: %w: %s", t.Name, module, err, LastLine(output.String()))
 	}
 	if err := os.Rename(path+".new", path); err != nil {
-		return "", fmt.Errorf("install %s: %w", t.name, err)
+		return "", fmt.Errorf("install %s: %w", t.Name, err)
 	}
 	return path, nil
 }
@@ -73,17 +73,17 @@ func (t tool) build(ctx context.Context, progress Progress) (path string, err er
 // quickFlags returns the flags that compile a chain node without inlining or debug information,
 // which takes about half as long. They name only the packages that are not in Go's build cache,
 // because other flags for the rest would compile those again.
-func (t tool) quickFlags(ctx context.Context, module string) []string {
-	if !t.quick {
+func (t Tool) quickFlags(ctx context.Context, module string) []string {
+	if !t.Quick {
 		return nil
 	}
 	const uncached = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
-	list, _ := t.goCommand(ctx, module, "list", "-buildvcs=false", "-deps", "-f", uncached, t.pkg).Output() // The build reports any error.
+	list, _ := t.goCommand(ctx, module, "list", "-buildvcs=false", "-deps", "-f", uncached, t.Pkg).Output() // The build reports any error.
 	return append(strings.FieldsFunc(string(list), func(r rune) bool { return r == '\n' }), "-ldflags=-s -w")
 }
 
-// cacheDir is named after everything the program is made of, so that a changed pin or toolchain builds anew.
-func (t tool) cacheDir(ctx context.Context) (string, error) {
+// cacheDir is named after the Go version and a hash of the files, so that a change to either causes a new build.
+func (t Tool) cacheDir(ctx context.Context) (string, error) {
 	goVersion, err := t.goCommand(ctx, "", "env", "GOVERSION").Output()
 	if err != nil {
 		return "", fmt.Errorf("go env GOVERSION: %w", err)
@@ -93,25 +93,25 @@ func (t tool) cacheDir(ctx context.Context) (string, error) {
 		return "", err
 	}
 	hash := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(t.files)) {
-		fmt.Fprintf(hash, "%q %q\n", name, t.files[name])
+	for _, name := range slices.Sorted(maps.Keys(t.Files)) {
+		fmt.Fprintf(hash, "%q %q\n", name, t.Files[name])
 	}
-	return filepath.Join(cache, "coffer", fmt.Sprintf("%s-%s-%s", t.name, strings.TrimSpace(string(goVersion)), hex.EncodeToString(hash.Sum(nil)[:6]))), nil
+	return filepath.Join(cache, "coffer", fmt.Sprintf("%s-%s-%s", t.Name, strings.TrimSpace(string(goVersion)), hex.EncodeToString(hash.Sum(nil)[:6]))), nil
 }
 
-func (t tool) goCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
+func (t Tool) goCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
-	// A workspace or flags of the user's could pick other versions than the pinned ones.
+	// The user's workspace or flags could select other versions than the pinned ones.
 	flags := "GOFLAGS=-mod=readonly"
 	for _, flag := range []string{"-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-w"} {
-		if strings.Contains(os.Getenv("GOFLAGS"), flag) { // as Coffer's own build: what both have in common is compiled once
+		if strings.Contains(os.Getenv("GOFLAGS"), flag) { // Packages shared with Coffer's build are then compiled once.
 			flags += " " + flag
 		}
 	}
 	cmd.Env = append(os.Environ(), "GOWORK=off", flags)
-	if t.cgo != "" {
-		cmd.Env = append(cmd.Env, "CGO_ENABLED="+t.cgo)
+	if t.CGO != "" {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED="+t.CGO)
 	}
 	return cmd
 }
@@ -128,7 +128,25 @@ func isExecutable(path string) bool {
 	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 }
 
-func lastLine(s string) string {
+// LastLine returns the last non-empty line of a program's output.
+func LastLine(s string) string {
 	s = strings.TrimSpace(s)
 	return s[strings.LastIndexByte(s, '\n')+1:]
+}
+
+// Find returns the program that the package coffer-testnet installed, next to this executable or in PATH, or else
+// builds it. It looks only for Coffer's own binary names, because a btcd in PATH may be too old.
+func (t Tool) Find(ctx context.Context, progress Progress) (string, error) {
+	if self, err := os.Executable(); err == nil {
+		if path := filepath.Join(filepath.Dir(self), t.Name); isExecutable(path) {
+			return path, nil
+		}
+	}
+	if path, err := exec.LookPath(t.Name); err == nil {
+		return filepath.Abs(path)
+	}
+	if _, err := exec.LookPath("go"); err != nil {
+		return "", fmt.Errorf("a testnet needs %s: install the package coffer-testnet, or Go 1.26 or later, which builds it once", t.Name)
+	}
+	return t.Build(ctx, progress)
 }
