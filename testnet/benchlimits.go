@@ -21,6 +21,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -323,7 +324,7 @@ func (o *ordinaryClient) payout(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	return timed(func() error {
-		_, err := u.api.WaitOutflow(ctx, r.Outflow, demoPoll, func(d *client.OutflowDetail) bool { return d.Paid || len(d.Local.Sent) > 0 })
+		_, err := u.api.WaitOutflow(ctx, r.Outflow, host.PollEvery, func(d *client.OutflowDetail) bool { return d.Paid || len(d.Local.Sent) > 0 })
 		if err != nil {
 			return fmt.Errorf("a payout was not signed: %w", err)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 const (
@@ -61,7 +62,7 @@ func (g *greedyClient) checkLimited(ctx context.Context) error {
 		}
 		a.Body.Close()
 		if a.Header.Get("RateLimit-Limit") == "" {
-			return fmt.Errorf("%s applies no limits to this machine: add proxies = [%q] to its node.toml, and restart it", NodeName(i), loopback)
+			return fmt.Errorf("%s applies no limits to this machine: add proxies = [%q] to its node.toml, and restart it", NodeName(i), host.LoopbackIP)
 		}
 	}
 	return nil

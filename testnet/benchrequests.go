@@ -28,6 +28,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -97,7 +98,7 @@ func newSide(name string) *side {
 // used is the processor time of the members so far.
 func (s *side) used() (d time.Duration) {
 	for _, p := range s.members {
-		d += CPUTime(p.Pid())
+		d += host.CPUTime(p.Pid())
 	}
 	return d
 }
@@ -485,7 +486,7 @@ func (b RequestBench) etcd(ctx context.Context, dir string, size int) (*side, er
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
 		if err != nil {
-			return 0, fmt.Errorf("%w: %s", err, LastLine(stderr.String()))
+			return 0, fmt.Errorf("%w: %s", err, host.LastLine(stderr.String()))
 		}
 		var r struct{ Puts int64 }
 		return r.Puts, json.Unmarshal(out, &r)

@@ -204,7 +204,8 @@ func startEthereum(t *testing.T, ctx context.Context, dir string) *Ethereum {
 	t.Cleanup(func() {
 		e.Kill()
 		if t.Failed() {
-			t.Log("log of the node: ", tail(e.LogPath()))
+			log, _ := os.ReadFile(e.LogPath())
+			t.Logf("log of the node: %s", log[max(0, len(log)-4096):])
 		}
 	})
 	return e

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // btcd has a module of its own: tss-lib holds ours at btcd 0.24, whose regtest refuses segwit for its first 450
@@ -25,11 +26,11 @@ var (
 )
 
 var (
-	bitcoinNode = Tool{
+	bitcoinNode = host.Tool{
 		Name: "coffer-btcd", Pkg: "github.com/btcsuite/btcd", Quick: true, Expected: 30 * time.Second,
 		Files: map[string]string{"go.mod": btcdMod, "go.sum": btcdSum},
 	}
-	ethereumNode = Tool{
+	ethereumNode = host.Tool{
 		Name: "coffer-ethnode", Pkg: "./testnet/ethnode", Quick: true, Expected: 80 * time.Second,
 		CGO:   "0", // Pebble then takes its zstd from Go code, and a minute of compiling C is saved.
 		Files: map[string]string{"go.mod": coffer.Mod, "go.sum": coffer.Sum, "testnet/ethnode/main.go": ethNodeSource},

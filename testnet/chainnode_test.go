@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -43,7 +44,11 @@ func TestChainNodesAreBuiltAnywhere(t *testing.T) {
 		func() (string, error) { return FindBTCD(t.Context(), NoProgress) },
 		func() (string, error) { return FindEthNode(t.Context(), NoProgress) },
 	} {
-		if path, err := find(); err != nil || !isExecutable(path) {
+		path, err := find()
+		if err == nil {
+			_, err = exec.LookPath(path)
+		}
+		if err != nil {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

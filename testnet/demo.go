@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
 )
 
@@ -43,7 +44,6 @@ type Step struct {
 
 const (
 	demoTimeout = 10 * time.Minute
-	demoPoll    = 100 * time.Millisecond
 	usdtPool    = "usdt.eth"
 	btcPool     = "btc"
 	oneBTC      = 100_000_000
@@ -493,7 +493,7 @@ func (d *demo) paid(ctx context.Context, id uint64) (*client.OutflowDetail, erro
 
 // final waits until a payout is with its payee for good, and notes how long that took on the chain.
 func (d *demo) final(ctx context.Context, chain string, id uint64, accepted time.Time) (*client.OutflowDetail, error) {
-	o, err := d.follower.WaitOutflow(ctx, id, demoPoll, client.Settled)
+	o, err := d.follower.WaitOutflow(ctx, id, host.PollEvery, client.Settled)
 	if err != nil {
 		return nil, err
 	}
@@ -683,7 +683,7 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	o, err := d.follower.WaitOutflow(ctx, req.Outflow, demoPoll, client.Settled)
+	o, err := d.follower.WaitOutflow(ctx, req.Outflow, host.PollEvery, client.Settled)
 	if err != nil {
 		return err
 	}
@@ -700,23 +700,6 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 	}
 	s.what = fmt.Sprintf("Alice withdraws her collateral and receives %s after the network fee.", readable(paid, 8, "BTC"))
 	return d.bitcoinSigners(ctx, s, o, tx)
-}
-
-// Poll asks until done, an error, or the context's end.
-func Poll(ctx context.Context, done func() (bool, error)) error {
-	tick := time.NewTicker(demoPoll)
-	defer tick.Stop()
-	for {
-		ok, err := done()
-		if ok || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("gave up waiting: %w", ctx.Err())
-		case <-tick.C:
-		}
-	}
 }
 
 func freshEthereum() (a common.Address, err error) {

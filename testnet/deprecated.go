@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
 )
 
@@ -83,7 +84,7 @@ func runEthNode(ctx context.Context, args []string, ready func(url string)) erro
 func runProgram(ctx context.Context, program string, args []string, stderr io.Writer, onLine func(string)) error {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stderr, cmd.WaitDelay = stderr, time.Minute
-	cmd.SysProcAttr = ChildAttributes()
+	cmd.SysProcAttr = host.ChildAttributes()
 	runtime.LockOSThread() // The parent-death signal fires when the thread that started the child ends.
 	defer runtime.UnlockOSThread()
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }

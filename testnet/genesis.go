@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // Network parameters that differ from the defaults (spec: chains, "The testnet's network").
@@ -99,13 +100,13 @@ func pool(asset string, base, opt, s1, s2, rf, ltv, lt uint64) ledger.PoolParam 
 // nodeConfig is what differs from node to node.
 func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pricesURL string) node.Config {
 	c := node.Config{
-		Dir: dir, Listen: peerAddr(loopback, peer), API: Loopback(api), Operator: Loopback(operator),
+		Dir: dir, Listen: peerAddr(host.LoopbackIP, peer), API: Loopback(api), Operator: Loopback(operator),
 		Chains: []node.ChainConfig{
 			{Name: ledger.Bitcoin, URL: btc.URL, User: btc.User, Password: btc.Password},
 			{Name: ledger.Ethereum, URL: ethURL},
 		},
 		// A call with X-Forwarded-For has the limits of that address, as coffer bench limits needs.
-		Proxies:  []string{loopback},
+		Proxies:  []string{host.LoopbackIP},
 		FeeEvery: node.Duration(feeEvery),
 		// All nodes share the cores of one machine and compute signatures on
 		// them: what is slow is not dead.

@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
 )
 
@@ -65,19 +66,6 @@ type Network struct {
 	begin   sync.Mutex // held while a node is started that ended
 	unlock  func()
 	once    sync.Once
-}
-
-// NodeProc is one Coffer node of the network.
-type NodeProc struct {
-	Name   string
-	API    string // base URL
-	Client *client.Client
-
-	config node.Config
-	path   string
-
-	mu   sync.Mutex
-	proc *Proc
 }
 
 // saved is what a resumed network must find as it was: addresses are in genesis and in the nodes' configurations.
@@ -191,10 +179,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 
 func (n *Network) nodeDir(i int) string { return filepath.Join(n.Dir, NodeName(i)) }
 
-// NodeName is the name of node i and of its folder.
-func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
-
-func peerAddr(host string, port int) string { return "/ip4/" + host + "/tcp/" + strconv.Itoa(port) }
+func peerAddr(ip string, port int) string { return "/ip4/" + ip + "/tcp/" + strconv.Itoa(port) }
 
 // Placement puts nodes elsewhere than on loopback: the chaos run gives each a network of its own.
 type Placement struct {
@@ -207,7 +192,7 @@ func (p Placement) host(i int) string {
 	if i < len(p.Hosts) {
 		return p.Hosts[i]
 	}
-	return loopback
+	return host.LoopbackIP
 }
 
 // command is the program and the arguments of node i.
@@ -391,33 +376,12 @@ func (n *Network) startNodes(ctx context.Context, s saved) error {
 
 // StartNode starts node i, or starts it again, by coffer node start or by the command as.
 func (n *Network) StartNode(ctx context.Context, i int, as ...string) error {
-	np := n.Nodes[i]
 	if len(as) == 0 {
 		as = []string{"node", "start"}
 	}
 	args := slices.Concat(as, []string{"--dir", n.nodeDir(i), "--passphrase-file", filepath.Join(n.Dir, passphraseFile)})
 	path, args := n.Place.command(i, n.Self, args)
-	p, err := StartProc(ctx, ProcConfig{
-		Name: np.Name, Path: path, Dir: n.Dir, Args: args,
-		Ready: func(ctx context.Context) error {
-			_, err := np.Client.Status(ctx)
-			return err
-		},
-	})
-	if err != nil {
-		return err
-	}
-	np.mu.Lock()
-	defer np.mu.Unlock()
-	np.proc = p
-	return nil
-}
-
-// Proc is the node's present process.
-func (p *NodeProc) Proc() *Proc {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.proc
+	return host.StartNode(ctx, n.Nodes[i], ProcConfig{Path: path, Dir: n.Dir, Args: args})
 }
 
 // becomeReady watches the nodes generate their keys, funds the vaults and waits until the ledger has prices, fee rates

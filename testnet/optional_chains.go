@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -173,4 +174,16 @@ func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id 
 func onICP(to string) bool {
 	_, err := address.ParseICPAccount(to)
 	return err == nil
+}
+
+// announcedProgress says a line before its first task.
+type announcedProgress struct {
+	Progress
+	line string
+	once sync.Once
+}
+
+func (p *announcedProgress) Begin(label string, size Size) Task {
+	p.once.Do(func() { p.Say(p.line) })
+	return p.Progress.Begin(label, size)
 }

@@ -10,7 +10,7 @@ import (
 
 // told is what a run says between its tasks.
 type told struct {
-	silent
+	Progress
 	lines []string
 }
 
@@ -48,7 +48,7 @@ func TestChainsOfANewNetwork(t *testing.T) {
 			t.Setenv("BTCD", "")
 			t.Setenv("XDG_CACHE_HOME", t.TempDir())
 			t.Setenv("HOME", t.TempDir())
-			said := &told{}
+			said := &told{Progress: NoProgress}
 			n := &Network{Options: Options{Chains: x.chosen, Progress: said}}
 			_, err := n.findPrograms(t.Context(), true, false)
 			if x.fails != "" {

@@ -10,18 +10,20 @@ import (
 	"path/filepath"
 	"regexp"
 	"time"
+
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // peer is a program of others that is measured beside ours, or drives one.
 type peer struct {
-	Tool
+	host.Tool
 	module string // where its nested module lies in a checkout
 }
 
 var (
-	etcdServer   = peer{Tool{Name: "etcd", Pkg: "go.etcd.io/etcd/server/v3", Expected: 90 * time.Second}, "testnet/etcd"}
-	etcdPut      = peer{Tool{Name: "etcd-put", Pkg: "./put", Expected: 15 * time.Second}, "testnet/etcd"}
-	rqliteServer = peer{Tool{Name: "rqlited", Pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", CGO: "1", Expected: 4 * time.Minute}, "testnet/rqlite"}
+	etcdServer   = peer{host.Tool{Name: "etcd", Pkg: "go.etcd.io/etcd/server/v3", Expected: 90 * time.Second}, "testnet/etcd"}
+	etcdPut      = peer{host.Tool{Name: "etcd-put", Pkg: "./put", Expected: 15 * time.Second}, "testnet/etcd"}
+	rqliteServer = peer{host.Tool{Name: "rqlited", Pkg: "github.com/rqlite/rqlite/v8/cmd/rqlited", CGO: "1", Expected: 4 * time.Minute}, "testnet/rqlite"}
 )
 
 // build returns the program's path.

@@ -1,6 +1,6 @@
 //go:build !linux || nonlinux
 
-package testnet
+package host
 
 import (
 	"syscall"

@@ -1,6 +1,6 @@
 //go:build !nonlinux
 
-package testnet
+package host
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package testnet
+package host
 
 import (
 	"fmt"
@@ -39,18 +39,6 @@ func (silent) Begin(string, Size) Task { return silent{} }
 func (silent) Say(string)              {}
 func (silent) Add(int64)               {}
 func (silent) End(error)               {}
-
-// announcedProgress says a line before its first task.
-type announcedProgress struct {
-	Progress
-	line string
-	once sync.Once
-}
-
-func (p *announcedProgress) Begin(label string, size Size) Task {
-	p.once.Do(func() { p.Say(p.line) })
-	return p.Progress.Begin(label, size)
-}
 
 // NewProgress draws bars with the remaining time if w is a terminal, and writes plain lines otherwise.
 func NewProgress(w io.Writer) Progress {

@@ -1,4 +1,4 @@
-package testnet
+package host
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// loopback is the only interface the testnet uses.
-const loopback = "127.0.0.1"
+// LoopbackIP is the only interface the testnet uses.
+const LoopbackIP = "127.0.0.1"
 
 // PortWish asks for one TCP port on loopback.
 type PortWish struct {
@@ -96,4 +96,4 @@ func reserve(l net.Listener) error {
 }
 
 // Loopback is the address of a port on loopback.
-func Loopback(port int) string { return net.JoinHostPort(loopback, strconv.Itoa(port)) }
+func Loopback(port int) string { return net.JoinHostPort(LoopbackIP, strconv.Itoa(port)) }

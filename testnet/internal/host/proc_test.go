@@ -1,4 +1,4 @@
-package testnet
+package host
 
 import (
 	"context"
@@ -14,6 +14,40 @@ import (
 	"testing"
 	"time"
 )
+
+func testContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func freePort(t *testing.T) int {
+	t.Helper()
+	port, err := PickPort(PortWish{Purpose: "a test"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return port
+}
+
+func must[T any](t *testing.T) func(T, error) T {
+	return func(v T, err error) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+// gone waits until the child's process group is empty. Its orphans are killed at once, but init reaps them later.
+func gone(t *testing.T, p *Proc) {
+	t.Helper()
+	empty := func() (bool, error) { return errors.Is(syscall.Kill(-p.Pid(), 0), syscall.ESRCH), nil }
+	if err := Poll(testContext(t), empty); err != nil {
+		t.Fatalf("%s left a process behind: %v", p.Name(), err)
+	}
+}
 
 func shell(t *testing.T, script string) ProcConfig {
 	return ProcConfig{Name: "child", Path: "/bin/sh", Args: []string{"-c", script}, Dir: t.TempDir(), Grace: time.Minute}
