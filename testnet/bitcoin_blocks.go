@@ -148,7 +148,7 @@ func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progre
 		if err != nil {
 			return fmt.Errorf("read block %d: %w", height, err)
 		}
-		if err := rpc.submit(ctx, block); err != nil {
+		if err := submitBlock(ctx, rpc, block); err != nil {
 			return fmt.Errorf("restore block %d: %w", height, err)
 		}
 		task.Add(1)
@@ -156,7 +156,7 @@ func (b *blockFile) restore(ctx context.Context, rpc BitcoinRPC, progress Progre
 	return nil
 }
 
-func (r BitcoinRPC) submit(ctx context.Context, block *wire.MsgBlock) error {
+func submitBlock(ctx context.Context, r BitcoinRPC, block *wire.MsgBlock) error {
 	var raw bytes.Buffer
 	if err := block.Serialize(&raw); err != nil {
 		return fmt.Errorf("encode block: %w", err)

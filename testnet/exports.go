@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
@@ -17,6 +18,9 @@ type (
 	Progress   = host.Progress   // shows work that takes more than a second
 	Size       = host.Size       // the expected length of such work
 	Task       = host.Task       // one piece of work that is being shown
+
+	BitcoinRPC   = chainrpc.Bitcoin // the address of a Bitcoin node, and a small JSON-RPC client for it
+	BitcoinError = chainrpc.Error   // a Bitcoin node's rejection of a call
 )
 
 // NoProgress shows nothing.

@@ -10,16 +10,15 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
 )
 
 var (
@@ -108,32 +107,9 @@ func Start(ctx context.Context, args ...string) (url string, stop func(), err er
 // and without a lagging replica. It is for audits of what happened on the chain, not for adapters.
 func Archive(url string) string { return strings.TrimSuffix(url, "/") + "/archive" }
 
-// Call asks a node.
+// Call calls a JSON-RPC method of the node at url and decodes the result into out.
 func Call(ctx context.Context, url string, out any, method string, params ...any) error {
-	body, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": append([]any{}, params...)})
-	if err != nil {
-		return fmt.Errorf("%s: %w", method, err)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("%s: %w", method, err)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("%s: %w", method, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	answer := struct {
-		Result json.RawMessage
-		Error  *struct{ Message string }
-	}{}
-	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
-		return fmt.Errorf("%s: %w", method, err)
-	}
-	if answer.Error != nil {
-		return fmt.Errorf("%s: the Solana node says: %s", method, answer.Error.Message)
-	}
-	return json.Unmarshal(answer.Result, out)
+	return chainrpc.CallSolana(ctx, url, out, method, params...)
 }
 
 // install has npm fill a folder beside dir and gives it the name at the end: who comes at the same
