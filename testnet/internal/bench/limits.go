@@ -1,9 +1,8 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,13 +14,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/ethereum/go-ethereum/common"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -30,7 +28,7 @@ type LimitBench struct {
 	Dir      string        // of a running testnet; "" starts one of four nodes
 	Duration time.Duration // of each of the two measurements, at least
 	Self     string        // the coffer binary
-	Progress Progress
+	Progress host.Progress
 	Log      *slog.Logger
 }
 
@@ -64,6 +62,8 @@ const (
 	// loopback have no limits. Nothing is sent to these addresses, which are reserved for documentation.
 	greedyAddress, ordinaryAddress = "192.0.2.1", "192.0.2.2"
 
+	usdtPool = "usdt.eth"
+
 	limitBenchTimeout = 5 * time.Minute
 	payoutWithin      = time.Minute
 	// historyRecords are made for the account whose history the greedy client exports.
@@ -73,7 +73,7 @@ const (
 )
 
 // Run fails if a call of the ordinary client is refused, or if one of its payouts is not signed.
-func (b LimitBench) Run(ctx context.Context) (f LimitFigures, err error) {
+func (b LimitBench) Run(ctx context.Context, testnet Testnet) (f LimitFigures, err error) {
 	if b.Duration < time.Second || b.Duration > time.Minute {
 		return f, fmt.Errorf("duration %s: want 1s to 1m", b.Duration)
 	}
@@ -84,9 +84,7 @@ func (b LimitBench) Run(ctx context.Context) (f LimitFigures, err error) {
 		}
 		defer os.RemoveAll(dir)
 		b.Dir = filepath.Join(dir, "net")
-		net, err := Start(ctx, Options{
-			Dir: b.Dir, N: 4, M: 3, F: 1, Chains: []string{ledger.Bitcoin, ledger.Ethereum}, Self: b.Self, Progress: b.Progress, Log: b.Log,
-		})
+		net, err := testnet.Start(ctx, b.Dir, 4, 3, 1)
 		if err != nil {
 			return f, err
 		}
@@ -94,11 +92,11 @@ func (b LimitBench) Run(ctx context.Context) (f LimitFigures, err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limitBenchTimeout)
 	defer cancel()
-	return b.measure(ctx)
+	return b.measure(ctx, testnet)
 }
 
-func (b LimitBench) measure(ctx context.Context) (f LimitFigures, err error) {
-	apis, err := APIs(b.Dir)
+func (b LimitBench) measure(ctx context.Context, testnet Testnet) (f LimitFigures, err error) {
+	apis, err := testnet.APIs(b.Dir)
 	if err != nil {
 		return f, err
 	}
@@ -108,15 +106,15 @@ func (b LimitBench) measure(ctx context.Context) (f LimitFigures, err error) {
 	if err := g.checkLimited(ctx); err != nil {
 		return f, err
 	}
-	task := b.Progress.Begin("Preparing a deposit and an account history", Size{Expected: 30 * time.Second})
-	o, err := b.prepare(ctx, apis[0], g)
+	task := b.Progress.Begin("Preparing a deposit and an account history", host.Size{Expected: 30 * time.Second})
+	o, err := b.prepare(ctx, testnet, apis[0], g)
 	task.End(err)
 	if err != nil {
 		return f, err
 	}
 	defer o.proxy.Close()
 
-	task = b.Progress.Begin("Measuring one client alone, then beside a greedy client", Size{Expected: 2*b.Duration + greedyHeadStart})
+	task = b.Progress.Begin("Measuring one client alone, then beside a greedy client", host.Size{Expected: 2*b.Duration + greedyHeadStart})
 	defer func() { task.End(err) }()
 	if f.Alone, err = o.measure(ctx, b.Duration); err != nil {
 		return f, fmt.Errorf("the ordinary client alone: %w", err)
@@ -145,7 +143,7 @@ type ordinaryClient struct {
 }
 
 // prepare opens the accounts, supplies USDT for the payouts, and gives the greedy client's account a history.
-func (b LimitBench) prepare(ctx context.Context, api string, g *greedyClient) (*ordinaryClient, error) {
+func (b LimitBench) prepare(ctx context.Context, testnet Testnet, api string, g *greedyClient) (*ordinaryClient, error) {
 	direct, err := client.New(api, nil)
 	if err != nil {
 		return nil, err
@@ -172,7 +170,7 @@ func (b LimitBench) prepare(ctx context.Context, api string, g *greedyClient) (*
 		}
 	}
 	work, workCtx := errgroup.WithContext(ctx)
-	work.Go(func() error { return b.supply(workCtx, o.lender) })
+	work.Go(func() error { return b.supply(workCtx, testnet, o.lender) })
 	work.Go(func() (err error) {
 		g.account = accountHex(greedy.account)
 		for range historyRecords {
@@ -203,22 +201,28 @@ func openBenchUser(ctx context.Context, api *client.Client, pin *client.Pin, clu
 	return &benchUser{api: api, signer: signer, account: address.AccountID(cluster, signer.ID()), nonce: 1}, err
 }
 
-func (b LimitBench) supply(ctx context.Context, u *benchUser) error {
-	control, err := DialControl(b.Dir)
+// supply deposits 60,000 USDT and waits until it is credited.
+func (b LimitBench) supply(ctx context.Context, testnet Testnet, u *benchUser) error {
+	asset, err := u.api.AssetNamed(ctx, usdtPool)
 	if err != nil {
 		return err
 	}
-	p := &person{Client: u.api, signer: u.signer, account: accountHex(u.account)}
-	at, err := p.address(ctx, usdtPool, client.Supply)
+	err = host.Poll(ctx, func() (bool, error) {
+		at, err := u.api.DepositAddress(ctx, accountHex(u.account), asset, client.Supply)
+		if err == nil {
+			err = testnet.Faucet(ctx, b.Dir, "USDT", at.Pay(), "60000")
+		} else if errors.Is(err, client.ErrNoAddress) || errors.Is(err, client.ErrKeysUnconfirmed) {
+			return false, nil // New keys were activated a moment ago.
+		}
+		return true, err
+	})
 	if err != nil {
 		return err
 	}
-	if _, err := control.Faucet(ctx, FaucetRequest{Asset: "USDT", Address: at, Amount: "60000"}); err != nil {
-		return err
-	}
-	return Poll(ctx, func() (bool, error) {
-		held, err := p.position(ctx, usdtPool)
-		return err == nil && held.Collateral != "0", nil
+	supplied := func(p client.Position) bool { return p.Pool == usdtPool && p.Collateral != "0" }
+	return host.Poll(ctx, func() (bool, error) {
+		a, err := u.api.Account(ctx, accountHex(u.account))
+		return err == nil && slices.ContainsFunc(a.Health.Positions, supplied), nil
 	})
 }
 
@@ -309,12 +313,10 @@ func (o *ordinaryClient) request(ctx context.Context, u *benchUser) error {
 func (o *ordinaryClient) payout(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, payoutWithin)
 	defer cancel()
-	to, err := freshEthereum()
-	if err != nil {
-		return 0, err
-	}
+	var to common.Address
+	_, _ = rand.Read(to[:]) // It never fails.
 	u := o.lender
-	payout := client.Payout{Pool: usdtPool, Amount: strconv.Itoa(100 * usdt), To: to.Hex()}
+	payout := client.Payout{Pool: usdtPool, Amount: "100000000", To: to.Hex()}
 	text, err := u.api.PreparePayout(ctx, address.ActionWithdraw, u.signer.ID(), accountHex(u.account), payout)
 	if err != nil {
 		return 0, err

@@ -1,6 +1,4 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"bytes"
@@ -62,7 +60,7 @@ func (g *greedyClient) checkLimited(ctx context.Context) error {
 		}
 		a.Body.Close()
 		if a.Header.Get("RateLimit-Limit") == "" {
-			return fmt.Errorf("%s applies no limits to this machine: add proxies = [%q] to its node.toml, and restart it", NodeName(i), host.LoopbackIP)
+			return fmt.Errorf("%s applies no limits to this machine: add proxies = [%q] to its node.toml, and restart it", host.NodeName(i), host.LoopbackIP)
 		}
 	}
 	return nil

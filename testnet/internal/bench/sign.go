@@ -1,6 +1,4 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"context"
@@ -19,6 +17,7 @@ import (
 	"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/preparams"
@@ -30,7 +29,7 @@ type SignBench struct {
 	N, M     int
 	Rounds   int // signatures of each side
 	Library  int // sets of pre-parameters by the library's own generator; 0: not compared
-	Progress Progress
+	Progress host.Progress
 }
 
 // SignFigures are measured in one run with the sides in turn, so that the ratios hold on any machine and the seconds
@@ -120,7 +119,7 @@ const frostEach = 20
 
 // compare makes signatures of all kinds in turn.
 func (b SignBench) compare(ctx context.Context, c, alone *benchCluster, f *SignFigures) (err error) {
-	task := b.Progress.Begin("Signing with the cluster and with tss-lib alone", Size{Total: int64(3 * b.Rounds)})
+	task := b.Progress.Begin("Signing with the cluster and with tss-lib alone", host.Size{Total: int64(3 * b.Rounds)})
 	defer func() { task.End(err) }()
 	for i := range b.Rounds {
 		digest := sha256.Sum256([]byte{byte(i), byte(i >> 8)})
@@ -168,7 +167,7 @@ func (b SignBench) compare(ctx context.Context, c, alone *benchCluster, f *SignF
 // dead measures what a dead member adds: the turns that fail by it and the one that does not, less a signature. In the
 // first case the others wait for it as long as a node does; in the second their transports tell.
 func (b SignBench) dead(ctx context.Context, sets []*keygen.LocalPreParams, f *SignFigures) (err error) {
-	task := b.Progress.Begin("Signing while a member fails", Size{Total: int64(2 * b.Rounds)})
+	task := b.Progress.Begin("Signing while a member fails", host.Size{Total: int64(2 * b.Rounds)})
 	defer func() { task.End(err) }()
 	normal := sum(f.ClusterWall) / float64(len(f.ClusterWall))
 	for range b.Rounds {
@@ -180,7 +179,7 @@ func (b SignBench) dead(ctx context.Context, sets []*keygen.LocalPreParams, f *S
 }
 
 // deadOnce has a cluster of its own: one member does not survive it.
-func (b SignBench) deadOnce(ctx context.Context, sets []*keygen.LocalPreParams, normal float64, f *SignFigures, task Task) error {
+func (b SignBench) deadOnce(ctx context.Context, sets []*keygen.LocalPreParams, normal float64, f *SignFigures, task host.Task) error {
 	c, err := newBenchCluster(b.N, b.M, sets, false, 0)
 	if err != nil {
 		return err
@@ -203,7 +202,7 @@ func (b SignBench) deadOnce(ctx context.Context, sets []*keygen.LocalPreParams, 
 
 // preParams makes the sets that the members' key needs, the library's in turn with them.
 func (b SignBench) preParams(ctx context.Context, f *SignFigures) (sets []*keygen.LocalPreParams, err error) {
-	task := b.Progress.Begin("Generating pre-parameters with Coffer and with tss-lib", Size{Total: int64(b.N + b.Library), Expected: time.Duration(b.N*4+b.Library*50) * time.Second})
+	task := b.Progress.Begin("Generating pre-parameters with Coffer and with tss-lib", host.Size{Total: int64(b.N + b.Library), Expected: time.Duration(b.N*4+b.Library*50) * time.Second})
 	defer func() { task.End(err) }()
 	for i := range max(b.N, b.Library) {
 		if i < b.N {

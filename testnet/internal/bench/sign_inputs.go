@@ -1,6 +1,4 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"context"
@@ -16,18 +14,21 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/tss"
 )
 
 // manyInputs is the most that the ledger plans for a transaction.
 const manyInputs = 100
 
+const regtestCAIP2 = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
+
 // toldInputs is the kind of message in which a committee tells its signatures.
 const toldInputs = 1
 
 // spendMany is the median of what a transaction of many inputs takes.
 func (b SignBench) spendMany(ctx context.Context, c *benchCluster) (seconds float64, err error) {
-	task := b.Progress.Begin("Signing transactions with 100 inputs", Size{Total: int64(b.Rounds)})
+	task := b.Progress.Begin("Signing transactions with 100 inputs", host.Size{Total: int64(b.Rounds)})
 	defer func() { task.End(err) }()
 	told := make([]chan []chains.Signature, len(c.signers))
 	for i := range told {
@@ -57,7 +58,7 @@ func (b SignBench) spendMany(ctx context.Context, c *benchCluster) (seconds floa
 // back; the committee derives each input's key, signs all in one session, stores the signatures and tells them; the
 // others verify and store them.
 func (c *benchCluster) spendMany(ctx context.Context, round int, told []chan []chains.Signature) (seconds float64, err error) {
-	btc, err := bitcoin.New(bitcoin.Config{Chain: ledger.ChainParam{Name: ledger.Bitcoin, CAIP2: bitcoinCAIP2}})
+	btc, err := bitcoin.New(bitcoin.Config{Chain: ledger.ChainParam{Name: ledger.Bitcoin, CAIP2: regtestCAIP2}})
 	if err != nil {
 		return 0, err
 	}

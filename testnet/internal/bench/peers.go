@@ -1,4 +1,4 @@
-package testnet
+package bench
 
 import (
 	"context"
@@ -27,7 +27,7 @@ var (
 )
 
 // build returns the program's path.
-func (p peer) build(ctx context.Context, progress Progress) (string, error) {
+func (p peer) build(ctx context.Context, progress host.Progress) (string, error) {
 	module, err := findNested(p.module)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: run from one, or set --without to leave it out", p.Name, err)

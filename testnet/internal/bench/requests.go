@@ -1,6 +1,4 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"bytes"
@@ -25,7 +23,6 @@ import (
 
 	"github.com/btcsuite/btcd/btcutil/base58"
 	"github.com/coffer-network/coffer/consensus/raftbench"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/internal/host"
@@ -40,7 +37,7 @@ type RequestBench struct {
 	Wallet   string        // whose signatures: solana, eth, btc or p2tr
 	Without  []string      // etcd, rqlite: not measured
 	Self     string        // the coffer binary
-	Progress Progress
+	Progress host.Progress
 	Log      *slog.Logger
 }
 
@@ -83,8 +80,8 @@ const (
 // side is one system under measurement. All others are stopped meanwhile, so that each has the machine to itself.
 type side struct {
 	name    string
-	procs   []*Proc
-	members []*Proc // of procs those that answer
+	procs   []*host.Proc
+	members []*host.Proc // of procs those that answer
 	prepare func(ctx context.Context, clients int) error
 	run     func(ctx context.Context, clients int) (int64, error)
 	rates   map[int][]float64
@@ -104,7 +101,7 @@ func (s *side) used() (d time.Duration) {
 }
 
 // Run measures the sides in turn, so that the ratios hold on any machine and the figures on this one.
-func (b RequestBench) Run(ctx context.Context) (f RequestFigures, err error) {
+func (b RequestBench) Run(ctx context.Context, testnet Testnet) (f RequestFigures, err error) {
 	if err := b.check(); err != nil {
 		return f, err
 	}
@@ -114,7 +111,7 @@ func (b RequestBench) Run(ctx context.Context) (f RequestFigures, err error) {
 	}
 	defer os.RemoveAll(dir)
 	f = RequestFigures{Request: benchRequest, Wallet: b.Wallet, Seconds: b.Duration.Seconds(), Rounds: b.Rounds, Cores: runtime.NumCPU()}
-	coffer, stop, err := b.coffer(ctx, filepath.Join(dir, "net"))
+	coffer, stop, err := b.coffer(ctx, testnet, filepath.Join(dir, "net"))
 	defer stop()
 	if err != nil {
 		return f, err
@@ -162,7 +159,7 @@ func (b RequestBench) check() error {
 }
 
 func (b RequestBench) measure(ctx context.Context, sides []*side) (err error) {
-	task := b.Progress.Begin("Measuring the throughput of each system", Size{Total: int64(len(sides) * len(b.Clients) * b.Rounds)})
+	task := b.Progress.Begin("Measuring the throughput of each system", host.Size{Total: int64(len(sides) * len(b.Clients) * b.Rounds)})
 	defer func() { task.End(err) }()
 	for _, s := range sides {
 		s.signal(syscall.SIGSTOP)
@@ -234,11 +231,8 @@ type benchUser struct {
 	ready   []client.Submission
 }
 
-func (b RequestBench) coffer(ctx context.Context, dir string) (*cofferSide, func(), error) {
-	net, err := Start(ctx, Options{
-		Dir: dir, N: requestNodes, M: 2, F: 0, Self: b.Self, Progress: b.Progress, Log: b.Log,
-		Chains: []string{ledger.Bitcoin, ledger.Ethereum}, // of the others only wallets sign
-	})
+func (b RequestBench) coffer(ctx context.Context, testnet Testnet, dir string) (*cofferSide, func(), error) {
+	net, err := testnet.Start(ctx, dir, requestNodes, 2, 0)
 	if err != nil {
 		return nil, func() {}, err
 	}
@@ -249,7 +243,7 @@ func (b RequestBench) coffer(ctx context.Context, dir string) (*cofferSide, func
 // open makes an account for each client.
 func (c *cofferSide) open(ctx context.Context, b RequestBench) (err error) {
 	most := slices.Max(b.Clients)
-	task := b.Progress.Begin("Opening the clients' accounts", Size{Total: int64(most)})
+	task := b.Progress.Begin("Opening the clients' accounts", host.Size{Total: int64(most)})
 	defer func() { task.End(err) }()
 	cl, err := c.net.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
@@ -351,7 +345,7 @@ func (u *benchUser) next(g *address.Grammar, cluster string) (client.Submission,
 
 func (c *cofferSide) side(d time.Duration) *side {
 	s := newSide("coffer")
-	s.procs = c.net.procs()
+	s.procs = c.net.Procs
 	for _, n := range c.net.Nodes {
 		s.members = append(s.members, n.Proc())
 	}
@@ -464,12 +458,12 @@ func (b RequestBench) etcd(ctx context.Context, dir string, size int) (*side, er
 	}
 	var initial, endpoints []string
 	for i := range requestNodes {
-		initial = append(initial, fmt.Sprintf("n%d=http://%s", i, Loopback(peers[i])))
-		endpoints = append(endpoints, Loopback(clients[i]))
+		initial = append(initial, fmt.Sprintf("n%d=http://%s", i, host.Loopback(peers[i])))
+		endpoints = append(endpoints, host.Loopback(clients[i]))
 	}
 	for i := range requestNodes {
-		client, peer := "http://"+Loopback(clients[i]), "http://"+Loopback(peers[i])
-		p, err := StartProc(ctx, ProcConfig{Name: fmt.Sprintf("etcd-%d", i), Path: bin, Dir: dir, Args: []string{
+		client, peer := "http://"+host.Loopback(clients[i]), "http://"+host.Loopback(peers[i])
+		p, err := host.StartProc(ctx, host.ProcConfig{Name: fmt.Sprintf("etcd-%d", i), Path: bin, Dir: dir, Args: []string{
 			"--name", fmt.Sprintf("n%d", i), "--data-dir", filepath.Join(dir, strconv.Itoa(i)), "--log-level", "error",
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
 			"--initial-advertise-peer-urls", peer, "--initial-cluster", strings.Join(initial, ","), "--initial-cluster-state", "new",
@@ -514,11 +508,11 @@ func (b RequestBench) rqlite(ctx context.Context, dir string, size int) (*side, 
 	}
 	var join []string
 	for _, r := range rafts {
-		join = append(join, Loopback(r))
+		join = append(join, host.Loopback(r))
 	}
 	for i := range requestNodes {
-		p, err := StartProc(ctx, ProcConfig{Name: fmt.Sprintf("rqlite-%d", i), Path: bin, Dir: dir, Args: []string{
-			"-node-id", strconv.Itoa(i + 1), "-http-addr", Loopback(apis[i]), "-raft-addr", Loopback(rafts[i]),
+		p, err := host.StartProc(ctx, host.ProcConfig{Name: fmt.Sprintf("rqlite-%d", i), Path: bin, Dir: dir, Args: []string{
+			"-node-id", strconv.Itoa(i + 1), "-http-addr", host.Loopback(apis[i]), "-raft-addr", host.Loopback(rafts[i]),
 			"-bootstrap-expect", strconv.Itoa(requestNodes), "-join", strings.Join(join, ","), filepath.Join(dir, strconv.Itoa(i)),
 		}})
 		if err != nil {
@@ -533,7 +527,7 @@ func (b RequestBench) rqlite(ctx context.Context, dir string, size int) (*side, 
 		if err != nil {
 			return err
 		}
-		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Loopback(apis[node])+"/db/execute", bytes.NewReader(body))
+		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host.Loopback(apis[node])+"/db/execute", bytes.NewReader(body))
 		if err != nil {
 			return err
 		}
@@ -600,7 +594,7 @@ func (b RequestBench) raft(dir string, size int) *side {
 func twoPorts(what string) (a, b [requestNodes]int, err error) {
 	for i := range requestNodes {
 		for _, to := range []*int{&a[i], &b[i]} {
-			if *to, err = PickPort(PortWish{Purpose: what}); err != nil {
+			if *to, err = host.PickPort(host.PortWish{Purpose: what}); err != nil {
 				return a, b, err
 			}
 		}
@@ -613,7 +607,7 @@ func wake(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, wakeBench)
 	defer cancel()
 	var last error
-	err := Poll(ctx, func() (bool, error) {
+	err := host.Poll(ctx, func() (bool, error) {
 		err := try(ctx)
 		if err != nil && ctx.Err() == nil {
 			last = err

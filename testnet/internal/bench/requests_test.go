@@ -1,6 +1,4 @@
-//go:build unix
-
-package testnet
+package bench
 
 import (
 	"strings"
@@ -31,11 +29,12 @@ func TestRequestBenchSaysWhatItCannotMeasure(t *testing.T) {
 
 // Each request of a client must change what its last one said, or the benchmark would measure something cheaper.
 func TestBenchRequestsDiffer(t *testing.T) {
-	signer, err := RequestBench{Wallet: "solana"}.signer(nil, genesisWallets())
+	wallets := []string{"icp:test", "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"}
+	signer, err := RequestBench{Wallet: "solana"}.signer(nil, wallets)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &address.Grammar{Brand: brand, Wallets: genesisWallets()}
+	g := &address.Grammar{Brand: "coffer.testnet", Wallets: wallets}
 	u := &benchUser{signer: signer, nonce: 1}
 	var on []bool
 	for range 4 {
