@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/testnet/internal/demo"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
@@ -43,7 +44,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	p.AllowNoFaultTolerance = o.NoFaultTolerance
 	p.TargetHF = fixed.MustParse("1100000000000000000") // 1.1, as in the model genesis, which gives the reason
 	if p.Guardians = o.Guardians; len(p.Guardians) > 0 {
-		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), theftCoverBps
+		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), demo.TheftCoverBps
 	}
 	shortenDelays(&p)
 	usdt := pool("usdt.eth", 200, 9200, 700, 30_000, 1000, 6500, 7400)

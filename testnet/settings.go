@@ -72,14 +72,14 @@ func withModel(g, model ledger.Genesis) (ledger.Genesis, error) {
 	for i, local := range g.Pools {
 		like := local.Asset
 		if like == "usdc.icp" { // The model lists USDC only on Solana.
-			like = usdcPool
+			like = "usdc.sol"
 		}
 		j := slices.IndexFunc(model.Pools, func(p ledger.PoolParam) bool { return p.Asset == like })
 		if j < 0 {
 			return g, fmt.Errorf("the model genesis has no pool %s", like)
 		}
 		p := model.Pools[j]
-		if p.Asset = local.Asset; p.Asset == btcPool {
+		if p.Asset = local.Asset; p.Asset == "btc" {
 			p.LTV, p.LT = local.LTV, local.LT // The figures of Alice's loan in the documentation rest on these.
 		}
 		g.Pools[i] = p

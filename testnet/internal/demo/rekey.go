@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // Rekeyed is what the demo of a key rotation saw.
@@ -35,7 +37,7 @@ const (
 )
 
 // rekeySupplies are deposits of the other assets, so that the rotation has funds to move in every pool.
-var rekeySupplies = map[string]uint64{"eth": gwei * gwei, solPool: 10 * oneSOL, usdcPool: 1_000 * usdt, icpPool: 100 * oneICP, "usdc.icp": 1_000 * usdt}
+var rekeySupplies = map[string]uint64{"eth": 1e18, solPool: 10 * oneSOL, usdcPool: 1_000 * usdt, icpPool: 100 * oneICP, "usdc.icp": 1_000 * usdt}
 
 // rotation is one run of the demo.
 type rotation struct {
@@ -49,8 +51,8 @@ type rotation struct {
 	fees    map[string]float64 // what the moves took out of the books, in dollars by asset
 }
 
-// DemoRekey rotates leaked keys under a running loan.
-func (n *Network) DemoRekey(ctx context.Context, say io.Writer) (Rekeyed, error) {
+// Rekey rotates leaked keys under a running loan.
+func Rekey(ctx context.Context, n *Network, say io.Writer) (Rekeyed, error) {
 	ctx, cancel := context.WithTimeout(ctx, rekeyTimeout)
 	defer cancel()
 	r := Rekeyed{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}, FeesUSD: map[string]float64{}}
@@ -130,7 +132,7 @@ func (d *rotation) leak(ctx context.Context, s *Step) (err error) {
 		d.pools += usd
 	}
 	s.what = fmt.Sprintf("The disks of %d nodes are copied. Their key shares now control the pools, which hold %s.", d.M, readableDollars(d.pools))
-	return d.until(ctx, takesRequests)
+	return d.WaitReady(ctx)
 }
 
 // exposed asks the chains what the thieves' keys control, in dollars by asset.
@@ -141,7 +143,7 @@ func (d *rotation) exposed(ctx context.Context) (usd map[string]float64, err err
 		if a.Chain == ledger.Bitcoin {
 			held, err = d.unspentCoins(ctx)
 		} else {
-			held, err = d.thieves.Holds(ctx, d.before, d.chainURL(a.Chain), a.ID)
+			held, err = d.thieves.Holds(ctx, d.before, d.ChainURLs[a.Chain], a.ID)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", a.ID, err)
@@ -174,7 +176,7 @@ func (d *rotation) vote(ctx context.Context, s *Step) error {
 		return err
 	}
 	for i := 1; i < d.Genesis.Epoch.Q(); i++ {
-		err := Poll(ctx, func() (bool, error) {
+		err := host.Poll(ctx, func() (bool, error) {
 			st, err := d.Nodes[i].Client.Status(ctx)
 			return err == nil && st.Applied >= said.LogIndex, nil
 		})
@@ -193,7 +195,7 @@ func (d *rotation) vote(ctx context.Context, s *Step) error {
 
 // rotated waits until the rotation has come far enough.
 func (d *rotation) rotated(ctx context.Context, enough func(*client.Rotation) bool) error {
-	return Poll(ctx, func() (bool, error) {
+	return host.Poll(ctx, func() (bool, error) {
 		st, err := d.follower.Status(ctx)
 		switch {
 		case err != nil:
@@ -240,7 +242,7 @@ func (d *rotation) move(ctx context.Context, s *Step) error {
 // reconciled waits for a successful reconciliation after a time, and returns the liabilities that it found.
 func (d *rotation) reconciled(ctx context.Context, asset string, after time.Time) (books fixed.Int, err error) {
 	var asked time.Time
-	err = Poll(ctx, func() (bool, error) {
+	err = host.Poll(ctx, func() (bool, error) {
 		if time.Since(asked) > 5*time.Second {
 			asked = time.Now()
 			_, _ = client.NewControl(d.nodeDir(0)).Weigh(ctx, asset) // Without it, the ledger asks within a minute.
@@ -272,7 +274,7 @@ func (d *rotation) tryOldShares(ctx context.Context, s *Step) (err error) {
 	if err != nil {
 		return err
 	}
-	var rejected *BitcoinError
+	var rejected *chainrpc.Error
 	if _, err := d.Network.Bitcoin.RPC().Send(ctx, tx); !errors.As(err, &rejected) {
 		return errors.Join(errors.New("the Bitcoin node did not reject the thieves' transaction"), err)
 	}

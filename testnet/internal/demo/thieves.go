@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -30,7 +29,7 @@ type conspiracy struct {
 
 // conspire ends the first m nodes, and reconstructs the keys from their keystores.
 func (n *Network) conspire() (c conspiracy, err error) {
-	if c.passphrase, err = os.ReadFile(filepath.Join(n.Dir, passphraseFile)); err != nil {
+	if c.passphrase, err = os.ReadFile(n.PassphraseFile); err != nil {
 		return c, err
 	}
 	c.passphrase = bytes.TrimSpace(c.passphrase)
@@ -61,19 +60,6 @@ func (d *demo) snapshot(ctx context.Context) (s *ledger.State, err error) {
 		case <-time.After(2 * time.Second): // The route has a rate limit.
 		}
 	}
-}
-
-// chainURL returns the URL of a chain's node, or "" if the network lacks the chain.
-func (n *Network) chainURL(chain string) string {
-	switch {
-	case chain == ledger.Ethereum:
-		return n.Ethereum.URL()
-	case chain == ledger.Solana && n.Solana != nil:
-		return n.Solana.URL
-	case chain == ledger.ICP && n.ICP != nil:
-		return n.ICP.URL
-	}
-	return ""
 }
 
 // dollars returns what base units of an asset are worth at a snapshot's price.

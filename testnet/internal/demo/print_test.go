@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 func TestDemoPrintsEachStepOnceWithinItsColumns(t *testing.T) {
@@ -16,7 +17,7 @@ func TestDemoPrintsEachStepOnceWithinItsColumns(t *testing.T) {
 	err := d.carryOut(t.Context(), []demoStep{{"borrow", ledger.Solana, func(_ context.Context, s *Step) error {
 		s.what, s.TxID = "A marker begins "+strings.Repeat("a very long sentence ", 12), &signature
 		for i := range 10 {
-			s.Signers = append(s.Signers, NodeName(i))
+			s.Signers = append(s.Signers, host.NodeName(i))
 		}
 		return nil
 	}}})

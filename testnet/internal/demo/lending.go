@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"context"
@@ -77,9 +77,9 @@ type person struct {
 	account string
 }
 
-// Demo carries the worked example of spec lending §17 across both chains. Every step is looked up on the chains' own
-// nodes; a member's word decides nothing but who signed, and that is compared with the signature on the chain.
-func (n *Network) Demo(ctx context.Context, say io.Writer) (Result, error) {
+// Lending runs the worked example of spec lending §17, and loans on the other chains. It checks every step on the chain
+// nodes. Members are asked only who signed, and their answer is compared with the signature on the chain.
+func Lending(ctx context.Context, n *Network, say io.Writer) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	r := Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}
@@ -245,7 +245,7 @@ func (p *person) address(ctx context.Context, asset, purpose string) (string, er
 		return "", err
 	}
 	var at client.Address
-	err = Poll(ctx, func() (bool, error) {
+	err = host.Poll(ctx, func() (bool, error) {
 		at, err = p.DepositAddress(ctx, p.account, a, purpose)
 		if errors.Is(err, client.ErrNoAddress) || errors.Is(err, client.ErrKeysUnconfirmed) {
 			return false, nil // New keys were activated a moment ago.
@@ -276,7 +276,7 @@ func (d *demo) fundBitcoin(ctx context.Context, p *person) (string, error) {
 // credited waits until an account's inflow of an amount at an address is credited, once.
 func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, amount string) (client.Inflow, error) {
 	var found client.Inflow
-	err := Poll(ctx, func() (bool, error) {
+	err := host.Poll(ctx, func() (bool, error) {
 		in, err := p.Inflows(ctx, p.account)
 		if err != nil {
 			return false, nil // the node may be busy; the context bounds the wait
@@ -361,7 +361,7 @@ func (d *demo) deposit(ctx context.Context, s *Step, txid string) error {
 		return fmt.Errorf("deposit transaction on the chain: %w", err)
 	}
 	// Credited it earns; collateral it is once its block is final.
-	err := Poll(ctx, func() (bool, error) {
+	err := host.Poll(ctx, func() (bool, error) {
 		p, err := d.borrower.position(ctx, btcPool)
 		return err == nil && p.Collateral == fmt.Sprint(oneBTC), nil
 	})
@@ -393,7 +393,7 @@ func (d *demo) borrow(amount int64, health string, arrived milestone) func(conte
 		if err != nil {
 			return err
 		}
-		err = Poll(ctx, func() (bool, error) {
+		err = host.Poll(ctx, func() (bool, error) {
 			now, err := d.Ethereum.TokenBalance(ctx, to)
 			return err == nil && now.Sign() > 0, nil
 		})
@@ -455,7 +455,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 		return nil, fmt.Errorf("the request was accepted but created no payout (%s)", req.Code)
 	}
 	var o *client.OutflowDetail
-	err = Poll(ctx, func() (bool, error) {
+	err = host.Poll(ctx, func() (bool, error) {
 		if o, err = p.Outflow(ctx, req.Outflow); err != nil {
 			return false, nil
 		}
@@ -604,7 +604,7 @@ func (d *demo) killOnce(ctx context.Context, s *Step) (again bool, err error) {
 // A follower is taken, other than the one the demo talks to.
 func (d *demo) joinedMember(ctx context.Context, o *client.OutflowDetail) (int, error) {
 	victim := -1
-	err := Poll(ctx, func() (bool, error) {
+	err := host.Poll(ctx, func() (bool, error) {
 		for i, np := range d.Nodes {
 			now, err := np.Client.Outflow(ctx, o.ID)
 			if err != nil {
@@ -630,7 +630,7 @@ func (d *demo) joinedMember(ctx context.Context, o *client.OutflowDetail) (int, 
 
 // caughtUp waits until a restarted node stands at the same head as another at one height.
 func (d *demo) caughtUp(ctx context.Context, i int) error {
-	return Poll(ctx, func() (bool, error) {
+	return host.Poll(ctx, func() (bool, error) {
 		a, err := d.Nodes[i].Client.Cluster(ctx)
 		if err != nil {
 			return false, nil

@@ -1,10 +1,9 @@
-package testnet
+package demo
 
 import (
 	"context"
 	"io"
 	"io/fs"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,16 +19,13 @@ import (
 // guardianRest is for how long the cost of a guardian is measured. It covers the log of three minutes.
 const guardianRest = 3*time.Minute + 30*time.Second
 
-// BenchmarkGuardian measures, on a testnet with all four chains, what a guardian costs per day and how
-// long it takes to find a theft on each chain. It runs by hand (docs/performance.md).
-func BenchmarkGuardian(b *testing.B) {
-	ctx, cancel := context.WithTimeout(b.Context(), 20*time.Minute)
-	defer cancel()
-	d := insuredNetwork(ctx, b)
+// MeasureGuardian is the body of BenchmarkGuardian. program is the coffer binary.
+func MeasureGuardian(ctx context.Context, b *testing.B, n *Network, program string) {
+	d := insuredNetwork(ctx, b, n)
 	native := map[string]string{ledger.Bitcoin: btcPool, ledger.Ethereum: "eth", ledger.Solana: solPool, ledger.ICP: icpPool}
 	// Every guardian watches Bitcoin, so that chain comes last.
 	chains := []string{ledger.ICP, ledger.Solana, ledger.Ethereum, ledger.Bitcoin}
-	measureGuardianAtRest(ctx, b, d.Network, chains[:3])
+	measureGuardianAtRest(ctx, b, n, program, chains[:3])
 
 	for _, chain := range chains {
 		others := []string{chain}
@@ -55,7 +51,7 @@ func BenchmarkGuardian(b *testing.B) {
 			own, _ := d.before.AddressOf(d.lender.account, chain, ledger.PurposeSupply)
 			_, _, err = d.takeBitcoin(ctx, thieves, own)
 		} else {
-			_, err = thieves.Take(ctx, d.before, d.chainURL(chain), native[chain], payees[chain]().ID().Address)
+			_, err = thieves.Take(ctx, d.before, d.ChainURLs[chain], native[chain], payees[chain]().ID().Address)
 		}
 		succeed(b, err)
 		succeed(b, lookUntil(ctx, watcher, func(r guardian.Report) bool { return r.Theft != nil && r.Theft.Chain == chain }))
@@ -70,25 +66,15 @@ func succeed(b *testing.B, err error) {
 	}
 }
 
-// insuredNetwork starts a network with guardians and bonds, and funds each chain's native pool.
-func insuredNetwork(ctx context.Context, b *testing.B) *theft {
-	o := Options{Dir: b.TempDir(), N: 4, M: 3, F: 1, Self: filepath.Join(b.TempDir(), "coffer"), Log: slog.New(slog.DiscardHandler), Progress: NewProgress(io.Discard)}
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", o.Self, "../cmd/coffer").CombinedOutput(); err != nil {
-		b.Fatalf("%v: %s", err, out)
-	}
-	var err error
-	o.Guardians, err = MakeGuardians(o.Dir)
-	succeed(b, err)
-	n, err := Start(ctx, o)
-	succeed(b, err)
-	b.Cleanup(n.Stop)
+// insuredNetwork locks the operators' bonds and funds each chain's native pool.
+func insuredNetwork(ctx context.Context, b *testing.B, n *Network) *theft {
 	d := &theft{demo: &demo{Network: n, say: io.Discard, result: &Result{FinalSeconds: map[string]float64{}}}}
 	succeed(b, d.openAccounts(ctx))
 	succeed(b, d.bond(ctx, &Step{}))
 	for _, pool := range []string{"eth", solPool, icpPool} {
 		succeed(b, d.fund(ctx, d.lender, pool, rekeySupplies[pool]))
 	}
-	_, err = d.fundBitcoin(ctx, d.lender)
+	_, err := d.fundBitcoin(ctx, d.lender)
 	succeed(b, err)
 	for _, pool := range []string{"eth", solPool, icpPool} {
 		_, err := d.credited(ctx, d.lender, pool, "supply", strconv.FormatUint(rekeySupplies[pool], 10))
@@ -98,7 +84,7 @@ func insuredNetwork(ctx context.Context, b *testing.B) *theft {
 }
 
 // measureGuardianAtRest runs the command with its default interval, after a first look has caught up.
-func measureGuardianAtRest(ctx context.Context, b *testing.B, n *Network, chains []string) {
+func measureGuardianAtRest(ctx context.Context, b *testing.B, n *Network, program string, chains []string) {
 	dir := filepath.Join(n.Dir, "guardian-at-rest")
 	g, err := n.newGuardian(dir, chains...)
 	succeed(b, err)
@@ -106,7 +92,7 @@ func measureGuardianAtRest(ctx context.Context, b *testing.B, n *Network, chains
 	before := bytesUnder(b, dir)
 	ctx, cancel := context.WithTimeout(ctx, guardianRest)
 	defer cancel()
-	watch := exec.CommandContext(ctx, n.Self, "guardian", "watch", "--dir", dir)
+	watch := exec.CommandContext(ctx, program, "guardian", "watch", "--dir", dir)
 	watch.Cancel = func() error { return watch.Process.Signal(os.Interrupt) }
 	out, err := watch.CombinedOutput()
 	if ctx.Err() == nil {

@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"cmp"
@@ -21,6 +21,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/guardian"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
@@ -46,10 +47,12 @@ const (
 	bondSats       = oneBTC
 	patience       = 3 * time.Second // of guardians: no books explain a spend
 	payPerBond     = "1 BTC"
-	theftCoverBps  = 12_500 // as in the model genesis
 	accompliceUSDT = 1_000 * usdt
 	passes         = 5 // of the stolen coins through the accomplice's deposit address
 )
+
+// TheftCoverBps is the cover limit of a network with guardians, as in the model genesis.
+const TheftCoverBps = 12_500
 
 // MakeGuardians makes the keys of a new network's guardians, for its genesis.
 func MakeGuardians(dir string) (keys []string, err error) {
@@ -81,8 +84,8 @@ type theft struct {
 	stolenUSD  float64
 }
 
-// DemoTheft has three of four operators steal the pool, and guardians pay the depositors from the bonds of all.
-func (n *Network) DemoTheft(ctx context.Context, say io.Writer) (Insured, error) {
+// Theft has three of four operators steal the pool, and guardians pay the depositors from the bonds of all.
+func Theft(ctx context.Context, n *Network, say io.Writer) (Insured, error) {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	r := Insured{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}, Bore: []Bore{}}
@@ -125,7 +128,7 @@ func (d *theft) bond(ctx context.Context, s *Step) error {
 		}
 		at, err := client.NewControl(d.nodeDir(i)).BondScript(ctx, hex.EncodeToString(schnorr.SerializePubKey(key.PubKey())))
 		if err != nil {
-			return fmt.Errorf("%s: %w", NodeName(i), err)
+			return fmt.Errorf("%s: %w", host.NodeName(i), err)
 		}
 		txid, err := d.Network.Bitcoin.Fund(ctx, at.Address, bondSats)
 		if err != nil {
@@ -133,11 +136,11 @@ func (d *theft) bond(ctx context.Context, s *Step) error {
 		}
 		s.TxID = &txid
 	}
-	if _, err := d.Network.Bitcoin.Mine(ctx, bitcoinFinal+1); err != nil {
+	if _, err := d.Network.Bitcoin.Mine(ctx, d.finalBlocks()+1); err != nil {
 		return err
 	}
 	s.what = fmt.Sprintf("All %d operators locked %s each as an external bond, which the cluster's keys cannot spend.", len(d.Nodes), payPerBond)
-	return Poll(ctx, func() (bool, error) {
+	return host.Poll(ctx, func() (bool, error) {
 		b, err := d.follower.Bonds(ctx)
 		return err == nil && len(b.External) == len(d.Nodes), nil
 	})
@@ -161,7 +164,7 @@ func (d *theft) coverage(ctx context.Context, s *Step) (err error) {
 	if err != nil {
 		return err
 	}
-	if b.TheftCoverBps < theftCoverBps {
+	if b.TheftCoverBps < TheftCoverBps {
 		return fmt.Errorf("the external bonds cover only %d basis points", b.TheftCoverBps)
 	}
 	if err := d.watch(ctx); err != nil {
@@ -220,10 +223,10 @@ func (n *Network) newGuardian(dir string, others ...string) (*guardian.Guardian,
 	}
 	s := guardian.Settings{
 		Genesis: n.Genesis.Hash(), Bitcoin: rpc.URL, Cookie: cookie, Patience: guardian.Duration(patience),
-		Venues: venueURLs(n.Prices.URL()),
+		Venues: n.Venues,
 	}
 	for _, chain := range others {
-		*map[string]*string{ledger.Ethereum: &s.Ethereum, ledger.Solana: &s.Solana, ledger.ICP: &s.ICP}[chain] = n.chainURL(chain)
+		*map[string]*string{ledger.Ethereum: &s.Ethereum, ledger.Solana: &s.Solana, ledger.ICP: &s.ICP}[chain] = n.ChainURLs[chain]
 	}
 	for _, np := range n.Nodes {
 		s.Nodes = append(s.Nodes, np.API)
@@ -273,11 +276,11 @@ func (d *theft) steal(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	tokens, err := thieves.Take(ctx, d.before, d.Ethereum.URL(), usdtPool, hideout.Hex())
+	tokens, err := thieves.Take(ctx, d.before, d.ChainURLs[ledger.Ethereum], usdtPool, hideout.Hex())
 	if err != nil {
 		return err
 	}
-	if _, err := d.Network.Bitcoin.Mine(ctx, bitcoinFinal+1); err != nil {
+	if _, err := d.Network.Bitcoin.Mine(ctx, d.finalBlocks()+1); err != nil {
 		return err
 	}
 	d.stolenUSD = dollars(d.before, btcPool, fixed.New(uint64(sats))) + dollars(d.before, usdtPool, tokens.Amount)
@@ -314,7 +317,7 @@ func (d *theft) takeBitcoin(ctx context.Context, thieves conspiracy, own ledger.
 func (d *theft) halt(ctx context.Context, s *Step) error {
 	last := d.Nodes[len(d.Nodes)-1]
 	s.what = "Only " + last.Name + " is still running, so the cluster can neither accept requests nor sign."
-	return Poll(ctx, func() (bool, error) {
+	return host.Poll(ctx, func() (bool, error) {
 		st, err := last.Client.Status(ctx)
 		return err == nil && st.Leader == "", nil
 	})

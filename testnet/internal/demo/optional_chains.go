@@ -1,4 +1,4 @@
-package testnet
+package demo
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/display"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/testnet/solana"
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -37,7 +38,7 @@ const (
 
 // fundOptionalChains sends the deposits of these loans. A loan is nil if its chain does not run.
 func (d *demo) fundOptionalChains(ctx context.Context) (icp *icpLoan, sol *solLoan, err error) {
-	if d.ICP != nil {
+	if d.ChainURLs[ledger.ICP] != "" {
 		if err := d.fund(ctx, d.lender, btcPool, suppliedBTC); err != nil {
 			return nil, nil, fmt.Errorf("lend Bitcoin: %w", err)
 		}
@@ -46,7 +47,7 @@ func (d *demo) fundOptionalChains(ctx context.Context) (icp *icpLoan, sol *solLo
 			return nil, nil, fmt.Errorf("supply ICP: %w", err)
 		}
 	}
-	if d.Solana != nil {
+	if d.ChainURLs[ledger.Solana] != "" {
 		if err := d.fund(ctx, d.lender, usdcPool, 2*lentUSDC); err != nil {
 			return nil, nil, fmt.Errorf("lend USDC: %w", err)
 		}
@@ -154,7 +155,7 @@ func (l *icpLoan) supply(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	if left, err := l.ICP.Balance(at); err != nil || left != 0 {
+	if left, err := l.ICPBalance(at); err != nil || left != 0 {
 		return fmt.Errorf("%d e8s left at the deposit address (%v)", left, err)
 	}
 	o, err := l.follower.Outflow(ctx, in.Sweep)
@@ -234,8 +235,9 @@ func (l *icpLoan) withdraw(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	got, err := l.ICP.Balance(to)
-	if err != nil || fmt.Sprint(got) != o.Net || got < depositedICP-10*icpFee {
+	icp, _ := l.Network.Genesis.Listing().Asset(icpPool)
+	got, err := l.ICPBalance(to)
+	if err != nil || fmt.Sprint(got) != o.Net || got < depositedICP-10*icp.Gas {
 		return fmt.Errorf("%d e8s arrived at %s, but %s were owed (%v)", got, to, o.Net, err)
 	}
 	s.what = fmt.Sprintf("Carol withdraws her collateral and receives %s.", readable(got, 8, "ICP"))
@@ -297,7 +299,7 @@ func (l *solLoan) withdraw(ctx context.Context, s *Step) error {
 		return err
 	}
 	var has struct{ Value uint64 }
-	if err := solana.Call(ctx, l.Solana.URL, &has, "getBalance", to); err != nil {
+	if err := solana.Call(ctx, l.ChainURLs[ledger.Solana], &has, "getBalance", to); err != nil {
 		return err
 	}
 	if fmt.Sprint(has.Value) != o.Net {
@@ -314,7 +316,7 @@ func (l *solLoan) paysSolana(ctx context.Context, s *Step, id uint64) (*client.O
 	if err != nil {
 		return nil, err
 	}
-	err = Poll(ctx, func() (bool, error) {
+	err = host.Poll(ctx, func() (bool, error) {
 		for _, x := range o.Local.Sent {
 			if t, err := l.transaction(ctx, x.TxID); err == nil && t != nil && t.Meta.Err == nil {
 				o.TxID = x.TxID
@@ -346,7 +348,7 @@ type solanaTx struct {
 
 // transaction is nil where the chain has none of this name.
 func (l *solLoan) transaction(ctx context.Context, txid string) (t *solanaTx, err error) {
-	err = solana.Call(ctx, solana.Archive(l.Solana.URL), &t, "getTransaction", txid, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1})
+	err = solana.Call(ctx, solana.Archive(l.ChainURLs[ledger.Solana]), &t, "getTransaction", txid, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1})
 	return t, err
 }
 
@@ -356,7 +358,7 @@ func (l *solLoan) usdcPaid(ctx context.Context, txid, to string) (string, error)
 	if err != nil || t == nil {
 		return "", fmt.Errorf("transaction %s was not found (%v)", txid, err)
 	}
-	is := func(b tokenBalance) bool { return b.Owner == to && b.Mint == l.Solana.Mint }
+	is := func(b tokenBalance) bool { return b.Owner == to && b.Mint == l.SolanaUSDC }
 	i := slices.IndexFunc(t.Meta.PostTokenBalances, is)
 	if i < 0 || slices.ContainsFunc(t.Meta.PreTokenBalances, is) {
 		return "", fmt.Errorf("transaction %s pays nothing to %s", txid, to)

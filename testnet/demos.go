@@ -1,0 +1,53 @@
+package testnet
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/testnet/internal/demo"
+)
+
+// The results of the demos are declared and documented in package internal/demo.
+type (
+	Result  = demo.Result  // of the lending demo; the other results embed it
+	Step    = demo.Step    // one step of a demo
+	Insured = demo.Insured // of the insurance demo
+	Bore    = demo.Bore    // what one party had before the theft and after the compensation
+	Rekeyed = demo.Rekeyed // of the key rotation demo
+)
+
+// Demo makes loans across the network's chains, checks every step on the chain nodes, and prints it to say.
+func (n *Network) Demo(ctx context.Context, say io.Writer) (Result, error) {
+	return demo.Lending(ctx, n.forDemo(), say)
+}
+
+// DemoTheft has three of four operators steal the pools, and guardians pay the depositors from the external bonds.
+func (n *Network) DemoTheft(ctx context.Context, say io.Writer) (Insured, error) {
+	return demo.Theft(ctx, n.forDemo(), say)
+}
+
+// DemoRekey rotates leaked keys under a running loan.
+func (n *Network) DemoRekey(ctx context.Context, say io.Writer) (Rekeyed, error) {
+	return demo.Rekey(ctx, n.forDemo(), say)
+}
+
+// MakeGuardians creates the guardians' keys that DemoTheft needs in Options.Guardians.
+func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
+
+func (n *Network) forDemo() *demo.Network {
+	d := &demo.Network{
+		Dir: n.Dir, PassphraseFile: filepath.Join(n.Dir, passphraseFile), M: n.M, Built: n.Built, Genesis: n.Genesis,
+		Nodes: n.Nodes, Venues: venueURLs(n.Prices.URL()), Bitcoin: n.Bitcoin, Ethereum: n.Ethereum,
+		ChainURLs: map[string]string{ledger.Ethereum: n.Ethereum.URL()}, Fund: n.Fund, StartNode: n.StartNode,
+		WaitReady: func(ctx context.Context) error { return n.until(ctx, takesRequests) },
+	}
+	if n.Solana != nil {
+		d.ChainURLs[ledger.Solana], d.SolanaUSDC = n.Solana.URL, n.Solana.Mint
+	}
+	if n.ICP != nil {
+		d.ChainURLs[ledger.ICP], d.ICPBalance = n.ICP.URL, n.ICP.Balance
+	}
+	return d
+}

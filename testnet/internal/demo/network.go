@@ -1,0 +1,61 @@
+// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft] and [Rekey]. Each drives a running
+// [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that prints a summary.
+package demo
+
+import (
+	"context"
+	"math/big"
+	"path/filepath"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/testnet/internal/chainrpc"
+	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/ethclient"
+)
+
+// Network is what the demos need from a running testnet.
+type Network struct {
+	Dir            string
+	PassphraseFile string    // unlocks the keystore of every node
+	M              int       // the signing threshold
+	Built          time.Time // when the chain nodes had been built; the demos' times count from it
+	Genesis        ledger.Genesis
+	Nodes          []*host.NodeProc
+	Venues         []string // URLs of the price feed
+
+	Bitcoin    Bitcoin
+	Ethereum   Ethereum
+	ChainURLs  map[string]string // of the running chain nodes other than Bitcoin's, by chain
+	SolanaUSDC string            // the mint
+	ICPBalance func(account string) (uint64, error)
+
+	Fund      func(ctx context.Context, symbol, to string, units uint64) error // sends SOL, USDC or ICP
+	StartNode func(ctx context.Context, i int, as ...string) error
+	WaitReady func(context.Context) error // returns when every node accepts requests
+}
+
+// Bitcoin is the Bitcoin node with its faucet.
+type Bitcoin interface {
+	RPC() chainrpc.Bitcoin
+	Mine(ctx context.Context, n int) (height int64, err error)
+	Fund(ctx context.Context, address string, sats int64) (txid string, err error)
+}
+
+// Ethereum is the Ethereum node with its faucet and its test token.
+type Ethereum interface {
+	Client() *ethclient.Client
+	Token() common.Address
+	TokenBalance(ctx context.Context, of common.Address) (*big.Int, error)
+	FundETH(ctx context.Context, to common.Address, wei *big.Int) (common.Hash, error)
+	FundToken(ctx context.Context, to common.Address, units *big.Int) (common.Hash, error)
+}
+
+func (n *Network) nodeDir(i int) string { return filepath.Join(n.Dir, host.NodeName(i)) }
+
+// finalBlocks returns the number of confirmations after which a Bitcoin transaction is final.
+func (n *Network) finalBlocks() int {
+	c, _ := n.Genesis.Listing().Chain(ledger.Bitcoin)
+	return int(c.Final)
+}
