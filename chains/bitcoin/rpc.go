@@ -31,39 +31,21 @@ func newClient(at endpoint.Address) (*client, error) {
 	return &client{e}, err
 }
 
-// rpcError is the node's own refusal, as against not reaching it.
-type rpcError struct {
-	Code    int    `json:"code"`
-	Message string `json:"message"`
-}
-
-func (e *rpcError) Error() string {
-	return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message)
-}
-
 // limited: who rents the endpoint out refuses, and not the node, which has no codes there.
-func (e *rpcError) limited() bool {
+func limited(e *endpoint.RPCError) bool {
 	return e.Code == http.StatusTooManyRequests || e.Code <= -32000 && e.Code > -32100
 }
 
-// call asks the node. Errors are *rpcError, or ErrTransport, or ErrEndpoint.
+// call asks the node. Errors are *endpoint.RPCError, or ErrTransport, or ErrEndpoint.
 func (c *client) call(ctx context.Context, out any, method string, params ...any) error {
 	return c.Hide(c.ask(ctx, out, method, params...))
 }
 
 func (c *client) ask(ctx context.Context, out any, method string, params ...any) error {
-	if params == nil {
-		params = []any{}
-	}
-	body, err := json.Marshal(map[string]any{"jsonrpc": "1.0", "id": 1, "method": method, "params": params})
-	if err != nil {
-		return fmt.Errorf("%s: encode: %w", method, err)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL, bytes.NewReader(body))
+	req, err := c.RPCRequest(ctx, "1.0", method, params)
 	if err != nil {
 		return fmt.Errorf("%s: %w", method, err)
 	}
-	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.Client.Do(req)
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", chains.ErrTransport, method, err)
@@ -76,10 +58,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	if len(b) > maxAnswer {
 		return fmt.Errorf("%w: %s: more than %d bytes", chains.ErrEndpoint, method, maxAnswer)
 	}
-	var answer struct {
-		Result json.RawMessage `json:"result"`
-		Error  *rpcError       `json:"error"`
-	}
+	var answer endpoint.RPCResponse
 	if resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden {
 		return fmt.Errorf("%w: %w: %s: status %d", chains.ErrTransport, chains.ErrCredentials, method, resp.StatusCode)
 	}
@@ -92,7 +71,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	if err := json.Unmarshal(b, &answer); err != nil {
 		return fmt.Errorf("%w: %s: status %d", chains.ErrTransport, method, resp.StatusCode)
 	}
-	if answer.Error != nil && answer.Error.limited() {
+	if answer.Error != nil && limited(answer.Error) {
 		return fmt.Errorf("%w: %s: the endpoint returned error %d: %.200s", chains.ErrTransport, method, answer.Error.Code, answer.Error.Message)
 	}
 	if answer.Error != nil {
@@ -113,8 +92,8 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 }
 
 // asRPC returns the node's refusal inside err.
-func asRPC(err error) (*rpcError, bool) {
-	var e *rpcError
+func asRPC(err error) (*endpoint.RPCError, bool) {
+	var e *endpoint.RPCError
 	ok := errors.As(err, &e)
 	return e, ok
 }

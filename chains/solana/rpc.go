@@ -1,7 +1,6 @@
 package solana
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -35,16 +34,6 @@ type client struct {
 	accountLimit, historyLimit pageLimit
 }
 
-// rpcError is the node's own refusal, as against not reaching it.
-type rpcError struct {
-	Code    int    `json:"code"`
-	Message string `json:"message"`
-}
-
-func (e *rpcError) Error() string {
-	return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message)
-}
-
 // What nodes answer instead of a result.
 const (
 	codeNoBlock     = -32004 // its state is there before the block can be asked for
@@ -64,10 +53,10 @@ const (
 var errPruned = errors.New("the chain node lacks that part of the history")
 
 // call asks the node, and asks again if a lagging replica answered.
-// Errors are *rpcError, ErrTransport, ErrBehind or ErrEndpoint.
+// Errors are *endpoint.RPCError, ErrTransport, ErrBehind or ErrEndpoint.
 func (c *client) call(ctx context.Context, out any, method string, params ...any) error {
 	err := patiently(ctx, func() (bool, error) {
-		err := c.ask(ctx, out, method, append([]any{}, params...))
+		err := c.ask(ctx, out, method, params)
 		return !refusedWith(err, codeContextSlot, codeNoBlock, codeNoBlockYet, codeNoBefore), err
 	})
 	if err := c.Hide(err); err != nil {
@@ -77,15 +66,10 @@ func (c *client) call(ctx context.Context, out any, method string, params ...any
 }
 
 func (c *client) ask(ctx context.Context, out any, method string, params []any) error {
-	body, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
-	if err != nil {
-		return fmt.Errorf("encode: %w", err)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL, bytes.NewReader(body))
+	req, err := c.RPCRequest(ctx, "2.0", method, params)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.Client.Do(req)
 	if err != nil {
 		return fmt.Errorf("%w: %w", chains.ErrTransport, err)
@@ -99,7 +83,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 	case http.StatusTooManyRequests:
 		return fmt.Errorf("%w: the endpoint is rate limiting this node (status %d)", chains.ErrTransport, resp.StatusCode)
 	case http.StatusRequestEntityTooLarge:
-		return &rpcError{Code: resp.StatusCode, Message: "the request is too large"}
+		return &endpoint.RPCError{Code: resp.StatusCode, Message: "the request is too large"}
 	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	switch {
@@ -108,10 +92,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 	case len(b) > maxAnswer:
 		return fmt.Errorf("%w: %w", chains.ErrEndpoint, errTooLarge)
 	}
-	var answer struct {
-		Result json.RawMessage `json:"result"`
-		Error  *rpcError       `json:"error"`
-	}
+	var answer endpoint.RPCResponse
 	if err := json.Unmarshal(b, &answer); err != nil {
 		return fmt.Errorf("%w: status %d", chains.ErrTransport, resp.StatusCode)
 	}
@@ -137,13 +118,13 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 
 // asRPC reports whether the node answered the question with a refusal, as against not now.
 func asRPC(err error) bool {
-	var e *rpcError
+	var e *endpoint.RPCError
 	return errors.As(err, &e) && !errors.Is(err, chains.ErrBehind) && !errors.Is(err, chains.ErrTransport)
 }
 
 // refusedWith reports whether the node answered with one of the given error codes.
 func refusedWith(err error, codes ...int) bool {
-	var e *rpcError
+	var e *endpoint.RPCError
 	return errors.As(err, &e) && slices.Contains(codes, e.Code)
 }
 

@@ -10,7 +10,9 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -92,6 +94,35 @@ func (e *Endpoint) Hide(err error) error {
 		secrets.AddLogin(user, password)
 	}
 	return secrets.Hide(err)
+}
+
+// RPCError is a chain node's rejection of a JSON-RPC call, as opposed to a failure to reach the node.
+type RPCError struct {
+	Code    int    `json:"code"`
+	Message string `json:"message"`
+}
+
+func (e *RPCError) Error() string {
+	return fmt.Sprintf("the chain node returned error %d: %.200s", e.Code, e.Message)
+}
+
+// RPCResponse is the body of a JSON-RPC response.
+type RPCResponse struct {
+	Result json.RawMessage `json:"result"`
+	Error  *RPCError       `json:"error"`
+}
+
+// RPCRequest returns the HTTP request for a call in a version of JSON-RPC.
+func (e *Endpoint) RPCRequest(ctx context.Context, version, method string, params []any) (*http.Request, error) {
+	body, err := json.Marshal(map[string]any{"jsonrpc": version, "id": 1, "method": method, "params": append([]any{}, params...)})
+	if err != nil {
+		return nil, fmt.Errorf("encode: %w", err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL, bytes.NewReader(body))
+	if err == nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	return req, err
 }
 
 // transport adds the full URL and the credentials to a request, so that the client never sees them.
