@@ -29,19 +29,5 @@ func parseDecimal(text string, decimals int) (*big.Int, error) {
 }
 
 func isDigits(s string) bool {
-	for _, r := range s {
-		if r < '0' || r > '9' {
-			return false
-		}
-	}
-	return s != ""
-}
-
-// formatDecimal writes units with all their decimals.
-func formatDecimal(units *big.Int, decimals int) string {
-	text := units.String()
-	if len(text) <= decimals {
-		text = strings.Repeat("0", decimals+1-len(text)) + text
-	}
-	return text[:len(text)-decimals] + "." + text[len(text)-decimals:]
+	return s != "" && strings.Trim(s, "0123456789") == ""
 }

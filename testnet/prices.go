@@ -102,7 +102,7 @@ func (p *Prices) Set(asset, price string) error {
 		return fmt.Errorf("no price is served for %.20q: the assets are %v", asset, slices.Sorted(maps.Keys(p.prices)))
 	}
 	changed := maps.Clone(p.prices)
-	changed[asset] = formatDecimal(units, priceDecimals)
+	changed[asset] = formatPrice(units)
 	text, err := json.MarshalIndent(changed, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode prices: %w", err)
@@ -123,7 +123,7 @@ func checkPrice(price string) (*big.Int, error) {
 		return nil, err
 	}
 	if units.Sign() == 0 || units.Cmp(maxPrice) > 0 {
-		return nil, fmt.Errorf("%s is not between 0.00000001 and %s", price, formatDecimal(maxPrice, priceDecimals))
+		return nil, fmt.Errorf("%s is not between 0.00000001 and %s", price, formatPrice(maxPrice))
 	}
 	return units, nil
 }
@@ -155,4 +155,8 @@ func (p *Prices) servePut(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
+}
+
+func formatPrice(units *big.Int) string {
+	return new(big.Rat).SetFrac(units, big.NewInt(1e8)).FloatString(priceDecimals)
 }
