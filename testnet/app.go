@@ -17,8 +17,8 @@ import (
 	"github.com/coffer-network/coffer/web"
 )
 
-// desk is what a browser gets of a network that is ready: the app, and a wallet to try it
-// with. Pages and commands are of one origin, so that no other site is let in.
+// desk serves the web app and a test wallet to a browser once the network is ready. The pages and the control routes
+// share one origin, so that requests from any other site can be rejected.
 type desk struct {
 	pages  http.Handler
 	wallet testWallet
@@ -36,12 +36,12 @@ func newDesk(dir string, pin *client.Pin, nodes []string) (*desk, error) {
 	return &desk{mux, testWallet{file: filepath.Join(dir, "wallet.json"), pin: pin}}, nil
 }
 
-// testWallet is the wallet.json of the testnet's directory, with which commands sign that
-// are given --dir. It signs for pages, so that none holds a key.
+// testWallet is the wallet.json in the testnet's directory, which commands also use when they are given --dir. It signs
+// on behalf of the web app, so that no page holds a key.
 type testWallet struct {
 	file string
 	pin  *client.Pin
-	mu   sync.Mutex // one file is made
+	mu   sync.Mutex // prevents two requests from both creating the file
 }
 
 type walletAnswer struct {
@@ -51,12 +51,12 @@ type walletAnswer struct {
 type walletSigner struct {
 	Signer  string `json:"signer"` // CAIP-10
 	Scheme  string `json:"scheme"`
-	Account string `json:"account"` // that it opens
+	Account string `json:"account"` // the account that the signer opens
 }
 
 type signRequest struct {
 	Text string `json:"text"`
-	By   string `json:"by"` // one of the signers that the text names; "": the first
+	By   string `json:"by"` // one of the signers that the text names; if empty, the first
 }
 
 type signAnswer struct {
@@ -65,7 +65,7 @@ type signAnswer struct {
 	PublicKey string `json:"publicKey,omitempty"`
 }
 
-// signers are the wallet's keys; where the directory has no wallet yet it gets one.
+// signers returns the wallet's keys. It creates the wallet if the directory has none.
 func (w *testWallet) signers() ([]client.Signer, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -83,7 +83,7 @@ func (w *testWallet) signers() ([]client.Signer, error) {
 	}
 	all := []client.Signer{own.SignerBTC(), own.SignerETH(), own.SignerP2TR()}
 	for _, s := range []client.Signer{own.SignerSOL(), own.SignerICP()} {
-		if s != nil { // the network has its chain
+		if s != nil { // It is nil if the network lacks its chain.
 			all = append(all, s)
 		}
 	}
@@ -98,7 +98,7 @@ func (w *testWallet) show(context.Context, struct{}) (answer walletAnswer, err e
 	return answer, err
 }
 
-// sign signs requests to this network alone, by the key that they name.
+// sign signs a request with the key that it names. It rejects requests to other networks.
 func (w *testWallet) sign(_ context.Context, req signRequest) (answer signAnswer, err error) {
 	lines := strings.Split(req.Text, "\n")
 	if !slices.Contains(lines, "Cluster: "+w.pin.Cluster) {
@@ -119,7 +119,7 @@ func (w *testWallet) sign(_ context.Context, req signRequest) (answer signAnswer
 	return answer, errors.Join(err, errors.New("the request names a signer that is not in the test wallet"))
 }
 
-// openDesk serves the app, held to the cluster whose genesis lies in the directory.
+// openDesk starts serving the app, pinned to the cluster whose genesis is in the directory.
 func (n *Network) openDesk(ctx context.Context) error {
 	cl, err := n.Nodes[0].Client.Cluster(ctx)
 	if err != nil {

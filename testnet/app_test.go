@@ -13,8 +13,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// A browser opens the app with the printed link alone, and signs by the wallet that the
-// terminal has too, whatever names this network and nothing else.
+// A browser needs only the printed link to open the app. The app signs with the same wallet as the command line, and
+// that wallet signs only requests to this network.
 func TestTheAppAndItsWallet(t *testing.T) {
 	dir := t.TempDir()
 	node := httptest.NewServer(api.New(apitest.NewWithKeys(t), api.Config{}))

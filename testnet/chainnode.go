@@ -13,9 +13,9 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
-// btcd has a module of its own: tss-lib holds ours at btcd 0.24, whose regtest refuses segwit for its first 450
-// blocks (spec: chains, "One go.mod"). Its files are not named go.mod and go.sum, for then nothing could embed them;
-// go get -modfile=testnet/btcd.mod changes them.
+// btcd has its own module, because tss-lib holds Coffer's at btcd 0.24, whose regtest rejects segwit for its first 450
+// blocks (spec: chains, "One go.mod"). Files named go.mod and go.sum could not be embedded. Change them with go get
+// -modfile=testnet/btcd.mod.
 var (
 	//go:embed btcd.mod
 	btcdMod string
@@ -37,7 +37,7 @@ var (
 	}
 )
 
-// FindBTCD returns the path of the Bitcoin node's program. $BTCD names another to use instead.
+// FindBTCD returns the path of the Bitcoin node's program. $BTCD overrides it.
 func FindBTCD(ctx context.Context, progress Progress) (string, error) {
 	if path := os.Getenv("BTCD"); path != "" {
 		path, err := exec.LookPath(path)

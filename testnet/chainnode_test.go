@@ -37,7 +37,7 @@ func TestChainNodesAreFound(t *testing.T) {
 	})
 }
 
-// Nothing of a checkout is needed: the modules lie in the program.
+// The chain nodes build without a checkout, because their modules are embedded in the program.
 func TestChainNodesAreBuiltAnywhere(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, find := range []func() (string, error){

@@ -14,15 +14,16 @@ import (
 
 const (
 	icpFile = "icp.ledgers"
-	// ICPBlockEvery: the real ledger has a transfer every few seconds, and a chain without blocks has no time.
+	// ICPBlockEvery is the time between blocks of the ICP ledger. The real ledger has a transfer every few seconds, and
+	// a chain's time advances only with its blocks.
 	ICPBlockEvery = 2 * time.Second
 
-	// icpNobody is the anonymous principal, to whom the blocks between transfers go.
+	// icpNobody is the anonymous principal. It receives the mints that produce those blocks.
 	icpNobody = "2vxsx-fae"
 )
 
-// ICP is the testnet's Internet Computer, with its ledgers of ICP and of a token. Its keys are the same on each
-// testnet: they guard play money on loopback.
+// ICP is the testnet's Internet Computer, with the ICP ledger and token ledgers. Every testnet uses the same keys,
+// which protect only test coins on loopback.
 type ICP struct {
 	URL string
 
@@ -32,7 +33,7 @@ type ICP struct {
 	done   chan error
 }
 
-// StartICP serves the network on loopback, as Dir has it.
+// StartICP serves the emulated network on loopback. It resumes the ledgers that are stored in dir.
 func StartICP(dir string, port int) (*ICP, error) {
 	node, err := icpnode.New(icpnode.Config{Seed: []byte("coffer testnet"), Path: filepath.Join(dir, icpFile)})
 	if err != nil {
@@ -63,16 +64,16 @@ func (i *ICP) tick(ctx context.Context) error {
 	}
 }
 
-// RootKey vouches for the network, in DER.
+// RootKey returns the DER-encoded key that verifies the network's certificates.
 func (i *ICP) RootKey() []byte { return i.node.RootKey() }
 
-// Fund gives an account base units of ICP, or of the token whose ledger is named.
+// Fund mints base units to an account. token names the ledger's canister, or is empty for ICP.
 func (i *ICP) Fund(token, account string, units uint64) error {
 	_, err := i.send(token, account, units)
 	return err
 }
 
-// send is Fund. It returns the transfer's ID, which consists of the ledger and the block index.
+// send is like Fund, but returns the transfer's ID, which consists of the ledger and the block index.
 func (i *ICP) send(token, account string, units uint64) (id string, err error) {
 	if token == "" {
 		token = icpnode.ICP
@@ -84,10 +85,10 @@ func (i *ICP) send(token, account string, units uint64) (id string, err error) {
 	return fmt.Sprintf("%s/%d", token, block), nil
 }
 
-// Moves are what the blocks of a token's ledger say, as the node has them.
+// Moves returns the transfer in each block of a token's ledger.
 func (i *ICP) Moves(token string) []icpnode.Move { return i.node.Moves(token) }
 
-// Balance is what an account has of ICP, in any of its forms.
+// Balance returns the ICP balance of an account, which may be written in any of its formats.
 func (i *ICP) Balance(account string) (uint64, error) {
 	a, err := address.ParseICPAccount(account)
 	sum := new(big.Int)
@@ -102,7 +103,7 @@ func (i *ICP) Balance(account string) (uint64, error) {
 	return sum.Uint64(), err
 }
 
-// Stop ends the network; its blocks stay.
+// Stop stops the network and keeps its blocks on disk.
 func (i *ICP) Stop(ctx context.Context) error {
 	i.stop()
 	return errors.Join(<-i.done, i.server.stop(ctx), i.node.Close())

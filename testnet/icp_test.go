@@ -13,8 +13,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// A node's adapter finds on the testnet's Internet Computer what the faucet gave, also after a restart that
-// cut the last line of the file.
+// The adapter finds the faucet's transfers on the testnet's Internet Computer, also after a restart that truncated the
+// last record of the file.
 func TestICP(t *testing.T) {
 	dir, ctx := t.TempDir(), context.Background()
 	to := address.ICPAccountOf([]byte{1, 2, 3}, [32]byte{}).ID
@@ -53,7 +53,7 @@ func TestICP(t *testing.T) {
 	}
 }
 
-// The faucet names a transfer as a node names the deposit, so that coffer show finds it.
+// The faucet returns the ID that a node gives the deposit, so that coffer show finds it.
 func TestFaucetNamesAnICPTransfer(t *testing.T) {
 	ctx := t.Context()
 	n, err := StartICP(t.TempDir(), 0)

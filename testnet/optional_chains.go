@@ -20,23 +20,23 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The chains that not every network has: Solana and the Internet Computer.
+// This file holds the optional chains: Solana and the Internet Computer.
 
 const (
 	solanaFloat = 10_000_000_000 // lamports at the vault, for fees
 	icpFee      = 10_000         // of the ledgers of ICP and ckUSDC, each in its own units
 )
 
-// Chains are those that a testnet can have. Bitcoin and Ethereum are on each.
+// Chains lists the chains that a testnet can have. Every testnet has Bitcoin and Ethereum.
 func Chains() []string { return []string{ledger.Bitcoin, ledger.Ethereum, ledger.Solana, ledger.ICP} }
 
-// programs are the chain nodes that are programs of their own.
+// programs holds the paths of the chain nodes' executables.
 type programs struct{ btcd, ethNode string }
 
 const firstRunNotice = "This first run also builds the chain nodes, which adds over a minute on two cores."
 
-// findPrograms has the chain nodes' programs built and installed, all at once, where they are not yet. A new network
-// whose chains nobody chose goes without Solana where that cannot be had.
+// findPrograms finds the chain nodes' programs, and builds or installs the missing ones in parallel. If Solana's is
+// unavailable, a new network starts without Solana, unless the user chose the chains.
 func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (with programs, err error) {
 	chosen := n.Chains != nil
 	for _, c := range n.Chains {
@@ -78,7 +78,7 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 	return with, nil
 }
 
-// listFurther adds to a genesis the further chains that run, with their assets and pools.
+// listFurther adds the running optional chains to a genesis, with their assets and pools.
 func listFurther(g *ledger.Genesis, on LocalChains) {
 	var assets []ledger.AssetParam
 	if on.ICPRootKey != nil {
@@ -149,13 +149,13 @@ func (n *Network) fundSolana(ctx context.Context, to string) error {
 	return os.WriteFile(mark, nil, 0o600)
 }
 
-// Fund sends what only some networks have: SOL, USDC or ICP.
+// Fund sends an asset of an optional chain: SOL, USDC or ICP.
 func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) error {
 	_, err := n.send(ctx, asset, to, units)
 	return err
 }
 
-// send is Fund. It returns the ID by which the transfer can be looked up.
+// send is like Fund, but returns the ID by which the transfer can be looked up.
 func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id string, err error) {
 	switch {
 	case asset == "ICP" && n.ICP != nil:
@@ -170,13 +170,13 @@ func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id 
 	return "", errors.New("this network has no " + asset + ": its chains were fixed when it was created")
 }
 
-// onICP: USDC is on two chains, and an address on one of them.
+// onICP reports whether an address belongs to the Internet Computer, which decides on which chain USDC is sent.
 func onICP(to string) bool {
 	_, err := address.ParseICPAccount(to)
 	return err == nil
 }
 
-// announcedProgress says a line before its first task.
+// announcedProgress prints a line before its first task.
 type announcedProgress struct {
 	Progress
 	line string

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// told is what a run says between its tasks.
+// told records the lines that are printed between tasks.
 type told struct {
 	Progress
 	lines []string
@@ -16,12 +16,12 @@ type told struct {
 
 func (s *told) Say(line string) { s.lines = append(s.lines, line) }
 
-// A new network has all chains. Where Node.js is missing or too old one line says so and Solana is left out, unless
-// somebody asked for it.
+// A new network has all chains. If Node.js is missing or too old, one line says so and Solana is left out. If the user
+// asked for Solana, the start fails instead.
 func TestChainsOfANewNetwork(t *testing.T) {
 	const needs = "the Solana node needs Node.js 20 or later with npm"
 	for name, x := range map[string]struct {
-		node        string // what node --version prints; empty: there is none
+		node        string // output of node --version; empty if Node.js is missing
 		chosen      []string
 		has         string
 		says, fails string

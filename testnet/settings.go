@@ -80,7 +80,7 @@ func withModel(g, model ledger.Genesis) (ledger.Genesis, error) {
 		}
 		p := model.Pools[j]
 		if p.Asset = local.Asset; p.Asset == "btc" {
-			p.LTV, p.LT = local.LTV, local.LT // The figures of Alice's loan in the documentation rest on these.
+			p.LTV, p.LT = local.LTV, local.LT // The documentation's figures for Alice's loan depend on these.
 		}
 		g.Pools[i] = p
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
-// SolanaBlockEvery is the real chain's time for a slot.
+// SolanaBlockEvery is the duration of a slot, as on the real chain.
 const SolanaBlockEvery = 200 * time.Millisecond
 
 // solanaRate is how many calls of one method the node answers in ten seconds. A public endpoint
@@ -22,17 +22,17 @@ const solanaRate = "1000"
 type Solana struct {
 	*Proc
 	URL  string
-	Mint string // of the token that the faucet gives, with 6 decimals as USDC
+	Mint string // of the faucet's token, which has 6 decimals like USDC
 }
 
-// StartSolana starts the node on loopback, resuming Dir's chain. solana.ErrNoNode: there is no Node.js, which it
-// needs, and a testnet can do without this chain.
+// StartSolana starts the node on loopback and resumes the chain that is stored in dir. It returns solana.ErrNoNode if
+// Node.js is missing, in which case a testnet can run without this chain.
 func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 	node, script, err := solana.Command(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("start solana: %w", err)
 	}
-	if dir, err = filepath.Abs(dir); err != nil { // the node's working directory is not ours
+	if dir, err = filepath.Abs(dir); err != nil { // The node has another working directory.
 		return nil, fmt.Errorf("start solana: %w", err)
 	}
 	s := &Solana{URL: "http://" + Loopback(port)}
@@ -47,13 +47,13 @@ func StartSolana(ctx context.Context, dir string, port int) (*Solana, error) {
 	return s, nil
 }
 
-// Fund gives an address lamports, or base units of the token, and returns when they are in a block.
+// Fund sends lamports, or base units of the token if mint is set, and waits until a block includes the transfer.
 func (s *Solana) Fund(ctx context.Context, mint, to string, units uint64) error {
 	_, err := s.send(ctx, mint, to, units)
 	return err
 }
 
-// send is Fund. It returns the transaction's signature.
+// send is like Fund, but returns the transaction's signature.
 func (s *Solana) send(ctx context.Context, mint, to string, units uint64) (id string, err error) {
 	method := "requestAirdrop"
 	if mint != "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
-// A node's adapter finds on the testnet's Solana node what the faucet gave, also after a restart.
+// The adapter finds the faucet's transfers on the testnet's Solana node, also after a restart.
 func TestSolana(t *testing.T) {
 	const to = "5QfN6yzMxJNu3Q6LyCdGxXEzTeyPKNkrNuANqUdLtTwR"
 	dir, port := t.TempDir(), freePort(t)

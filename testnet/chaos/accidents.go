@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	// A slow disk takes slowSync for each sync, and nodes refuse requests above syncLimit.
+	// A slow disk takes slowSync for each sync, and nodes reject requests while syncs take longer than syncLimit.
 	slowSync, syncLimit = 400 * time.Millisecond, 300 * time.Millisecond
-	// reshareLimit is for the last change of the committee to complete once the faults have ended.
+	// reshareLimit is the time in which the last committee change must complete after the faults have ended.
 	reshareLimit = 10 * time.Minute
 )
 
-// clockSteps are a time zone's worth of error, and just more than members tolerate.
+// clockSteps are the clock errors: a wrong time zone, and slightly more than members tolerate.
 var clockSteps = []time.Duration{8 * time.Hour, -8 * time.Hour, 20 * time.Second, -20 * time.Second}
 
 func (r *chaosRun) nodeDir(i int) string { return filepath.Join(r.net.Dir, testnet.NodeName(i)) }
@@ -35,7 +35,7 @@ func (r *chaosRun) troubleFile(i int) string {
 	return filepath.Join(r.net.Dir, "trouble-"+testnet.NodeName(i))
 }
 
-// honestCommand is how an honest node is started.
+// honestCommand returns the command that starts an honest node, or nil for the default.
 func (r *chaosRun) honestCommand(i int) []string {
 	if !r.troubled {
 		return nil

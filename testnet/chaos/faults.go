@@ -10,15 +10,15 @@ import (
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
-// Kinds of faults, as they are counted in the report.
+// These are the kinds of faults, as the report names them.
 const (
-	faultKill      = "kill"      // SIGKILL, then started again
+	faultKill      = "kill"      // SIGKILL and a restart
 	faultStop      = "stop"      // SIGSTOP, then SIGCONT
-	faultRestart   = "restart"   // SIGTERM, then started again
-	faultHandover  = "handover"  // SIGTERM of the leader, which hands over, then started again
+	faultRestart   = "restart"   // SIGTERM and a restart
+	faultHandover  = "handover"  // SIGTERM of the leader, which hands over, and a restart
 	faultPartition = "partition" // cut off from its peers, not from clients and chains
-	faultDiskFull  = "disk-full" // nothing left on its file system
-	faultTraitor   = "traitor"   // started again as one that lies, then killed
+	faultDiskFull  = "disk-full" // its file system is full
+	faultTraitor   = "traitor"   // restarted as a Byzantine member that lies, and then killed
 
 	faultClockStep = "clock-step" // its clock is wrong, and then right again
 	faultSlowDisk  = "slow-disk"  // the leader's log syncs slowly
@@ -26,14 +26,14 @@ const (
 	faultReshare   = "reshare"    // the members vote for new key shares, which they make during the next faults
 )
 
-// accidentKinds take several seconds each, and a resharing takes minutes. Only runs of at least
-// accidentsFrom try them without being told to.
+// accidentKinds take several seconds each, and a resharing takes minutes. By default, only runs that last at least
+// accidentsFrom include them.
 var accidentKinds = []string{faultClockStep, faultSlowDisk, faultBadLink, faultReshare}
 
 const accidentsFrom = 10 * time.Minute
 
-// basicKinds fit into the shortest run. Each traitor.Misbehaviours is a further kind: the node is
-// started again as one that does this, and then killed.
+// basicKinds fit into the shortest run. Each of traitor.Misbehaviours is a further kind, in which the node is restarted
+// with that misbehaviour and then killed.
 var basicKinds = []string{faultKill, faultStop, faultRestart, faultHandover, faultPartition, faultDiskFull, faultTraitor}
 
 // Kinds lists every kind of fault.
@@ -73,21 +73,21 @@ func chooseKinds(selected []string, d time.Duration, skipped map[string]string) 
 	return kinds, nil
 }
 
-// faultEvery is from the begin of one fault to that of the next: less than the five seconds promised, for one may have
-// to wait until the node of the last is back.
+// faultEvery is the time between the starts of two faults. It is below the promised five seconds, because a fault may
+// have to wait until the previous fault's node is back.
 const faultEvery = 4 * time.Second
 
-// fault is one that is planned.
+// fault is a planned fault.
 type fault struct {
-	At     time.Duration // since the begin of the load
+	At     time.Duration // since the start of the load
 	Kind   string
-	Leader bool // hits who leads then
-	Target int  // else: which of the others, counted from the seed's choice
+	Leader bool // affects the node that leads at that time
+	Target int  // otherwise, selects one of the other nodes
 	For    time.Duration
 }
 
-// planFaults is the whole run's faults: the same for the same seed, duration, kinds and number of nodes. Each kind comes
-// once before any comes again, and a leader is killed as often as somebody else.
+// planFaults returns a run's faults, which depend only on its arguments. Every kind occurs once before any is repeated,
+// and the leader is killed as often as a follower.
 func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault {
 	r := rand.New(rand.NewPCG(seed, 0x636f66666572))
 	deck := func() []fault {
@@ -108,7 +108,7 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 		f.At, f.Target = at, r.IntN(nodes)
 		f.For = time.Second + time.Duration(r.Int64N(int64(time.Second)))
 		if f.Kind == faultTraitor || hostile(f.Kind) {
-			f.For = 2 * time.Second // blocks of both chains come meanwhile, to lie about
+			f.For = 2 * time.Second // Both chains produce blocks to lie about in this time.
 		}
 		if f.Kind == faultSlowDisk || f.Kind == faultBadLink {
 			f.For += 2 * faultEvery // long enough for a leader to hand over
@@ -119,8 +119,9 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 	return plan
 }
 
-// postpone makes the first fault of plan one that may hit whoever was hit last: one that is meant for the leader, for
-// the hostile member, or for the one node with a disk of its own, changes places with the next that is not. Where none follows it says false.
+// postpone ensures that the first fault of plan can be applied to the node that was affected last. If it is meant for
+// the leader, the Byzantine member or the node with its own disk, it is swapped with the next fault that is not.
+// postpone returns false if there is no such fault.
 func postpone(plan []fault) bool {
 	meant := func(f fault) bool { return f.Leader || f.Kind == faultDiskFull || hostile(f.Kind) }
 	j := slices.IndexFunc(plan, func(f fault) bool { return !meant(f) })
@@ -131,7 +132,7 @@ func postpone(plan []fault) bool {
 	return j >= 0
 }
 
-// shortest is how long a run must be for every kind to come once.
+// shortest returns how long a run must last for every kind to occur once.
 func shortest(kinds []string) time.Duration {
 	turns := len(kinds) + 2
 	for _, k := range kinds {
@@ -147,14 +148,15 @@ func permitted(kinds []string, missing map[string]string) []string {
 	return slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return missing[k] != "" })
 }
 
-// faultDone is what became of one, for the report.
+// faultDone is the outcome of a fault in the report.
 type faultDone struct {
 	Kind      string  `json:"kind"`
 	Target    string  `json:"target"`
 	WasLeader bool    `json:"was_leader"`
-	Start     float64 `json:"start"` // seconds since the begin of the load
-	End       float64 `json:"end"`   // the node answers again
-	// Gap is from the fault to the first request acknowledged of those posted after it, in ms; -1: none was.
+	Start     float64 `json:"start"` // seconds since the start of the load
+	End       float64 `json:"end"`   // when the node answered again
+	// Gap is the time in milliseconds from the fault until a request that was posted after it was acknowledged, or -1
+	// if none was.
 	Gap int64 `json:"first_ok_ms"`
 
 	begun time.Time
@@ -168,7 +170,7 @@ func (f faultDone) String() string {
 	return fmt.Sprintf("%6.1fs %-9s %s", f.Start, f.Kind, who)
 }
 
-// longestQuiet is the longest time without a new fault, from the first to the last.
+// longestQuiet returns the longest time between the starts of two consecutive faults.
 func longestQuiet(fs []faultDone) (most float64) {
 	for i := 1; i < len(fs); i++ {
 		most = max(most, fs[i].Start-fs[i-1].Start)
@@ -176,7 +178,7 @@ func longestQuiet(fs []faultDone) (most float64) {
 	return most
 }
 
-// percentile of unsorted values by nearest rank; 0 of none.
+// percentile returns the nearest-rank percentile of unsorted values, or 0 if there are none.
 func percentile(vs []float64, p float64) float64 {
 	if len(vs) == 0 {
 		return 0

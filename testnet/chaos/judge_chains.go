@@ -21,7 +21,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 )
 
-// judgeChains reads all chains from their nodes: what left the vaults, and what is in them.
+// judgeChains reads the payouts and the coins in custody from the chain nodes, and checks them against the requests and
+// the pools.
 func (r *chaosRun) judgeChains(ctx context.Context, rep *Report, funded []string) error {
 	cl, err := r.net.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
@@ -45,7 +46,7 @@ func (r *chaosRun) judgeChains(ctx context.Context, rep *Report, funded []string
 			reqs[i].To = strings.ToLower(reqs[i].To)
 		}
 		if a, err := address.ParseICPAccount(reqs[i].To); err == nil && reqs[i].Asset == ckUSDCPool {
-			reqs[i].To = a.ID // as blocks name it
+			reqs[i].To = a.ID // Blocks use this format.
 		}
 	}
 	custody := map[string]*big.Int{usdtPool: usd, btcPool: btc}
@@ -147,7 +148,7 @@ func tokenMoved(l types.Log) (moved, bool) {
 	}, true
 }
 
-// readBitcoin walks all blocks: coins at our scripts, and what transactions that spend them pay to others.
+// readBitcoin reads all blocks. It returns the sum of the cluster's coins, and its payments to other addresses.
 func (r *chaosRun) readBitcoin(ctx context.Context, cl *client.Cluster, funded []string) (*big.Int, []moved, error) {
 	var chain client.Chain
 	for _, c := range cl.Chains {
@@ -211,7 +212,7 @@ func (r *chaosRun) readBitcoin(ctx context.Context, cl *client.Cluster, funded [
 	return have, out, nil
 }
 
-// bitcoinMoved applies one transaction to our coins and lists what it pays to others from them.
+// bitcoinMoved applies one transaction to the cluster's coins, and lists what it pays from them to other addresses.
 func bitcoinMoved(tx *wire.MsgTx, coins map[wire.OutPoint]int64, ours map[string]bool, names map[string]string) (out []moved) {
 	spends := false
 	for _, in := range tx.TxIn {

@@ -19,19 +19,19 @@ import (
 	"github.com/coffer-network/coffer/testnet/solana"
 )
 
-// What the run does on the chains that pay by numbers, and what it reads from their nodes.
+// This file holds the load and the checks for Solana and the Internet Computer, whose payouts are numbered.
 
 const (
 	icpPool, ckUSDCPool = "icp", "usdc.icp"
 	solPool, usdcPool   = "sol", "usdc.sol"
 
 	numberedEach = 6 * time.Second
-	// sweptLimit is for a first deposit on Solana to be counted, a minute of which nothing can save;
-	// the load does not wait for all of it.
+	// sweptLimit is how long the load waits for the first deposits to be credited. On Solana that takes at least a
+	// minute, the rest of which passes under faults.
 	sweptLimit = 20 * time.Second
 )
 
-// bringer is somebody who brings coins of one asset and takes them away again.
+// bringer is a user who deposits one asset and withdraws it again.
 type bringer struct {
 	pool          string
 	brings, takes int64 // base units
@@ -50,8 +50,8 @@ func (r *chaosRun) newBringers() []*bringer {
 	return bs
 }
 
-// bring opens an account for each and sends it coins. Nobody waits until they count: that is the
-// cluster's work under faults, too.
+// bring opens an account for each user and sends it coins. It does not wait until they are credited, so that crediting
+// also happens under faults.
 func (r *chaosRun) bring(ctx context.Context, bs []*bringer) error {
 	for i, b := range bs {
 		p, err := r.load.newPayer(ctx, "who brings "+b.pool, i%chaosNodes, (*client.Wallet).SignerETH)
@@ -70,7 +70,7 @@ func (r *chaosRun) bring(ctx context.Context, bs []*bringer) error {
 	return nil
 }
 
-// take asks for payouts as soon as the coins count: at least for one, be the load over by then.
+// take requests payouts as soon as the deposit is credited. It requests at least one, even if the load has ended.
 func (r *chaosRun) take(ctx, grace context.Context, b *bringer) {
 	if err := r.load.supplied(grace, b.payer, b.pool); err != nil {
 		r.breach("%d units of %s were sent to %s, and belong to no account: %v", b.brings, b.pool, b.at, err)
@@ -97,7 +97,7 @@ func (l *chaosLoad) supplied(ctx context.Context, p *payer, pool string) error {
 	})
 }
 
-// vaultOf is the address of a chain's one vault.
+// vaultOf returns the address of a chain's only vault.
 func vaultOf(cl *client.Cluster, chain string) string {
 	for _, c := range cl.Chains {
 		if c.Name == chain && len(c.Vaults) > 0 {
@@ -107,7 +107,7 @@ func vaultOf(cl *client.Cluster, chain string) string {
 	return ""
 }
 
-// readICP walks the blocks of a pool's ledger.
+// readICP reads the blocks of a pool's ledger. It returns the amount in custody and the payments to other accounts.
 func (r *chaosRun) readICP(cl *client.Cluster, bs []*bringer, pool, token string) (*big.Int, []moved, error) {
 	ours := map[string]bool{}
 	for _, at := range append(deposits(bs, pool), vaultOf(cl, ledger.ICP)) {
@@ -143,10 +143,10 @@ func deposits(bs []*bringer, pools ...string) (at []string) {
 	return at
 }
 
-// solanaTx is what Solana's node says of a transaction.
+// solanaTx is a result of getTransaction.
 type solanaTx struct {
 	Version     any
-	Transaction []string // base64, and that it is
+	Transaction []string // the data, and the word "base64"
 	Meta        struct {
 		Err                                 any
 		PreBalances, PostBalances           []int64
@@ -157,11 +157,11 @@ type solanaTx struct {
 	}
 }
 
-// besideLamports is more than a payment takes beside its amount: a marker, a payee's account for
-// the token. Whoever receives less was not paid.
+// besideLamports exceeds the rent that a payout adds for a marker or for the recipient's token account. An account that
+// gains no more than this was not paid.
 const besideLamports = 5_000_000
 
-// readSolana reads the history of the vault, which pays for every transaction of ours.
+// readSolana reads the history of the vault, which pays the fee of every transaction of the cluster.
 func (r *chaosRun) readSolana(ctx context.Context, cl *client.Cluster, bs []*bringer) (held map[string]*big.Int, out []moved, err error) {
 	url, vault := solana.Archive(r.net.Solana.URL), vaultOf(cl, ledger.Solana)
 	ours := append(deposits(bs, solPool, usdcPool), vault)
@@ -173,7 +173,7 @@ func (r *chaosRun) readSolana(ctx context.Context, cl *client.Cluster, bs []*bri
 		}
 		held[solPool].Add(held[solPool], big.NewInt(lamports.Value))
 	}
-	tokens := map[string]*big.Int{} // of the newest transaction that named each owner's account
+	tokens := map[string]*big.Int{} // by owner, from the newest transaction that names the account
 	before := ""
 	for {
 		var page []struct{ Signature string }
@@ -195,7 +195,7 @@ func (r *chaosRun) readSolana(ctx context.Context, cl *client.Cluster, bs []*bri
 				}
 			}
 			if tx.Version != "legacy" || tx.Meta.Err != nil {
-				continue // the faucet's are of version 1
+				continue // The faucet's transactions have version 1.
 			}
 			more, err := solanaMoved(s.Signature, tx, ours)
 			if err != nil {
@@ -216,13 +216,14 @@ func (r *chaosRun) readSolana(ctx context.Context, cl *client.Cluster, bs []*bri
 	return held, out, nil
 }
 
-// solanaMoved is who has more after a transaction, but for us.
+// solanaMoved lists the gains from a transaction of all accounts outside the cluster.
 func solanaMoved(id string, tx solanaTx, ours []string) (out []moved, err error) {
 	raw, err := base64.StdEncoding.DecodeString(tx.Transaction[0])
 	if err != nil {
 		return nil, err
 	}
-	// Its form: the number of signatures, they, three bytes, the number of accounts, they.
+	// The layout is the number of signatures, the signatures, a header of three bytes, the number of accounts, and the
+	// accounts.
 	const signature, key = 64, 32
 	at := 1 + signature*int(raw[0]) + 3 + 1
 	if len(raw) < at || len(raw) < at+key*int(raw[at-1]) || int(raw[at-1]) != len(tx.Meta.PostBalances) || len(tx.Meta.PreBalances) != len(tx.Meta.PostBalances) {

@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// A payment on Solana is what others have more after a transaction of the vault: not its marker,
-// not what stays with us. Two of them to one payee are a breach.
+// A payment on Solana is what an outside account gains from a transaction of the vault, apart from the marker. Two
+// payments to one recipient are a breach.
 func TestSolanaMoved(t *testing.T) {
 	key := func(b byte) string { return address.SolanaAddress(slices.Repeat([]byte{b}, 32)) }
 	raw := append([]byte{1}, make([]byte, 64+3)...)

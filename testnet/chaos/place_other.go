@@ -4,7 +4,7 @@ package chaos
 
 import "github.com/coffer-network/coffer/testnet"
 
-// chaosPlace is nothing here: nodes stay on loopback.
+// chaosPlace does nothing outside Linux, where the nodes stay on loopback.
 type chaosPlace struct{ testnet.Placement }
 
 func newChaosPlace(_ string, _ int, missing map[string]string) *chaosPlace {

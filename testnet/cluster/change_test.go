@@ -21,7 +21,7 @@ import (
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
 
-// change is a running network that changes while it pays.
+// change is a running network that a test changes while it makes payouts.
 type change struct {
 	t    *testing.T
 	ctx  context.Context
@@ -29,18 +29,17 @@ type change struct {
 	apis []string
 	at   []*client.Client // by node
 
-	program string          // what users and operators type
+	program string          // the binary that users and operators run
 	own     map[int]*coffer // node-5 and node-6, which the network did not start
 
 	began   time.Time
-	vaults0 []string // as they were at first
+	vaults0 []string // the vaults' initial addresses
 	address string   // where the depositor sends BTC
 	asked   []uint64 // payouts, by number
 }
 
-// deposited is a network of four with 1 BTC in it. Its nodes are started from program, and
-// have primes for all keys that a test makes: looking for them is half of what that costs,
-// and TestDemo's nodes look for theirs.
+// deposited starts a network of four nodes from program and deposits 1 BTC. The nodes receive pre-parameters for all
+// keys that a test generates, which halves the time of key generation. TestDemo covers nodes that generate their own.
 func deposited(t *testing.T, program string, chains ...string) *change {
 	return depositedIn(t, func(ctx context.Context, dir string) {
 		made := 0
@@ -59,9 +58,9 @@ func deposited(t *testing.T, program string, chains ...string) *change {
 	})
 }
 
-// givePrimes puts the i-th of eight lots of public pre-parameters into the keystore of a node that does not run.
+// givePrimes stores the i-th of eight batches of public pre-parameters in the keystore of a stopped node.
 func givePrimes(dir string, passphrase []byte, id ledger.MemberID, i int) error {
-	const each = 8 // keys that one test makes, and tries that fail
+	const each = 8 // enough for one test's keys, including failed attempts
 	ks, err := keystore.Open(filepath.Join(dir, "keystore"), passphrase, keystore.Options{Node: id})
 	if err != nil {
 		return err
@@ -73,7 +72,7 @@ func depositedIn(t *testing.T, start func(ctx context.Context, dir string)) *cha
 	return depositedBy(t, binary, start)
 }
 
-// depositedBy is one whose users have a program of their own.
+// depositedBy is like depositedIn, but users and operators run the given program.
 func depositedBy(t *testing.T, program string, start func(ctx context.Context, dir string)) *change {
 	t.Helper()
 	ctx := inTime(t)
@@ -110,7 +109,8 @@ func depositedBy(t *testing.T, program string, start func(ctx context.Context, d
 	return c
 }
 
-// inTime ends before the test does: one that is cut short leaves its nodes running.
+// inTime returns a context that ends before the test's deadline, because a test that times out leaves its nodes
+// running.
 func inTime(t *testing.T) context.Context {
 	ctx, cancel := t.Context(), func() {}
 	if end, ok := t.Deadline(); ok {
@@ -132,12 +132,12 @@ func (c *change) cli(api int, args ...string) (doc map[string]any) {
 	return doc
 }
 
-// user is the depositor's environment, at a node's API.
+// user returns the depositor's environment variables for a node's API.
 func (c *change) user(api int) []string {
 	return []string{"COFFER_API=" + c.apis[api], "COFFER_WALLET=" + filepath.Join(c.dir, "alice.json")}
 }
 
-// back starts a node of the network that was stopped.
+// back restarts a stopped node of the network.
 func (c *change) back(i int) {
 	c.t.Helper()
 	name := fmt.Sprint("node-", i)
@@ -151,8 +151,8 @@ func (c *change) back(i int) {
 	})
 }
 
-// run runs a command into doc, again while it is answered that nobody leads, since who
-// did may have been the node just stopped, or to come later.
+// run runs a command and decodes its output into doc. It retries while the node is busy or reports no leader, since the
+// leader may have just been stopped.
 func (c *change) run(doc any, env []string, args ...string) {
 	c.t.Helper()
 	var cmd *coffer
@@ -171,7 +171,7 @@ func (c *change) run(doc any, env []string, args ...string) {
 	}
 }
 
-// pays has a payout asked for at a node, and made.
+// pays requests a payout at a node and waits until it is made.
 func (c *change) pays(api int) {
 	c.t.Helper()
 	start := time.Now()
@@ -180,11 +180,11 @@ func (c *change) pays(api int) {
 		st, err := c.at[api].Status(c.ctx)
 		return err == nil && st.Open["QUEUED"]+st.Open["PLANNED"] == 0
 	})
-	c.cli(api, "testnet", "mine", "6", "--dir", c.dir) // the next one is paid of its change
+	c.cli(api, "testnet", "mine", "6", "--dir", c.dir) // The next payout spends this one's change.
 	c.step(fmt.Sprintf("a payout, %.0f s", time.Since(start).Seconds()))
 }
 
-// stay: a node shows the addresses of the beginning.
+// stay checks that a node still shows the initial vault addresses.
 func (c *change) stay(i int) {
 	c.t.Helper()
 	if now := c.vaults(i); !slices.Equal(now, c.vaults0) {
@@ -192,8 +192,8 @@ func (c *change) stay(i int) {
 	}
 }
 
-// held is what coffer key list says that a node holds and has not wiped; an error if
-// it misses any.
+// held returns the key shares that a node holds and has not wiped, as coffer key list does. It returns an error if any
+// are missing.
 func (c *change) held(i int) ([]client.KeyShare, error) {
 	k, err := client.NewControl(c.home(i+1)).KeyShares(c.ctx, false)
 	if err != nil {
@@ -205,8 +205,7 @@ func (c *change) held(i int) ([]client.KeyShare, error) {
 	return slices.DeleteFunc(k.Shares, func(s client.KeyShare) bool { return s.State == "wiped" }), err
 }
 
-// inForce waits until nodes are in an epoch and sign with key shares that were made
-// for one.
+// inForce waits until the nodes are in the given epoch and sign with key shares that were made for the epoch shares.
 func (c *change) inForce(epoch, shares uint64, nodes ...int) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("epoch %d in force with key shares of epoch %d", epoch, shares), func() bool {
@@ -239,7 +238,7 @@ func (c *change) status(i int) *client.Status {
 	return st
 }
 
-// answer is a node's status, as soon as it gives one.
+// answer waits until a node answers, and returns its status.
 func (c *change) answer(i int) (st *client.Status) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("node-%d answers", i+1), func() bool {
@@ -266,8 +265,8 @@ func (c *change) vaults(i int) (all []string) {
 	return all
 }
 
-// patience is how long anything may take before it counts as never: how fast a
-// network is depends on the machine, and is measured elsewhere (coffer bench, chaos).
+// patience is the timeout of every wait. It is generous, because a network's speed depends on the machine and is
+// measured by coffer bench and coffer chaos.
 const patience = 5 * time.Minute
 
 func (c *change) until(what string, ok func() bool) {
@@ -285,8 +284,7 @@ func (c *change) until(what string, ok func() bool) {
 
 func (c *change) home(i int) string { return filepath.Join(c.dir, fmt.Sprint("node-", i)) }
 
-// vote has operators propose and agree: by[0] brings what words say, the others say
-// yes to its hash.
+// vote has operator by[0] make the proposal in words, and the others vote for its hash.
 func (c *change) vote(by []int, words ...string) {
 	c.t.Helper()
 	say := func(i int, words ...string) (said client.Said) {

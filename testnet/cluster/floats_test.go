@@ -82,7 +82,7 @@ func (n *floatNet) status() (s client.Status) {
 	return s
 }
 
-// floats is the sum of Ethereum's floats, in wei.
+// floats returns the sum of Ethereum's floats, in wei.
 func (n *floatNet) floats() *big.Int {
 	sum := new(big.Int)
 	for _, c := range n.status().Chains {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// guide has the program of docs/api.md borrow against BTC that the faucet sends, as a builder tries it.
+// guide runs the program in docs/api.md as a developer would. It borrows against BTC from the faucet.
 func (c *change) guide() {
 	c.t.Helper()
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") == "" {
@@ -50,7 +50,7 @@ func (c *change) guide() {
 	c.step("a builder's first loan")
 }
 
-// guideProgram is the first program of docs/api.md.
+// guideProgram returns the first program in docs/api.md.
 func guideProgram(t *testing.T) string {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/api.md")

@@ -13,9 +13,8 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// takesICP has a running network take in the Internet Computer, by the file that the manual
-// shows: an account that existed before supplies ICP, and what is returned has it borrow
-// native Bitcoin against them. No node is started anew.
+// takesICP adds the Internet Computer to a running network with the file that the manual shows, without restarting a
+// node. An existing account supplies ICP, and the returned function borrows BTC against it.
 func (c *change) takesICP() (lent func()) {
 	c.t.Helper()
 	t := c.t

@@ -10,10 +10,10 @@ import (
 
 var committee = flag.Bool("committee", false, "run the tests in which a running network changes its committee or its program: a quarter of an hour")
 
-// TestNetworks runs the networks that change while they run. Each calls rests when what is left of it mostly waits
-// for a delay to pass, and then the next one begins.
+// TestNetworks runs the tests that change a running network. Each calls rests when the rest of it mostly waits for
+// delays, which starts the next test.
 //
-// Why not t.Parallel: two networks that make keys or many signatures at once have sessions late by the dozen.
+// It does not use t.Parallel, because many sessions time out when two networks generate keys or sign at once.
 func TestNetworks(t *testing.T) {
 	if !*committee {
 		t.Skip("starts whole networks and makes their key shares anew: give -committee")

@@ -22,7 +22,7 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// asks has a payout made on each chain, to an address that nobody else has, and does not wait for it.
+// asks requests a payout to a new address on each chain, and does not wait for it.
 func (c *change) asks(api int) {
 	c.t.Helper()
 	var to [20]byte
@@ -39,7 +39,7 @@ func (c *change) asks(api int) {
 	}
 }
 
-// paid waits until everything asked for is paid.
+// paid waits until every requested payout is paid.
 func (c *change) paid(api int) {
 	c.t.Helper()
 	for _, id := range c.asked {
@@ -47,7 +47,7 @@ func (c *change) paid(api int) {
 		c.until("a payout", func() bool {
 			o, err := c.at[api].Outflow(c.ctx, id)
 			if err == nil && o.Chain == ledger.Bitcoin && o.State == "MINED" && !mined {
-				mined = true // its change, of which the next one is paid, need not wait for the network's own blocks
+				mined = true // This confirms the change, which the next payout spends, without waiting for blocks.
 				c.cli(api, "testnet", "mine", "6", "--dir", c.dir)
 			}
 			if err == nil && client.Settled(o) && !o.Paid && o.State != "PAID" { // on Solana and ICP it is paid before it is final
@@ -63,13 +63,13 @@ type payments map[string][]string
 
 func (p payments) add(to, amount string) {
 	if common.IsHexAddress(to) {
-		to = common.HexToAddress(to).Hex() // one spelling
+		to = common.HexToAddress(to).Hex() // canonical form
 	}
 	p[to] = append(p[to], amount)
 	slices.Sort(p[to])
 }
 
-// balanced compares what left the vaults, as both chains have it, with what the ledger calls paid.
+// balanced compares what left the vaults according to both chains with the payouts that the ledger reports as paid.
 func (c *change) balanced(api int) {
 	c.t.Helper()
 	c.paid(api)

@@ -31,10 +31,9 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// quench goes from two dead disks of four to the next payout, by what the manual says.
-// One of the two members that are left is a traitor: he hides that while the other one was
-// away the cluster made two payments, one of which landed, and keeps the other one back
-// until the cluster pays again. Nobody is paid twice.
+// quench follows the manual's disaster recovery from the loss of two of four disks to the next payout. One of the two
+// remaining members is Byzantine. It hides two payouts that the cluster signed while the other was offline: one has
+// confirmed, and it withholds the second until the cluster pays again. Nobody may be paid twice.
 func (c *change) quench() {
 	t, epoch := c.t, c.answer(0).Epoch
 	keeper := &keeper{t: t}
@@ -61,7 +60,7 @@ func (c *change) quench() {
 		if i > 2 {
 			c.run(&struct{}{}, nil, "node", "backup", "--dir", home(i), "--out", backup(i), "--passphrase-file", pass, "--recipient", id.Recipient().String())
 		}
-		if i == 1 { // what the traitor will show
+		if i == 1 { // the outdated state that the Byzantine member will present
 			c.copy(home(1), filepath.Join(c.dir, "shown"))
 		}
 		c.back(i)
@@ -105,14 +104,14 @@ func (c *change) quench() {
 
 	c.recoverFromDisaster()
 
-	// Payouts wait for new key shares, and until all coins are spent to the vault. The payment
-	// that landed shows as one that nobody planned: operators look, and say that it goes on.
+	// Payouts wait for new key shares, and until all coins are spent to the vault. The confirmed payout appears as an
+	// unplanned spend, so the operators review it and vote to lift the halt.
 	looked, asked := 0, 0
 	wait := func(what string, ok func(*client.Status) bool) {
 		t.Helper()
 		c.until(what, func() bool {
-			// A deposit that too few members have seen holds payouts up for 120 blocks. No quicker:
-			// reading blocks takes the processors from those who sign.
+			// A deposit that too few members have seen delays payouts for 120 blocks. Mining faster would not help,
+			// because reading blocks takes processor time from the signers.
 			if asked++; asked%25 == 0 {
 				c.cli(0, "testnet", "mine", "12", "--dir", c.dir)
 			}
@@ -184,7 +183,7 @@ func (c *change) recoverFromDisaster() {
 	c.step("all have begun anew")
 }
 
-// copy copies a stopped node's directory, but for sockets.
+// copy copies a stopped node's directory, except for sockets.
 func (c *change) copy(from, to string) {
 	c.t.Helper()
 	err := filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
@@ -222,18 +221,18 @@ func someBitcoinAddress(t *testing.T) string {
 	return a.EncodeAddress()
 }
 
-// keeper stands between nodes and their Bitcoin node, and says that it sent what it kept.
+// keeper is a proxy for the nodes' Bitcoin node. It withholds a transaction but reports it as sent.
 type keeper struct {
 	t      *testing.T
 	server *httptest.Server
 	node   testnet.BitcoinRPC
 
 	mu     sync.Mutex
-	script []byte // of the address to which nothing is let through
+	script []byte // of the address whose payments are withheld
 	tx     []byte
 }
 
-// between has the node in dir, which is stopped, speak to its Bitcoin node over the keeper.
+// between configures the stopped node in dir to reach its Bitcoin node through the keeper.
 func (k *keeper) between(dir string) {
 	k.t.Helper()
 	cfg, err := node.LoadConfig(dir)
@@ -318,7 +317,7 @@ func (k *keeper) kept() []byte {
 	return k.tx
 }
 
-// releases sends what was kept back; the error is the chain's.
+// releases broadcasts the withheld transaction and returns the Bitcoin node's error.
 func (k *keeper) releases(ctx context.Context) error {
 	var txid string
 	return k.node.Call(ctx, &txid, "sendrawtransaction", hex.EncodeToString(k.kept()))

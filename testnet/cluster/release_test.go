@@ -24,8 +24,8 @@ import (
 // release is an earlier version of Coffer that this program must stay compatible with.
 type release struct {
 	commit  string
-	rules   uint64 // the newest rules version that it knows, with which its networks begin
-	refusal string // what its node prints when a directory needs this program's rules
+	rules   uint64 // its newest protocol version, with which its networks begin
+	refusal string // what its node prints when a directory needs this program's protocol version
 }
 
 var (
@@ -37,12 +37,12 @@ var (
 
 	firstRelease = releases[0]
 
-	// lastRelease is the one beside whose nodes this program's must run.
+	// lastRelease is the release whose nodes must work in one cluster with this program's.
 	lastRelease = releases[len(releases)-1]
 )
 
-// released is the program of a release, built on first use from the repository's own history into the user's cache
-// folder. Where the clone does not reach back so far the test is skipped, but not in CI.
+// released returns the program of a release. On first use, it builds it from the repository's history into the user's
+// cache directory. If the clone lacks that commit, the test is skipped, except in CI.
 func released(t *testing.T, r release) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
@@ -76,8 +76,8 @@ func released(t *testing.T, r release) string {
 	tar := filepath.Join(source, "source.tar")
 	run("../..", "git", "archive", "--output", tar, r.commit)
 	run(source, "tar", "-xf", tar)
-	// The flags of this program's own build, so that what both have in common is compiled once.
-	// What the cache lacks is the release's alone, and takes half as long without inlining.
+	// With the flags of this program's build, shared packages are compiled once. The packages missing from the cache
+	// belong only to the release, and compile twice as fast without inlining.
 	const lacks = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
 	flags := strings.FieldsFunc(run(source, "go", "list", "-deps", "-f", lacks, "./cmd/coffer"), func(r rune) bool { return r == '\n' })
 	run(source, "go", slices.Concat([]string{"build", "-o", filepath.Join(source, "coffer")}, flags, []string{"./cmd/coffer"})...)
@@ -87,21 +87,21 @@ func released(t *testing.T, r release) string {
 	return path
 }
 
-// copyProgram puts a program at a path where another one may be running: a rename leaves that one its file.
+// copyProgram replaces a program by renaming, so that a running process keeps its file.
 func copyProgram(from, to string) error {
 	b, err := os.ReadFile(from)
 	if err != nil {
 		return err
 	}
-	// A child that began meanwhile would hold the file open, and it could not be run.
+	// A child forked during the write would hold the file open, which prevents executing it.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	own := fmt.Sprint(to, ".", os.Getpid()) // two tests may build the release at once
 	return errors.Join(os.WriteFile(own, b, 0o755), os.Rename(own, to))
 }
 
-// TestReleasedClientWithTaproot: the first release's client derives P2WPKH addresses and refuses nodes that name others. Where
-// accounts have Taproot addresses besides, it goes on and shows what the cluster watches. So do those of later releases.
+// The first release's client derives P2WPKH addresses and rejects nodes that name others. When accounts also have
+// Taproot addresses, the client of every release must keep working and show addresses that the cluster watches.
 func TestReleasedClientWithTaproot(t *testing.T) {
 	if !series.Long() {
 		t.Skip("builds every release, which takes several minutes: set COFFER_LONG=1 and -timeout 30m, as .ci/run does")

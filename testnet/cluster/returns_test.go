@@ -112,7 +112,7 @@ func positionIn(a *client.Account, pool string) client.Position {
 	return a.Health.Positions[slices.IndexFunc(a.Health.Positions, func(p client.Position) bool { return p.Pool == pool })]
 }
 
-// unitsWorth is how many base units of a pool's asset are worth so many dollars.
+// unitsWorth converts dollars to base units of a pool's asset.
 func unitsWorth(p client.Pool, usd int64) string {
 	price, _ := new(big.Int).SetString(p.Price.Low, 10)
 	units := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(p.Decimals)+8), nil)
@@ -141,7 +141,7 @@ func (b *borrower) lend(pools ...string) {
 	}
 }
 
-// ownAddress is the wallet's address on the chain of a pool.
+// ownAddress returns the wallet's address on the chain of a pool.
 func (b *borrower) ownAddress(p client.Pool) string {
 	signers := map[string]func() client.Signer{
 		ledger.Bitcoin: b.wallet.SignerBTC, ledger.Ethereum: b.wallet.SignerETH, ledger.Solana: b.wallet.SignerSOL, ledger.ICP: b.wallet.SignerICP,

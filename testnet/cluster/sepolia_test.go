@@ -21,8 +21,8 @@ import (
 
 const sepoliaID = 11155111
 
-// sepolia is a chain of one node with the chain id and the rules of Sepolia, a token that
-// stands for USDT, and who has all coins there.
+// sepolia is a one-node chain with Sepolia's chain ID and rules, a token that represents USDT, and a faucet that owns
+// all coins.
 type sepolia struct {
 	url   string
 	token common.Address

@@ -22,12 +22,11 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// signetChallenge is OP_TRUE: everybody may make blocks, at a signet's proof of work.
+// signetChallenge is OP_TRUE, so that a block needs only a signet's proof of work.
 const signetChallenge = "51"
 
-// signetNonces are the proofs of work of the first hundred blocks, after which their first
-// coins may be spent: some four minutes of one core. A number that does not fit is looked for
-// anew.
+// signetNonces are the proofs of work of the first hundred blocks, after which the first coinbase can be spent. They
+// save about four minutes of one core. A nonce that no longer fits is searched for again.
 var signetNonces = [100]uint32{
 	3976373, 41124658, 1759638, 11895912, 22442888, 4004472, 11494935, 17713444, 24916555, 16551012,
 	29792249, 233890, 8199687, 12272124, 14977528, 7677087, 4045434, 13949869, 8327982, 6170780,
@@ -41,11 +40,11 @@ var signetNonces = [100]uint32{
 	5805295, 1745375, 15332155, 5644218, 10580177, 10873954, 18513837, 5464703, 11530037, 1071286,
 }
 
-// signet is a Bitcoin node on a signet of its own, and who has all coins there.
+// signet is a Bitcoin node on a private signet, with a faucet that owns all coins.
 type signet struct {
 	*testnet.Proc
 	rpc  testnet.BitcoinRPC
-	mine string // address of anybody: its coins need no signature
+	mine string // an address whose coins need no signature
 	pay  []byte // its script
 	coin wire.OutPoint
 	left int64
@@ -91,7 +90,7 @@ func startSignet(t *testing.T, ctx context.Context, dir string) *signet {
 	return s
 }
 
-// first gives the node a hundred blocks of five years ago.
+// first submits the first hundred blocks, which are dated five years ago.
 func (s *signet) first(t *testing.T, ctx context.Context) {
 	t.Helper()
 	params := &chaincfg.SigNetParams
@@ -137,10 +136,10 @@ func (s *signet) first(t *testing.T, ctx context.Context) {
 	}
 }
 
-// prove finds a nonce with which a header is a block's.
+// prove finds a nonce that satisfies the header's proof of work.
 func prove(h *wire.BlockHeader) chainhash.Hash {
 	var raw bytes.Buffer
-	_ = h.Serialize(&raw) // memory takes everything
+	_ = h.Serialize(&raw) // Writing to a buffer cannot fail.
 	b := raw.Bytes()
 	for h.Nonce = 0; ; h.Nonce++ {
 		b[76], b[77], b[78], b[79] = byte(h.Nonce), byte(h.Nonce>>8), byte(h.Nonce>>16), byte(h.Nonce>>24)
@@ -150,10 +149,10 @@ func prove(h *wire.BlockHeader) chainhash.Hash {
 	}
 }
 
-// blocks makes some, a second or two each.
+// blocks mines n blocks, which take a second or two each.
 func (s *signet) blocks(t *testing.T, ctx context.Context, n int) {
 	t.Helper()
-	for range n { // one a call: the node lets nobody wait so long
+	for range n { // A call for several blocks would time out.
 		if err := s.rpc.Call(ctx, nil, "generatetoaddress", 1, s.mine, 100_000_000); err != nil {
 			t.Fatal(err)
 		}

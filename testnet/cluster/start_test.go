@@ -22,9 +22,9 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// manualLeadsToTheFirstLoan types what docs/start.md says, on four machines that are four
-// folders: from nothing to a loan that is paid, on a signet of its own and a chain with
-// Sepolia's rules. Only delays are shortened, in the model, as an operator could.
+// manualLeadsToTheFirstLoan runs the commands of docs/start.md in four directories that represent four machines, up to
+// the payout of a first loan. It uses a private signet and a chain with Sepolia's rules. It changes only the delays in
+// the model genesis, as an operator could.
 func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m := readManual(t)
 	ctx := m.ctx
@@ -107,7 +107,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		m.add(strings.TrimPrefix(m.env[i], "export COFFER_API="))
 	}
 	m.step("four nodes are started")
-	btc.blocks(t, ctx, 7) // fee rates are of six
+	btc.blocks(t, ctx, 7) // Fee rates need six blocks.
 	m.until("keys are made", func() bool {
 		needs := m.needs(1)
 		return len(needs) > 0 && !strings.Contains(needs[0], "never been online") && !strings.Contains(needs[0], "the cluster's keys")
@@ -194,7 +194,7 @@ var operatorBondKeys = []string{
 	"e493dbf1c10d80f3581e4904930b1404cc6c13900ee0758474fa94abe8c4cd13",
 }
 
-// manual is docs/start.md as four operators type it.
+// manual runs docs/start.md as four operators would.
 type manual struct {
 	*change
 	lines []string
@@ -215,7 +215,7 @@ func readManual(t *testing.T) *manual {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Symlink(binary, filepath.Join(m.dir, "coffer")); err != nil { // found by its name
+	if err := os.Symlink(binary, filepath.Join(m.dir, "coffer")); err != nil { // The shell finds it in PATH.
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -269,7 +269,7 @@ func (m *manual) at(machine int, path string) string {
 	return filepath.Join(m.dir, fmt.Sprint("machine-", machine+1), path)
 }
 
-// line is the one of the manual that begins like this.
+// line returns the manual's command with the given prefix.
 func (m *manual) line(begins string) string {
 	m.t.Helper()
 	i := slices.IndexFunc(m.lines, func(l string) bool { return strings.HasPrefix(l, begins) })
@@ -287,7 +287,7 @@ func (m *manual) shell(machine int, line string) *exec.Cmd {
 	return cmd
 }
 
-// say types a line, again while nobody leads.
+// say runs a command, and retries while the node is unavailable or does not know the proposal yet.
 func (m *manual) say(machine int, line string) (string, error) {
 	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
 		cmd := m.shell(machine, line)
@@ -303,7 +303,7 @@ func (m *manual) say(machine int, line string) (string, error) {
 	}
 }
 
-// types types the manual's line that begins like this, with other words in place of some.
+// types runs the manual's command with the given prefix. instead holds pairs of old and new words.
 func (m *manual) types(machine int, begins string, instead ...string) string {
 	m.t.Helper()
 	out, err := m.say(machine, strings.NewReplacer(instead...).Replace(m.line(begins)))
@@ -313,7 +313,7 @@ func (m *manual) types(machine int, begins string, instead ...string) string {
 	return out
 }
 
-// each types a line on every machine at once.
+// each runs a command on every machine at once.
 func (m *manual) each(begins string) []string {
 	m.t.Helper()
 	line := m.line(begins)
@@ -329,7 +329,7 @@ func (m *manual) each(begins string) []string {
 	return said
 }
 
-// starts starts a machine's node, until the test ends.
+// starts runs a machine's node until the test ends.
 func (m *manual) starts(machine int) {
 	m.t.Helper()
 	log, err := os.OpenFile(filepath.Join(m.dir, "logs", fmt.Sprint("node-", machine+1, ".log")), os.O_CREATE|os.O_WRONLY, 0o600)
@@ -348,7 +348,7 @@ func (m *manual) starts(machine int) {
 	})
 }
 
-// needs is what coffer status says to be needed still.
+// needs returns what coffer status reports as still missing.
 func (m *manual) needs(machine int) (all []string) {
 	m.t.Helper()
 	for line := range strings.Lines(m.types(machine, "coffer status")) {
@@ -368,7 +368,7 @@ func (m *manual) needsOnly(what string) {
 	})
 }
 
-// edit changes a file as its owner does: what is to go, and what comes in its place.
+// edit changes a file as its operator would. changes holds pairs of old and new text.
 func (m *manual) edit(machine int, file string, changes ...string) {
 	m.t.Helper()
 	b, err := os.ReadFile(m.at(machine, file))
@@ -387,7 +387,7 @@ func (m *manual) edit(machine int, file string, changes ...string) {
 	}
 }
 
-// addressIn is the address among what coffer deposit-address prints.
+// addressIn returns the address in the output of coffer deposit-address.
 func addressIn(said string) string {
 	return regexp.MustCompile(`(tb1[pq]|0x)[0-9a-zA-Z]{38,58}`).FindString(said)
 }

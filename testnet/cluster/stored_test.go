@@ -20,7 +20,7 @@ func storedByTheFirstRelease(t *testing.T, rests func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("BTCD", btcd) // the first release looks for its module in a checkout of its own time
+	t.Setenv("BTCD", btcd) // The first release would need its own checkout to build btcd.
 	u := &upgrade{from: firstRelease}
 	c := depositedBy(t, old, func(ctx context.Context, dir string) { u.net = up(t, ctx, old, dir) })
 	u.change = c

@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/testnet"
 )
 
-// runDemo runs a demo in a new directory and decodes its last line. It rests when the demo says restsAt.
+// runDemo runs a demo in a new directory and decodes its last line. It calls rests when the demo prints restsAt.
 func runDemo(t *testing.T, name, restsAt string, rests func(), result any) (dir string) {
 	dir = filepath.Join(t.TempDir(), "net")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
@@ -35,7 +35,7 @@ func runDemo(t *testing.T, name, restsAt string, rests func(), result any) (dir 
 	return dir
 }
 
-// rekey: the keys are rotated under a running loan, on all four chains.
+// rekey rotates the keys under a running loan, on all four chains.
 func rekey(t *testing.T, rests func()) {
 	var r testnet.Rekeyed
 	dir := runDemo(t, "rekey", "Alice withdraws", rests, &r)
@@ -45,8 +45,8 @@ func rekey(t *testing.T, rests func()) {
 	noSecrets(t, dir)
 }
 
-// theft: three of four operators put their key shares together and take everything. Guardians prove it
-// by their own chain nodes and pay every depositor from the bonds of all.
+// theft has three of four operators combine their key shares and steal everything. Guardians prove the theft with their
+// own chain nodes and pay every depositor from all operators' bonds.
 func theft(t *testing.T, rests func()) {
 	var r testnet.Insured
 	dir := runDemo(t, "insurance", "operators locked", rests, &r) // guardians wait for a state root, which comes once a minute

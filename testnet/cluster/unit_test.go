@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/unit"
 )
 
-// The test binary becomes the program of a node, confined as a systemd unit would.
+// The test binary can replace itself with a node that is confined as by a systemd unit.
 func init() {
 	if len(os.Args) > 3 && os.Args[1] == "under-the-unit" {
 		fmt.Fprintln(os.Stderr, "confine:", become(os.Args[2], os.Args[3], os.Args[4:]))
@@ -21,15 +21,14 @@ func init() {
 	}
 }
 
-// units are whose a node's unit is, by its name: the first release's, which stays when
-// the program is replaced, and today's.
+// units maps each node to its unit file: either the first release's, which an upgrade leaves in place, or today's.
 var units = map[string]string{
 	"node-1": "testnet/unit/testdata/6dae4d2.service", "node-2": "testnet/unit/testdata/6dae4d2.service",
 	"node-3": "cmd/coffer/operator/coffer.service", "node-4": "cmd/coffer/operator/coffer.service",
 }
 
-// become runs program in this process's place. A node gets its passphrase as a credential,
-// with the modes that versions of systemd give it, and not by a flag.
+// become replaces this process with program. A node receives its passphrase as a systemd credential instead of through
+// a flag, with the file modes that different versions of systemd use.
 func become(program, root string, args []string) error {
 	env := os.Environ()
 	if len(args) > 5 && args[0] == "node" && args[1] == "start" {
@@ -51,7 +50,7 @@ func become(program, root string, args []string) error {
 			return err
 		}
 		file := filepath.Join(credentials, "coffer-passphrase")
-		if _, err := os.Stat(file); err != nil { // of an earlier start
+		if _, err := os.Stat(file); err != nil { // An earlier start may have written it.
 			if err := os.WriteFile(file, secret, 0o600); err != nil {
 				return err
 			}
@@ -68,7 +67,7 @@ func become(program, root string, args []string) error {
 	return syscall.Exec(program, append([]string{program}, args...), env)
 }
 
-// confined is a program that runs this one, and each node under its unit.
+// confined returns a wrapper for this program that runs each node under its unit.
 func confined(t *testing.T) string {
 	t.Helper()
 	if !unit.Supported {

@@ -22,8 +22,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// rollingUpgrade has a running network of the last release go over to this program, a node at a time and one of them
-// back and forth, while it pays on every chain; then all of it is stopped, and goes on with this program alone.
+// rollingUpgrade upgrades a running network of the last release one node at a time while it pays on every chain, and
+// downgrades one node in between. It then stops the network and resumes it with only this program.
 func rollingUpgrade(t *testing.T, rests func()) {
 	old := released(t, lastRelease)
 	nodes := filepath.Join(t.TempDir(), "coffer") // what the network starts its nodes from
@@ -46,7 +46,7 @@ func rollingUpgrade(t *testing.T, rests func()) {
 		t.Errorf("a vote that comes before every program knows the rules: %+v", r)
 	}
 
-	// Any three of these four are of both programs.
+	// Any three of the four nodes include both programs.
 	c.asks(0)
 	c.asks(3)
 	u.asksNumbered(0)
@@ -65,7 +65,7 @@ func rollingUpgrade(t *testing.T, rests func()) {
 	u.exchange(2, binary)
 	u.exchange(3, binary)
 	u.exchange(4, binary)
-	u.newRules(1, 3) // node-2's vote waited, while that node had the last release's program too
+	u.newRules(1, 3) // node-2's earlier vote is still pending, also after its downgrade.
 	u.refused(4, old)
 	c.balanced(3)
 	u.calm()
@@ -87,14 +87,14 @@ func rollingUpgrade(t *testing.T, rests func()) {
 // upgrade is a running network whose nodes change their program.
 type upgrade struct {
 	*change
-	from     release  // that began it
+	from     release  // the release that created the network
 	numbered []string // pools on Solana and ICP that the depositor supplied
 	net      *coffer  // the testnet's own process
-	nodes    string   // the file they are started from
+	nodes    string   // the executable from which the nodes are started
 	key      string   // opens backups
 }
 
-// lent is USDT that somebody supplies and others borrow.
+// lent supplies 60,000 USDT for others to borrow.
 func (c *change) lent() {
 	c.t.Helper()
 	c.cli(0, "account", "open", "--with", "eth")
@@ -145,7 +145,7 @@ func (u *upgrade) asksNumbered(api int) {
 	}
 }
 
-// exchange stops a node that was just asked for payouts, puts another program in the place of its own and starts it.
+// exchange requests payouts at a node, stops it, replaces its program and restarts it.
 func (u *upgrade) exchange(i int, program string, stopped ...func()) {
 	u.t.Helper()
 	name, other := fmt.Sprint("node-", i), i%4
@@ -181,7 +181,7 @@ func (u *upgrade) exchange(i int, program string, stopped ...func()) {
 	}
 }
 
-// voteRules has an operator vote for the newest rules that this program knows.
+// voteRules has an operator vote for the newest protocol version that this program knows.
 func (u *upgrade) voteRules(i int) (r client.Rules) {
 	u.t.Helper()
 	users := u.program
@@ -191,7 +191,7 @@ func (u *upgrade) voteRules(i int) (r client.Rules) {
 	return r
 }
 
-// newRules puts the newest rules in force, by vote, while payouts are planned, signed and mined.
+// newRules activates the newest protocol version by vote while payouts are planned, signed and mined.
 func (u *upgrade) newRules(voters ...int) {
 	u.t.Helper()
 	u.until("every program knows the new rules", func() bool { return u.status(0).Rules.Ready == ledger.NewestRules })
@@ -222,8 +222,8 @@ func (u *upgrade) newRules(voters ...int) {
 	u.step("the new rules are in force")
 }
 
-// refused: the earlier release does not go on with a directory whose rules it does not know. It says so, and changes
-// nothing there but what its database does on being opened.
+// refused checks that the earlier release refuses to start on a directory with an unknown protocol version. It must say
+// so, and change nothing except what opening its databases changes.
 func (u *upgrade) refused(i int, old string) {
 	u.t.Helper()
 	u.cli(i%4, "testnet", "stop", fmt.Sprint("node-", i), "--dir", u.dir)
@@ -241,7 +241,7 @@ func (u *upgrade) refused(i int, old string) {
 	u.step("the earlier release refuses the new rules")
 }
 
-// files are the hashes of what is in a node's directory, but for its databases.
+// files returns the hashes of the files in a node's directory, except for its databases.
 func files(t *testing.T, dir string) map[string][32]byte {
 	t.Helper()
 	out := map[string][32]byte{}
@@ -264,7 +264,8 @@ func files(t *testing.T, dir string) map[string][32]byte {
 	return out
 }
 
-// agree waits until each node showed the head of a height that node-1 showed as well. Wherever two show one, it is the same.
+// agree waits until each node has reported a head at a height that node-1 also reported. All heads at one height must
+// be equal.
 func (u *upgrade) agree() {
 	u.t.Helper()
 	heads, first, agreed := map[uint64]string{}, map[uint64]bool{}, map[int]bool{}
@@ -285,12 +286,12 @@ func (u *upgrade) agree() {
 	})
 }
 
-// alarm is what a node logs of an error, or of another's message that it does not take.
-// The first line has the wording of earlier releases, and the second has this release's.
+// alarm matches the log lines about an error or about a rejected message from a peer. The first line has the wording of
+// earlier releases, and the second has this release's.
 var alarm = regexp.MustCompile(`level=ERROR|msg="?(refused|signature refused|case refused|a member broke|` +
 	`rejected a Raft request|rejected a peer's (connection|signature|evidence)|a member violated)`)
 
-// calm: no node logged an alarm since the network began.
+// calm checks that no node has logged an alarm since the network started.
 func (u *upgrade) calm() {
 	u.t.Helper()
 	for i := range u.at {
@@ -306,7 +307,7 @@ func (u *upgrade) calm() {
 	}
 }
 
-// backup is written by the earlier release, of a stopped node.
+// backup has the earlier release write a backup of a stopped node, and returns its path.
 func (u *upgrade) backup(i int) string {
 	u.t.Helper()
 	id, err := age.GenerateX25519Identity()
@@ -322,7 +323,7 @@ func (u *upgrade) backup(i int) string {
 	return file
 }
 
-// opens: this program reads what the earlier release wrote, and goes on with it.
+// opens checks that this program reads the earlier release's backup and directories, and resumes the network.
 func (u *upgrade) opens(backup string) {
 	u.t.Helper()
 	u.program = binary

@@ -7,8 +7,8 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 )
 
-// A chain keeps the rules that it was made with: those of release 0.1.0 have no Amsterdam.
-// Seen failing without rulesOf: Amsterdam would be in force at genesis, and geth rewinds.
+// A chain keeps the forks that it was created with, and chains of release 0.1.0 lack Amsterdam. Without rulesOf,
+// Amsterdam would be active from the genesis, and geth would rewind the chain.
 func TestOldChainKeepsItsRules(t *testing.T) {
 	cfg := config{dataDir: t.TempDir(), port: 1, chainID: 1337}
 	for _, old := range []bool{true, false} {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// most is how many blocks an answer has: of the ICP ledger, and of others.
+	// These are the largest numbers of blocks in one reply of the ICP ledger and of an ICRC-3 ledger.
 	mostNative = 2000
 	mostICRC3  = 100
 )
@@ -101,7 +101,7 @@ func encodeICRC3(e entry, parent []byte, at time.Time) (any, [32]byte) {
 	return wire.Value(block), h
 }
 
-// certified is what the ledger has its subnet vouch for.
+// certified returns the ledger's certified data, which its subnet signs.
 func (b *book) certified() []byte {
 	switch {
 	case b.symbol != "ICP":
@@ -120,14 +120,14 @@ func (b *book) tipTree() dir {
 	return dir{"last_block_hash": b.tip, "last_block_index": wire.AppendLEB(nil, uint64(len(b.blocks)-1))}
 }
 
-// archive is the canister that has the old blocks.
+// archive returns the ID of the canister that holds the old blocks.
 func (b *book) archive() []byte {
 	id := append([]byte(nil), b.id...)
 	id[len(id)-3]++
 	return id
 }
 
-// query answers what changes nothing.
+// query executes a read-only method.
 func (b *book) query(n *Node, method string, arg []byte, replicated bool) ([]byte, error) {
 	args, err := wire.Decode(arg)
 	if err != nil {
@@ -176,7 +176,7 @@ func (b *book) query(n *Node, method string, arg []byte, replicated bool) ([]byt
 	return nil, fmt.Errorf("canister has no method '%s'", method)
 }
 
-// span cuts what is asked for to what a canister has.
+// span limits a requested range to the blocks from first to end, and to at most most blocks.
 func span(start, length uint64, first, end, most int) (from, to int) {
 	from = int(min(max(start, uint64(first)), uint64(end)))
 	if start+length < start || start+length > uint64(end) {
@@ -233,7 +233,7 @@ func (b *book) valueBlocks(v any, first, end int) ([]byte, error) {
 	return wire.Encode(wire.Rec(map[string]any{"log_length": big.NewInt(int64(len(b.blocks))), "blocks": blocks, "archived_blocks": old})), nil
 }
 
-// old answers in the archive's place.
+// old executes a method of the ledger's archive canister.
 func (b *book) old(method string, arg []byte) ([]byte, error) {
 	v, err := wire.DecodeOne(arg)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
-// A subnet certifies its own canisters and no others, wherever the root tells which those are.
+// A subnet can certify only its own canisters, in either format in which the root lists them.
 func TestCertificates(t *testing.T) {
 	n, err := icpnode.New(icpnode.Config{Seed: []byte("certificates")})
 	if err != nil {

@@ -18,12 +18,12 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// subnet signs what it certifies with a key of its own.
+// subnet signs certificates with its own BLS key.
 type subnet struct {
 	secret *big.Int
 	der    []byte // public key
 	id     []byte
-	ahead  time.Duration // of the other's clock
+	ahead  time.Duration // how far its clock is ahead of the root subnet's
 }
 
 func derive(seed []byte, name string) [64]byte {
@@ -51,10 +51,10 @@ func newSubnet(seed []byte, name string) (subnet, error) {
 	return s, nil
 }
 
-// dir is a part of the state by labels: of another dir, or of a leaf as a string or bytes.
+// dir is a subtree of the state. Each label maps to another dir, or to a leaf that is a string or bytes.
 type dir map[string]any
 
-// tree makes the hash tree of a state, nothing of it pruned, as CBOR has it.
+// tree returns the unpruned hash tree of a state in the form that CBOR encodes, and its root hash.
 func tree(v any) (node any, hash [32]byte) {
 	switch x := v.(type) {
 	case string:
@@ -103,8 +103,8 @@ func (n *Node) subnetOf(id []byte) *subnet {
 	return &n.root
 }
 
-// certificate shows a part of the state, with what every certificate has, and where another subnet than
-// the root's signs, the root's word for it.
+// certificate certifies the given state together with the fields that every certificate has. For a subnet other than
+// the root, it includes the root's delegation.
 func (n *Node) certificate(on *subnet, more dir) []byte {
 	canisters, here := dir{}, [][2][]byte{}
 	for _, id := range slices.Sorted(maps.Keys(n.ledgers)) {
@@ -130,8 +130,8 @@ func (n *Node) certificate(on *subnet, more dir) []byte {
 	return sign(on, state, map[string]any{"subnet_id": on.id, "certificate": sign(&n.root, word, nil)})
 }
 
-// parts are the ranges in two lists, of ledgers and of their archives, each under its first canister. The
-// makers' client looks into the first list alone that may have a canister.
+// parts splits the canister ranges into one list for ledgers and one for archives, each labelled with its first
+// canister. The official client searches only the first list that could contain a canister.
 func parts(ranges [][2][]byte) dir {
 	var lists [2][][2][]byte
 	for i, r := range ranges {

@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/chains/icp/wire"
 )
 
-// restore books again what the file has, and appends to it from then on.
+// restore replays the journal at path, and appends every later block to it.
 func (n *Node) restore(path string) error {
 	if path == "" {
 		return nil
@@ -31,7 +31,7 @@ func (n *Node) restore(path string) error {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if errors.Is(err, io.ErrUnexpectedEOF) { // it was stopped while it wrote
+		if errors.Is(err, io.ErrUnexpectedEOF) { // The last write was interrupted.
 			if err = f.Truncate(whole); err == nil {
 				break
 			}

@@ -13,8 +13,8 @@ import (
 const (
 	firstFee = 10_000
 
-	// window is how long a transfer's time may lie back, and for how long it is known again;
-	// drift how far it may lie ahead.
+	// window is the greatest age of a transfer's creation time, and the period in which duplicates are detected. drift
+	// is how far that time may be in the future.
 	window = 24 * time.Hour
 	drift  = time.Minute
 
@@ -25,7 +25,7 @@ const (
 	archiveAt, archiveBlocks = 2000, 1000
 )
 
-// minter is who makes coins; what is sent there is burnt.
+// minter is the minting account. Transfers to it are burns.
 var minter = address.ICPAccountOf(canister("rrkah-fqaaa-aaaaa-aaaaq-cai"), [32]byte{})
 
 const (
@@ -34,7 +34,7 @@ const (
 	opMove = "xfer"
 )
 
-// entry is what one block says.
+// entry is the content of one block.
 type entry struct {
 	Op       string
 	From, To address.ICPAccount
@@ -42,7 +42,7 @@ type entry struct {
 	Fee      *big.Int
 	Memo     []byte // ICRC-1
 	Number   uint64 // the older method's memo
-	Created  uint64 // ns; 0: it was not said
+	Created  uint64 // in nanoseconds; 0 if the sender gave none
 }
 
 // book is one ledger.
@@ -58,8 +58,8 @@ type book struct {
 	blocks   []any
 	moves    []Move
 	tip      []byte            // hash of the last block
-	seen     map[string]uint64 // block by what makes two transfers one
-	archived int               // blocks that the archive has
+	seen     map[string]uint64 // block index by deduplication key
+	archived int               // the number of archived blocks
 	journal  func(canister []byte, k kept) error
 
 	history []stamp   // by block
@@ -68,7 +68,7 @@ type book struct {
 	asOf    time.Time // the time of a lagging replica's copy; zero for the ledger itself
 }
 
-// Move is what a block says of accounts, by their identifiers. A mint has no From, a burn no To.
+// Move is the transfer in a block, between account identifiers. A mint has no From, and a burn has no To.
 type Move struct {
 	From, To    string
 	Amount, Fee *big.Int
@@ -91,7 +91,7 @@ func (b *book) balance(a address.ICPAccount) *big.Int {
 	return b.balances[a.ID]
 }
 
-// add books an entry that was found good.
+// add appends a validated entry as a block and updates the balances.
 func (b *book) add(e entry, at time.Time) (uint64, error) {
 	if b.journal != nil {
 		if err := b.journal(b.id, kept{e, at.UnixNano()}); err != nil {
@@ -123,7 +123,7 @@ func (b *book) add(e entry, at time.Time) (uint64, error) {
 	return index, nil
 }
 
-// same is equal for two transfers that the ledger takes for one.
+// same returns the key by which the ledger detects duplicate transfers.
 func (e entry) same() string {
 	h, err := wire.Hash([]any{e.Op, e.From.ID, e.To.ID, e.Amount, feeOf(e), e.Memo, e.Number, e.Created})
 	if err != nil {
@@ -139,7 +139,7 @@ func feeOf(e entry) *big.Int {
 	return e.Fee
 }
 
-// update runs what changes the ledger. known: there is such a method.
+// update executes a method that changes the ledger. known reports whether there is such a method.
 func (b *book) update(r *request, now time.Time) (reply []byte, known bool, err error) {
 	if r.method != "icrc1_transfer" && (r.method != "transfer" || b.symbol != "ICP") {
 		return nil, false, nil
@@ -211,13 +211,13 @@ func (e *entry) readOld(v any) error {
 	return nil
 }
 
-// refusal is a ledger's no, with the number that explains it.
+// refusal is a ledger's rejection of a transfer, with the number that explains it.
 type refusal struct {
 	name string
 	n    *big.Int
 }
 
-// value is the refusal as each of the two methods words it.
+// value encodes the rejection for icrc1_transfer, or for the older method transfer if old is set.
 func (r *refusal) value(old bool) wire.Variant {
 	with := func(field string, n any) wire.Record { return wire.Rec(map[string]any{field: n}) }
 	tokens := any(r.n)
@@ -246,7 +246,7 @@ func (r *refusal) value(old bool) wire.Variant {
 	return wire.Case("CreatedInFuture", with("ledger_time", r.n.Uint64()))
 }
 
-// judge says what a ledger refuses, in its order: the fee is looked at before what was seen already.
+// judge validates a transfer in the real ledger's order, which checks the fee before duplicates.
 func (b *book) judge(e *entry, now time.Time) (*refusal, error) {
 	want := b.fee
 	if e.To.ID == minter.ID {

@@ -23,14 +23,14 @@ import (
 )
 
 const (
-	// ICP, USDC and Token are the canisters of the ledgers. ICP's is the real one's, and so is that of ckUSDC.
+	// ICP, USDC and Token are the ledgers' canister IDs. Those of ICP and ckUSDC are the same as on the main network.
 	ICP   = "ryjl3-tyaaa-aaaaa-aaaba-cai"
 	USDC  = "xevnm-gaaaa-aaaar-qafnq-cai"
 	Token = "mxzaz-hqaaa-aaaar-qaada-cai"
 
-	// maxBody is above every request that a replica takes.
+	// maxBody exceeds the size of any request that a replica accepts.
 	maxBody = 2 << 20
-	// maxIngress is how far ahead a request may expire, with what clocks differ.
+	// maxIngress is how far in the future a request may expire, including an allowance for clock skew.
 	maxIngress = 5*time.Minute + 30*time.Second
 	// keep is how many requests are remembered.
 	keep = 10_000
@@ -38,12 +38,12 @@ const (
 
 // Config describes a network.
 type Config struct {
-	Seed []byte           // of all its keys
-	Now  func() time.Time // nil: the clock
-	Path string           // file in which the ledgers' blocks are kept; empty: none
+	Seed []byte           // from which all keys are derived
+	Now  func() time.Time // if nil, time.Now
+	Path string           // file that stores the ledgers' blocks; if empty, they are not stored
 }
 
-// Node is the replica: an http.Handler that speaks the network's interface, and at /faucet its own.
+// Node is the replica. It is an http.Handler that serves the Internet Computer's API, and a faucet at /faucet.
 type Node struct {
 	now     func() time.Time
 	root    subnet
@@ -56,23 +56,23 @@ type Node struct {
 	order    [][32]byte
 	waiting  []*request
 	slow     bool
-	old      bool // who asks now does so by version 2, whose certificates have a subnet's canisters in one list
+	old      bool // the current request uses API version 2, which lists all canister ranges together
 	file     *os.File
 
 	served int               // requests to the network's interface so far
 	cache  map[string]cached // replies to queries
 }
 
-// request is a call: taken, and later answered.
+// request is an accepted call, which may be executed later.
 type request struct {
 	canister, sender []byte
 	method           string
 	arg              []byte
 	expiry           uint64
-	state            dir // what the certificate shows of it; nil: it has not run
+	state            dir // its status in a certificate; nil until it has run
 }
 
-// New returns a network as it was left, or a new one.
+// New returns a network with the blocks that are stored in cfg.Path, if any.
 func New(cfg Config) (*Node, error) {
 	n := &Node{now: cfg.Now, requests: map[[32]byte]*request{}, cache: map[string]cached{}}
 	if n.now == nil {
@@ -106,7 +106,7 @@ func canister(text string) []byte {
 	return b
 }
 
-// RootKey is the key that vouches for all, in DER.
+// RootKey returns the DER-encoded key that verifies all certificates.
 func (n *Node) RootKey() []byte { return n.root.der }
 
 // Fund mints to an account, as the faucet does, and returns the block's index.
@@ -135,14 +135,14 @@ func (n *Node) ledger(name string) (*book, error) {
 	return nil, fmt.Errorf("no ledger %.63q", name)
 }
 
-// Ahead has the clock of the tokens' subnet go before that of ICP's: no two subnets have one time.
+// Ahead sets the clock of the tokens' subnet ahead of the ICP ledger's, because the clocks of real subnets differ.
 func (n *Node) Ahead(by time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.other.ahead = by
 }
 
-// Blocks is how many a ledger has.
+// Blocks returns the number of blocks in a ledger.
 func (n *Node) Blocks(ledger string) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -153,7 +153,7 @@ func (n *Node) Blocks(ledger string) uint64 {
 	return uint64(len(b.blocks))
 }
 
-// Moves are those of a ledger, by block.
+// Moves returns the transfer in each block of a ledger.
 func (n *Node) Moves(ledger string) []Move {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -175,7 +175,7 @@ func (n *Node) SetFee(ledger string, units uint64) error {
 	return err
 }
 
-// Archive moves all but the newest blocks of a ledger to its archive, where clients must ask.
+// Archive moves all but the newest blocks of a ledger to its archive, from which clients must then fetch them.
 func (n *Node) Archive(ledger string, newest int) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -186,8 +186,8 @@ func (n *Node) Archive(ledger string, newest int) error {
 	return err
 }
 
-// Slow has calls wait, taken and not run, until they are released: as in a full queue. A call whose
-// time is over by then never runs.
+// Slow(true) makes the node accept calls without executing them, as if its queue were full. Slow(false) executes the
+// waiting calls that have not expired.
 func (n *Node) Slow(on bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -280,7 +280,7 @@ func (n *Node) faucet(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintln(w, block)
 }
 
-// envelope is a request with what shows who sent it.
+// envelope is a request with its sender's authentication.
 type envelope struct {
 	Content struct {
 		Type     string     `cbor:"request_type"`
@@ -329,7 +329,7 @@ func (n *Node) ask(w http.ResponseWriter, version, what string, id, body []byte)
 	}
 }
 
-// admit checks what a replica checks before it looks at a request, and returns its id.
+// admit checks a request's expiry and signature as a replica does, and returns its ID.
 func (n *Node) admit(e envelope, body []byte) (id [32]byte, err error) {
 	var whole struct {
 		Content map[string]any `cbor:"content"`
@@ -356,7 +356,7 @@ func (n *Node) admit(e envelope, body []byte) (id [32]byte, err error) {
 	return id, nil
 }
 
-// derSecp256k1 stands before an uncompressed key.
+// derSecp256k1 is the DER prefix of an uncompressed secp256k1 key.
 var derSecp256k1 = []byte("\x30\x56\x30\x10\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x0a\x03\x42\x00")
 
 func signedBy(der, sender, message, sig []byte) bool {
@@ -378,7 +378,7 @@ func signedBy(der, sender, message, sig []byte) bool {
 	return ecdsa.NewSignature(&r, &s).Verify(h[:], pub)
 }
 
-// call takes a request once; the same one again is answered, not run.
+// call executes a request once. A repeated request receives the first one's result.
 func (n *Node) call(w http.ResponseWriter, version string, id [32]byte, r *request) {
 	known := n.requests[id]
 	if known == nil {
@@ -404,7 +404,7 @@ func (n *Node) call(w http.ResponseWriter, version string, id [32]byte, r *reque
 	answer(w, map[string]any{"status": "replied", "certificate": n.certificate(n.subnetOf(r.canister), status)})
 }
 
-// asked is what a reader may see: the state of his own requests.
+// asked returns the requested statuses that a sender may read, which are those of their own requests.
 func (n *Node) asked(paths [][][]byte, sender []byte) dir {
 	all := dir{}
 	for _, p := range paths {
@@ -449,7 +449,7 @@ func answerIndefinite(w http.ResponseWriter, fields map[string]any) {
 	_, _ = w.Write(append(b, end))
 }
 
-// answer writes CBOR with the tag that says so.
+// answer writes self-described CBOR.
 func answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/cbor")
 	_, _ = w.Write(marshal(v))

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
-// TestSDK has the makers' own client use the network: it verifies certificates and signatures, moves
-// coins by both methods, reads what is refused, and takes none of it under the main network's key.
+// TestSDK runs the official client against the emulator. The client verifies certificates and signatures, transfers
+// coins with both methods, decodes rejections, and accepts nothing under the main network's root key.
 func TestSDK(t *testing.T) {
 	node, err := exec.LookPath("node")
 	if err != nil && os.Getenv("CI") == "" {
@@ -55,7 +55,7 @@ func TestSDK(t *testing.T) {
 	}
 }
 
-// What was booked is there again after a restart, to the byte.
+// After a restart, the ledgers have exactly the same blocks.
 func TestRestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledgers")
 	now := time.Unix(1_798_000_000, 5)

@@ -30,13 +30,13 @@ var (
 	program string
 )
 
-// ErrNoNode: there is no Node.js here, or no npm.
+// ErrNoNode means that Node.js or npm is missing, or that Node.js is too old.
 var ErrNoNode = errors.New("the Solana node needs Node.js 20 or later with npm")
 
-const leastNode = 20 // major version that LiteSVM runs on
+const leastNode = 20 // the lowest major version on which LiteSVM runs
 
-// Command returns the node's program and its first argument, installing it where it is not yet.
-// What may follow stands at the head of node.mjs.
+// Command returns the path of Node.js and of the script that it must run, and installs the script if needed. The
+// comment at the top of node.mjs lists the further arguments.
 func Command(ctx context.Context) (node, script string, err error) {
 	if node, err = exec.LookPath("node"); err != nil {
 		return "", "", ErrNoNode
@@ -71,8 +71,7 @@ func short(text string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// Start runs a node of a test's own, with arguments as at the head of node.mjs. To stop it is to
-// kill it.
+// Start runs a node for one test, with the arguments that node.mjs lists. stop kills it.
 func Start(ctx context.Context, args ...string) (url string, stop func(), err error) {
 	node, script, err := Command(ctx)
 	if err != nil {
@@ -80,7 +79,7 @@ func Start(ctx context.Context, args ...string) (url string, stop func(), err er
 	}
 	cmd := exec.Command(node, append([]string{script, "--tied"}, args...)...)
 	cmd.Stderr = os.Stderr
-	if _, err := cmd.StdinPipe(); err != nil { // it closes when this process ends, however it does
+	if _, err := cmd.StdinPipe(); err != nil { // The pipe closes however this process ends.
 		return "", nil, err
 	}
 	out, err := cmd.StdoutPipe()
@@ -112,8 +111,8 @@ func Call(ctx context.Context, url string, out any, method string, params ...any
 	return chainrpc.CallSolana(ctx, url, out, method, params...)
 }
 
-// install has npm fill a folder beside dir and gives it the name at the end: who comes at the same
-// time does as well, and the first one stays.
+// install runs npm in a temporary directory and then renames that to dir. If several processes install at once, the
+// first rename wins.
 func install(ctx context.Context, dir string) error {
 	npm, err := exec.LookPath("npm")
 	if err != nil {

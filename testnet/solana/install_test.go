@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A node that is killed comes back with every transaction that it had shown in a block, and its
-// chain has gone on.
+// A killed node restarts with every transaction that it had reported in a block, and its chain has advanced.
 func TestComesBack(t *testing.T) {
 	state := filepath.Join(t.TempDir(), "state")
 	ask := func(url string, out any, method string, params ...any) {

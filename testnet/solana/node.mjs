@@ -1,8 +1,8 @@
-// A Solana node for one machine: Agave's runtime, as LiteSVM has it, behind JSON-RPC on loopback.
+// A local Solana node: Agave's runtime, provided by LiteSVM, behind JSON-RPC on loopback.
 //
-// Real are the programs, the rent, the fees and the check of signatures. Emulated are blocks, one
-// every --slot milliseconds (0: only when asked), final as soon as they are there; the 150 blocks
-// that a blockhash lives; and the history. There are no forks, no other nodes and no websocket.
+// The programs, rent, fees and signature checks are real. Blocks, the history and the 150-block lifetime of a blockhash
+// are emulated. A block is produced every --slot milliseconds (0: only on request) and is final at once. There are no
+// forks, no other nodes and no WebSocket.
 //
 //   node node.mjs --port 8899 --slot 200 --state FILE
 //
@@ -20,8 +20,8 @@
 // ones. The method node_prune drops the history below a slot, by default below the newest block.
 // At the path /archive the node has its whole history, no rate limit and no replica.
 //
-// It says "listening on PORT" when it answers. With --state it goes on where it stopped. With --tied
-// it ends with whoever started it, when its standard input does.
+// It prints "listening on PORT" when it is ready. With --state it resumes where it stopped. With --tied it exits when
+// its standard input closes, and thus with the process that started it.
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -44,9 +44,9 @@ const { values: flags } = parseArgs({
 for (const name in settings) settings[name] = Number(flags[name] ?? settings[name])
 const slotMillis = Number(flags.slot)
 
-const LIFE = 150 // blocks in which a blockhash is good
+const LIFE = 150 // blocks for which a blockhash is valid
 const KEPT = 20_000 // blocks without transactions that are remembered
-const NEAR = 600 // blocks below the newest that are there even if nobody ran the chain then
+const NEAR = 600 // the most blocks that are produced afterwards for the time when the node was stopped
 const MOST = 50 << 10 // bytes of a request, as in Agave
 const STATUS_CACHE = 300 // slots in which a signature is found without a search of the history
 const RATE_MILLIS = 10_000
@@ -59,20 +59,20 @@ const base58 = kit.getBase58Decoder()
 const sha256 = (...parts) => parts.reduce((hash, part) => hash.update(part), createHash('sha256')).digest()
 const refuse = (code, message, data) => Object.assign(new Error(message), { code, data })
 
-// The faucet's key is known to all: its coins exist on this chain alone.
+// The faucet's key is public, because its coins exist only on this chain.
 const faucet = await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet faucet'))
 const mint = (await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet USDC'))).address
 const mint2022 = (await kit.createKeyPairSignerFromPrivateKeyBytes(sha256('coffer testnet Token-2022'))).address
 
 let svm
 let missed = 0
-// What LiteSVM does not remember. Blocks are by slot, transactions by signature, newest last.
+// The state that LiteSVM does not keep. Blocks are by slot and transactions by signature, with the newest last.
 let chain = { slot: 0, height: 0, time: Date.now(), hash: '', blocks: new Map(), hashes: new Map(), txs: new Map(), touched: new Map(), done: new Map() }
 if (flags.state && existsSync(flags.state)) {
   const saved = deserialize(readFileSync(flags.state))
   svm = LiteSVM.fromBytes(saved.svm)
   chain = saved.chain
-  missed = slotMillis > 0 ? Math.ceil((Date.now() - chain.time) / slotMillis) : 0 // the chain went on without us
+  missed = slotMillis > 0 ? Math.ceil((Date.now() - chain.time) / slotMillis) : 0 // slots during the stop
   chain.slot += Math.max(missed - NEAR, 0)
   chain.height += Math.max(missed - NEAR, 0)
 } else {
@@ -86,7 +86,7 @@ if (flags.state && existsSync(flags.state)) {
   }
 }
 chain.kept ??= [...chain.blocks.keys()] // slots of the blocks whose history is served, oldest first
-svm.withBlockhashCheck(false) // it knows the newest one alone
+svm.withBlockhashCheck(false) // LiteSVM would accept only the newest blockhash.
 
 const alive = hash => chain.height - (chain.hashes.get(hash) ?? -Infinity) <= LIFE
 const account = address => {
@@ -141,9 +141,9 @@ const failure = result => typeof result.err === 'function' ? /err: (.*?)(?: \{.*
 
 let waiting = []
 
-// nextBlock executes what waits. A transaction that cannot pay its fee is in no block.
+// nextBlock executes the waiting transactions. One that cannot pay its fee is dropped.
 function nextBlock() {
-  chain.slot += chain.slot % 10 === 8 ? 2 : 1 // some leaders miss their slot: heights are no slots
+  chain.slot += chain.slot % 10 === 8 ? 2 : 1 // Some leaders miss their slot, so heights differ from slots.
   chain.height++
   chain.time = Date.now()
   svm.warpToSlot(BigInt(chain.slot))
@@ -156,7 +156,7 @@ function nextBlock() {
     const [before, tokensBefore] = [balances(t.keys), tokenBalances(t.keys)]
     const result = svm.sendTransaction(t.tx)
     const after = balances(t.keys)
-    const fee = before.reduce((sum, n) => sum + n, 0) - after.reduce((sum, n) => sum + n, 0) // nothing else leaves the accounts of a transaction
+    const fee = before.reduce((sum, n) => sum + n, 0) - after.reduce((sum, n) => sum + n, 0) // Only the fee leaves.
     if (fee === 0) continue
     const err = failure(result)
     chain.done.set(t.content, chain.height)
@@ -199,8 +199,8 @@ function save() {
   renameSync(flags.state + '.new', flags.state)
 }
 
-// pay has the faucet sign; the fee makes each transaction another one. They are of version 1, which
-// whoever reads blocks and histories has to understand.
+// pay sends a transaction from the faucet. A rising priority fee makes each one unique. They have version 1, which
+// every reader of blocks and histories must support.
 let gifts = 0
 async function pay(instructions) {
   const message = kit.pipe(
@@ -238,7 +238,7 @@ function show(address, { encoding = 'base64', dataSlice } = {}) {
 
 const inContext = value => ({ context: { apiVersion: 'litesvm', slot: chain.slot }, value })
 const encoded = (t, { encoding, maxSupportedTransactionVersion } = {}) => {
-  if (maxSupportedTransactionVersion !== 1) throw refuse(-32015, 'Transaction version (1) is not supported by the requesting client') // as nearly any block of the main network
+  if (maxSupportedTransactionVersion !== 1) throw refuse(-32015, 'Transaction version (1) is not supported by the requesting client') // as on the main network
   if (encoding !== 'base64') throw refuse(-32602, 'transactions are told in base64')
   return { meta: t.meta, transaction: [Buffer.from(t.raw).toString('base64'), 'base64'], version: t.version }
 }
@@ -253,7 +253,7 @@ const atMost = (list, most) => {
 const methods = {
   getHealth: () => 'ok',
   getVersion: () => ({ 'solana-core': 'litesvm', 'feature-set': 0 }),
-  getGenesisHash: () => 'EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG', // devnet's, by which wallets know where they are
+  getGenesisHash: () => 'EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG', // devnet's, which wallets recognize
   getSlot: () => chain.slot,
   getBlockHeight: () => chain.height,
   getFirstAvailableBlock: () => served.first,
@@ -325,7 +325,7 @@ const methods = {
   },
   sendTransaction: (text, options = {}) => send(options.encoding === 'base64' ? Buffer.from(text, 'base64') : kit.getBase58Encoder().encode(text), options),
 
-  // The faucet and, where blocks come only when asked, the clock.
+  // These methods are the faucet, the manual clock and the emulator's controls.
   requestAirdrop: (address, lamports) => pay([system.getTransferSolInstruction({ source: faucet, destination: address, amount: BigInt(lamports) })]),
   faucet_mint: () => mint,
   faucet_mint2022: () => mint2022,

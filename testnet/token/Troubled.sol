@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.37;
 
-// TroubledToken does what the issuer of a deployed stablecoin can do: it pauses, refuses senders on a
-// list, and keeps a part of each transfer.
+// TroubledToken can do what the issuer of a deployed stablecoin can: pause transfers, block senders, and keep a part of
+// each transfer.
 contract TroubledToken {
     bool public paused;
     uint256 public feeBps;
@@ -38,7 +38,7 @@ contract TroubledToken {
     }
 }
 
-// Wallet is a contract that takes ether and says so, as wallets of several owners do.
+// Wallet accepts ether and emits an event for it, as multisignature wallets do.
 contract Wallet {
     event Received(address indexed from, uint256 value);
 

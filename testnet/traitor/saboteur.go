@@ -23,7 +23,7 @@ import (
 const (
 	requestTerms    = "request-terms"     // raft requests with boundary terms
 	responseTerms   = "response-terms"    // raft responses with boundary terms
-	oversizedEntry  = "oversized-entry"   // a raft entry that the log's store does not take
+	oversizedEntry  = "oversized-entry"   // a raft entry that is too large for the log store
 	unvotedRules    = "unvoted-rules"     // an uncommitted decision on unknown rules, without votes
 	snapshotIndex   = "snapshot-index"    // a true snapshot with a false raft index
 	falseJoins      = "false-joins"       // Joins for later turns, which call others out of their sessions
@@ -64,7 +64,7 @@ type Saboteur struct {
 
 var _ node.Saboteur = (*Saboteur)(nil)
 
-// NewSaboteur returns one that calls acted once, when it first carries out its misbehaviour.
+// NewSaboteur returns a Saboteur that calls acted when it first carries out its misbehaviour.
 func NewSaboteur(misbehaviour string, acted func()) (*Saboteur, error) {
 	if !slices.Contains(Misbehaviours(), misbehaviour) {
 		return nil, fmt.Errorf("there is no misbehaviour %q: choose from %s", misbehaviour, strings.Join(Misbehaviours(), ", "))
@@ -72,7 +72,7 @@ func NewSaboteur(misbehaviour string, acted func()) (*Saboteur, error) {
 	return &Saboteur{kind: misbehaviour, acted: sync.OnceFunc(acted), called: map[plan.AttemptKey]uint64{}}, nil
 }
 
-// Lies tells none.
+// Lies returns the attestations unchanged.
 func (s *Saboteur) Lies(found []plan.Statement) []plan.Statement { return found }
 
 // Infiltrate puts a malice.Rogue below the node's raft instance.
@@ -92,7 +92,7 @@ func (s *Saboteur) Infiltrate(in node.Insider, cfg *consensus.Config) {
 	}
 }
 
-// Withholds keeps the last message of an ECDSA session back, so that the spoilt signature is the first.
+// Withholds holds back the last message of an ECDSA session, so that the invalid signature arrives first.
 func (s *Saboteur) Withholds(frame []byte) bool {
 	return s.kind == wrongRecoveryID && tss.EndsECDSASigning(frame)
 }
@@ -132,7 +132,7 @@ func (s *Saboteur) Babble(ctx context.Context, peers *p2p.Host, others func() []
 	}
 }
 
-// attackRaft sends one round of forged requests, if the misbehaviour consists of such.
+// attackRaft sends one round of forged requests, if the misbehaviour involves any.
 func (s *Saboteur) attackRaft(others []p2p.ID) {
 	var peers []string
 	for _, id := range others {
@@ -159,7 +159,7 @@ func (s *Saboteur) attackRaft(others []p2p.ID) {
 			s.raft.Commit(to, term, last[to], fmt.Append(nil, "no command ", min(i, 1)))
 		}
 	case snapshotIndex:
-		// The log must stand still first: a receiver refuses a snapshot below its own height.
+		// The log must stop growing first, because a receiver rejects a snapshot below its own height.
 		term, _ := s.raft.Usurp(peers)
 		meta, stream, err := s.in.ForgeSnapshot(falseIndex)
 		if err != nil {

@@ -30,7 +30,7 @@ type received struct {
 	Entries                                                          []malice.Entry
 }
 
-// scene is a Saboteur in term 5, whose log ends with entry 9 of term 4, and one peer that refuses everything.
+// scene is a Saboteur in term 5, whose log ends with entry 9 of term 4, and one peer that rejects everything.
 type scene struct {
 	*Saboteur
 	cluster ledger.Hash
@@ -151,7 +151,7 @@ func TestSaboteurAnswersInPlaceOfRaft(t *testing.T) {
 	}
 }
 
-// A real signer takes each frame for a Join of a later turn that includes it.
+// A real signer accepts each frame as a Join of a later turn that includes it.
 func TestSaboteurCallsOthersToLaterTurns(t *testing.T) {
 	x := newScene(t, falseJoins)
 	var seen []tss.JoinSeen

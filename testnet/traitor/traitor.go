@@ -22,13 +22,14 @@ import (
 
 // Traitor is a node.Traitor.
 type Traitor struct {
-	told map[ledger.Hash]bool // truths that were twisted once and are withheld since
+	told map[ledger.Hash]bool // true attestations whose false version has been sent
 }
 
-// New has told nothing yet.
+// New returns a Traitor that has sent nothing yet.
 func New() *Traitor { return &Traitor{told: map[ledger.Hash]bool{}} }
 
-// Lies are what the traitor says instead of the truth: each once, and then nothing.
+// Lies replaces each attestation with a false version the first time, and withholds it afterwards. Attestations of the
+// clock and of key generation pass unchanged.
 func (t *Traitor) Lies(honest []plan.Statement) []plan.Statement {
 	var out []plan.Statement
 	for _, s := range honest {
@@ -45,7 +46,7 @@ func (t *Traitor) Lies(honest []plan.Statement) []plan.Statement {
 	return out
 }
 
-// twist makes a lie of a statement.
+// twist returns a false version of an attestation.
 func twist(s plan.Statement) plan.Statement {
 	switch b := s.Body.(type) {
 	case []ledger.PriceReport:
@@ -80,7 +81,7 @@ func twist(s plan.Statement) plan.Statement {
 	return s
 }
 
-// more is a + b, or a where that is too much.
+// more returns a + b, or a if the sum overflows.
 func more(a, b fixed.Int) fixed.Int {
 	if c, err := fixed.Add(a, b); err == nil {
 		return c
@@ -90,10 +91,10 @@ func more(a, b fixed.Int) fixed.Int {
 
 const babbleEvery = 50 * time.Millisecond
 
-// Kinds of requests and of gossip are tried up to this one; nobody serves the last of them.
+// lastKind is the highest kind of request and of gossip that Babble tries. No node serves it.
 const lastKind = 8
 
-// Babble sends every peer what is no message, in all the places where messages go.
+// Babble sends random bytes to every peer as session frames, requests and gossip, until ctx ends.
 func (t *Traitor) Babble(ctx context.Context, peers *p2p.Host, others func() []p2p.ID) {
 	tick := time.NewTicker(babbleEvery)
 	defer tick.Stop()
@@ -105,7 +106,7 @@ func (t *Traitor) Babble(ctx context.Context, peers *p2p.Host, others func() []p
 		}
 		for _, to := range others() {
 			call, cancel := context.WithTimeout(ctx, babbleEvery)
-			// What the peer makes of it is its affair: it refuses, or the test shows that it does not.
+			// Errors are expected. The chaos run's checks show whether a peer was harmed.
 			_ = peers.Send(call, to, noise())
 			_, _ = peers.Request(call, to, kind, noise())
 			_ = peers.SendTo(to, kind, noise())
@@ -114,7 +115,7 @@ func (t *Traitor) Babble(ctx context.Context, peers *p2p.Host, others func() []p
 	}
 }
 
-// noise is up to 255 random bytes.
+// noise returns up to 255 random bytes.
 func noise() []byte {
 	var n [1]byte
 	rand.Read(n[:])

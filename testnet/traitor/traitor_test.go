@@ -27,7 +27,7 @@ func TestTraitorLiesAboutEveryFactOnce(t *testing.T) {
 	}
 	for i, s := range lies {
 		same := reflect.DeepEqual(s.Body, honest[i].Body)
-		if clock := s.Kind == ledger.KindClock; same != clock { // its clock keeps it in the cluster
+		if clock := s.Kind == ledger.KindClock; same != clock { // A true clock keeps it active.
 			t.Errorf("%v: %+v, the truth is %+v", s.Kind, s.Body, honest[i].Body)
 		}
 	}

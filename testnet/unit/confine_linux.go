@@ -13,8 +13,8 @@ import (
 // Supported reports whether this build contains the code for Linux, which can confine a process.
 const Supported = true
 
-// Confine puts this process, and all that it starts, under what a unit's text says of
-// system calls. There is no way back: a process does it for the program that it becomes.
+// Confine applies the system call restrictions in a unit file's text to this process and its descendants. It cannot be
+// undone, so a process calls it just before it executes the program under test.
 func Confine(text string) error {
 	f, err := parse(text)
 	if err != nil {
@@ -34,11 +34,11 @@ func Confine(text string) error {
 	}
 	calls := seccomp.SyscallGroup{Action: seccomp.ActionAllow}
 	for name := range f.allow {
-		if _, ok := here.SyscallNames[name]; ok { // the others are of other machines
+		if _, ok := here.SyscallNames[name]; ok { // The others belong to other architectures.
 			calls.Names = append(calls.Names, name)
 		}
 	}
-	// The stricter ones first: the last may not let a further filter in.
+	// The filter of system calls is loaded last, because it may forbid loading further filters.
 	if f.noExec {
 		if err := load(seccomp.ActionAllow, seccomp.SyscallGroup{Action: seccomp.ActionErrno, NamesWithCondtions: []seccomp.NameWithConditions{
 			{Name: "mmap", Conditions: seccomp.ArgumentConditions{bits(unix.PROT_EXEC), bits(unix.PROT_WRITE)}},
@@ -69,7 +69,7 @@ func bits(value uint64) seccomp.Condition {
 	return seccomp.Condition{Argument: 2, Operation: seccomp.BitsSet, Value: value}
 }
 
-// load adds a filter to those that hold already; of their answers the strictest counts.
+// load adds a filter to those in effect. The kernel applies the strictest of their results.
 func load(otherwise seccomp.Action, calls seccomp.SyscallGroup) error {
 	return seccomp.LoadFilter(seccomp.Filter{
 		NoNewPrivs: true, Flag: seccomp.FilterFlagTSync,

@@ -7,5 +7,5 @@ import "errors"
 // Supported reports whether this build contains the code for Linux, which can confine a process.
 const Supported = false
 
-// Confine is Linux's alone.
+// Confine is supported only on Linux.
 func Confine(string) error { return errors.ErrUnsupported }

@@ -13,21 +13,20 @@ import (
 	"strings"
 )
 
-// groups of system calls, as systemd lists them.
+// groups holds the groups of system calls, as systemd lists them.
 //
 //go:embed testdata/groups.txt
 var groups string
 
-// filter is what a unit's text says of system calls.
+// filter holds a unit file's restrictions of system calls.
 type filter struct {
-	allow    map[string]bool // by name; everything else is refused
-	errno    string          // SystemCallErrorNumber; "": what is refused ends the process
-	families []string        // RestrictAddressFamilies; none: all
+	allow    map[string]bool // by name; all others are forbidden
+	errno    string          // SystemCallErrorNumber; if empty, a forbidden call kills the process
+	families []string        // RestrictAddressFamilies; if empty, all are allowed
 	noExec   bool            // MemoryDenyWriteExecute
 }
 
-// parse reads the directives in the order in which systemd does. A list of what to
-// refuse alone, without one of what to allow before it, is not needed here.
+// parse reads the directives in the same order as systemd. It supports a deny list only after an allow list.
 func parse(text string) (f filter, err error) {
 	for line := range strings.Lines(text) {
 		key, value, ok := strings.Cut(strings.TrimSpace(line), "=")
@@ -65,7 +64,7 @@ func parse(text string) (f filter, err error) {
 	return f, nil
 }
 
-// set allows or takes back a system call, or a group of them.
+// set allows or forbids a system call or a group of them.
 func (f filter) set(name string, allow bool) error {
 	if !strings.HasPrefix(name, "@") {
 		if allow {

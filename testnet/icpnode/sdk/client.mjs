@@ -1,4 +1,4 @@
-// Uses a network as any application would. Arguments: its address, and the two ledgers.
+// Uses a network as an application would. The arguments are its URL and the two ledgers.
 import { Actor, HttpAgent } from '@icp-sdk/core/agent'
 import { IDL } from '@icp-sdk/core/candid'
 import { Ed25519KeyIdentity } from '@icp-sdk/core/identity'

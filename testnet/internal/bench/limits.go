@@ -25,14 +25,14 @@ import (
 
 // LimitBench measures what one client notices while another uses everything that the API's limits allow.
 type LimitBench struct {
-	Dir      string        // of a running testnet; "" starts one of four nodes
+	Dir      string        // of a running testnet; if empty, Run starts one with four nodes
 	Duration time.Duration // of each of the two measurements, at least
 	Self     string        // the coffer binary
 	Progress host.Progress
 	Log      *slog.Logger
 }
 
-// LimitFigures are what the ordinary client measured alone, and beside the greedy one.
+// LimitFigures holds the ordinary client's latencies, alone and beside the greedy client.
 type LimitFigures struct {
 	Alone  Latencies `json:"alone"`
 	Beside Latencies `json:"beside"`
@@ -43,7 +43,7 @@ type LimitFigures struct {
 	Cores          int   `json:"cores"`
 }
 
-// Latencies are those of one measurement.
+// Latencies holds the results of one measurement.
 type Latencies struct {
 	Reads    Latency `json:"reads"`
 	Requests Latency `json:"requests"` // from posting a signed request until it is applied
@@ -58,21 +58,21 @@ type Latency struct {
 }
 
 const (
-	// The two clients are told apart as a proxy does it, by X-Forwarded-For, because callers on
-	// loopback have no limits. Nothing is sent to these addresses, which are reserved for documentation.
+	// Callers on loopback have no limits, so the two clients identify themselves with X-Forwarded-For, as a proxy
+	// would. Nothing is sent to these addresses, which are reserved for documentation.
 	greedyAddress, ordinaryAddress = "192.0.2.1", "192.0.2.2"
 
 	usdtPool = "usdt.eth"
 
 	limitBenchTimeout = 5 * time.Minute
 	payoutWithin      = time.Minute
-	// historyRecords are made for the account whose history the greedy client exports.
+	// historyRecords is the length of the account history that the greedy client exports.
 	historyRecords = 1000
 	// greedyHeadStart lets the greedy client fill its shares before the measurement begins.
 	greedyHeadStart = 2 * time.Second
 )
 
-// Run fails if a call of the ordinary client is refused, or if one of its payouts is not signed.
+// Run fails if a call of the ordinary client is rejected, or if one of its payouts is not signed.
 func (b LimitBench) Run(ctx context.Context, testnet Testnet) (f LimitFigures, err error) {
 	if b.Duration < time.Second || b.Duration > time.Minute {
 		return f, fmt.Errorf("duration %s: want 1s to 1m", b.Duration)
@@ -259,7 +259,7 @@ func (o *ordinaryClient) connect(api string, pin *client.Pin) error {
 	return err
 }
 
-// measure reads ten times a second, posts a request every second, and withdraws again and again.
+// measure reads ten times a second, posts a request every second, and withdraws continuously.
 func (o *ordinaryClient) measure(ctx context.Context, d time.Duration) (l Latencies, err error) {
 	account := "/v1/accounts/" + accountHex(o.lender.account)
 	paths := []string{account, "/v1/pools", account + "/activities", "/v1/status", account + "/history", "/healthz"}

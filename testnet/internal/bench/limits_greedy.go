@@ -17,11 +17,12 @@ import (
 )
 
 const (
-	// greedyRate is a fifth above the calls a second that a node allows one address.
+	// greedyRate is 20% above the number of calls per second that a node allows one address.
 	greedyRate = 60
-	// greedyHolders exceed an address's share of streams and of long polls.
+	// greedyHolders exceeds the number of streams, and of long polls, that one address may hold open.
 	greedyHolders = 36
-	// greedySenders send bodies that never end. They leave room for the other calls among the 128 of an address.
+	// greedySenders is the number of calls whose bodies never end. It leaves room for the other calls within an
+	// address's limit of 128.
 	greedySenders = 32
 )
 
@@ -81,7 +82,7 @@ func (g *greedyClient) call(ctx context.Context, method, url string, body io.Rea
 	_, _ = io.Copy(io.Discard, a.Body)
 }
 
-// start begins to call. stop returns when all calls have ended.
+// start starts the calls. stop cancels them and returns when all have ended.
 func (g *greedyClient) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup

@@ -18,15 +18,15 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// manyInputs is the most that the ledger plans for a transaction.
+// manyInputs is the largest number of inputs that the ledger plans for one transaction.
 const manyInputs = 100
 
 const regtestCAIP2 = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
 
-// toldInputs is the kind of message in which a committee tells its signatures.
+// toldInputs is the kind of the request in which signers send their signatures to the other members.
 const toldInputs = 1
 
-// spendMany is the median of what a transaction of many inputs takes.
+// spendMany returns the median time to sign a transaction with manyInputs inputs.
 func (b SignBench) spendMany(ctx context.Context, c *benchCluster) (seconds float64, err error) {
 	task := b.Progress.Begin("Signing transactions with 100 inputs", host.Size{Total: int64(b.Rounds)})
 	defer func() { task.End(err) }()
@@ -53,10 +53,10 @@ func (b SignBench) spendMany(ctx context.Context, c *benchCluster) (seconds floa
 	return all[len(all)/2], nil
 }
 
-// spendMany measures, in seconds, a Bitcoin transaction of many Taproot inputs, from building it to its finished
-// form on every member. Each does what a node does for that beside the ledger: it builds the bytes and reads them
-// back; the committee derives each input's key, signs all in one session, stores the signatures and tells them; the
-// others verify and store them.
+// spendMany returns the seconds until every member has finished a Bitcoin transaction with many Taproot inputs. Each
+// member does a node's work, apart from the ledger's. All build the transaction and parse it again. The signers derive
+// each input's key, sign all inputs in one session, and store and send the signatures. The other members verify and
+// store them.
 func (c *benchCluster) spendMany(ctx context.Context, round int, told []chan []chains.Signature) (seconds float64, err error) {
 	btc, err := bitcoin.New(bitcoin.Config{Chain: ledger.ChainParam{Name: ledger.Bitcoin, CAIP2: regtestCAIP2}})
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *benchCluster) spendMany(ctx context.Context, round int, told []chan []c
 					return err
 				}
 			} else {
-				for range c.m { // every party tells
+				for range c.m { // Every signer sends them.
 					select {
 					case sigs = <-told[i]:
 					case <-ctx.Done():
@@ -107,7 +107,7 @@ func (c *benchCluster) spendMany(ctx context.Context, round int, told []chan []c
 	return time.Since(began).Seconds(), err
 }
 
-// manyCoins is a plan that spends coins at as many addresses of accounts.
+// manyCoins returns an attempt that spends one coin from each of manyInputs deposit addresses.
 func (c *benchCluster) manyCoins(round int) (ledger.Attempt, error) {
 	const sats = 100_000
 	tx := ledger.BitcoinTx{Fee: sats}
@@ -127,11 +127,11 @@ func (c *benchCluster) manyCoins(round int) (ledger.Attempt, error) {
 	return ledger.Attempt{Bitcoin: &tx}, err
 }
 
-// signMany is a party's part: it signs with the others and tells who was not there.
+// signMany signs all inputs as member i, and sends the signatures to the members outside the session.
 func (c *benchCluster) signMany(ctx context.Context, i, round int, u chains.Unsigned) ([]chains.Signature, error) {
 	r := c.request(round, 0, [32]byte{}, c.parties[:c.m])
 	r.Kind, r.Digest, r.Tweak = tss.Frost, nil, [32]byte{}
-	r.Batch += 1 << 32 // none of the others' sessions
+	r.Batch += 1 << 32 // This keeps the session's name apart from those of the other measurements.
 	for k, in := range u.Inputs {
 		child, err := address.DeriveTaproot(benchKey.ID, c.shares[benchKey][i].Pub, in.Path)
 		if err != nil {

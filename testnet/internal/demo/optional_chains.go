@@ -18,8 +18,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 )
 
-// What the demo shows after the worked example, where the network has the chains: native Bitcoin lent against ICP, and
-// dollars on Solana against SOL.
+// This file holds the loans that the lending demo adds if the network has their chains: BTC against ICP, and USDC on
+// Solana against SOL.
 
 const (
 	oneICP = 100_000_000
@@ -59,7 +59,7 @@ func (d *demo) fundOptionalChains(ctx context.Context) (icp *icpLoan, sol *solLo
 	return icp, sol, nil
 }
 
-// supplies opens an account by a wallet of the coins' own chain, and sends coins to its address.
+// supplies opens an account with a wallet of the pool's chain, and sends coins to its supply address.
 func (d *demo) supplies(ctx context.Context, signer func(*client.Wallet) client.Signer, pool string, units uint64) (*person, error) {
 	p, err := d.person(ctx, signer)
 	if err != nil {
@@ -88,8 +88,8 @@ func (d *demo) fund(ctx context.Context, p *person, pool string, units uint64) e
 	return d.Fund(ctx, a.Symbol, at, units)
 }
 
-// terms posts a borrow after its preview, and checks that what the preview said comes true: the LTV, and the price at
-// which the collateral is sold.
+// terms previews and submits a borrow request, and checks that the account then has the previewed LTV and liquidation
+// price. It returns the payout's ID and a description of those two values.
 func (d *demo) terms(ctx context.Context, p *person, pool, collateral, to string, units uint64) (outflow uint64, said string, err error) {
 	a, err := p.PreparePayout(ctx, address.ActionBorrow, p.signer.ID(), p.account, client.Payout{Pool: pool, Amount: fmt.Sprint(units), To: to})
 	if err != nil {
@@ -119,7 +119,7 @@ func (d *demo) terms(ctx context.Context, p *person, pool, collateral, to string
 	return req.Outflow, said, nil
 }
 
-// standing is an account's LTV in whole percent and the price at which a collateral is sold.
+// standing describes an account's LTV in whole percent and the liquidation price of one collateral asset.
 func standing(h client.Health, collateral string) (string, error) {
 	i := slices.IndexFunc(h.Positions, func(x client.Position) bool { return x.Pool == collateral })
 	if h.LTV == nil || i < 0 {
@@ -132,7 +132,7 @@ func standing(h client.Health, collateral string) (string, error) {
 	return fmt.Sprintf("a loan-to-value ratio of %d%% and a liquidation price of %s per %s", *h.LTV/100, price, h.Positions[i].Symbol), nil
 }
 
-// icpLoan is Bitcoin that somebody borrows who has ICP.
+// icpLoan is a loan of BTC against ICP.
 type icpLoan struct {
 	*demo
 	*person
@@ -226,7 +226,7 @@ func (l *icpLoan) withdraw(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	to := at.ID // the 64 digits that exchanges give
+	to := at.ID // the 64-digit format that exchanges use
 	req, err := l.Withdraw(ctx, l.signer, l.account, client.Payout{Pool: icpPool, Amount: "max", To: to})
 	if err != nil {
 		return err
@@ -309,8 +309,8 @@ func (l *solLoan) withdraw(ctx context.Context, s *Step) error {
 	return nil
 }
 
-// paysSolana waits for a payout there, and finds its transaction, whose name is its signature: the ledger learns it a
-// minute later.
+// paysSolana waits for a payout on Solana and finds its transaction among those that the node has sent. The
+// transaction's ID is its signature, which the ledger learns only a minute later.
 func (l *solLoan) paysSolana(ctx context.Context, s *Step, id uint64) (*client.OutflowDetail, error) {
 	o, err := l.final(ctx, ledger.Solana, id, time.Now())
 	if err != nil {
@@ -346,13 +346,13 @@ type solanaTx struct {
 	}
 }
 
-// transaction is nil where the chain has none of this name.
+// transaction returns nil if the chain has no transaction with this ID.
 func (l *solLoan) transaction(ctx context.Context, txid string) (t *solanaTx, err error) {
 	err = solana.Call(ctx, solana.Archive(l.ChainURLs[ledger.Solana]), &t, "getTransaction", txid, map[string]any{"encoding": "base64", "maxSupportedTransactionVersion": 1})
 	return t, err
 }
 
-// usdcPaid reads from the chain what a transaction brings an address that had none.
+// usdcPaid reads from the chain how much USDC a transaction pays to an address that had none.
 func (l *solLoan) usdcPaid(ctx context.Context, txid, to string) (string, error) {
 	t, err := l.transaction(ctx, txid)
 	if err != nil || t == nil {

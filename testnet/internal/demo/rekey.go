@@ -21,7 +21,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
-// Rekeyed is what the demo of a key rotation saw.
+// Rekeyed is the result of the key rotation demo.
 type Rekeyed struct {
 	Result
 	RotationSeconds float64            `json:"rotation_seconds"` // from the vote until all funds had moved
@@ -48,7 +48,7 @@ type rotation struct {
 	oldUSDT string        // the lender's first deposit address
 	voted   time.Time
 	pools   float64            // what the pools held before the vote, in dollars
-	fees    map[string]float64 // what the moves took out of the books, in dollars by asset
+	fees    map[string]float64 // what the moves cost according to the ledger, in dollars by asset
 }
 
 // Rekey rotates leaked keys under a running loan.
@@ -282,8 +282,8 @@ func (d *rotation) tryOldShares(ctx context.Context, s *Step) (err error) {
 	if err != nil {
 		return err
 	}
-	// A move of ether or SOL reserves more than its fee turns out to be. The operators' float pays
-	// that reserve, and the books write all of it off. Nothing else may stay behind.
+	// A move of ether or SOL reserves more than its actual fee. The operators' float pays that reserve, and the ledger
+	// writes all of it off. Nothing else may stay behind.
 	for _, a := range d.before.Assets {
 		allowed := 0.0
 		if a.Token == "" && address.ChainOf(a.Chain).Float {

@@ -25,7 +25,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
-// Insured is what the demo of a theft saw.
+// Insured is the result of the insurance demo.
 type Insured struct {
 	Result
 	ClaimsUnpaid uint64 `json:"claims_unpaid"` // satoshi
@@ -34,7 +34,7 @@ type Insured struct {
 	ThievesGainUSD float64 `json:"thieves_gain_usd"` // their loot and claims, less their bonds
 }
 
-// Bore says who has what, when all is over.
+// Bore is what one party had before the theft and has after the compensation.
 type Bore struct {
 	Who  string `json:"who"`
 	Had  uint64 `json:"had_sats"`
@@ -45,7 +45,7 @@ const (
 	demoGuardians  = 3
 	guardianQuorum = demoGuardians/2 + 1
 	bondSats       = oneBTC
-	patience       = 3 * time.Second // of guardians: no books explain a spend
+	patience       = 3 * time.Second // how long guardians wait for the ledger to explain a spend
 	payPerBond     = "1 BTC"
 	accompliceUSDT = 1_000 * usdt
 	passes         = 5 // of the stolen coins through the accomplice's deposit address
@@ -54,7 +54,7 @@ const (
 // TheftCoverBps is the cover limit of a network with guardians, as in the model genesis.
 const TheftCoverBps = 12_500
 
-// MakeGuardians makes the keys of a new network's guardians, for its genesis.
+// MakeGuardians creates the guardians' keys for the genesis of a new network.
 func MakeGuardians(dir string) (keys []string, err error) {
 	for i := range demoGuardians {
 		key, err := guardian.MakeKey(guardianDir(dir, i))
@@ -74,7 +74,7 @@ type theft struct {
 	*demo
 	out       *Insured
 	guardians []*guardian.Guardian
-	before    *ledger.State // the books as one node has them
+	before    *ledger.State // the first guardian's ledger before the theft
 	order     *guardian.Order
 	pays      []guardian.Payment
 	paidIn    string
@@ -84,7 +84,7 @@ type theft struct {
 	stolenUSD  float64
 }
 
-// Theft has three of four operators steal the pool, and guardians pay the depositors from the bonds of all.
+// Theft has three of four operators steal the pools. Guardians then pay the depositors from all operators' bonds.
 func Theft(ctx context.Context, n *Network, say io.Writer) (Insured, error) {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
@@ -119,7 +119,7 @@ func (d *theft) run(ctx context.Context) error {
 	})
 }
 
-// bond has each operator lock a coin under a key of his own.
+// bond has each operator lock an external bond under their own key.
 func (d *theft) bond(ctx context.Context, s *Step) error {
 	for i := range d.Nodes {
 		key, err := btcec.NewPrivateKey()
@@ -195,7 +195,7 @@ func (d *theft) leaveDust(ctx context.Context) error {
 	return err
 }
 
-// watch opens the guardians' directories and has each look until its snapshot has the loan.
+// watch sets up the guardians and polls them until their ledgers include the loan.
 func (d *theft) watch(ctx context.Context) error {
 	for i := range demoGuardians {
 		g, err := d.newGuardian(guardianDir(d.Dir, i), ledger.Ethereum)
@@ -234,7 +234,7 @@ func (n *Network) newGuardian(dir string, others ...string) (*guardian.Guardian,
 	return guardian.Create(dir, s)
 }
 
-// lookUntil has all guardians look once a second, until all their reports are as wanted.
+// lookUntil polls all guardians once a second until wanted accepts every report.
 func lookUntil(ctx context.Context, guardians []*guardian.Guardian, wanted func(guardian.Report) bool) error {
 	for {
 		var lacking error
@@ -254,7 +254,7 @@ func lookUntil(ctx context.Context, guardians []*guardian.Guardian, wanted func(
 	}
 }
 
-// steal ends three of four nodes and spends what their key shares open together.
+// steal stops three of four nodes and spends the funds with their combined key shares.
 func (d *theft) steal(ctx context.Context, s *Step) error {
 	thieves, err := d.conspire()
 	if err != nil {
@@ -313,7 +313,7 @@ func (d *theft) takeBitcoin(ctx context.Context, thieves conspiracy, own ledger.
 	return txid, tx.TxOut[0].Value, err
 }
 
-// halt: one node alone orders and signs nothing.
+// halt checks that the one remaining node has no leader, and therefore can neither order nor sign.
 func (d *theft) halt(ctx context.Context, s *Step) error {
 	last := d.Nodes[len(d.Nodes)-1]
 	s.what = "Only " + last.Name + " is still running, so the cluster can neither accept requests nor sign."
@@ -323,7 +323,7 @@ func (d *theft) halt(ctx context.Context, s *Step) error {
 	})
 }
 
-// evidence: each guardian finds the theft by himself, and checks what another one shows.
+// evidence waits until each guardian has found the theft independently, and has one verify another's evidence.
 func (d *theft) evidence(ctx context.Context, s *Step) error {
 	if err := lookUntil(ctx, d.guardians, func(r guardian.Report) bool { return r.Theft != nil }); err != nil {
 		return fmt.Errorf("no theft was found: %w", err)
@@ -364,7 +364,7 @@ func (d *theft) offerForgery(ctx context.Context) error {
 	return nil
 }
 
-// slash: depositors say where to pay, and two of three guardians sign.
+// slash has the depositors name their payout addresses, and the guardians sign and send the seizure of the bonds.
 func (d *theft) slash(ctx context.Context, s *Step) error {
 	g := d.guardians[0]
 	for _, p := range []*person{d.accomplice, d.lender, d.borrower} {
@@ -385,7 +385,7 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 		return err
 	}
 	for _, other := range d.guardians[1:] {
-		if _, err := other.Look(ctx); err != nil { // A guardian signs only after a look at the end of its notice.
+		if _, err := other.Look(ctx); err != nil { // A guardian must look once its notice period has ended.
 			return err
 		}
 		if _, err := other.Sign(ctx, o); err != nil {
@@ -402,7 +402,7 @@ func (d *theft) slash(ctx context.Context, s *Step) error {
 	return err
 }
 
-// repayAll looks on the chain whether everybody has what he was owed.
+// repayAll checks on the chain that every depositor received what they were owed.
 func (d *theft) repayAll(ctx context.Context, s *Step) error {
 	tx, err := d.Network.Bitcoin.RPC().Transaction(ctx, d.paidIn)
 	if err != nil {

@@ -20,14 +20,14 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
-// conspiracy is what m operators have when they put their disks together.
+// conspiracy is what m operators obtain by combining their data directories.
 type conspiracy struct {
 	*thief.Thieves
 	operators  []thief.Operator
 	passphrase []byte
 }
 
-// conspire ends the first m nodes, and reconstructs the keys from their keystores.
+// conspire kills the first m nodes and reconstructs the keys from their keystores.
 func (n *Network) conspire() (c conspiracy, err error) {
 	if c.passphrase, err = os.ReadFile(n.PassphraseFile); err != nil {
 		return c, err

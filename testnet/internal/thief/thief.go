@@ -34,13 +34,13 @@ type Thieves struct {
 // ErrNothing means that the thieves' keys control nothing that is worth its fee.
 var ErrNothing = errors.New("these keys control nothing that can be taken")
 
-// Operator is whose node's folder is used.
+// Operator names a member and the data directory of its node.
 type Operator struct {
 	Member ledger.MemberID
 	Dir    string
 }
 
-// Conspire puts the KeyShares in force of some operators together. Their nodes have ended.
+// Conspire combines the active key shares of some operators. Their nodes must have stopped.
 func Conspire(operators []Operator, passphrase []byte) (*Thieves, error) {
 	return ConspireGeneration(operators, passphrase, 1)
 }
@@ -91,7 +91,7 @@ func interpolate(keyShares []keystore.KeyShare, n *big.Int) (*big.Int, error) {
 		shares = append(shares, x)
 	}
 	key := new(big.Int)
-	for i, s := range shares { // Lagrange at 0
+	for i, s := range shares { // Lagrange interpolation at 0
 		num, den := big.NewInt(1), big.NewInt(1)
 		for j, o := range shares {
 			if i != j {
@@ -138,7 +138,7 @@ func (t *Thieves) child(delta [32]byte) *btcec.PrivateKey {
 	return k
 }
 
-// Key is the private key of an address of the cluster.
+// Key returns the private key of one of the cluster's addresses.
 func (t *Thieves) Key(s *ledger.State, w ledger.Watch) (*btcec.PrivateKey, error) {
 	p, _ := s.Chain(w.Chain)
 	master, _ := s.Keys.Get(w.Key)
@@ -197,7 +197,7 @@ func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 	hashes := txscript.NewTxSigHashes(tx, prev)
 	for i, in := range tx.TxIn {
 		out := prev.FetchPrevOutput(in.PreviousOutPoint)
-		if txscript.IsPayToTaproot(out.PkScript) { // the key's tweak is in it already
+		if txscript.IsPayToTaproot(out.PkScript) { // The key already includes the tweak.
 			sig, err := taproot(tx, hashes, i, prev, keys[i])
 			if err != nil {
 				return nil, err
