@@ -1,6 +1,6 @@
 // Package testnet runs a local network: chain nodes for Bitcoin, Ethereum, Solana and the Internet Computer, a faucet,
-// a price feed and the Coffer nodes, all on loopback. It also contains the demos and benchmarks that run on such a
-// network.
+// a price feed and the Coffer nodes, all on loopback. It also exports the demos and benchmarks that run on such a
+// network, which are implemented in internal/demo and internal/bench.
 //
 // Every process that the package starts has exited when the network stops, and a network can be resumed from its
 // directory. When a port or a toolchain is unavailable, or a child process dies, the error is one line that names the
