@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
-// Network parameters that differ from the defaults (spec: chains, "The testnet's network").
+// Network parameters that differ from the defaults (docs/testnet.md).
 const (
 	clusterName = "coffer-testnet"
 	brand       = "coffer.testnet"
