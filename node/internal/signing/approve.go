@@ -14,24 +14,26 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// Approver judges what others decided before this member stands for it: the plans by its
-// own clock, the books by what its own chains hold, payouts by its operator's rules.
+// Approver holds this member's own checks on what the cluster has decided. It checks the time of each plan against
+// its clock, the attested custody balances against its chain nodes, and payouts against the outflow caps and its
+// operator's rules. It is safe for concurrent use.
 type Approver struct {
 	worker.Member
 	rules   OperatorRules
 	learner func() (is bool, why string)
 
 	mu       sync.Mutex
-	balances map[string]ledger.BalanceFact // by asset: what this node's chain held at the block last asked for
+	balances map[string]ledger.BalanceFact // by asset: the custody balance at the last block that the ledger named
 	refusals map[plan.AttemptKey]ledger.Refusal
 	verdicts map[plan.AttemptKey]bool
-	unread   consensus.PromiseStore // whose verdicts are to be recalled yet; nil: none
+	unread   consensus.PromiseStore // holds the verdicts from before the restart; nil once they are loaded
 }
 
 // OperatorRules returns the limits and the screening that the operator has configured now.
 type OperatorRules func() ([]policy.Limit, *policy.Screening)
 
-// NewApprover fails where the verdicts of an earlier life cannot be read.
+// NewApprover returns an Approver. learner reports whether the node was restored from a backup and may not approve
+// yet. NewApprover fails if the verdicts of the persisted approval cannot be read.
 func NewApprover(m worker.Member, rules OperatorRules, learner func() (bool, string), promises consensus.PromiseStore) (*Approver, error) {
 	if _, err := promisedVerdicts(promises); err != nil {
 		return nil, err
@@ -42,8 +44,8 @@ func NewApprover(m worker.Member, rules OperatorRules, learner func() (bool, str
 	}, nil
 }
 
-// MayApprove is asked before every approval; what it returns is on disk before
-// the approval leaves.
+// MayApprove is called before every approval. It fails with ErrLearner on a restored node, and is otherwise
+// MayApproveAt at the current time. Consensus persists the result before it sends the approval.
 func (n *Approver) MayApprove(a ledger.Approval) ([]byte, error) {
 	if is, _ := n.learner(); is {
 		return nil, ErrLearner
@@ -51,6 +53,8 @@ func (n *Approver) MayApprove(a ledger.Approval) ([]byte, error) {
 	return n.MayApproveAt(a, mishap.Now())
 }
 
+// MayApproveAt returns this member's encoded verdicts on whether the attempts up to a.Height were planned in time.
+// It fails if now is too far from ledger time, or if this node disputes an attested custody balance.
 func (n *Approver) MayApproveAt(a ledger.Approval, now time.Time) ([]byte, error) {
 	v := n.View()
 	if err := plan.CheckClock(v, now); err != nil {
@@ -72,7 +76,7 @@ func (n *Approver) MayApproveAt(a ledger.Approval, now time.Time) ([]byte, error
 	return ledger.Marshal(vs), nil
 }
 
-// promisedVerdicts are those saved with the last promise.
+// promisedVerdicts returns the verdicts that were saved with the last persisted approval.
 func promisedVerdicts(s consensus.PromiseStore) (vs []plan.Verdict, err error) {
 	b, err := s.LastPromise()
 	if err != nil {
@@ -88,10 +92,11 @@ func promisedVerdicts(s consensus.PromiseStore) (vs []plan.Verdict, err error) {
 	return vs, nil
 }
 
-// recallVerdicts takes over once, under n.mu, what an earlier life judged. Not at the start:
-// if an error of an earlier program had this member promise another history, its verdicts are
-// of that one's plans. Whoever asks has a certificate or is to approve, and there is neither
-// before this node's history holds the promise, or another without verdicts took its place.
+// recallVerdicts loads the verdicts from before the restart, once. The caller holds n.mu.
+//
+// They are not loaded at startup: if a bug in an earlier release made this member approve another history, they
+// concern the plans of that history. A caller either has a certificate or is about to approve, and neither happens
+// until this node's history contains the persisted approval, or an approval without verdicts has replaced it.
 func (n *Approver) recallVerdicts() error {
 	if n.unread == nil {
 		return nil
@@ -107,6 +112,8 @@ func (n *Approver) recallVerdicts() error {
 	return nil
 }
 
+// Verdict reports whether this member judged an attempt to be planned in time. known is false if it has not judged
+// the attempt, or cannot read its saved verdicts.
 func (n *Approver) Verdict(k plan.AttemptKey) (timely, known bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -117,7 +124,7 @@ func (n *Approver) Verdict(k plan.AttemptKey) (timely, known bool) {
 	return timely, known
 }
 
-// Refusals is what this member refuses of batches that are not settled by v.
+// Refusals returns this member's refusals to sign, and forgets those of batches that are settled in v.
 func (n *Approver) Refusals(v *ledger.State) (rs []ledger.Refusal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -131,5 +138,5 @@ func (n *Approver) Refusals(v *ledger.State) (rs []ledger.Refusal) {
 	return rs
 }
 
-// ErrLearner is why a node that was restored from a backup approves nothing.
+// ErrLearner is the error of MayApprove on a node that was restored from a backup.
 var ErrLearner = errors.New("this node was restored from a backup and does not approve or vote until the next resharing")

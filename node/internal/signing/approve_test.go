@@ -15,7 +15,7 @@ func operatorRules(s *policy.Screening, limits ...policy.Limit) OperatorRules {
 	return func() ([]policy.Limit, *policy.Screening) { return limits, s }
 }
 
-// approverOf is member i of a cluster, as far as it judges.
+// approverOf returns the Approver of member i.
 func approverOf(t *testing.T, c *plantest.Cluster, i int) *Approver {
 	t.Helper()
 	n, err := NewApprover(workertest.New(c, i), operatorRules(nil), func() (bool, string) { return false, "" }, new(workertest.Promises))
@@ -25,7 +25,7 @@ func approverOf(t *testing.T, c *plantest.Cluster, i int) *Approver {
 	return n
 }
 
-// A member far from ledger time withholds its approval, and judges nothing then.
+// A member whose clock is far from ledger time withholds its approval and records no verdicts.
 func TestApprovalNeedsTheTime(t *testing.T) {
 	c, b := plantest.Paying(t) // whose ledger time is years ago
 	n := approverOf(t, c, 0)

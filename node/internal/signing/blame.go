@@ -34,8 +34,8 @@ type blamed struct {
 // fill the disk otherwise. The first ones tell as much as the later.
 const maxEvidence = 256
 
-// NoteBlame counts who spoilt a session of r and keeps the envelopes that show
-// it. What can convince others goes to them.
+// NoteBlame records the culprits of r's failed session if err is a tss.Blame, and saves the envelopes that are the
+// evidence. Evidence that other members can verify is queued for Run to send.
 func (a *Accuser) NoteBlame(err error, r tss.Request) {
 	var b *tss.Blame
 	if !errors.As(err, &b) {
@@ -95,8 +95,7 @@ func (a *Accuser) keepEvidence(envelope []byte) error {
 	return atomicfile.Write(path, envelope)
 }
 
-// Culprits lists the members that spoilt sessions here, worst first, for
-// operators.
+// Culprits lists the members that were blamed for failed sessions on this node, worst first, for the operator.
 func (a *Accuser) Culprits() []map[string]any {
 	a.mu.Lock()
 	held := maps.Clone(a.blames)

@@ -15,9 +15,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// rebroadcast is how often a signed transaction is sent again until its anchor
-// is attested spent. Sending twice is harmless; a broadcast's answer moves no
-// state (spec: outflows R-4).
+// rebroadcast is the interval at which a signed transaction is sent again until its anchor is attested as spent.
+// Sending twice is harmless, and the response to a broadcast changes no state (spec: outflows R-4).
 const rebroadcast = 5 * time.Second
 
 // Broadcaster sends signed transactions to the chains.
@@ -26,16 +25,17 @@ type Broadcaster struct {
 	sigs *Signatures
 
 	mu       sync.Mutex
-	tooCheap map[inputKey]bool                   // newest transactions that the own chain node refused as too cheap
-	taken    map[uint64][]client.SentTransaction // by batch: those that it took
+	tooCheap map[inputKey]bool                   // newest transactions that this node's chain node rejected as too cheap
+	taken    map[uint64][]client.SentTransaction // by batch: the transactions that it accepted
 }
 
+// NewBroadcaster returns a Broadcaster that takes its signatures from sigs.
 func NewBroadcaster(m worker.Member, sigs *Signatures) *Broadcaster {
 	return &Broadcaster{Member: m, sigs: sigs, tooCheap: map[inputKey]bool{}, taken: map[uint64][]client.SentTransaction{}}
 }
 
-// Run sends everything this node holds signatures for. Every distinct
-// transaction of a batch may be sent: they all consume one anchor.
+// Run broadcasts every transaction for which this node holds all signatures, until ctx ends. All transactions of a
+// batch may be sent, because they consume the same anchor. Run calls advanced as worker.Supervise requires.
 func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 	sent := map[inputKey]time.Time{}
 	tick := time.NewTicker(200 * time.Millisecond)
@@ -71,7 +71,7 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 	}
 }
 
-// send assembles and sends one transaction; false: signatures are missing.
+// send assembles and broadcasts one transaction. It returns false if a signature or the chain's adapter is missing.
 func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt) bool {
 	chain, ok := w.Chain(b.Chain)
 	if !ok {
@@ -100,7 +100,7 @@ func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	defer cancel()
 	err = chain.Broadcast(ctx, raw.Bytes)
 	w.Metrics().Broadcast(b.Chain, err)
-	if a.Body == b.Newest().Body { // an older one is refused because it was replaced
+	if a.Body == b.Newest().Body { // an older one is rejected because it was replaced
 		w.noteTooCheap(inputKey{batch: b.ID, body: a.Body}, errors.Is(err, chains.ErrTooCheap))
 	}
 	if err == nil {
@@ -108,7 +108,7 @@ func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	}
 	switch {
 	case err == nil, errors.Is(err, chains.ErrAnchorSpent):
-		// The second: somebody's broadcast was faster, or the follower will say who spent it.
+		// If the anchor is spent, another broadcast was faster, or the observer will report the spender.
 		w.Log().Debug("transaction broadcast", slog.Uint64("batch", b.ID), slog.String("tx", raw.TxID))
 	default:
 		w.Log().Warn("transaction broadcast failed and will be retried", slog.Uint64("batch", b.ID), slog.Any("err", err))
@@ -116,7 +116,7 @@ func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	return true
 }
 
-// noteTaken remembers when a transaction was first taken: it is sent again and again.
+// noteTaken records the first time that the chain node accepted a transaction.
 func (w *Broadcaster) noteTaken(batch, attempt uint64, txid string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -125,7 +125,7 @@ func (w *Broadcaster) noteTaken(batch, attempt uint64, txid string) {
 	}
 }
 
-// Sent are the transactions of a batch that the own chain node took.
+// Sent returns the transactions of an open batch that this node's chain node has accepted.
 func (w *Broadcaster) Sent(batch uint64) []client.SentTransaction {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,7 +142,8 @@ func (w *Broadcaster) noteTooCheap(k inputKey, cheap bool) {
 	}
 }
 
-// TooCheap are the newest transactions that the own chain node refused as too cheap.
+// TooCheap returns the transactions that this node's chain node rejected for their low fee while they were the
+// newest of their batch.
 func (w *Broadcaster) TooCheap() map[ledger.FeeAbsurd]bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,7 +154,7 @@ func (w *Broadcaster) TooCheap() map[ledger.FeeAbsurd]bool {
 	return out
 }
 
-// forget drops what is known of batches that are settled.
+// forget drops the records of settled batches.
 func (w *Broadcaster) forget(v *ledger.State) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// relay is a chain that takes transactions, or answers err.
+// relay is a chain that accepts transactions, or returns err.
 type relay struct {
 	chains.Chain
 	err  error
@@ -23,9 +23,8 @@ func (r *relay) Broadcast(context.Context, []byte) error {
 	return r.err
 }
 
-// A transaction is sent when all its signatures are here. That the own chain node finds it
-// too cheap is known until it takes it, or the batch is settled. Seen failing without forget
-// ("of a settled batch").
+// A transaction is broadcast once all its signatures are held. A rejection for a low fee is remembered until the
+// chain node accepts the transaction or the batch is settled.
 func TestBroadcast(t *testing.T) {
 	c, b := plantest.Paying(t)
 	sigs := signaturesOf(c, 0)

@@ -65,7 +65,8 @@ const (
 	caseTooMany                              // maxCases of its sender against that member are held
 )
 
-// Accuser holds what this node has against others, and shows them what it can prove.
+// Accuser records which members violated the signing protocol. It sends its evidence to the other members, and
+// verifies theirs (spec: signing §10). It is safe for concurrent use.
 type Accuser struct {
 	worker.Member
 	dir   string // the data directory, below which evidence is kept
@@ -83,6 +84,7 @@ type court interface {
 	Judge(c tss.Case, known tss.Known) (tss.Verdict, error)
 }
 
+// NewAccuser returns an Accuser that verifies evidence with court and saves it under the data directory dir.
 func NewAccuser(m worker.Member, dir string, court court, peers worker.Asker) *Accuser {
 	return &Accuser{
 		Member: m, dir: dir, court: court, peers: peers,
@@ -239,7 +241,8 @@ func (a *Accuser) hold(v *ledger.State, f ledger.Blame, from ledger.MemberID, bo
 	return true
 }
 
-// Proven is what this node has to say of others, in one order.
+// Proven returns the violations that this node has verified within the last ten minutes, sorted by session, for the
+// node to attest.
 func (a *Accuser) Proven() (out []ledger.Blame) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -254,8 +257,8 @@ func (a *Accuser) Proven() (out []ledger.Blame) {
 	return out
 }
 
-// Run shows what this node saw to every member until it has taken it, or a
-// minute has passed.
+// Run sends this node's evidence to each member once a second, until the member accepts it or a minute has passed.
+// It returns when ctx ends, and calls advanced as worker.Supervise requires.
 func (a *Accuser) Run(ctx context.Context, advanced func()) {
 	var asking sync.WaitGroup
 	defer asking.Wait()

@@ -97,7 +97,7 @@ func (x *signers) betrayal() (traitor, victim *party, err error, r tss.Request, 
 // envelope goes from the traitor to its victim, the case from there to all others by
 // the loop and the handler of a node, and each judges it; f+1 words convict. Seen
 // failing without the handler in AnswerPeers ("the others hold the case") and with
-// showCases sending nothing (the same).
+// Accuser.Run sending nothing (the same).
 func TestCaseTravels(t *testing.T) {
 	x := connected(t)
 	traitor, victim, err, r, _ := x.betrayal()

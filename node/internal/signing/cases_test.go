@@ -195,7 +195,7 @@ const firstToOne = 16
 // party alone, the least that anybody sees. That party shows it, members that
 // were in no session judge it, f+1 words are in the ledger, and the next payments
 // begin with committees without it. Seen failing without accuse in NoteBlame
-// ("shown to 0"), without blames in planAttestations ("of 3 honest members 0
+// ("shown to 0"), without blames in plan.Attestations ("of 3 honest members 0
 // speak") and with the ledger's roster not asking for the blamed ("begins with the
 // traitor").
 func TestTraitorIsPassedOver(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 // What batches hold is not asked of all: their spends are facts that the ledger is
 // about to learn. Only what the transaction itself consumes must still be there.
 
-// ErrFence: the chain has moved beyond this ledger. Nothing is given up for it:
-// the ledger catches up, or never will and then nothing may be signed.
+// ErrFence means that the chain is ahead of this node's ledger. The attempt is not abandoned: either the ledger
+// catches up, or it never does and nothing may be signed.
 var ErrFence = errors.New("the chain has already spent a coin or nonce that this node's ledger considers unspent")
 
 // freeResources are what the ledger would plan the next payments of a chain with.
@@ -49,13 +49,13 @@ func freeResources(v *ledger.State, chain string) (names []string) {
 	return names
 }
 
-// Fence remembers the coins that were seen unspent since the start. Later spends
-// of them are in the follower's picture; a sequence is asked for every time. The
-// zero value is ready. Not for several goroutines.
+// Fence compares a chain with the ledger before a payout is signed. It remembers the Bitcoin coins that it has seen
+// unspent, because the chain view reports their later spends. On other chains it queries every time. The zero value
+// is ready to use. A Fence is not safe for concurrent use.
 type Fence struct{ seen map[string]bool }
 
-// Check holds a chain against the ledger before a transaction that spends is
-// signed. picture is the follower's.
+// Check fails with ErrFence if the chain has consumed one of spends, or a coin or nonce that the ledger considers
+// free. picture is the observer's view of the chain.
 func (f *Fence) Check(ctx context.Context, v *ledger.State, name string, c chains.Chain, spends []string, picture chains.Observations) error {
 	free := freeResources(v, name)
 	ask := append([]string(nil), spends...)

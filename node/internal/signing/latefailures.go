@@ -16,13 +16,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// LateFailures is the node's tss.FailureLog. It counts only the sessions that this node was in,
-// and takes nobody's word: a member can affect only the sets that contain it.
+// LateFailures is the node's tss.FailureLog. It counts only the sessions in which this node took part, and accepts
+// no reports from others, so a member can affect only the sets that contain it.
 type LateFailures struct {
 	worker.Member
 	sets *failedsets.Log
 }
 
+// NewLateFailures opens the record of failed signer sets in the data directory dir.
 func NewLateFailures(m worker.Member, dir string) (*LateFailures, error) {
 	sets, err := failedsets.Open(dir)
 	if err != nil {
@@ -100,6 +101,7 @@ func (w *LateFailures) sum(value func(failedsets.Set) int) float64 {
 	return float64(n)
 }
 
+// Register adds the gauges of avoided and refused signer sets, and of abandoned sessions, to r.
 func (w *LateFailures) Register(r prometheus.Registerer) {
 	for _, standing := range []signrules.Standing{signrules.Avoided, signrules.Refused} {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -10,13 +10,12 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// What a member checks beside the ledger's rules before it signs (spec: committee
-// §5): the outflow caps from the payouts themselves, its operator's own limits,
-// and its operator's screening. It refuses in the open, with the reason in the
-// log for everybody. None of it can make a payment; all of it can hold one up.
+// In addition to the ledger's rules, a member checks three things before it signs (spec: committee §5): the outflow
+// caps, recomputed from the payouts, its operator's limits, and its operator's screening. A refusal is attested
+// with its reason, so everyone can read it. These checks can delay a payout, but never cause one.
 
-// refuses says why this node does not sign an attempt that pays, and has it
-// attested; empty: it signs. A cancel pays nobody and is always signed.
+// refuses returns why this node does not sign an attempt, or an empty string, and records the refusal for
+// attestation. A cancellation pays nobody, so it always passes.
 func (n *Approver) refuses(ctx context.Context, v *ledger.State, j plan.Job) string {
 	if j.Attempt.Cancels() {
 		return ""

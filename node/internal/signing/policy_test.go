@@ -17,9 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// An operator's limits are stricter than the ledger's, and a node that meets one
-// takes no part and says why. Planted: refuses without overLimit. Seen: "signed
-// with {btc 39999999  }".
+// An operator's limits are stricter than the ledger's. A node that reaches one does not sign, and gives the reason.
 func TestLocalLimits(t *testing.T) {
 	c, _ := plantest.Paying(t)
 	n := approverOf(t, c, 0)
@@ -48,10 +46,8 @@ func TestLocalLimits(t *testing.T) {
 	}
 }
 
-// Row 50 of the fault table: the screening is down. The deposit is not attested,
-// the payout not signed and the reason said; nothing is lost, and both go on when
-// it answers. Planted: ask answers "" where the service does not. Seen: "attested
-// without a verdict" and "signed without one".
+// Row 50 of the fault table: the screening service is down. The node neither attests the deposit nor signs the
+// payout, and gives the reason. Both proceed once the service responds.
 func TestFault50_ScreeningDown(t *testing.T) {
 	c, b := plantest.Paying(t)
 	n := approverOf(t, c, 0)

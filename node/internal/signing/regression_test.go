@@ -10,8 +10,8 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// signatures.go, verify: int(s.Input) of 2⁶³ is negative, passes the
-// bound and panics. One member's message stops a node.
+// An input number of 2⁶³ is negative as an int. It must not pass the bounds check in Signatures.verify, or one
+// member's message would crash a node.
 func TestRegressionInputBeyondInt(t *testing.T) {
 	c, b := plantest.Paying(t)
 	w := signaturesOf(c, 0)
@@ -22,8 +22,8 @@ func TestRegressionInputBeyondInt(t *testing.T) {
 	}
 }
 
-// signatures.go, verify: the input of a test signature is not looked
-// at, so one good signature fills memory and disk under any number of keys.
+// A test signature has only input 0. Otherwise one valid signature could fill memory and disk under any number of
+// keys.
 func TestRegressionTestSignatureUnderAnyInput(t *testing.T) {
 	c := plantest.New(t)
 	c.Tick(1000)
@@ -47,9 +47,8 @@ func TestRegressionTestSignatureUnderAnyInput(t *testing.T) {
 	}
 }
 
-// signatures.go, take: with another attempt's number the parties are
-// not compared with any committee, and the first stays, so a lying member
-// decides whom this node names as signers.
+// A signature that names another attempt must not bypass the check of its parties. The first signature is kept, so
+// a lying member could otherwise choose whom this node names as the signers.
 func TestRegressionPartiesOfAnyAttempt(t *testing.T) {
 	c, b := plantest.Paying(t)
 	w := signaturesOf(c, 0)

@@ -15,8 +15,8 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// Sessions are those that this node has begun and not finished, the turns that others
-// call it to, and the attempts that it gave up.
+// Sessions tracks this node's running sessions, the turns to which other members call it, and the attempts that it
+// has abandoned. It is safe for concurrent use.
 type Sessions struct {
 	worker.Member
 
@@ -26,10 +26,12 @@ type Sessions struct {
 	gaveUp map[plan.AttemptKey]ledger.GaveUp
 }
 
+// NewSessions returns an empty Sessions.
 func NewSessions(m worker.Member) *Sessions {
 	return &Sessions{Member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{}}
 }
 
+// Note records that the session of r has begun with the given members.
 func (w *Sessions) Note(r tss.Request, committee []ledger.MemberID) {
 	names := worker.Names(w.View(), committee)
 	w.mu.Lock()
@@ -40,26 +42,28 @@ func (w *Sessions) Note(r tss.Request, committee []ledger.MemberID) {
 	}
 }
 
+// Drop records that a session has ended.
 func (w *Sessions) Drop(id tss.SessionID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.begun, id)
 }
 
-// Running are those begun and not finished.
+// Running returns the sessions that have begun and not ended.
 func (w *Sessions) Running() map[tss.SessionID]api.Session {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return maps.Clone(w.begun)
 }
 
+// GiveUp records that this node has abandoned an attempt, for the node to attest.
 func (w *Sessions) GiveUp(batch, attempt uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.gaveUp[plan.AttemptKey{Batch: batch, Attempt: attempt}] = ledger.GaveUp{Batch: batch, Attempt: attempt}
 }
 
-// GivenUp are the attempts that this node gave up, of batches that are not settled by v.
+// GivenUp returns the attempts that this node has abandoned, and forgets those of batches that are settled in v.
 func (w *Sessions) GivenUp(v *ledger.State) (out []ledger.GaveUp) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -73,6 +77,7 @@ func (w *Sessions) GivenUp(v *ledger.State) (out []ledger.GaveUp) {
 	return out
 }
 
+// OnJoin passes another member's Join to the task that it concerns, if it is a valid call to a turn.
 func (w *Sessions) OnJoin(j tss.JoinSeen) {
 	w.takeJoin(ledger.MemberID(j.From), j.Batch, j.Attempt, int(j.Input), uint64(j.Turn))
 }
@@ -139,9 +144,8 @@ type turnKey struct {
 	input          int
 }
 
-// takeJoin is told that a member began a session this node did not. It is a call only if this
-// node is working on that task of the newest attempt, the turn is in range, and its committee
-// holds both members.
+// takeJoin handles a session that a member has begun and this node has not. It counts as a call only if this node
+// is working on that task of the newest attempt, the turn is in range, and its committee contains both members.
 func (w *Sessions) takeJoin(from ledger.MemberID, batch, attempt uint64, input int, turn uint64) {
 	w.mu.Lock()
 	q := w.turns[turnKey{batch, attempt, input}]

@@ -20,7 +20,7 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// Signature is a finished one, as stored and as sent to other members.
+// Signature is the finished signature of one transaction input, as it is stored and sent to other members.
 type Signature struct {
 	Batch   uint64            `cbor:"1,keyasint"`
 	Body    uint64            `cbor:"2,keyasint"`
@@ -28,22 +28,22 @@ type Signature struct {
 	Attempt uint64            `cbor:"4,keyasint"`
 	Turn    uint64            `cbor:"5,keyasint"`
 	Session ledger.Hash       `cbor:"6,keyasint"`
-	Parties []ledger.MemberID `cbor:"7,keyasint"` // as the parties recorded them
+	Parties []ledger.MemberID `cbor:"7,keyasint"` // the signers; nil if a retry had replaced the attempt
 	Sig     tss.Signature     `cbor:"8,keyasint"`
-	Millis  uint64            `cbor:"9,keyasint"` // clock of the party that sent it
+	Millis  uint64            `cbor:"9,keyasint"` // Unix time at which the sender finished it
 }
 
-// maxSignedInputs bounds what a peer may name before anything is looked up: the
-// ledger plans at most 100 inputs.
+// maxSignedInputs bounds the input numbers that a peer may send. The ledger plans at most 100 inputs.
 const maxSignedInputs = 1000
 
 func (s Signature) key() inputKey { return inputKey{s.Batch, s.Body, int(s.Input)} }
 
-// name is where the keystore keeps a node's record. The records of package tss,
-// one per attempt and without turn and parties, have a place of their own.
+// name returns the keystore name of a signature's record. Package tss stores its own records, which lack the turn
+// and the parties, under other names.
 func (k inputKey) name() string { return fmt.Sprintf("signed/%d/%d/%d", k.batch, k.body, k.input) }
 
-// Signatures are the finished ones that this node holds, and who has not confirmed which.
+// Signatures verifies and stores finished signatures, and sends them to the other members. It is safe for
+// concurrent use.
 type Signatures struct {
 	worker.Member
 	keys  Store
@@ -55,14 +55,14 @@ type Signatures struct {
 	unshared map[origin]*sharing
 }
 
-// Store takes several notes in one write.
+// Store is the part of a keystore that persists signatures. PutAll stores all values in one write.
 type Store interface {
 	Get(name string) ([]byte, error)
 	PutAll(values map[string][]byte) error
 }
 
-// origin names the session that a signature came from. Its Session alone would not do: that
-// is the word of whoever sent it.
+// origin identifies the session that produced a signature. The Session field alone is not enough, because the
+// sender chooses it.
 type origin struct {
 	batch, body, attempt, turn uint64
 	session                    ledger.Hash
@@ -70,13 +70,14 @@ type origin struct {
 
 func (s Signature) origin() origin { return origin{s.Batch, s.Body, s.Attempt, s.Turn, s.Session} }
 
-// sharing is what one session made, and who has not confirmed it.
+// sharing holds the signatures of one session, and the members that have not confirmed them.
 type sharing struct {
-	made []Signature // one at least
+	made []Signature // never empty
 	todo map[ledger.MemberID]bool
 	sent time.Time
 }
 
+// NewSignatures returns a Signatures that stores its records in keys and sends them through peers.
 func NewSignatures(m worker.Member, keys Store, peers worker.Asker) *Signatures {
 	return &Signatures{
 		Member: m, keys: keys, peers: peers,
@@ -84,7 +85,7 @@ func NewSignatures(m worker.Member, keys Store, peers worker.Asker) *Signatures 
 	}
 }
 
-// forget drops what is held in memory of batches that are done.
+// forget drops the signatures of settled batches from memory.
 func (w *Signatures) forget(done func(batch uint64) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,8 +154,8 @@ func (w *Signatures) recheck(s Signature) (Signature, bool) {
 // notAfterNow bounds a time that a peer reported. The API cannot encode years beyond 9999.
 func notAfterNow(millis uint64) uint64 { return min(millis, uint64(time.Now().UnixMilli())) }
 
-// add stores verified signatures, in one write. The first valid one of an input stays: any one
-// of them settles it, since they sign the same bytes.
+// add stores verified signatures in one write. The first valid signature of an input is kept. Any one will do,
+// because all sign the same bytes.
 func (w *Signatures) add(ss ...Signature) error {
 	notes := map[string][]byte{}
 	ss = slices.DeleteFunc(slices.Clone(ss), func(s Signature) bool {
@@ -178,7 +179,7 @@ func (w *Signatures) add(ss ...Signature) error {
 	return nil
 }
 
-// keep stores what a session of this node made, and has it told to everybody.
+// keep stores the signatures of one of this node's sessions, and queues them for the other members.
 func (w *Signatures) keep(j plan.Job, t task, committee []ledger.MemberID, r tss.Request, sigs []tss.Signature) {
 	made := make([]Signature, len(t))
 	for i, in := range t {
@@ -196,7 +197,7 @@ func (w *Signatures) keep(j plan.Job, t task, committee []ledger.MemberID, r tss
 	w.unshared[made[0].origin()] = &sharing{made: made, todo: receivers(v, w.Self(), j.Attempt)}
 }
 
-// receivers are the members that a signature of an attempt goes to.
+// receivers returns the members to which an attempt's signatures are sent.
 func receivers(v *ledger.State, self ledger.MemberID, a ledger.Attempt) map[ledger.MemberID]bool {
 	todo := map[ledger.MemberID]bool{}
 	for _, m := range a.Roster {
@@ -205,7 +206,7 @@ func receivers(v *ledger.State, self ledger.MemberID, a ledger.Attempt) map[ledg
 	for _, m := range v.Epoch().Members {
 		todo[m.ID] = m.ID != self
 	}
-	if v.Next != nil && a.Epoch == v.Next.Epoch.Number { // all of them say that they saw its test signatures
+	if v.Next != nil && a.Epoch == v.Next.Epoch.Number { // all of them attest its test signatures
 		for _, m := range v.Next.Epoch.Members {
 			todo[m.ID] = m.ID != self
 		}
@@ -213,9 +214,9 @@ func receivers(v *ledger.State, self ledger.MemberID, a ledger.Attempt) map[ledg
 	return todo
 }
 
-// resume has every signature of an open batch sent to all members, also one that this node
-// received or stored before a restart. A member that holds a signature joins no more sessions
-// for it, so the others could be left without one if a faulty party told only this node.
+// resume queues every signature of an open batch for all members, including those that this node received or stored
+// before a restart. A member that holds a signature joins no more sessions for it, so the others could be left
+// without one if a faulty party sent it only to this node.
 func (w *Signatures) resume(v *ledger.State) {
 	for id := range v.Live.All() {
 		b, ok := v.Batches.Get(id)
@@ -249,8 +250,8 @@ func (x *sharing) holds(ss []Signature) bool {
 	})
 }
 
-// Share sends finished signatures to every member until each has taken them, or
-// the batch is settled.
+// Share sends finished signatures to each member once a second, until the member accepts them or the batch is
+// settled. It returns when ctx ends, and calls advanced as worker.Supervise requires.
 func (w *Signatures) Share(ctx context.Context, advanced func()) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -290,7 +291,7 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 				ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 				defer cancel()
 				if _, err := w.peers.Request(ctx, p2p.ID(x.to), x.kind, x.body); err != nil {
-					return // again in a second
+					return // retried in a second
 				}
 				w.mu.Lock()
 				defer w.mu.Unlock()
@@ -305,8 +306,7 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 	}
 }
 
-// message is how others hear of what a session made: of one signature in the way that every
-// release reads.
+// message encodes the signatures as a request. A single signature uses the format that every release reads.
 func (x *sharing) message() (kind byte, body []byte) {
 	if len(x.made) == 1 {
 		return worker.RequestSignature, ledger.Marshal(x.made[0])
@@ -314,8 +314,8 @@ func (x *sharing) message() (kind byte, body []byte) {
 	return worker.RequestSignatures, ledger.Marshal(x.made)
 }
 
-// take verifies a signature that another member sent against what this
-// node's own ledger plans. A bad one costs its sender an error and nothing else.
+// take verifies another member's signature against the transaction that this node's ledger plans, and stores it. An
+// invalid signature only returns an error to its sender.
 func (w *Signatures) take(_ context.Context, from p2p.ID, body []byte) ([]byte, error) {
 	var s Signature
 	if err := ledger.Unmarshal(body, &s); err != nil {
@@ -324,7 +324,7 @@ func (w *Signatures) take(_ context.Context, from p2p.ID, body []byte) ([]byte, 
 	return nil, w.takeAll(from, s)
 }
 
-// takeSeveral is take for all that one session made.
+// takeSeveral is like take, for all signatures of one session.
 func (w *Signatures) takeSeveral(_ context.Context, from p2p.ID, body []byte) ([]byte, error) {
 	var ss []Signature
 	if err := ledger.Unmarshal(body, &ss); err != nil {
@@ -364,9 +364,9 @@ func (w *Signatures) takeAll(from p2p.ID, ss ...Signature) error {
 	if !ok {
 		return fmt.Errorf("batch %d has no transaction %d in this node's ledger", s.Batch, s.Body)
 	}
-	// Which turn and parties it came of is the sender's word, kept for people;
-	// the ledger plans a committee for that turn, and no other is believed.
-	// Of an attempt that a retry replaced the committee is not known any more.
+	// The turn and the parties are the sender's claims, and are kept only for display. The parties must be the
+	// committee that the ledger plans for that turn, which is no longer known once a retry has replaced the
+	// attempt.
 	if s.Attempt > a.K {
 		return fmt.Errorf("attempt %d is not planned in this node's ledger: the latest attempt is %d", s.Attempt, a.K)
 	}
@@ -454,7 +454,7 @@ func testKey(v *ledger.State, b ledger.Batch) (pub []byte, ok bool) {
 	return k.Pub, ok
 }
 
-// Tests are the test signatures that this node holds of open batches.
+// Tests returns the test signatures that this node holds for open batches.
 func (w *Signatures) Tests(v *ledger.State) []ledger.TestSig {
 	var ts []ledger.TestSig
 	for id := range v.Live.All() {

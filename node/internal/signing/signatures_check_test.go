@@ -18,7 +18,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
-// payingEthereum has a transaction on Ethereum planned.
+// payingEthereum returns a cluster with a planned Ethereum transaction.
 func payingEthereum(t *testing.T) (*plantest.Cluster, ledger.Batch) {
 	t.Helper()
 	c := plantest.Running(t)
@@ -193,7 +193,7 @@ func TestSignaturesReceivedAcrossARetryArePassedOn(t *testing.T) {
 	}
 }
 
-// A contradiction signed with a key that holds no seat is no case: anybody can make any number.
+// Evidence against a key that is not a member's is rejected, because anyone can produce any amount of it.
 func TestCaseAgainstStrangerIsRefused(t *testing.T) {
 	c, b := plantest.Paying(t)
 	for culprit, want := range map[ledger.MemberID]bool{plantest.IDOf(c.Keys[1]): true, {1}: false} {

@@ -18,10 +18,9 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// Plants a restart after a signature is stored and before it is told (spec: outflows
-// §2.4, C5).
-// What a node records of a signature, its parties above all, outlives the
-// node's memory and the signing room's own record of the same attempt.
+// The node restarts after it has stored a signature and before it has sent it (spec: outflows §2.4, C5). Its record
+// of the signature, including the parties, survives both the restart and package tss's own record of the same
+// attempt.
 func TestCrashC05_SignatureRecordIsKept(t *testing.T) {
 	c := plantest.New(t)
 	ks := workertest.Keystore(c, 0)
@@ -51,7 +50,7 @@ func TestCrashC05_SignatureRecordIsKept(t *testing.T) {
 	}
 }
 
-// deaf are members that take a signature when they are asked for the second time.
+// deaf is a set of members that accept a signature only at the second request.
 type deaf struct {
 	mu    sync.Mutex
 	asked map[ledger.MemberID]int
@@ -66,9 +65,8 @@ func (d *deaf) Request(_ context.Context, to p2p.ID, kind byte, _ []byte) ([]byt
 	return nil, nil
 }
 
-// Every other member is sent a signature until it has taken it, and not again. What an
-// earlier life may not have told is told once more. Seen failing with nobody's answer noted
-// ("asked 11 times") and without resume ("asked 0 times").
+// A signature is sent to every other member until it accepts, and then not again. After a restart it is sent once
+// more.
 func TestSignaturesAreShared(t *testing.T) {
 	c, b := plantest.Paying(t)
 	self := workertest.New(c, 0)
@@ -101,8 +99,8 @@ func TestSignaturesAreShared(t *testing.T) {
 	}
 }
 
-// A test signature of the next epoch goes to all of its members, since each of them
-// has to say that it saw it; a payment's goes to those in force.
+// A test signature of the next epoch is sent to all members of that epoch, because each must attest it. A payout's
+// signature is sent to the current members.
 func TestSignaturesReachTheNextEpoch(t *testing.T) {
 	member := func(b byte) ledger.Member { return ledger.Member{ID: ledger.MemberID{b}} }
 	v := &ledger.State{

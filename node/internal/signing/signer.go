@@ -18,13 +18,13 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// inputKey names one signature: retries of the same bytes share it.
+// inputKey identifies one signature. Retries of the same transaction share it.
 type inputKey struct {
 	batch, body uint64
 	input       int
 }
 
-// Signer makes the signatures that the ledger plans, each in sessions with others of its roster.
+// Signer produces the signatures that the ledger plans, in sessions with other members of each attempt's roster.
 type Signer struct {
 	worker.Member
 	Needs
@@ -33,10 +33,10 @@ type Signer struct {
 	failedAt map[plan.AttemptKey]time.Time
 
 	fenceMu sync.Mutex // held while Bitcoin is compared with the ledger
-	coins   Fence      // under fenceMu
+	coins   Fence      // guarded by fenceMu
 }
 
-// Needs are who a signer works with.
+// Needs are the dependencies of a Signer.
 type Needs struct {
 	Sigs     *Signatures
 	Sessions *Sessions
@@ -47,34 +47,38 @@ type Needs struct {
 	Observer Observer
 	Approver approving
 	Accuser  accusing
+	// Failures ranks the committees by their late ECDSA failures. If it is nil, all are trusted.
 	Failures *LateFailures
-	Shares   shareReader
+	// Shares is read to check that this node holds a share of the key to which funds move.
+	Shares shareReader
 }
 
-// Observer is what a signer asks of who follows the chains.
+// Observer provides a Signer with this node's view of the chains. Package observing implements it and documents the
+// methods.
 type Observer interface {
 	Picture(chain string) chains.Observations
 	Blind(chain string) string
 }
 
-// approving is what it asks of who judges for this member.
+// approving is the part of an Approver that a Signer uses.
 type approving interface {
 	unproven(*ledger.State, ledger.Batch) string
 	refuses(context.Context, *ledger.State, plan.Job) string
 	Verdict(plan.AttemptKey) (timely, known bool)
 }
 
-// accusing takes note of who spoilt a session.
+// accusing is the part of an Accuser that a Signer uses.
 type accusing interface {
 	NoteBlame(err error, r tss.Request)
 }
 
+// NewSigner returns a Signer that does nothing until it runs.
 func NewSigner(m worker.Member, needs Needs) *Signer {
 	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}}
 }
 
-// Run keeps one goroutine per job and ends those that the ledger no longer
-// asks for.
+// Run starts a goroutine for each attempt that this member should sign, and cancels those that the ledger no longer
+// plans. It returns when ctx ends, and calls advanced as worker.Supervise requires.
 func (w *Signer) Run(ctx context.Context, advanced func()) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
@@ -125,8 +129,7 @@ func (w *Signer) Run(ctx context.Context, advanced func()) {
 	}
 }
 
-// forget drops what was kept in memory for batches that are settled. Signatures
-// stay in the keystore.
+// forget drops what is held in memory for settled batches. Their signatures stay in the keystore.
 func (w *Signer) forget(v *ledger.State) {
 	done := func(id uint64) bool { b, ok := v.Batches.Get(id); return ok && b.Done }
 	w.Sigs.forget(done)
@@ -139,8 +142,7 @@ func (w *Signer) forget(v *ledger.State) {
 	}
 }
 
-// tooOften paces an attempt that failed here: the next try comes with the next
-// attempt, or after a pause.
+// tooOften reports whether an attempt failed on this node too recently to be tried again.
 func (w *Signer) tooOften(k plan.AttemptKey) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -156,8 +158,7 @@ func (w *Signer) hasAll(v *ledger.State, j plan.Job) bool {
 	return true
 }
 
-// runJob brings one attempt to its signatures, or gives it up. The order of the
-// checks is that of spec signing §2.1; nothing goes to tss around them.
+// runJob signs one attempt, and records the failure if it cannot.
 func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 	log := w.Log().With(slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K))
 	err := w.signAttempt(ctx, j, log)
@@ -179,8 +180,8 @@ func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 
 var errGiveUp = errors.New("attempt abandoned")
 
-// refusal is a check of this member that an attempt did not pass (spec: committee
-// §5). signerChecks are their names.
+// refusal is the error of an attempt that failed one of this member's checks (spec: committee §5). Checks lists
+// their names.
 type refusal struct {
 	check string
 	err   error
@@ -190,15 +191,18 @@ func (r *refusal) Error() string { return r.err.Error() }
 func (r *refusal) Unwrap() error { return r.err }
 
 const (
-	checkTransaction = "transaction" // S2, S4, S7: built, read back, verified against the ledger
+	checkTransaction = "transaction" // S2, S4, S7: built, decoded and verified against the ledger
 	checkTimely      = "timely"      // S3
-	checkChain       = "chain"       // the chain is not followed well enough (outflows R-3)
+	checkChain       = "chain"       // the chain view is not current (outflows R-3)
 	checkFence       = "fence"       // the chain is ahead of the ledger (outflows C10)
 	checkSolvency    = "solvency"    // S5: custody is not known to hold what is owed
 )
 
+// Checks lists the names of the checks under which the metrics count refusals to sign.
 var Checks = []string{checkTransaction, checkTimely, checkChain, checkFence, checkSolvency, "caps", "limit", "screening"}
 
+// signAttempt runs the checks in the specified order (spec: signing §2.1), and then the sessions. It is the only
+// path by which a transaction reaches package tss.
 func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) error {
 	if _, err := w.Proof().WaitCertificate(ctx, j.Attempt.Height); err != nil {
 		return fmt.Errorf("wait for a certificate that covers height %d: %w", j.Attempt.Height, err)
@@ -206,9 +210,9 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 	v, _, vouched := worker.Proven(w)
 	b, ok := v.Batches.Get(j.Batch.ID)
 	if !vouched || !ok || b.Done || b.Newest().K != j.Attempt.K || b.Newest().At != j.Attempt.At {
-		return nil // another attempt by now, or another history
+		return nil // the attempt or the history has changed in the meantime
 	}
-	j.Batch, j.Attempt = b, b.Newest() // of the ledger that the certificate covers, not of the one that began the job
+	j.Batch, j.Attempt = b, b.Newest() // from the certified ledger, which may differ from the one that began the job
 	if j.Batch.Kind == ledger.BatchPay {
 		if why := w.Approver.unproven(v, j.Batch); why != "" {
 			return &refusal{checkSolvency, fmt.Errorf("refusing to sign: solvency check failed: %s", why)}
@@ -225,7 +229,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		if err := w.checkView(v, j.Batch); err != nil {
 			return &refusal{checkChain, fmt.Errorf("refusing to sign: %w", err)}
 		}
-		// Others' approvals can make the certificate before this member approves.
+		// The approvals of other members can complete the certificate before this member has judged the attempt.
 		timely, known := w.Approver.Verdict(j.Key())
 		for ; !known; timely, known = w.Approver.Verdict(j.Key()) {
 			if !worker.Sleep(ctx, 20*time.Millisecond) {
@@ -244,8 +248,8 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 			return &refusal{checkFence, err}
 		}
 	}
-	// One session after the other per attempt: they contend for the same cores, and a
-	// failed turn of one says who is missing to all.
+	// The sessions of an attempt run one after the other, because they compete for the same cores, and a failed
+	// turn shows which member is missing for all of them.
 	for _, t := range tasksOf(inputs, j.Attempt.M) {
 		if w.signed(j, t) {
 			continue
@@ -268,7 +272,7 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 	chain := b.Chain
 	picture := w.Observer.Picture(chain)
 	f := new(Fence)
-	if chain == ledger.Bitcoin { // Elsewhere a fence remembers nothing, so a slow endpoint holds up no other job.
+	if chain == ledger.Bitcoin { // Only this fence has state, so a slow endpoint elsewhere delays no other job.
 		w.fenceMu.Lock()
 		defer w.fenceMu.Unlock()
 		f = &w.coins
@@ -278,13 +282,13 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 		return fmt.Errorf("this node does not follow chain %q", chain)
 	}
 	if v.Evacuates(b) {
-		// A thief may have taken other funds already, and a move pays nobody, so nobody twice.
+		// A thief may have taken other funds already. A move pays no user, so it cannot pay one twice.
 		return checkUnspent(ctx, chain, c, spends)
 	}
 	return f.Check(ctx, v, chain, c, spends, picture)
 }
 
-// ForgetFence has a chain compared anew with the ledger, when another endpoint shows it.
+// ForgetFence discards what the fence remembers of a chain. Call it when the chain's endpoints change.
 func (w *Signer) ForgetFence(chain string) {
 	if chain == ledger.Bitcoin {
 		w.fenceMu.Lock()
@@ -293,7 +297,7 @@ func (w *Signer) ForgetFence(chain string) {
 	}
 }
 
-// signed reports whether all signatures of a session are here.
+// signed reports whether this node holds all signatures of a task.
 func (w *Signer) signed(j plan.Job, t task) bool {
 	return !slices.ContainsFunc(t.keys(j.Batch.ID, j.Attempt.Body), func(k inputKey) bool {
 		_, ok := w.Sigs.get(k)
@@ -301,13 +305,13 @@ func (w *Signer) signed(j plan.Job, t task) bool {
 	})
 }
 
-// turnPause lies between two turns that a member starts. It lets the other parties see the failure
-// and its culprit for themselves before they are called to the next turn.
+// turnPause is the delay between two turns that a member starts. It lets the other parties see the failure and its
+// culprit for themselves before they are called to the next turn.
 const turnPause = 100 * time.Millisecond
 
-// runTurns signs one task, or gives it up. It starts one turn at a time and joins beside it the
-// turns that other members call it to. A session ends only by its own result or by a valid
-// signature, never because of a call (spec: signing §3).
+// runTurns signs one task, or abandons it. It starts one turn at a time, and concurrently joins the turns to which
+// other members call it. A session ends only by its own result or by a valid signature, never because of a call
+// (spec: signing §3).
 func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Logger) error {
 	calls := w.Sessions.listenTurns(j, t.first())
 	defer w.Sessions.unlistenTurns(j, t.first())
@@ -418,7 +422,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 	if !ok {
 		return r, fmt.Errorf("key %s is not active", j.Batch.Key)
 	}
-	if r.Key.Curve == tss.Ed25519 || t[0].Taproot { // such payments began with rules that all who know them sign so
+	if r.Key.Curve == tss.Ed25519 || t[0].Taproot { // every release that knows these payouts signs them with FROST
 		r.Kind = tss.Frost
 	}
 	if t[0].Taproot {
@@ -437,7 +441,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 	return r, nil
 }
 
-// runSession is one joined turn.
+// runSession runs the session of one turn.
 func (w *Signer) runSession(ctx context.Context, committee []ledger.MemberID, r tss.Request) ([]tss.Signature, error) {
 	w.Sessions.Note(r, committee)
 	defer w.Sessions.Drop(r.Session)

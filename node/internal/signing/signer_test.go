@@ -41,8 +41,8 @@ func made(c *plantest.Cluster, b ledger.Batch, input int, turn uint64) Signature
 	return s
 }
 
-// A signature of another member is verified against what this node's own ledger
-// plans; whatever is wrong with it is refused and nothing is kept.
+// Another member's signature is verified against what this node's ledger plans. An invalid one is rejected and not
+// stored.
 func TestTakeSignature(t *testing.T) {
 	c, b := plantest.Paying(t)
 	w := signaturesOf(c, 0)
@@ -95,7 +95,7 @@ func TestTakeSignature(t *testing.T) {
 	if s, ok := w.get(good.key()); !ok || s.Session != good.Session {
 		t.Fatalf("stored %+v", s)
 	}
-	// The first stays, and a restart finds it on disk.
+	// The first signature is kept, and survives a restart.
 	second := good
 	second.Session = ledger.Hash{8}
 	if err := take(second); err != nil {
@@ -108,7 +108,7 @@ func TestTakeSignature(t *testing.T) {
 	if !NewSigner(w.Member, Needs{Sigs: w}).hasAll(c.State, plan.Job{Batch: b, Attempt: b.Newest()}) {
 		t.Error("the transaction is not complete")
 	}
-	// Of a settled batch nothing is kept, and nobody is to blame.
+	// A signature of a settled batch is dropped without an error.
 	c.Some(3, ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Outcome: ledger.OutcomePaid, TxID: "t", Fee: fixed.New(b.Newest().Bitcoin.Fee), Height: 213, Block: "x"})
 	w = signaturesOf(c, 0)
 	if err := take(good); err != nil {
@@ -127,7 +127,7 @@ func masterSig(c *plantest.Cluster, b ledger.Batch) tss.Signature {
 	return tss.Signature{R: [32]byte(raw[:32]), S: [32]byte(raw[32:]), RecID: rec}
 }
 
-// The input that is signed is built here, read back here and passes VerifySpend.
+// The node itself builds and decodes the transaction that it signs, and checks it with VerifySpend.
 func TestInputsPassTheDoor(t *testing.T) {
 	c, b := plantest.Paying(t)
 	by := NewSigner(workertest.New(c, 0), Needs{})
@@ -178,8 +178,7 @@ func TestInputsPassTheDoor(t *testing.T) {
 	}
 }
 
-// A Join calls this member only to a turn that holds it, told by one of
-// that turn's committee, and not absurdly far ahead.
+// A Join is a call only if its turn is in range, and the turn's committee contains both the sender and this member.
 func TestTakeJoin(t *testing.T) {
 	c, b := plantest.Paying(t)
 	a := b.Newest()

@@ -13,16 +13,15 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// The member's part of solvency (spec: committee §5, S5; consensus R3). The ledger
-// names a block of each chain every minute, this member says what addresses of ours
-// hold there, from its own chain alone, and signs no payment of an asset that is
-// halted or has no good balance of the last ten minutes.
+// This file contains a member's part in reconciliation (spec: committee §5, S5; consensus R3). Every minute the
+// ledger names a block of each chain, and the member reads the custody balance at that block from its own chain
+// nodes. It signs no payout of an asset that is halted or has had no good balance for ten minutes.
 
-// custodyTimeout bounds what one question may hold up the follower.
+// custodyTimeout bounds how long one balance query may delay the observer.
 const custodyTimeout = 20 * time.Second
 
-// Weigh answers what the ledger asks of this member about one chain's assets. What
-// cannot be answered now, false, is tried with the next step: the check stays for a minute.
+// Weigh reads the custody balances that the ledger requests from this member for one chain. It returns false if a
+// query failed. The caller can then try again, because a request stays open for a minute.
 func (n *Approver) Weigh(ctx context.Context, v *ledger.State, name string, chain chains.Chain, view chains.View, o chains.Observations, cursor chains.Cursor) (told bool) {
 	told = true
 	asks := v.Asks(n.Self(), name)
@@ -53,14 +52,13 @@ func (n *Approver) Weigh(ctx context.Context, v *ledger.State, name string, chai
 	return told
 }
 
-// unproven says why a payment is not signed for want of solvency (S5); empty: it
-// may be. A cancel moves nothing out and is held to it as well: with coins missing
-// nobody knows what the keys still protect.
+// unproven returns why a batch fails the solvency check (S5), or an empty string. The check also applies to a
+// cancellation, although it moves nothing out: if coins are missing, the keys may be compromised.
 func (n *Approver) unproven(v *ledger.State, b ledger.Batch) string {
 	return plan.Unproven(v, b, n.Balances())
 }
 
-// Balances is what this node's chains held, by asset.
+// Balances returns the custody balances that Weigh read last, by asset.
 func (n *Approver) Balances() map[string]ledger.BalanceFact {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -15,10 +15,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// A member signs no payment without a good balance of the last ten minutes, of a
-// halted asset, or against its own chain (spec: committee S5, consensus R3); the
-// reason has the numbers. Seen failing with each case of unproven taken away, and
-// with plan.Signing that goes on ("a session of a halted asset goes on").
+// A member signs no payout without a good balance of the last ten minutes, of a halted asset, or if its own chain
+// node disagrees (spec: committee S5, consensus R3). The reason includes the amounts.
 func TestNothingIsSignedUnproven(t *testing.T) {
 	c, b := plantest.Paying(t)
 	n := approverOf(t, c, 0)
@@ -64,7 +62,7 @@ func TestNothingIsSignedUnproven(t *testing.T) {
 	}
 }
 
-// teller is a chain that tells custody and nothing else.
+// teller is a chain that answers only custody queries.
 type teller struct {
 	chains.Chain
 	asked []chains.Ask
@@ -78,10 +76,9 @@ func (c *teller) Custody(_ context.Context, _ chains.View, _ chains.Cursor, ask 
 	return chains.Held{Block: "x", Amount: fixed.New(9), Strangers: c.strangers}, c.err
 }
 
-// A member whose branch lacks a deposit that the ledger has counted tells no balance
-// until it is taken back: that of a branch which has grown beyond finality's depth would
-// be a breach. Mined again, it is told from that block on. Seen failing without forked in
-// weigh ("asked"), and in seed 400 of testnet/sim ("event insolvent: btc").
+// A member whose branch lacks a counted deposit reports no balance until the deposit is reversed, because the
+// balance of a branch that has passed the finality depth would look like a breach. If the deposit is mined again,
+// the member reports balances from that block on.
 func TestWeighAfterAFork(t *testing.T) {
 	c, _ := plantest.Paying(t)
 	k := c.AskNow("btc")
@@ -111,9 +108,8 @@ func TestWeighAfterAFork(t *testing.T) {
 	}
 }
 
-// Each open check is put to the chain until there is an answer, and then not again. On
-// Bitcoin the question admits the ledger's coins and no others, and what strangers sent
-// is told beside them. Seen failing with a question that admits none ("refuses").
+// Each open balance request is sent to the chain until it is answered, and then not again. On Bitcoin the query
+// admits only the ledger's coins, and coins that others sent are reported separately.
 func TestWeigh(t *testing.T) {
 	c, _ := plantest.Paying(t)
 	k := c.AskNow("btc")

@@ -12,17 +12,17 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// input is one signature that a transaction needs, with its place.
+// input is one signature that a transaction needs, with its position in the transaction.
 type input struct {
 	chains.ToSign
 	place int
 }
 
-// task is what one session signs: one input, or all of Taproot coins.
+// task is what one session signs: a single input, or several Taproot inputs.
 type task []input
 
-// tasksOf splits what a transaction needs into sessions of m members, in the order of their first
-// inputs. All members split alike: a session is named after what it signs.
+// tasksOf splits a transaction's inputs into tasks for m signers, sorted by their first inputs. All members must
+// split them in the same way, because a session's name depends on what it signs.
 func tasksOf(ins []chains.ToSign, m int) (all []task) {
 	var taproot task
 	for i, in := range ins {
@@ -39,10 +39,10 @@ func tasksOf(ins []chains.ToSign, m int) (all []task) {
 	return all
 }
 
-// first is the input by which a session is known.
+// first returns the position of the task's first input, which identifies the task.
 func (t task) first() int { return t[0].place }
 
-// keys name the signatures of a transaction.
+// keys returns the keys of the task's signatures in the given transaction.
 func (t task) keys(batch, body uint64) []inputKey {
 	ks := make([]inputKey, len(t))
 	for i, in := range t {
@@ -51,7 +51,7 @@ func (t task) keys(batch, body uint64) []inputKey {
 	return ks
 }
 
-// each is what a session of several signatures is told, under children of a key.
+// each returns the digest of each input, with the tweak that derives its key from k.
 func (t task) each(k ledger.Key) ([]tss.One, error) {
 	all := make([]tss.One, len(t))
 	for i, in := range t {
@@ -64,7 +64,7 @@ func (t task) each(k ledger.Key) ([]tss.One, error) {
 	return all, nil
 }
 
-// derivedPub checks that an input's key is the one its path derives.
+// derivedPub derives the child of k at an input's path, and checks that it is the input's key.
 func derivedPub(k ledger.Key, in chains.ToSign) (child address.Child, err error) {
 	switch {
 	case in.Taproot:

@@ -23,7 +23,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-// payingTaproot has a withdrawal planned that spends three Taproot coins.
+// payingTaproot returns a cluster with a planned withdrawal that spends three Taproot coins.
 func payingTaproot(t *testing.T) (*plantest.Cluster, plan.Job) {
 	t.Helper()
 	c := plantest.Running(t, func(g *ledger.Genesis) { g.Version, g.Chains[0].Taproot = ledger.NewestRules, true })
@@ -44,7 +44,7 @@ func payingTaproot(t *testing.T) (*plantest.Cluster, plan.Job) {
 	return c, plan.Job{Batch: b, Attempt: b.Newest()}
 }
 
-// taprootSignatures are what a session of all inputs makes, signed by the whole key.
+// taprootSignatures returns the result of a session for all inputs, signed with the whole key.
 func taprootSignatures(c *plantest.Cluster, t task) (sigs []tss.Signature) {
 	c.T.Helper()
 	k, _ := c.State.Keys.Get(ledger.KeyECDSA1)
@@ -65,7 +65,7 @@ func taprootSignatures(c *plantest.Cluster, t task) (sigs []tss.Signature) {
 	return sigs
 }
 
-// hearing takes all that it is asked.
+// hearing is a peer that accepts every request.
 type hearing struct {
 	mu   sync.Mutex
 	told map[ledger.MemberID][][]byte
@@ -81,7 +81,7 @@ func (h *hearing) Request(_ context.Context, to p2p.ID, kind byte, body []byte) 
 	return nil, nil
 }
 
-// TestOneSessionForAllTaprootInputs: what is signed, told, taken and judged is all of them at once.
+// All Taproot inputs are signed, sent, accepted and judged together.
 func TestOneSessionForAllTaprootInputs(t *testing.T) {
 	c, j := payingTaproot(t)
 	self := workertest.New(c, 0)
@@ -111,7 +111,7 @@ func TestOneSessionForAllTaprootInputs(t *testing.T) {
 		t.Errorf("a judge knows %+v, the parties sign %+v", each, r.Each)
 	}
 
-	// Told in one message, once, also of an earlier life.
+	// They are sent once, in one message, also after a restart.
 	kept := workertest.Notes{}
 	var told []byte
 	for _, life := range []string{"that signed", "after a restart"} {
@@ -174,8 +174,8 @@ func TestOneSessionForAllTaprootInputs(t *testing.T) {
 	}
 }
 
-// TestWrongPartAmongMany: members with real KeyShares sign all inputs in one session. One of them
-// spoils its part of the second; who was there shows it, and all others judge it by their own ledgers.
+// Members with real key shares sign all inputs in one session, and one corrupts its part of the second signature. A
+// participant sends the evidence, and all others verify it against their own ledgers.
 func TestWrongPartAmongMany(t *testing.T) {
 	c, j := payingTaproot(t)
 	x := signersOf(t, c, j.Batch, func(x *signers, n *party) tss.Transport { return x.net.Node(tss.PartyID(n.Self())) })
@@ -229,7 +229,7 @@ func TestWrongPartAmongMany(t *testing.T) {
 	}
 }
 
-// TestTasks: each P2WPKH input has a session, Taproot ones share as few as there can be.
+// Each P2WPKH input has its own session, and Taproot inputs share as few sessions as possible.
 func TestTasks(t *testing.T) {
 	ins := make([]chains.ToSign, 100)
 	for i := range ins {

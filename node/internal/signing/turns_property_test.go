@@ -265,7 +265,7 @@ func (x *signingWorld) completes(held *Signatures) error {
 	return err
 }
 
-// live is one life of a member's process.
+// live runs a member's process from one start to the next stop.
 func (h *honestSigner) live(ctx context.Context, late, span time.Duration) {
 	x := h.world
 	w := NewSigner(h.Member, Needs{Sigs: NewSignatures(h.Member, h, h), Sessions: NewSessions(h.Member), TSS: h, Peers: h, Accuser: h})
@@ -286,7 +286,7 @@ func (h *honestSigner) live(ctx context.Context, late, span time.Duration) {
 	<-signed
 }
 
-// work takes turns in the newest attempt. Like signer.run, it pauses for 5 s after giving up.
+// work takes turns in the newest attempt. Like Signer.Run, it pauses for 5 s after giving up.
 func (h *honestSigner) work(life context.Context, w *Signer) {
 	x := h.world
 	j, ongoing := x.newest()
