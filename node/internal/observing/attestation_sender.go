@@ -18,20 +18,20 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// seqBlock is how many attestation numbers are reserved with one fsync: after a
-// crash the next ones begin above all that may be under way.
+// seqBlock is how many sequence numbers are reserved with one fsync. After a crash, numbering resumes above every
+// number that may be in flight.
 const seqBlock = 1024
 
-// Sender signs what this member says, and has it ordered.
+// Sender signs this member's attestations and submits them to the log.
 type Sender struct {
 	worker.Member
 	key  ed25519.PrivateKey
 	keys *keystore.Keystore
 	cons submitter
 
-	saying           sync.Mutex                    // held while a statement is numbered and ordered
-	seq, seqReserved uint64                        // under saying
-	said             map[string]ledger.PriceReport // the attestor's alone: own newest signed report, by asset
+	saying           sync.Mutex                    // held while an attestation is numbered and submitted
+	seq, seqReserved uint64                        // guarded by saying
+	said             map[string]ledger.PriceReport // by asset: the newest signed report; used only by the attestor
 }
 
 // submitter adds a command to the log.
@@ -39,7 +39,8 @@ type submitter interface {
 	Submit(ctx context.Context, command []byte) (consensus.Receipt, error)
 }
 
-// NewSender reads the sequence number and the signed prices that the keystore holds.
+// NewSender returns a Sender that signs with key. It reads the sequence number and the last signed prices from the
+// keystore.
 func NewSender(m worker.Member, key ed25519.PrivateKey, keys *keystore.Keystore, cons submitter) (*Sender, error) {
 	n := &Sender{Member: m, key: key, keys: keys, cons: cons}
 	return n, n.load()
@@ -59,8 +60,8 @@ func (n *Sender) load() error {
 	return nil
 }
 
-// Send has one statement ordered. One at a time: a number that is ordered after a
-// higher one is refused.
+// Send signs one statement, submits it and returns the ledger's receipt. Calls are serialized, because the ledger
+// rejects a sequence number that arrives after a higher one.
 func (n *Sender) Send(ctx context.Context, s plan.Statement) (consensus.Receipt, error) {
 	n.saying.Lock()
 	defer n.saying.Unlock()
@@ -92,10 +93,10 @@ func (n *Sender) Send(ctx context.Context, s plan.Statement) (consensus.Receipt,
 	return r, nil
 }
 
-// saidName is where the newest signed price reports are kept.
+// saidName is the keystore name of the newest signed price reports.
 const saidName = "attested-prices"
 
-// keepSaid has reports on disk before they are signed: one write a round.
+// keepSaid persists price reports before they are signed, in one write per round.
 func (n *Sender) keepSaid(rs []ledger.PriceReport) error {
 	for _, r := range rs {
 		n.said[r.Asset] = r
@@ -107,7 +108,7 @@ func (n *Sender) keepSaid(rs []ledger.PriceReport) error {
 	return n.keys.Put(saidName, ledger.Marshal(all))
 }
 
-// loadSaid reads what an earlier life signed.
+// loadSaid reads the price reports that were signed before the restart.
 func (n *Sender) loadSaid() error {
 	n.said = map[string]ledger.PriceReport{}
 	b, err := n.keys.Get(saidName)

@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// What was signed is on disk: another life reads it.
+// Signed prices are stored on disk and read again after a restart.
 func TestSaidPricesOutliveTheProcess(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(plantest.SeedOf("member", 0))
 	dir := datadirtest.Dir(t, key, "p")
@@ -47,7 +47,7 @@ func TestSaidPricesOutliveTheProcess(t *testing.T) {
 		t.Errorf("read back %+v", n.said)
 	}
 	r.Round++
-	func() { // a crash after the signature and before anybody has it
+	func() { // a crash after signing and before submitting
 		defer func() {
 			if recover() == nil {
 				t.Error("ordered without consensus: the test proves nothing")

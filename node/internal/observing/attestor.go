@@ -20,7 +20,7 @@ type Attestor struct {
 	foreign foreignWatch // used only by Run
 }
 
-// Sources are what an attestor takes its attestations from, and what it sends them with.
+// Sources are the dependencies of an Attestor.
 type Sources struct {
 	Sender    *Sender
 	Consensus standing
@@ -35,7 +35,7 @@ type Sources struct {
 // NewAttestor returns an attestor that does nothing until it runs.
 func NewAttestor(m worker.Member, s Sources) *Attestor { return &Attestor{Member: m, sources: s} }
 
-// standing is what consensus says of where this node stands.
+// standing is the part of consensus that reports how current this node's ledger is.
 type standing interface {
 	ReadIndex(ctx context.Context) (uint64, error)
 	FlipCertificate(height uint64) (ledger.Certificate, bool)
@@ -43,7 +43,8 @@ type standing interface {
 	Vouched() bool
 }
 
-// Run is the dull loop: plan, sign, submit, in order, one at a time.
+// Run plans the missing attestations every 100 ms and submits them in order, one at a time. It returns when ctx
+// ends, and calls advanced as worker.Supervise requires.
 func (n *Attestor) Run(ctx context.Context, advanced func()) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -83,8 +84,8 @@ func (n *Attestor) world(ctx context.Context, v *ledger.State) plan.World {
 			w.Flip = &c
 		}
 	}
-	// A learner signs nothing: unheard, it stands at the end of every roster. And
-	// it may have said another price for a round it forgot.
+	// A restored node cannot sign. It attests no time, which puts it at the end of every roster, and no prices,
+	// because it may have attested another price for a round that it has forgotten.
 	learner, _ := n.sources.Learner()
 	if learner {
 		w.Clock, w.Prices = 0, nil
@@ -93,8 +94,8 @@ func (n *Attestor) world(ctx context.Context, v *ledger.State) plan.World {
 	return w
 }
 
-// InTouch: this replica hears a leader. That it has applied what it was sent does not
-// follow; for what is foreign, foreignWatch asks.
+// InTouch reports whether the node is the leader or has heard from one within two seconds. It does not imply that
+// the node has applied the entries that it received.
 func InTouch(s consensus.Status) bool {
 	return s.Leading || s.HasLeader && time.Since(s.LastContact) < 2*time.Second
 }

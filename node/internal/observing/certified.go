@@ -6,10 +6,10 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// certifiedView trails the applied ledger with a state that a certificate covers, which no rewind
-// takes back (spec: consensus §6.8). It belongs to one goroutine.
+// certifiedView trails the applied ledger with a state that a certificate covers, which no rewind can undo
+// (spec: consensus §6.8). It belongs to one goroutine.
 type certifiedView struct {
-	last    *ledger.State // nil: none yet
+	last    *ledger.State // nil until the first state is certified
 	pending *ledger.State // waits for its certificate
 }
 
@@ -31,8 +31,8 @@ func (c *certifiedView) advance(n worker.Member) {
 	c.pending = nil
 }
 
-// counted returns what tells a chain's follower that it may forget a deposit: v has counted it,
-// and so has the certified state.
+// counted returns a function that reports whether a chain's follower may forget a deposit. That requires both v and
+// the certified state to have counted it.
 func (c *certifiedView) counted(v *ledger.State) func(inflow string) bool {
 	last := c.last
 	return func(inflow string) bool { return last != nil && last.Counted(inflow) && v.Counted(inflow) }

@@ -102,8 +102,8 @@ func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
 	}
 }
 
-// After a start the ledger stands at its snapshot. A follower that is shown that state forgets the
-// old spends of coins that the ledger has not replayed yet.
+// After a start the ledger is at its snapshot. A follower that is shown that state forgets the old spends of coins
+// that the ledger has not replayed yet.
 func TestChainIsNotReadBeforeTheLedgerIsReplayed(t *testing.T) {
 	c := plantest.Running(t)
 	snapshot := c.State.Frozen()

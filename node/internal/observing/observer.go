@@ -25,13 +25,13 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// observeEvery is how often a chain is looked after; chains.Pace says when its node is asked.
+// observeEvery is the interval of a chain's loop. chains.Pace decides when the chain node is queried.
 const observeEvery = 500 * time.Millisecond
 
-// untoldFor is how long a node that did not tell a balance is not asked again.
+// untoldFor is the delay before a failed query for a custody balance is repeated.
 const untoldFor = 3 * time.Second
 
-// Observer follows the chains and keeps the newest picture of each.
+// Observer follows the chains and keeps the latest view of each. Its methods are safe for concurrent use.
 type Observer struct {
 	worker.Member
 	dir    string // the data directory
@@ -39,22 +39,25 @@ type Observer struct {
 	strays strays
 	hints  polling.Hints
 
-	// Approved is the height of this node's persisted approval; nil: none.
+	// Approved returns the height of this node's persisted approval. It may be nil, and must be set before Follow
+	// is called.
 	Approved func() uint64
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
-	seenAt  map[string]uint64 // height of the ledger that the picture was matched against
+	seenAt  map[string]uint64 // height of the ledger that the chain view was matched against
 	status  map[string]api.ChainStatus
 	ignored map[string]bool
-	rescans map[string]uint64 // by chain: the height an operator wants looked at from
+	rescans map[string]uint64 // by chain: the height from which the operator requested a rescan
 }
 
-// scales are shown each picture, to find out what addresses of ours hold there.
+// scales reads the custody balances at a chain view. signing.Approver implements it.
 type scales interface {
 	Weigh(ctx context.Context, v *ledger.State, name string, chain chains.Chain, view chains.View, o chains.Observations, cursor chains.Cursor) (told bool)
 }
 
+// NewObserver returns an Observer that saves its cursors in the data directory dir, and passes its chain views to s
+// for reconciliation.
 func NewObserver(m worker.Member, dir string, s scales) *Observer {
 	return &Observer{
 		Member: m, dir: dir, scales: s, seen: map[string]chains.Observations{}, seenAt: map[string]uint64{}, status: map[string]api.ChainStatus{},
@@ -62,15 +65,14 @@ func NewObserver(m worker.Member, dir string, s scales) *Observer {
 	}
 }
 
-// pictures are what the chains showed last, and the heights of the ledgers that they were
-// matched against.
+// pictures returns the latest chain views, and the heights of the ledgers that they were matched against.
 func (n *Observer) pictures() (seen map[string]chains.Observations, at map[string]uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.seen), maps.Clone(n.seenAt)
 }
 
-// Forked are the chains whose best branch left the final one.
+// Forked reports, by chain, whether a reorganization has replaced a final block.
 func (n *Observer) Forked() map[string]bool {
 	out := map[string]bool{}
 	for chain, st := range n.Status() {
@@ -79,21 +81,22 @@ func (n *Observer) Forked() map[string]bool {
 	return out
 }
 
-// Picture is what a chain showed last.
+// Picture returns the latest view of a chain, which is empty until the chain has been read.
 func (n *Observer) Picture(chain string) chains.Observations {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.seen[chain]
 }
 
-// Status says how each chain is read.
+// Status returns, by chain, how far this node has read it and whether reading fails.
 func (n *Observer) Status() map[string]api.ChainStatus {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.status)
 }
 
-// Follow asks one chain's present endpoint until ctx ends.
+// Follow polls one chain until ctx ends. It keeps the adapter that is current when it starts, so the caller must
+// restart it when the chain's endpoints change.
 func (n *Observer) Follow(ctx context.Context, name string) {
 	chain, ok := n.Chain(name)
 	if !ok {
@@ -111,12 +114,12 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 		n.Log().Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
 	}
 	var saved time.Time
-	var again bool       // blocks are being read again
-	var untold time.Time // when a balance was last not told
+	var again bool       // a rescan is in progress
+	var untold time.Time // when a query for a custody balance last failed
 	var pace chains.Pace
-	var due time.Time            // when the node is asked again
-	var last chains.Observations // of the last step
-	var seen bool                // that step went well
+	var due time.Time            // when the chain node is queried next
+	var last chains.Observations // the result of the last step
+	var seen bool                // whether that step succeeded
 	var asked uint64             // ledger time of the newest transaction that was estimated
 	var certified certifiedView
 	poll := poller{hints: &n.hints, ledger: polling.ChainLedger{Chain: name}}
@@ -136,9 +139,9 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	defer tick.Stop()
 	for {
 		v := n.View()
-		if v.Epoch().Number > 0 { // before there are keys, no address is ours
+		if v.Epoch().Number > 0 { // without keys, the cluster has no addresses
 			if height, ok := n.takeRescan(name); ok {
-				// On disk at once: who asked is not asked again after a crash.
+				// Save the cursor at once, so that the request survives a crash.
 				if next, err := chain.Rescan(cursor, height); err == nil {
 					cursor, due, rescanned = next, time.Time{}, true
 					save()
@@ -159,7 +162,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				if errors.Is(err, chains.ErrCursor) {
 					cursor = nil
 				}
-				if ctx.Err() != nil { // it is not the endpoint that failed
+				if ctx.Err() != nil { // a cancellation is not a failure of the endpoint
 					return
 				}
 				n.noteChain(name, v.Height, o, err)
@@ -192,7 +195,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 		for idle := true; idle; {
 			v, changed := n.Watch()
 			if newestAsk(plan.Estimates(v, name)) > asked {
-				break // a payout waits for it, whatever the pace
+				break // a payout is waiting for the estimate, so ignore the pace
 			}
 			select {
 			case <-ctx.Done():
@@ -205,9 +208,9 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	}
 }
 
-// awaitReplay waits until the ledger has reached the persisted approval, and reports false if ctx ends
-// first. After a start the ledger stands at its snapshot, and a follower forgets old spends of coins
-// and nonces that the ledger does not know.
+// awaitReplay waits until the ledger has reached the persisted approval, and reports false if ctx ends first. After
+// a start the ledger is at its snapshot, and a follower forgets old spends of coins and nonces that the ledger does
+// not know.
 func (n *Observer) awaitReplay(ctx context.Context) bool {
 	for n.Approved != nil && n.View().Height < n.Approved() {
 		if !worker.Sleep(ctx, observeEvery/5) {
@@ -217,7 +220,7 @@ func (n *Observer) awaitReplay(ctx context.Context) bool {
 	return true
 }
 
-// newestAsk is the ledger time of the newest of them; 0: there is none.
+// newestAsk returns the ledger time of the newest request for a gas estimate, or 0 if there is none.
 func newestAsk(asks map[string]ledger.GasAsk) (millis uint64) {
 	for _, ask := range asks {
 		millis = max(millis, ask.Millis)
@@ -225,10 +228,9 @@ func newestAsk(asks map[string]ledger.GasAsk) (millis uint64) {
 	return millis
 }
 
-// Rescan has this member look at a chain's blocks once more, down to a height,
-// for coins that arrived more than 144 blocks before their address was
-// registered, or that were missed. They count when a quorum of members says the
-// same: as many operators must ask for it.
+// Rescan requests that this node read a chain's blocks again from the given height. It finds deposits that were
+// missed, or that arrived more than 144 blocks before their address was registered. They count only when a quorum
+// attests them, so a quorum of operators must request the rescan.
 func (n *Observer) Rescan(chain string, height uint64) error {
 	if _, ok := n.Chain(chain); !ok {
 		return fmt.Errorf("this node does not follow a chain named %q: use a chain name from node.toml", chain)
@@ -242,7 +244,7 @@ func (n *Observer) Rescan(chain string, height uint64) error {
 	return nil
 }
 
-// takeRescan is what rescan asked for on a chain, once.
+// takeRescan returns and clears the pending Rescan request for a chain.
 func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -258,7 +260,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	st.Name = name
 	if err != nil {
 		if (errors.Is(err, chains.ErrBehind) || errors.Is(err, adapters.ErrUnconfirmed)) && time.Since(st.Read) < blindAfter {
-			return // endpoints, and nodes behind one address, have a new block one after the other
+			return // endpoints, and servers behind one address, receive a new block at different times
 		}
 		if st.Failing == "" && !errors.Is(err, context.Canceled) {
 			n.Log().Warn("cannot read the chain", slog.String("chain", name), slog.Any("err", err))
@@ -294,16 +296,16 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
 			n.Log().Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
-			n.Metrics().Ignored(name) // not by reason: it names the stranger's token
+			n.Metrics().Ignored(name) // not by reason, which contains a token name that anyone can choose
 		}
 	}
 }
 
-// blindAfter is how long a member signs on without having read its chain.
+// blindAfter is how long a member continues to sign after it last read the chain.
 const blindAfter = time.Minute
 
-// Blind says why this member must not sign on a chain now: what it cannot see
-// confirmed it may not sign again (spec: outflows R-3). Empty: nothing is wrong.
+// Blind returns why this node's view of a chain is not current enough to sign, or an empty string. A member that
+// cannot see confirmations must not sign (spec: outflows R-3).
 func (n *Observer) Blind(chain string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -323,11 +325,11 @@ func (n *Observer) Blind(chain string) string {
 	return ""
 }
 
-// maxIgnored bounds what strangers can make this node remember.
+// maxIgnored bounds the number of uncredited transfers that this node remembers, because anyone can send them.
 const maxIgnored = 10_000
 
-// Forget drops what a chain showed, as over a restart: until it is read anew, nothing is
-// signed on it.
+// Forget discards the view and status of a chain, as a restart would. Nothing is signed for the chain until it has
+// been read again.
 func (n *Observer) Forget(chain string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -336,8 +338,7 @@ func (n *Observer) Forget(chain string) {
 	delete(n.status, chain)
 }
 
-// Sightings are what this node saw at an account's addresses and the ledger has
-// not counted.
+// Sightings returns the transfers to an account's addresses that this node has seen and the ledger has not counted.
 func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	v := n.View()
 	ours := map[string]bool{}
@@ -375,8 +376,8 @@ func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	return append(out, n.strays.at(ours)...)
 }
 
-// sighting is a deposit as this node saw it. The fact of a native one names all that its
-// address ever received, of which the ledger has counted some.
+// sighting describes a deposit that this node has seen. The fact of a native deposit contains the total that its
+// address has ever received, so the part that the ledger has counted is subtracted.
 func sighting(v *ledger.State, in chains.Seen) api.Sighting {
 	f := in.Fact
 	amount := f.Amount
@@ -393,7 +394,8 @@ func sighting(v *ledger.State, in chains.Seen) api.Sighting {
 	}
 }
 
-// short is what an address lacks of a sweep's worth; nil: nobody can say now, or nothing.
+// short returns how much an address lacks to be worth sweeping. It returns nil if nothing is lacking or the minimum
+// is not known.
 func short(v *ledger.State, f ledger.InflowFact) *client.Short {
 	least, code := v.SweepLeast(f.Address, f.Asset)
 	before, _ := v.Senders.Get(f.Address)
@@ -413,8 +415,8 @@ const (
 	maxScreened = 256 // deposits in one round
 )
 
-// Screen asks about the deposits that this node sees and the ledger has
-// not counted, again and again until they are let in.
+// Screen periodically submits uncounted deposits to the screening service until it allows them. screening returns
+// the current client, or nil if screening is disabled. Screen returns when ctx ends.
 func (n *Observer) Screen(ctx context.Context, screening func() *policy.Screening) {
 	for worker.Sleep(ctx, screenEvery) {
 		by := screening()

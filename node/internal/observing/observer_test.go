@@ -20,7 +20,7 @@ func observerOf(t *testing.T, v *ledger.State, p worker.Proof, bitcoin chains.Ch
 	return NewObserver(m, t.TempDir(), s)
 }
 
-// Two operators' wishes are one walk, to the lower height, given out once.
+// Two rescan requests merge into one from the lower height, which is returned once.
 func TestRescanIsTakenOnce(t *testing.T) {
 	n := observerOf(t, nil, nil, nil, nil)
 	if err := n.Rescan("doge", 5); err == nil {
@@ -39,8 +39,8 @@ func TestRescanIsTakenOnce(t *testing.T) {
 	}
 }
 
-// What passes is not told: endpoints have a new block one after the other. What lasts is, in
-// words for the operator.
+// A brief disagreement is not reported, because endpoints receive a new block at different times. A lasting one is
+// reported to the operator.
 func TestEndpointsThatDiffer(t *testing.T) {
 	n := NewObserver(workertest.At(nil), "", nil)
 	n.status["eth"] = api.ChainStatus{Read: time.Now()}
@@ -57,7 +57,7 @@ func TestEndpointsThatDiffer(t *testing.T) {
 	}
 }
 
-// What a member cannot see confirmed it may not sign again (spec: outflows R-3).
+// A member that cannot see confirmations must not sign (spec: outflows R-3).
 func TestBlind(t *testing.T) {
 	now := time.Now()
 	n := NewObserver(workertest.At(nil), "", nil)
@@ -81,8 +81,7 @@ func TestBlind(t *testing.T) {
 	}
 }
 
-// A picture whose chain left what was final is taken, and nothing is signed by it. Seen failing
-// with the picture taken as any.
+// A chain view in which a final block was replaced is kept, but nothing is signed with it.
 func TestForkedPicture(t *testing.T) {
 	n := NewObserver(workertest.At(nil), "", nil)
 	n.noteChain("btc", 1, chains.Observations{Forked: true}, nil)

@@ -38,7 +38,7 @@ type feed struct {
 	health  *sourceHealth
 }
 
-// Oracle keeps the newest price of each asset that enough venues agree on.
+// Oracle keeps the latest median price of each asset that enough venues quote.
 type Oracle struct {
 	worker.Member
 	health atomic.Pointer[sourceHealth]
@@ -47,18 +47,20 @@ type Oracle struct {
 	prices map[string]ledger.PriceReport
 }
 
+// NewOracle returns an Oracle that has no prices until it runs.
 func NewOracle(m worker.Member) *Oracle {
 	return &Oracle{Member: m, prices: map[string]ledger.PriceReport{}}
 }
 
+// Prices returns the latest price report of each asset, by asset ID.
 func (n *Oracle) Prices() map[string]ledger.PriceReport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.prices)
 }
 
-// Run asks every venue for every asset and keeps the median of those
-// that answered well: at least three, none older than a minute.
+// Run queries the venues of cfg for every asset until ctx ends. It keeps the median of the valid quotes, of which
+// there must be at least three, none older than a minute.
 func (n *Oracle) Run(ctx context.Context, cfg config.Config) {
 	client := venues.Client()
 	defer client.CloseIdleConnections()

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// GossipHints is the kind of an announcement of polling.Hints. Releases up to 0.2.0 drop it.
+	// GossipHints is the gossip kind that carries polling.Hints. Releases up to 0.2.0 drop it.
 	GossipHints byte = 17
 	hintsEvery       = 250 * time.Millisecond
 	// cursorBytesPerSecond bounds the disk writes for a table of balances: 5 MB are saved every five minutes.
@@ -107,6 +107,7 @@ func (n *Observer) AnnounceHints(ctx context.Context, peers worker.Gossiper) {
 	}
 }
 
+// HearHints handles a peer's GossipHints message.
 func (n *Observer) HearHints(from p2p.ID, body []byte) {
 	if err := n.hints.Hear(time.Now(), ledger.MemberID(from), body); err != nil {
 		n.Log().Debug("rejected a peer's expected deposits", slog.String("peer", worker.Name(n.View(), ledger.MemberID(from))), slog.Any("err", err))

@@ -21,8 +21,8 @@ type sourceHealth struct {
 	answered []map[string]bool // by the source's position, and then by symbol
 }
 
-// newSourceHealth lists the sources in the order of openVenues. An operator's own price servers
-// are identified only by their position in the configuration.
+// newSourceHealth lists the sources in the order of config.OpenVenues. An operator's own price servers are
+// identified only by their position in the configuration.
 func newSourceHealth(c config.Config) *sourceHealth {
 	h := &sourceHealth{names: slices.Clone(c.Venues)}
 	for i := range c.Prices {

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
-// Of ether a member is shown all that an address ever received. Its owner sees what came
-// since the ledger counted last, and where that is too little what is missing.
+// For Ether, the adapter reports the total that an address has ever received. The owner sees the part that the
+// ledger has not counted, and the shortfall if that is too little.
 func TestSightingsOfEther(t *testing.T) {
 	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
 		p := g.Pools[0]
@@ -67,7 +67,7 @@ func TestSightingsOfEther(t *testing.T) {
 	if missing, _ := fixed.Sub(twice, fixed.New(5)); got[0].Shortfall.Missing != missing.String() || got[0].Shortfall.Minimum != twice.String() {
 		t.Errorf("missing %+v of %s", got[0].Shortfall, least)
 	}
-	word := func(more fixed.Int) ledger.NativeWord { // of a balance that shows so much beyond what is counted
+	word := func(more fixed.Int) ledger.NativeWord { // for a balance that exceeds the counted one by more
 		seen, _ := c.View().NativeReceived(at.Address, next.Fact.Height, least)
 		want, _ := fixed.Add(fixed.New(ether), more)
 		lacks, _ := fixed.Sub(want, seen)
