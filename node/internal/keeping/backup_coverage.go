@@ -21,22 +21,21 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// A node with backup_to makes its own backups. What a file in that folder holds, and a key
-// made for this one file could open, is covered:
+// A node with backup_to writes its own backups. A key share is covered once it is in a file in that directory, and
+// the node has decrypted the file with a single-use key.
 //
-//	staged    covered, then reported ready: no epoch comes into force with a KeyShare of ours in no backup
-//	in force  covered, or nothing is wiped: the old KeyShares may be the only ones to come back with
-//
-// Nothing of this stops payouts: while the folder takes no file the epoch in force signs on.
+// A staged share is reported as ready only when it is covered, so no epoch is activated with a share of this node
+// that is in no backup. Old shares are wiped only when the active ones are covered, because they may be the only
+// ones that can be restored. A failing backup does not stop payouts.
 
-// covered is the node's note of the newest backup that it knows of.
+// covered is the node's record of its newest backup.
 type covered struct {
-	To     ledger.Hash        `cbor:"1,keyasint"` // BackupTo.id; zero: made by command
+	To     ledger.Hash        `cbor:"1,keyasint"` // config.BackupTarget.ID; zero for a manual backup
 	File   string             `cbor:"2,keyasint"`
-	Epoch  uint64             `cbor:"3,keyasint"` // in force when it was made
+	Epoch  uint64             `cbor:"3,keyasint"` // active when the backup was made
 	Millis uint64             `cbor:"4,keyasint"` // Unix time
 	Shares []keystore.ShareID `cbor:"5,keyasint"`
-	Asked  []keystore.ShareID `cbor:"6,keyasint"` // what belonged into it: one that cannot be read is asked for once
+	Asked  []keystore.ShareID `cbor:"6,keyasint"` // the shares that were due; an unreadable one is tried only once
 }
 
 const (
@@ -62,29 +61,30 @@ func coveredBy(h keybackup.BackupHeader, to ledger.Hash, file string) covered {
 	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h)}
 }
 
-// Backups makes a node's own ones, and knows what they hold.
+// Backups writes a running node's backups, and tracks which key shares they contain.
 type Backups struct {
 	worker.Member
 	dir    string                     // the data directory
-	target func() config.BackupTarget // as node.toml has it now
+	target func() config.BackupTarget // returns the current setting
 	key    ed25519.PrivateKey
 	keys   *keystore.Keystore
-	aside  aside // the loop's alone
+	aside  aside // used only by Run
 
 	mu      sync.Mutex
-	folder  covered // by backup_to
+	folder  covered // the newest automatic backup
 	command covered
-	lacking []keystore.ShareID // KeyShares made here that are in force, or staged where backup_to is set, and in no backup
-	failing string             // why the folder takes no file; "": it does
-	sealed  covered            // what was handed to coffer node backup last
+	lacking []keystore.ShareID // own shares in no backup: active ones and, with backup_to, staged ones
+	failing string             // why automatic backups fail; empty if they work
+	sealed  covered            // the last backup that was sealed for coffer node backup
 }
 
-// NewBackups reads what an earlier life noted.
+// NewBackups returns the Backups of the node in dir, with the records of earlier backups from its keystore. target
+// returns the current backup_to setting.
 func NewBackups(m worker.Member, dir string, target func() config.BackupTarget, key ed25519.PrivateKey, keys *keystore.Keystore) *Backups {
 	return &Backups{Member: m, dir: dir, target: target, key: key, keys: keys, folder: readCovered(keys, coveredByFolder), command: readCovered(keys, coveredByCommand)}
 }
 
-// madeHere leaves out what came out of a backup, and so is in one.
+// madeHere returns the shares among ids that were not restored from a backup.
 func madeHere(ks *keystore.Keystore, ids []keystore.ShareID) (own []keystore.ShareID, err error) {
 	for _, id := range ids {
 		old, err := ks.CameFromBackup(id)
@@ -98,7 +98,7 @@ func madeHere(ks *keystore.Keystore, ids []keystore.ShareID) (own []keystore.Sha
 	return own, nil
 }
 
-// mayReport reports whether others may hear that a KeyShare is ready.
+// mayReport reports whether a key share may be attested as ready.
 func (b *Backups) mayReport(r ledger.ShareReady) bool {
 	to := b.target()
 	b.mu.Lock()
@@ -106,7 +106,8 @@ func (b *Backups) mayReport(r ledger.ShareReady) bool {
 	return !to.On() || b.folder.To == to.ID() && slices.Contains(b.folder.Shares, keystore.ShareID{Key: r.Key, Epoch: r.Epoch, Try: r.Try})
 }
 
-// Reportable are the KeyShares that others may hear are ready.
+// Reportable returns the key shares among ready that may be attested. If automatic backups are enabled, these are
+// only the shares in the newest one.
 func (b *Backups) Reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady) {
 	for _, r := range ready {
 		if b.mayReport(r) {
@@ -116,7 +117,8 @@ func (b *Backups) Reportable(ready []ledger.ShareReady) (rs []ledger.ShareReady)
 	return rs
 }
 
-// mayWipe reports whether the KeyShares in force could come back without the old ones.
+// mayWipe reports whether old key shares may be wiped. If automatic backups are enabled, the active shares must be
+// in the newest one.
 func (b *Backups) mayWipe() bool {
 	to := b.target()
 	if !to.On() {
@@ -125,17 +127,17 @@ func (b *Backups) mayWipe() bool {
 	c, err := b.toCover()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err == nil && len(c.now) == 0 { // nothing here could come back: a member that left wipes what it had
+	if err == nil && len(c.now) == 0 { // there is nothing to back up, so a member that has left wipes its shares
 		return true
 	}
 	return err == nil && b.folder.To == to.ID() && !slices.ContainsFunc(c.now, func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Shares, id) })
 }
 
-// toCover are the KeyShares made here that belong into a backup.
+// toCover lists the key shares that this node generated and that belong in a backup.
 type toCover struct {
-	epoch  uint64             // in force
-	now    []keystore.ShareID // in force
-	staged []keystore.ShareID // for an epoch to come
+	epoch  uint64             // the active epoch
+	now    []keystore.ShareID // active
+	staged []keystore.ShareID // for a future epoch
 }
 
 func (c toCover) all() []keystore.ShareID { return slices.Concat(c.now, c.staged) }
@@ -162,16 +164,16 @@ func (b *Backups) toCover() (c toCover, err error) {
 const (
 	backupLook  = time.Second
 	backupRetry = 10 * time.Second
-	// backupGone is how often the newest file is looked for: who moves it away gets another.
+	// backupGone is how often the node checks that the newest backup file exists. A missing file is replaced.
 	backupGone = time.Minute
 )
 
-// Run keeps the folder in step with the keystore.
+// Run writes a backup to the backup_to directory whenever one is needed, until ctx ends.
 func (b *Backups) Run(ctx context.Context) {
 	tick := time.NewTicker(backupLook)
 	defer tick.Stop()
 	var tried, looked time.Time
-	var unseen error // why the newest file is not there, or cannot be looked at
+	var unseen error // why the newest file is missing or inaccessible
 	for {
 		to := b.target()
 		wants, err := b.Check(to)
@@ -208,13 +210,14 @@ func (b *Backups) backupFile() string {
 	return b.folder.File
 }
 
+// Missing returns the number of key shares that were in no backup at the last Check.
 func (b *Backups) Missing() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.lacking)
 }
 
-// Advice say what an operator should do about backups; empty: nothing.
+// Advice returns what the operator should do about backups, or an empty string.
 func (b *Backups) Advice() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -231,7 +234,7 @@ func (b *Backups) Advice() string {
 		time.UnixMilli(int64(newest)).UTC().Format(time.DateOnly))
 }
 
-// Check notes what is in no backup, and reports whether the folder wants a new one.
+// Check updates the list of key shares that are in no backup, and reports whether the target needs a new backup.
 func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	c, err := b.toCover()
 	if err != nil {
@@ -253,13 +256,12 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 			b.lacking = append(b.lacking, id)
 		}
 	}
-	// One more after each flip says which KeyShares are in force: a drill asks for those.
+	// Each epoch activation needs another backup, which records the active shares for a recovery drill.
 	return len(c.all()) > 0 && (b.folder.To != to.ID() || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
 		slices.ContainsFunc(c.all(), func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Asked, id) })), nil
 }
 
-// coverNow writes a backup into the folder, opens it with a key that nobody else ever has,
-// and notes what it holds.
+// coverNow writes a backup to the target, verifies it with a single-use key, and records its contents.
 func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	all, err := to.PublicKeys()
 	if err != nil {
@@ -290,7 +292,7 @@ func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	c := coveredBy(h, to.ID(), name)
 	c.Asked = wanted.all()
 	b.mu.Lock()
-	b.folder = c // first: a keystore that takes no note does not fill the folder
+	b.folder = c // set first, so that a failing keystore does not cause an endless series of backups
 	b.mu.Unlock()
 	if err := noteCovered(b.keys, coveredByFolder, c); err != nil {
 		return err
@@ -302,9 +304,9 @@ func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	return nil
 }
 
-// aside runs what a share on the network can hang, one at a time. Neither a node that is to end
-// nor the word that something is wrong waits for it.
-type aside struct{ left chan error } // of work that was not waited for to its end
+// aside runs file operations that can hang on a network mount, one at a time. A hanging operation delays neither
+// the node's shutdown nor the report of the problem.
+type aside struct{ left chan error } // receives the result of an operation that timed out
 
 const backupHangs = 2 * time.Minute
 
@@ -337,7 +339,7 @@ func (a *aside) do(ctx context.Context, work func() error) error {
 func (b *Backups) noteBackupFailing(to config.BackupTarget, err error) {
 	why := ""
 	if err != nil {
-		cause := err // its words alone: around them are names of files that are others with each try
+		cause := err // only the root cause, because the wrappers name files that differ with each try
 		for next := errors.Unwrap(cause); next != nil; next = errors.Unwrap(cause) {
 			cause = next
 		}

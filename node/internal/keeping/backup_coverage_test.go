@@ -25,7 +25,7 @@ import (
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
 
-// saver is the first node of a deposit, with the folder for its backups and what opens them.
+// saver is the first node of a deposit fixture, with its backup directory and the identity that decrypts it.
 type saver struct {
 	*Backups
 	t      *testing.T
@@ -58,8 +58,7 @@ func newSaver(t *testing.T) *saver {
 	return s
 }
 
-// stage deals KeyShares of another key and stages this node's: those of the same would have
-// to be dealt by the old ones.
+// stage deals shares of another key and stages this node's. Shares of the same key would need a resharing.
 func (s *saver) stage(epoch uint64) ledger.ShareReady {
 	s.t.Helper()
 	var parties []tss.PartyID
@@ -94,7 +93,7 @@ func (s *saver) look() error {
 	return err
 }
 
-// wipes has the keeper's wiper destroy a KeyShare that nothing needs.
+// wipes reports whether the keeper's wiper destroys an obsolete key share.
 func (s *saver) wipes() bool {
 	s.t.Helper()
 	proof := workertest.Vouching(func() bool { return true })
@@ -113,7 +112,7 @@ func (s *saver) wipes() bool {
 	return state == keystore.Wiped
 }
 
-// newest is the last file by name, as the operator opens it.
+// newest decrypts the last backup file by name, as the operator would.
 func (s *saver) newest(files int) keybackup.BackupHeader {
 	s.t.Helper()
 	all, err := filepath.Glob(filepath.Join(s.folder, "*"))
@@ -131,9 +130,7 @@ func (s *saver) newest(files int) keybackup.BackupHeader {
 	return h
 }
 
-// New KeyShares are reported ready, and old ones wiped, when a file in the folder holds
-// them, and not before. Seen failing with world's list taken whole ("reported ready"), with
-// the wiper not held ("wiped"), and with the note of what is covered left out ("one more file").
+// New key shares are reported as ready, and old ones are wiped, only once a backup contains the new ones.
 func TestNodeMakesItsOwnBackups(t *testing.T) {
 	s := newSaver(t)
 	next := s.stage(5)
@@ -178,7 +175,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Error("forgotten over a restart")
 	}
 
-	// The flip: one more, for a drill asks which KeyShares are in force.
+	// Epoch activation causes another backup, because a drill needs to know the active shares.
 	id := keystore.ShareID{Key: next.Key, Epoch: 5, Try: 1}
 	if err := errors.Join(s.keys.Activate(id), s.keys.Put(datadir.InForceName, ledger.Marshal(datadir.InForce{Epoch: 5, Height: 9, Shares: []keystore.ShareID{id}}))); err != nil {
 		t.Fatal(err)
@@ -203,7 +200,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// Another recipient: nobody else opens the old files.
+	// A new recipient cannot decrypt the old files, and needs a new one.
 	if s.by, _ = age.GenerateX25519Identity(); s.by == nil {
 		t.Fatal("no identity")
 	}
@@ -213,7 +210,7 @@ func TestNodeMakesItsOwnBackups(t *testing.T) {
 	}
 }
 
-// The loop makes a file at once, and another for one that was taken away.
+// The loop writes a backup at once, and replaces a file that was removed.
 func TestBackupThatWasTakenAway(t *testing.T) {
 	s := newSaver(t)
 	s.to = config.BackupTarget{Folder: t.TempDir(), Recipients: []string{s.by.Recipient().String()}}
@@ -234,9 +231,9 @@ func TestBackupThatWasTakenAway(t *testing.T) {
 	}
 }
 
-// The first KeyShares of a node are in a backup before any are in force; a seat that came
-// back from one, and a member that lost its KeyShare, back up what is dealt to them next. Who
-// could not would never be ready, and the refresh that cures it never done.
+// A node backs up its first key shares before any are active. A restored node, and a member that lost its share,
+// back up the next shares that they receive. Otherwise they would never be ready, and the refresh that repairs them
+// would never complete.
 func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 	if testing.Short() { // the race detector's run
 		t.Skip("one backup after the other")
@@ -265,7 +262,7 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 		if h := s.newest(1); len(h.Keys) != 1 || h.Keys[0].Epoch != 6 || h.Keys[0].InForce {
 			t.Errorf("%s: %+v", what, h)
 		}
-		if _ = s.look(); what == "lost" && s.newest(1).Epoch != 4 { // what is not there is asked for once
+		if _ = s.look(); what == "lost" && s.newest(1).Epoch != 4 { // a missing share is tried only once
 			t.Errorf("%s: another file", what)
 		}
 		file := filepath.Join(s.folder, s.backupFile())
@@ -279,8 +276,7 @@ func TestBackupBeforeAnythingIsInForce(t *testing.T) {
 	}
 }
 
-// A share that hangs is told of, and asked again when it answers. Seen failing with each try
-// begun beside the last ("begun").
+// A hanging network mount is reported, and tried again only when it responds.
 func TestHangingFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a aside

@@ -15,12 +15,11 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// SealedFile is what the node leaves for the command. One that nobody fetched is replaced
-// by the next; nobody has its key any more.
+// SealedFile is the file in the data directory that SealTo writes for coffer node backup. If the command does not
+// collect it, the next one replaces it; its key no longer exists.
 const SealedFile = "backup.sealed"
 
-// BackedUp notes that the command has the backup that was sealed for it where its operator
-// wants it.
+// BackedUp records that coffer node backup has stored the backup that SealTo last sealed.
 func (b *Backups) BackedUp() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -31,8 +30,8 @@ func (b *Backups) BackedUp() error {
 	return noteCovered(b.keys, coveredByCommand, b.command)
 }
 
-// SealTo seals this node's backup to a recipient, into its own directory, for a caller who
-// knows the keystore's passphrase.
+// SealTo encrypts a backup to an age public key and writes it to SealedFile. proof is the caller's hexadecimal
+// proof that they know the keystore's passphrase.
 func (b *Backups) SealTo(recipient, proof string) error {
 	said, err := hex.DecodeString(proof)
 	if err != nil || !b.keys.Proven([]byte(recipient), said) {
@@ -52,7 +51,7 @@ func (b *Backups) SealTo(recipient, proof string) error {
 	return atomicfile.Write(filepath.Join(b.dir, SealedFile), out)
 }
 
-// seal packs the backup of a node that runs; all as keybackup.Seal.
+// seal returns an encrypted backup of the running node. keybackup.Seal describes the argument all.
 func (b *Backups) seal(all bool, to ...age.Recipient) (keybackup.BackupHeader, []byte, error) {
 	file, err := os.ReadFile(filepath.Join(b.dir, "node.toml"))
 	if err != nil {

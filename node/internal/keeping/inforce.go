@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/datadir"
 )
 
-// planInForce is what v has a node note; false: there are no keys yet.
+// planInForce returns the record of the epoch that is active in v, and false if there are no keys yet.
 func planInForce(v *ledger.State, self ledger.MemberID) (datadir.InForce, bool) {
 	info, ok := v.Infos.Get(v.Epoch().Number)
 	f := datadir.InForce{Epoch: v.Epoch().Number, Height: info.Height}
@@ -17,8 +17,8 @@ func planInForce(v *ledger.State, self ledger.MemberID) (datadir.InForce, bool) 
 	return f, ok && len(info.Keys) > 0
 }
 
-// noteInForce writes down what came into force, once an epoch. A replica that
-// replays its log passes through older ones, which its note outlives.
+// noteInForce records the active key shares, once per epoch. Replaying the log passes through older epochs, which
+// do not overwrite the record.
 func (w *Keeper) noteInForce(v *ledger.State) {
 	f, ok := planInForce(v, w.Self())
 	if !ok || f.Epoch <= w.noted {

@@ -12,8 +12,7 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// rollBack opens the next epoch with what signed in the one before, and brings it
-// into force.
+// rollBack activates a new epoch with the key shares of the previous one.
 func rollBack(c *plantest.Cluster) {
 	c.T.Helper()
 	to := c.State.Epochs[len(c.State.Epochs)-2]
@@ -25,12 +24,9 @@ func rollBack(c *plantest.Cluster) {
 	c.Say(0, ledger.KindFlip, c.Flip())
 }
 
-// A node notes which KeyShares the ledger has in force, at each flip and after a
-// rollback the older ones; a log that is replayed, or a note that cannot be read,
-// does not lead it back; and without a seat it notes none. Seen failing with the
-// note left out of the keeper's round (TestNetworks), with the newest
-// epoch's KeyShares noted ("after a rollback") and with any epoch noted that is
-// passed through ("a replay").
+// A node records the active key shares at each epoch activation, and the older ones after a rollback. Neither a
+// replayed log nor an unreadable record moves it back, and a non-member records no shares. TestNetworks in
+// testnet/cluster checks that the keeper's loop makes the record.
 func TestWhatIsInForceIsNoted(t *testing.T) {
 	c := plantest.Running(t, func(g *ledger.Genesis) { g.Params.RollbackSeconds = 86_400 })
 	dir := filepath.Join(t.TempDir(), "keystore")

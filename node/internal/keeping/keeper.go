@@ -19,14 +19,14 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// keygenTask is a key whose next generation this member is to make.
+// keygenTask is a key generation or resharing in which this member takes part.
 type keygenTask struct {
 	key     ledger.NextKey
 	attempt ledger.Attempt
-	from    *tss.Generation // of a resharing: what is dealt from
+	from    *tss.Generation // the shares that a resharing starts from; nil for a key generation
 }
 
-// members of its session: the holders to be and, in a resharing, those who deal.
+// members returns the session's participants: the future holders and, in a resharing, the dealers.
 func (t keygenTask) members() []ledger.MemberID {
 	all := slices.Clone(t.attempt.Roster)
 	for _, m := range t.attempt.Dealers {
@@ -37,7 +37,7 @@ func (t keygenTask) members() []ledger.MemberID {
 	return all
 }
 
-// planKeygens says which keygen sessions await this member, and what each deals from.
+// planKeygens returns the key generation and resharing sessions that await this member.
 func planKeygens(v *ledger.State, self ledger.MemberID) (ts []keygenTask) {
 	for _, p := range plan.Keygens(v, self) {
 		t := keygenTask{key: p.Key, attempt: p.Attempt}
@@ -49,7 +49,7 @@ func planKeygens(v *ledger.State, self ledger.MemberID) (ts []keygenTask) {
 	return ts
 }
 
-// generationOf is what a resharing deals from: the KeyShares in force.
+// generationOf describes the active key shares, from which a resharing starts.
 func generationOf(v *ledger.State, t keygenTask) *tss.Generation {
 	k, _ := v.Keys.Get(t.key.Key)
 	g := &tss.Generation{Epoch: k.Epoch, Try: k.Try, M: v.Epoch().M, Pub: k.Pub}
@@ -59,8 +59,7 @@ func generationOf(v *ledger.State, t keygenTask) *tss.Generation {
 	return g
 }
 
-// ActiveShares says which staged KeyShares the epoch in force makes active, for
-// its members.
+// ActiveShares returns the IDs of the key shares that members of v's active epoch sign with.
 func ActiveShares(v *ledger.State) []keystore.ShareID {
 	var ids []keystore.ShareID
 	for _, k := range v.Keys.All() {
@@ -69,24 +68,24 @@ func ActiveShares(v *ledger.State) []keystore.ShareID {
 	return ids
 }
 
-// Keeper makes the KeyShares that the ledger plans, keeps those it has in force, and destroys
-// those that nothing needs any more.
+// Keeper generates the key shares that the ledger plans, activates them with their epoch, and wipes those that are
+// no longer needed.
 type Keeper struct {
 	worker.Member
 	Needs
 
-	noted  uint64         // run's alone: newest epoch in its note of what is in force
-	making sync.Mutex     // held while pre-parameters are made
-	work   sync.WaitGroup // that run has begun
+	noted  uint64         // the newest epoch that noteInForce recorded; used only by Run
+	making sync.Mutex     // held while pre-parameters are generated
+	work   sync.WaitGroup // the goroutines that Run has started
 
 	mu          sync.Mutex
 	prepared    bool
 	readyShares []ledger.ShareReady
 	keyMissing  map[string]string
-	wiped       []ledger.Generation // KeyShares that this keystore has destroyed
+	wiped       []ledger.Generation // key shares that this keystore has wiped
 }
 
-// Needs are who a keeper works with.
+// Needs are the dependencies of a Keeper.
 type Needs struct {
 	Keys     *keystore.Keystore
 	Sessions *signing.Sessions
@@ -97,22 +96,23 @@ type Needs struct {
 	}
 	Accuser *signing.Accuser
 	Backups interface {
-		// mayWipe reports whether the KeyShares in force could come back without the old ones.
+		// mayWipe reports whether the backups allow old key shares to be wiped.
 		mayWipe() bool
 	}
 	Restored interface {
-		// Learner reports whether the keystore was restored and has no KeyShares of its own yet.
+		// Learner reports whether the keystore was restored from a backup and has no new key shares yet.
 		Learner() (is bool, why string)
-		// end has it be a full member again, if by now it has some in force.
+		// end makes the node a full member again if it has new active key shares.
 		end(*ledger.State)
 	}
 }
 
+// NewKeeper returns a Keeper that does nothing until it runs.
 func NewKeeper(m worker.Member, needs Needs) *Keeper {
 	return &Keeper{Member: m, Needs: needs, keyMissing: map[string]string{}}
 }
 
-// Run makes the KeyShares the ledger plans and activates those it put in force.
+// Run generates, activates and wipes key shares as the ledger plans them, until ctx ends.
 func (w *Keeper) Run(ctx context.Context) {
 	defer w.work.Wait()
 	running := map[string]bool{}
@@ -123,7 +123,7 @@ func (w *Keeper) Run(ctx context.Context) {
 	wiper := w.newWiper()
 	for {
 		v, changed, ok := worker.Proven(w)
-		if !ok { // by a state that nobody has proved nothing is done that lasts
+		if !ok { // nothing irreversible is done on an unverified state
 			select {
 			case <-ctx.Done():
 				return
@@ -147,10 +147,10 @@ func (w *Keeper) Run(ctx context.Context) {
 				}
 			})
 		}
-		if len(v.Changes) > 0 && v.Next == nil { // the sets are made before the session that wants them
+		if len(v.Changes) > 0 && v.Next == nil { // generate the sets before the session that needs them
 			w.readyPreParams(ctx, int(v.KeyGeneration()))
 		}
-		passed := v.Epoch().Number < max(noted, w.noted) // by a log that is replayed: its KeyShares may be wiped
+		passed := v.Epoch().Number < max(noted, w.noted) // the log is being replayed, and these shares may be wiped
 		for _, id := range ActiveShares(v) {
 			if passed || active[id] || !v.Epoch().Has(w.Self()) {
 				continue
@@ -173,16 +173,16 @@ func (w *Keeper) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-done: // a name stays in running: each try is made once
+		case <-done: // the name stays in running, so that each try runs once
 		case <-changed:
 		case <-tick.C:
 		}
 	}
 }
 
-// runKeygen takes part in one try. What an earlier life of this process staged
-// for it is said again; a session joined before and not staged is lost, and
-// only the next try helps.
+// runKeygen takes part in one try of a key generation or resharing. A share that was staged before a restart is
+// reported again. A session that was joined before a restart but staged nothing is lost, and the node waits for the
+// next try.
 func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
 	log := w.Log().With(slog.String("key", t.key.Key), slog.Uint64("try", t.key.Try))
 	name := fmt.Sprintf("ready/%s/%d/%d", t.key.Key, t.attempt.Epoch, t.key.Try)
@@ -234,7 +234,7 @@ func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
 		}
 		return
 	}
-	if !receives { // dealt, and holds none of them
+	if !receives { // this member only dealt, and receives no share
 		return
 	}
 	r := ledger.ShareReady{Key: t.key.Key, Epoch: t.attempt.Epoch, Try: t.key.Try, Pub: res.Pub, Transcript: ledger.Hash(res.TranscriptHash)}
@@ -245,8 +245,8 @@ func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
 	w.addReady(r)
 }
 
-// stillPlanned is the session as the ledger has it that a certificate covers by now, not
-// as the view had it that began the task.
+// stillPlanned returns the task as a verified ledger plans it now, which may differ from the state that started it.
+// It returns false if the task is no longer planned or ctx ends.
 func (w *Keeper) stillPlanned(ctx context.Context, t keygenTask) (*ledger.State, keygenTask, bool) {
 	for {
 		v, _, ok := worker.Proven(w)
@@ -283,10 +283,10 @@ func (w *Keeper) setKeyMissing(key, why string) {
 	}
 }
 
-// Prepare makes pre-parameters if the keystore has none. Until then this node
-// does not attest its clock, so that no keygen is planned it would be late for.
+// Prepare generates pre-parameters if the keystore has neither those nor key shares. Until it has succeeded, the
+// node does not attest its clock, so that no key generation is planned for which it would be late.
 func (w *Keeper) Prepare(ctx context.Context) {
-	// Whoever holds KeyShares has been through its keygen, wherever replay stands.
+	// A node with key shares has completed a key generation, however far the log has been replayed.
 	if shares, err := w.Keys.Shares(); err == nil && len(shares) > 0 {
 		w.setPrepared()
 		return
@@ -311,8 +311,7 @@ func preParamsWanted(v *ledger.State, self ledger.MemberID) (sets int) {
 	return sets
 }
 
-// readyPreParams has sets made in the background, unless enough lie ready or are
-// being made.
+// readyPreParams generates pre-parameters in the background, unless enough sets exist or are being generated.
 func (w *Keeper) readyPreParams(ctx context.Context, sets int) {
 	if have, err := w.Keys.PreParams(); err != nil || have >= sets || !w.making.TryLock() {
 		return
@@ -325,8 +324,7 @@ func (w *Keeper) readyPreParams(ctx context.Context, sets int) {
 	})
 }
 
-// makePreParams fills the keystore's pool up to a number of sets. One that was
-// brought to a session is never used again.
+// makePreParams fills the keystore's pool up to the given number of sets. A set is used in only one session.
 func (w *Keeper) makePreParams(ctx context.Context, sets int) error {
 	w.making.Lock()
 	defer w.making.Unlock()
@@ -351,28 +349,28 @@ func (w *Keeper) setPrepared() {
 	w.prepared = true
 }
 
-// Ready are the KeyShares that were made here for an epoch to come.
+// Ready returns the receipts of the key shares that this node has staged since it started, or found staged.
 func (w *Keeper) Ready() []ledger.ShareReady {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.readyShares
 }
 
-// Prepared reports whether this node could take part in a key generation at once.
+// Prepared reports whether Prepare has succeeded.
 func (w *Keeper) Prepared() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.prepared
 }
 
-// Missing says why this node cannot sign with a key; empty: it can.
+// Missing returns why this node cannot sign with a key, or an empty string if no reason is known.
 func (w *Keeper) Missing(key string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.keyMissing[key]
 }
 
-// Wiped are the KeyShares that this keystore has destroyed.
+// Wiped returns the key shares that this keystore has wiped.
 func (w *Keeper) Wiped() []ledger.Generation {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -30,10 +30,8 @@ func keeperOf(c *plantest.Cluster, i int) *Keeper {
 	return NewKeeper(m, Needs{Keys: ks, Sessions: signing.NewSessions(m), Backups: NewBackups(m, "", func() config.BackupTarget { return config.BackupTarget{} }, c.Keys[i], ks), Restored: r})
 }
 
-// What is dealt, and to whom, is what the ledger says that the certificate covers: the
-// view that began the task may be a lying leader's, with the same heads, which has the
-// shares in force dealt to traitors. Seen failing with that view's session taken ("dealt
-// by", "run").
+// A resharing follows the certified ledger. The state that began the task may come from a lying leader, have the
+// same heads, and deal the active shares to Byzantine members.
 func TestKeygenIsLookedUpAgain(t *testing.T) {
 	c := plantest.Running(t)
 	c.ProveTests()
@@ -57,7 +55,7 @@ func TestKeygenIsLookedUpAgain(t *testing.T) {
 	told.attempt.Dealers, told.attempt.Roster, told.attempt.M = slices.Clone(told.attempt.Roster), told.attempt.Roster[:2], 2
 
 	var asked atomic.Int32
-	workertest.Of(w.Member).Consensus = workertest.Vouching(func() bool { return asked.Add(1) > 3 }) // proved a little later
+	workertest.Of(w.Member).Consensus = workertest.Vouching(func() bool { return asked.Add(1) > 3 }) // verified later
 	_, got, ok := w.stillPlanned(t.Context(), told)
 	if !ok || got.attempt.M != true0.attempt.M || !slices.Equal(got.attempt.Dealers, true0.attempt.Dealers) || !slices.Equal(got.attempt.Roster, true0.attempt.Roster) {
 		t.Errorf("dealt by %d to %d, %d to sign; %t", len(got.attempt.Dealers), len(got.attempt.Roster), got.attempt.M, ok)
@@ -87,8 +85,7 @@ func TestKeygenIsLookedUpAgain(t *testing.T) {
 	}
 }
 
-// The keeper activates nothing by a state that nobody has proved, and does when it is
-// proved. Seen failing with believed not asked ("activated by").
+// The keeper activates key shares only once the state is verified.
 func TestKeeperWaitsForTheProof(t *testing.T) {
 	c := plantest.Running(t)
 	w := keeperOf(c, 0)
@@ -123,9 +120,8 @@ func TestKeeperWaitsForTheProof(t *testing.T) {
 	workertest.Await(t, "the keeper activates", func() bool { workertest.Of(w.Member).Show(v); return active() })
 }
 
-// A lying leader's state lets go of the share that is in force, which a rollback left
-// retired in the keystore; its heads are the true ones. A true state follows and is proved,
-// and the share is still there. Seen failing with believed not asked ("wiped by a lie").
+// A lying leader's state has genuine heads, but releases the active share, which a rollback left retired in the
+// keystore. When the true state follows and is verified, the share still exists.
 func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 	c := plantest.Running(t)
 	w := keeperOf(c, 0)
@@ -153,7 +149,7 @@ func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 	workertest.Await(t, "the keeper looks", func() bool { workertest.Of(w.Member).Show(&lie); return looks.Load() >= 3 })
 	workertest.Of(w.Member).Show(truth)
 	proved.Store(true)
-	time.Sleep(wipeEvery + time.Second) // to the look at which what it had noted would go
+	time.Sleep(wipeEvery + time.Second) // until the round in which a planned wipe would happen
 	stop()
 	wg.Wait()
 	states, err := w.Keys.ShareStates()
@@ -162,8 +158,7 @@ func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 	}
 }
 
-// A log that is replayed passes by epochs whose KeyShares are wiped: that is no loss, and
-// nobody is told of one. Seen failing without the look at what was noted ("missing").
+// Replaying the log passes through epochs whose key shares are wiped. They are not reported as missing.
 func TestKeeperMissesNothingOfPastEpochs(t *testing.T) {
 	c := plantest.Running(t)
 	w := keeperOf(c, 0)

@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// List says what this node's keystore holds, and with audit checks each
-// KeyShare anew against its public commitments and the ledger.
+// List describes the key shares in this node's keystore. With audit, it also verifies each share against its public
+// commitments and the ledger.
 func (w *Keeper) List(ctx context.Context, audit bool) (client.KeyShares, error) {
 	infos, err := w.Keys.Shares()
 	if err != nil {

@@ -10,43 +10,47 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// Restored knows whether this node's keystore was restored, and has no KeyShares of its own yet.
+// Restored tracks whether this node's keystore was restored from a backup and has no new active key shares yet. It
+// is safe for concurrent use.
 type Restored struct {
 	worker.Member
 	keys *keystore.Keystore
 
 	mu    sync.Mutex
-	why   string // "": it was not, or has them
-	began bool   // by a Quench: it only signs nothing with KeyShares of the backup
+	why   string // describes the restore; empty if there was none, or the node has new shares
+	began bool   // set by Recovered
 }
 
+// NewRestored reads the keystore's restore marker.
 func NewRestored(m worker.Member, keys *keystore.Keystore) (*Restored, error) {
 	r := &Restored{Member: m, keys: keys}
 	return r, r.load()
 }
 
-// Learner reports whether this node neither signs, approves nor votes; why is for people. If
-// nobody knows, it is one.
+// Learner reports whether this node may not sign, approve or vote because it was restored. why explains the restore
+// to the operator, and remains set after Recovered.
 func (r *Restored) Learner() (is bool, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.why != "" && !r.began, r.why
 }
 
-// marked: the keystore was restored, and no KeyShares made here are in force yet.
+// marked reports whether the keystore was restored and has no new active key shares yet.
 func (r *Restored) marked() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.why != ""
 }
 
+// Recovered records that the node has gone through disaster recovery. It may then approve and vote, but still does
+// not sign with key shares from the backup.
 func (r *Restored) Recovered() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.began = true
 }
 
-// load reads the keystore's mark.
+// load reads the keystore's restore marker.
 func (r *Restored) load() error {
 	mark, marked, err := r.keys.Restored()
 	if err != nil {
@@ -62,8 +66,8 @@ func (r *Restored) load() error {
 	return nil
 }
 
-// end asks the keystore whether the epoch in force has KeyShares made here, and if so
-// this node is a full member again.
+// end removes the restore marker if this node generated the active epoch's key shares. The node is then a full
+// member again.
 func (r *Restored) end(v *ledger.State) {
 	if !r.marked() {
 		return
