@@ -14,9 +14,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// BackupTo is where, and for whom, a node leaves its own backups.
+// BackupTo configures a node's automatic backups.
 type BackupTo struct {
-	Folder     string   `toml:"folder"`     // on another disk or machine; the node does not make it
+	Folder     string   `toml:"folder"`     // on another disk or machine; the node does not create it
 	Recipients []string `toml:"recipients"` // age public keys of the operator
 }
 
@@ -69,9 +69,9 @@ func backupOf(m ledger.MemberID) string { return "coffer-" + m.String()[:8] + "-
 
 const backupEnd = ".backup"
 
-// others are the members besides self whose backups lie in the folder.
+// others returns the number of other members whose backups are in the directory.
 func (b BackupTarget) others(self ledger.MemberID) int {
-	files, _ := os.ReadDir(b.Folder) // what cannot be read holds nobody's
+	files, _ := os.ReadDir(b.Folder) // an unreadable directory counts as empty
 	found := map[string]bool{}
 	for _, f := range files {
 		if of := f.Name(); len(of) > len(backupOf(self)) && strings.HasPrefix(of, "coffer-") && strings.HasSuffix(of, backupEnd) {
@@ -82,11 +82,11 @@ func (b BackupTarget) others(self ledger.MemberID) int {
 	return len(found)
 }
 
-// PublicKeys parses the public keys.
+// PublicKeys parses the recipients.
 func (b BackupTarget) PublicKeys() (to []age.Recipient, err error) {
 	for _, text := range b.Recipients {
 		r, err := age.ParseX25519Recipient(text)
-		if err != nil { // whoever took the wrong line of the file wrote a secret there
+		if err != nil { // do not quote the value, which may be a secret key pasted by mistake
 			return nil, errors.New("backup_to: recipients must be age public keys, which begin with age1")
 		}
 		to = append(to, r)
@@ -94,7 +94,7 @@ func (b BackupTarget) PublicKeys() (to []age.Recipient, err error) {
 	return to, nil
 }
 
-// ID changes with the folder and with the recipients, because either change needs a new backup.
+// ID returns a hash of the directory and the recipients. A change of either needs a new backup.
 func (b BackupTarget) ID() ledger.Hash {
 	return sha256.Sum256(ledger.Marshal([]any{b.Folder, b.Recipients}))
 }

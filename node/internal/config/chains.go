@@ -11,12 +11,12 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// newChain connects one chain.
+// newChain returns the adapter of one endpoint.
 func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (adapters.Adapter, error) {
 	return adapters.Open(adapters.Endpoint(c), p, assets)
 }
 
-// OpenChains connects those chains of a configuration that are listed; it talks to nobody yet.
+// OpenChains returns an adapter for each configured chain that is listed, without contacting any endpoint.
 func OpenChains(c Config, g ledger.Genesis) (map[string]chains.Chain, error) {
 	by, l := map[string][]adapters.Adapter{}, c.listing(g)
 	for _, x := range c.Chains {
@@ -39,15 +39,15 @@ func OpenChains(c Config, g ledger.Genesis) (map[string]chains.Chain, error) {
 	return all, nil
 }
 
-// Reached is what became of one question to a chain's node.
+// Reached is the result of contacting one chain endpoint.
 type Reached struct {
 	Chain string `json:"chain"`
 	URL   string `json:"url"`             // scheme, host and port
-	Error string `json:"error,omitempty"` // in words, without the endpoint; empty: it answers, and is of the right network
-	Early bool   `json:"early,omitempty"` // no vote has listed the chain yet: it was not asked
+	Error string `json:"error,omitempty"` // omits the URL; empty if the endpoint responds on the right network
+	Early bool   `json:"early,omitempty"` // no vote has listed the chain yet, so it was not contacted
 }
 
-// String says it to an operator.
+// String describes the result to an operator.
 func (r Reached) String() string {
 	switch {
 	case r.Early:
@@ -58,10 +58,11 @@ func (r Reached) String() string {
 	return "reachable and on the correct network"
 }
 
-// reachWithin: a node that takes longer to say which network it is of is of no use.
+// reachWithin is how long an endpoint may take to identify its network. A slower one is not usable.
 const reachWithin = 3 * time.Second
 
-// Reach asks each endpoint which network it is of, all at once; in the order of node.toml.
+// Reach checks concurrently that each endpoint responds and is on the right network. It returns the results in the
+// order of node.toml.
 func (c Config) Reach(ctx context.Context, g ledger.Genesis) ([]Reached, error) {
 	if _, err := OpenChains(c, g); err != nil {
 		return nil, err

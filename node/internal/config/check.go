@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// Check runs what Open runs before it needs a passphrase, and returns what an operator may
-// not mean and a node can live with.
+// Check runs the checks that node.Open runs before it needs a passphrase. The notes are warnings about settings
+// that work but may be unintended.
 func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if err := c.Validate(g); err != nil {
 		return nil, err
@@ -47,7 +47,8 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	return notes, nil
 }
 
-// CheckSeatless refuses a node that holds no seat in the genesis, and was not made to join later.
+// CheckSeatless checks the configuration of a node that is not a member in the genesis. It fails unless the node
+// has a name, which means that it was created to join later.
 func CheckSeatless(c Config, id ledger.MemberID) error {
 	if c.Name != "" {
 		return nil
@@ -55,11 +56,11 @@ func CheckSeatless(c Config, id ledger.MemberID) error {
 	return fmt.Errorf("this node's identity %s is not a member in the genesis; to join a running cluster, create the node with `coffer node join`", id)
 }
 
-// portOf is the last part of a multiaddr.
+// portOf returns the last part of a multiaddr.
 func portOf(addr string) string { return addr[strings.LastIndexByte(addr, '/')+1:] }
 
-// Shown is the configuration as people may see it: without passwords, and of addresses scheme,
-// host and port, since providers put keys into the rest.
+// Shown returns a copy that is safe to display. It hides the credentials, and reduces URLs to their scheme, host
+// and port, because providers put API keys in the rest.
 func (c Config) Shown() Config {
 	c.Chains = slices.Clone(c.Chains)
 	for i := range c.Chains {
@@ -85,6 +86,7 @@ func (c Config) Shown() Config {
 	return c
 }
 
+// ParseMemberID parses a hexadecimal member ID in either case.
 func ParseMemberID(text string) (id ledger.MemberID, ok bool) {
 	return id, id.UnmarshalText([]byte(strings.ToLower(text))) == nil
 }

@@ -27,87 +27,85 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// Config is what differs from node to node. What must be equal everywhere is
-// in genesis. Unknown keys of the file are errors.
+// Config contains the settings of node.toml, which may differ from node to node. Settings that must be equal on all
+// nodes are in the genesis. Unknown keys in the file are errors.
 type Config struct {
 	Dir      string `toml:"-"`              // data directory: node.toml, genesis.cbor, identity, keystore, raft
-	Name     string `toml:"name,omitempty"` // of a node that is not in the genesis; else the genesis says it
-	Listen   string `toml:"listen"`         // multiaddr of the one peer port
+	Name     string `toml:"name,omitempty"` // only for a node that is not in the genesis
+	Listen   string `toml:"listen"`         // multiaddr of the peer port
 	API      string `toml:"api"`            // host:port of the public HTTP listener
-	Operator string `toml:"operator"`       // host:port of the operators' listener, loopback; empty: none
+	Operator string `toml:"operator"`       // loopback host:port of the operator listener; empty disables it
 
-	// OperatorHosts are further names by which callers of this machine reach that listener,
-	// such as host.docker.internal. MetricsToken is a file with what opens /metrics there,
-	// and nothing else; who scrapes may read it too, by its group.
+	// OperatorHosts are additional names under which local clients reach the operator listener, such as
+	// host.docker.internal. MetricsToken is the path of a file with a token that grants access to /metrics only.
+	// The file's group may read it, so that a scraper can.
 	OperatorHosts []string `toml:"operator_hosts,omitempty"`
 	MetricsToken  string   `toml:"metrics_token_file,omitempty"`
 
-	// Proxies are reverse proxies before API, as addresses or networks: of their callers each
-	// has limits of his own, by X-Forwarded-For.
+	// Proxies are the addresses or networks of reverse proxies in front of the API. Their clients are identified by
+	// X-Forwarded-For and limited individually.
 	Proxies []string `toml:"proxies,omitempty"`
 
-	// APIs are where browsers reach nodes of this cluster. The app that this node serves
-	// goes on there when the node is silent.
+	// APIs are the public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.
 	APIs []string `toml:"apis,omitempty"`
 
 	Chains []ChainConfig `toml:"chain"`
-	Venues []string      `toml:"venues"` // public venues that are asked for prices: of venues.Names
-	Prices []string      `toml:"prices"` // URLs of price servers besides, {asset} stands for the asset's symbol
+	Venues []string      `toml:"venues"` // public price venues, from venues.Names
+	Prices []string      `toml:"prices"` // URLs of additional price servers; {asset} is replaced with the symbol
 
-	// What this node's operator adds to the ledger's rules; it can only be stricter
-	// (spec: committee §5).
-	Limits []policy.Limit `toml:"limit,omitempty"`  // what this node signs at most
-	Screen string         `toml:"screen,omitempty"` // URL of the operator's screening service; empty: none
+	// Limits and Screen are the operator's own rules, which can only tighten the ledger's (spec: committee §5).
+	Limits []policy.Limit `toml:"limit,omitempty"`  // the most that this node signs
+	Screen string         `toml:"screen,omitempty"` // URL of the screening service; empty disables it
 
-	Strikes []StrikeConfig `toml:"strike,omitempty"` // commands that end every process (spec: consensus §1)
+	Strikes []StrikeConfig `toml:"strike,omitempty"` // log entries to skip (spec: consensus §1)
 
 	Alerts []alert.Rule `toml:"alerts,omitempty"` // webhooks of this node's operator
 
-	// TraitorOf makes this node a traitor of the cluster with this genesis hash,
-	// which has to be a test network; "" in earnest, and no file can say otherwise.
+	// TraitorOf makes this node a Byzantine member of the test cluster with this genesis hash. It is empty in
+	// production, and node.toml cannot set it.
 	TraitorOf string  `toml:"-"`
-	Traitor   Traitor `toml:"-" json:"-"` // who speaks for it then
+	Traitor   Traitor `toml:"-" json:"-"` // the node's behavior if TraitorOf is set
 
-	// Peers are member id → multiaddr: where it differs from the ledger's, and from
-	// whom a node gets the log that knows no member of today.
+	// Peers maps member IDs to multiaddrs. It is needed where an address differs from the ledger's, and to fetch
+	// the log when the node knows none of the current members.
 	Peers map[string]string `toml:"peers"`
 
-	// Checkpoints are HEIGHT:HEAD of the chain, told by other operators (coffer status): a
-	// node that begins, or was away while its committee changed, follows no other.
+	// Checkpoints are HEIGHT:HEAD pairs from other operators (coffer status). A new node, or one that was offline
+	// while the committee changed, follows only a history that contains them.
 	Checkpoints []consensus.Checkpoint `toml:"checkpoints,omitempty"`
 
-	Disk DiskLimits `toml:"disk"` // when this node's disk takes no more of clients
+	Disk DiskLimits `toml:"disk"` // when the node rejects requests to protect its disk
 
-	HistoryMiB int `toml:"history_mib,omitempty"` // of what coffer history and explain tell from; default 512
+	HistoryMiB int `toml:"history_mib,omitempty"` // space for coffer history and explain; default 512
 
-	BackupTo BackupTo `toml:"backup_to,omitempty"` // where the node leaves its own backups
+	BackupTo BackupTo `toml:"backup_to,omitempty"` // automatic backups
 
 	LogLevel  string `toml:"log_level,omitempty"`  // debug, info, warn or error; default info
 	LogFormat string `toml:"log_format,omitempty"` // text or json; default text
-	// Level is that of the log which the node is given; a reload sets it. nil: it stays.
+	// Level is the level of the node's logger, which a reload sets. If it is nil, the level never changes.
 	Level *slog.LevelVar `toml:"-"`
 
-	FeeEvery   Duration `toml:"fee_every"`   // between fee attestations; default 60 s
-	AliveAfter Duration `toml:"alive_after"` // silence after which a peer counts as gone; default 750 ms
-	JoinWait   Duration `toml:"join_wait"`   // within which all parties of a session must have joined; default 700 ms
-	Silence    Duration `toml:"silence"`     // least time a connected party of a session may be mute; default 3 s
+	FeeEvery   Duration `toml:"fee_every"`   // interval between fee attestations; default 60 s
+	AliveAfter Duration `toml:"alive_after"` // silence after which a peer counts as offline; default 750 ms
+	JoinWait   Duration `toml:"join_wait"`   // time for all parties to join a session; default 700 ms
+	Silence    Duration `toml:"silence"`     // minimum wait for a connected but silent party; default 3 s
 	RaftMillis int      `toml:"raft_millis"` // heartbeat and election timeout; default 1000
 }
 
-// ChainConfig says where a chain's node answers. User and password may stand in the URL
-// instead; for Bitcoin Core its cookie file does for both, and is read again for each call.
+// ChainConfig describes one chain endpoint. The user and password may be part of the URL instead. Bitcoin Core's
+// cookie file replaces both, and is read again for each call.
 type ChainConfig struct {
-	Name     string `toml:"name"` // as in genesis
+	Name     string `toml:"name"` // as in the genesis
 	URL      string `toml:"url"`
 	User     string `toml:"user,omitempty"`
 	Password string `toml:"password,omitempty"`
 	Cookie   string `toml:"cookie_file,omitempty"`
 }
 
-// Duration is a time.Duration spelled as in "5s"; "0s" means the default.
+// Duration is a time.Duration that is written like "5s". Zero selects the default.
 type Duration time.Duration
 
-// UnmarshalText reads "5s".
+// UnmarshalText parses a duration such as "5s", and rejects a negative one.
 func (d *Duration) UnmarshalText(b []byte) error {
 	v, err := time.ParseDuration(string(b))
 	if err == nil && v < 0 {
@@ -117,7 +115,7 @@ func (d *Duration) UnmarshalText(b []byte) error {
 	return err
 }
 
-// MarshalText writes "5s".
+// MarshalText formats the duration like "5s".
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
 // Load reads dir's node.toml.
@@ -137,7 +135,7 @@ func Load(dir string) (Config, error) {
 	return c, nil
 }
 
-// paths are all that name a file or folder: there ~ is a home directory.
+// paths returns the settings that name a file or directory, in which ~ is expanded.
 func (c *Config) paths() []*string {
 	all := []*string{&c.MetricsToken, &c.BackupTo.Folder}
 	for i := range c.Chains {
@@ -149,8 +147,8 @@ func (c *Config) paths() []*string {
 	return all
 }
 
-// spell writes accounts in their one spelling, and localhost as the address that it
-// stands for where a price server is named: its client knows addresses alone.
+// spell normalizes the log settings and account IDs. It also replaces localhost in the URLs of price servers with
+// its address, because their client does not resolve that name.
 func (c *Config) spell() {
 	c.LogLevel, c.LogFormat = strings.ToLower(c.LogLevel), strings.ToLower(c.LogFormat)
 	if c.LogLevel == "warning" {
@@ -166,8 +164,7 @@ func (c *Config) spell() {
 	}
 }
 
-// Save writes node.toml, readable by its owner alone: it may hold a chain
-// node's password.
+// Save writes node.toml. Only its owner can read a new file, because it may contain a chain node's password.
 func (c Config) Save() error {
 	b, err := toml.Marshal(c)
 	if err != nil {
@@ -176,7 +173,7 @@ func (c Config) Save() error {
 	return os.WriteFile(c.Dir+"/node.toml", b, 0o600)
 }
 
-// Validate checks the configuration against genesis.
+// Validate checks the configuration against the genesis.
 func (c Config) Validate(g ledger.Genesis) error { return c.redact(c.validate(g)) }
 
 func (c Config) validate(g ledger.Genesis) error {
@@ -185,7 +182,7 @@ func (c Config) validate(g ledger.Genesis) error {
 			return fmt.Errorf("chain %s: %w", have.Name, err)
 		}
 	}
-	for _, want := range g.Chains { // of those that votes listed, status says what is missing
+	for _, want := range g.Chains { // the status reports missing endpoints of chains that a vote listed
 		if len(c.endpointsOf(want.Name)) == 0 {
 			return fmt.Errorf("no endpoint is configured for chain %s: add a [[chain]] table with its name and url to node.toml", want.Name)
 		}
@@ -230,7 +227,8 @@ func (c Config) validate(g ledger.Genesis) error {
 	return alert.Validate(c.Alerts, c.listing(g))
 }
 
-// MetricsToken is what opens /metrics beside the operator's token; "": nothing does.
+// MetricsToken reads the token that grants access to /metrics in addition to the operator's token. It returns an
+// empty string if none is configured.
 func MetricsToken(c Config) (string, error) {
 	if c.MetricsToken == "" {
 		return "", nil
@@ -246,8 +244,8 @@ func MetricsToken(c Config) (string, error) {
 	return token, nil
 }
 
-// validatePolicy checks that limits are of assets and numbers, and that screening
-// is asked over loopback or TLS.
+// validatePolicy checks that each limit has a listed asset and valid amounts, and that the screening service uses
+// loopback or TLS.
 func (c Config) validatePolicy(in ledger.Listing) error {
 	for _, l := range c.Limits {
 		if _, ok := in.Asset(l.Asset); !ok {

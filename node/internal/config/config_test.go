@@ -24,8 +24,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// What is saved is read back, by its owner alone; a key that nobody knows is an
-// error that names it.
+// A saved configuration loads again, and only its owner can read it. An unknown key is an error that names the key.
 func TestConfigFile(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Load(dir); !errors.Is(err, os.ErrNotExist) {
@@ -50,7 +49,7 @@ func TestConfigFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(string(text), "backup_to") { // who adds it would have it twice
+	if strings.Contains(string(text), "backup_to") { // an operator who adds the table would then have it twice
 		t.Errorf("a setting that is none is written:\n%s", text)
 	}
 	for name, tc := range map[string]struct{ text, names string }{
@@ -127,8 +126,7 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
-// A node of each chain is asked with the credentials that the operator gave, however he
-// did.
+// Each chain node receives the operator's credentials, however they were configured.
 func TestCredentials(t *testing.T) {
 	g, keys := plantest.Genesis(plantest.Start)
 	cookie := filepath.Join(t.TempDir(), ".cookie")
@@ -193,7 +191,7 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// Nothing that opens anything is shown, wherever it stands.
+// Shown reveals no secret, in whichever setting it is.
 func TestShownHidesSecrets(t *testing.T) {
 	c := testConfig("")
 	c.Chains[0] = ChainConfig{Name: ledger.Bitcoin, URL: "http://rpc:hunter2@10.0.0.1:8332", User: "u", Password: "hunter2"}
@@ -221,8 +219,8 @@ func TestShownHidesSecrets(t *testing.T) {
 	}
 }
 
-// A chain that stands twice in node.toml has two endpoints, each with its own credentials, and
-// each is told apart by host and port.
+// A chain that appears twice in node.toml has two endpoints. Each has its own credentials, and is identified by its
+// host and port.
 func TestTwoEndpointsInTheFile(t *testing.T) {
 	g, keys := plantest.Genesis(plantest.Start)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))

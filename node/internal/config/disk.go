@@ -8,15 +8,16 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-// DiskLimits are when this node's disk takes no more commands of clients (spec:
-// consensus §9). They can be low and not off: a node whose disk is full ends.
+// DiskLimits are the thresholds at which a node rejects clients' requests to protect its disk (spec: consensus §9).
+// They can be lowered but not disabled, because a node with a full disk stops.
 type DiskLimits struct {
-	LowMiB  int      `toml:"low_mib"`           // free of the data directory; below, clients of this node are refused; default 2048
-	FullMiB int      `toml:"full_mib"`          // below, as leader it orders attestations only, whoever sends the rest; default 512
-	SyncP99 Duration `toml:"sync_p99"`          // of the raft log over ten seconds; above, as with both; default 200 ms, at most 10 s
-	LogMiB  int      `toml:"log_mib,omitempty"` // the most that the log archive for guardians may take; default 2048
+	LowMiB  int      `toml:"low_mib"`           // with less free space, own clients are rejected; default 2048
+	FullMiB int      `toml:"full_mib"`          // with less, a leader accepts only attestations; default 512
+	SyncP99 Duration `toml:"sync_p99"`          // both apply while the 10 s p99 of log writes is higher; default 200 ms
+	LogMiB  int      `toml:"log_mib,omitempty"` // size limit of the log archive for guardians; default 2048
 }
 
+// MiB is the number of bytes in a mebibyte. As a count of MiB, it is also the upper limit of each size setting.
 const MiB = 1 << 20
 
 // DiskDefaults returns l with the default for each limit that is not set.
@@ -47,7 +48,7 @@ func (l DiskLimits) validate() error {
 	return nil
 }
 
-// String says them in words, for --check.
+// String describes the limits for the output of --check.
 func (l DiskLimits) String() string {
 	l = DiskDefaults(l)
 	return fmt.Sprintf("client requests are rejected below %d MiB of free space; as leader, the node accepts only attestations below %d MiB; both apply while 1%% of writes take more than %s",

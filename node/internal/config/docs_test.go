@@ -41,7 +41,7 @@ func TestSettingsAreInTheManual(t *testing.T) {
 	}
 }
 
-// Wherever node.toml holds a path, ~ is the home directory. Seen failing with one left out.
+// In every path of node.toml, ~ is the home directory.
 func TestPathsOfSettings(t *testing.T) {
 	t.Setenv("HOME", "/home/us")
 	var text strings.Builder

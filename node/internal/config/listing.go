@@ -19,9 +19,9 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// Chains and assets that votes listed after the genesis. A node follows them from the
-// moment when they are in force, and notes them in a file of its own: the next start
-// reads node.toml, with its limits and alerts, before it has a ledger.
+// Votes can list chains and assets after the genesis. A node follows them as soon as the vote takes effect. It also
+// records them in a file, because at startup it validates the limits and alerts of node.toml before it has a
+// ledger.
 
 // listed is the content of that file.
 type listed struct {
@@ -32,8 +32,8 @@ type listed struct {
 
 func (c Config) listedFile() string { return filepath.Join(c.Dir, "listed.cbor") }
 
-// listing is what this node last knew to be in force. Without the file, or with one that
-// another release wrote, it is the genesis': what is missing comes back with the log.
+// listing returns the chains and assets that this node last knew to be listed. If the file is missing, unreadable
+// or from another cluster, it returns those of the genesis, and the log supplies the rest.
 func (c Config) listing(g ledger.Genesis) ledger.Listing {
 	l := g.Listing()
 	b, err := os.ReadFile(c.listedFile())
@@ -45,15 +45,15 @@ func (c Config) listing(g ledger.Genesis) ledger.Listing {
 	return l
 }
 
-// unlisted: neither the genesis nor a vote lists a chain that this release can follow. Its
-// endpoint is there before, so that the vote finds every member ready.
+// unlisted reports whether this release supports a chain that neither the genesis nor a vote has listed. Operators
+// configure its endpoint in advance, so that every member is ready for the vote.
 func unlisted(l ledger.Listing, chain string) bool {
 	_, ok := l.Chain(chain)
 	return !ok && address.ChainOf(chain).Name != ""
 }
 
-// FollowListed has every chain followed that is in force and has an endpoint: those of the
-// start, those that votes list, and those that a reload brings an endpoint for.
+// FollowListed calls follow once for each chain that is listed and has an endpoint, until ctx ends. This includes
+// chains that a vote lists later, and chains for which a reload adds an endpoint.
 func (n *Live) FollowListed(ctx context.Context, follow func(chain string)) {
 	followed := map[string]bool{}
 	for {
@@ -76,11 +76,11 @@ func (n *Live) FollowListed(ctx context.Context, follow func(chain string)) {
 	}
 }
 
-// list takes what votes have listed since the last look. A chain that gained an asset is
-// begun anew, as after a reload.
+// list applies what votes have listed since its last call. A chain that gained an asset is restarted, as after a
+// reload.
 func (n *Live) list(v *ledger.State) error {
 	if v.Added == nil || len(v.Chains) == len(n.listing.Chains) && len(v.Assets) == len(n.listing.Assets) {
-		return nil // nothing is ever taken off
+		return nil // nothing is ever delisted
 	}
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
@@ -101,7 +101,7 @@ func (n *Live) list(v *ledger.State) error {
 		}
 	}
 	n.chains, n.listing = next, v.Listing
-	n.begin("venues") // which are told what they will be asked for
+	n.begin("venues") // so that the venues learn the new symbols
 	return nil
 }
 
@@ -109,8 +109,8 @@ func assetsOn(l ledger.Listing, chain string) []ledger.AssetParam {
 	return slices.DeleteFunc(slices.Clone(l.Assets), func(a ledger.AssetParam) bool { return a.Chain != chain })
 }
 
-// Ready says what this node lacks for what members vote on; nil: nothing. Its operator's
-// yes waits for it, so a chain that is listed has Q members who read it.
+// Ready returns an error if this node could not serve a proposed chain or asset. The operator's vote in favor
+// requires it to succeed, so Q members can read every chain that is listed.
 func Ready(ctx context.Context, c Config, v *ledger.State, a ledger.Addition) error {
 	if err := genesischeck.CheckAddition(v, a); err != nil {
 		return err

@@ -17,8 +17,8 @@ import (
 
 var icpParam = ledger.ChainParam{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1}
 
-// An endpoint may be there before its chain. From the moment when a vote lists it the chain
-// is open, at the next start too, which has no ledger yet; an asset more opens its chain anew.
+// An endpoint may be configured before its chain is listed. The chain is opened once a vote lists it, and also at
+// the next start, before there is a ledger. A new asset reopens its chain.
 func TestChainsThatVotesList(t *testing.T) {
 	g, keys := plantest.Genesis(plantest.Start)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
@@ -89,7 +89,7 @@ func TestChainsThatVotesList(t *testing.T) {
 	}
 }
 
-// The operator's yes waits for his endpoint, and for price venues.
+// An operator's vote in favor requires an endpoint and enough price venues.
 func TestReadyForAVote(t *testing.T) {
 	g, keys := plantest.Genesis(plantest.Start)
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))

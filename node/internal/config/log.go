@@ -6,10 +6,10 @@ import (
 	"log/slog"
 )
 
-// level is the least that is logged.
+// level returns the minimum level that is logged.
 func (c Config) level() slog.Level {
 	var l slog.Level
-	if c.LogLevel == "" || l.UnmarshalText([]byte(c.LogLevel)) != nil { // Validate refused it before
+	if c.LogLevel == "" || l.UnmarshalText([]byte(c.LogLevel)) != nil { // Validate has rejected an invalid level
 		return slog.LevelInfo
 	}
 	return l
@@ -29,8 +29,8 @@ func (c Config) validateLog() error {
 	return nil
 }
 
-// NewLog is the log that the settings ask for. A reload changes its level, unless debug has
-// everything logged for this life.
+// NewLog returns a logger with the configured level and format, and sets c.Level so that a reload can change the
+// level. With debug, it logs everything and reloads do not affect it.
 func (c *Config) NewLog(w io.Writer, debug bool) *slog.Logger {
 	level := new(slog.LevelVar)
 	level.Set(c.level())

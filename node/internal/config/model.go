@@ -32,7 +32,7 @@ func WithDefaults(c Config) Config {
 	return c
 }
 
-// example has a value for every key: its default, or what one looks like.
+// example returns a configuration in which every key has its default or an example value.
 func example() Config {
 	c := Config{
 		Name: "node-5", Listen: "/ip4/127.0.0.1/tcp/7101", API: "127.0.0.1:7001", Operator: "127.0.0.1:7201",
@@ -58,14 +58,13 @@ func example() Config {
 	return WithDefaults(c)
 }
 
-// begun are the keys with which a new node begins; of all others the model says what would
-// stand there.
+// begun contains the keys that a new node.toml enables. All others are commented out.
 var begun = map[string]bool{"listen": true, "api": true, "venues": true, "chain": true, "chain.name": true, "chain.url": true}
 
 // begunChains is the number of chains that a new node.toml enables: Bitcoin and Ethereum.
 const begunChains = 2
 
-// settingWords are what a new node.toml says of its keys. docs/config.md says more.
+// settingWords contains the comments of a new node.toml, by key. docs/config.md has the details.
 var settingWords = map[string]string{
 	"name":               "The node's name. Needed only if the node is not listed in the genesis.",
 	"listen":             "The address on which the node listens for peers. The other members must be able to reach it,\nso enter this machine's address.",
@@ -126,7 +125,7 @@ var settingWords = map[string]string{
 	"backup_to.recipients": "age public keys to encrypt the backups to",
 }
 
-// settingsModel is a node.toml with every key.
+// settingsModel returns a node.toml that shows every key.
 func settingsModel() ([]byte, error) {
 	all, err := toml.Marshal(example())
 	if err != nil {
@@ -147,7 +146,7 @@ func settingsModel() ([]byte, error) {
 			}
 		case !isKey:
 			continue
-		case table == "peers": // its keys are members
+		case table == "peers": // its keys are member IDs
 			key = table
 		case table != "":
 			key = table + "." + key
@@ -172,8 +171,8 @@ func settingsModel() ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// Init writes a commented node.toml into dir, for its owner alone. One that lies
-// there stays, and made is false.
+// Init writes a commented node.toml into dir that only its owner can read. If the file exists, Init leaves it
+// unchanged and returns false.
 func Init(dir string) (made bool, err error) {
 	b, err := settingsModel()
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// A new node.toml shows every key of the configuration with its default, in words. Who adds
-// a key has to add it to example and settingWords.
+// A new node.toml shows and describes every key with its default. A new key must be added to example and
+// settingWords.
 func TestNewSettingsHaveEveryKey(t *testing.T) {
 	dir := t.TempDir()
 	if made, err := Init(dir); err != nil || !made {
@@ -32,7 +32,7 @@ func TestNewSettingsHaveEveryKey(t *testing.T) {
 		t.Errorf("what a new node begins with: %v", err)
 	}
 
-	// All keys, as whoever takes the marks away has them.
+	// Uncomment all keys.
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

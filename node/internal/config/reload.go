@@ -21,23 +21,18 @@ import (
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
-// A reload takes node.toml as a start would, whole or not at all:
-//
-//	a wrong file               refused, in the words of --check
-//	a key that needs a restart refused, with its name
-//	otherwise                  everything is made anew first, then taken in one step
-//
-// So what runs is always one file that its operator wrote. Why not the part that needs no
-// restart: what then runs is written down nowhere.
+// A reload applies all of node.toml or none of it. It rejects an invalid file with the messages of --check, and
+// names any changed key that needs a restart. Otherwise it builds everything first and then switches in one step.
+// The running configuration is therefore always a file that the operator wrote, and never a mixture of two.
 
-// live are the keys of node.toml that a reload takes.
+// live lists the keys of node.toml that a reload can change.
 var live = []string{"chain", "limit", "alerts", "screen", "venues", "prices", "disk", "backup_to", "log_level"}
 
-// Reloaded is what a reload came to.
+// Reloaded is the result of a reload.
 type Reloaded struct {
-	Changed   []string  `json:"changed"` // keys of node.toml; none: it is as it was
+	Changed   []string  `json:"changed"` // the keys of node.toml that changed
 	Endpoints []Reached `json:"endpoints"`
-	Notes     []string  `json:"notes"` // what the operator may not mean
+	Notes     []string  `json:"notes"` // warnings, as Config.Check returns them
 }
 
 // Users are the parts of a node that a Live configuration works with.
@@ -151,7 +146,7 @@ func (n *Live) reload(ctx context.Context) (r Reloaded, err error) {
 	return r, nil
 }
 
-// take replaces in one step what a reload may, and has who works with it begin anew.
+// take switches to the new settings in one step, and restarts the work that depends on those that changed.
 func (n *Live) take(cfg Config, changed []string, all map[string]chains.Chain, engine *alert.Engine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -172,7 +167,7 @@ func (n *Live) take(cfg Config, changed []string, all map[string]chains.Chain, e
 	for i := range to.NumField() {
 		if key := tomlKey(to.Type().Field(i)); slices.Contains(changed, key) {
 			to.Field(i).Set(from.Field(i))
-			if key == "prices" { // asked by who asks the venues
+			if key == "prices" { // the oracle queries both
 				key = "venues"
 			}
 			n.begin(key)
@@ -193,7 +188,7 @@ func tomlKey(f reflect.StructField) string {
 	return key
 }
 
-// changedKeys are those in which two files differ.
+// changedKeys returns the keys in which two configurations differ.
 func changedKeys(a, b Config) []string {
 	keys := []string{}
 	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
@@ -205,7 +200,7 @@ func changedKeys(a, b Config) []string {
 	return keys
 }
 
-// begin ends the lives of work that use a setting; the caller holds mu.
+// begin makes Restarting restart the work that depends on a setting. The caller holds mu.
 func (n *Live) begin(what string) {
 	if c := n.lives[what]; c != nil {
 		close(c)
@@ -213,8 +208,8 @@ func (n *Live) begin(what string) {
 	}
 }
 
-// Restarting does work until ctx ends, and once more from the beginning after each reload that
-// changes what it works with.
+// Restarting runs do until ctx ends, and cancels and restarts it whenever the setting what changes. what is a key
+// of node.toml, or "chain NAME" for one chain. The key "venues" also covers "prices".
 func (n *Live) Restarting(ctx context.Context, what string, do func(context.Context)) {
 	for ctx.Err() == nil {
 		n.mu.Lock()
@@ -239,7 +234,7 @@ func (n *Live) Restarting(ctx context.Context, what string, do func(context.Cont
 	}
 }
 
-// newAlerts makes the engine of a file's rules.
+// newAlerts returns an alert engine for the rules of cfg.
 func (n *Live) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
 	return alert.New(alert.Config{
 		Rules: cfg.Alerts, Listing: cfg.listing(g), Source: n.users.Member, History: n.users.History, Log: n.users.Member.Log(), Count: n.users.Member.Metrics().Alert,
@@ -247,8 +242,7 @@ func (n *Live) newAlerts(cfg Config, g ledger.Genesis) (*alert.Engine, error) {
 	})
 }
 
-// ReloadAt takes node.toml anew with each signal, until ctx ends. Who sent it reads in the
-// log what came of it.
+// ReloadAt reloads the configuration on each signal, until ctx ends. The outcome is logged.
 func (n *Live) ReloadAt(ctx context.Context, signals <-chan os.Signal) {
 	for {
 		select {

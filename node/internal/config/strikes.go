@@ -7,18 +7,18 @@ import (
 	"github.com/coffer-network/coffer/node/internal/recovery"
 )
 
-// StrikeConfig is one [[strike]] of node.toml: a command that ends every process that
-// applies it, and the members who agreed to take it out (ledger.Strike).
+// StrikeConfig is one [[strike]] of node.toml. It names a log entry that crashes every node that applies it, and
+// the members who agreed to skip it (ledger.Strike).
 //
-// Why not a flag: each start needs it until a snapshot covers the height, and so does
+// It is a setting and not a flag, because every start needs it until a snapshot covers the height, and so does
 // every node that replays the log later.
 type StrikeConfig struct {
 	Command    string   `toml:"command"`    // HEIGHT:SHA256
 	Signatures []string `toml:"signatures"` // MEMBER:SIGNATURE, in hex, as coffer node strike prints them
 }
 
-// maxStrikes and MaxStrikeSignatures are more than any cluster lives through, and than any
-// committee has members.
+// maxStrikes and MaxStrikeSignatures bound the [[strike]] entries and the signatures of each. Both exceed what any
+// cluster needs.
 const (
 	maxStrikes          = 64
 	MaxStrikeSignatures = 64

@@ -66,7 +66,7 @@ func TestConfigAsEditorsSaveIt(t *testing.T) {
 	}
 }
 
-// localhost is this machine wherever only this machine may be named.
+// Every setting that must be a loopback address accepts localhost.
 func TestConfigTakesLocalhost(t *testing.T) {
 	g, _ := plantest.Genesis(plantest.Start)
 	secret := filepath.Join(t.TempDir(), "secret")

@@ -12,24 +12,25 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// Traitor speaks for a node that is to lie about facts and send its peers garbage, for `coffer chaos`.
+// Traitor makes a node lie about facts and send garbage to its peers, for `coffer chaos`.
 //
-// Nobody comes to it by accident: Config.TraitorOf, which no file can set, has to be the genesis hash of this very
-// cluster, and all its chains have to be worthless. Anything else is refused.
+// It cannot be enabled by accident. Config.TraitorOf, which node.toml cannot set, must be the cluster's genesis
+// hash, and all of the cluster's chains must be test networks.
 type Traitor interface {
-	// Lies are what the node says in place of what it found.
+	// Lies returns the statements that the node attests instead of those that it found.
 	Lies(found []plan.Statement) []plan.Statement
 
-	// Babble runs beside the node's work until ctx ends, and may send the others anything.
+	// Babble runs alongside the node's workers until ctx ends, and may send anything to the other members.
 	Babble(ctx context.Context, peers *p2p.Host, others func() []p2p.ID)
 }
 
-// worthless are the chains that hold nothing of value, as testnets have them.
+// worthless lists the test networks, whose coins have no value.
 var worthless = mishap.TestChains
 
 var errNoTraitor = errors.New("a Byzantine node can run only in the chaos test")
 
-// TraitorOf is nil, nil for an honest node.
+// TraitorOf returns the configured Traitor, or nil for an honest node. It fails if the conditions described at
+// Traitor are not met.
 func TraitorOf(c Config, g ledger.Genesis) (Traitor, error) {
 	if c.TraitorOf == "" {
 		return nil, nil

@@ -15,7 +15,7 @@ import (
 // MinVenues is the number of price sources that every asset needs.
 const MinVenues = 3
 
-// Venue is one place that says what an asset costs in US dollars.
+// Venue is a source of asset prices in US dollars.
 type Venue interface {
 	Name() string
 	Lists(symbol string) bool
@@ -23,7 +23,7 @@ type Venue interface {
 	Quote(ctx context.Context, symbol string, now time.Time) (venues.Quote, error)
 }
 
-// OpenVenues are the configured ones: public ones first.
+// OpenVenues returns the configured price sources: first the public venues, and then the price servers.
 func OpenVenues(c Config, client *http.Client) ([]Venue, error) {
 	var vs []Venue
 	known := map[string]bool{}
@@ -57,7 +57,7 @@ func OpenVenues(c Config, client *http.Client) ([]Venue, error) {
 	return vs, nil
 }
 
-// named is one of several price servers of a host.
+// named gives a distinct name to one of several price servers on the same host.
 type named struct {
 	Venue
 	name string
@@ -65,7 +65,7 @@ type named struct {
 
 func (n named) Name() string { return n.name }
 
-// priced refuses an asset of which too few of this node's venues know the price.
+// priced fails if fewer than MinVenues of the configured sources list an asset.
 func (c Config) priced(a ledger.AssetParam) error {
 	vs, err := OpenVenues(c, nil)
 	if err != nil {
