@@ -15,10 +15,9 @@ import (
 	"github.com/coffer-network/coffer/node/secret"
 )
 
-// Screening: an operator may have a service of his own asked before his node
-// attests a deposit and before it signs a payout (spec: outflows §6.5; §10, 50).
-// It fails closed: without an answer the deposit is not attested and the payout
-// not signed by this node, and both are asked again. Off by default.
+// An operator can have their node query a screening service before it attests a deposit and before it signs a
+// payout (spec: outflows §6.5; §10, 50). Screening is disabled by default. It fails closed: without a response,
+// this node neither attests the deposit nor signs the payout, and it asks again later.
 //
 //	POST {"direction":"in"|"out","chain":…,"asset":…,"address":…,"amount":…,"id":…}
 //	200  {"allow":true} or {"allow":false,"reason":…}
@@ -35,11 +34,11 @@ type Screening struct {
 	client *http.Client
 
 	mu  sync.Mutex
-	in  map[string]bool // inflows that were let in
-	out map[string]bool // payouts, by outflow and binding
+	in  map[string]bool // allowed deposits, by ID
+	out map[string]bool // allowed payouts, by outflow and binding
 }
 
-// NewScreening returns nil if url is empty.
+// NewScreening returns a client of the service at url, or nil if url is empty.
 func NewScreening(url string) *Screening {
 	if url == "" {
 		return nil
@@ -56,7 +55,7 @@ type screened struct {
 	ID        string `json:"id"`
 }
 
-// ask returns why something is not let through; empty: it is.
+// ask returns why the service does not allow a transfer, or an empty string.
 func (s *Screening) ask(ctx context.Context, q screened) string {
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -69,7 +68,7 @@ func (s *Screening) ask(ctx context.Context, q screened) string {
 	r.Header.Set("Content-Type", "application/json")
 	resp, err := s.client.Do(r)
 	if err != nil {
-		return "screening does not answer" // the error may hold the URL, and that a password
+		return "screening does not answer" // the error may contain the URL, and with it a password
 	}
 	defer resp.Body.Close()
 	var a struct {
@@ -125,8 +124,7 @@ func (s *Screening) letOut(key string) bool {
 	return s.out[key]
 }
 
-// remember notes a verdict, and forgets all where there are too many: they are
-// asked for again.
+// remember records a verdict. A full map is cleared, and its verdicts are requested again.
 func remember(m map[string]bool, key string) {
 	if len(m) >= maxLetIn {
 		clear(m)
