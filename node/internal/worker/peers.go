@@ -23,7 +23,6 @@ type Asker interface {
 }
 
 // Gossiper sends a message to all peers. A peer keeps only the newest message of each kind.
-// Gossiper tells all other members.
 type Gossiper interface {
 	Broadcast(kind byte, body []byte) error
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
-// A view is believed that consensus vouches for, and that is still there when it does.
-// Seen failing with vouched not asked ("unproven") and without the second look ("the
-// lie"): it was proved that another state is true.
+// Proven accepts a state only if consensus vouches for it and it is still the current state afterwards. Otherwise
+// consensus may have verified another state.
 func TestBelieved(t *testing.T) {
 	n := workertest.At(nil)
 	lie, truth := &ledger.State{Height: 8}, &ledger.State{Height: 9}

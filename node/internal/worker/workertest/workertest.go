@@ -152,7 +152,6 @@ func (f Vouching) Certificate(height uint64) (ledger.Certificate, bool) {
 func (f Vouching) Head(uint64) (ledger.Hash, error) { return ledger.Hash{1}, nil }
 
 // Notes is an in-memory store for the notes of a keystore.
-// Notes are notes that no disk keeps.
 type Notes map[string][]byte
 
 func (m Notes) Get(name string) ([]byte, error) { return m[name], nil }
