@@ -128,7 +128,7 @@ func WatchConsensus(r prometheus.Registerer, status func() consensus.Status) {
 		func(s consensus.Status) float64 { return float64(s.SnapshotFailures) })
 }
 
-// WatchChildren exports the child processes that sessions run in.
+// WatchChildren registers the metrics of the child processes that run the signing sessions.
 func WatchChildren(r prometheus.Registerer, stats func() tss.Stats) {
 	r.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -143,30 +143,51 @@ func WatchChildren(r prometheus.Registerer, stats func() tss.Stats) {
 	)
 }
 
-func (m *Counters) LoopRestarted(loop string)       { m.loops.WithLabelValues(loop).Inc() }
-func (m *Counters) AttestationRejected(code string) { m.refusals.WithLabelValues(code).Inc() }
-func (m *Counters) SigningRefused(check string)     { m.unsigned.WithLabelValues(check).Inc() }
-func (m *Counters) HistoryFailed()                  { m.history.Inc() }
-func (m *Counters) Alert(kind, outcome string)      { m.alerts.WithLabelValues(kind, outcome).Inc() }
-func (m *Counters) Ignored(reason string)           { m.notCounted.WithLabelValues(reason).Inc() }
-func (m *Counters) LeaderChanged()                  { m.leaders.Inc() }
+// LoopRestarted counts the restart of a stalled worker loop.
+func (m *Counters) LoopRestarted(loop string) { m.loops.WithLabelValues(loop).Inc() }
 
+// AttestationRejected counts an attestation of this node that the ledger rejected with code.
+func (m *Counters) AttestationRejected(code string) { m.refusals.WithLabelValues(code).Inc() }
+
+// SigningRefused counts an attempt that failed the named check of the signer.
+func (m *Counters) SigningRefused(check string) { m.unsigned.WithLabelValues(check).Inc() }
+
+// HistoryFailed counts a failed read or write of the account history.
+func (m *Counters) HistoryFailed() { m.history.Inc() }
+
+// Alert counts a webhook alert, whose outcome is sent, failed or dropped.
+func (m *Counters) Alert(kind, outcome string) { m.alerts.WithLabelValues(kind, outcome).Inc() }
+
+// Ignored counts a transfer that is not credited as a deposit. Its argument is the chain's name.
+func (m *Counters) Ignored(reason string) { m.notCounted.WithLabelValues(reason).Inc() }
+
+// LeaderChanged counts a change of the Raft leader.
+func (m *Counters) LeaderChanged() { m.leaders.Inc() }
+
+// Broadcast counts a broadcast by the chain node's response, which is err.
 func (m *Counters) Broadcast(chain string, err error) {
 	m.broadcasts.WithLabelValues(chain, answerOf(err)).Inc()
 }
 
+// VenueFailed counts a request to a price venue that returned no usable price.
 func (m *Counters) VenueFailed(venue string) { m.venueFails.WithLabelValues(venue).Inc() }
+
+// VenueAnswered records the time of a venue's latest usable price for a symbol.
 func (m *Counters) VenueAnswered(venue, symbol string, at time.Time) {
 	m.venueTimes.WithLabelValues(venue, symbol).Set(float64(at.UnixMilli()) / 1000)
 }
+
+// Priced records the time of an asset's latest median price.
 func (m *Counters) Priced(asset string, at time.Time) {
 	m.priceTimes.WithLabelValues(asset).Set(float64(at.UnixMilli()) / 1000)
 }
 
+// Blame counts a failed session against a member. strength is "proven" or "suspected".
 func (m *Counters) Blame(member, strength, reason string) {
 	m.blames.WithLabelValues(member, strength, reason).Inc()
 }
 
+// Session counts a signing session by its outcome, and records its duration if it succeeded.
 func (m *Counters) Session(curve string, err error, took time.Duration) {
 	outcome := "signed"
 	if err != nil {
