@@ -12,16 +12,16 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// endpoints are several nodes of one chain. They are followed by turns, which shares the
-// questions out, and the next one is where one fails.
+// endpoints combines several endpoints of one chain. It queries them in rotation, which spreads the load, and fails
+// over to the next one.
 //
-// What is guaranteed: a picture counts when another endpoint shows its newest block too, and
-// with it all before, and the same balances. So one that lies or lags is not believed beside
-// one that does neither; the member waits and says so. No say has who did not answer for
-// downAfter, says itself that it syncs, or lacks for standsAfter what others show and shows
-// nothing new: while that is all others, one is believed as if it were alone.
+// A chain view counts only if another endpoint confirms its newest block, and thereby all earlier ones, and reports
+// the same balances. An endpoint that lies or lags is therefore not trusted while another one works; the member
+// waits and reports the problem. An endpoint is disregarded if it has not responded for downAfter, reports that it
+// is syncing, or for standsAfter has lacked the others' blocks and shown no new one. If all others are disregarded,
+// the remaining endpoint is trusted alone.
 type endpoints struct {
-	chains.Chain // builds, reads and finishes, for which no endpoint is asked
+	chains.Chain // for Build, Reads and Finish, which contact no endpoint
 
 	mu   sync.Mutex
 	all  []*source
@@ -31,9 +31,9 @@ type endpoints struct {
 type source struct {
 	Adapter
 	head    uint64
-	missing time.Time // since then it lacks what others show, and shows nothing new; zero: it does not
-	down    time.Time // since then it does not answer; zero: it does
-	failed  time.Time // the last time
+	missing time.Time // since when it lacks the others' blocks and shows no new one, or zero
+	down    time.Time // since when it has not responded, or zero
+	failed  time.Time // when it last failed
 }
 
 func (x *source) counts() bool {
@@ -41,15 +41,15 @@ func (x *source) counts() bool {
 }
 
 const (
-	// standsAfter must be far longer than any interval between two blocks, or a lying endpoint is
-	// believed while the honest one waits for a block. Bitcoin finds none for six hours with
-	// probability e^-36, or e^-18 after losing half of its hash rate.
+	// standsAfter must be far longer than any interval between two blocks, or a lying endpoint is trusted while the
+	// honest one waits for a block. Bitcoin finds none for six hours with probability e^-36, or e^-18 after losing
+	// half of its hash rate.
 	standsAfter = 6 * time.Hour
-	// downAfter is long beside a hiccup: a liar must not be believed for the other's sake.
+	// downAfter is much longer than a brief outage, which must not cause a lying endpoint to be trusted.
 	downAfter = 2 * time.Minute
-	// failedFor is how long one that failed is asked last.
+	// failedFor is how long an endpoint is queried last after a failure.
 	failedFor = 30 * time.Second
-	// confirmWithin: a word that takes longer is none.
+	// confirmWithin is the timeout of a confirmation.
 	confirmWithin = 5 * time.Second
 )
 
@@ -65,7 +65,7 @@ func Several(list []Adapter) chains.Chain {
 	return e
 }
 
-// order is in which the endpoints are asked now.
+// order returns the endpoints in the current rotation, with those that failed recently in bad.
 func (e *endpoints) order() (good, bad []*source) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -79,7 +79,7 @@ func (e *endpoints) order() (good, bad []*source) {
 	return good, bad
 }
 
-// note keeps what an endpoint answered, and reports whether it has a say.
+// note records an endpoint's response, and reports whether the endpoint still counts.
 func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -110,7 +110,8 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		if ctx.Err() != nil {
 			return chains.Observations{}, c, ctx.Err()
 		}
-		// One call reads only so far beyond the cursor, which stands still while the endpoints differ.
+		// A call reads a limited number of blocks beyond the cursor, which does not advance while the endpoints
+		// differ.
 		newest := o.Head.Height + o.Behind
 		if says := e.note(x, newest, err == nil, err); err == nil && says && e.agreed(ctx, x, v, o) {
 			return o, next, nil
@@ -123,7 +124,7 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 	return chains.Observations{}, c, failed
 }
 
-// agreed reports whether another endpoint shows the same, or none has a say.
+// agreed reports whether another endpoint confirms o, or no other endpoint counts.
 func (e *endpoints) agreed(ctx context.Context, by *source, v chains.View, o chains.Observations) bool {
 	if o.Head.Hash == "" {
 		return true
@@ -145,7 +146,8 @@ func (e *endpoints) agreed(ctx context.Context, by *source, v chains.View, o cha
 	return alone
 }
 
-// same asks two endpoints that answer, and returns what both say.
+// same returns the answer of the first two endpoints that respond, and fails if they differ. If only one responds,
+// it returns that answer.
 func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, error)) (answer T, err error) {
 	var failed error
 	answered := false
@@ -178,7 +180,7 @@ func (e *endpoints) Consumed(ctx context.Context, resources []string) ([]string,
 	return same(e, slices.Equal[[]string], func(x *source) ([]string, error) { return x.Consumed(ctx, resources) })
 }
 
-// Broadcast implements chains.Chain: all are told, and one that has it suffices.
+// Broadcast implements chains.Chain. It sends to all endpoints, and succeeds if one accepts.
 func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 	var refused, lost error
 	known := false
@@ -201,7 +203,8 @@ func (e *endpoints) Broadcast(ctx context.Context, raw []byte) error {
 	return lost
 }
 
-// Estimate is what the first endpoint says that can: members take the middle of many.
+// Estimate returns the first estimate that an endpoint gives. One is enough, because the median of the members'
+// estimates counts.
 func (e *endpoints) Estimate(ctx context.Context, ask ledger.GasAsk) (need uint64, err error) {
 	err = errors.New("no endpoint of the chain can estimate fees")
 	for _, x := range slices.Concat(e.order()) {

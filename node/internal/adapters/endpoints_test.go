@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// rentedNode shows a chain of hashes, and none where it is down.
+// rentedNode serves a chain of hashes, unless it is down.
 type rentedNode struct {
 	Adapter
 	chain   []string
@@ -49,8 +49,8 @@ func (r *rentedNode) Broadcast(context.Context, []byte) error {
 	return r.down
 }
 
-// Of two endpoints one may fail, lag or lie: the chain is followed on, and never what one alone
-// shows beside another that works.
+// One of two endpoints may fail, lag or lie. The chain is still followed, but never on the word of one endpoint
+// while the other works.
 func TestSeveralEndpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}
@@ -88,7 +88,7 @@ func TestSeveralEndpoints(t *testing.T) {
 		grow("", a)
 		looks("it is back", "3")
 
-		// A liar has a chain of its own and goes on with it, for as long as it likes.
+		// A lying endpoint extends its own chain indefinitely.
 		for range 100 {
 			grow("", a)
 			grow("lie ", b)
