@@ -116,7 +116,7 @@ func Open(dir string) (*Log, error) {
 	return l, l.reload()
 }
 
-// Add records a failure and returns what its set has come to. The failure counts even if there is an error.
+// Add records a failure and returns the updated set. The failure counts even if there is an error.
 func (l *Log) Add(f Failure) (Set, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +135,7 @@ func (l *Log) Add(f Failure) (Set, error) {
 func (l *Log) Standing(id ID) signrules.Standing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.reload() // if the file cannot be read, the last counts stand
+	_ = l.reload() // if the file cannot be read, the last counts apply
 	if s, ok := l.sets[id.key()]; ok {
 		return s.Standing
 	}
@@ -146,7 +146,7 @@ func (l *Log) Standing(id ID) signrules.Standing {
 func (l *Log) Sets() []Set {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.reload() // if the file cannot be read, the last counts stand
+	_ = l.reload() // if the file cannot be read, the last counts apply
 	sets := []Set{}
 	for _, key := range slices.Sorted(maps.Keys(l.sets)) {
 		sets = append(sets, l.sets[key])
@@ -154,8 +154,8 @@ func (l *Log) Sets() []Set {
 	return sets
 }
 
-// Clear starts all counts again, also in a running node. It returns where the old record is now,
-// or "" if there was none.
+// Clear resets all counts, also in a running node. It returns where the old record was moved, or "" if there was
+// none.
 func (l *Log) Clear(now time.Time) (string, error) {
 	aside := l.path + ".cleared-" + now.UTC().Format("20060102T150405.000")
 	if err := atomicfile.Rename(l.path, aside); errors.Is(err, fs.ErrNotExist) {
