@@ -9,8 +9,8 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// StandbyLimit is how long a member waits for a committee without it: the longest that a session
-// takes under load, 4 × 30 s. Members of release aa717f2 can all end up waiting for each other.
+// StandbyLimit is how long a member waits for a committee that excludes it. It is the longest that a session takes
+// under load, 4 × 30 s. Without a limit, members of release aa717f2 can all wait for each other.
 const StandbyLimit = 2 * time.Minute
 
 // The cost of a committee is the sum of what is held against it and its members. A member
@@ -65,6 +65,7 @@ func (c Call) Valid(self ledger.MemberID, a ledger.Attempt) bool {
 // Standing is how a member treats a committee after its ECDSA sessions have failed in a late round.
 type Standing string
 
+// The standings of a committee, from best to worst.
 const (
 	Trusted Standing = "trusted"
 	Avoided Standing = "avoided" // used only if no trusted committee is available

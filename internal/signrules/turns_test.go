@@ -56,7 +56,7 @@ func TestCheaperCallsAreAnswered(t *testing.T) {
 	}
 }
 
-// Who is absent from another member's turn may have declined the call, and is not suspected.
+// A member that is absent from another member's turn may have declined the call, and is not suspected.
 func TestAbsenceCountsOnlyInOwnTurns(t *testing.T) {
 	_, b := plantest.Paying(t)
 	a := b.Newest()
