@@ -18,40 +18,40 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// numbered is a chain that pays by numbers, as Solana or the Internet Computer does (spec:
-// outflows §5). Its blocks come with time and are final.
+// numbered simulates a chain with numbered payments, such as Solana or the Internet Computer (spec: outflows §5).
+// It produces blocks at fixed intervals, and they are final.
 //
-// On Solana any number of signed attempts may be in blocks. Whichever is first makes the
-// marker of its number; the others fail there, and cost their fee. One that names a block too
-// old is in none. The Internet Computer runs an envelope until it expires, and takes a
-// transfer of the same arguments once; what it refuses leaves no trace.
+// On Solana, any number of signed attempts may be included. The first creates the marker of its number, and the
+// others fail and still cost their fee. An attempt whose blockhash is too old is never included. The Internet
+// Computer executes an envelope until it expires, and accepts a transfer with the same arguments only once. A
+// rejected transfer leaves no trace.
 //
-// None of this asks what a ledger planned: an attempt is what its bytes say.
+// The simulation never consults a ledger. An attempt is defined by its bytes alone.
 type numbered struct {
 	s      *sim
 	name   string            // of the chain, and of its own coin
 	tokens map[string]string // asset by the token's name
-	every  uint64            // ms a block
+	every  uint64            // ms per block
 	height uint64
 
-	price uint64 // micro-lamports a unit that members are told
-	floor uint64 // what blocks demand
+	price uint64 // the price that members are quoted, in micro-lamports per unit
+	floor uint64 // the lowest price that blocks accept
 
 	queue  []*attempt // sent, and in no block yet
 	known  map[string]bool
-	landed []*attempt            // in blocks that paid, deposits too
+	landed []*attempt            // successful transactions, including deposits
 	tries  map[string][]*attempt // in blocks, by anchor
-	held   map[string][]level    // "address/asset" → what it had, oldest first
+	held   map[string][]level    // balance history by "address/asset", oldest first
 	made   int
 }
 
-// level is what an address had from a height on.
+// level is an address's balance from a height on.
 type level struct {
 	height uint64
 	amount fixed.Int
 }
 
-// slip is what an attempt's bytes say.
+// slip is the decoded content of an attempt's bytes.
 type slip struct {
 	Chain string             `cbor:"1,keyasint"`
 	Tx    *ledger.NumberedTx `cbor:"2,keyasint"`
@@ -62,32 +62,32 @@ type signedSlip struct {
 	Sigs  [][]byte `cbor:"2,keyasint"`
 }
 
-// attempt is a transaction. One from outside has no anchor.
+// attempt is a transaction. An external one has no anchor.
 type attempt struct {
 	slip
 	id, anchor, asset string
-	from, to          string // as balances are kept
+	from, to          string // in the form that account returns
 	amount            fixed.Int
 	signers           []ledger.Signer
 
 	height uint64
-	cost   fixed.Int // that the chain took beside the payment
+	cost   fixed.Int // what the chain charged in addition to the payment
 	failed bool
 }
 
 const (
 	solanaBlockMillis = 200
-	solanaBlockhash   = 150 // blocks for which a transaction may name one
+	solanaBlockhash   = 150 // blocks for which a blockhash is valid
 	icpBlockMillis    = 2_000
-	icpEnvelopeMillis = 300_000 // that the chain lets one live, at most
+	icpEnvelopeMillis = 300_000 // the longest lifetime of an envelope
 	icpOldMillis      = 86_400_000
 
 	signatureLamports = 5_000
 	markerLamports    = 655_320
-	accountLamports   = 650_240   // less than this, but for nothing, no account has
-	tokenLamports     = 1_488_440 // of a token's account, which whoever pays first makes
+	accountLamports   = 650_240   // the minimum balance of an account that is not empty
+	tokenLamports     = 1_488_440 // the cost of a token account, which the first payer creates
 	icpLedgerFee      = 10_000
-	microLamports     = 1_000 // a unit, in quiet times
+	microLamports     = 1_000 // the price per unit without congestion
 )
 
 func newNumbered(s *sim, name string) *numbered {
@@ -111,7 +111,7 @@ func (c *numbered) millis(height uint64) uint64 { return startMillis + height*c.
 
 func (c *numbered) hash(height uint64) string { return fmt.Sprint(c.name, "-", height) }
 
-// account is how balances name an address.
+// account returns the name under which an address's balances are kept.
 func (c *numbered) account(at string) string {
 	if c.name != ledger.ICP {
 		return at
@@ -119,7 +119,7 @@ func (c *numbered) account(at string) string {
 	return must(address.ParseICPAccount(at)).ID
 }
 
-// turn makes the blocks that are due, and says whether one had a transaction.
+// turn produces the blocks that are due, and reports whether one contained a transaction.
 func (c *numbered) turn() (moved bool) {
 	height := (c.s.now - startMillis) / c.every
 	if height == c.height {
@@ -148,7 +148,7 @@ func (c *numbered) turn() (moved bool) {
 	return moved
 }
 
-// run does in a block what a transaction does there. dead: it never will.
+// run executes a transaction in the current block. dead means that it can never be included.
 func (c *numbered) run(t *attempt) (in, dead bool) {
 	switch {
 	case t.Tx != nil && c.name == ledger.Solana:
@@ -178,7 +178,7 @@ func (c *numbered) runSolana(t *attempt) (in, dead bool) {
 	p.keep()
 	t.cost = fixed.New(fee)
 
-	p = purses{c, map[string]fixed.Int{}} // what follows happens whole, or not at all
+	p = purses{c, map[string]fixed.Int{}} // the following changes are atomic
 	beside := tx.Tip
 	if tx.Token != "" && !c.opened(t.to, t.asset) {
 		beside += tokenLamports
@@ -206,15 +206,15 @@ func (c *numbered) runICP(t *attempt) (in, dead bool) {
 	return true, false
 }
 
-// tupleOf is what the ledger of ICP tells one transfer from another by.
+// tupleOf returns the arguments by which the ICP ledger detects a duplicate transfer.
 func tupleOf(tx *ledger.NumberedTx) string {
 	return string(ledger.Marshal([]any{tx.Payer.Address, tx.Owner.Path.Subaccount, tx.Token, tx.To, tx.Amount, tx.Fee, tx.Number, tx.Created}))
 }
 
-// opened: the payee of a token has an account for it.
+// opened reports whether an address has an account for a token.
 func (c *numbered) opened(at, asset string) bool { return len(c.held[at+"/"+asset]) > 0 }
 
-// paid is the transaction that used a number up.
+// paid returns the transaction that consumed a number, or nil.
 func (c *numbered) paid(anchor string) *attempt {
 	if i := slices.IndexFunc(c.tries[anchor], func(t *attempt) bool { return !t.failed }); i >= 0 {
 		return c.tries[anchor][i]
@@ -249,7 +249,7 @@ func (p purses) move(from, to, asset string, amount fixed.Int) bool {
 	return err == nil
 }
 
-// allowed: on Solana no account has next to nothing.
+// allowed reports whether the new balances respect Solana's minimum balance.
 func (p purses) allowed() bool {
 	for key, n := range p.now {
 		if p.c.name == ledger.Solana && key[len(key)-len("/sol"):] == "/sol" && !n.IsZero() && n.Less(fixed.New(accountLamports)) {
@@ -269,7 +269,7 @@ func (p purses) keep() {
 	}
 }
 
-// balance is what an address had at a height.
+// balance returns an address's balance at a height.
 func (c *numbered) balance(at, asset string, height uint64) fixed.Int {
 	return c.had(c.account(at)+"/"+asset, height)
 }
@@ -283,13 +283,13 @@ func (c *numbered) had(key string, height uint64) (n fixed.Int) {
 	return n
 }
 
-// Balance is what an address has.
+// Balance returns an address's current balance.
 func (c *numbered) Balance(at, asset string) fixed.Int { return c.balance(at, asset, c.height) }
 
-// Height is that of the newest block.
+// Height returns the height of the newest block.
 func (c *numbered) Height() uint64 { return c.height }
 
-// Forget loses what is in no block yet; who holds the bytes sends them again.
+// Forget drops the transactions that are in no block yet. Their senders must broadcast them again.
 func (c *numbered) Forget() { c.queue = nil }
 
 // Deposit sends an amount from outside and returns the id its inflow will have.
@@ -300,8 +300,7 @@ func (c *numbered) Deposit(to, asset string, amount fixed.Int) string {
 	return t.id + ":0"
 }
 
-// Foreign pays somebody of the chain's coin under a number, by a transaction that no ledger
-// planned.
+// Foreign consumes a number with a payment of the native coin that no ledger planned.
 func (c *numbered) Foreign(anchor, to string, amount fixed.Int) {
 	c.Deposit(to, c.name, amount)
 	t := c.queue[len(c.queue)-1]
@@ -311,7 +310,7 @@ func (c *numbered) Foreign(anchor, to string, amount fixed.Int) {
 	c.landed, c.tries[anchor] = append(c.landed, t), append(c.tries[anchor], t)
 }
 
-// Payments are all that were made, in their order: what an auditor reads.
+// Payments returns all payments in order, for the auditor.
 func (c *numbered) Payments() (out []chaintest.Payment) {
 	for _, t := range c.landed {
 		p := chaintest.Payment{TxID: t.id, Height: t.height, Payment: ledger.Payment{Asset: t.asset, To: t.to, Amount: t.amount}}
@@ -323,7 +322,7 @@ func (c *numbered) Payments() (out []chaintest.Payment) {
 	return out
 }
 
-// Cost is what all attempts of a number cost, those that failed too.
+// Cost returns the fees of all attempts of a number, including those that failed.
 func (c *numbered) Cost(anchor string) fixed.Int { return c.cost(anchor, c.height) }
 
 func (c *numbered) cost(anchor string, height uint64) (sum fixed.Int) {
@@ -335,7 +334,7 @@ func (c *numbered) cost(anchor string, height uint64) (sum fixed.Int) {
 	return sum
 }
 
-// read is what bytes mean.
+// read decodes a transaction's bytes.
 func (c *numbered) read(raw []byte) (t *attempt, pays ledger.Payment, err error) {
 	t = &attempt{}
 	if err := ledger.Unmarshal(raw, &t.slip); err != nil {
@@ -404,8 +403,8 @@ func (c *numbered) Finish(u chains.Unsigned, sigs []chains.Signature) (chains.Ra
 	return chains.Raw{Bytes: raw, TxID: t.id}, err
 }
 
-// decode takes what is signed by whom it names. On Solana two signatures make two
-// transactions, on the Internet Computer one request.
+// decode parses a signed transaction and verifies its signatures. Two different signatures make two transactions on
+// Solana, but one request on the Internet Computer.
 func (c *numbered) decode(raw []byte) (*attempt, error) {
 	var signed signedSlip
 	if err := ledger.Unmarshal(raw, &signed); err != nil {
@@ -429,8 +428,8 @@ func (c *numbered) decode(raw []byte) (*attempt, error) {
 	return t, nil
 }
 
-// Broadcast implements chains.Chain. A node refuses what it sees to come too late, most of
-// the time: others let it pass.
+// Broadcast implements chains.Chain. It usually rejects a transaction that is too late, but sometimes accepts it,
+// as some real nodes do.
 func (c *numbered) Broadcast(_ context.Context, raw []byte) error {
 	t, err := c.decode(raw)
 	if err != nil {
@@ -467,7 +466,7 @@ func (c *numbered) Consumed(_ context.Context, resources []string) (gone []strin
 	return gone, nil
 }
 
-// Rescan implements chains.Chain: each step shows all there is.
+// Rescan implements chains.Chain. It does nothing, because every Watch reports everything.
 func (c *numbered) Rescan(cur chains.Cursor, _ uint64) (chains.Cursor, error) { return cur, nil }
 
 // Custody implements chains.Chain.
@@ -486,7 +485,7 @@ func (c *numbered) Custody(_ context.Context, v chains.View, cur chains.Cursor, 
 	return h, nil
 }
 
-// Watch implements chains.Chain, by a node that may lag.
+// Watch implements chains.Chain, as a chain node that may lag.
 func (c *numbered) Watch(_ context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
 	at := c.height
 	if c.s.trouble(10) {
@@ -529,8 +528,8 @@ func (c *numbered) Watch(_ context.Context, v chains.View, cur chains.Cursor) (o
 	return o, binary.BigEndian.AppendUint64(nil, at), nil
 }
 
-// use is what a node at a height tells of a number: that it is used up, or that no attempt
-// lives that could.
+// use returns what a chain node at a height reports about a number: that it is consumed, or that all its attempts
+// have expired.
 func (c *numbered) use(a chains.Anchor, at uint64) (seen chains.SeenSpend, ok bool) {
 	newest := a.Attempts[len(a.Attempts)-1]
 	seen = chains.SeenSpend{Anchor: a.Name, Batch: a.Batch, Attempt: newest.K}
@@ -553,7 +552,7 @@ func (c *numbered) use(a chains.Anchor, at uint64) (seen chains.SeenSpend, ok bo
 	return seen, paid || over
 }
 
-// estimate is what a payment costs beside its amount; 0: it would fail.
+// estimate returns the fee of a payment, or 0 if it would fail.
 func (c *numbered) estimate(v chains.View, ask ledger.GasAsk) uint64 {
 	if c.name == ledger.ICP {
 		return icpLedgerFee

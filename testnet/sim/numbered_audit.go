@@ -10,10 +10,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// What the auditor reads on chains with numbered payments.
+// This file contains the auditor's checks for chains with numbered payments.
 
-// leastSwept is what no deposits of an asset are worth that wait at their address for good, in
-// base units: ten times what moving them can cost.
+// leastSwept is the amount, in base units, from which deposits must not remain unswept. It is ten times what a
+// sweep can cost.
 var leastSwept = map[string]uint64{"icp": 11 * icpLedgerFee, "sol": 30_000_000, "usdc.sol": 10_000_000}
 
 func (a *auditor) numbered(chain string) *numbered {
@@ -21,7 +21,7 @@ func (a *auditor) numbered(chain string) *numbered {
 	return c
 }
 
-// account is how a chain names where a payment goes.
+// account returns the chain's name for a payment's destination.
 func (a *auditor) account(chain, to string) string {
 	if c := a.numbered(chain); c != nil {
 		return c.account(to)
@@ -29,7 +29,7 @@ func (a *auditor) account(chain, to string) string {
 	return to
 }
 
-// ownNumbered derives an address of ours on a chain with numbered payments.
+// ownNumbered derives one of the cluster's addresses on a chain with numbered payments.
 func (a *auditor) ownNumbered(p address.Path, why ledger.Purpose) {
 	k, _ := a.s.reference.Keys.Get(ledger.KeyEd255191)
 	master := a.s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
@@ -37,8 +37,8 @@ func (a *auditor) ownNumbered(p address.Path, why ledger.Purpose) {
 	a.own[p.Chain+"/"+must(at, err)] = why
 }
 
-// creditSwept: a deposit is credited once, when its sweep is in the vault, and no more of it
-// than arrived there.
+// creditSwept checks that a deposit is credited once, after its sweep has reached the vault, and with no more than
+// arrived there.
 func (a *auditor) creditSwept(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
 	in, _ := a.s.reference.Inflows.Get(id)
@@ -69,8 +69,8 @@ func (a *auditor) creditSwept(e ledger.Event) error {
 	return nil
 }
 
-// goneByNumber is what all attempts of an outflow's number cost, where that is taken of the
-// asset that is paid.
+// goneByNumber accounts for the fees of all attempts of an outflow's number, if they are charged in the asset that
+// is paid.
 func (a *auditor) goneByNumber(o ledger.Outflow, batch uint64) {
 	b, _ := a.s.reference.Batches.Get(batch)
 	if o.Account != "" && o.Asset == b.Chain {
@@ -78,7 +78,7 @@ func (a *auditor) goneByNumber(o ledger.Outflow, batch uint64) {
 	}
 }
 
-// expired: the ledger says so only of a number that nothing has used.
+// expired checks that the ledger declares only an unused number to be expired.
 func (a *auditor) expired(o ledger.Outflow, batch uint64) error {
 	b, _ := a.s.reference.Batches.Get(batch)
 	a.s.rep.Expired++
@@ -89,9 +89,8 @@ func (a *auditor) expired(o ledger.Outflow, batch uint64) error {
 	return nil
 }
 
-// vaults: at rest a vault has what the books and the float say, to the unit, and no deposit
-// is left behind that is worth its way. Seen failing with payments whose cost the float does
-// not bear.
+// vaults checks that at rest each vault holds exactly what the ledger and the float say, and that no deposit
+// remains that is worth sweeping.
 func (a *auditor) vaults() error {
 	var wrong []error
 	for _, c := range a.s.numbered {
@@ -124,7 +123,7 @@ func (a *auditor) vaults() error {
 	return errors.Join(wrong...)
 }
 
-// given is what strangers sent to a vault: the books never have it.
+// given returns what outsiders sent to a vault, which the ledger never credits.
 func (a *auditor) given(c *numbered, vault, asset string) (sum fixed.Int) {
 	for _, p := range a.deposits[c.name] {
 		if p.To == c.account(vault) && p.Asset == asset {
