@@ -93,19 +93,16 @@ func Drill(ctx context.Context, path string, o DrillOptions, by ...age.Identity)
 	return keybackup.Drill(ctx, path, o, by...)
 }
 
-// A keystore is open in one process. So the backup of a node that runs is made by itself:
+// Only one process can open a keystore, so a running node makes its own backup. The command proves to the node that
+// it knows the passphrase, and names a single-use key. The node encrypts the backup to that key in its data
+// directory, and the command encrypts it again to the operator's recipients.
 //
-//	command  knows the passphrase, proves that to the node, names a key made for this one backup
-//	node     seals the backup to that key, into its own directory
-//	command  seals it anew, to the operator's recipients, where he wants it
-//
-// Who can open the control socket and does not know the passphrase gets nothing, and the
-// passphrase never leaves the command.
+// Access to the control socket is not enough without the passphrase, which never leaves the command.
 
-// backupWithin bounds what the command waits for.
+// backupWithin bounds how long the command waits for the node.
 const backupWithin = time.Minute
 
-// ErrRunning: the node runs, and its program cannot make its own backup.
+// ErrRunning means that the node is running, and its release cannot make its own backup.
 var ErrRunning = errors.New("backup: the node is running: stop it first")
 
 // runs reports whether a node runs in dir.
@@ -117,7 +114,7 @@ func runs(dir string) bool {
 	return c.Close() == nil
 }
 
-// backupRunning has the node that runs in dir make its backup.
+// backupRunning obtains a backup from the node that runs in dir.
 func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h BackupHeader, err error) {
 	once, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -147,7 +144,7 @@ func backupRunning(dir, path string, passphrase []byte, to []age.Recipient) (h B
 		return h, err
 	}
 	r, err := age.Decrypt(bytes.NewReader(body), once)
-	if err != nil { // it is of another command
+	if err != nil { // the file was sealed for another command
 		return h, fmt.Errorf("backup: another backup was requested at the same time, try again: %w", err)
 	}
 	plain, err := io.ReadAll(io.LimitReader(r, keybackup.MaxBytes))

@@ -19,7 +19,7 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// alive is a node that runs, as far as its control socket shows.
+// alive imitates the control socket of a running node.
 type alive struct {
 	api.Controller
 	n *keeping.Backups
@@ -27,7 +27,7 @@ type alive struct {
 
 func (a alive) Backup(recipient, proof string) error { return a.n.SealTo(recipient, proof) }
 
-// The node that runs makes its own backup, for who knows the passphrase and nobody else.
+// A running node makes its own backup, but only for a caller who knows the passphrase.
 func TestBackupOfARunningNode(t *testing.T) {
 	d := newDeposit(t, false)
 	dir := d.Dirs[0]
@@ -85,7 +85,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	}
 	stop()
 
-	// A node of an older release cannot, and that is said at once.
+	// A node of an older release cannot make one, and the command reports that at once.
 	stop = serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)

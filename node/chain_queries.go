@@ -46,7 +46,7 @@ func askSolana[T any](n *backend, ask func(walletReader) (T, error)) (answer T, 
 	return answer, err
 }
 
-// PaidTo is whom a transaction of ether paid, and in which block.
+// PaidTo returns the recipient and block height of an Ether transaction.
 func (n *backend) PaidTo(ctx context.Context, txid string) (to string, height uint64, err error) {
 	own, _ := n.chain(ledger.Ethereum)
 	c, ok := own.(adapters.PayeeReader)
@@ -56,7 +56,7 @@ func (n *backend) PaidTo(ctx context.Context, txid string) (to string, height ui
 	return c.PaidTo(ctx, txid)
 }
 
-// EstimateGas is what gas a payment needs now; 0: it would fail.
+// EstimateGas returns the gas that a payment needs now, or 0 if it would fail.
 func (n *backend) EstimateGas(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	own, _ := n.chain(cmp.Or(ask.Chain, ledger.Ethereum))
 	c, ok := own.(adapters.Estimator)

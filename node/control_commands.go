@@ -18,13 +18,14 @@ import (
 	"github.com/coffer-network/coffer/node/internal/localsocket"
 )
 
-// Orders concern the process and not the ledger: take the settings anew, may it stop. They
-// come over the control socket, beside what package api has the node say.
+// order handles a control command that concerns the process and not the ledger, such as a reload. It is served on
+// the control socket, next to the routes of package api.
 //
-// An order has no body; what it is about stands in its path. Its answer is a JSON document, or with status 409 {"why": "..."}.
+// The request has no body, and its arguments are in its path. The response is a JSON document, or {"why": "..."}
+// with status 409.
 type order func(*http.Request) (any, error)
 
-// controlled serves the control socket.
+// controlled returns the handler of the control socket, which passes all other paths to rest.
 func controlled(rest http.Handler, backups *keeping.Backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error) http.Handler {
 	orders := map[string]order{
 		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.BackedUp() },
@@ -48,7 +49,7 @@ func controlled(rest http.Handler, backups *keeping.Backups, settings *config.Li
 				w.WriteHeader(http.StatusConflict)
 				out = refusedOrder{err.Error()}
 			}
-			_ = json.NewEncoder(w).Encode(out) // who asked is gone: nothing to do
+			_ = json.NewEncoder(w).Encode(out) // this fails only if the caller has left
 		})
 	}
 	return mux
@@ -58,13 +59,13 @@ type refusedOrder struct {
 	Why string `json:"why"`
 }
 
-// errOldNode: the program that runs is older than the one that asks.
+// errOldNode means that the running node is an older release than the command.
 var errOldNode = errors.New("the running node is an older release that does not support this command: restart it with the current binary")
 
-// maxAnswer bounds what an order's answer may have.
+// maxAnswer bounds the size of the response to an order.
 const maxAnswer = 1 << 20
 
-// giveOrder has the node that runs in dir do something.
+// giveOrder sends an order to the node that runs in dir, and decodes the response into out.
 func giveOrder(ctx context.Context, dir, path string, out any) error {
 	t := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c, err := localsocket.Dial(ctx, filepath.Join(dir, client.ControlSocket))
@@ -99,12 +100,12 @@ func giveOrder(ctx context.Context, dir, path string, out any) error {
 	return errors.New(no.Why)
 }
 
-// Reload has the node that runs in dir take its node.toml anew.
+// Reload makes the node that runs in dir reload its node.toml.
 func Reload(ctx context.Context, dir string) (r Reloaded, err error) {
 	return r, giveOrder(ctx, dir, "/reload", &r)
 }
 
-// Rescan has the node that runs in dir read a chain's blocks once more, down to a height.
+// Rescan makes the node that runs in dir read a chain's blocks again from the given height.
 func Rescan(ctx context.Context, dir, chain string, height uint64) error {
 	return giveOrder(ctx, dir, fmt.Sprintf("/rescan/%s/%d", url.PathEscape(chain), height), &struct{}{})
 }

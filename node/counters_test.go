@@ -12,9 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Every counter that a rule takes an increase of is there before it counts, with the labels
-// that the rule asks for. Seen failing without begin ("coffer_loop_restarts_total[1h]: no
-// series before the first event").
+// Every counter whose increase an alert rule uses exists before its first event, with the labels that the rule
+// selects.
 func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 	r := prometheus.NewRegistry()
 	m := metrics.New(r, signing.Checks...)
@@ -33,7 +32,7 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 			series[f.GetName()] += s.String() + "\n"
 		}
 	}
-	always := map[string]bool{} // made anew at each scrape
+	always := map[string]bool{} // computed at each scrape
 	ch := make(chan *prometheus.Desc)
 	go func() { defer close(ch); collector{}.Describe(ch) }()
 	for d := range ch {

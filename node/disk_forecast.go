@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// trend tells from what was free before how long a disk suffices. It asks the whole disk, for
-// what else writes there fills it just as well.
+// trend forecasts when the disk will be full from the history of its free space. It measures the whole disk,
+// because other programs fill it too.
 type trend struct {
 	mu   sync.Mutex
-	seen []sighted // ascending, an hour apart, of a week at most
+	seen []sighted // hourly samples of at most a week, oldest first
 }
 
 type sighted struct {
@@ -32,8 +32,8 @@ func (t *trend) note(now time.Time, free uint64) {
 	t.seen = t.seen[max(0, len(t.seen)-trendKeeps):]
 }
 
-// days are those until no more than least bytes are free; false: it is too early to say, or
-// the disk does not fill.
+// days returns the number of days until only least bytes are free. It returns false if there is too little history,
+// or the disk is not filling up.
 func (t *trend) days(now time.Time, free, least uint64) (float64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

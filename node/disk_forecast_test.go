@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// The days left are counted from what the last week took, down to where clients are refused.
-// Seen failing with the whole disk counted ("35 days").
+// The forecast uses the last week's consumption, and ends where the node would reject its clients.
 func TestDaysOfDisk(t *testing.T) {
 	const gib = 1 << 30
 	var d trend

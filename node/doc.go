@@ -13,19 +13,19 @@
 // views and the clock that returns what to do now (see package plan). The loop does it. Doing the
 // same work twice is harmless, so a worker needs no special code to recover after a restart.
 //
-//	attestor     submits this member's attestations
-//	observer     follows the chains, with one goroutine for each
-//	oracle       queries the price venues
-//	signer       joins the signing sessions of certified attempts
-//	keeper       generates, reshares, activates and wipes key shares
-//	broadcaster  sends signed transactions until their anchors are spent
-//	accuser      sends other members evidence of violations of the signing protocol
-//	seats        keeps the list of permitted peers in line with the committee
-//	backups      writes a backup when key shares are not yet in one
+//	attestor     internal/observing  submits this member's attestations
+//	observer     internal/observing  follows the chains, with one goroutine for each
+//	oracle       internal/observing  queries the price venues
+//	signer       internal/signing    joins the signing sessions of certified attempts
+//	broadcaster  internal/signing    sends signed transactions until their anchors are spent
+//	accuser      internal/signing    sends other members evidence of violations of the signing protocol
+//	keeper       internal/keeping    generates, reshares, activates and wipes key shares
+//	backups      internal/keeping    writes a backup when key shares are not yet in one
+//	seats        this package        keeps the list of permitted peers in line with the committee
 //
 // [Open] creates the workers, and [Node.Run] runs them. Each worker owns its state and reaches the
-// others through small interfaces. The type member holds what all workers share, and the type
-// backend answers the calls of package api.
+// others through small interfaces. Workers see their node as a worker.Member (internal/worker), and
+// internal/config holds its settings. The type backend answers the calls of package api.
 //
 // The package also exports the operator's tools, such as [Backup], [Restore], [Drill] and [Repair].
 // Most are implemented in internal/keybackup and internal/recovery. DESIGN.md describes the

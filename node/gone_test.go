@@ -9,8 +9,8 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 )
 
-// With two of four members dead nobody orders a clock, so ledger time stands still and by
-// it the dead were heard just now. This node's own connections say otherwise.
+// With two of four members down, no clock attestation is ordered. Ledger time stops, and by that time both were
+// heard just now. The node's own connections show that they are gone.
 func TestGoneWhileLedgerTimeStandsStill(t *testing.T) {
 	c := running(t)
 	id := func(i int) ledger.MemberID { return idOf(c.keys[i]) }

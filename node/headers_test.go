@@ -7,8 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Whoever asks for the certificate above LogIndex 1 of an old cluster gets it, with the
-// headers that fit.
+// A request for the certificate above LogIndex 1 of an old cluster returns it with as many headers as fit.
 func TestHeadersToACertificate(t *testing.T) {
 	kept := func(from uint64) func(uint64) (ledger.Header, error) {
 		return func(h uint64) (ledger.Header, error) {

@@ -7,8 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Who gives up its seat is told to run on while its key shares are on its disk, and when it
-// may be stopped.
+// A departing member's operator is told to keep the node running while it holds key shares, and then that it may be
+// stopped.
 func TestWhoLeavesIsToldWhenToStop(t *testing.T) {
 	c := running(t, func(g *ledger.Genesis) {
 		g.Epoch.F, g.Epoch.M, g.Epoch.FactQuorum, g.Params.RollbackSeconds = 0, 2, 3, 60

@@ -10,8 +10,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
-// member is what all workers of a node know: who it is, the ledger that it has applied, and
-// the settings as its operator has them now.
+// member holds what all workers of a node share: its identity, the applied ledger and the current settings.
 type member struct {
 	self    ledger.MemberID
 	log     *slog.Logger
@@ -23,7 +22,7 @@ type member struct {
 	settings *config.Live
 }
 
-// View is the applied ledger as of now.
+// View returns the applied ledger.
 func (n *member) View() *ledger.State { v, _ := n.app.now(); return v }
 
 // name returns a member's name for messages.

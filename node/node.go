@@ -382,8 +382,7 @@ func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {
 	return s
 }
 
-// ReloadAt takes node.toml anew with each signal, until ctx ends. Who sent it reads in the
-// log what came of it.
+// ReloadAt reloads node.toml on each signal, until ctx ends. The outcome is logged.
 func (n *Node) ReloadAt(ctx context.Context, signals <-chan os.Signal) {
 	n.settings.ReloadAt(ctx, signals)
 }

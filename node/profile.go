@@ -5,8 +5,8 @@ import (
 	"net/http/pprof"
 )
 
-// profiled serves Go's profiles under /debug/pprof, on the control socket alone. debug=2 is
-// refused: it prints the arguments of functions, and a key may be among them.
+// profiled serves Go's profiles under /debug/pprof, and is used only on the control socket. It rejects debug=2,
+// which prints function arguments that may include keys.
 func profiled(rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Seen failing without the refusal: the answer had the arguments of every function.
+// A profile must not contain function arguments, which may include keys.
 func TestProfilesShowNoArguments(t *testing.T) {
 	s := httptest.NewServer(profiled(http.NotFoundHandler()))
 	t.Cleanup(s.Close)

@@ -77,7 +77,7 @@ func TestQuench_NamedHistorySettlesAContradiction(t *testing.T) {
 	}
 }
 
-// ruin is four stopped nodes of a cluster with keys in force.
+// ruin is four stopped nodes of a cluster with active keys.
 type ruin struct {
 	*cluster
 	genesis ledger.Genesis
@@ -117,7 +117,7 @@ func (r *ruin) stopped(i int, f func(*recovery.StoppedNode)) {
 	f(n)
 }
 
-// holds stores commands in seat i's log behind the entry at index after.
+// holds stores commands in member i's log after the entry at index after.
 func (r *ruin) holds(i int, after uint64, commands ...[]byte) {
 	r.t.Helper()
 	log, err := raftlog.Open(filepath.Join(r.dirs[i], "raft", "log"))
@@ -136,7 +136,7 @@ func (r *ruin) promises(i int, s *ledger.State) {
 	})
 }
 
-// forks has seat i hold and promise the common log and then commands of its own.
+// forks makes member i store and approve the common log, followed by commands of its own.
 func (r *ruin) forks(i int, commands ...[]byte) {
 	all := slices.Concat(r.Log, commands)
 	s, err := ledger.NewState(r.genesis)
@@ -188,7 +188,7 @@ func (r *ruin) sign(i int, s *step) error {
 	})
 }
 
-// begin has the seats begin, checks that they agree, and returns the state there.
+// begin completes the recovery on the given members, checks that they agree, and returns their state.
 func (r *ruin) begin(s *step, seats ...int) (state *ledger.State) {
 	r.t.Helper()
 	for _, i := range seats {

@@ -42,8 +42,8 @@ func ReadQuench(dir string, passphrase []byte, files, gone []string, of string) 
 	return recovery.ReadQuench(n, files, gone, of)
 }
 
-// Repair finds out why the stopped node in dir cannot take part in consensus, and fixes it. The
-// node keeps its promise, and keeps its log unless that is lost, damaged or at a false position.
+// Repair finds out why the stopped node in dir cannot take part in consensus, and fixes it. The node keeps its
+// persisted approval, and keeps its log unless that is lost, damaged or at a false position.
 func Repair(dir string, passphrase []byte) (Repairs, error) {
 	n, err := openStopped(dir, passphrase)
 	if err != nil {
@@ -52,15 +52,15 @@ func Repair(dir string, passphrase []byte) (Repairs, error) {
 	return recovery.Repair(n)
 }
 
-// Refetch has the node in dir fetch its log again from the other members, at its next start, and
-// returns where what is left of the present one was put: it may be deleted once the node has
-// caught up. The keystore must be whole; no vote is needed. A running node's is refused.
+// Refetch makes the stopped node in dir fetch its log from the other members at its next start. It returns where
+// the rest of the old log was moved, which may be deleted once the node has caught up. The keystore must be intact,
+// and no vote is needed. Refetch fails if the node is running.
 func Refetch(dir string, passphrase []byte) (aside string, err error) {
 	return recovery.Refetch(dir, passphrase, false)
 }
 
-// ForceRefetch is Refetch for a log that appears to be whole. The node does not vote until it has
-// caught up, so the other members must be able to elect a leader without it.
+// ForceRefetch is Refetch for a log that appears to be intact. The node does not vote until it has caught up, so
+// the other members must be able to elect a leader without it.
 func ForceRefetch(dir string, passphrase []byte) (aside string, err error) {
 	return recovery.Refetch(dir, passphrase, true)
 }

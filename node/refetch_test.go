@@ -12,8 +12,8 @@ import (
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 )
 
-// A node whose log is gone or damaged says so in one line, with the command that brings it
-// back, and that command does: without a vote, and not where nothing is wrong.
+// A node whose log is missing or damaged reports that in one line, which names the command that restores it. That
+// command needs no vote, and refuses an intact log.
 func TestRefetch(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	dir := datadirtest.Dir(t, keys[0], testPassphrase)

@@ -13,18 +13,17 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
-// Version of this release.
+// Version is the version of this release.
 const Version = "0.4.0"
 
-// Release is what a node says of its program, to operators and on each connection to
-// its peers.
+// Release describes a node's program. The node reports it to operators, and to its peers on each connection.
 type Release struct {
-	Version string // empty: a program that says none, as 6dae4d2
-	Commit  string // empty: built without its history
-	Rules   uint64 // the newest that it knows
+	Version string // empty for a program that reports none, such as 6dae4d2
+	Commit  string // empty if built without version control information
+	Rules   uint64 // the newest protocol version that it supports
 }
 
-// ThisRelease is the running program.
+// ThisRelease describes the running program.
 func ThisRelease() Release {
 	r := Release{Version: Version, Rules: ledger.NewestRules}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -33,7 +32,7 @@ func ThisRelease() Release {
 	return r
 }
 
-// commitOf reads what the Go tool noted of the repository that it built in.
+// commitOf returns the commit that the Go tool recorded in the build settings.
 func commitOf(settings []debug.BuildSetting) (commit string) {
 	modified := ""
 	for _, s := range settings {
@@ -64,7 +63,7 @@ func (r Release) agent() string {
 	return s
 }
 
-// parseAgent reads what a peer says of itself; of what it leaves out nothing is known.
+// parseAgent parses a peer's user agent. A peer that names no protocol version supports only the first.
 func parseAgent(agent string) Release {
 	r := Release{Rules: ledger.FirstRules}
 	for i, word := range strings.Fields(agent[:min(len(agent), 256)]) {
@@ -83,7 +82,7 @@ func parseAgent(agent string) Release {
 	return r
 }
 
-// clean keeps a peer's text from being anything but a word.
+// clean reduces a peer's text to at most 64 printable ASCII characters without spaces.
 func clean(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r > ' ' && r < 0x7f {
@@ -93,7 +92,7 @@ func clean(s string) string {
 	}, s[:min(len(s), 64)])
 }
 
-// programs are what this node and those that it is connected to run.
+// programs reports the releases of this node and of its connected peers.
 type programs struct {
 	self  ledger.MemberID
 	peers interface {
@@ -101,7 +100,7 @@ type programs struct {
 	}
 }
 
-// of is what m says of its own on the present connection.
+// of returns the release that m reported on the current connection.
 func (ps programs) of(m ledger.MemberID) (Release, bool) {
 	if m == ps.self {
 		return ThisRelease(), true
@@ -115,7 +114,7 @@ func (ps programs) know(m ledger.MemberID, rules uint64) bool {
 	return ok && r.Rules >= rules
 }
 
-// all are the programs of all nodes that get the log.
+// all returns the releases of all nodes that receive the log.
 func (ps programs) all(v *ledger.State) []client.Program {
 	out := []client.Program{}
 	for _, m := range slices.Concat(v.Epoch().Members, v.Followers()) {

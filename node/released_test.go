@@ -6,8 +6,7 @@ import (
 	"github.com/coffer-network/coffer/node/released"
 )
 
-// What operators' programs scrape, ask and answer, and the files that operators
-// write, stay.
+// The metrics, control interfaces and files that operators rely on remain compatible.
 func TestReleased(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compares tables, a minute under the race detector")

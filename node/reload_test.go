@@ -37,10 +37,7 @@ func (j *journal) String() string {
 	return j.b.String()
 }
 
-// A running node takes the whole of a changed file, or nothing: endpoints, limits, sources
-// of prices, log level. Seen failing with the work not begun anew ("asks the new server"),
-// with the keys of a restart not looked at ("taken: a restart") and with the limits
-// set before the rest was checked ("wrong").
+// A running node applies all of a changed file or none of it: endpoints, limits, price sources and log level.
 func TestReload(t *testing.T) {
 	g, keys := testGenesis(testStart)
 	dir := datadirtest.Dir(t, keys[0], "p")
@@ -123,7 +120,7 @@ func TestReload(t *testing.T) {
 	}
 	workertest.Await(t, "the node asks the new server for prices", func() bool { return asked.Load() > 0 })
 
-	// By signal: the log says what came of it.
+	// A reload by signal logs its outcome.
 	hup := make(chan os.Signal, 1)
 	go n.ReloadAt(ctx, hup)
 	write(good)

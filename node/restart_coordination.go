@@ -15,35 +15,35 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
-// Members agree who may stop, so that two operators who restart at the same moment do not
-// have payouts wait. Each member keeps room for one at a time, for two minutes:
+// Members agree on who may restart, so that two operators who restart at the same time do not stop payouts. Each
+// member holds a reservation for one member at a time, for two minutes.
 //
-//	asked     by an operator: keep room for yourself, ask all others to keep it too
-//	keep it   if nobody else has it, and this node could go on
-//	yes       when as many others keep it as payouts need; else all let go of it
+// When its operator asks, a node makes a reservation for itself and asks all other members to do the same. A member
+// agrees if it has no other reservation and is able to work. The restart is allowed if as many members agree as
+// payouts need. Otherwise all of them release the reservation.
 //
-// Any two sets of Q members share an honest one, which keeps room for one of two. What is
-// kept is in memory, so who started within the two minutes may have forgotten, and keeps none.
+// Any two sets of Q members share an honest one, which agrees to only one of two restarts. Reservations are kept in
+// memory, so a node that started less than two minutes ago may have forgotten one, and agrees to none.
 //
-// Why not in the ledger: an answer is wanted most when the ledger is not well. A traitor can
-// ask without end and so have all others hear no. They read whose fault it is, and restart as
-// they did before there was an answer.
+// The ledger is not used, because an answer matters most when the ledger is unhealthy. A Byzantine member can ask
+// endlessly and so block all others. Their operators then see who is responsible, and can restart without
+// permission.
 
 const (
-	// stopHolds is how long room is kept: a restart and what it catches up with.
+	// stopHolds is how long a reservation lasts, which is enough to restart and catch up.
 	stopHolds = 2 * time.Minute
 	stopAsk   = 3 * time.Second
-	stopTries = 4 // where another asks at the same moment
+	stopTries = 4 // in case another member asks at the same time
 )
 
-// stopQuestion goes to another member.
+// stopQuestion asks another member for a reservation.
 type stopQuestion struct {
-	Done bool `cbor:"1,keyasint"` // let go of the room that was kept
+	Done bool `cbor:"1,keyasint"` // release the reservation instead
 }
 
 type stopAnswer struct {
-	Why   string `cbor:"1,keyasint"` // empty: room is kept
-	Taken bool   `cbor:"2,keyasint"` // by another member
+	Why   string `cbor:"1,keyasint"` // why it is refused; empty if it is granted
+	Taken bool   `cbor:"2,keyasint"` // another member holds the reservation
 }
 
 // stops is one member's part in the agreement.
@@ -51,14 +51,14 @@ type stops struct {
 	*member
 	started time.Time
 	ask     func(ctx context.Context, to ledger.MemberID, q stopQuestion) (stopAnswer, error)
-	unable  func() string // why this node could not go on for others; empty: it could
+	unable  func() string // why this node could not work in another's absence; empty if it could
 
 	mu    sync.Mutex
-	keeps ledger.MemberID // for whom
+	keeps ledger.MemberID // who holds the reservation
 	until time.Time
 }
 
-// keep has this node keep room for a member, unless it is another's.
+// keep makes a reservation for m, unless another member holds one.
 func (s *stops) keep(m ledger.MemberID, now time.Time) stopAnswer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +77,7 @@ func (s *stops) letGo(m ledger.MemberID) {
 	}
 }
 
-// answer is what another member hears.
+// answer returns the response to another member's question.
 func (s *stops) answer(from ledger.MemberID, q stopQuestion) stopAnswer {
 	if q.Done {
 		s.letGo(from)
@@ -92,8 +92,8 @@ func (s *stops) answer(from ledger.MemberID, q stopQuestion) stopAnswer {
 	return s.keep(from, time.Now())
 }
 
-// may says until when this node may stop, or why not. need counts those of the others whom
-// payouts need.
+// may returns the time until which this node may be stopped, or why it may not. need returns how many members
+// payouts need in addition to those that agreed.
 func (s *stops) may(ctx context.Context, others []ledger.MemberID, need func(able []ledger.MemberID) (missing int)) (until time.Time, err error) {
 	for range stopTries {
 		var taken bool
@@ -143,7 +143,7 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 	if missing == 0 {
 		return now.Add(stopHolds), false, nil
 	}
-	// Those who did not answer may have kept it all the same.
+	// Members that did not respond may have made the reservation nevertheless.
 	s.letGo(s.self)
 	done, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopAsk)
 	defer cancel()
@@ -154,8 +154,8 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 	return until, taken, fmt.Errorf("a restart would stop payouts, which would need %d more members: %s", missing, strings.Join(why, "; "))
 }
 
-// stopNeeds is how many more than these must be able to go on, so that payouts do: they
-// order and approve (Q), attest, and sign, with one in quarantine at most.
+// stopNeeds returns how many members payouts need in addition to able. There must be enough to order and approve
+// (Q), to attest, and to sign with at most one quarantined member.
 func stopNeeds(e ledger.Epoch, quarantined func(ledger.MemberID) bool, able []ledger.MemberID) int {
 	signers, young := 0, 0
 	for _, m := range able {
@@ -168,13 +168,13 @@ func stopNeeds(e ledger.Epoch, quarantined func(ledger.MemberID) bool, able []le
 	return max(0, e.Q()-len(able), e.FactQuorum-len(able), e.M-signers-young)
 }
 
-// Leave is until when a node may be stopped.
+// Leave is the permission to stop a node until the given time.
 type Leave struct {
 	Until time.Time `json:"until"`
 }
 
-// MayRestart asks the node that runs in dir whether it can stop without payouts waiting. Its
-// error says why not.
+// MayRestart asks the node that runs in dir whether it can stop without delaying payouts. If not, the error gives
+// the reason.
 func MayRestart(ctx context.Context, dir string) (l Leave, err error) {
 	return l, giveOrder(ctx, dir, "/may-restart", &l)
 }
@@ -187,7 +187,7 @@ func (s *stops) mayRestart(ctx context.Context) (Leave, error) {
 	case v.Opening != nil || v.Next != nil && (v.Next.Epoch.Has(s.self) || v.Epoch().Has(s.self)):
 		return Leave{}, errors.New("a resharing is running and needs every member: see `coffer status`")
 	case !v.Epoch().Has(s.self):
-		return Leave{time.Now().Add(stopHolds)}, nil // nobody waits for it
+		return Leave{time.Now().Add(stopHolds)}, nil // payouts do not need this node
 	}
 	var others []ledger.MemberID
 	for _, m := range v.Epoch().Members {

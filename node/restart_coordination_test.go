@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// crew are four members who ask each other directly; three must go on.
+// crew is four members that call each other directly. Three of them must keep running.
 type crew struct {
 	all  []*stops
 	down map[ledger.MemberID]bool
@@ -31,7 +31,7 @@ func newCrew() *crew {
 			member: &member{self: self, app: view}, started: time.Now(),
 			unable: func() string { return "" },
 			ask: func(ctx context.Context, to ledger.MemberID, q stopQuestion) (stopAnswer, error) {
-				time.Sleep(time.Duration(to[0]+self[0]) * time.Millisecond) // no two lines are alike
+				time.Sleep(time.Duration(to[0]+self[0]) * time.Millisecond) // each link has a different delay
 				if c.down[to] {
 					return stopAnswer{}, errors.New("not connected")
 				}
@@ -53,9 +53,7 @@ func (c *crew) may(i int) error {
 	return err
 }
 
-// One at a time hears yes, for two minutes; two who ask at the same moment never both, and
-// one of them in the end. Seen failing with room kept for two ("both may stop"), with
-// room never let go of ("a no has others wait") and with no word about the start ("forgot").
+// One member at a time may stop, for two minutes. Of two that ask at the same time, exactly one gets permission.
 func TestOneMemberMayStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCrew()
@@ -116,7 +114,7 @@ func TestOneMemberMayStop(t *testing.T) {
 	})
 }
 
-// As many go on as order, attest and sign.
+// Enough members must remain to order, attest and sign.
 func TestWhoPayoutsNeed(t *testing.T) {
 	v := running(t).s // three of four sign
 	var all []ledger.MemberID

@@ -18,15 +18,14 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
-// Votes on new rules are gathered here and not in the log, which programs that do not
-// know the rules must be able to read until Q members have decided (ledger/rules.go).
+// Votes on a protocol version are collected by gossip and not in the log, because older releases must be able to
+// read the log until Q members have decided (ledger/rules.go).
 //
-// An operator's yes waits at his node. The node says it, signed anew every minute, for
-// as long as every program that gets the log knows the new rules; whoever then holds
-// Q words has them ordered as one command.
+// A node stores its operator's vote. It sends the vote, signed again every minute, while every node that receives
+// the log supports the new version. A node that holds Q votes submits them as one log entry.
 
 const (
-	// gossipRules is the kind of a rulesWord; 6dae4d2 drops it.
+	// gossipRules is the gossip kind of a rulesWord. Release 6dae4d2 drops it.
 	gossipRules byte = 16
 
 	rulesEvery     = 5 * time.Second
@@ -34,20 +33,20 @@ const (
 	keptRulesYes   = "rules-yes"
 )
 
-// rulesYes is what an operator wants. The zero value: nothing.
+// rulesYes is an operator's stored vote. The zero value means no vote.
 type rulesYes struct {
 	To   uint64 `cbor:"1,keyasint"`
-	Off  bool   `cbor:"2,keyasint"` // to call the change off that waits
+	Off  bool   `cbor:"2,keyasint"` // cancel the approved change that is pending
 	Text string `cbor:"3,keyasint"`
 }
 
-// rulesWord is a member's vote on its way.
+// rulesWord is a member's signed vote, as it is sent to the peers.
 type rulesWord struct {
 	Change ledger.RulesChange `cbor:"1,keyasint"`
 	Vote   ledger.RulesVote   `cbor:"2,keyasint"`
 }
 
-// rulesPoll is what this node knows of a vote on new rules.
+// rulesPoll holds this node's state in a vote on the protocol version.
 type rulesPoll struct {
 	*member
 	key      ed25519.PrivateKey
@@ -57,11 +56,11 @@ type rulesPoll struct {
 	submit   func(ctx context.Context, command []byte) (api.Outcome, error)
 
 	mu    sync.Mutex
-	yes   rulesYes                      // own operator's
-	words map[ledger.MemberID]rulesWord // newest of each member
+	yes   rulesYes                      // this node's operator's vote
+	words map[ledger.MemberID]rulesWord // the newest vote of each member
 }
 
-// notes are kept over a restart.
+// notes is a store that survives a restart.
 type notes interface {
 	Get(name string) ([]byte, error)
 	Put(name string, value []byte) error
@@ -79,7 +78,7 @@ func newRulesPoll(m *member, key ed25519.PrivateKey, keys notes, peers worker.Go
 	return r, nil
 }
 
-// setYes keeps the operator's word over a restart: programs are exchanged then.
+// setYes stores the operator's vote, which must survive the restart of an upgrade.
 func (r *rulesPoll) setYes(y rulesYes) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +90,7 @@ func (r *rulesPoll) setYes(y rulesYes) error {
 	return nil
 }
 
-// hear takes another member's word.
+// hear records another member's vote, if it is valid.
 func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 	var w rulesWord
 	m, v := ledger.MemberID(from), r.View()
@@ -104,8 +103,7 @@ func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 	r.words[m] = w
 }
 
-// run says the operator's yes while everybody is ready, and has what Q members
-// say ordered.
+// run periodically sends the operator's vote, and submits a change for which Q members have voted.
 func (r *rulesPoll) run(ctx context.Context) {
 	tick := time.NewTicker(rulesEvery)
 	defer tick.Stop()
@@ -126,7 +124,7 @@ func (r *rulesPoll) run(ctx context.Context) {
 	}
 }
 
-// say tells the others what the operator wants, if it counts now.
+// say sends the operator's vote to the peers, if it is valid now.
 func (r *rulesPoll) say() {
 	w, ok := r.vote(r.View())
 	if !ok {
@@ -137,7 +135,8 @@ func (r *rulesPoll) say() {
 	}
 }
 
-// vote is this member's word as of now, signed anew when half its time is over.
+// vote returns this member's signed vote, and signs it again when half of its lifetime has passed. A vote for a new
+// version is withheld until all nodes support that version.
 func (r *rulesPoll) vote(v *ledger.State) (w rulesWord, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -162,7 +161,7 @@ func (y rulesYes) change(v *ledger.State) ledger.RulesChange {
 	return ledger.RulesChange{Cluster: v.Cluster, Epoch: v.Epoch().Number, From: v.Version, To: y.To, Off: y.Off, Text: y.Text}
 }
 
-// decision is what Q members say alike, or nil.
+// decision returns a change for which Q members have voted, or nil.
 func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -183,7 +182,7 @@ func (r *rulesPoll) decision(v *ledger.State) *ledger.RulesDecision {
 	return nil
 }
 
-// unready are the nodes that get the log and whose program does not know the rules.
+// unready returns the nodes that receive the log and are not known to support protocol version to.
 func (r *rulesPoll) unready(v *ledger.State, to uint64) (out []client.Program) {
 	for _, p := range r.programs.all(v) {
 		if p.Rules < to {
@@ -193,14 +192,14 @@ func (r *rulesPoll) unready(v *ledger.State, to uint64) (out []client.Program) {
 	return out
 }
 
-// take takes the operator's word on new rules: for them, or against.
+// take records the operator's vote for or against a protocol version.
 func (r *rulesPoll) take(in client.RulesWord) error {
 	v := r.View()
 	r.mu.Lock()
 	y, words := r.yes, r.words
 	waiting := v.NewRules != nil && v.NewRules.To == in.To
 	next := rulesYes{To: in.To, Off: !in.Yes, Text: in.Text}
-	for _, w := range words { // who says no text agrees with what others say
+	for _, w := range words { // a vote without a text adopts the text of the other votes
 		if next.Text == "" && w.Change.To == next.To && w.Change.Off == next.Off && v.MayChangeRules(w.Change) {
 			next.Text = w.Change.Text
 		}
@@ -220,7 +219,7 @@ func (r *rulesPoll) take(in client.RulesWord) error {
 	case in.Yes && waiting:
 		return fmt.Errorf("protocol version %d has already been approved and takes effect at %s", in.To, time.UnixMilli(int64(v.NewRules.Due)).UTC().Format(time.RFC3339))
 	case !in.Yes && !waiting && y.To == in.To:
-		next = rulesYes{} // it takes its yes back
+		next = rulesYes{} // the operator withdraws their vote
 	case !v.MayChangeRules(next.change(v)):
 		return fmt.Errorf("protocol version %d is active, %s", v.Version, waits(v))
 	}
@@ -238,7 +237,7 @@ func waits(v *ledger.State) string {
 	return fmt.Sprintf("and version %d has been approved", v.NewRules.To)
 }
 
-// said are the votes that this node knows of, its own operator's too while it waits.
+// said returns the votes that this node knows of, including its operator's while that is withheld.
 func (r *rulesPoll) said(v *ledger.State) []client.RulesVote {
 	r.mu.Lock()
 	defer r.mu.Unlock()

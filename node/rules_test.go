@@ -10,10 +10,10 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
-// hall is where the members of a cluster tell one another what their operators want.
+// hall connects the members of a cluster for the gossip of their operators' votes.
 type hall struct {
 	polls []*rulesPoll
-	old   bool // the last one's program is of the release before this one
+	old   bool // the last member runs the previous release
 }
 
 func (h *hall) Agent(m p2p.ID) (string, bool) {
@@ -38,10 +38,8 @@ func (s speaker) Broadcast(_ byte, body []byte) error {
 	return nil
 }
 
-// Operators' words on new rules wait until every program knows them, outlive a restart, and
-// are one command as soon as Q say the same; nobody speaks for another. Seen failing without
-// unready in vote ("while a program does not know them") and with a word of anybody's taken
-// ("in another's name").
+// Votes on a protocol version wait until every node supports it, survive a restart, and become one log entry as
+// soon as Q of them agree. No member can vote in another's name.
 func TestOperatorsDecideOnRules(t *testing.T) {
 	c := running(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })
 	a := &app{state: c.s, changed: make(chan struct{})}

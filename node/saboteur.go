@@ -13,9 +13,9 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// Saboteur is a Traitor that also tampers with raft and signing. A node accepts it under the same
-// conditions as any Traitor. Its node neither broadcasts transactions nor stores signatures on disk:
-// otherwise it would itself complete the payouts that it is to spoil, at the latest after a restart.
+// Saboteur is a Traitor that also tampers with Raft and signing. A node accepts it under the same conditions as any
+// Traitor. Its node neither broadcasts transactions nor stores signatures on disk. Otherwise it would complete the
+// payouts that it is meant to disrupt, at the latest after a restart.
 type Saboteur interface {
 	Traitor
 
@@ -36,7 +36,7 @@ type Insider struct {
 	ForgeSnapshot func(index uint64) (malice.Snapshot, []byte, error)
 }
 
-// infiltrated returns cfg, as the node's Saboteur leaves it if there is one.
+// infiltrated returns cfg with the changes of the node's Saboteur, if it has one.
 func infiltrated(n *Node, cfg consensus.Config) consensus.Config {
 	if s, ok := n.liar.(Saboteur); ok {
 		s.Infiltrate(Insider{
@@ -47,7 +47,7 @@ func infiltrated(n *Node, cfg consensus.Config) consensus.Config {
 	return cfg
 }
 
-// sessionTransport carries the frames of signing sessions.
+// sessionTransport returns the transport of signing sessions, in which a Saboteur may drop frames.
 func sessionTransport(liar Traitor, peers *p2p.Host) tss.Transport {
 	if s, ok := liar.(Saboteur); ok {
 		return withholding{signing.Transport{Host: peers}, s}
@@ -67,7 +67,7 @@ func (w withholding) Send(ctx context.Context, to tss.PartyID, frame []byte) err
 	return w.Transport.Send(ctx, to, frame)
 }
 
-// signatureStore keeps finished signatures over a restart.
+// signatureStore returns the store of finished signatures, which discards them for a Saboteur.
 func signatureStore(liar Traitor, keys signing.Store) signing.Store {
 	if _, ok := liar.(Saboteur); ok {
 		return discarding{keys}
@@ -79,7 +79,7 @@ type discarding struct{ signing.Store }
 
 func (discarding) PutAll(map[string][]byte) error { return nil }
 
-// signaturePeers carries finished signatures.
+// signaturePeers returns the sender of finished signatures, which a Saboteur may corrupt.
 func signaturePeers(liar Traitor, peers worker.Asker) worker.Asker {
 	if s, ok := liar.(Saboteur); ok {
 		return spoiling{peers, s}
@@ -108,7 +108,7 @@ func (s spoiling) Request(ctx context.Context, to p2p.ID, kind byte, body []byte
 	return s.Asker.Request(ctx, to, kind, body)
 }
 
-// babble is what a traitor does beside the work of a node.
+// babble returns the extra worker of a Byzantine node.
 func babble(n *Node) func(context.Context) {
 	return func(ctx context.Context) {
 		n.liar.Babble(ctx, n.peers, func() (others []p2p.ID) {

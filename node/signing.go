@@ -17,8 +17,8 @@ var ErrFence = signing.ErrFence
 // FailedSet is a set of signers whose ECDSA sessions have failed in a late round.
 type FailedSet = failedsets.Set
 
-// SigningFailures lists the failed sets of the node in dir, which may be running. With reset it
-// also starts their counts again, and returns where the old record was put.
+// SigningFailures lists the failed sets of the node in dir, which may be running. With reset, it also resets their
+// counts and returns where the old record was moved.
 func SigningFailures(dir string, reset bool) (sets []FailedSet, aside string, err error) {
 	if _, err := datadir.ReadIdentity(dir); err != nil {
 		return nil, "", err

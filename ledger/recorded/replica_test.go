@@ -79,7 +79,7 @@ func (r *replica) step(command []byte, last bool) (Step, ledger.Result) {
 func answer(res ledger.Result) []byte { return ledger.Marshal([]any{res.Code, res.Events}) }
 
 // plans are the attempts of the newest command, as a member that is to sign them
-// comes by their bytes and digests (package node, Node.inputs).
+// comes by their bytes and digests (signrules.Inputs).
 func (r *replica) plans() []Plan {
 	var plans []Plan
 	for id, planned := range r.s.Live.All() {
