@@ -34,7 +34,7 @@ type Holding struct {
 	Promise Promise         `cbor:"3,keyasint"`
 	Term    uint64          `cbor:"4,keyasint"` // of the last entry
 	Index   uint64          `cbor:"5,keyasint"`
-	Height  uint64          `cbor:"8,keyasint"` // that the node had applied
+	Height  uint64          `cbor:"8,keyasint"` // the height that the node had applied
 	Head    ledger.Hash     `cbor:"9,keyasint"`
 
 	Snapshot *heldSnapshot `cbor:"6,keyasint,omitempty"` // nil: the entries begin at 1

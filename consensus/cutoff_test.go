@@ -46,7 +46,7 @@ func TestOldHeadersGo(t *testing.T) {
 		}
 		c.certificate(late, c.put(10))
 		c.submit(c.leader(), newRulesTx(2, "new"))
-		c.submit(c.leader(), "admit 4") // in the place of 3
+		c.submit(c.leader(), "admit 4") // replaces member 3
 		opened := c.submit(c.leader(), "open").Height
 		var flip ledger.Certificate
 		c.eventually("flip certificate", func() (ok bool) { flip, ok = c.leader().FlipCertificate(opened); return ok })
@@ -85,7 +85,7 @@ func TestOldHeadersGo(t *testing.T) {
 
 		c.start(late)
 		c.agree(613, seats...)
-		at := c.put(2 * toyRoots) // past the root that proves its state
+		at := c.put(2 * toyRoots) // past the state root that verifies its state
 		c.eventually("it promises again", func() bool { return late.Promise().Height >= at-10 })
 		c.certificate(late, at)
 		if h := late.Status().Contradicted; h != 0 {

@@ -19,7 +19,7 @@ const (
 	maxValues       = 16 * (maxAppendEntries + 4) // an entry has 13
 
 	installSnapshotType = 2           // the byte before raft's InstallSnapshotRequest
-	snapshotSilence     = time.Minute // for which a snapshot's stream may bring nothing
+	snapshotSilence     = time.Minute // how long a snapshot's stream may be idle
 )
 
 var errFrame = errors.New("raft message is too large or malformed")

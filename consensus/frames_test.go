@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// recorded keeps what raft's transport writes, and answers nothing.
+// recorded stores what Raft's transport writes, and never responds.
 type recorded struct {
 	raft.StreamLayer
 	net.Conn

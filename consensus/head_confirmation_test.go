@@ -108,7 +108,7 @@ func erring(t *testing.T, c *cluster, leads, busy bool, after int) {
 			t.Errorf("member %d still sees another history, or had to undo from %d: %+v", m.n, m.undone.Load(), st)
 		}
 	}
-	for _, m := range wrong { // an entry may hold commands before the one
+	for _, m := range wrong { // an entry may contain earlier commands too
 		if u := m.undone.Load(); u == 0 || u > at || !busy && u != at {
 			t.Errorf("member %d was told to undo what it had from %d on, want %d", m.n, u, at)
 		}

@@ -166,8 +166,8 @@ func TestThreeHistoriesAreRewound(t *testing.T) {
 	})
 }
 
-// Two members apply a false commit. The other two go on, one of them as leader, so that both sides
-// are large enough to keep their history, and the shorter cannot compare heads.
+// Two members apply a false commit. The other two continue, one of them as leader, so that both sides are large
+// enough to keep their history, and the shorter cannot compare heads.
 func TestEvenSplitIsRewound(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		s := newSiege(t, c)

@@ -56,7 +56,7 @@ func boundary(r *rand.Rand, v uint64) uint64 {
 
 func (h *hostile) odd() bool { return h.rand.IntN(h.odds) == 0 }
 
-// near is mostly v.
+// near usually returns v.
 func (h *hostile) near(v uint64) uint64 {
 	if h.odd() {
 		return boundary(h.rand, v)

@@ -133,7 +133,7 @@ func (s *siege) corrupt(m *member) {
 	m.hostile.Store(true)
 }
 
-// tend opens members again after a rewind, as the node does, and fails if one ended otherwise.
+// tend reopens members after a rewind, as the node does, and fails if one stopped for another reason.
 func (s *siege) tend() {
 	s.t.Helper()
 	for _, m := range s.members {
@@ -210,8 +210,8 @@ func (s *siege) mustPay(when string, within time.Duration) {
 	s.t.Fatalf("%s, no payout was certified within %s (%d rewinds)", when, within, s.rewinds)
 }
 
-// recovers stops the faulty member, or restarts it as an honest one, and checks that the others go
-// on with all that was certified.
+// recovers stops the faulty member, or restarts it as an honest one, and checks that the others continue with all
+// that was certified.
 func (s *siege) recovers(reformed bool) {
 	s.t.Helper()
 	s.stop(s.faulty)

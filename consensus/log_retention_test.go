@@ -13,7 +13,7 @@ import (
 	"github.com/coffer-network/coffer/consensus/malice"
 )
 
-// slowly takes two seconds for a snapshot, however long it is.
+// slowly takes two seconds for a snapshot of any size.
 type slowly struct {
 	io.Reader
 	first bool

@@ -96,7 +96,7 @@ func TestLogFetchedAgain_NoSecondVote(t *testing.T) {
 	})
 }
 
-// rotten is a store whose disk loses an entry after it was read once.
+// rotten is a store that loses an entry after it was read once.
 type rotten struct {
 	memoryLog
 	at   uint64

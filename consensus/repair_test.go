@@ -206,7 +206,7 @@ func TestRepair_ImpossibleTermOnAStaleMember(t *testing.T) {
 		for end := time.Now().Add(within); m.Height() < height && time.Now().Before(end); time.Sleep(time.Second) {
 			for _, o := range c.others(m) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				_, _ = o.Submit(ctx, []byte("fact 1")) // what a leader leaves out is complained of
+				_, _ = o.Submit(ctx, []byte("fact 1")) // members complain about what a leader omits
 				cancel()
 			}
 		}

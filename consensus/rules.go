@@ -28,7 +28,7 @@ import (
 // latest when it applies the decision.
 type bars struct {
 	mu     sync.Mutex    // held while such a command is stored, and while a bar is raised or removed
-	stored atomic.Uint64 // rules that an entry decides on which is not applied here yet; 0: none
+	stored atomic.Uint64 // the version that a stored but unapplied entry decides on; 0: none
 
 	// Only the goroutine that applies uses these.
 	rules   uint64 // the version that the previous state needed

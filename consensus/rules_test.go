@@ -99,8 +99,8 @@ func TestRules_RefusedDecisionBarsNobody(t *testing.T) {
 	})
 }
 
-// Every later decision sets a bar of its own, which is what stops a program that knows the rules
-// in force and no newer ones. A refused decision removes only its own bar.
+// Every later decision sets its own bar, which stops a release that supports only the active protocol version. A
+// rejected decision removes only its own bar.
 func TestRules_EachDecisionHasItsBar(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

@@ -21,7 +21,7 @@ func TestRules_DecisionWithoutVotesStopsNobody(t *testing.T) {
 		faulty := c.follower()
 		honest := c.others(faulty)
 		for _, m := range c.members {
-			m.old.Store(true) // the harness's word for a program that does not know rules 99
+			m.old.Store(true) // simulates a release that does not support version 99
 		}
 		c.stop(faulty)
 		last, _ := honest[0].log.LastIndex()

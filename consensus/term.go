@@ -71,7 +71,7 @@ const (
 type peerTerms struct {
 	full   time.Time    // when the whole burst is available again
 	paid   [2]uint64    // the last term paid for; its further messages are free
-	spare  [2]time.Time // from when it may have a spare term
+	spare  [2]time.Time // the earliest time at which it may have a spare term
 	barred time.Time    // until when it imposes no term, after it was given up
 	asked  time.Time    // when it last asked for a pre-vote
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// historyNode is a head in a model of all histories that a lying leader shows.
+// historyNode is a head in a model of all histories that a lying leader presents.
 type historyNode struct {
 	parent *historyNode
 	height int

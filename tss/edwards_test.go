@@ -13,7 +13,8 @@ import (
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 )
 
-// arithmetic is what the library calls of a curve, which crypto/elliptic advises against for its own curves.
+// arithmetic is the part of a curve that the library calls. crypto/elliptic deprecates these methods for its own
+// curves.
 type arithmetic interface {
 	Add(x1, y1, x2, y2 *big.Int) (x, y *big.Int)
 	ScalarMult(px, py *big.Int, k []byte) (x, y *big.Int)

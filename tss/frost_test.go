@@ -20,8 +20,8 @@ func frostRequest(key tss.KeyID, message []byte, parties ...tss.PartyID) tss.Req
 	return r
 }
 
-// TestFrost: three of four sign a message of any length, under a derived key, with the shares
-// that the library's sessions use.
+// Three of four members sign a message of any length under a derived key, with the key shares that the library's
+// sessions use.
 func TestFrost(t *testing.T) {
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	shares, pub := tsstest.Deal(t, cluster, eddsaKey, 1, 2, 4, 3)
@@ -48,7 +48,7 @@ func TestFrost(t *testing.T) {
 	}
 }
 
-// TestFrostOfAnECDSAKey: the shares that sign for Ethereum sign for Taproot too.
+// The key shares that sign for Ethereum also sign for Taproot.
 func TestFrostOfAnECDSAKey(t *testing.T) {
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	shares, pub := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 4, 3)
@@ -70,7 +70,7 @@ func TestFrostOfAnECDSAKey(t *testing.T) {
 	}
 }
 
-// severalRequest is for a number of inputs, each of another digest and key.
+// severalRequest returns a request for several inputs, each with its own digest and key.
 func severalRequest(inputs int, parties ...tss.PartyID) tss.Request {
 	r := frostRequest(ecdsaKey, nil, parties...)
 	for i := range inputs {
@@ -81,8 +81,7 @@ func severalRequest(inputs int, parties ...tss.PartyID) tss.Request {
 	return r
 }
 
-// TestFrostOfSeveralInputs: one session signs all inputs, each under its own key and with nonces of
-// its own, and stores them all.
+// One session signs all inputs, each with its own key and nonces, and stores all signatures.
 func TestFrostOfSeveralInputs(t *testing.T) {
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	shares, pub := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 4, 3)
@@ -199,7 +198,7 @@ func TestFrostLiesAboutOne(t *testing.T) {
 	}
 }
 
-// signEach returns what the first node has.
+// signEach runs a session and returns the first node's signatures.
 func signEach(nodes []tsstest.Node, r tss.Request) ([]tss.Signature, error) {
 	sigs, errs := together(nodes, func(ctx context.Context, n tsstest.Node) ([]tss.Signature, error) { return n.Signer.SignEach(ctx, r) })
 	return sigs[0], errs[0]

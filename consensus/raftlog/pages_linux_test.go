@@ -34,7 +34,7 @@ func TestSmallPages(t *testing.T) {
 	}
 }
 
-// random says whether the kernel's flags of a file's mapping have "rr".
+// random reports whether the kernel's flags for a file's mapping include "rr".
 func random(t *testing.T, file string) bool {
 	t.Helper()
 	smaps, err := os.ReadFile("/proc/self/smaps")

@@ -34,7 +34,7 @@ func TestIdleConnectionsShutNobodyOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { conn.Close() })
-		_ = conn.SetDeadline(time.Now().Add(20 * time.Second)) // the end of a test that fails
+		_ = conn.SetDeadline(time.Now().Add(20 * time.Second)) // ends a failing test
 		return conn
 	}
 	ask := func(conn net.Conn, path string) *http.Response {

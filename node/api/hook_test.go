@@ -139,7 +139,7 @@ func TestHookPostsAGapOnlyWhereAllNodesHaveIt(t *testing.T) {
 		slow      = "id:%s\nevent: reset\ndata: {\"asOf\":105,\"kept\":1,\"reason\":\"slow\"}\n\n"
 		event     = "id: %[1]s1\nevent: ledger\ndata: {\"logIndex\":%[1]s1,\"events\":[{\"name\":\"price\"}]}\n\n"
 	)
-	// Each node sends one frame for each time that it is asked, and its last one from then on.
+	// Each node sends one frame per request, and then repeats its last one.
 	run := func(posts int, nodes ...[]string) (ids []string) {
 		t.Helper()
 		h := client.Hook{Topics: []string{"markets"}, Secret: "0123456789abcdef", State: filepath.Join(t.TempDir(), "state")}

@@ -47,7 +47,7 @@ func TestPreviewOfASimpleLoan(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Deposit(r.Account, "btc", ledger.PurposeSupply, 100_000_000)
-	w.Tick(time.Minute) // loans are looked at when interest accrues
+	w.Tick(time.Minute) // loans are checked when interest accrues
 	a, err := w.client.Account(w.ctx, r.Account)
 	if err != nil || a.Loan.Phase != "GRANTED" {
 		t.Fatalf("%+v %v", a.Loan, err)

@@ -50,7 +50,7 @@ func TestAPIAndLedgerJudgeAlike(t *testing.T) {
 		name      string
 		by        client.Signer
 		cmd       address.Command
-		nonce     uint64 // beyond the one that is due
+		nonce     uint64 // added to the next valid nonce
 		code      ledger.Code
 		preview   ledger.Code // "": the same
 		retryable bool

@@ -69,7 +69,7 @@ func TestWorkEndsWithItsCaller(t *testing.T) {
 				panic(v)
 			}
 		}()
-		ctx, cancel := context.WithTimeout(ctx, time.Minute) // the end of a test that fails
+		ctx, cancel := context.WithTimeout(ctx, time.Minute) // ends a failing test
 		defer cancel()
 		r := httptest.NewRequestWithContext(ctx, method, path, nil)
 		r.Header.Set("Accept", "text/csv")

@@ -35,7 +35,7 @@ func callsOf(t *testing.T, proxies ...string) func(path, peer string, forwarded 
 	}
 }
 
-// flood calls until one is refused.
+// flood repeats a call until it is rejected.
 func flood(t *testing.T, call func() *httptest.ResponseRecorder) *httptest.ResponseRecorder {
 	t.Helper()
 	for range 20_000 {

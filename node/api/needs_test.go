@@ -24,7 +24,7 @@ func TestNewClusterSaysWhatItNeeds(t *testing.T) {
 	twoETH := fixed.MustParse("2000000000000000000")
 	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
 		g.Chains[0].Float = fixed.New(1_000_000)
-		g.Chains[1].Float = twoETH // of which each vault has one
+		g.Chains[1].Float = twoETH // each vault holds one of them
 	})
 	w = serve(t, c)
 	needs := func(want ...string) {

@@ -179,7 +179,7 @@ func TestSignaturesArePostedAsWalletsGiveThem(t *testing.T) {
 			t.Errorf("Bitcoin, %s: %d %v", name, status, p)
 		}
 	}
-	text, s := sign(eth) // posted by a form that makes Windows line ends
+	text, s := sign(eth) // posted by a form that produces Windows line endings
 	if status, _, p := w.post("/v1/requests", client.Submission{Text: strings.ReplaceAll(text, "\n", "\r\n") + "\r\n", Signed: client.Signed{Scheme: "eip191", Signature: s}}); status != 200 {
 		t.Errorf("a text with Windows line ends: %d %v", status, p)
 	}
@@ -268,7 +268,7 @@ func TestLookupsTakeEverySpelling(t *testing.T) {
 // A linked wallet finds the account that it was linked to, also when somebody told
 // its owner to open another one.
 func TestALinkedWalletFindsItsAccount(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })) // whose wallets could open a second one
+	w := serve(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })) // allows a second account
 	id := w.borrower()
 	spare, err := client.NewWallet(w.wallet.Pin())
 	if err != nil {

@@ -130,7 +130,7 @@ func (w *world) table(account, query string) (rows []map[string]string, h http.H
 	return rows, a.Header
 }
 
-// The sum over final rows is what moved, however many states a payout went through.
+// The final rows add up to the amount that moved, however many states a payout went through.
 func TestAPayoutCountsOnceInTheHistory(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
@@ -142,7 +142,7 @@ func TestAPayoutCountsOnceInTheHistory(t *testing.T) {
 		w.Deposit(id, "usdt.eth", ledger.PurposeRepay, 1_500_000_000)
 	}
 	if _, err := w.client.Borrow(w.ctx, w.wallet.SignerBTC(), id, client.Payout{Pool: "usdt.eth", Amount: "5000000000", To: payee}); err != nil {
-		t.Fatal(err) // stays on its way
+		t.Fatal(err) // the payout stays in flight
 	}
 	sums, fees := map[string]*big.Int{}, new(big.Int)
 	rows, _ := w.table(id, "")
@@ -183,7 +183,7 @@ func TestAPayoutCountsOnceInTheHistory(t *testing.T) {
 	}
 }
 
-// An export ends where the history does, not where a page does.
+// An export contains the whole history, not only one page.
 func TestAnExportIsWhole(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()

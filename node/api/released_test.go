@@ -56,7 +56,7 @@ func TestReleased(t *testing.T) {
 	}
 }
 
-// vocabulary notes the words that programs compare and the documents do not list.
+// vocabulary records the values that programs compare and that the API documents do not list.
 func vocabulary(t *testing.T, f released.Facts) {
 	t.Helper()
 	note := func(subject string, words []string) {
@@ -101,7 +101,7 @@ func eventNames(t *testing.T) (all []string) {
 	return all
 }
 
-// names are those of an enumeration from 1 on, whose String ends in a panic.
+// names returns the names of an enumeration that starts at 1 and whose String method panics past its end.
 func names[T interface {
 	~uint8
 	fmt.Stringer

@@ -67,7 +67,7 @@ func (w *world) source(url, last string) *source {
 	return s
 }
 
-// moves makes an event of markets.
+// moves causes a market event.
 func (w *world) moves() {
 	w.Tick(15 * time.Second)
 	w.Prices(map[string]uint64{"btc": 51_000})

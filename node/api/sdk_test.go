@@ -55,7 +55,7 @@ func TestSDKKnowsTheAPI(t *testing.T) {
 	}
 }
 
-// derived are an account's addresses on all chains, with the pin that gives them.
+// derived returns an account's addresses on all chains, with the pin from which they are derived.
 func derived(t *testing.T) any {
 	t.Helper()
 	const account = "5f0c9a1e7b3d2c445f0c9a1e7b3d2c44"

@@ -127,7 +127,7 @@ func (d *spec) differs(s jsonSchema, v any, at string) string {
 	return ""
 }
 
-// documented checks each JSON answer of a test against the document.
+// documented checks each JSON response of a test against the API document.
 func documented(t *testing.T, h http.Handler) http.Handler {
 	t.Helper()
 	d := readSpec(t, h)

@@ -40,7 +40,7 @@ func TestCut(t *testing.T) {
 					t.Fatal(err)
 				}
 				s = Open(small(dir, 1000))
-				tell(s, max(x.from, 50)-49, max(x.from, 1)-1) // a replay that gives the same so far
+				tell(s, max(x.from, 50)-49, max(x.from, 1)-1) // a replay that is identical so far
 			}
 			s.Cut(x.from)
 			s.Cut(x.from + 5) // nothing is left to cut

@@ -26,7 +26,7 @@ func lowersIndex(event string) bool {
 type Step struct {
 	Record
 	Movements []Movement
-	Current   bool // it is no record, but what has happened since the account's last movements
+	Current   bool // not a record, but the changes since the account's last movements
 
 	// Boundary marks the start or the end of a Period, which is no record either. Its interest is
 	// interpolated, and IndexDistance is the time to the nearest recorded index. If that is 0, it is exact.

@@ -13,7 +13,7 @@ import (
 // connection, because the peer may run another release when it reconnects.
 type agents struct {
 	mu   sync.Mutex
-	said map[string]string // by connection
+	said map[string]string // user agents, by connection
 }
 
 // hearAgents records the agent strings of new connections until the host is closed.
@@ -45,7 +45,7 @@ func (h *Host) hearAgents() error {
 func (h *Host) noteAgent(c network.Conn, agent string) {
 	h.agents.mu.Lock()
 	defer h.agents.mu.Unlock()
-	if !c.IsClosed() { // asked under the lock that forgetAgent takes
+	if !c.IsClosed() { // checked under the lock that forgetAgent takes
 		h.agents.said[c.ID()] = agent
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-// curve is what the tests know of a scheme, computed with big.Int and apart from the package.
+// curve is the tests' own implementation of a scheme, which uses big.Int and is independent of the package.
 type curve struct {
 	Scheme
 	order  *big.Int

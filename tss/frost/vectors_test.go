@@ -38,7 +38,7 @@ type bip445 struct {
 	Want      hexed
 }
 
-// job folds the vector's tweaks into one: x-only tweaks negate what is there where y is odd.
+// job folds the vector's tweaks into one. An x-only tweak first negates the key if its y is odd.
 func (v bip445) job(t *testing.T) Job {
 	t.Helper()
 	order := secp256k1.Params().N

@@ -2,7 +2,7 @@ package tsstest
 
 import "testing"
 
-// TestMixedPreParams: no modulus occurs twice, also not in the sets that tests have already.
+// No modulus occurs twice, not even in the sets that the tests already have.
 func TestMixedPreParams(t *testing.T) {
 	const n = 64
 	sets, err := MixedPreParams(n)

@@ -57,7 +57,7 @@ type process struct {
 	view  atomic.Pointer[ledger.State]
 }
 
-// await returns when a trouble has passed or the process is killed.
+// await returns when the trouble has ended or the process is killed.
 func (p *process) await(trouble *atomic.Bool) {
 	for trouble.Load() && p.ctx.Err() == nil {
 		time.Sleep(pollEvery)

@@ -17,7 +17,7 @@ var (
 	firstSeed = flag.Uint64("accidents.seed", 1, "seed of its first run")
 )
 
-// accident befalls a node, and returns what ends it. It returns nil if nothing remains to be ended.
+// accident is a fault of a node. begin returns a function that ends it, or nil if none is needed.
 type accident struct {
 	name  string
 	begin func(w *world, n *node) (end func())

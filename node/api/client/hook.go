@@ -29,7 +29,7 @@ import (
 type Hook struct {
 	Nodes  []*Client
 	Topics []string
-	To     string // https, or http on this machine
+	To     string // an https URL, or http on this machine
 	Secret string // the signing secret, as text or as whsec_ and base64
 	State  string // path of the state file, which is created at the first start
 	// Told, if not nil, is called after each attempt with the event's ID and body. The error is not nil if the event
@@ -42,7 +42,7 @@ type Hook struct {
 const (
 	hookWait  = 10 * time.Second // for one post
 	hookFirst = time.Second      // pause before the second attempt; it doubles for each further one
-	hookPause = 5 * time.Minute  // at most
+	hookPause = 5 * time.Minute  // the longest pause
 )
 
 // hookState records the accepted events: all through the log index Through, and Place events of the next.

@@ -97,7 +97,7 @@ func TestAClientFollowsKeyRotations(t *testing.T) {
 		}
 	}
 
-	// This is all that a released client knows of.
+	// Released clients know only the following.
 	cl, err := r.connect(r.wallet.Pin()).Cluster(t.Context())
 	succeed(t, err)
 	if len(cl.Keys) != 2 || r.wallet.Pin().Rotated != nil {

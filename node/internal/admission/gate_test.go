@@ -213,7 +213,7 @@ func TestACallWithABodyEndsWithItsCaller(t *testing.T) {
 		select {
 		case <-r.Context().Done():
 			ended <- true
-		case <-time.After(time.Minute): // the end of a test that fails
+		case <-time.After(time.Minute): // ends a failing test
 			ended <- false
 		}
 	}))
