@@ -68,7 +68,7 @@ type Standing string
 // The standings of a committee, from best to worst.
 const (
 	Trusted Standing = "trusted"
-	Avoided Standing = "avoided" // used only if no trusted committee is available
+	Avoided Standing = "avoided" // ranked behind the trusted committees (costAvoided)
 	Refused Standing = "refused"
 )
 

@@ -159,7 +159,7 @@ func (m *Counters) HistoryFailed() { m.history.Inc() }
 func (m *Counters) Alert(kind, outcome string) { m.alerts.WithLabelValues(kind, outcome).Inc() }
 
 // Ignored counts a transfer that is not credited as a deposit. Its argument is the chain's name.
-func (m *Counters) Ignored(reason string) { m.notCounted.WithLabelValues(reason).Inc() }
+func (m *Counters) Ignored(chain string) { m.notCounted.WithLabelValues(chain).Inc() }
 
 // LeaderChanged counts a change of the Raft leader.
 func (m *Counters) LeaderChanged() { m.leaders.Inc() }

@@ -10,7 +10,7 @@ import (
 
 // Proven accepts a state only if consensus vouches for it and it is still the current state afterwards. Otherwise
 // consensus may have verified another state.
-func TestBelieved(t *testing.T) {
+func TestProven(t *testing.T) {
 	n := workertest.At(nil)
 	lie, truth := &ledger.State{Height: 8}, &ledger.State{Height: 9}
 	n.Show(lie)
