@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -12,8 +12,10 @@ import (
 	"testing"
 	"testing/iotest"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -82,7 +84,7 @@ func accountsRoot(s *State) Hash {
 	leaves := make([][]node, 1<<16)
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
 		n := node{owed: map[string][2]*big.Int{}}
-		for _, p := range s.Accounts.at(accounts.IDOfKey(key)).Positions {
+		for _, p := range At(&s.Accounts, accounts.IDOfKey(key)).Positions {
 			if !p.Supply.IsZero() {
 				add(n, p.Pool, units(p.Supply), new(big.Int))
 			}
@@ -112,8 +114,8 @@ func rootOf(t testing.TB, s *State) Hash {
 	t.Helper()
 	accounts := accountsRoot(s)
 	other := s.View()
-	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
-	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(lendingOf(s).Liabilities()))
+	other.Accounts, other.Watched = Accounts{}, WrapWatches(CustodyOf(s).Watched.Bare())
+	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(LendingOf(s).Liabilities()))
 	return sha256.Sum256(slices.Concat([]byte("coffer/root/2"), accounts[:], owed[:], rest[:]))
 }
 
@@ -132,29 +134,29 @@ func TestAccountsRoot(t *testing.T) {
 				id := rapid.SampledFrom(ids).Draw(r, "id")
 				switch rapid.SampledFrom([]string{"put", "put", "delete", "view", "find", "same", "suspend", "claim"}).Draw(r, "op") {
 				case "put":
-					s.Accounts.put(id, Account{ID: id, Nonce: rapid.Uint64Range(0, 3).Draw(r, "nonce"), Positions: []Position{
+					LendingOf(s).Accounts.Put(id, Account{ID: id, Nonce: rapid.Uint64Range(0, 3).Draw(r, "nonce"), Positions: []Position{
 						{Pool: "btc", Supply: fixed.New(rapid.Uint64Range(0, 3).Draw(r, "supply")), Debt: fixed.New(1)},
 						{Pool: "eth", Supply: fixed.New(7)},
 					}})
 				case "same":
-					if a, ok := s.Accounts.get(id); ok {
-						s.Accounts.put(id, a)
+					if a, ok := s.Accounts.Get(id); ok {
+						LendingOf(s).Accounts.Put(id, a)
 					}
 				case "delete":
-					s.Accounts.rw.Delete(id)
+					LendingOf(s).Accounts.Delete(id)
 				case "view": // goes its own way: nothing of it may be seen
 					v := s.View()
-					v.Accounts.put(id, Account{ID: id, Nonce: 99})
-					v.root()
+					LendingOf(v).Accounts.Put(id, Account{ID: id, Nonce: 99})
+					RootOf(v)
 				case "suspend":
-					s.Suspense.put(id+"/btc", Suspended{Amount: fixed.New(rapid.Uint64Range(1, 3).Draw(r, "amount"))})
+					LendingOf(s).Suspense.Put(id+"/btc", Suspended{Amount: fixed.New(rapid.Uint64Range(1, 3).Draw(r, "amount"))})
 				case "claim":
-					s.Suspense.delete(id + "/btc")
+					LendingOf(s).Suspense.Delete(id + "/btc")
 				case "find": // marks are under no root
-					lendingOf(s).Unhealthy()
+					LendingOf(s).Unhealthy()
 				}
 			}
-			got := s.root()
+			got := RootOf(s)
 			if want := rootOf(t, s); got != want {
 				r.Fatalf("root %s, from scratch %s", got, want)
 			}
@@ -162,28 +164,28 @@ func TestAccountsRoot(t *testing.T) {
 			if err := Unmarshal(Marshal(s), &back); err != nil {
 				r.Fatal(err)
 			}
-			if again := back.root(); again != got {
+			if again := RootOf(&back); again != got {
 				r.Fatalf("root %s, restored %s", got, again)
 			}
 		}
 	})
 	a, b := lendingState(t), lendingState(t)
-	a.Accounts.put(ids[0], Account{ID: ids[0], Nonce: 1})
-	b.Accounts.put(ids[0], Account{ID: ids[0], Nonce: 2})
-	if a.root() == b.root() {
+	LendingOf(a).Accounts.Put(ids[0], Account{ID: ids[0], Nonce: 1})
+	LendingOf(b).Accounts.Put(ids[0], Account{ID: ids[0], Nonce: 2})
+	if RootOf(a) == RootOf(b) {
 		t.Error("two accounts, one root")
 	}
 }
 
 // A state that travels as a stream is the state, and nothing else is read as one.
 func TestSnapshotStream(t *testing.T) {
-	c, _, borrower := lent(t)
-	c.ask(borrower, c.borrowUSDT("20000000000"))
-	s := c.s.View()
-	for i := range 2*chunkRows + 5 {
-		s.Accounts.put(scaleID(i), Account{ID: scaleID(i), Nonce: 1})
+	c, _, borrower := Lent(t)
+	c.Ask(borrower, c.BorrowUSDT("20000000000"))
+	s := c.State.View()
+	for i := range 2*ChunkRows + 5 {
+		LendingOf(s).Accounts.Put(scaleID(i), Account{ID: scaleID(i), Nonce: 1})
 	}
-	s.Accounts.rw.Fold()
+	LendingOf(s).Accounts.Fold()
 	var b bytes.Buffer
 	if err := s.Encode(&b); err != nil {
 		t.Fatal(err)
@@ -197,7 +199,7 @@ func TestSnapshotStream(t *testing.T) {
 	if left, _ := io.ReadAll(rest); string(left) != "more" {
 		t.Errorf("%d bytes left behind the state, want 4", len(left))
 	}
-	if string(Marshal(back)) != string(Marshal(s)) || back.root() != s.root() {
+	if string(Marshal(back)) != string(Marshal(s)) || RootOf(back) != RootOf(s) {
 		t.Error("another state was read")
 	}
 	var again bytes.Buffer
@@ -211,7 +213,7 @@ func TestSnapshotStream(t *testing.T) {
 	}
 	var frames [][]byte
 	for r := bytes.NewReader(whole); r.Len() > 0; {
-		f, err := readFrame(r, maxFrame)
+		f, err := ReadFrame(r, MaxFrame)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -234,24 +236,24 @@ func TestSnapshotStream(t *testing.T) {
 	} {
 		var b bytes.Buffer
 		for _, f := range list {
-			writeFrame(&b, f)
+			WriteFrame(&b, f)
 		}
 		if _, err := ReadState(&b); err == nil {
 			t.Errorf("%s: read as a state", name)
 		}
 	}
-	poor := newCluster(t).s.View() // whose accounts no sum would miss
-	poor.Accounts.put(scaleID(0), Account{ID: scaleID(0), Nonce: 1})
+	poor := NewCluster(t).State.View() // whose accounts no sum would miss
+	LendingOf(poor).Accounts.Put(scaleID(0), Account{ID: scaleID(0), Nonce: 1})
 	b.Reset()
-	writeFrame(&b, Marshal(poor))
-	writeFrame(&b, nil)
+	WriteFrame(&b, Marshal(poor))
+	WriteFrame(&b, nil)
 	if _, err := ReadState(&b); err == nil {
 		t.Error("accounts in the first frame are passed over")
 	}
 	spoilt := s.View()
-	p := spoilt.Pools.at("btc")
-	p.SupplyShares = must(fixed.Add(p.SupplyShares, fixed.New(1)))
-	spoilt.Pools.put("btc", p)
+	p := At(&spoilt.Pools, "btc")
+	p.SupplyShares = Must(fixed.Add(p.SupplyShares, fixed.New(1)))
+	LendingOf(spoilt).Pools.Put("btc", p)
 	b.Reset()
 	if err := spoilt.Encode(&b); err != nil {
 		t.Fatal(err)

@@ -1,24 +1,26 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 func TestQuotedRepaymentDoesNotBlockTheNextLoan(t *testing.T) {
-	c, w, _ := lent(t)
-	id, borrow := accountOf(c, w), c.payout(address.ActionBorrow, "btc", "500000", payeeBTC(1), "10000")
-	c.accepts(w, borrow)
-	c.settle()
-	c.deposit(id, "btc", PurposeRepay, c.s.QuoteRepayment(id, "btc", nil).Send.String())
-	c.refreshFees()
-	excess := lendingOf(c.s).SuppliedIn(id, "btc")
+	c, w, _ := Lent(t)
+	id, borrow := AccountOf(c, w), c.Payout(address.ActionBorrow, "btc", "500000", PayeeBTC(1), "10000")
+	c.Accepts(w, borrow)
+	c.Settle()
+	c.Deposit(id, "btc", PurposeRepay, c.State.QuoteRepayment(id, "btc", nil).Send.String())
+	c.RefreshFees()
+	excess := LendingOf(c.State).SuppliedIn(id, "btc")
 	if excess.IsZero() {
 		t.Fatal("setup: the quote left no excess")
 	}
-	c.accepts(w, borrow)
-	if owed, left := lendingOf(c.s).OwedIn(id, "btc"), lendingOf(c.s).SuppliedIn(id, "btc"); !left.IsZero() || !owed.Less(n("500000")) {
+	c.Accepts(w, borrow)
+	if owed, left := LendingOf(c.State).OwedIn(id, "btc"), LendingOf(c.State).SuppliedIn(id, "btc"); !left.IsZero() || !owed.Less(Num("500000")) {
 		t.Errorf("with an excess of %s sat, the account owes %s and supplies %s", excess, owed, left)
 	}
 }
@@ -28,20 +30,20 @@ func TestGiftDoesNotBlockALoan(t *testing.T) {
 		"1000000":    {"999000000", "0"},
 		"5000000000": {"0", "4000000000"},
 	} {
-		c, _, w := lent(t)
-		id := accountOf(c, w)
-		most := c.s.MaxBorrow(id, usdtPool)
-		lendingOf(c.s).Supply(id, usdtPool, n(gift))
-		if now := c.s.MaxBorrow(id, usdtPool); now != most {
+		c, _, w := Lent(t)
+		id := AccountOf(c, w)
+		most := c.State.MaxBorrow(id, USDTPool)
+		LendingOf(c.State).Supply(id, USDTPool, Num(gift))
+		if now := c.State.MaxBorrow(id, USDTPool); now != most {
 			t.Errorf("a gift of %s changes the largest loan from %s to %s", gift, most, now)
 		}
-		loan := c.s.NextOutflow
-		c.accepts(w, c.borrowUSDT("1000000000"))
-		if owed, left := lendingOf(c.s).OwedIn(id, usdtPool), lendingOf(c.s).SuppliedIn(id, usdtPool); owed != n(want.owed) || left != n(want.supplied) {
+		loan := c.State.NextOutflow
+		c.Accepts(w, c.BorrowUSDT("1000000000"))
+		if owed, left := LendingOf(c.State).OwedIn(id, USDTPool), LendingOf(c.State).SuppliedIn(id, USDTPool); owed != Num(want.owed) || left != Num(want.supplied) {
 			t.Errorf("with a gift of %s, the account owes %s and supplies %s", gift, owed, left)
 		}
-		c.accepts(w, address.Command{Action: address.ActionCancelOutflow, Outflow: loan})
-		if owed, left := lendingOf(c.s).OwedIn(id, usdtPool), lendingOf(c.s).SuppliedIn(id, usdtPool); !owed.IsZero() || left != n(gift) {
+		c.Accepts(w, address.Command{Action: address.ActionCancelOutflow, Outflow: loan})
+		if owed, left := LendingOf(c.State).OwedIn(id, USDTPool), LendingOf(c.State).SuppliedIn(id, USDTPool); !owed.IsZero() || left != Num(gift) {
 			t.Errorf("after canceling the loan, the account owes %s and supplies %s of a gift of %s", owed, left, gift)
 		}
 	}
@@ -49,74 +51,74 @@ func TestGiftDoesNotBlockALoan(t *testing.T) {
 
 // Otherwise a borrow would be a withdrawal that ignores a vote to stop withdrawals.
 func TestOwnSupplyDoesNotBackABorrowOfIt(t *testing.T) {
-	c, lender, _ := lent(t)
-	if code := c.ask(lender, c.borrowUSDT("1000000000")); code != SameAsset {
+	c, lender, _ := Lent(t)
+	if code := c.Ask(lender, c.BorrowUSDT("1000000000")); code != SameAsset {
 		t.Errorf("without other collateral: %s", code)
 	}
-	c.deposit(accountOf(c, lender), "btc", PurposeSupply, "100000")
-	if code := c.ask(lender, c.borrowUSDT("1000000000")); code != HealthFactor {
+	c.Deposit(AccountOf(c, lender), "btc", PurposeSupply, "100000")
+	if code := c.Ask(lender, c.BorrowUSDT("1000000000")); code != HealthFactor {
 		t.Errorf("with $50 of other collateral: %s", code)
 	}
 }
 
 // A lender with a little other collateral takes out supply in slices that each leave no debt.
 func TestBorrowIsNoWayAroundStoppedWithdrawals(t *testing.T) {
-	m := newMarket(t)
-	u := m.user(usdtPool, 30_000)
-	m.send(u, "eth", 1)
-	m.run(40 * marketMinute)
-	p := m.s.Pools.at(usdtPool)
+	m := NewMarket(t)
+	u := m.User(USDTPool, 30_000)
+	m.Send(u, "eth", 1)
+	m.Run(40 * MarketMinute)
+	p := At(&m.State.Pools, USDTPool)
 	p.WithdrawOff = true
-	m.s.Pools.put(usdtPool, p)
-	if code := m.request(u, m.payout(address.ActionWithdraw, usdtPool, 2_500)); code != Halted {
+	LendingOf(m.State).Pools.Put(USDTPool, p)
+	if code := m.Request(u, m.Payout(address.ActionWithdraw, USDTPool, 2_500)); code != Halted {
 		t.Fatalf("setup: a withdrawal is %s", code)
 	}
-	had, paid := m.has(u, usdtPool), 0
+	had, paid := m.Has(u, USDTPool), 0
 	var loans []uint64
 	for range 11 {
-		if m.request(u, m.payout(address.ActionBorrow, usdtPool, 2_500)) == OK {
-			loans = append(loans, m.s.NextOutflow-1)
+		if m.Request(u, m.Payout(address.ActionBorrow, USDTPool, 2_500)) == OK {
+			loans = append(loans, m.State.NextOutflow-1)
 		}
 	}
-	m.run(marketHour)
+	m.Run(MarketHour)
 	for _, id := range loans {
-		if m.state(id) == Paid {
+		if m.StateOf(id) == Paid {
 			paid += 2_500
 		}
 	}
-	if now := m.has(u, usdtPool); now < had-1 {
+	if now := m.Has(u, USDTPool); now < had-1 {
 		t.Errorf("withdrawals are stopped, but 1 ETH of collateral took out %d USDT: the supply fell from %.0f to %.0f, and the debt is %s",
-			paid, had, now, lendingOf(m.s).OwedIn(u.id, usdtPool))
+			paid, had, now, LendingOf(m.State).OwedIn(u.ID, USDTPool))
 	}
 }
 
 // The borrow uses up the account's supply. Canceling it must give that supply back.
 func TestCanceledBorrowRestoresTheSupplyThatItUsed(t *testing.T) {
-	m := newMarket(t)
-	u, _ := m.user(usdtPool, 10_000), m.user(usdtPool, 189_999)
-	m.send(u, "eth", 10)
-	m.run(40 * marketMinute)
-	had := m.has(u, usdtPool)
-	m.take(m.funded("eth", 1), address.ActionBorrow, usdtPool, 100)
-	p := m.s.Pools.at(usdtPool) // Interest and fees take a full pool beyond its cap.
-	p.Param.SupplyCap = n("199990000000")
-	m.s.Pools.put(usdtPool, p)
-	id := m.take(u, address.ActionBorrow, usdtPool, 10_000)
-	m.ok(m.request(u, address.Command{Action: address.ActionCancelOutflow, Outflow: id}))
-	if now := m.has(u, usdtPool); now < had-1 {
-		t.Errorf("the supply was %.0f USDT and is %.0f; %.0f are in suspense", had, now, m.coins(usdtPool, m.s.Suspense.at(u.id+"/"+usdtPool).Amount))
+	m := NewMarket(t)
+	u, _ := m.User(USDTPool, 10_000), m.User(USDTPool, 189_999)
+	m.Send(u, "eth", 10)
+	m.Run(40 * MarketMinute)
+	had := m.Has(u, USDTPool)
+	m.Take(m.Funded("eth", 1), address.ActionBorrow, USDTPool, 100)
+	p := At(&m.State.Pools, USDTPool) // Interest and fees take a full pool beyond its cap.
+	p.Param.SupplyCap = Num("199990000000")
+	LendingOf(m.State).Pools.Put(USDTPool, p)
+	id := m.Take(u, address.ActionBorrow, USDTPool, 10_000)
+	m.Ok(m.Request(u, address.Command{Action: address.ActionCancelOutflow, Outflow: id}))
+	if now := m.Has(u, USDTPool); now < had-1 {
+		t.Errorf("the supply was %.0f USDT and is %.0f; %.0f are in suspense", had, now, m.Coins(USDTPool, At(&m.State.Suspense, u.ID+"/"+USDTPool).Amount))
 	}
 }
 
 func TestNettedBorrowThatTheClusterFailsToPayCostsNoInterest(t *testing.T) {
-	c, _, w := lent(t)
-	id := accountOf(c, w)
-	lendingOf(c.s).Supply(id, usdtPool, n("1000000"))
-	loan := c.s.NextOutflow
-	c.accepts(w, c.borrowUSDT("1000000000"))
-	custodyOf(c.s).SetHalt(usdtPool, "vote: test")
-	c.wait(c.s.Params.QueueSeconds)
-	if left := lendingOf(c.s).SuppliedIn(id, usdtPool); c.state(loan) != Refunded || c.s.Accounts.at(id).Indebted() || left.Less(n("999999")) {
-		t.Errorf("the loan is %s, and the account has %+v", c.state(loan), c.s.Accounts.at(id).Positions)
+	c, _, w := Lent(t)
+	id := AccountOf(c, w)
+	LendingOf(c.State).Supply(id, USDTPool, Num("1000000"))
+	loan := c.State.NextOutflow
+	c.Accepts(w, c.BorrowUSDT("1000000000"))
+	CustodyOf(c.State).SetHalt(USDTPool, "vote: test")
+	waitForDelay(c, c.State.Params.QueueSeconds)
+	if left := LendingOf(c.State).SuppliedIn(id, USDTPool); c.StateOf(loan) != Refunded || At(&c.State.Accounts, id).Indebted() || left.Less(Num("999999")) {
+		t.Errorf("the loan is %s, and the account has %+v", c.StateOf(loan), At(&c.State.Accounts, id).Positions)
 	}
 }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 func signedByEach(a Approval, keys []ed25519.PrivateKey) Certificate {
@@ -18,24 +21,24 @@ func signedByEach(a Approval, keys []ed25519.PrivateKey) Certificate {
 }
 
 func TestSnapshotsBeginWithTheMembersOfTheGenesis(t *testing.T) {
-	c, _, _ := lent(t, quick)
+	c, _, _ := Lent(t, quick)
 	var keys []ed25519.PrivateKey
 	for i := range 4 {
-		keys = append(keys, ed25519.NewKeyFromSeed(seedOf("outsider", i)))
+		keys = append(keys, ed25519.NewKeyFromSeed(SeedOf("outsider", i)))
 	}
 	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int { return bytes.Compare(a[32:], b[32:]) })
 	var outsiders []Member
 	for i, k := range keys {
-		outsiders = append(outsiders, Member{ID: idOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1)})
+		outsiders = append(outsiders, Member{ID: IDOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1)})
 	}
-	s := c.s.View()
+	s := c.State.View()
 	s.Epochs, s.Flips = slices.Clone(s.Epochs), slices.Clone(s.Flips)
 	s.Epochs[0].Members, s.Epochs[1].Members = outsiders, outsiders
 	flip := s.Flips[0].Approval
 	flip.Members = s.Epoch().MembersHash()
 	s.Flips[0] = signedByEach(flip, keys)
 	cert := signedByEach(Approval{
-		Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Height, RootHeight: s.Height, Root: s.root(), Members: flip.Members,
+		Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Height, RootHeight: s.Height, Root: RootOf(s), Members: flip.Members,
 	}, keys)
 	if err := s.CheckBooks(s.Cluster, cert); err == nil || !strings.Contains(err.Error(), "first epoch") {
 		t.Errorf("a snapshot signed by four outsiders: %v", err)
@@ -43,16 +46,16 @@ func TestSnapshotsBeginWithTheMembersOfTheGenesis(t *testing.T) {
 }
 
 func TestASnapshotResumesToTheSameHeads(t *testing.T) {
-	c, _, _ := lent(t, quick)
-	for c.s.RootHeight != c.s.Height {
-		c.s.Execute(nil)
+	c, _, _ := Lent(t, quick)
+	for c.State.RootHeight != c.State.Height {
+		c.State.Execute(nil)
 	}
-	under, err := c.s.BooksUnder(Certificate{Approval: Approval{Root: c.s.Root}})
+	under, err := c.State.BooksUnder(Certificate{Approval: Approval{Root: c.State.Root}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	resumed := under.Resume(c.s.Root, c.s.Head)
-	if !bytes.Equal(Marshal(resumed), Marshal(c.s)) {
+	resumed := under.Resume(c.State.Root, c.State.Head)
+	if !bytes.Equal(Marshal(resumed), Marshal(c.State)) {
 		t.Error("the resumed snapshot differs from the state that it was taken from")
 	}
 }

@@ -1,37 +1,39 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // Whoever reads the books elsewhere finds the root that members approved, and no other books have it.
 func TestBooksAreWhatMembersApproved(t *testing.T) {
-	c, _, borrower := lent(t, quick)
-	c.accepts(borrower, c.borrowUSDT("10000000000"))
-	c.tick(60_000) // over a root
-	all := c.certified()
-	for _, k := range c.keys {
+	c, _, borrower := Lent(t, quick)
+	c.Accepts(borrower, c.BorrowUSDT("10000000000"))
+	c.Tick(60_000) // over a root
+	all := c.Certified()
+	for _, k := range c.Keys {
 		if sig := SignApproval(k, all.Approval); !slices.ContainsFunc(all.Signatures, func(s MemberSig) bool { return s.Member == sig.Member }) {
 			all.Signatures = append(all.Signatures, sig)
 		}
 	}
 	slices.SortFunc(all.Signatures, func(a, b MemberSig) int { return slices.Compare(a.Member[:], b.Member[:]) })
-	kept, err := c.s.BooksUnder(all)
+	kept, err := c.State.BooksUnder(all)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.tick(60_000) // the ledger goes on, and they stay
-	c.deposit(c.open(ethWallet(9)), "usdt.eth", PurposeSupply, "30000000000")
+	c.Tick(60_000) // the ledger goes on, and they stay
+	c.Deposit(c.Open(ETHWallet(9)), "usdt.eth", PurposeSupply, "30000000000")
 	var b bytes.Buffer
 	if err := WriteBooks(&b, kept, all); err != nil {
 		t.Fatal(err)
 	}
-	genesis := c.s.Genesis.Hash()
+	genesis := c.State.Genesis.Hash()
 	read := func() *State {
 		s, _, err := ReadBooks(bytes.NewReader(b.Bytes()), genesis)
 		if err != nil {
@@ -40,7 +42,7 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 		return s
 	}
 	few := all
-	few.Signatures = all.Signatures[:c.s.Epoch().M]
+	few.Signatures = all.Signatures[:c.State.Epoch().M]
 	if err := read().CheckBooks(genesis, few); err == nil {
 		t.Errorf("the words of %d members are enough, who could steal together", len(few.Signatures))
 	}
@@ -51,13 +53,13 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 		"a balance": func(s *State) {
 			for id, a := range s.Accounts.All() {
 				a.Positions = []Position{{Pool: "btc", Supply: fixed.New(1)}}
-				s.Accounts.put(id, a)
+				LendingOf(s).Accounts.Put(id, a)
 				break
 			}
 		},
-		"a price":   func(s *State) { s.Prices.put("btc", Price{Low: fixed.New(1)}) },
+		"a price":   func(s *State) { LendingOf(s).Prices.Put("btc", Price{Low: fixed.New(1)}) },
 		"members":   func(s *State) { s.Epochs[1].M-- },
-		"a payment": func(s *State) { s.Outflows.put(1<<40, Outflow{ID: 1 << 40}) },
+		"a payment": func(s *State) { PayoutsOf(s).Outflows.Put(1<<40, Outflow{ID: 1 << 40}) },
 	} {
 		s := read()
 		if spoil(s); s.CheckBooks(genesis, all) == nil {
@@ -68,23 +70,23 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 
 // Who lent is owed what he lent, who borrowed what he has beyond that, and who insures nothing.
 func TestClaims(t *testing.T) {
-	c, lender, borrower := lent(t, quick) // 100,000 USDT and 1 BTC
-	insurer := ethWallet(9)
-	c.deposit(c.open(insurer), "usdt.eth", PurposeSupply, "30000000000")
-	c.accepts(insurer, c.lock(0, "usdt.eth", "29000000000"))
-	c.refresh()
-	c.accepts(borrower, c.borrowUSDT("10000000000"))
-	c.accepts(lender, c.payout(address.ActionWithdraw, "usdt.eth", "5000000000", payeeETH, "100000000"))
-	list, err := c.s.Claims()
+	c, lender, borrower := Lent(t, quick) // 100,000 USDT and 1 BTC
+	insurer := ETHWallet(9)
+	c.Deposit(c.Open(insurer), "usdt.eth", PurposeSupply, "30000000000")
+	c.Accepts(insurer, lockCommand(c, 0, "usdt.eth", "29000000000"))
+	c.Refresh()
+	c.Accepts(borrower, c.BorrowUSDT("10000000000"))
+	c.Accepts(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "5000000000", PayeeETH, "100000000"))
+	list, err := c.State.Claims()
 	if err != nil {
 		t.Fatal(err)
 	}
-	price, _ := c.s.Prices.at("btc").Low.Uint64()
+	price, _ := At(&c.State.Prices, "btc").Low.Uint64()
 	sats := func(usd uint64) uint64 { return usd * 100_000_000 / (price / 100_000_000) }
 	want := map[AccountID]uint64{
-		accountOf(c, insurer):  sats(1_000),
-		accountOf(c, lender):   sats(100_000), // what is on its way to him with it
-		accountOf(c, borrower): 100_000_000,   // what he borrowed is on its way, and owed
+		AccountOf(c, insurer):  sats(1_000),
+		AccountOf(c, lender):   sats(100_000), // what is on its way to him with it
+		AccountOf(c, borrower): 100_000_000,   // what he borrowed is on its way, and owed
 	}
 	for _, l := range list {
 		w := want[l.Account]

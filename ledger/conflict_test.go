@@ -1,117 +1,104 @@
-package ledger
+package ledger_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// reverseAnchor has a reorganization remove the deposit that anchors a batch.
-func (c *cluster) reverseAnchor(b Batch) {
-	c.t.Helper()
-	in := c.s.Inflows.at(b.Anchor)
-	c.undo(InflowFact{ID: in.ID, Block: c.s.Recent.at(custody.RecentKey(in.Chain, in.Height, in.ID))})
-	if held := c.s.Batches.at(b.ID).Held; held != HeldUndone {
-		c.t.Fatalf("the batch has the hold cause %d, want %d", held, HeldUndone)
-	}
-}
-
-func (c *cluster) conflictFact(b Batch, txid string) ConflictFact {
-	return ConflictFact{Batch: b.ID, TxID: txid, Height: c.s.Tips.at(Bitcoin).Height, Block: "other"}
-}
-
 // holdVotes checks which outcomes a vote that names a transaction can give a batch.
-func (c *cluster) holdVotes(b Batch, txid, want string) {
-	c.t.Helper()
+func holdVotes(c *Cluster, b Batch, txid, want string) {
+	c.T.Helper()
 	var got []string
 	for _, a := range []OutflowAct{
-		{Outcome: VotePaid, TxID: txid, Height: c.s.Tips.at(Bitcoin).Height}, {Outcome: VoteRefund, TxID: txid},
+		{Outcome: VotePaid, TxID: txid, Height: At(&c.State.Tips, Bitcoin).Height}, {Outcome: VoteRefund, TxID: txid},
 		{Outcome: VoteRequeue, TxID: txid}, {Outcome: VoteResume},
 	} {
 		for _, a.Outflow = range []uint64{0, b.Outflows[0]} {
-			if a.Batch = b.ID; c.s.possible(act(ProposeLeaveHold, a)) == OK {
+			if a.Batch = b.ID; CheckProposal(c.State, ActProposal(ProposeLeaveHold, a)) == OK {
 				got = append(got, a.Outcome)
 				break
 			}
 		}
 	}
 	if strings.Join(got, " ") != want {
-		c.t.Errorf("the possible outcomes with the transaction %q are %q, want %q", txid, got, want)
+		c.T.Errorf("the possible outcomes with the transaction %q are %q, want %q", txid, got, want)
 	}
 }
 
 // A reversed deposit and its payout can both confirm again, so the payout is neither refunded nor
 // requeued before a quorum has attested a conflict.
 func TestRequeueNeedsAnAttestedConflict(t *testing.T) {
-	c, _, o, b := planned(t)
-	c.all(KindConflict, c.conflictFact(b, "early"))
-	c.reverseAnchor(b)
-	if got := c.s.ReversedAnchors(); len(got) != 1 || got[0].Outpoint != b.Anchor || got[0].Block == "" {
+	c, _, o, b := PlannedWithdrawal(t)
+	c.All(KindConflict, c.ConflictFact(b, "early"))
+	c.ReverseAnchor(b)
+	if got := c.State.ReversedAnchors(); len(got) != 1 || got[0].Outpoint != b.Anchor || got[0].Block == "" {
 		t.Fatalf("members look for conflicts with %+v", got)
 	}
-	c.holdVotes(b, "early", "paid resume")
-	c.some(2, KindConflict, c.conflictFact(b, "conflict"))
-	c.holdVotes(b, "conflict", "paid resume")
+	holdVotes(c, b, "early", "paid resume")
+	c.Some(2, KindConflict, c.ConflictFact(b, "conflict"))
+	holdVotes(c, b, "conflict", "paid resume")
 
-	c.all(KindConflict, c.conflictFact(b, "conflict"))
-	c.restart()
-	c.holdVotes(b, "conflict", "refund requeue")
-	c.holdVotes(b, "anything", "")
-	if why := c.s.WhyNot(act(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})); !strings.Contains(why, "transaction conflict ") {
+	c.All(KindConflict, c.ConflictFact(b, "conflict"))
+	c.Restart()
+	holdVotes(c, b, "conflict", "refund requeue")
+	holdVotes(c, b, "anything", "")
+	if why := c.State.WhyNot(ActProposal(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})); !strings.Contains(why, "transaction conflict ") {
 		t.Errorf("the explanation %q does not name the conflict", why)
 	}
-	c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "conflict"})
-	if got := c.s.Outflows.at(o.ID).State; got != Queued || c.s.ReversedAnchors() != nil {
-		t.Errorf("the payout is %s, and members still look at %+v", got, c.s.ReversedAnchors())
+	c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "conflict"})
+	if got := At(&c.State.Outflows, o.ID).State; got != Queued || c.State.ReversedAnchors() != nil {
+		t.Errorf("the payout is %s, and members still look at %+v", got, c.State.ReversedAnchors())
 	}
 }
 
 // A batch that was resumed can never confirm after a double spend of its anchor, nor can a
 // cancellation. The conflict returns it to HOLD, where a vote ends it.
 func TestConflictAfterResume(t *testing.T) {
-	c, _, o, b := planned(t)
-	c.reverseAnchor(b)
-	c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})
-	c.unhalt()
-	c.all(KindConflict, c.conflictFact(b, "conflict"))
-	c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "conflict"})
-	if got := c.s.Outflows.at(o.ID).State; got != Refunded || c.s.Inflows.at(b.Anchor).State != InflowUndone {
-		t.Errorf("the payout is %s, and the deposit is in state %d", got, c.s.Inflows.at(b.Anchor).State)
+	c, _, o, b := PlannedWithdrawal(t)
+	c.ReverseAnchor(b)
+	c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})
+	c.Unhalt()
+	c.All(KindConflict, c.ConflictFact(b, "conflict"))
+	c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "conflict"})
+	if got := At(&c.State.Outflows, o.ID).State; got != Refunded || At(&c.State.Inflows, b.Anchor).State != InflowUndone {
+		t.Errorf("the payout is %s, and the deposit is in state %d", got, At(&c.State.Inflows, b.Anchor).State)
 	}
 }
 
 // Members report the transaction of a held batch as a foreign spend when it confirms. Before version 4
 // that booked a loss, and left only the votes that pay the payout again.
 func TestHeldBatchThatConfirmsIsNotPaidAgain(t *testing.T) {
-	for name, hold := range map[string]func(*cluster, Batch){
-		"reversed anchor": (*cluster).reverseAnchor,
-		"deep fork": func(c *cluster, b Batch) {
-			c.all(KindSpent, c.spentFact(b))
-			c.all(KindDeepFork, DeepForkFact{Chain: Bitcoin})
+	for name, hold := range map[string]func(*Cluster, Batch){
+		"reversed anchor": (*Cluster).ReverseAnchor,
+		"deep fork": func(c *Cluster, b Batch) {
+			c.All(KindSpent, c.SpentFact(b))
+			c.All(KindDeepFork, DeepForkFact{Chain: Bitcoin})
 		},
 	} {
 		for _, outcome := range []string{VotePaid, VoteResume} {
 			t.Run(name+"/"+outcome, func(t *testing.T) {
-				c, _, o, b := planned(t)
+				c, _, o, b := PlannedWithdrawal(t)
 				hold(c, b)
-				txid, height := b.Newest().Bitcoin.TxID(), c.s.Tips.at(Bitcoin).Height
-				c.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: txid, Height: height, Block: "other"})
-				c.holdVotes(b, txid, "paid resume")
-				c.holdVotes(b, "anything", "resume")
-				if !c.s.KnowsSpend(b.Anchor, txid) || !c.s.Coins.has(b.Anchor) {
+				txid, height := b.Newest().Bitcoin.TxID(), At(&c.State.Tips, Bitcoin).Height
+				c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: txid, Height: height, Block: "other"})
+				holdVotes(c, b, txid, "paid resume")
+				holdVotes(c, b, "anything", "resume")
+				if !c.State.KnowsSpend(b.Anchor, txid) || !Has(&c.State.Coins, b.Anchor) {
 					t.Fatal("the batch's own transaction was booked as a loss")
 				}
 				if outcome == VotePaid {
-					c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VotePaid, TxID: txid, Height: height})
+					c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VotePaid, TxID: txid, Height: height})
 				} else {
-					c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})
+					c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteResume})
 				}
-				c.all(KindFinal, c.finalFact(b, OutcomePaid))
-				if got := c.s.Outflows.at(o.ID).State; got != Paid || c.s.Pools.at("btc").PaidOut != o.Gross {
-					t.Errorf("the payout is %s, and the pool has paid %s", got, c.s.Pools.at("btc").PaidOut)
+				c.All(KindFinal, c.FinalFact(b, OutcomePaid))
+				if got := At(&c.State.Outflows, o.ID).State; got != Paid || At(&c.State.Pools, "btc").PaidOut != o.Gross {
+					t.Errorf("the payout is %s, and the pool has paid %s", got, At(&c.State.Pools, "btc").PaidOut)
 				}
-				c.backed()
+				c.Backed()
 			})
 		}
 	}
@@ -120,14 +107,14 @@ func TestHeldBatchThatConfirmsIsNotPaidAgain(t *testing.T) {
 // A reversed deposit comes back, and somebody else spends it. No conflict will ever be attested.
 func TestReversedAnchorThatIsStolenEndsItsHold(t *testing.T) {
 	for _, version := range []uint64{3, 4} { // under which the theft is attested
-		c, _, w := lent(t, soon, underRules(version))
-		c.withdrawBTC(w, "40000000")
-		c.tick(1_000)
-		b := c.payment()
-		c.reverseAnchor(b)
-		c.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "theft", Height: c.s.Tips.at(Bitcoin).Height, Block: "other"})
-		c.s.Version = 4
-		if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "theft"}); d.How != DecidedDone {
+		c, _, w := Lent(t, Soon, UnderRules(version))
+		c.WithdrawBTC(w, "40000000")
+		c.Tick(1_000)
+		b := c.Payment()
+		c.ReverseAnchor(b)
+		c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "theft", Height: At(&c.State.Tips, Bitcoin).Height, Block: "other"})
+		c.State.Version = 4
+		if d := c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "theft"}); d.How != DecidedDone {
 			t.Errorf("version %d: %+v", version, d)
 		}
 	}
@@ -135,17 +122,17 @@ func TestReversedAnchorThatIsStolenEndsItsHold(t *testing.T) {
 
 // Version 3 knows no conflicts. A batch that it put on hold needs one after the upgrade.
 func TestConflictsBeginWithVersion4(t *testing.T) {
-	c, _, w := lent(t, soon, underRules(3))
-	c.withdrawBTC(w, "40000000")
-	c.tick(1_000)
-	b := c.payment()
-	c.reverseAnchor(b)
-	if code := c.say(0, KindConflict, c.conflictFact(b, "conflict")); code != Malformed || c.s.ReversedAnchors() != nil || c.s.Batches.at(b.ID).Reversal != nil {
-		t.Errorf("version 3 answers a conflict with %s, and has the batch %+v", code, c.s.Batches.at(b.ID))
+	c, _, w := Lent(t, Soon, UnderRules(3))
+	c.WithdrawBTC(w, "40000000")
+	c.Tick(1_000)
+	b := c.Payment()
+	c.ReverseAnchor(b)
+	if code := c.Say(0, KindConflict, c.ConflictFact(b, "conflict")); code != Malformed || c.State.ReversedAnchors() != nil || At(&c.State.Batches, b.ID).Reversal != nil {
+		t.Errorf("version 3 answers a conflict with %s, and has the batch %+v", code, At(&c.State.Batches, b.ID))
 	}
-	c.holdVotes(b, "anything", "paid refund requeue resume")
-	c.s.Version = 4
-	c.holdVotes(b, "anything", "paid resume")
-	c.all(KindConflict, c.conflictFact(b, "conflict"))
-	c.holdVotes(b, "conflict", "refund requeue")
+	holdVotes(c, b, "anything", "paid refund requeue resume")
+	c.State.Version = 4
+	holdVotes(c, b, "anything", "paid resume")
+	c.All(KindConflict, c.ConflictFact(b, "conflict"))
+	holdVotes(c, b, "conflict", "refund requeue")
 }

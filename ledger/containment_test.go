@@ -1,61 +1,63 @@
-package ledger
+package ledger_test
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // plantAccrualBug makes the next request that accrues interest break a pool's books, and returns
 // the function that removes the bug. The state itself passes its checks.
-func (c *cluster) plantAccrualBug() (repair func()) {
-	c.tick(15_000 - c.s.Millis%15_000 + 1000) // no accrual task is due for a while
-	rate := c.s.Pools.at("usdt.eth").SupplyRate
+func plantAccrualBug(c *Cluster) (repair func()) {
+	c.Tick(15_000 - c.State.Millis%15_000 + 1000) // no accrual task is due for a while
+	rate := At(&c.State.Pools, "usdt.eth").SupplyRate
 	spoilRates(c)
-	c.all(KindClock, Clock{Millis: c.s.Millis + 5000})
+	c.All(KindClock, Clock{Millis: c.State.Millis + 5000})
 	return func() {
-		p := c.s.Pools.at("usdt.eth")
-		p.SupplyRate, c.broken = rate, false
-		c.s.Pools.put("usdt.eth", p)
+		p := At(&c.State.Pools, "usdt.eth")
+		p.SupplyRate, c.Broken = rate, false
+		LendingOf(c.State).Pools.Put("usdt.eth", p)
 	}
 }
 
-func (c *cluster) nothingIsHalted() {
-	c.t.Helper()
-	for _, a := range c.s.Assets {
-		if why := c.s.OutflowsHalt + c.s.HaltOf(a.ID); why != "" {
-			c.t.Errorf("%s is halted: %s", a.ID, why)
+func nothingIsHalted(c *Cluster) {
+	c.T.Helper()
+	for _, a := range c.State.Assets {
+		if why := c.State.OutflowsHalt + c.State.HaltOf(a.ID); why != "" {
+			c.T.Errorf("%s is halted: %s", a.ID, why)
 		}
 	}
 }
 
 func TestPanicInARequestRejectsOnlyThatRequest(t *testing.T) {
-	needsRules3(t)
-	c, lender, borrower := lent(t)
-	repair := c.plantAccrualBug()
-	id := accountOf(c, lender)
-	nonce := c.s.Accounts.at(id).Nonce
+	NeedsRules3(t)
+	c, lender, borrower := Lent(t)
+	repair := plantAccrualBug(c)
+	id := AccountOf(c, lender)
+	nonce := At(&c.State.Accounts, id).Nonce
 	unrecorded := func(s *State) { s.Panics = Panics{} }
-	before := frame(c.s, apartFrom(id), unrecorded)
-	request := Command{Intent: lender.sign(c.text(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")))}
-	if code := c.run(request); code != Broken || len(c.last.Panics) != 1 || len(c.last.Events) != 1 || c.last.Events[0].Name != "broken" {
-		t.Fatalf("%s, panics %q, events %+v", code, c.last.Panics, c.last.Events)
+	before := Frame(c.State, ApartFrom(id), unrecorded)
+	request := Command{Intent: lender.Sign(c.Text(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "1000000000", PayeeETH, "10000000")))}
+	if code := c.Run(request); code != Broken || len(c.Last.Panics) != 1 || len(c.Last.Events) != 1 || c.Last.Events[0].Name != "broken" {
+		t.Fatalf("%s, panics %q, events %+v", code, c.Last.Panics, c.Last.Events)
 	}
-	if c.s.Accounts.at(id).Nonce != nonce+1 || frame(c.s, apartFrom(id), unrecorded) != before {
-		t.Errorf("the nonce went from %d to %d, or something else has changed", nonce, c.s.Accounts.at(id).Nonce)
+	if At(&c.State.Accounts, id).Nonce != nonce+1 || Frame(c.State, ApartFrom(id), unrecorded) != before {
+		t.Errorf("the nonce went from %d to %d, or something else has changed", nonce, At(&c.State.Accounts, id).Nonce)
 	}
-	c.nothingIsHalted()
+	nothingIsHalted(c)
 
 	repair()
-	if code := c.run(request); code != Broken || c.s.Queue.len() != 0 || c.s.Panics.Count != 1 {
-		t.Errorf("sent again without the bug: %s, %d queued, %d panics", code, c.s.Queue.len(), c.s.Panics.Count)
+	if code := c.Run(request); code != Broken || c.State.Queue.Len() != 0 || c.State.Panics.Count != 1 {
+		t.Errorf("sent again without the bug: %s, %d queued, %d panics", code, c.State.Queue.Len(), c.State.Panics.Count)
 	}
-	o := c.borrows(borrower)
-	c.restart()
-	if c.state(o) != Planned || c.s.Panics.Count != 1 {
-		t.Errorf("the next payout is %s, %d panics are remembered", c.state(o), c.s.Panics.Count)
+	o := c.Borrows(borrower)
+	c.Restart()
+	if c.StateOf(o) != Planned || c.State.Panics.Count != 1 {
+		t.Errorf("the next payout is %s, %d panics are remembered", c.StateOf(o), c.State.Panics.Count)
 	}
 }
 
@@ -66,180 +68,180 @@ func (panickingVerdicts) Verdict(SignatureCheck) bool { panic("a bug in a signat
 // Anybody can send a request in another's name, so a panic before its signature is verified
 // must leave the account alone.
 func TestPanicBeforeTheSignatureConsumesNoNonce(t *testing.T) {
-	needsRules3(t)
+	NeedsRules3(t)
 	c, lender, borrower := dipped(t, "3000000000000")
-	request := Marshal(Command{Intent: lender.sign(c.text(lender, c.liquidate(borrower, "max", "", "0")))})
-	before := frame(c.s)
-	if r := c.s.ExecuteWith(request, panickingVerdicts{}); r.Code != Broken || c.s.Panics.Count != 1 {
-		t.Fatalf("%s, %d panics", r.Code, c.s.Panics.Count)
+	request := Marshal(Command{Intent: lender.Sign(c.Text(lender, liquidateCommand(c, borrower, "max", "", "0")))})
+	before := Frame(c.State)
+	if r := c.State.ExecuteWith(request, panickingVerdicts{}); r.Code != Broken || c.State.Panics.Count != 1 {
+		t.Fatalf("%s, %d panics", r.Code, c.State.Panics.Count)
 	}
-	if frame(c.s, func(s *State) { s.Panics = Panics{} }) != before {
+	if Frame(c.State, func(s *State) { s.Panics = Panics{} }) != before {
 		t.Error("something has changed")
 	}
 }
 
 func TestPanicOnABadStateHaltsAllPayouts(t *testing.T) {
-	needsRules3(t)
-	base, lender, borrower := lent(t)
+	NeedsRules3(t)
+	base, lender, borrower := Lent(t)
 	for name, tc := range map[string]struct {
 		spoil       func(*State)
 		justChecked bool
 	}{
-		"found by the full check": {spoil: func(s *State) { s.Queue.put(1<<40, 1) }},
+		"found by the full check": {spoil: func(s *State) { PayoutsOf(s).Queue.Put(1<<40, 1) }},
 		"found in another pool's books, soon after a full check": {justChecked: true, spoil: func(s *State) {
-			p := s.Pools.at("btc")
+			p := At(&s.Pools, "btc")
 			p.Cash = fixed.Int{}
-			s.Pools.put("btc", p)
+			LendingOf(s).Pools.Put("btc", p)
 		}},
 	} {
-		c := base.apart()
-		c.plantAccrualBug()
+		c := base.Apart()
+		plantAccrualBug(c)
 		if tc.justChecked {
-			c.ask(borrower, c.borrowUSDT("1000000000"))
-			c.nothingIsHalted()
+			c.Ask(borrower, c.BorrowUSDT("1000000000"))
+			nothingIsHalted(c)
 		}
-		tc.spoil(c.s)
-		if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")); code != Broken || !custodyOf(c.s).Broken() {
-			t.Errorf("%s: %s, halt %q", name, code, c.s.OutflowsHalt)
+		tc.spoil(c.State)
+		if code := c.Ask(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "1000000000", PayeeETH, "10000000")); code != Broken || !CustodyOf(c.State).Broken() {
+			t.Errorf("%s: %s, halt %q", name, code, c.State.OutflowsHalt)
 		}
 	}
 }
 
 func TestPanicInALiquidationStopsWithdrawals(t *testing.T) {
-	needsRules3(t)
-	c, lender, borrower := dipped(t, "4500000000000", soon)
-	saver := btcWallet(9)
-	c.deposit(c.open(saver), "btc", PurposeSupply, "100000000")
-	c.refresh()
-	withdraw := c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")
-	repair := c.plantAccrualBug()
-	if code := c.ask(lender, c.liquidate(borrower, "max", "", "0")); code != Broken {
+	NeedsRules3(t)
+	c, lender, borrower := dipped(t, "4500000000000", Soon)
+	saver := BTCWallet(9)
+	c.Deposit(c.Open(saver), "btc", PurposeSupply, "100000000")
+	c.Refresh()
+	withdraw := c.Payout(address.ActionWithdraw, "usdt.eth", "1000000000", PayeeETH, "10000000")
+	repair := plantAccrualBug(c)
+	if code := c.Ask(lender, liquidateCommand(c, borrower, "max", "", "0")); code != Broken {
 		t.Fatal(code)
 	}
 	repair()
-	c.nothingIsHalted()
-	if code := c.ask(lender, withdraw); code != Halted {
+	nothingIsHalted(c)
+	if code := c.Ask(lender, withdraw); code != Halted {
 		t.Errorf("a withdrawal from the pool that is owed: %s", code)
 	}
-	btc := c.withdrawBTC(saver, "1000000")
-	repayment := c.deposit(accountOf(c, borrower), "usdt.eth", PurposeRepay, "1000000000")
-	if c.state(btc.ID) != Paid || c.s.Inflows.at(repayment.ID).State != InflowCredited {
-		t.Errorf("a withdrawal of the collateral's asset is %s, a repayment in state %d", c.state(btc.ID), c.s.Inflows.at(repayment.ID).State)
+	btc := c.WithdrawBTC(saver, "1000000")
+	repayment := c.Deposit(AccountOf(c, borrower), "usdt.eth", PurposeRepay, "1000000000")
+	if c.StateOf(btc.ID) != Paid || At(&c.State.Inflows, repayment.ID).State != InflowCredited {
+		t.Errorf("a withdrawal of the collateral's asset is %s, a repayment in state %d", c.StateOf(btc.ID), At(&c.State.Inflows, repayment.ID).State)
 	}
-	c.voted(lift("usdt.eth", FlagWithdrawOff))
-	queued := c.s.NextOutflow
-	c.accepts(lender, withdraw)
-	c.carried(stop("usdt.eth", FlagWithdrawOff))
-	if c.tick(1000); c.state(queued) != Queued {
-		t.Errorf("a withdrawal that was queued before the stop is %s", c.state(queued))
+	c.Voted(LiftProposal("usdt.eth", FlagWithdrawOff))
+	queued := c.State.NextOutflow
+	c.Accepts(lender, withdraw)
+	c.Carried(StopProposal("usdt.eth", FlagWithdrawOff))
+	if c.Tick(1000); c.StateOf(queued) != Queued {
+		t.Errorf("a withdrawal that was queued before the stop is %s", c.StateOf(queued))
 	}
 
-	old := running(t, underRules(2))
-	if code := old.propose(0, stop("usdt.eth", FlagWithdrawOff)); code != Malformed {
+	old := Running(t, UnderRules(2))
+	if code := old.Propose(0, StopProposal("usdt.eth", FlagWithdrawOff)); code != Malformed {
 		t.Errorf("the flag under rules 2: %s", code)
 	}
 }
 
 func TestPanicInAFactHaltsOnlyItsChain(t *testing.T) {
-	needsRules3(t)
-	c := onFourChains(t)
-	w, both := ethWallet(7), btcWallet(2)
-	c.supplied(w, "icp", "100000000000", icpFee)
-	c.supplied(w, "usdc.icp", "5000000000", tokenFee)
-	c.supplied(both, "icp", "1000000000000", icpFee) // 50,000 USD beside 1 BTC
-	c.all(KindInflow, c.inflowTo(accountOf(c.cluster, w), "icp", PurposeSupply, "100000000"))
-	c.time(1000)
-	b := c.payment()
-	sweep := c.s.Outflows.at(b.Outflows[0])
+	NeedsRules3(t)
+	c := OnFourChains(t)
+	w, both := ETHWallet(7), BTCWallet(2)
+	c.Supplied(w, "icp", "100000000000", ICPFee)
+	c.Supplied(w, "usdc.icp", "5000000000", TokenFee)
+	c.Supplied(both, "icp", "1000000000000", ICPFee) // 50,000 USD beside 1 BTC
+	c.All(KindInflow, c.InflowTo(AccountOf(c.Cluster, w), "icp", PurposeSupply, "100000000"))
+	c.Time(1000)
+	b := c.Payment()
+	sweep := At(&c.State.Outflows, b.Outflows[0])
 	bad := sweep
-	bad.Fee = must(fixed.Add(bad.Gross, bad.Gross))
+	bad.Fee = Must(fixed.Add(bad.Gross, bad.Gross))
 	bad.Charge = fixed.New(1) // its settlement subtracts the fee from the amount
-	c.s.Outflows.put(bad.ID, bad)
-	final := FinalFact{Batch: b.ID, Outcome: OutcomePaid, TxID: "tx", Fee: fixed.New(icpFee), Height: c.block + 1, Block: "x"}
-	c.some(2, KindFinal, final)
+	PayoutsOf(c.State).Outflows.Put(bad.ID, bad)
+	final := FinalFact{Batch: b.ID, Outcome: OutcomePaid, TxID: "tx", Fee: fixed.New(ICPFee), Height: c.Block + 1, Block: "x"}
+	c.Some(2, KindFinal, final)
 	for range 2 {
-		if code := c.say(2, KindFinal, final); code != Broken {
+		if code := c.Say(2, KindFinal, final); code != Broken {
 			t.Fatal(code)
 		}
 	}
-	for _, a := range c.s.Assets {
-		if why := c.s.OutflowsHalt + c.s.HaltOf(a.ID); (why != "") != (a.Chain == ICP) {
+	for _, a := range c.State.Assets {
+		if why := c.State.OutflowsHalt + c.State.HaltOf(a.ID); (why != "") != (a.Chain == ICP) {
 			t.Errorf("%s: halt %q", a.ID, why)
 		}
 	}
-	if code := c.ask(w, c.borrowUSDT("1000000000")); code != Halted {
+	if code := c.Ask(w, c.BorrowUSDT("1000000000")); code != Halted {
 		t.Errorf("a loan against the halted chain's assets: %s", code)
 	}
-	if code := c.ask(both, c.borrowUSDT("40000000000")); code != Halted {
+	if code := c.Ask(both, c.BorrowUSDT("40000000000")); code != Halted {
 		t.Errorf("a loan that Bitcoin alone does not cover: %s", code)
 	}
-	o := c.s.NextOutflow
-	c.accepts(both, c.borrowUSDT("30000000000"))
-	if code := c.ask(both, c.payout(address.ActionWithdraw, "btc", "50000000", payeeBTC(1), "10000")); code != Halted {
+	o := c.State.NextOutflow
+	c.Accepts(both, c.BorrowUSDT("30000000000"))
+	if code := c.Ask(both, c.Payout(address.ActionWithdraw, "btc", "50000000", PayeeBTC(1), "10000")); code != Halted {
 		t.Errorf("a withdrawal that leaves the loan to the halted chain's assets: %s", code)
 	}
-	if code := c.ask(both, c.lock(0, "btc", "50000000")); code != Halted {
+	if code := c.Ask(both, lockCommand(c.Cluster, 0, "btc", "50000000")); code != Halted {
 		t.Errorf("a bond that leaves the loan to the halted chain's assets: %s", code)
 	}
-	spent, id := c.s.View(), accountOf(c.cluster, both)
-	if code := lendingOf(spent).MoveSupply(id, accountOf(c.cluster, w), "btc", n("50000000")); code != OK || lendingOf(spent).ActorGates(id) != Halted {
-		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, lendingOf(spent).ActorGates(id))
+	spent, id := c.State.View(), AccountOf(c.Cluster, both)
+	if code := LendingOf(spent).MoveSupply(id, AccountOf(c.Cluster, w), "btc", Num("50000000")); code != OK || LendingOf(spent).ActorGates(id) != Halted {
+		t.Errorf("a liquidator who leaves the loan to the halted chain's assets: %s, %s", code, LendingOf(spent).ActorGates(id))
 	}
-	if c.time(1000); c.state(o) != Planned {
-		t.Errorf("a loan against Bitcoin is %s", c.state(o))
+	if c.Time(1000); c.StateOf(o) != Planned {
+		t.Errorf("a loan against Bitcoin is %s", c.StateOf(o))
 	}
 
-	c.s.Outflows.put(sweep.ID, sweep)
-	p := lift("icp", FlagHalt)
-	p.Halt = c.s.HaltCause("icp")
-	c.voted(p)
-	c.nothingIsHalted()
-	if code := c.say(2, KindFinal, final); code != OK {
+	PayoutsOf(c.State).Outflows.Put(sweep.ID, sweep)
+	p := LiftProposal("icp", FlagHalt)
+	p.Halt = c.State.HaltCause("icp")
+	c.Voted(p)
+	nothingIsHalted(c.Cluster)
+	if code := c.Say(2, KindFinal, final); code != OK {
 		t.Errorf("without the bug: %s", code)
 	}
-	c.accepts(w, c.borrowUSDT("1000000000"))
+	c.Accepts(w, c.BorrowUSDT("1000000000"))
 }
 
 func TestPanicInAPlanHaltsOnlyItsChain(t *testing.T) {
-	needsRules3(t)
-	c, _, w := lent(t)
-	id := c.s.NextOutflow
-	c.accepts(w, c.borrowUSDT("1000000000"))
-	bad := c.s.Outflows.at(id)
+	NeedsRules3(t)
+	c, _, w := Lent(t)
+	id := c.State.NextOutflow
+	c.Accepts(w, c.BorrowUSDT("1000000000"))
+	bad := At(&c.State.Outflows, id)
 	bad.To = "no address"
-	c.s.Outflows.put(id, bad)
-	btc := c.withdrawBTC(w, "1000000")
-	c.tick(5000)
-	if c.s.OutflowsHalt != "" || !strings.Contains(c.s.HaltOf("usdt.eth"), "plan of chain eth") || c.state(btc.ID) != Planned || c.s.Panics.Count != 1 {
-		t.Errorf("halt %q, of USDT %q, bitcoin is %s, %d panics", c.s.OutflowsHalt, c.s.HaltOf("usdt.eth"), c.state(btc.ID), c.s.Panics.Count)
+	PayoutsOf(c.State).Outflows.Put(id, bad)
+	btc := c.WithdrawBTC(w, "1000000")
+	c.Tick(5000)
+	if c.State.OutflowsHalt != "" || !strings.Contains(c.State.HaltOf("usdt.eth"), "plan of chain eth") || c.StateOf(btc.ID) != Planned || c.State.Panics.Count != 1 {
+		t.Errorf("halt %q, of USDT %q, bitcoin is %s, %d panics", c.State.OutflowsHalt, c.State.HaltOf("usdt.eth"), c.StateOf(btc.ID), c.State.Panics.Count)
 	}
 }
 
 func TestPanicInASimpleLoanHaltsNothing(t *testing.T) {
-	needsRules3(t)
-	c, _, _ := lent(t)
+	NeedsRules3(t)
+	c, _, _ := Lent(t)
 	for i := range 2 {
-		w := btcWallet(20 + i)
-		c.run(Command{Intent: w.sign(c.loanText(w, 3, func(*address.Command) {}))})
+		w := BTCWallet(20 + i)
+		c.Run(Command{Intent: w.Sign(c.LoanText(w, 3, func(*address.Command) {}))})
 	}
-	ids := c.s.Loans.keys()
-	bad := c.s.Loans.at(ids[0])
+	ids := Keys(&c.State.Loans)
+	bad := At(&c.State.Loans, ids[0])
 	bad.To = "no address"
-	c.s.Loans.put(ids[0], bad)
+	LoanRows(&c.State.Loans).Put(ids[0], bad)
 	for _, id := range ids {
-		c.deposit(id, "btc", PurposeSupply, bad.Collateral.String())
+		c.Deposit(id, "btc", PurposeSupply, bad.Collateral.String())
 	}
-	c.tick(15_000)
-	c.nothingIsHalted()
-	if first, second := c.s.Loans.at(ids[0]).Phase, c.s.Loans.at(ids[1]).Phase; first != LoanWaiting || second != LoanGranted || c.s.Panics.Count == 0 {
-		t.Errorf("the loans are %s and %s after %d panics", first, second, c.s.Panics.Count)
+	c.Tick(15_000)
+	nothingIsHalted(c)
+	if first, second := At(&c.State.Loans, ids[0]).Phase, At(&c.State.Loans, ids[1]).Phase; first != LoanWaiting || second != LoanGranted || c.State.Panics.Count == 0 {
+		t.Errorf("the loans are %s and %s after %d panics", first, second, c.State.Panics.Count)
 	}
 }
 
 // What a panic in each kind of attestation halts.
 func TestScopeOfAPanicInAnAttestation(t *testing.T) {
-	needsRules3(t)
-	base, _, _, b := planned(t)
+	NeedsRules3(t)
+	base, _, _, b := PlannedWithdrawal(t)
 	for name, tc := range map[string]struct {
 		kind  Kind
 		body  any
@@ -261,9 +263,9 @@ func TestScopeOfAPanicInAnAttestation(t *testing.T) {
 		"a balance":                {KindBalance, BalanceFact{Asset: "btc"}, ""},
 		"a price":                  {KindPrice, []PriceReport{{Asset: "btc"}}, ""},
 	} {
-		s := base.s.View()
-		s.ExecuteWith(Marshal(Command{Attestation: NewAttestation(base.keys[0], s.Cluster, 1<<40, tc.kind, tc.body)}), panickingVerdicts{})
-		if custodyOf(s).Broken() != (tc.chain == "") {
+		s := base.State.View()
+		s.ExecuteWith(Marshal(Command{Attestation: NewAttestation(base.Keys[0], s.Cluster, 1<<40, tc.kind, tc.body)}), panickingVerdicts{})
+		if CustodyOf(s).Broken() != (tc.chain == "") {
 			t.Errorf("%s: all payouts: %q", name, s.OutflowsHalt)
 		}
 		for _, a := range s.Assets {

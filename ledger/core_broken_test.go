@@ -1,60 +1,62 @@
-package ledger
+package ledger_test
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // spoilRates plants a mistake that only shows when time has passed: a pool that
 // credits its suppliers a hundred per cent a year that no debtor pays.
-func spoilRates(c *cluster) {
-	p := c.s.Pools.at("usdt.eth")
+func spoilRates(c *Cluster) {
+	p := At(&c.State.Pools, "usdt.eth")
 	p.SupplyRate = fixed.Ray
-	c.s.Pools.put("usdt.eth", p)
-	c.broken = true
+	LendingOf(c.State).Pools.Put("usdt.eth", p)
+	c.Broken = true
 }
 
 // An Intent that breaks the books: BROKEN is folded, all is as it was,
 // outflows halt, and time goes on (spec: consensus §1).
 func TestBrokenIntent(t *testing.T) {
-	c, lender, borrower := lent(t, underRules(2)) // containment_test.go has the later rules
-	c.accepts(borrower, c.borrowUSDT("1000000000"))
+	c, lender, borrower := Lent(t, UnderRules(2)) // containment_test.go has the later rules
+	c.Accepts(borrower, c.BorrowUSDT("1000000000"))
 	// Within one accrual period, so that the command and no tick is the first.
-	c.tick(15_000 - c.s.Millis%15_000 + 1000)
+	c.Tick(15_000 - c.State.Millis%15_000 + 1000)
 	spoilRates(c)
-	c.all(KindClock, Clock{Millis: c.s.Millis + 5000})
-	if c.s.OutflowsHalt != "" {
+	c.All(KindClock, Clock{Millis: c.State.Millis + 5000})
+	if c.State.OutflowsHalt != "" {
 		t.Fatal("a tick was first: the test proves nothing")
 	}
-	before := frame(c.s, func(s *State) { s.OutflowsHalt = "" })
-	head, height := c.s.Head, c.s.Height
-	in := Command{Intent: lender.sign(c.text(lender, c.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "10000000")))}
-	if code := c.run(in); code != Broken {
+	before := Frame(c.State, func(s *State) { s.OutflowsHalt = "" })
+	head, height := c.State.Head, c.State.Height
+	in := Command{Intent: lender.Sign(c.Text(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "1000000000", PayeeETH, "10000000")))}
+	if code := c.Run(in); code != Broken {
 		t.Fatalf("%s, want %s", code, Broken)
 	}
-	if !strings.HasPrefix(c.s.OutflowsHalt, string(Broken)) || len(c.last.Events) != 1 || c.last.Events[0].Name != "broken" {
-		t.Errorf("halt %q, events %+v", c.s.OutflowsHalt, c.last.Events)
+	if !strings.HasPrefix(c.State.OutflowsHalt, string(Broken)) || len(c.Last.Events) != 1 || c.Last.Events[0].Name != "broken" {
+		t.Errorf("halt %q, events %+v", c.State.OutflowsHalt, c.Last.Events)
 	}
-	if frame(c.s, func(s *State) { s.OutflowsHalt = "" }) != before {
+	if Frame(c.State, func(s *State) { s.OutflowsHalt = "" }) != before {
 		t.Error("something was kept")
 	}
-	if c.s.Height != height+1 || c.s.Head != headOf(head, height+1, Marshal(in), Broken, c.last.Events, Hash{}) {
+	if c.State.Height != height+1 || c.State.Head != headOf(head, height+1, Marshal(in), Broken, c.Last.Events, Hash{}) {
 		t.Error("BROKEN is not under the head")
 	}
 	// Time goes on; nothing is planned, no tick makes it worse.
-	now := c.s.Millis
-	c.tick(60_000)
-	if c.s.Millis != now+60_000 || len(c.payments()) != 1 {
-		t.Errorf("time moved by %d, %d payments", c.s.Millis-now, len(c.payments()))
+	now := c.State.Millis
+	c.Tick(60_000)
+	if c.State.Millis != now+60_000 || len(c.Payments()) != 1 {
+		t.Errorf("time moved by %d, %d payments", c.State.Millis-now, len(c.Payments()))
 	}
-	if code := c.ask(borrower, c.borrowUSDT("1000000000")); code != Halted {
+	if code := c.Ask(borrower, c.BorrowUSDT("1000000000")); code != Halted {
 		t.Errorf("a borrow while halted: %s", code)
 	}
-	spends, pays := reads(c, c.payment())
-	if err := c.s.VerifySpend(c.payment().ID, c.payment().Newest().K, spends, pays); err == nil {
+	spends, pays := Reads(c, c.Payment())
+	if err := c.State.VerifySpend(c.Payment().ID, c.Payment().Newest().K, spends, pays); err == nil {
 		t.Error("what was planned may still be signed")
 	}
 }
@@ -62,71 +64,71 @@ func TestBrokenIntent(t *testing.T) {
 // A timer that breaks costs itself alone: the clock's word is OK, time has
 // advanced, the other tasks of the tick ran.
 func TestBrokenTick(t *testing.T) {
-	c, _, borrower := lent(t)
-	c.tick(15_000 - c.s.Millis%15_000 + 1000)
+	c, _, borrower := Lent(t)
+	c.Tick(15_000 - c.State.Millis%15_000 + 1000)
 	spoilRates(c)
-	c.all(KindClock, Clock{Millis: c.s.Millis + 5000})
-	if code := c.ask(borrower, c.payout(address.ActionWithdraw, "btc", "1000000", payeeBTC(1), "10000")); code != OK && code != Broken {
+	c.All(KindClock, Clock{Millis: c.State.Millis + 5000})
+	if code := c.Ask(borrower, c.Payout(address.ActionWithdraw, "btc", "1000000", PayeeBTC(1), "10000")); code != OK && code != Broken {
 		t.Fatal(code)
 	}
-	c.s.OutflowsHalt = ""
-	now, index := c.s.Millis, c.s.Pools.at("usdt.eth").SupplyIndex
-	c.tick(30_000)
-	if c.s.Millis != now+30_000 {
-		t.Errorf("time moved by %d", c.s.Millis-now)
+	c.State.OutflowsHalt = ""
+	now, index := c.State.Millis, At(&c.State.Pools, "usdt.eth").SupplyIndex
+	c.Tick(30_000)
+	if c.State.Millis != now+30_000 {
+		t.Errorf("time moved by %d", c.State.Millis-now)
 	}
-	if !strings.Contains(c.s.OutflowsHalt, "accrue") {
-		t.Errorf("halt %q", c.s.OutflowsHalt)
+	if !strings.Contains(c.State.OutflowsHalt, "accrue") {
+		t.Errorf("halt %q", c.State.OutflowsHalt)
 	}
-	if got := c.s.Pools.at("usdt.eth").SupplyIndex; got != index {
+	if got := At(&c.State.Pools, "usdt.eth").SupplyIndex; got != index {
 		t.Errorf("the broken accrual was kept: index %s", got)
 	}
 }
 
 // A fact whose settlement panics is undone whole: neither paid nor half booked.
 func TestBrokenFact(t *testing.T) {
-	c, _, o, b := planned(t)
-	c.broken = true
+	c, _, o, b := PlannedWithdrawal(t)
+	c.Broken = true
 	// The batch is settled by Q, yet its outflow stands where no arrow leads on.
-	bad := c.s.Outflows.at(o.ID)
+	bad := At(&c.State.Outflows, o.ID)
 	bad.State = Refunded
-	c.s.Outflows.put(o.ID, bad)
-	f := c.finalFact(b, OutcomePaid)
-	c.some(2, KindFinal, f)
-	before := frame(c.s)
-	if code := c.say(2, KindFinal, f); code != Broken {
+	PayoutsOf(c.State).Outflows.Put(o.ID, bad)
+	f := c.FinalFact(b, OutcomePaid)
+	c.Some(2, KindFinal, f)
+	before := Frame(c.State)
+	if code := c.Say(2, KindFinal, f); code != Broken {
 		t.Fatalf("%s, want %s", code, Broken)
 	}
-	if c.s.Batches.at(b.ID).Done || c.s.Coins.at(b.Anchor).State != CoinFrozen || !c.s.Coins.has(b.Anchor) {
+	if At(&c.State.Batches, b.ID).Done || At(&c.State.Coins, b.Anchor).State != CoinFrozen || !Has(&c.State.Coins, b.Anchor) {
 		t.Error("the batch is half settled")
 	}
-	if !strings.HasPrefix(c.s.OutflowsHalt, string(Broken)) {
-		t.Errorf("halt %q", c.s.OutflowsHalt)
+	if !strings.HasPrefix(c.State.OutflowsHalt, string(Broken)) {
+		t.Errorf("halt %q", c.State.OutflowsHalt)
 	}
-	c.s.OutflowsHalt = ""
-	if frame(c.s) != before {
+	c.State.OutflowsHalt = ""
+	if Frame(c.State) != before {
 		t.Error("something was kept")
 	}
 	// The same on every replica: the same bytes break the same way again.
-	if code := c.say(2, KindFinal, f); code != Broken {
+	if code := c.Say(2, KindFinal, f); code != Broken {
 		t.Errorf("again: %s", code)
 	}
-	c.tick(1000)
+	c.Tick(1000)
 }
 
 // Books that hold in a state from elsewhere are not taken on trust.
 func TestBrokenSnapshotIsRefused(t *testing.T) {
-	c, _, borrower := lent(t)
-	c.accepts(borrower, c.borrowUSDT("1000000000"))
+	c, _, borrower := Lent(t)
+	c.Accepts(borrower, c.BorrowUSDT("1000000000"))
 	for name, spoil := range map[string]func(*Pool){
-		"claims above assets": func(p *Pool) { p.Cash = must(fixed.Sub(p.Cash, fixed.New(10_000_000))) },
-		"debt from nowhere":   func(p *Pool) { p.DebtShares = must(fixed.Add(p.DebtShares, fixed.New(1))) },
-		"reserved twice":      func(p *Pool) { p.Reserved = must(fixed.Add(p.Reserved, p.Reserved)) },
+		"claims above assets": func(p *Pool) { p.Cash = Must(fixed.Sub(p.Cash, fixed.New(10_000_000))) },
+		"debt from nowhere":   func(p *Pool) { p.DebtShares = Must(fixed.Add(p.DebtShares, fixed.New(1))) },
+		"reserved twice":      func(p *Pool) { p.Reserved = Must(fixed.Add(p.Reserved, p.Reserved)) },
 	} {
-		v := c.s.View()
-		p := v.Pools.at("usdt.eth")
+		v := c.State.View()
+		p := At(&v.Pools, "usdt.eth")
 		spoil(&p)
-		v.Pools.put("usdt.eth", p)
+		LendingOf(v).Pools.Put("usdt.eth", p)
 		if _, err := DecodeState(Marshal(v)); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
@@ -137,61 +139,61 @@ func TestBrokenSnapshotIsRefused(t *testing.T) {
 // I3 and I5 are broken by what happens on one side only, without a walk and
 // wherever it happens (spec: lending §14).
 func TestBrokenSums(t *testing.T) {
-	c, lender, borrower := lent(t)
-	c.accepts(borrower, c.borrowUSDT("1000000000"))
+	c, lender, borrower := Lent(t)
+	c.Accepts(borrower, c.BorrowUSDT("1000000000"))
 	one := fixed.New(1)
 	pool := func(change func(*Pool)) func(*State) {
 		return func(s *State) {
-			p := s.Pools.at("usdt.eth")
+			p := At(&s.Pools, "usdt.eth")
 			change(&p)
-			s.Pools.put("usdt.eth", p)
+			LendingOf(s).Pools.Put("usdt.eth", p)
 		}
 	}
-	position := func(who wallet, pool string, change func(*Position)) func(*State) {
+	position := func(who Wallet, pool string, change func(*Position)) func(*State) {
 		return func(s *State) {
-			a := s.Accounts.at(accountOf(c, who))
+			a := At(&s.Accounts, AccountOf(c, who))
 			at := a.Position(pool)
 			change(&at)
-			s.Accounts.put(a.ID, a.WithPosition(at))
+			LendingOf(s).Accounts.Put(a.ID, a.WithPosition(at))
 		}
 	}
 	outflow := func(change func(*Outflow)) func(*State) {
 		return func(s *State) {
-			o := s.Outflows.at(c.s.NextOutflow - 1)
+			o := At(&s.Outflows, c.State.NextOutflow-1)
 			change(&o)
-			s.Outflows.put(o.ID, o)
+			PayoutsOf(s).Outflows.Put(o.ID, o)
 		}
 	}
 	for name, spoil := range map[string]func(*State){
-		"I2, a share less": position(lender, "usdt.eth", func(p *Position) { p.Supply = must(fixed.Sub(p.Supply, one)) }),
-		"I2, a share more": position(lender, "usdt.eth", func(p *Position) { p.Supply = must(fixed.Add(p.Supply, one)) }),
+		"I2, a share less": position(lender, "usdt.eth", func(p *Position) { p.Supply = Must(fixed.Sub(p.Supply, one)) }),
+		"I2, a share more": position(lender, "usdt.eth", func(p *Position) { p.Supply = Must(fixed.Add(p.Supply, one)) }),
 		"I2, shares of nobody": pool(func(p *Pool) {
-			p.SupplyShares, p.Cash = must(fixed.Add(p.SupplyShares, one)), must(fixed.Add(p.Cash, one))
+			p.SupplyShares, p.Cash = Must(fixed.Add(p.SupplyShares, one)), Must(fixed.Add(p.Cash, one))
 		}),
-		"I2, an account gone":     func(s *State) { s.Accounts.rw.Delete(accountOf(c, lender)) },
-		"I3, a debt forgotten":    position(borrower, "usdt.eth", func(p *Position) { p.Debt = must(fixed.Sub(p.Debt, one)) }),
-		"I3, a debt of nobody":    pool(func(p *Pool) { p.DebtShares = must(fixed.Add(p.DebtShares, one)) }),
+		"I2, an account gone":     func(s *State) { LendingOf(s).Accounts.Delete(AccountOf(c, lender)) },
+		"I3, a debt forgotten":    position(borrower, "usdt.eth", func(p *Position) { p.Debt = Must(fixed.Sub(p.Debt, one)) }),
+		"I3, a debt of nobody":    pool(func(p *Pool) { p.DebtShares = Must(fixed.Add(p.DebtShares, one)) }),
 		"I3, a debt elsewhere":    position(lender, "btc", func(p *Position) { p.Debt = one }),
-		"I5, reserved for nobody": pool(func(p *Pool) { p.Reserved = must(fixed.Add(p.Reserved, one)) }),
+		"I5, reserved for nobody": pool(func(p *Pool) { p.Reserved = Must(fixed.Add(p.Reserved, one)) }),
 		"I5, paid and reserved":   outflow(func(o *Outflow) { o.State = Paid }),
-		"I5, another amount":      outflow(func(o *Outflow) { o.Gross = must(fixed.Add(o.Gross, one)) }),
-		"I5, an outflow gone":     func(s *State) { s.Outflows.rw.Delete(c.s.NextOutflow - 1) },
+		"I5, another amount":      outflow(func(o *Outflow) { o.Gross = Must(fixed.Add(o.Gross, one)) }),
+		"I5, an outflow gone":     func(s *State) { PayoutsOf(s).Outflows.Delete(c.State.NextOutflow - 1) },
 	} {
-		s := c.s.View()
+		s := c.State.View()
 		before := Marshal(s)
-		x := &execution{s: s}
-		if code := x.guard("test", func(x *execution) Code { spoil(x.s); return OK }); code != Broken {
+		x := NewExecution(s)
+		if code := x.Guard("test", func(x *Execution) Code { spoil(x.State()); return OK }); code != Broken {
 			t.Errorf("%s: %s", name, code)
 		}
-		if !strings.HasPrefix(x.s.OutflowsHalt, string(Broken)) {
+		if !strings.HasPrefix(x.State().OutflowsHalt, string(Broken)) {
 			t.Errorf("%s: outflows go on", name)
 		}
-		if x.s.OutflowsHalt = ""; string(Marshal(x.s)) != string(before) {
+		if x.State().OutflowsHalt = ""; string(Marshal(x.State())) != string(before) {
 			t.Errorf("%s: something was kept", name)
 		}
 	}
-	x := &execution{s: c.s.View()}
-	if code := x.guard("test", func(x *execution) Code { return OK }); code != OK {
+	x := NewExecution(c.State.View())
+	if code := x.Guard("test", func(x *Execution) Code { return OK }); code != OK {
 		t.Errorf("nothing: %s", code)
 	}
 }
@@ -200,14 +202,14 @@ func TestBrokenSums(t *testing.T) {
 // interest in a pool that somebody had filled to the brim stopped the interest and payouts of all.
 func TestFullPoolIsNotBroken(t *testing.T) {
 	for version, breaks := range map[uint64]bool{FirstRules: true, 2: false} {
-		c, lender, borrower := lent(t, func(g *Genesis) { g.Version = version })
-		room := must(fixed.Sub(fixed.Max, c.s.Pools.at("usdt.eth").SupplyShares))
-		c.deposit(accountOf(c, lender), "usdt.eth", PurposeSupply, room.String())
-		c.accepts(borrower, c.borrowUSDT("30000000000"))
-		c.broken = breaks
-		c.tick(3_600_000)
-		if halted, behind := c.s.OutflowsHalt != "", c.s.Pools.at("btc").LastSync+3000 < c.s.Time(); halted != breaks || behind != breaks {
-			t.Errorf("rules %d: halt %q, another pool stands still: %v", version, c.s.OutflowsHalt, behind)
+		c, lender, borrower := Lent(t, func(g *Genesis) { g.Version = version })
+		room := Must(fixed.Sub(fixed.Max, At(&c.State.Pools, "usdt.eth").SupplyShares))
+		c.Deposit(AccountOf(c, lender), "usdt.eth", PurposeSupply, room.String())
+		c.Accepts(borrower, c.BorrowUSDT("30000000000"))
+		c.Broken = breaks
+		c.Tick(3_600_000)
+		if halted, behind := c.State.OutflowsHalt != "", At(&c.State.Pools, "btc").LastSync+3000 < c.State.Time(); halted != breaks || behind != breaks {
+			t.Errorf("rules %d: halt %q, another pool stands still: %v", version, c.State.OutflowsHalt, behind)
 		}
 	}
 }

@@ -1,11 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"pgregory.net/rapid"
 )
 
@@ -27,7 +29,7 @@ var relations = []struct {
 // clockOf is the rank of spec consensus §7 over an epoch of n and f.
 func clockOf(clocks []uint64, now uint64, n, f int) uint64 {
 	e := Epoch{Members: make([]Member, n), F: f}
-	return ledgerClock(clocks, now, n, f, e.C(), e.Q())
+	return LedgerClock(clocks, now, n, f, e.C(), e.Q())
 }
 
 // "raw = k-th smallest v of the n seats", k as in the table.
@@ -107,58 +109,58 @@ func TestClockFarAhead(t *testing.T) {
 // "time = max(time, min(raw, time + MaxStep)), MaxStep = max(10 s, (raw − time)/16)",
 // CATCHING_UP while raw − time > 10 s, and then nothing is planned.
 func TestClockCatchesUp(t *testing.T) {
-	c, _, borrower := lent(t)
-	c.accepts(borrower, c.borrowUSDT("1000000000"))
+	c, _, borrower := Lent(t)
+	c.Accepts(borrower, c.BorrowUSDT("1000000000"))
 	const outage = 12 * 3_600_000
-	start := c.s.Millis
+	start := c.State.Millis
 	target := start + outage
-	c.say(0, KindClock, Clock{Millis: target})
-	c.say(1, KindClock, Clock{Millis: target})
+	c.Say(0, KindClock, Clock{Millis: target})
+	c.Say(1, KindClock, Clock{Millis: target})
 	// Two of four, one of whom may lie: not beyond a minute.
-	if c.s.Millis > start+60_000 {
-		t.Fatalf("two clocks moved time by %d ms", c.s.Millis-start)
+	if c.State.Millis > start+60_000 {
+		t.Fatalf("two clocks moved time by %d ms", c.State.Millis-start)
 	}
-	words, was := 0, c.s.Millis
-	nonce := c.s.Accounts.at(accountOf(c, borrower)).Nonce
-	queued := c.s.Queue.len()
+	words, was := 0, c.State.Millis
+	nonce := At(&c.State.Accounts, AccountOf(c, borrower)).Nonce
+	queued := c.State.Queue.Len()
 	refusals := 0
-	for ; c.s.Millis < target && words < 1000; words++ {
-		gap := target - c.s.Millis
-		code := c.say(2+words%2, KindClock, Clock{Millis: target})
+	for ; c.State.Millis < target && words < 1000; words++ {
+		gap := target - c.State.Millis
+		code := c.Say(2+words%2, KindClock, Clock{Millis: target})
 		if code != OK {
 			t.Fatal(code)
 		}
-		step := c.s.Millis - was
+		step := c.State.Millis - was
 		if most := max(10_000, gap/16); step > most || step == 0 && words > 0 {
 			t.Fatalf("word %d moved %d ms of %d, at most %d", words, step, gap, most)
 		}
-		if catching := target-c.s.Millis > 10_000; c.s.Catching != catching {
-			t.Fatalf("catching up: %v with %d ms to go", c.s.Catching, target-c.s.Millis)
+		if catching := target-c.State.Millis > 10_000; c.State.Catching != catching {
+			t.Fatalf("catching up: %v with %d ms to go", c.State.Catching, target-c.State.Millis)
 		} else if catching {
-			if len(c.payments()) != 0 || c.s.Queue.len() != queued {
+			if len(c.Payments()) != 0 || c.State.Queue.Len() != queued {
 				t.Fatal("something was planned while time catches up")
 			}
-			before := frame(c.s)
-			if code := c.ask(borrower, c.borrowUSDT("1000000000")); code != CatchingUp {
+			before := Frame(c.State)
+			if code := c.Ask(borrower, c.BorrowUSDT("1000000000")); code != CatchingUp {
 				t.Fatalf("an intent while catching up: %s", code)
 			}
-			if frame(c.s) != before {
+			if Frame(c.State) != before {
 				t.Fatal("CATCHING_UP changed something")
 			}
 			refusals++
 		}
-		was = c.s.Millis
+		was = c.State.Millis
 	}
 	// "12 h take about 110 clock attestations, not 4,320."
 	if words < 60 || words > 200 || refusals == 0 {
 		t.Errorf("%d clock attestations, %d refusals", words, refusals)
 	}
-	if got := c.s.Accounts.at(accountOf(c, borrower)).Nonce; got != nonce {
+	if got := At(&c.State.Accounts, AccountOf(c, borrower)).Nonce; got != nonce {
 		t.Errorf("the nonce moved from %d to %d", nonce, got)
 	}
-	c.refresh()
-	c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
-	if code := c.ask(borrower, c.borrowUSDT("1000000000")); code != OK {
+	c.Refresh()
+	c.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: Gwei, Tip: Gwei}})
+	if code := c.Ask(borrower, c.BorrowUSDT("1000000000")); code != OK {
 		t.Errorf("afterwards: %s", code)
 	}
 }
@@ -166,68 +168,68 @@ func TestClockCatchesUp(t *testing.T) {
 // Plants one clock that is ages ahead, then far behind, in a running cluster, and
 // then silent: ledger time follows the others (spec: outflows §10, 46).
 func TestFault46_OneClockFarAhead(t *testing.T) {
-	c := running(t)
-	now := c.s.Millis
-	c.say(3, KindClock, Clock{Millis: core.MaxClockMillis})
-	if c.s.Millis != now {
-		t.Errorf("one liar moved time by %d", c.s.Millis-now)
+	c := Running(t)
+	now := c.State.Millis
+	c.Say(3, KindClock, Clock{Millis: core.MaxClockMillis})
+	if c.State.Millis != now {
+		t.Errorf("one liar moved time by %d", c.State.Millis-now)
 	}
 	for i := range 3 {
-		c.say(i, KindClock, Clock{Millis: now + 1000 + uint64(i)})
+		c.Say(i, KindClock, Clock{Millis: now + 1000 + uint64(i)})
 	}
-	if c.s.Millis != now+1002 {
-		t.Errorf("time is %d after genesis, want the second of the three honest clocks from above", c.s.Millis-now)
+	if c.State.Millis != now+1002 {
+		t.Errorf("time is %d after genesis, want the second of the three honest clocks from above", c.State.Millis-now)
 	}
 	for _, lie := range []uint64{0, 1, now - 1_000_000} {
-		was := c.s.Millis
-		if c.say(3, KindClock, Clock{Millis: lie}); c.s.Millis < was {
-			t.Errorf("time fell by %d", was-c.s.Millis)
+		was := c.State.Millis
+		if c.Say(3, KindClock, Clock{Millis: lie}); c.State.Millis < was {
+			t.Errorf("time fell by %d", was-c.State.Millis)
 		}
 	}
 	// Silent from now on: the other three carry time.
 	for i := range uint64(30) {
 		for m := range 3 {
-			c.say(m, KindClock, Clock{Millis: now + 2000 + 1000*i})
+			c.Say(m, KindClock, Clock{Millis: now + 2000 + 1000*i})
 		}
 	}
-	if want := now + 31_000; c.s.Millis != want || c.s.Catching {
-		t.Errorf("time is %d after genesis, want %d; catching %v", c.s.Millis-now, want-now, c.s.Catching)
+	if want := now + 31_000; c.State.Millis != want || c.State.Catching {
+		t.Errorf("time is %d after genesis, want %d; catching %v", c.State.Millis-now, want-now, c.State.Catching)
 	}
 }
 
 // "Until the first epoch with keys is in force nothing accrues, so MaxStep does
 // not apply." And no request is taken: there is no address to show.
 func TestClockBeforeKeys(t *testing.T) {
-	c := newCluster(t)
+	c := NewCluster(t)
 	const later = 400 * 86_400_000
-	for i := range c.keys {
-		c.say(i, KindClock, Clock{Millis: coreStart + later})
+	for i := range c.Keys {
+		c.Say(i, KindClock, Clock{Millis: StartMillis + later})
 	}
-	if c.s.Millis != coreStart+later || c.s.Catching {
-		t.Errorf("time %d after genesis, catching %v", c.s.Millis-coreStart, c.s.Catching)
+	if c.State.Millis != StartMillis+later || c.State.Catching {
+		t.Errorf("time %d after genesis, catching %v", c.State.Millis-StartMillis, c.State.Catching)
 	}
-	if code := c.ask(btcWallet(1), address.Command{Action: address.ActionOpenAccount}); code != Halted {
+	if code := c.Ask(BTCWallet(1), address.Command{Action: address.ActionOpenAccount}); code != Halted {
 		t.Errorf("open account without keys: %s", code)
 	}
-	if c.tick(1); c.s.Next == nil || len(c.s.Next.Keys) != 2 {
+	if c.Tick(1); c.State.Next == nil || len(c.State.Next.Keys) != 2 {
 		t.Error("no keygen is planned though every member has spoken")
 	}
 }
 
 // Keygen waits for the clock of every genesis member.
 func TestKeygenWaitsForAll(t *testing.T) {
-	c := newCluster(t)
+	c := NewCluster(t)
 	for range 3 {
 		for i := range 3 {
-			c.say(i, KindClock, Clock{Millis: c.s.Millis + 1000})
+			c.Say(i, KindClock, Clock{Millis: c.State.Millis + 1000})
 		}
 	}
-	if c.s.Next != nil {
+	if c.State.Next != nil {
 		t.Fatal("keygen is planned without the fourth member")
 	}
-	c.say(3, KindClock, Clock{Millis: c.s.Millis + 1000})
-	c.tick(1000)
-	if c.s.Next == nil {
+	c.Say(3, KindClock, Clock{Millis: c.State.Millis + 1000})
+	c.Tick(1000)
+	if c.State.Next == nil {
 		t.Fatal("no keygen is planned")
 	}
 }
@@ -236,9 +238,9 @@ func TestKeygenWaitsForAll(t *testing.T) {
 func TestClockOfASilentMemberIsBounded(t *testing.T) {
 	const hours = 8 * 3_600_000
 	for _, version := range []uint64{3, 4} {
-		c := running(t, underRules(version))
-		now := c.s.Millis
-		c.say(3, KindClock, Clock{Millis: now + hours})
+		c := Running(t, UnderRules(version))
+		now := c.State.Millis
+		c.Say(3, KindClock, Clock{Millis: now + hours})
 		for second := range 150 {
 			now += 1000
 			for m := range 3 {
@@ -246,11 +248,11 @@ func TestClockOfASilentMemberIsBounded(t *testing.T) {
 				if m == 2 && second >= 120 {
 					clock.Millis += hours
 				}
-				c.say(m, KindClock, clock)
+				c.Say(m, KindClock, clock)
 			}
 		}
-		if ahead := c.s.Millis - now; (ahead == 0 && !c.s.Catching) != c.s.Has(core.BoundedClocks) {
-			t.Errorf("protocol version %d: ledger time is %d ms ahead", c.s.Version, ahead)
+		if ahead := c.State.Millis - now; (ahead == 0 && !c.State.Catching) != c.State.Has(core.BoundedClocks) {
+			t.Errorf("protocol version %d: ledger time is %d ms ahead", c.State.Version, ahead)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"encoding/hex"
@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew: a change of encoding, and so of the ledger version")
@@ -17,10 +19,10 @@ var update = flag.Bool("update", false, "write the golden files anew: a change o
 // TestGoldenBytes locks the encoding of everything that is hashed, signed or
 // stored. A difference is not a test to be updated but another ledger.
 func TestGoldenBytes(t *testing.T) {
-	c, _, borrower := lent(t, func(g *Genesis) { g.Version = 1 })
-	att := NewAttestation(c.keys[0], c.s.Cluster, 7, KindClock, Clock{Millis: coreStart + 500})
-	intent := borrower.sign(c.text(borrower, c.borrowUSDT("20000000000")))
-	taproot := taprootWallet(3)
+	c, _, borrower := Lent(t, func(g *Genesis) { g.Version = 1 })
+	att := NewAttestation(c.Keys[0], c.State.Cluster, 7, KindClock, Clock{Millis: StartMillis + 500})
+	intent := borrower.Sign(c.Text(borrower, c.BorrowUSDT("20000000000")))
+	taproot := TaprootWallet(3)
 	for _, g := range []struct {
 		name  string
 		value any
@@ -28,12 +30,12 @@ func TestGoldenBytes(t *testing.T) {
 		{"attestation", att},
 		{"command-attestation", &Command{Attestation: att}},
 		{"command-intent", &Command{Intent: intent}},
-		{"command-intent-p2tr", &Command{Intent: taproot.sign(c.text(taproot, address.Command{Action: address.ActionOpenAccount}))}},
-		{"approval", &Approval{Cluster: c.s.Cluster, Epoch: 1, Height: 5000, Head: Hash{1}, RootHeight: 4096, Root: Hash{2}, Members: c.s.Epoch().MembersHash()}},
-		{"certificate", &c.s.Flips[0]},
+		{"command-intent-p2tr", &Command{Intent: taproot.Sign(c.Text(taproot, address.Command{Action: address.ActionOpenAccount}))}},
+		{"approval", &Approval{Cluster: c.State.Cluster, Epoch: 1, Height: 5000, Head: Hash{1}, RootHeight: 4096, Root: Hash{2}, Members: c.State.Epoch().MembersHash()}},
+		{"certificate", &c.State.Flips[0]},
 		{"header", &Header{Height: 4096, Prev: Hash{1}, Command: Hash{2}, Result: Hash{3}, Root: Hash{4}}},
-		{"genesis", &c.s.Genesis},
-		{"state", c.s},
+		{"genesis", &c.State.Genesis},
+		{"state", c.State},
 	} {
 		t.Run(g.name, func(t *testing.T) {
 			got := Marshal(g.value)
@@ -66,7 +68,7 @@ func TestGoldenBytes(t *testing.T) {
 			}
 		})
 	}
-	again := NewAttestation(c.keys[0], c.s.Cluster, 7, KindClock, Clock{Millis: coreStart + 500})
+	again := NewAttestation(c.Keys[0], c.State.Cluster, 7, KindClock, Clock{Millis: StartMillis + 500})
 	if string(Marshal(again)) != string(Marshal(att)) || !again.SignatureCheck().Verify() {
 		t.Error("signing twice gives two attestations, or one that does not verify")
 	}
@@ -102,11 +104,11 @@ func unhex(t *testing.T, s string) []byte {
 // Whatever is in the log was decoded by every replica: bytes that are no
 // command are a refusal like any other.
 func TestCommandsThatAreNone(t *testing.T) {
-	c := newCluster(t)
-	att := NewAttestation(c.keys[0], c.s.Cluster, 1, KindClock, Clock{Millis: coreStart})
+	c := NewCluster(t)
+	att := NewAttestation(c.Keys[0], c.State.Cluster, 1, KindClock, Clock{Millis: StartMillis})
 	// Well-formed to the last byte, so that only its length speaks against it.
-	wordy := btcWallet(1).sign(c.text(btcWallet(1), address.Command{Action: address.ActionOpenAccount}))
-	if code := c.run(Command{Intent: wordy}); code != Halted {
+	wordy := BTCWallet(1).Sign(c.Text(BTCWallet(1), address.Command{Action: address.ActionOpenAccount}))
+	if code := c.Run(Command{Intent: wordy}); code != Halted {
 		t.Fatal(code)
 	}
 	wordy.Signature += strings.Repeat("x", MaxCommand)
@@ -118,15 +120,15 @@ func TestCommandsThatAreNone(t *testing.T) {
 		"too long": long,
 		"null":     {0xf6},
 	} {
-		before, height := frame(c.s), c.s.Height
-		if code := c.raw(b); code != Malformed {
+		before, height := Frame(c.State), c.State.Height
+		if code := c.Raw(b); code != Malformed {
 			t.Errorf("%s: %s", name, code)
 		}
-		if frame(c.s) != before || c.s.Height != height+1 {
+		if Frame(c.State) != before || c.State.Height != height+1 {
 			t.Errorf("%s: changed more than the place in the chain", name)
 		}
 	}
-	if code := c.run(Command{Attestation: att}); code != OK {
+	if code := c.Run(Command{Attestation: att}); code != OK {
 		t.Errorf("the attestation itself: %s", code)
 	}
 }

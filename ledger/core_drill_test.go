@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // drill is what m operators hold in their hands when they have signed.
 func (c *seats) drill(name string, epoch uint64) Drill {
 	d := Drill{Name: name}
-	for _, g := range c.s.Infos.at(c.s.Epoch().Number).Keys {
-		d.Signatures = append(d.Signatures, c.sign(g.Key, DrillMessage(c.s.Cluster, g.Key, epoch, name)))
+	for _, g := range At(&c.State.Infos, c.State.Epoch().Number).Keys {
+		d.Signatures = append(d.Signatures, c.Sign(g.Key, DrillMessage(c.State.Cluster, g.Key, epoch, name)))
 	}
 	return d
 }
@@ -29,14 +31,14 @@ func (c *seats) drill(name string, epoch uint64) Drill {
 func TestDrill(t *testing.T) {
 	c := seated(t)
 	ms := c.members()
-	flipped := c.s.Infos.at(1).Flipped
-	if at, ok := c.s.Drilled(); ok || at != flipped {
+	flipped := At(&c.State.Infos, 1).Flipped
+	if at, ok := c.State.Drilled(); ok || at != flipped {
 		t.Errorf("no drill: %d %v, want %d", at, ok, flipped)
 	}
 	refused := func(what string, want Code, d Drill) {
 		t.Helper()
-		before := committeeOf(c.s).Drills()
-		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, committeeOf(c.s).Drills()) {
+		before := CommitteeOf(c.State).Drills()
+		if code := c.by(ms[0], KindDrill, d); code != want || !slices.Equal(before, CommitteeOf(c.State).Drills()) {
 			t.Errorf("%s: %s, want %s", what, code, want)
 		}
 	}
@@ -58,10 +60,10 @@ func TestDrill(t *testing.T) {
 		d.Signatures[0][5] ^= 1
 	}))
 	refused("another epoch", BadSignature, c.drill("2026-05-01", 2))
-	cluster := c.s.Cluster
-	c.s.Cluster = Hash{1}
+	cluster := c.State.Cluster
+	c.State.Cluster = Hash{1}
 	other := c.drill("2026-05-01", 1)
-	c.s.Cluster = cluster
+	c.State.Cluster = cluster
 	refused("another cluster", BadSignature, other)
 	if code := c.by(newcomer(7).ID, KindDrill, good); code != NotAllowed {
 		t.Errorf("a stranger's: %s", code)
@@ -71,18 +73,18 @@ func TestDrill(t *testing.T) {
 	if code := c.by(ms[0], KindDrill, good); code != OK {
 		t.Fatalf("a drill: %s", code)
 	}
-	if at, ok := c.s.Drilled(); !ok || at != c.s.Millis {
-		t.Errorf("drilled at %d %v, now %d", at, ok, c.s.Millis)
+	if at, ok := c.State.Drilled(); !ok || at != c.State.Millis {
+		t.Errorf("drilled at %d %v, now %d", at, ok, c.State.Millis)
 	}
 	refused("twice", BadParam, good)
 
-	row := c.s.Epoch().Row()
+	row := c.State.Epoch().Row()
 	c.decide(seatProposal(ProposeRefresh, Seats{Row: row}), ms)
 	c.wait(6_000)
 	c.reshare()
 	c.inForce(ms)
 	c.proveTests()
-	if at, ok := c.s.Drilled(); ok || at != c.s.Infos.at(2).Flipped {
+	if at, ok := c.State.Drilled(); ok || at != At(&c.State.Infos, 2).Flipped {
 		t.Errorf("a drill of older key shares counts: %d %v", at, ok)
 	}
 	refused("the shares before", BadSignature, c.drill("2026-07-01", 1))
@@ -90,7 +92,7 @@ func TestDrill(t *testing.T) {
 	c.inForce(ms)
 	c.proveTests()
 	refused("told before the rollback", BadParam, good)
-	if _, ok := c.s.Drilled(); !ok {
+	if _, ok := c.State.Drilled(); !ok {
 		t.Error("a rollback forgets the drills of its key shares")
 	}
 	for i := range committee.MaxDrills - 1 {

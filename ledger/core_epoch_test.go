@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"crypto/ed25519"
@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // seats is a cluster whose committee changes: it knows the key of everybody who
 // is, was or may become a member.
 type seats struct {
-	*cluster
+	*Cluster
 	known map[MemberID]ed25519.PrivateKey
 }
 
@@ -22,12 +24,12 @@ type seats struct {
 // the name node-(i+1).
 func seated(t testing.TB, change ...func(*Genesis)) *seats {
 	t.Helper()
-	c := running(t, append([]func(*Genesis){func(g *Genesis) {
+	c := Running(t, append([]func(*Genesis){func(g *Genesis) {
 		g.Params.AdmitSeconds, g.Params.SeatSeconds, g.Params.RollbackSeconds = 60, 120, 300
 	}}, change...)...)
 	s := &seats{c, map[MemberID]ed25519.PrivateKey{}}
 	for i := range 12 {
-		s.known[idOf(memberKey(i))] = memberKey(i)
+		s.known[IDOf(MemberKey(i))] = MemberKey(i)
 	}
 	s.proveTests()
 	return s
@@ -35,32 +37,32 @@ func seated(t testing.TB, change ...func(*Genesis)) *seats {
 
 // newcomer is a member line of nobody's yet.
 func newcomer(i int) Member {
-	return Member{ID: idOf(memberKey(i)), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: fmt.Sprint("/ip4/127.0.0.1/tcp/", 4100+i)}
+	return Member{ID: IDOf(MemberKey(i)), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: fmt.Sprint("/ip4/127.0.0.1/tcp/", 4100+i)}
 }
 
 func (c *seats) by(m MemberID, kind Kind, body any) Code {
-	c.t.Helper()
-	c.seq++
-	return c.run(Command{Attestation: NewAttestation(c.known[m], c.s.Cluster, c.seq, kind, body)})
+	c.T.Helper()
+	c.Seq++
+	return c.Run(Command{Attestation: NewAttestation(c.known[m], c.State.Cluster, c.Seq, kind, body)})
 }
 
 // members of the epoch in force, but those left out.
 func (c *seats) members(without ...MemberID) []MemberID {
-	return slices.DeleteFunc(committee.MemberIDs(c.s.Epoch()), func(m MemberID) bool { return slices.Contains(without, m) })
+	return slices.DeleteFunc(committee.MemberIDs(c.State.Epoch()), func(m MemberID) bool { return slices.Contains(without, m) })
 }
 
 // each has every one of ms say it.
 func (c *seats) each(ms []MemberID, kind Kind, body any) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, m := range ms {
 		if code := c.by(m, kind, body); code != OK {
-			c.t.Fatalf("%s, kind %d, %+v: %s", c.name(m), kind, body, code)
+			c.T.Fatalf("%s, kind %d, %+v: %s", c.name(m), kind, body, code)
 		}
 	}
 }
 
 func (c *seats) name(m MemberID) string {
-	for _, o := range c.s.Seating() {
+	for _, o := range c.State.Seating() {
 		if o.Member.ID == m {
 			return o.Member.Name
 		}
@@ -70,19 +72,19 @@ func (c *seats) name(m MemberID) string {
 
 // wait moves time on, everybody's clock with it but of those left out.
 func (c *seats) wait(ms uint64, without ...MemberID) {
-	c.t.Helper()
-	for end := c.s.Millis + ms; c.s.Millis < end; {
-		at := Clock{Millis: c.s.Millis + min(5_000, end-c.s.Millis)}
+	c.T.Helper()
+	for end := c.State.Millis + ms; c.State.Millis < end; {
+		at := Clock{Millis: c.State.Millis + min(5_000, end-c.State.Millis)}
 		all := c.members(without...)
-		for _, o := range c.s.Seating() {
+		for _, o := range c.State.Seating() {
 			if o.State == SeatAdmitted || o.State == SeatResharing {
 				all = append(all, o.Member.ID)
 			}
 		}
 		for _, m := range all {
-			if !slices.Contains(without, m) && committeeOf(c.s).MayAttest(m, KindClock) {
+			if !slices.Contains(without, m) && CommitteeOf(c.State).MayAttest(m, KindClock) {
 				if code := c.by(m, KindClock, at); code != OK {
-					c.t.Fatalf("clock of %s: %s", c.name(m), code)
+					c.T.Fatalf("clock of %s: %s", c.name(m), code)
 				}
 			}
 		}
@@ -97,9 +99,9 @@ func seatProposal(k ProposalKind, s Seats) Proposal {
 
 // vote has as many of the given members vote yes as the row asks for.
 func (c *seats) vote(p Proposal, by []MemberID) Code {
-	c.t.Helper()
+	c.T.Helper()
 	code := OK
-	for i, m := range by[:c.s.Epoch().Q()] {
+	for i, m := range by[:c.State.Epoch().Q()] {
 		v := Vote{Hash: p.Hash(), Yes: true}
 		if i == 0 {
 			v.Proposal = &p
@@ -112,66 +114,66 @@ func (c *seats) vote(p Proposal, by []MemberID) Code {
 }
 
 func (c *seats) decide(p Proposal, by []MemberID) {
-	c.t.Helper()
+	c.T.Helper()
 	if code := c.vote(p, by); code != OK {
-		c.t.Fatalf("%d %+v: %s: %s", p.Kind, *p.Seats, code, c.s.WhyNot(p))
+		c.T.Fatalf("%d %+v: %s: %s", p.Kind, *p.Seats, code, c.State.WhyNot(p))
 	}
 }
 
 // ready has the members of the next epoch be ready for a key.
 func (c *seats) ready(key string, ms []MemberID) {
-	c.t.Helper()
-	r := c.shareReady(key)
+	c.T.Helper()
+	r := c.ShareReady(key)
 	c.each(ms, KindShareReady, r)
 }
 
 // reshare brings the next epoch to its opening.
 func (c *seats) reshare() {
-	c.t.Helper()
-	if c.s.Next == nil {
-		c.t.Fatal("nothing is prepared")
+	c.T.Helper()
+	if c.State.Next == nil {
+		c.T.Fatal("nothing is prepared")
 	}
-	next := committee.MemberIDs(c.s.Next.Epoch)
-	for _, k := range c.s.Next.Keys {
+	next := committee.MemberIDs(c.State.Next.Epoch)
+	for _, k := range c.State.Next.Keys {
 		c.ready(k.Key, next)
 	}
-	for _, k := range c.s.Next.Keys {
+	for _, k := range c.State.Next.Keys {
 		for _, id := range k.Tests {
-			c.each(next, KindTestSig, TestSig{Batch: id, Signature: c.sign(k.Key, c.s.Batches.at(id).Digest)})
+			c.each(next, KindTestSig, TestSig{Batch: id, Signature: c.Sign(k.Key, At(&c.State.Batches, id).Digest)})
 		}
 	}
-	if c.s.Opening == nil {
-		c.t.Fatal("not opened")
+	if c.State.Opening == nil {
+		c.T.Fatal("not opened")
 	}
 }
 
 // inForce puts the opened epoch in force, certified by the given members.
 func (c *seats) inForce(by []MemberID) {
-	c.t.Helper()
+	c.T.Helper()
 	var keys []ed25519.PrivateKey
-	for _, m := range by[:c.s.Epoch().Q()] {
+	for _, m := range by[:c.State.Epoch().Q()] {
 		keys = append(keys, c.known[m])
 	}
-	want := c.s.Opening.Epoch.Number
-	if code := c.by(by[0], KindFlip, c.flipCertificate(keys...)); code != OK || c.s.Epoch().Number != want {
-		c.t.Fatalf("flip: %s, epoch %d, want %d", code, c.s.Epoch().Number, want)
+	want := c.State.Opening.Epoch.Number
+	if code := c.by(by[0], KindFlip, c.FlipCertificate(keys...)); code != OK || c.State.Epoch().Number != want {
+		c.T.Fatalf("flip: %s, epoch %d, want %d", code, c.State.Epoch().Number, want)
 	}
 }
 
 // proveTests makes the test signatures after a flip.
 func (c *seats) proveTests() {
-	c.t.Helper()
-	for _, id := range slices.Clone(c.s.Infos.at(c.s.Epoch().Number).Tests) {
-		b := c.s.Batches.at(id)
-		if code := c.by(c.members()[0], KindTestSig, TestSig{Batch: id, Signature: c.sign(b.Key, b.Digest)}); code != OK {
-			c.t.Fatalf("test %d: %s", id, code)
+	c.T.Helper()
+	for _, id := range slices.Clone(At(&c.State.Infos, c.State.Epoch().Number).Tests) {
+		b := At(&c.State.Batches, id)
+		if code := c.by(c.members()[0], KindTestSig, TestSig{Batch: id, Signature: c.Sign(b.Key, b.Digest)}); code != OK {
+			c.T.Fatalf("test %d: %s", id, code)
 		}
 	}
 }
 
 func (c *seats) states() map[string]SeatState {
 	out := map[string]SeatState{}
-	for _, o := range c.s.Seating() {
+	for _, o := range c.State.Seating() {
 		out[o.Member.Name] = o.State
 	}
 	return out
@@ -179,10 +181,10 @@ func (c *seats) states() map[string]SeatState {
 
 // join brings newcomer i in by votes of the given members, to the flip.
 func (c *seats) join(i int, r Row, by []MemberID) {
-	c.t.Helper()
+	c.T.Helper()
 	m := newcomer(i)
 	c.decide(seatProposal(ProposeAdmit, Seats{In: &m, Row: r}), by)
-	c.wait(c.s.Params.AdmitSeconds*1000 + 6_000)
+	c.wait(c.State.Params.AdmitSeconds*1000 + 6_000)
 	c.reshare()
 	c.inForce(by)
 	c.proveTests()
@@ -197,28 +199,28 @@ func (c *seats) join(i int, r Row, by []MemberID) {
 func TestJoin(t *testing.T) {
 	c := seated(t)
 	before := c.members()
-	keys := [2][]byte{c.s.Keys.at(KeyECDSA1).Pub, c.s.Keys.at(KeyEd255191).Pub}
-	vault, _ := c.s.Vault(Bitcoin, "minter")
+	keys := [2][]byte{At(&c.State.Keys, KeyECDSA1).Pub, At(&c.State.Keys, KeyEd255191).Pub}
+	vault, _ := c.State.Vault(Bitcoin, "minter")
 	m := newcomer(7)
 	for _, r := range []Row{c.row(6, 1, 3, 3), c.row(5, 2, 2, 3), c.row(5, 1, 5, 3), c.row(5, 1, 3, 5), c.row(5, 5, 4, 4), c.row(4, 1, 3, 3)} {
 		p := seatProposal(ProposeAdmit, Seats{In: &m, Row: r})
-		if code := c.vote(p, before); code != BadParam || c.s.WhyNot(p) == "" {
-			t.Errorf("%+v: %s %q", r, code, c.s.WhyNot(p))
+		if code := c.vote(p, before); code != BadParam || c.State.WhyNot(p) == "" {
+			t.Errorf("%+v: %s %q", r, code, c.State.WhyNot(p))
 		}
 	}
 	p := seatProposal(ProposeAdmit, Seats{In: &m, Row: c.row(5, 1, 3, 4)})
 	if code := c.by(before[0], KindVote, Vote{Hash: p.Hash(), Yes: true, Proposal: &p}); code != OK || c.states()["node-8"] != SeatCandidate {
 		t.Fatalf("first vote: %s, %v", code, c.states())
 	}
-	if code := c.by(m.ID, KindClock, Clock{Millis: c.s.Millis}); code != NotAllowed {
+	if code := c.by(m.ID, KindClock, Clock{Millis: c.State.Millis}); code != NotAllowed {
 		t.Errorf("a candidate's clock: %s", code)
 	}
 	c.decide(p, before)
-	if c.states()["node-8"] != SeatAdmitted || len(c.s.Followers()) != 1 {
-		t.Fatalf("%v, followers %v", c.states(), c.s.Followers())
+	if c.states()["node-8"] != SeatAdmitted || len(c.State.Followers()) != 1 {
+		t.Fatalf("%v, followers %v", c.states(), c.State.Followers())
 	}
 	for kind, body := range map[Kind]any{
-		KindPrice: []PriceReport{{Asset: "btc", Round: c.s.Time() / 15, Price: n("1"), Observed: c.s.Millis}}, KindPause: Pause{Seconds: 60},
+		KindPrice: []PriceReport{{Asset: "btc", Round: c.State.Time() / 15, Price: Num("1"), Observed: c.State.Millis}}, KindPause: Pause{Seconds: 60},
 		KindVote: Vote{Hash: p.Hash(), Yes: true, Proposal: &p}, KindGaveUp: GaveUp{}, KindLeave: Leave{},
 		KindHeight: []HeightReport{{Chain: Bitcoin, Height: 9}}, KindFlip: Certificate{}, KindWiped: Wiped{},
 	} {
@@ -227,61 +229,61 @@ func TestJoin(t *testing.T) {
 		}
 	}
 	c.wait(40_000)
-	if c.s.Next != nil {
+	if c.State.Next != nil {
 		t.Fatal("prepared in its first quarantine")
 	}
 	c.wait(25_000, m.ID)
-	if c.s.Next != nil || !slices.Equal(c.s.WaitsFor(c.s.Changes[0]), []MemberID{m.ID}) {
-		t.Fatalf("prepared without the newcomer's clock; waits for %v", c.s.WaitsFor(c.s.Changes[0]))
+	if c.State.Next != nil || !slices.Equal(c.State.WaitsFor(c.State.Changes[0]), []MemberID{m.ID}) {
+		t.Fatalf("prepared without the newcomer's clock; waits for %v", c.State.WaitsFor(c.State.Changes[0]))
 	}
 	c.wait(10_000)
-	if c.s.Next == nil || c.s.Next.Epoch.Number != 2 || c.states()["node-8"] != SeatResharing {
-		t.Fatalf("next %+v, %v", c.s.Next, c.states())
+	if c.State.Next == nil || c.State.Next.Epoch.Number != 2 || c.states()["node-8"] != SeatResharing {
+		t.Fatalf("next %+v, %v", c.State.Next, c.states())
 	}
-	b := c.s.Batches.at(c.nextKey(KeyECDSA1).Batch).Newest()
+	b := At(&c.State.Batches, c.NextKey(KeyECDSA1).Batch).Newest()
 	if len(b.Roster) != 5 || len(b.Dealers) != 3 || slices.Contains(b.Dealers, m.ID) || b.M != 3 || b.Deadline-b.Millis != 600_000 {
 		t.Errorf("resharing %+v", b)
 	}
-	other := c.shareReady(KeyECDSA1)
-	other.Pub = ethWallet(3).key.PubKey().SerializeCompressed()
+	other := c.ShareReady(KeyECDSA1)
+	other.Pub = ETHWallet(3).Key.PubKey().SerializeCompressed()
 	if code := c.by(before[0], KindShareReady, other); code != Malformed {
 		t.Errorf("another key: %s", code)
 	}
-	account := c.open(ethWallet(1))
-	c.deposit(account, "btc", PurposeSupply, "100000000")
-	c.deposit(account, "btc", PurposeSupply, "100000001")
-	c.refresh()
-	if code := c.ask(ethWallet(1), c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(1), "100000")); code != OK {
+	account := c.Open(ETHWallet(1))
+	c.Deposit(account, "btc", PurposeSupply, "100000000")
+	c.Deposit(account, "btc", PurposeSupply, "100000001")
+	c.Refresh()
+	if code := c.Ask(ETHWallet(1), c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(1), "100000")); code != OK {
 		t.Fatalf("withdraw: %s", code)
 	}
 	c.wait(5_000)
-	if a := c.payment().Newest(); a.Epoch != 1 || len(a.Roster) != 4 {
+	if a := c.Payment().Newest(); a.Epoch != 1 || len(a.Roster) != 4 {
 		t.Fatalf("planned under epoch %d with %d members while resharing goes on", a.Epoch, len(a.Roster))
 	}
 	c.reshare()
-	o := *c.s.Opening
-	if code := c.ask(ethWallet(1), c.payout(address.ActionWithdraw, "btc", "20000000", payeeBTC(2), "100000")); code != OK {
+	o := *c.State.Opening
+	if code := c.Ask(ETHWallet(1), c.Payout(address.ActionWithdraw, "btc", "20000000", PayeeBTC(2), "100000")); code != OK {
 		t.Fatalf("withdraw between opening and flip: %s", code)
 	}
 	c.wait(700_000)
-	if got := c.payments(); len(got) != 1 || got[0].Newest().K != 0 || c.s.Opening == nil || c.s.Opening.Head != o.Head {
+	if got := c.Payments(); len(got) != 1 || got[0].Newest().K != 0 || c.State.Opening == nil || c.State.Opening.Head != o.Head {
 		t.Fatalf("%d payments, attempt %d between opening and flip", len(got), got[0].Newest().K)
 	}
-	c.refresh()
-	c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}})
+	c.Refresh()
+	c.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}})
 	c.inForce(before)
-	if c.s.Epoch().N() != 5 || c.s.Epoch().Row() != c.row(5, 1, 3, 4) || !c.s.Quarantined(m.ID) || c.s.Quarantined(before[0]) || c.s.Next != nil {
-		t.Fatalf("epoch %+v, quarantined %v", c.s.Epoch(), c.s.Quarantined(m.ID))
+	if c.State.Epoch().N() != 5 || c.State.Epoch().Row() != c.row(5, 1, 3, 4) || !c.State.Quarantined(m.ID) || c.State.Quarantined(before[0]) || c.State.Next != nil {
+		t.Fatalf("epoch %+v, quarantined %v", c.State.Epoch(), c.State.Quarantined(m.ID))
 	}
-	if !slices.Equal(keys[0], c.s.Keys.at(KeyECDSA1).Pub) || !slices.Equal(keys[1], c.s.Keys.at(KeyEd255191).Pub) {
+	if !slices.Equal(keys[0], At(&c.State.Keys, KeyECDSA1).Pub) || !slices.Equal(keys[1], At(&c.State.Keys, KeyEd255191).Pub) {
 		t.Error("a key changed")
 	}
-	if v, _ := c.s.Vault(Bitcoin, "minter"); v.Address != vault.Address {
+	if v, _ := c.State.Vault(Bitcoin, "minter"); v.Address != vault.Address {
 		t.Errorf("the vault moved from %s to %s", vault.Address, v.Address)
 	}
-	body := c.payments()[0].Newest().Bitcoin
+	body := c.Payments()[0].Newest().Bitcoin
 	c.wait(5_000)
-	for i, b := range c.payments() {
+	for i, b := range c.Payments() {
 		a := b.Newest()
 		if a.Epoch != 2 || len(a.Roster) != 5 || !slices.Equal(a.Fresh, []MemberID{m.ID}) {
 			t.Errorf("payment %d: attempt %d under epoch %d, roster %d, in quarantine %v", i, a.K, a.Epoch, len(a.Roster), a.Fresh)
@@ -290,19 +292,19 @@ func TestJoin(t *testing.T) {
 			t.Errorf("the open payment became %+v, was %+v", a.Bitcoin, body)
 		}
 	}
-	if len(c.payments()) != 2 {
-		t.Fatalf("%d payments after the flip", len(c.payments()))
+	if len(c.Payments()) != 2 {
+		t.Fatalf("%d payments after the flip", len(c.Payments()))
 	}
-	if payoutsOf(c.s).CapDivisor() != 4 {
+	if PayoutsOf(c.State).CapDivisor() != 4 {
 		t.Error("outflow caps are whole in quarantine")
 	}
 	c.proveTests()
-	if info := c.s.Infos.at(2); info.Proven != c.s.Height || len(info.Tests) != 0 {
-		t.Errorf("proven at %d, height %d", info.Proven, c.s.Height)
+	if info := At(&c.State.Infos, 2); info.Proven != c.State.Height || len(info.Tests) != 0 {
+		t.Errorf("proven at %d, height %d", info.Proven, c.State.Height)
 	}
 	c.wait(130_000)
-	if c.s.QuarantineUntil() != 0 || payoutsOf(c.s).CapDivisor() != 1 || len(c.s.Changes) != 0 {
-		t.Errorf("quarantine until %d, now %d", c.s.QuarantineUntil(), c.s.Millis)
+	if c.State.QuarantineUntil() != 0 || PayoutsOf(c.State).CapDivisor() != 1 || len(c.State.Changes) != 0 {
+		t.Errorf("quarantine until %d, now %d", c.State.QuarantineUntil(), c.State.Millis)
 	}
 }
 
@@ -322,46 +324,46 @@ func TestWhoDecides(t *testing.T) {
 		if kind == ProposeReplace {
 			r.N = 5
 		}
-		if p := seatProposal(kind, Seats{In: &another, Out: out, Row: r}); c.vote(p, old) != NotAllowed || !strings.Contains(c.s.WhyNot(p), "quarantine") {
-			t.Errorf("kind %d in another's quarantine: %s", kind, c.s.WhyNot(p))
+		if p := seatProposal(kind, Seats{In: &another, Out: out, Row: r}); c.vote(p, old) != NotAllowed || !strings.Contains(c.State.WhyNot(p), "quarantine") {
+			t.Errorf("kind %d in another's quarantine: %s", kind, c.State.WhyNot(p))
 		}
 	}
 	urgent := seatProposal(ProposeReplace, Seats{In: &another, Out: old[0], Row: c.row(5, 1, 3, 4), Urgent: true})
-	if why := c.s.WhyNot(urgent); why != "" {
+	if why := c.State.WhyNot(urgent); why != "" {
 		t.Errorf("an urgent replacement: %s", why)
 	}
 	refresh := seatProposal(ProposeRefresh, Seats{Row: c.row(5, 1, 3, 4)})
 	c.decide3(refresh, old[0], old[1], old[2], fresh)
-	if len(c.s.Changes) != 0 {
+	if len(c.State.Changes) != 0 {
 		t.Fatal("decided by 4 of which one is in quarantine")
 	}
 	evict := seatProposal(ProposeEvict, Seats{Out: old[3], Row: c.row(4, 1, 3, 3)})
 	c.decide3(evict, old[3], old[0], old[1])
-	if code := c.by(old[2], KindVote, Vote{Hash: evict.Hash(), Yes: true}); code != OK || len(c.s.Changes) != 0 {
+	if code := c.by(old[2], KindVote, Vote{Hash: evict.Hash(), Yes: true}); code != OK || len(c.State.Changes) != 0 {
 		t.Fatalf("decided with the target's vote: %s", code)
 	}
-	if code := c.by(fresh, KindVote, Vote{Hash: evict.Hash(), Yes: true}); code != OK || len(c.s.Changes) != 1 {
+	if code := c.by(fresh, KindVote, Vote{Hash: evict.Hash(), Yes: true}); code != OK || len(c.State.Changes) != 1 {
 		t.Fatalf("not decided with one in quarantine: %s", code)
 	}
 	if c.states()[c.name(old[3])] != SeatLeaving {
 		t.Errorf("%v", c.states())
 	}
 	c.wait(125_000) // the quarantine is over: what it held back counts
-	if !slices.ContainsFunc(c.s.Decided, func(d Decided) bool { return d.Proposal.Hash() == refresh.Hash() && d.How == DecidedDone }) {
+	if !slices.ContainsFunc(c.State.Decided, func(d Decided) bool { return d.Proposal.Hash() == refresh.Hash() && d.How == DecidedDone }) {
 		t.Error("a refresh with four votes of members is not decided")
 	}
 }
 
 // decide3 has the given members vote yes, the first bringing the proposal.
 func (c *seats) decide3(p Proposal, by ...MemberID) {
-	c.t.Helper()
+	c.T.Helper()
 	for i, m := range by {
 		v := Vote{Hash: p.Hash(), Yes: true}
 		if i == 0 {
 			v.Proposal = &p
 		}
 		if code := c.by(m, KindVote, v); code != OK {
-			c.t.Fatalf("vote of %s: %s: %s", c.name(m), code, c.s.WhyNot(p))
+			c.T.Fatalf("vote of %s: %s: %s", c.name(m), code, c.State.WhyNot(p))
 		}
 	}
 }
@@ -374,19 +376,19 @@ func TestReplaceEvictLeave(t *testing.T) {
 	dead, in := c.members()[1], newcomer(7)
 	live := c.members(dead)
 	c.wait(20_000, dead)
-	p := seatProposal(ProposeReplace, Seats{In: &in, Out: dead, Row: c.s.Epoch().Row(), Urgent: true})
+	p := seatProposal(ProposeReplace, Seats{In: &in, Out: dead, Row: c.State.Epoch().Row(), Urgent: true})
 	c.decide(p, live)
 	c.wait(6_000, dead)
-	if c.s.Next == nil {
-		t.Fatalf("not begun; waits for %v", c.s.WaitsFor(c.s.Changes[0]))
+	if c.State.Next == nil {
+		t.Fatalf("not begun; waits for %v", c.State.WaitsFor(c.State.Changes[0]))
 	}
-	if d := c.s.Batches.at(c.nextKey(KeyECDSA1).Batch).Newest().Dealers; !slices.Equal(d, live) {
+	if d := At(&c.State.Batches, c.NextKey(KeyECDSA1).Batch).Newest().Dealers; !slices.Equal(d, live) {
 		t.Errorf("dealers %v, want those alive %v", d, live)
 	}
 	c.reshare()
 	c.inForce(live)
 	c.proveTests()
-	if c.s.Epoch().Has(dead) || !c.s.Epoch().Has(in.ID) || c.states()["node-2"] == SeatActive && dead == newcomer(1).ID {
+	if c.State.Epoch().Has(dead) || !c.State.Epoch().Has(in.ID) || c.states()["node-2"] == SeatActive && dead == newcomer(1).ID {
 		t.Fatalf("%v", c.states())
 	}
 	c.wait(125_000)
@@ -395,26 +397,26 @@ func TestReplaceEvictLeave(t *testing.T) {
 	others := c.members(target)
 	c.decide(seatProposal(ProposeEvict, Seats{Out: target, Row: c.row(3, 0, 2, 2)}), others)
 	c.wait(6_000)
-	if d := c.s.Batches.at(c.nextKey(KeyECDSA1).Batch).Newest().Dealers; slices.Contains(d, target) || len(d) != 3 {
+	if d := At(&c.State.Batches, c.NextKey(KeyECDSA1).Batch).Newest().Dealers; slices.Contains(d, target) || len(d) != 3 {
 		t.Errorf("the evicted deals: %v", d)
 	}
 	c.reshare()
 	c.inForce(others)
 	c.proveTests()
-	if c.s.Epoch().N() != 3 || !c.s.Infos.at(3).Evicted || slices.ContainsFunc(c.s.Followers(), func(m Member) bool { return m.ID == target }) {
-		t.Fatalf("epoch %+v, followers %v", c.s.Epoch(), c.s.Followers())
+	if c.State.Epoch().N() != 3 || !At(&c.State.Infos, 3).Evicted || slices.ContainsFunc(c.State.Followers(), func(m Member) bool { return m.ID == target }) {
+		t.Fatalf("epoch %+v, followers %v", c.State.Epoch(), c.State.Followers())
 	}
-	if code := c.by(target, KindClock, Clock{Millis: c.s.Millis}); code != NotAllowed {
+	if code := c.by(target, KindClock, Clock{Millis: c.State.Millis}); code != NotAllowed {
 		t.Errorf("the evicted one's clock: %s", code)
 	}
 	// With three nobody may leave; with four again one may, with this row only.
 	m := c.members()[0]
-	if code := c.by(m, KindLeave, Leave{Row: c.s.LeaveRow(m)}); code != BadParam {
+	if code := c.by(m, KindLeave, Leave{Row: c.State.LeaveRow(m)}); code != BadParam {
 		t.Errorf("leave of three: %s", code)
 	}
 	c.join(9, c.row(4, 0, 2, 3), c.members())
 	c.wait(125_000)
-	for code, r := range map[Code]Row{BadParam: c.row(3, 0, 3, 2), OK: c.s.LeaveRow(m)} {
+	for code, r := range map[Code]Row{BadParam: c.row(3, 0, 3, 2), OK: c.State.LeaveRow(m)} {
 		if got := c.by(m, KindLeave, Leave{Row: r}); got != code {
 			t.Errorf("leave with %+v: %s, want %s", r, got, code)
 		}
@@ -424,8 +426,8 @@ func TestReplaceEvictLeave(t *testing.T) {
 	c.reshare()
 	c.inForce(c.members())
 	c.proveTests()
-	if c.s.Epoch().Has(m) || c.s.Epoch().N() != len(rest) || !slices.ContainsFunc(c.s.Followers(), func(f Member) bool { return f.ID == m }) {
-		t.Fatalf("epoch %+v, followers %v", c.s.Epoch(), c.s.Followers())
+	if c.State.Epoch().Has(m) || c.State.Epoch().N() != len(rest) || !slices.ContainsFunc(c.State.Followers(), func(f Member) bool { return f.ID == m }) {
+		t.Fatalf("epoch %+v, followers %v", c.State.Epoch(), c.State.Followers())
 	}
 }
 
@@ -439,9 +441,9 @@ func TestReshareLostByOne(t *testing.T) {
 	c.wait(10_000)
 	gives := func(key string, by MemberID) NextKey {
 		c.ready(key, voters)
-		k := c.nextKey(key)
+		k := c.NextKey(key)
 		c.each([]MemberID{by}, KindGaveUp, GaveUp{Batch: k.Batch, Attempt: k.Try})
-		return c.nextKey(key)
+		return c.NextKey(key)
 	}
 	if got := gives(KeyECDSA1, voters[0]); got.Try != 1 || len(got.Ready) != 4 {
 		t.Errorf("one that has its share ends a try: %+v", got)
@@ -460,25 +462,25 @@ func TestReshareLostWhileCatchingUp(t *testing.T) {
 	c.decide(seatProposal(ProposeAdmit, Seats{In: &m, Row: c.row(5, 1, 3, 4)}), voters)
 	c.wait(10_000)
 	c.ready(KeyECDSA1, voters)
-	k, began := c.nextKey(KeyECDSA1), c.s.Millis
+	k, began := c.NextKey(KeyECDSA1), c.State.Millis
 	clocks := func(after uint64) { c.each(voters, KindClock, Clock{Millis: began + after}) }
 	clocks(60_000)
-	if !c.s.Catching {
+	if !c.State.Catching {
 		t.Fatal("ledger time does not catch up")
 	}
 	c.each([]MemberID{m.ID}, KindGaveUp, GaveUp{Batch: k.Batch, Attempt: k.Try})
-	if got := c.nextKey(KeyECDSA1).Try; got != 1 {
+	if got := c.NextKey(KeyECDSA1).Try; got != 1 {
 		t.Fatalf("try %d is planned at a time that is none", got)
 	}
-	for after := uint64(60_010); c.s.Catching; after += 10 {
+	for after := uint64(60_010); c.State.Catching; after += 10 {
 		if after > 70_000 {
 			t.Fatal("ledger time never catches up")
 		}
 		clocks(after)
 	}
 	clocks(71_000)
-	if got := c.nextKey(KeyECDSA1); got.Try != 2 {
-		t.Errorf("try %d, with its deadline in %d ms", got.Try, c.s.Batches.at(got.Batch).Newest().Deadline-c.s.Millis)
+	if got := c.NextKey(KeyECDSA1); got.Try != 2 {
+		t.Errorf("try %d, with its deadline in %d ms", got.Try, At(&c.State.Batches, got.Batch).Newest().Deadline-c.State.Millis)
 	}
 }
 
@@ -497,19 +499,19 @@ func TestDroppedEpochs(t *testing.T) {
 		p.Text = text
 		c.decide(p, voters)
 		c.wait(10_000)
-		if c.s.Next == nil || numbers[c.s.Next.Epoch.Number] {
-			t.Fatalf("%s: next %+v, epoch twice: %v", text, c.s.Next, c.s.Next != nil)
+		if c.State.Next == nil || numbers[c.State.Next.Epoch.Number] {
+			t.Fatalf("%s: next %+v, epoch twice: %v", text, c.State.Next, c.State.Next != nil)
 		}
-		numbers[c.s.Next.Epoch.Number] = true
+		numbers[c.State.Next.Epoch.Number] = true
 	}
 	dropped := func(how string) {
 		t.Helper()
-		d := c.s.Dropped[len(c.s.Dropped)-1]
-		if c.s.Next != nil || d.How != how || c.s.Epoch().Number != 1 || c.states()["node-8"] != SeatAdmitted || c.s.Changes[0].Failed == 0 {
+		d := c.State.Dropped[len(c.State.Dropped)-1]
+		if c.State.Next != nil || d.How != how || c.State.Epoch().Number != 1 || c.states()["node-8"] != SeatAdmitted || c.State.Changes[0].Failed == 0 {
 			t.Fatalf("%s: dropped %+v, %v", how, d, c.states())
 		}
 		c.wait(30_000)
-		if c.s.Next != nil {
+		if c.State.Next != nil {
 			t.Fatalf("%s: planned again by itself", how)
 		}
 	}
@@ -517,12 +519,12 @@ func TestDroppedEpochs(t *testing.T) {
 	c.ready(KeyECDSA1, c.members())
 	c.wait(150_000)
 	dropped(DroppedByDeadline)
-	if d := c.s.Dropped[0]; !slices.Contains(d.Missing, m.ID) || len(d.Missing) != 5 {
+	if d := c.State.Dropped[0]; !slices.Contains(d.Missing, m.ID) || len(d.Missing) != 5 {
 		t.Errorf("missing %v", d.Missing)
 	}
 	begin("tries")
 	for try := range uint64(3) {
-		k := c.nextKey(KeyEd255191)
+		k := c.NextKey(KeyEd255191)
 		if k.Try != try+1 {
 			t.Fatalf("try %d, want %d", k.Try, try+1)
 		}
@@ -530,14 +532,14 @@ func TestDroppedEpochs(t *testing.T) {
 		c.each(c.members()[:2], KindGaveUp, g)
 	}
 	dropped(DroppedByTries)
-	if d := c.s.Dropped[1]; !slices.Equal(d.Blamed, []MemberID{m.ID}) {
+	if d := c.State.Dropped[1]; !slices.Equal(d.Blamed, []MemberID{m.ID}) {
 		t.Errorf("blamed %v", d.Blamed)
 	}
 	begin("vote")
 	if c.vote(seatProposal(ProposeAbort, Seats{Epoch: 9}), voters) != BadParam {
 		t.Error("abort of an epoch that is none")
 	}
-	n := c.s.Next.Epoch.Number
+	n := c.State.Next.Epoch.Number
 	abort := seatProposal(ProposeAbort, Seats{Epoch: n})
 	c.decide(abort, voters)
 	dropped(DroppedByVote)
@@ -546,20 +548,20 @@ func TestDroppedEpochs(t *testing.T) {
 	}
 	begin("opened")
 	c.reshare()
-	if code := c.vote(seatProposal(ProposeAbort, Seats{Epoch: c.s.Opening.Epoch.Number}), voters); code != NotAllowed {
+	if code := c.vote(seatProposal(ProposeAbort, Seats{Epoch: c.State.Opening.Epoch.Number}), voters); code != NotAllowed {
 		t.Errorf("abort of what is opened: %s", code)
 	}
 	c.inForce(voters)
-	if c.s.Epoch().Number != 5 || c.s.LastEpoch != 5 || len(numbers) != 4 {
-		t.Errorf("epoch %d after numbers %v", c.s.Epoch().Number, numbers)
+	if c.State.Epoch().Number != 5 || c.State.LastEpoch != 5 || len(numbers) != 4 {
+		t.Errorf("epoch %d after numbers %v", c.State.Epoch().Number, numbers)
 	}
 	// Who was admitted can be sent away again; it costs no epoch.
 	c.wait(125_000)
 	o := newcomer(8)
 	c.decide(seatProposal(ProposeAdmit, Seats{In: &o, Row: c.row(6, 1, 3, 4)}), c.members())
-	c.decide(seatProposal(ProposeEvict, Seats{Out: o.ID, Row: c.s.Epoch().Row()}), c.members())
-	if len(c.s.Changes) != 0 || c.s.LastEpoch != 5 {
-		t.Errorf("changes %v, last epoch %d", c.s.Changes, c.s.LastEpoch)
+	c.decide(seatProposal(ProposeEvict, Seats{Out: o.ID, Row: c.State.Epoch().Row()}), c.members())
+	if len(c.State.Changes) != 0 || c.State.LastEpoch != 5 {
+		t.Errorf("changes %v, last epoch %d", c.State.Changes, c.State.LastEpoch)
 	}
 }
 
@@ -569,14 +571,14 @@ func TestDroppedEpochs(t *testing.T) {
 // ("signs with epoch 3") and with WhyKeep forgetting the time ("may be wiped").
 func TestRollback(t *testing.T) {
 	c := seated(t)
-	if why := c.s.WhyNot(seatProposal(ProposeRollback, Seats{Epoch: 0, Row: c.s.Epoch().Row()})); why == "" {
+	if why := c.State.WhyNot(seatProposal(ProposeRollback, Seats{Epoch: 0, Row: c.State.Epoch().Row()})); why == "" {
 		t.Error("rollback to before there were keys")
 	}
 	before := c.members()
-	g1 := c.s.Infos.at(1).Keys
+	g1 := At(&c.State.Infos, 1).Keys
 	c.join(7, c.row(5, 1, 3, 4), before)
 	for _, g := range g1 {
-		if c.s.WhyKeep(g) == "" {
+		if c.State.WhyKeep(g) == "" {
 			t.Fatalf("%s may be wiped while there is a way back", g)
 		}
 	}
@@ -586,19 +588,19 @@ func TestRollback(t *testing.T) {
 			t.Errorf("another %s: %s", name, code)
 		}
 	}
-	g2 := c.s.Infos.at(2).Keys
+	g2 := At(&c.State.Infos, 2).Keys
 	c.decide(back, before)
-	if c.s.Opening == nil || c.s.Opening.Epoch.Number != 3 {
-		t.Fatalf("opening %+v", c.s.Opening)
+	if c.State.Opening == nil || c.State.Opening.Epoch.Number != 3 {
+		t.Fatalf("opening %+v", c.State.Opening)
 	}
 	for _, g := range append(g1, g2...) {
-		if c.s.WhyKeep(g) == "" {
+		if c.State.WhyKeep(g) == "" {
 			t.Errorf("%s may be wiped while a rollback is opened", g)
 		}
 	}
 	c.inForce(c.members())
-	if e := c.s.Epoch(); e.Number != 3 || e.N() != 4 || c.s.Keys.at(KeyECDSA1).Epoch != 1 {
-		t.Fatalf("epoch %d of %d signs with epoch %d", e.Number, e.N(), c.s.Keys.at(KeyECDSA1).Epoch)
+	if e := c.State.Epoch(); e.Number != 3 || e.N() != 4 || At(&c.State.Keys, KeyECDSA1).Epoch != 1 {
+		t.Fatalf("epoch %d of %d signs with epoch %d", e.Number, e.N(), At(&c.State.Keys, KeyECDSA1).Epoch)
 	}
 	if code := c.vote(seatProposal(ProposeRollback, Seats{Epoch: 2, Row: c.row(5, 1, 3, 4)}), before); code != BadParam {
 		t.Errorf("a rollback of a rollback: %s", code)
@@ -606,19 +608,19 @@ func TestRollback(t *testing.T) {
 	c.proveTests()
 	c.wait(310_000)
 	for _, g := range g2 {
-		if why := c.s.WhyKeep(g); why != "" {
+		if why := c.State.WhyKeep(g); why != "" {
 			t.Errorf("%s is kept: %s", g, why)
 		}
 	}
 	for _, g := range g1 {
-		if why := c.s.WhyKeep(g); !strings.Contains(why, "signs with it") {
+		if why := c.State.WhyKeep(g); !strings.Contains(why, "signs with it") {
 			t.Errorf("%s: %q", g, why)
 		}
 	}
 	// And from there the next epoch is dealt from the older generation.
 	c.join(8, c.row(5, 1, 3, 4), before)
-	if c.s.Epoch().Number != 4 || c.s.Keys.at(KeyECDSA1).Epoch != 4 {
-		t.Errorf("epoch %d signs with epoch %d", c.s.Epoch().Number, c.s.Keys.at(KeyECDSA1).Epoch)
+	if c.State.Epoch().Number != 4 || At(&c.State.Keys, KeyECDSA1).Epoch != 4 {
+		t.Errorf("epoch %d signs with epoch %d", c.State.Epoch().Number, At(&c.State.Keys, KeyECDSA1).Epoch)
 	}
 	c.wait(301_000)
 	if code := c.vote(seatProposal(ProposeRollback, Seats{Epoch: 3, Row: c.row(4, 1, 3, 3)}), before); code != NotAllowed {
@@ -644,33 +646,33 @@ func TestRollback(t *testing.T) {
 func TestRollbackOutlivesItsWindow(t *testing.T) {
 	c := seated(t)
 	before, r4 := c.members(), c.row(4, 1, 3, 3)
-	g1 := c.s.Infos.at(1).Keys
+	g1 := At(&c.State.Infos, 1).Keys
 	c.join(7, c.row(5, 1, 3, 4), before)
 	c.wait(290_000)
 	c.decide(seatProposal(ProposeRollback, Seats{Epoch: 1, Row: r4}), before)
 	for range 4 {
 		c.wait(100_000)
 		for _, g := range g1 {
-			if c.s.WhyKeep(g) == "" || c.by(before[0], KindWiped, Wiped{Generation: g}) != NotAllowed {
+			if c.State.WhyKeep(g) == "" || c.by(before[0], KindWiped, Wiped{Generation: g}) != NotAllowed {
 				t.Fatalf("%s may be wiped while the rollback waits for its certificate", g)
 			}
 		}
 	}
 	c.inForce(c.members())
 	c.proveTests()
-	if e := c.s.Epoch(); e.Number != 3 || e.Row() != r4 || c.s.Keys.at(KeyECDSA1).Epoch != 1 {
-		t.Fatalf("epoch %d, %+v, signs with epoch %d", e.Number, e.Row(), c.s.Keys.at(KeyECDSA1).Epoch)
+	if e := c.State.Epoch(); e.Number != 3 || e.Row() != r4 || At(&c.State.Keys, KeyECDSA1).Epoch != 1 {
+		t.Fatalf("epoch %d, %+v, signs with epoch %d", e.Number, e.Row(), At(&c.State.Keys, KeyECDSA1).Epoch)
 	}
 
 	refresh := func() {
 		t.Helper()
 		p := seatProposal(ProposeRefresh, Seats{Row: r4})
-		p.Text = fmt.Sprint("after epoch ", c.s.Epoch().Number)
+		p.Text = fmt.Sprint("after epoch ", c.State.Epoch().Number)
 		c.decide(p, c.members())
 		c.wait(6_000)
 		c.reshare()
 	}
-	last := func() Decided { return c.s.Decided[len(c.s.Decided)-1] }
+	last := func() Decided { return c.State.Decided[len(c.State.Decided)-1] }
 	refresh()
 	c.inForce(c.members())
 	c.proveTests()
@@ -678,13 +680,13 @@ func TestRollbackOutlivesItsWindow(t *testing.T) {
 	back := seatProposal(ProposeRollback, Seats{Epoch: 3, Row: r4})
 	c.decide(back, c.members())
 	c.wait(20_000)
-	if b, waits := c.s.Ballots.get(back.Hash().String()); !waits || b.Passed == 0 || c.s.Opening.Epoch.Number != 5 {
+	if b, waits := c.State.Ballots.Get(back.Hash().String()); !waits || b.Passed == 0 || c.State.Opening.Epoch.Number != 5 {
 		t.Fatalf("rollback while epoch 5 is opened: %+v", b)
 	}
 	c.inForce(c.members())
 	c.wait(5_000)
-	if d := last(); d.Proposal.Hash() != back.Hash() || d.How != DecidedRefused || d.Code != BadParam || c.s.Epoch().Number != 5 || c.s.Opening != nil {
-		t.Fatalf("a rollback to before the epoch before: %s %s, epoch %d, opening %v", d.How, d.Code, c.s.Epoch().Number, c.s.Opening)
+	if d := last(); d.Proposal.Hash() != back.Hash() || d.How != DecidedRefused || d.Code != BadParam || c.State.Epoch().Number != 5 || c.State.Opening != nil {
+		t.Fatalf("a rollback to before the epoch before: %s %s, epoch %d, opening %v", d.How, d.Code, c.State.Epoch().Number, c.State.Opening)
 	}
 	c.proveTests()
 
@@ -694,8 +696,8 @@ func TestRollbackOutlivesItsWindow(t *testing.T) {
 	if code := c.by(c.members()[2], KindVote, Vote{Hash: late.Hash(), Yes: true}); code != OK || last().How != DecidedRefused || last().Code != NotAllowed {
 		t.Fatalf("the last vote came too late: %s, %+v", code, last())
 	}
-	g4 := c.s.Infos.at(4).Keys[0]
-	if why := c.s.WhyKeep(g4); why != "" {
+	g4 := At(&c.State.Infos, 4).Keys[0]
+	if why := c.State.WhyKeep(g4); why != "" {
 		t.Fatalf("%s is kept: %s", g4, why)
 	}
 }
@@ -711,9 +713,9 @@ func TestWhoLeftFollowsUntilItHasWiped(t *testing.T) {
 	c.wait(125_000)
 	gone := c.members()[1]
 	follows := func(m MemberID) bool {
-		return slices.ContainsFunc(c.s.Followers(), func(f Member) bool { return f.ID == m })
+		return slices.ContainsFunc(c.State.Followers(), func(f Member) bool { return f.ID == m })
 	}
-	if code := c.by(gone, KindLeave, Leave{Row: c.s.LeaveRow(gone)}); code != OK {
+	if code := c.by(gone, KindLeave, Leave{Row: c.State.LeaveRow(gone)}); code != OK {
 		t.Fatalf("leave: %s", code)
 	}
 	flip := func() {
@@ -724,13 +726,13 @@ func TestWhoLeftFollowsUntilItHasWiped(t *testing.T) {
 		c.proveTests()
 	}
 	flip()
-	c.decide(seatProposal(ProposeRefresh, Seats{Row: c.s.Epoch().Row()}), c.members())
+	c.decide(seatProposal(ProposeRefresh, Seats{Row: c.State.Epoch().Row()}), c.members())
 	flip()
-	if !follows(gone) || c.s.Evicted(gone) {
-		t.Fatalf("cut off with its key shares: followers %v", c.s.Followers())
+	if !follows(gone) || c.State.Evicted(gone) {
+		t.Fatalf("cut off with its key shares: followers %v", c.State.Followers())
 	}
 	c.wait(301_000)
-	held := append(slices.Clone(c.s.Infos.at(1).Keys), c.s.Infos.at(2).Keys...)
+	held := append(slices.Clone(At(&c.State.Infos, 1).Keys), At(&c.State.Infos, 2).Keys...)
 	for _, g := range held {
 		if !follows(gone) {
 			t.Fatalf("cut off before it wiped %s", g)
@@ -750,10 +752,10 @@ func TestWhoLeftFollowsUntilItHasWiped(t *testing.T) {
 	c.inForce(c.members(target))
 	c.proveTests()
 	for range 2 {
-		if follows(target) || !c.s.Evicted(target) || c.s.Evicted(gone) || c.s.Evicted(c.members()[0]) {
-			t.Fatalf("epoch %d: an eviction is forgotten: followers %v", c.s.Epoch().Number, c.s.Followers())
+		if follows(target) || !c.State.Evicted(target) || c.State.Evicted(gone) || c.State.Evicted(c.members()[0]) {
+			t.Fatalf("epoch %d: an eviction is forgotten: followers %v", c.State.Epoch().Number, c.State.Followers())
 		}
-		c.decide(seatProposal(ProposeRefresh, Seats{Row: c.s.Epoch().Row()}), c.members())
+		c.decide(seatProposal(ProposeRefresh, Seats{Row: c.State.Epoch().Row()}), c.members())
 		flip()
 	}
 }
@@ -764,12 +766,12 @@ func TestWhoLeftFollowsUntilItHasWiped(t *testing.T) {
 func TestWhyKeep(t *testing.T) {
 	c := seated(t)
 	before, m := c.members(), newcomer(7)
-	g := c.s.Infos.at(1).Keys
+	g := At(&c.State.Infos, 1).Keys
 	c.decide(seatProposal(ProposeAdmit, Seats{In: &m, Row: c.row(5, 1, 3, 4)}), before)
 	c.wait(66_000)
 	keeps := func(what string, g Generation, want string) {
 		t.Helper()
-		if why := c.s.WhyKeep(g); why == "" || !strings.Contains(why, want) {
+		if why := c.State.WhyKeep(g); why == "" || !strings.Contains(why, want) {
 			t.Errorf("%s: %s may be wiped: %q, want %q", what, g, why, want)
 		}
 	}
@@ -777,25 +779,25 @@ func TestWhyKeep(t *testing.T) {
 	keeps("being prepared", Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}, "being prepared")
 	keeps("a try to come", Generation{Key: KeyECDSA1, Epoch: 2, Try: 2}, "not planned yet")
 	keeps("in force", g[0], "signs with it")
-	k := c.nextKey(KeyECDSA1)
+	k := c.NextKey(KeyECDSA1)
 	c.each(before[:2], KindGaveUp, GaveUp{Batch: k.Batch, Attempt: 1})
-	if why := c.s.WhyKeep(Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}); why != "" {
+	if why := c.State.WhyKeep(Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}); why != "" {
 		t.Errorf("a dropped try: %s", why)
 	}
-	account := c.open(ethWallet(1))
-	c.deposit(account, "btc", PurposeSupply, "100000000")
-	c.refresh()
-	if code := c.ask(ethWallet(1), c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(1), "100000")); code != OK {
+	account := c.Open(ETHWallet(1))
+	c.Deposit(account, "btc", PurposeSupply, "100000000")
+	c.Refresh()
+	if code := c.Ask(ETHWallet(1), c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(1), "100000")); code != OK {
 		t.Fatalf("withdraw: %s", code)
 	}
 	c.wait(5_000)
-	pay := c.payment()
+	pay := c.Payment()
 	c.reshare()
 	keeps("opened", g[0], "signs with it")
 	c.inForce(before)
 	keeps("open attempt", g[0], "is still open and uses it")
 	c.wait(330_000)
-	if a := c.payment().Newest(); a.Epoch != 2 {
+	if a := c.Payment().Newest(); a.Epoch != 2 {
 		t.Fatalf("attempt of epoch %d", a.Epoch)
 	}
 	keeps("no tests yet", g[0], "has produced a test signature")
@@ -804,28 +806,28 @@ func TestWhyKeep(t *testing.T) {
 	}
 	c.proveTests()
 	for _, g := range g {
-		if why := c.s.WhyKeep(g); why != "" {
+		if why := c.State.WhyKeep(g); why != "" {
 			t.Errorf("%s is kept: %s", g, why)
 		}
 	}
-	c.pay(pay)
+	c.Pay(pay)
 	c.each(before, KindWiped, Wiped{Generation: g[0]})
-	if !c.s.HasWiped(before[3], g[0]) || c.by(m.ID, KindWiped, Wiped{Generation: g[0]}) != NotAllowed || c.by(before[0], KindWiped, Wiped{Generation: Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}}) != NotAllowed {
+	if !c.State.HasWiped(before[3], g[0]) || c.by(m.ID, KindWiped, Wiped{Generation: g[0]}) != NotAllowed || c.by(before[0], KindWiped, Wiped{Generation: Generation{Key: KeyECDSA1, Epoch: 2, Try: 1}}) != NotAllowed {
 		t.Error("wiped by who held it, and what was held")
 	}
 	// Without its test signatures a later epoch frees nothing.
-	c.decide(seatProposal(ProposeRefresh, Seats{Row: c.s.Epoch().Row()}), before)
+	c.decide(seatProposal(ProposeRefresh, Seats{Row: c.State.Epoch().Row()}), before)
 	c.wait(6_000)
-	g2 := c.s.Infos.at(2).Keys[0]
+	g2 := At(&c.State.Infos, 2).Keys[0]
 	c.reshare()
 	c.inForce(c.members())
 	c.wait(310_000)
 	keeps("tests missing", g2, "has produced a test signature")
-	if b := c.s.Infos.at(3); len(b.Tests) == 0 || b.Proven != 0 {
+	if b := At(&c.State.Infos, 3); len(b.Tests) == 0 || b.Proven != 0 {
 		t.Errorf("%+v", b)
 	}
 	c.proveTests()
-	if why := c.s.WhyKeep(g2); why != "" {
+	if why := c.State.WhyKeep(g2); why != "" {
 		t.Errorf("%s is kept: %s", g2, why)
 	}
 }
@@ -834,22 +836,22 @@ func TestWhyKeep(t *testing.T) {
 // go on, payments do not. What broke of our own stays off.
 func TestEvictionDuringHalt(t *testing.T) {
 	c := seated(t)
-	c.s.OutflowsHalt = "foreign spend"
+	c.State.OutflowsHalt = "foreign spend"
 	target := c.members()[0]
 	c.decide(seatProposal(ProposeEvict, Seats{Out: target, Row: c.row(3, 0, 2, 2)}), c.members(target))
 	c.wait(6_000)
-	if c.s.Next == nil {
+	if c.State.Next == nil {
 		t.Fatal("not begun while outflows are halted")
 	}
-	k := c.nextKey(KeyECDSA1)
+	k := c.NextKey(KeyECDSA1)
 	c.wait(610_000)
-	if c.nextKey(KeyECDSA1).Try != k.Try+1 {
+	if c.NextKey(KeyECDSA1).Try != k.Try+1 {
 		t.Error("no second try while outflows are halted")
 	}
 	c.reshare()
 	c.inForce(c.members(target))
-	if c.s.Epoch().Has(target) || c.s.OutflowsHalt == "" {
-		t.Errorf("epoch %+v, halt %q", c.s.Epoch(), c.s.OutflowsHalt)
+	if c.State.Epoch().Has(target) || c.State.OutflowsHalt == "" {
+		t.Errorf("epoch %+v, halt %q", c.State.Epoch(), c.State.OutflowsHalt)
 	}
 }
 
@@ -860,8 +862,8 @@ func TestFlipDropsTallies(t *testing.T) {
 	c := seated(t)
 	c.join(7, c.row(5, 1, 3, 4), c.members())
 	c.wait(125_000)
-	account := c.open(ethWallet(1))
-	f := c.inflowTo(account, "btc", PurposeSupply, "100000000")
+	account := c.Open(ETHWallet(1))
+	f := c.InflowTo(account, "btc", PurposeSupply, "100000000")
 	target := c.members()[4]
 	rest := c.members(target)
 	c.each(rest[:3], KindInflow, f)
@@ -869,11 +871,11 @@ func TestFlipDropsTallies(t *testing.T) {
 	c.wait(6_000)
 	c.reshare()
 	c.inForce(rest)
-	if c.s.Heard(rest[0], KindInflow, f) {
+	if c.State.Heard(rest[0], KindInflow, f) {
 		t.Fatal("heard, and not counted")
 	}
 	c.each(rest[:3], KindInflow, f)
-	if !c.s.Inflows.has(f.ID) {
+	if !Has(&c.State.Inflows, f.ID) {
 		t.Error("not counted by three of four")
 	}
 }
@@ -883,18 +885,18 @@ func TestFlipDropsTallies(t *testing.T) {
 func TestCommitteeInSnapshots(t *testing.T) {
 	c := seated(t)
 	var copies []*State
-	from := len(c.log)
+	from := len(c.Log)
 	c.join(7, c.row(5, 1, 3, 4), c.members())
-	log := c.log[from:]
+	log := c.Log[from:]
 	base := seated(t)
-	if base.s.Head != must(DecodeState(Marshal(base.s))).Head {
+	if base.State.Head != Must(DecodeState(Marshal(base.State))).Head {
 		t.Fatal("not the same cluster")
 	}
 	for i, raw := range log {
 		if i%7 == 0 {
-			copies = append(copies, must(DecodeState(Marshal(base.s))))
+			copies = append(copies, Must(DecodeState(Marshal(base.State))))
 		}
-		r := base.s.Execute(raw)
+		r := base.State.Execute(raw)
 		for _, o := range copies {
 			if got := o.Execute(raw); got.Header != r.Header {
 				t.Fatalf("command %d: a restored replica differs", i)
@@ -902,7 +904,7 @@ func TestCommitteeInSnapshots(t *testing.T) {
 		}
 	}
 	for _, o := range copies {
-		if string(Marshal(o)) != string(Marshal(c.s)) {
+		if string(Marshal(o)) != string(Marshal(c.State)) {
 			t.Error("a restored replica differs at the end")
 		}
 	}

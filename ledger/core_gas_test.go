@@ -1,31 +1,23 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // needs is a cluster, of at least the second rules, whose members' nodes estimate as told.
-func needs(t *testing.T, gas func(GasAsk) uint64) (*cluster, wallet) {
+func needs(t *testing.T, gas func(GasAsk) uint64) (*Cluster, Wallet) {
 	t.Helper()
-	c, _, w := lent(t, func(g *Genesis) { g.Version = max(*rules, 2) }, soon)
-	c.gas = gas
+	c, _, w := Lent(t, func(g *Genesis) { g.Version = max(*InitialVersion, 2) }, Soon)
+	c.Gas = gas
 	return c, w
-}
-
-func (c *cluster) borrows(w wallet) uint64 {
-	c.t.Helper()
-	id := c.s.NextOutflow
-	if code := c.ask(w, c.borrowUSDT("1000000000")); code != OK {
-		c.t.Fatal(code)
-	}
-	c.tick(1000)
-	return id
 }
 
 // The first holder of a token costs a new slot: the limit is what members estimate, with a
@@ -34,28 +26,28 @@ func (c *cluster) borrows(w wallet) uint64 {
 func TestGasIsWhatTheChainSays(t *testing.T) {
 	words := 0
 	c, w := needs(t, nil)
-	c.estimating = true // by hand here
-	o := c.borrows(w)
-	asks := c.s.GasAsks()
-	if len(asks) != 1 || asks[payouts.GasKey(o)].To != coreToken || len(c.payments()) != 0 {
-		t.Fatalf("asks %+v, %d payments", asks, len(c.payments()))
+	c.Estimating = true // by hand here
+	o := c.Borrows(w)
+	asks := c.State.GasAsks()
+	if len(asks) != 1 || asks[payouts.GasKey(o)].To != TokenContract || len(c.Payments()) != 0 {
+		t.Fatalf("asks %+v, %d payments", asks, len(c.Payments()))
 	}
 	for i, gas := range []uint64{1 << 60, 150_000, 160_000} {
-		if len(c.payments()) != 0 {
+		if len(c.Payments()) != 0 {
 			t.Fatalf("planned after %d words", words)
 		}
-		c.say(i, KindGas, []GasReport{{Of: payouts.GasKey(o), Gas: gas}})
+		c.Say(i, KindGas, []GasReport{{Of: payouts.GasKey(o), Gas: gas}})
 		words++
 	}
-	b := c.payment()
+	b := c.Payment()
 	if got := b.Newest().Ethereum.Gas; got != 200_000 {
 		t.Errorf("gas limit %d, want 160,000 and a quarter", got)
 	}
 	// At 3 gwei and 2,500 USD: 200,000 gas are 1.5 USDT. Version 4 charges the estimate alone.
-	if got := c.s.Outflows.at(o).Fee; got != n(map[bool]string{false: "1500000", true: "1200000"}[c.s.Has(core.MarketFees)]) {
+	if got := At(&c.State.Outflows, o).Fee; got != Num(map[bool]string{false: "1500000", true: "1200000"}[c.State.Has(core.MarketFees)]) {
 		t.Errorf("fee %s", got)
 	}
-	if c.s.Gas.len() != 0 {
+	if c.State.Gas.Len() != 0 {
 		t.Error("what was planned is still estimated")
 	}
 }
@@ -66,50 +58,50 @@ func TestGasIsWhatTheChainSays(t *testing.T) {
 func TestTokenThatPauses(t *testing.T) {
 	paused := true
 	c, w := needs(t, func(a GasAsk) uint64 {
-		if paused && a.To == coreToken {
+		if paused && a.To == TokenContract {
 			return 0
 		}
 		return 60_000
 	})
-	o := c.borrows(w)
-	c.tick(20_000)
-	if got := c.s.WaitsForPlan(c.s.Outflows.at(o)); got.Code != GasUnknown || len(c.payments()) != 0 {
+	o := c.Borrows(w)
+	c.Tick(20_000)
+	if got := c.State.WaitsForPlan(At(&c.State.Outflows, o)); got.Code != GasUnknown || len(c.Payments()) != 0 {
 		t.Fatalf("waits for %+v", got)
 	}
-	btc := c.s.NextOutflow
-	c.accepts(w, c.payout(address.ActionWithdraw, "btc", "1000000", payeeBTC(1), "50000"))
-	c.tick(1000)
-	if c.s.Outflows.at(btc).State != Planned {
-		t.Errorf("Bitcoin waits for a token: %s", c.s.Outflows.at(btc).State)
+	btc := c.State.NextOutflow
+	c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "1000000", PayeeBTC(1), "50000"))
+	c.Tick(1000)
+	if At(&c.State.Outflows, btc).State != Planned {
+		t.Errorf("Bitcoin waits for a token: %s", At(&c.State.Outflows, btc).State)
 	}
 	paused = false
-	c.tick(80_000)
-	c.refresh()
-	c.feeRate(Ethereum, gweiCore, gweiCore)
-	c.tick(1000)
-	got := c.s.Outflows.at(o)
+	c.Tick(80_000)
+	c.Refresh()
+	c.FeeRate(Ethereum, Gwei, Gwei)
+	c.Tick(1000)
+	got := At(&c.State.Outflows, o)
 	if got.State != Planned {
 		t.Fatalf("after the pause: %+v", got)
 	}
 
 	// It reverts, since the token paused again meanwhile: nobody pays for that but the float.
 	paused = true
-	c.some(3, KindFinal, c.finalFact(c.s.Batches.at(got.Batch), OutcomeReverted))
-	c.tick(1000)
-	if got := c.s.Outflows.at(o); got.State != Queued || len(c.s.Accounts.at(accountOf(c, w)).Refused) != 0 {
+	c.Some(3, KindFinal, c.FinalFact(At(&c.State.Batches, got.Batch), OutcomeReverted))
+	c.Tick(1000)
+	if got := At(&c.State.Outflows, o); got.State != Queued || len(At(&c.State.Accounts, AccountOf(c, w)).Refused) != 0 {
 		t.Fatalf("reverted by its token: %+v", got)
 	}
-	c.tick(60_000)
-	c.s.Millis += c.s.Params.QueueSeconds * 1000
+	c.Tick(60_000)
+	c.State.Millis += c.State.Params.QueueSeconds * 1000
 	for _, p := range []string{"btc", "eth", "usdt.eth"} {
-		x := c.s.Prices.at(p)
-		x.Millis = c.s.Millis
-		c.s.Prices.put(p, x)
+		x := At(&c.State.Prices, p)
+		x.Millis = c.State.Millis
+		LendingOf(c.State).Prices.Put(p, x)
 	}
-	c.feeRate(Ethereum, gweiCore, gweiCore)
-	c.tick(1000) // members are asked once more
-	c.tick(1000)
-	if got := c.s.Outflows.at(o); got.State != Refunded {
+	c.FeeRate(Ethereum, Gwei, Gwei)
+	c.Tick(1000) // members are asked once more
+	c.Tick(1000)
+	if got := At(&c.State.Outflows, o); got.State != Refunded {
 		t.Errorf("after a day of refusals: %+v", got)
 	}
 }
@@ -118,19 +110,19 @@ func TestTokenThatPauses(t *testing.T) {
 // not to blame. Seen failing with the client paying for it.
 func TestTokenThatReverts(t *testing.T) {
 	c, w := needs(t, nil)
-	o := c.borrows(w)
+	o := c.Borrows(w)
 	for i := range payouts.MaxReverts + 1 {
-		c.some(3, KindFinal, c.finalFact(c.payment(), OutcomeReverted))
+		c.Some(3, KindFinal, c.FinalFact(c.Payment(), OutcomeReverted))
 		want := Queued
 		if i == payouts.MaxReverts {
 			want = Refunded
 		}
-		if got := c.s.Outflows.at(o).State; got != want {
+		if got := At(&c.State.Outflows, o).State; got != want {
 			t.Fatalf("after %d reverts: %s", i+1, got)
 		}
-		c.tick(1000)
+		c.Tick(1000)
 	}
-	if a := c.s.Accounts.at(accountOf(c, w)); len(a.Refused) != 0 || n("10").Less(a.Position("usdt.eth").Debt) {
+	if a := At(&c.State.Accounts, AccountOf(c, w)); len(a.Refused) != 0 || Num("10").Less(a.Position("usdt.eth").Debt) {
 		t.Errorf("the client bears it: refused %v, owes %s", a.Refused, a.Position("usdt.eth").Debt)
 	}
 }
@@ -138,26 +130,26 @@ func TestTokenThatReverts(t *testing.T) {
 // A contract that takes no ether: nothing is sent, everything is back at once, and the
 // same destination is refused for a day. Seen failing with the payment sent.
 func TestRecipientThatTakesNoEther(t *testing.T) {
-	e := newEthers(t)
-	if e.s.Version < 2 {
+	e := NewEthers(t)
+	if e.State.Version < 2 {
 		t.Skip("the first rules ask nobody")
 	}
-	w := ethWallet(1)
-	id := e.open(w)
-	at := e.at(id, PurposeSupply)
-	e.give(at, "1000000000000000000")
-	e.counts(at)
-	e.tick(1000)
-	e.lands(e.payment(), OutcomePaid)
-	before, o := lendingOf(e.s).SupplyShares(id, "eth"), e.s.NextOutflow
-	e.gas = func(GasAsk) uint64 { return 0 }
-	withdraw := e.payout(address.ActionWithdraw, "eth", "100000000000000000", payeeETH, "10000000000000000")
-	e.accepts(w, withdraw)
-	e.tick(1000)
-	if got := e.s.Outflows.at(o); got.State != Refunded || len(e.payments()) != 0 || lendingOf(e.s).SupplyShares(id, "eth").Less(before) {
-		t.Errorf("outflow %+v, shares %s, were %s", got, lendingOf(e.s).SupplyShares(id, "eth"), before)
+	w := ETHWallet(1)
+	id := e.Open(w)
+	at := e.At(id, PurposeSupply)
+	e.Give(at, "1000000000000000000")
+	e.Counts(at)
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomePaid)
+	before, o := LendingOf(e.State).SupplyShares(id, "eth"), e.State.NextOutflow
+	e.Gas = func(GasAsk) uint64 { return 0 }
+	withdraw := e.Payout(address.ActionWithdraw, "eth", "100000000000000000", PayeeETH, "10000000000000000")
+	e.Accepts(w, withdraw)
+	e.Tick(1000)
+	if got := At(&e.State.Outflows, o); got.State != Refunded || len(e.Payments()) != 0 || LendingOf(e.State).SupplyShares(id, "eth").Less(before) {
+		t.Errorf("outflow %+v, shares %s, were %s", got, LendingOf(e.State).SupplyShares(id, "eth"), before)
 	}
-	if code := e.ask(w, withdraw); code != DestinationRefused {
+	if code := e.Ask(w, withdraw); code != DestinationRefused {
 		t.Errorf("again: %s", code)
 	}
 }
@@ -165,39 +157,39 @@ func TestRecipientThatTakesNoEther(t *testing.T) {
 // A new account costs more than a transfer: gas for the first token deposit at an address
 // gets there, and the sweep has what it was estimated to need. Seen failing with 21,000.
 func TestGasForANewAddress(t *testing.T) {
-	c := running(t, func(g *Genesis) { g.Version = 2 })
-	c.gas = func(a GasAsk) uint64 {
+	c := Running(t, func(g *Genesis) { g.Version = 2 })
+	c.Gas = func(a GasAsk) uint64 {
 		if len(a.Data) == 0 {
 			return 204_600
 		}
 		return 120_000
 	}
-	id := c.open(ethWallet(5))
-	c.all(KindInflow, c.inflowTo(id, "usdt.eth", PurposeSupply, "500000000"))
-	c.tick(1000)
-	gas := c.payment()
+	id := c.Open(ETHWallet(5))
+	c.All(KindInflow, c.InflowTo(id, "usdt.eth", PurposeSupply, "500000000"))
+	c.Tick(1000)
+	gas := c.Payment()
 	if got := gas.Newest().Ethereum.Gas; got != 255_750 {
 		t.Errorf("gas limit %d of the transfer that makes the account", got)
 	}
-	c.pay(gas)
-	c.tick(1000)
-	sweep := c.payment()
-	if got := sweep.Newest().Ethereum; got.Gas != 150_000 || got.FeeCap != 3*gweiCore {
+	c.Pay(gas)
+	c.Tick(1000)
+	sweep := c.Payment()
+	if got := sweep.Newest().Ethereum; got.Gas != 150_000 || got.FeeCap != 3*Gwei {
 		t.Errorf("sweep with %d gas at %d", got.Gas, got.FeeCap)
 	}
 	// The token keeps a hundredth: what arrives is credited.
-	kept := n("5000000")
-	f := c.finalFact(sweep, OutcomePaid)
+	kept := Num("5000000")
+	f := c.FinalFact(sweep, OutcomePaid)
 	for _, wrong := range []string{"0", "500000000"} { // nothing, and all of it
-		w := n(wrong)
+		w := Num(wrong)
 		f.Kept = &w
-		if code := c.say(0, KindFinal, f); code != Malformed {
+		if code := c.Say(0, KindFinal, f); code != Malformed {
 			t.Errorf("%s kept: %s", wrong, code)
 		}
 	}
 	f.Kept = &kept
-	c.some(3, KindFinal, f)
-	if got := lendingOf(c.s).SupplyShares(id, "usdt.eth"); got != n("495000000") {
+	c.Some(3, KindFinal, f)
+	if got := LendingOf(c.State).SupplyShares(id, "usdt.eth"); got != Num("495000000") {
 		t.Errorf("credited %s", got)
 	}
 }
@@ -205,25 +197,25 @@ func TestGasForANewAddress(t *testing.T) {
 // Of two deposits at one address one is not there, since its block was undone: the other is
 // credited. Seen failing without wouldFail's turn: none was.
 func TestMissingDepositHoldsUpNone(t *testing.T) {
-	c := running(t, func(g *Genesis) { g.Version = 2 })
-	id := c.open(ethWallet(5))
-	gone := c.inflowTo(id, "usdt.eth", PurposeSupply, "300000000")
-	c.gas = func(a GasAsk) uint64 { // 200 USDT are there
-		if len(a.Data) > 0 && n("200000000").Less(must(fixed.FromBytes(bytes.TrimLeft(a.Data[36:], "\x00")))) {
+	c := Running(t, func(g *Genesis) { g.Version = 2 })
+	id := c.Open(ETHWallet(5))
+	gone := c.InflowTo(id, "usdt.eth", PurposeSupply, "300000000")
+	c.Gas = func(a GasAsk) uint64 { // 200 USDT are there
+		if len(a.Data) > 0 && Num("200000000").Less(Must(fixed.FromBytes(bytes.TrimLeft(a.Data[36:], "\x00")))) {
 			return 0
 		}
 		return 21_000
 	}
-	c.all(KindInflow, gone)
-	there := c.inflowTo(id, "usdt.eth", PurposeSupply, "200000000")
-	c.all(KindInflow, there)
+	c.All(KindInflow, gone)
+	there := c.InflowTo(id, "usdt.eth", PurposeSupply, "200000000")
+	c.All(KindInflow, there)
 	for range 6 {
-		c.tick(1000)
-		for _, b := range c.payments() {
-			c.pay(b)
+		c.Tick(1000)
+		for _, b := range c.Payments() {
+			c.Pay(b)
 		}
 	}
-	if a, b := c.s.Inflows.at(there.ID), c.s.Inflows.at(gone.ID); a.State != InflowCredited || b.State != InflowWaiting {
+	if a, b := At(&c.State.Inflows, there.ID), At(&c.State.Inflows, gone.ID); a.State != InflowCredited || b.State != InflowWaiting {
 		t.Errorf("the one that is there: %+v, the other: %+v", a, b)
 	}
 }
@@ -231,18 +223,18 @@ func TestMissingDepositHoldsUpNone(t *testing.T) {
 // A token refuses one payee, as issuers do with accounts on a list: others are paid before
 // him. Seen failing while what would fail kept its place: "the other is QUEUED".
 func TestTokenThatRefusesOnePayee(t *testing.T) {
-	listed := ethWallet(77).id.Address
+	listed := ETHWallet(77).ID.Address
 	c, w := needs(t, func(a GasAsk) uint64 {
-		if to := must(address.ParseEthereum(listed)); bytes.Contains(a.Data, to[:]) {
+		if to := Must(address.ParseEthereum(listed)); bytes.Contains(a.Data, to[:]) {
 			return 0
 		}
 		return 60_000
 	})
-	first := c.s.NextOutflow
-	c.accepts(w, c.payout(address.ActionBorrow, "usdt.eth", "1000000000", listed, "10000000"))
-	c.tick(1000)
-	other := c.borrows(w)
-	if a, b := c.s.Outflows.at(first).State, c.s.Outflows.at(other).State; a != Queued || b != Planned {
+	first := c.State.NextOutflow
+	c.Accepts(w, c.Payout(address.ActionBorrow, "usdt.eth", "1000000000", listed, "10000000"))
+	c.Tick(1000)
+	other := c.Borrows(w)
+	if a, b := At(&c.State.Outflows, first).State, At(&c.State.Outflows, other).State; a != Queued || b != Planned {
 		t.Errorf("the one on the list is %s, the other is %s", a, b)
 	}
 }
@@ -251,15 +243,15 @@ func TestTokenThatRefusesOnePayee(t *testing.T) {
 // one of nothing makes no account and no holder, and costs a tenth. Programs of 0.1.0 name
 // nobody, and what is suggested to them pays a new account too.
 func TestQuoteReachesNewAccounts(t *testing.T) {
-	e := newEthers(t)
-	if e.s.Version < 2 {
+	e := NewEthers(t)
+	if e.State.Version < 2 {
 		t.Skip("the first rules ask nobody")
 	}
-	if ask, ok := e.s.PayoutCall("eth", payeeETH, fixed.Int{}); !ok || ask.Value.IsZero() {
+	if ask, ok := e.State.PayoutCall("eth", PayeeETH, fixed.Int{}); !ok || ask.Value.IsZero() {
 		t.Errorf("estimated with %s wei", ask.Value)
 	}
-	fee, _, _ := e.s.QuoteGas("eth", 204_600)
-	if _, most, code := e.s.Quote("eth", payeeETH, etherCore); code != OK || most.Less(fee) {
+	fee, _, _ := e.State.QuoteGas("eth", 204_600)
+	if _, most, code := e.State.Quote("eth", PayeeETH, TenEther); code != OK || most.Less(fee) {
 		t.Errorf("%s suggested, a new account takes %s (%s)", most, fee, code)
 	}
 }

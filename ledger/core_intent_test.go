@@ -1,11 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -16,12 +18,12 @@ func swapText(old, new string) func(string) string {
 // An Intent refused by the prelude changes nothing at all, not even its nonce
 // (spec: lending §5, steps 1–8).
 func TestPreludeRefusals(t *testing.T) {
-	c, _, borrower := lent(t)
-	other := btcWallet(77)
+	c, _, borrower := Lent(t)
+	other := BTCWallet(77)
 	for name, tc := range map[string]struct {
 		change func(*address.Command)
 		text   func(string) string
-		by     *wallet
+		by     *Wallet
 		intent func(*Intent)
 		code   Code
 	}{
@@ -49,9 +51,9 @@ func TestPreludeRefusals(t *testing.T) {
 		"a nonce with a zero":     {text: swapText("Nonce: ", "Nonce: 0"), code: Malformed},
 		"too long":                {text: func(s string) string { return s + strings.Repeat(" ", address.MaxText) }, code: Malformed},
 		"a Cyrillic letter":       {text: swapText("Borrow", "Bоrrow"), code: Malformed},
-		"a signer elsewhere":      {text: swapText("Signer: "+btcCAIP2, "Signer: bip122:000000000019d6689c085ae165831e93"), code: Malformed},
+		"a signer elsewhere":      {text: swapText("Signer: "+BitcoinCAIP2, "Signer: bip122:000000000019d6689c085ae165831e93"), code: Malformed},
 		"an account in capitals": {text: func(s string) string {
-			id := accountOf(c, borrower)
+			id := AccountOf(c, borrower)
 			return strings.Replace(s, id, strings.ToUpper(id), 1)
 		}, code: Malformed},
 		"another cluster":            {change: func(a *address.Command) { a.Cluster = "coffer-test/" + strings.Repeat("ab", 16) }, code: WrongCluster},
@@ -61,16 +63,16 @@ func TestPreludeRefusals(t *testing.T) {
 		"a scheme that fits not":     {intent: func(in *Intent) { in.Scheme = address.SchemeEIP191 }, code: SchemeUnsupported},
 		"eip712, which is off":       {intent: func(in *Intent) { in.Scheme = "eip712" }, code: SchemeUnsupported},
 		"an unknown account":         {change: func(a *address.Command) { a.Account[0]++ }, code: UnknownAccount},
-		"another wallet, his name":   {change: func(a *address.Command) { a.Signer = other.id }, by: &other, code: SignerNotLinked},
-		"expired":                    {change: func(a *address.Command) { a.Expires = int64(c.s.Time()) - 1 }, code: Expired},
+		"another wallet, his name":   {change: func(a *address.Command) { a.Signer = other.ID }, by: &other, code: SignerNotLinked},
+		"expired":                    {change: func(a *address.Command) { a.Expires = int64(c.State.Time()) - 1 }, code: Expired},
 		"expired long ago":           {change: func(a *address.Command) { a.Expires = 1 }, code: Expired},
-		"too far ahead":              {change: func(a *address.Command) { a.Expires = int64(c.s.Time()) + 601 }, code: ExpiryTooFar},
+		"too far ahead":              {change: func(a *address.Command) { a.Expires = int64(c.State.Time()) + 601 }, code: ExpiryTooFar},
 		"absurdly far ahead":         {change: func(a *address.Command) { a.Expires = 253_402_300_799 }, code: ExpiryTooFar},
-		"another key, same name":     {by: &wallet{other.key, other.id, ""}, code: BadSignature},
+		"another key, same name":     {by: &Wallet{Key: other.Key, ID: other.ID}, code: BadSignature},
 		"no signature":               {intent: func(in *Intent) { in.Signature = "" }, code: BadSignature},
 		"no base64":                  {intent: func(in *Intent) { in.Signature = "smp???" }, code: BadSignature},
 		"a flipped bit":              {intent: func(in *Intent) { in.Signature = flipBase64(in.Signature) }, code: BadSignature},
-		"of another text":            {intent: func(in *Intent) { in.Signature = borrower.sign(in.Text + " ").Signature }, code: BadSignature},
+		"of another text":            {intent: func(in *Intent) { in.Signature = borrower.Sign(in.Text + " ").Signature }, code: BadSignature},
 		"a nonce behind":             {change: func(a *address.Command) { a.Nonce-- }, code: BadNonce},
 		"a nonce ahead":              {change: func(a *address.Command) { a.Nonce++ }, code: BadNonce},
 		"the account is open":        {change: func(a *address.Command) { a.Action, a.Nonce = address.ActionOpenAccount, 0 }, code: AccountExists},
@@ -78,8 +80,8 @@ func TestPreludeRefusals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := *c
-			c.t, c.s = t, c.s.View()
-			text := c.text(borrower, c.borrowUSDT("1000000000"), func(a *address.Command) {
+			c.T, c.State = t, c.State.View()
+			text := c.Text(borrower, c.BorrowUSDT("1000000000"), func(a *address.Command) {
 				if tc.change != nil {
 					tc.change(a)
 				}
@@ -94,25 +96,25 @@ func TestPreludeRefusals(t *testing.T) {
 			if tc.by != nil {
 				by = *tc.by
 			}
-			in := &Intent{Scheme: borrower.scheme, Text: text}
-			in.Signature = must(address.SignBIP322Simple(by.key, "regtest", by.id.Address, []byte(text)))
+			in := &Intent{Scheme: borrower.Scheme, Text: text}
+			in.Signature = Must(address.SignBIP322Simple(by.Key, "regtest", by.ID.Address, []byte(text)))
 			if tc.intent != nil {
 				tc.intent(in)
 			}
-			before := frame(c.s)
-			if code := c.run(Command{Intent: in}); code != tc.code {
+			before := Frame(c.State)
+			if code := c.Run(Command{Intent: in}); code != tc.code {
 				t.Fatalf("%s, want %s", code, tc.code)
 			}
-			if frame(c.s) != before || len(c.last.Events) != 0 {
+			if Frame(c.State) != before || len(c.Last.Events) != 0 {
 				t.Error("a refusal of the prelude changed the state")
 			}
 		})
 	}
 	// The neighbours of the limits are accepted.
-	for name, expires := range map[string]int64{"now": int64(c.s.Time()), "600 s ahead": int64(c.s.Time()) + 600} {
+	for name, expires := range map[string]int64{"now": int64(c.State.Time()), "600 s ahead": int64(c.State.Time()) + 600} {
 		w := *c
-		w.s = c.s.View()
-		if code := w.ask(borrower, w.borrowUSDT("1000000000"), func(a *address.Command) { a.Expires = expires }); code != OK {
+		w.State = c.State.View()
+		if code := w.Ask(borrower, w.BorrowUSDT("1000000000"), func(a *address.Command) { a.Expires = expires }); code != OK {
 			t.Errorf("expiry %s: %s", name, code)
 		}
 	}
@@ -131,15 +133,15 @@ func flipBase64(s string) string {
 // Each check answers before the one below it: a request that fails two of them
 // hears of the first (spec: lending §5).
 func TestPreludeOrder(t *testing.T) {
-	c, _, borrower := lent(t)
-	other := btcWallet(77)
-	now := int64(c.s.Time())
+	c, _, borrower := Lent(t)
+	other := BTCWallet(77)
+	now := int64(c.State.Time())
 	// From the last check upwards; each row keeps what the rows before spoilt.
-	cmd := c.borrowUSDT("1000000000")
+	cmd := c.BorrowUSDT("1000000000")
 	var by = borrower
 	spoilt := []func(*address.Command){}
 	text := func(s string) string { return s }
-	scheme := borrower.scheme
+	scheme := borrower.Scheme
 	for _, r := range []struct {
 		code  Code
 		spoil func()
@@ -147,9 +149,9 @@ func TestPreludeOrder(t *testing.T) {
 		{BadNonce, func() { spoilt = append(spoilt, func(a *address.Command) { a.Nonce = 99 }) }},
 		{BadSignature, func() { by = other }},
 		{ExpiryTooFar, func() { spoilt = append(spoilt, func(a *address.Command) { a.Expires = now + 6000 }) }},
-		{SignerNotLinked, func() { spoilt = append(spoilt, func(a *address.Command) { a.Signer = taprootWallet(9).id }) }},
+		{SignerNotLinked, func() { spoilt = append(spoilt, func(a *address.Command) { a.Signer = TaprootWallet(9).ID }) }},
 		{UnknownAccount, func() { spoilt = append(spoilt, func(a *address.Command) { a.Account[3]++ }) }},
-		{CatchingUp, func() { c.s.Catching = true }},
+		{CatchingUp, func() { c.State.Catching = true }},
 		{SchemeUnsupported, func() { scheme = "pgp" }},
 		{WrongCluster, func() {
 			spoilt = append(spoilt, func(a *address.Command) { a.Cluster = "x/" + strings.Repeat("0", 32) })
@@ -157,9 +159,9 @@ func TestPreludeOrder(t *testing.T) {
 		{Malformed, func() { text = func(s string) string { return s + " " } }},
 	} {
 		r.spoil()
-		said := text(c.text(borrower, cmd, spoilt...))
-		in := &Intent{Scheme: scheme, Text: said, Signature: must(address.SignBIP322Simple(by.key, "regtest", by.id.Address, []byte(said)))}
-		if code := c.s.View().Apply(Command{Intent: in}); code != r.code {
+		said := text(c.Text(borrower, cmd, spoilt...))
+		in := &Intent{Scheme: scheme, Text: said, Signature: Must(address.SignBIP322Simple(by.Key, "regtest", by.ID.Address, []byte(said)))}
+		if code := c.State.View().Apply(Command{Intent: in}); code != r.code {
 			t.Fatalf("%s, want %s", code, r.code)
 		}
 	}
@@ -169,31 +171,31 @@ func TestPreludeOrder(t *testing.T) {
 // nonce comparison pass, even if a business rule then refuses. A refused Intent
 // changes nothing else: no accrual, no rates, no clock, no balances."
 func TestBusinessRefusals(t *testing.T) {
-	c, _, borrower := lent(t)
-	hot, _ := c.s.Vault(Ethereum, address.RoleHot)
-	gas, _ := c.s.Vault(Ethereum, address.RoleGas)
-	minter, _ := c.s.Vault(Bitcoin, address.RoleMinter)
-	own, _ := c.s.AddressOf(accountOf(c, borrower), Ethereum, PurposeSupply)
-	repay, _ := c.s.AddressOf(accountOf(c, borrower), Ethereum, PurposeRepay)
-	theirs, _ := c.s.AddressOf(accountOf(c, ethWallet(1)), Ethereum, PurposeSupply)
-	deposit, _ := c.s.AddressOf(accountOf(c, borrower), Bitcoin, PurposeSupply)
+	c, _, borrower := Lent(t)
+	hot, _ := c.State.Vault(Ethereum, address.RoleHot)
+	gas, _ := c.State.Vault(Ethereum, address.RoleGas)
+	minter, _ := c.State.Vault(Bitcoin, address.RoleMinter)
+	own, _ := c.State.AddressOf(AccountOf(c, borrower), Ethereum, PurposeSupply)
+	repay, _ := c.State.AddressOf(AccountOf(c, borrower), Ethereum, PurposeRepay)
+	theirs, _ := c.State.AddressOf(AccountOf(c, ETHWallet(1)), Ethereum, PurposeSupply)
+	deposit, _ := c.State.AddressOf(AccountOf(c, borrower), Bitcoin, PurposeSupply)
 	to := func(addr string) address.Command {
-		return c.payout(address.ActionBorrow, "usdt.eth", "1000000000", addr, "10000000")
+		return c.Payout(address.ActionBorrow, "usdt.eth", "1000000000", addr, "10000000")
 	}
 	btcTo := func(addr string) address.Command {
-		return c.payout(address.ActionWithdraw, "btc", "1000000", addr, "10000")
+		return c.Payout(address.ActionWithdraw, "btc", "1000000", addr, "10000")
 	}
 	elsewhere := func(caip string) address.Command {
-		cmd := to(payeeETH)
-		cmd.To = must(address.SplitCAIP10(caip))
+		cmd := to(PayeeETH)
+		cmd.To = Must(address.SplitCAIP10(caip))
 		return cmd
 	}
 	state := func(f func(*State)) func(*State) { return f }
 	pool := func(f func(*Pool)) func(*State) {
 		return func(s *State) {
-			p := s.Pools.at("usdt.eth")
+			p := At(&s.Pools, "usdt.eth")
 			f(&p)
-			s.Pools.put("usdt.eth", p)
+			LendingOf(s).Pools.Put("usdt.eth", p)
 		}
 	}
 	withPool := func(cmd address.Command, pool string) address.Command {
@@ -205,16 +207,16 @@ func TestBusinessRefusals(t *testing.T) {
 		spoil func(*State)
 		code  Code
 	}{
-		"an unknown pool":             {cmd: withPool(to(payeeETH), "doge"), code: UnknownPool},
-		"an asset without a pool":     {cmd: withPool(to(payeeETH), "eth"), code: UnknownPool},
-		"amount 0":                    {cmd: c.borrowUSDT("0"), code: BelowMin},
-		"withdraw 0":                  {cmd: c.payout(address.ActionWithdraw, "btc", "0", payeeBTC(1), "10000"), code: BelowMin},
-		"below the minimum":           {cmd: c.borrowUSDT("999999"), code: BelowMin},
-		"as much as can be written":   {cmd: c.borrowUSDT(strings.Repeat("9", 36)), code: NoLiquidity},
-		"USDT to a Bitcoin address":   {cmd: elsewhere(btcCAIP2 + ":" + payeeBTC(1)), code: DestinationRefused},
-		"USDT on another chain":       {cmd: elsewhere("eip155:1:" + payeeETH), code: DestinationRefused},
-		"an address in capitals":      {cmd: to(strings.ToUpper(payeeETH[2:])), code: DestinationRefused},
-		"a wrong checksum":            {cmd: to(strings.ToLower(payeeETH)), code: DestinationRefused},
+		"an unknown pool":             {cmd: withPool(to(PayeeETH), "doge"), code: UnknownPool},
+		"an asset without a pool":     {cmd: withPool(to(PayeeETH), "eth"), code: UnknownPool},
+		"amount 0":                    {cmd: c.BorrowUSDT("0"), code: BelowMin},
+		"withdraw 0":                  {cmd: c.Payout(address.ActionWithdraw, "btc", "0", PayeeBTC(1), "10000"), code: BelowMin},
+		"below the minimum":           {cmd: c.BorrowUSDT("999999"), code: BelowMin},
+		"as much as can be written":   {cmd: c.BorrowUSDT(strings.Repeat("9", 36)), code: NoLiquidity},
+		"USDT to a Bitcoin address":   {cmd: elsewhere(BitcoinCAIP2 + ":" + PayeeBTC(1)), code: DestinationRefused},
+		"USDT on another chain":       {cmd: elsewhere("eip155:1:" + PayeeETH), code: DestinationRefused},
+		"an address in capitals":      {cmd: to(strings.ToUpper(PayeeETH[2:])), code: DestinationRefused},
+		"a wrong checksum":            {cmd: to(strings.ToLower(PayeeETH)), code: DestinationRefused},
 		"Bitcoin of another network":  {cmd: btcTo("bc1q9vza2e8x573nczrlzms0wvx3gsqjx7vavgkx0l"), code: DestinationRefused},
 		"the zero address":            {cmd: to("0x0000000000000000000000000000000000000000"), code: DestinationRefused},
 		"a precompile":                {cmd: to("0x0000000000000000000000000000000000000001"), code: DestinationRefused},
@@ -223,7 +225,7 @@ func TestBusinessRefusals(t *testing.T) {
 		"own deposit address":         {cmd: to(own.Address), code: DestinationRefused},
 		"own repay address":           {cmd: to(repay.Address), code: DestinationRefused},
 		"another's deposit address":   {cmd: to(theirs.Address), code: DestinationRefused},
-		"the token's contract":        {cmd: to(coreToken), code: DestinationRefused},
+		"the token's contract":        {cmd: to(TokenContract), code: DestinationRefused},
 		"the Bitcoin vault":           {cmd: btcTo(minter.Address), code: DestinationRefused},
 		"own Bitcoin deposit address": {cmd: btcTo(deposit.Address), code: DestinationRefused},
 		"a Taproot key of no point":   {cmd: btcTo("bcrt1pam775nxmvam4pfpqlm5q06k0y84e3x9w0xuhdpmxuna2qj3dfg6qfntxll"), code: DestinationRefused},
@@ -232,54 +234,54 @@ func TestBusinessRefusals(t *testing.T) {
 		"witness version 1, 20 bytes": {cmd: btcTo("bcrt1pw508d6qejxtdg4y5r3zarvary0c5xw7k62vg0x"), code: DestinationRefused},
 		"witness version 0, 16 bytes": {cmd: btcTo("bcrt1qw508d6qejxtdg4y5r3zarvaryv9c64yu"), code: DestinationRefused},
 		"pay to anchor":               {cmd: btcTo("bcrt1pfeesnyr2tx"), code: DestinationRefused},
-		"a Max fee below the quote":   {cmd: c.payout(address.ActionBorrow, "usdt.eth", "1000000000", payeeETH, "1"), code: FeeTooHigh},
-		"no Max fee":                  {cmd: c.payout(address.ActionWithdraw, "btc", "1000000", payeeBTC(1), "0"), code: FeeTooHigh},
-		"all of it for the fee":       {cmd: c.payout(address.ActionBorrow, "usdt.eth", "10000000", payeeETH, "10000000"), code: BelowMin},
-		"dust after the fee":          {cmd: c.payout(address.ActionWithdraw, "btc", "10000", payeeBTC(1), "9500"), code: BelowMin},
-		"halted outflows":             {cmd: to(payeeETH), spoil: state(func(s *State) { s.OutflowsHalt = "test" }), code: Halted},
-		"no fee rate":                 {cmd: to(payeeETH), spoil: state(func(s *State) { s.Rates.delete(Ethereum) }), code: Halted},
-		"too much of everything":      {cmd: c.borrowUSDT("100000000001"), code: NoLiquidity},
-		"too much for the collateral": {cmd: c.borrowUSDT("41000000000"), code: HealthFactor},
-		"too much for the LTV":        {cmd: c.borrowUSDT("38000000000"), code: MaxLTV},
-		"more than is held":           {cmd: c.payout(address.ActionWithdraw, "btc", "100000001", payeeBTC(1), "10000"), code: InsufficientBalance},
-		"nothing to claim":            {cmd: func() address.Command { cmd := to(payeeETH); cmd.Action = address.ActionClaim; return cmd }(), code: InsufficientBalance},
-		"a paused pool":               {cmd: to(payeeETH), spoil: pool(func(p *Pool) { p.Paused = true }), code: Paused},
-		"a frozen pool":               {cmd: to(payeeETH), spoil: pool(func(p *Pool) { p.Frozen = true }), code: Frozen},
-		"no borrowing here":           {cmd: to(payeeETH), spoil: pool(func(p *Pool) { p.BorrowEnabled = false }), code: BorrowDisabled},
-		"a borrow cap":                {cmd: to(payeeETH), spoil: pool(func(p *Pool) { p.Param.BorrowCap = n("1") }), code: BorrowCap},
-		"no price":                    {cmd: to(payeeETH), spoil: state(func(s *State) { s.Prices.delete("btc") }), code: PriceStale},
-		"an old price":                {cmd: to(payeeETH), spoil: state(func(s *State) { p := s.Prices.at("btc"); p.Millis -= 120_001; s.Prices.put("btc", p) }), code: PriceStale},
+		"a Max fee below the quote":   {cmd: c.Payout(address.ActionBorrow, "usdt.eth", "1000000000", PayeeETH, "1"), code: FeeTooHigh},
+		"no Max fee":                  {cmd: c.Payout(address.ActionWithdraw, "btc", "1000000", PayeeBTC(1), "0"), code: FeeTooHigh},
+		"all of it for the fee":       {cmd: c.Payout(address.ActionBorrow, "usdt.eth", "10000000", PayeeETH, "10000000"), code: BelowMin},
+		"dust after the fee":          {cmd: c.Payout(address.ActionWithdraw, "btc", "10000", PayeeBTC(1), "9500"), code: BelowMin},
+		"halted outflows":             {cmd: to(PayeeETH), spoil: state(func(s *State) { s.OutflowsHalt = "test" }), code: Halted},
+		"no fee rate":                 {cmd: to(PayeeETH), spoil: state(func(s *State) { PayoutsOf(s).Rates.Delete(Ethereum) }), code: Halted},
+		"too much of everything":      {cmd: c.BorrowUSDT("100000000001"), code: NoLiquidity},
+		"too much for the collateral": {cmd: c.BorrowUSDT("41000000000"), code: HealthFactor},
+		"too much for the LTV":        {cmd: c.BorrowUSDT("38000000000"), code: MaxLTV},
+		"more than is held":           {cmd: c.Payout(address.ActionWithdraw, "btc", "100000001", PayeeBTC(1), "10000"), code: InsufficientBalance},
+		"nothing to claim":            {cmd: func() address.Command { cmd := to(PayeeETH); cmd.Action = address.ActionClaim; return cmd }(), code: InsufficientBalance},
+		"a paused pool":               {cmd: to(PayeeETH), spoil: pool(func(p *Pool) { p.Paused = true }), code: Paused},
+		"a frozen pool":               {cmd: to(PayeeETH), spoil: pool(func(p *Pool) { p.Frozen = true }), code: Frozen},
+		"no borrowing here":           {cmd: to(PayeeETH), spoil: pool(func(p *Pool) { p.BorrowEnabled = false }), code: BorrowDisabled},
+		"a borrow cap":                {cmd: to(PayeeETH), spoil: pool(func(p *Pool) { p.Param.BorrowCap = Num("1") }), code: BorrowCap},
+		"no price":                    {cmd: to(PayeeETH), spoil: state(func(s *State) { LendingOf(s).Prices.Delete("btc") }), code: PriceStale},
+		"an old price":                {cmd: to(PayeeETH), spoil: state(func(s *State) { p := At(&s.Prices, "btc"); p.Millis -= 120_001; LendingOf(s).Prices.Put("btc", p) }), code: PriceStale},
 		"an outflow of nobody":        {cmd: address.Command{Action: address.ActionCancelOutflow, Outflow: 99}, code: UnknownOutflow},
 		"another's outflow":           {cmd: address.Command{Action: address.ActionCancelOutflow, Outflow: 1}, code: UnknownOutflow},
-		"a destination that reverted": {cmd: to(payeeETH), spoil: state(func(s *State) {
-			a := s.Accounts.at(accountOf(c, borrower))
-			a.Refused = []Refused{{To: payeeETH, Millis: s.Millis - payouts.RefusedDestinationMillis + 2000}}
-			s.Accounts.put(a.ID, a)
+		"a destination that reverted": {cmd: to(PayeeETH), spoil: state(func(s *State) {
+			a := At(&s.Accounts, AccountOf(c, borrower))
+			a.Refused = []Refused{{To: PayeeETH, Millis: s.Millis - payouts.RefusedDestinationMillis + 2000}}
+			LendingOf(s).Accounts.Put(a.ID, a)
 		}), code: DestinationRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := *c
-			c.t, c.s = t, c.s.View()
+			c.T, c.State = t, c.State.View()
 			if tc.spoil != nil {
-				tc.spoil(c.s)
+				tc.spoil(c.State)
 			}
-			c.tick(1000) // so that accrual, if it ran, would show
-			id := accountOf(&c, borrower)
-			was := c.s.Accounts.at(id)
-			before := frame(c.s, apartFrom(id))
-			text := c.text(borrower, tc.cmd)
-			if code := c.run(Command{Intent: borrower.sign(text)}); code != tc.code {
+			c.Tick(1000) // so that accrual, if it ran, would show
+			id := AccountOf(&c, borrower)
+			was := At(&c.State.Accounts, id)
+			before := Frame(c.State, ApartFrom(id))
+			text := c.Text(borrower, tc.cmd)
+			if code := c.Run(Command{Intent: borrower.Sign(text)}); code != tc.code {
 				t.Fatalf("%s, want %s", code, tc.code)
 			}
-			if frame(c.s, apartFrom(id)) != before {
+			if Frame(c.State, ApartFrom(id)) != before {
 				t.Error("a refusal changed more than the nonce")
 			}
-			a := c.s.Accounts.at(id)
+			a := At(&c.State.Accounts, id)
 			if a.Nonce != was.Nonce+1 {
 				t.Errorf("nonce %d, want %d", a.Nonce, was.Nonce+1)
 			}
 			last := a.Results[len(a.Results)-1]
-			if last.Nonce != was.Nonce || last.Code != tc.code || last.Text != RequestID(text) || last.Height != c.s.Height || last.Outflow != 0 {
+			if last.Nonce != was.Nonce || last.Code != tc.code || last.Text != RequestID(text) || last.Height != c.State.Height || last.Outflow != 0 {
 				t.Errorf("stored result %+v", last)
 			}
 		})
@@ -289,17 +291,17 @@ func TestBusinessRefusals(t *testing.T) {
 // "The same text again returns the stored result, whatever signature comes with
 // it; another text at a used nonce is BAD_NONCE." The last 16 are kept.
 func TestRepeatedRequests(t *testing.T) {
-	c, _, borrower := lent(t)
-	id := accountOf(c, borrower)
-	ok := borrower.sign(c.text(borrower, c.borrowUSDT("1000000000")))
-	if code := c.run(Command{Intent: ok}); code != OK {
+	c, _, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	ok := borrower.Sign(c.Text(borrower, c.BorrowUSDT("1000000000")))
+	if code := c.Run(Command{Intent: ok}); code != OK {
 		t.Fatal(code)
 	}
-	bad := borrower.sign(c.text(borrower, c.borrowUSDT("99000000000")))
-	if code := c.run(Command{Intent: bad}); code != NoLiquidity && code != HealthFactor {
+	bad := borrower.Sign(c.Text(borrower, c.BorrowUSDT("99000000000")))
+	if code := c.Run(Command{Intent: bad}); code != NoLiquidity && code != HealthFactor {
 		t.Fatal(code)
 	}
-	refusal := c.last.Code
+	refusal := c.Last.Code
 	for name, tc := range map[string]struct {
 		in   Intent
 		code Code
@@ -307,73 +309,73 @@ func TestRepeatedRequests(t *testing.T) {
 		"the accepted one":           {*ok, OK},
 		"the refused one":            {*bad, refusal},
 		"with another signature":     {Intent{Scheme: ok.Scheme, Text: ok.Text, Signature: "smp"}, OK},
-		"another text, used nonce":   {*borrower.sign(c.text(borrower, c.borrowUSDT("2000000000"), func(a *address.Command) { a.Nonce -= 2 })), BadNonce},
-		"another expiry, used nonce": {*borrower.sign(c.text(borrower, c.borrowUSDT("1000000000"), func(a *address.Command) { a.Nonce -= 2; a.Expires-- })), BadNonce},
+		"another text, used nonce":   {*borrower.Sign(c.Text(borrower, c.BorrowUSDT("2000000000"), func(a *address.Command) { a.Nonce -= 2 })), BadNonce},
+		"another expiry, used nonce": {*borrower.Sign(c.Text(borrower, c.BorrowUSDT("1000000000"), func(a *address.Command) { a.Nonce -= 2; a.Expires-- })), BadNonce},
 	} {
-		before := frame(c.s)
-		if code := c.run(Command{Intent: &tc.in}); code != tc.code || frame(c.s) != before {
-			t.Errorf("%s: %s, want %s; changed: %v", name, code, tc.code, frame(c.s) != before)
+		before := Frame(c.State)
+		if code := c.Run(Command{Intent: &tc.in}); code != tc.code || Frame(c.State) != before {
+			t.Errorf("%s: %s, want %s; changed: %v", name, code, tc.code, Frame(c.State) != before)
 		}
 	}
 	// Prices that would let the refused one pass now do not bring it back.
-	c.prices("50000000000000", "250000000000", "100000000")
-	if code := c.run(Command{Intent: bad}); code != refusal {
+	c.Prices("50000000000000", "250000000000", "100000000")
+	if code := c.Run(Command{Intent: bad}); code != refusal {
 		t.Errorf("the refused one at another price: %s", code)
 	}
-	for i := range storedResults {
-		c.accepts(borrower, address.Command{Action: address.ActionCancel}, func(a *address.Command) { a.Expires -= int64(i) })
+	for i := range StoredResults {
+		c.Accepts(borrower, address.Command{Action: address.ActionCancel}, func(a *address.Command) { a.Expires -= int64(i) })
 	}
-	a := c.s.Accounts.at(id)
-	if len(a.Results) != storedResults || a.Results[0].Nonce+storedResults != a.Nonce {
+	a := At(&c.State.Accounts, id)
+	if len(a.Results) != StoredResults || a.Results[0].Nonce+StoredResults != a.Nonce {
 		t.Fatalf("%d results kept from nonce %d, next %d", len(a.Results), a.Results[0].Nonce, a.Nonce)
 	}
-	if code := c.run(Command{Intent: ok}); code != BadNonce {
+	if code := c.Run(Command{Intent: ok}); code != BadNonce {
 		t.Errorf("a forgotten one: %s", code)
 	}
 }
 
 // Every scheme of this release opens an account and signs for it.
 func TestWallets(t *testing.T) {
-	c := running(t)
-	for name, w := range map[string]wallet{"P2WPKH": btcWallet(11), "P2TR": taprootWallet(12), "EIP-191": ethWallet(13)} {
+	c := Running(t)
+	for name, w := range map[string]Wallet{"P2WPKH": BTCWallet(11), "P2TR": TaprootWallet(12), "EIP-191": ETHWallet(13)} {
 		t.Run(name, func(t *testing.T) {
-			open := w.sign(c.text(w, address.Command{Action: address.ActionOpenAccount}))
-			if code := c.run(Command{Intent: open}); code != OK {
+			open := w.Sign(c.Text(w, address.Command{Action: address.ActionOpenAccount}))
+			if code := c.Run(Command{Intent: open}); code != OK {
 				t.Fatal(code)
 			}
-			id := accountOf(c, w)
-			a := c.s.Accounts.at(id)
-			if a.Nonce != 1 || len(a.Wallets) != 1 || a.Wallets[0] != w.id.String() {
+			id := AccountOf(c, w)
+			a := At(&c.State.Accounts, id)
+			if a.Nonce != 1 || len(a.Wallets) != 1 || a.Wallets[0] != w.ID.String() {
 				t.Fatalf("account %+v", a)
 			}
 			seen := map[string]bool{}
 			for _, chain := range []string{Bitcoin, Ethereum} {
 				for _, p := range []Purpose{PurposeSupply, PurposeRepay} {
-					at, ok := c.s.AddressOf(id, chain, p)
+					at, ok := c.State.AddressOf(id, chain, p)
 					if !ok || at.Account != id || at.Purpose != p || seen[at.Address] {
 						t.Errorf("address on %s for %d: %+v", chain, p, at)
 					}
 					seen[at.Address] = true
 				}
 			}
-			if code := c.run(Command{Intent: open}); code != OK || c.s.Accounts.at(id).Nonce != 1 {
+			if code := c.Run(Command{Intent: open}); code != OK || At(&c.State.Accounts, id).Nonce != 1 {
 				t.Errorf("the same again: %s", code)
 			}
-			if code := c.ask(w, address.Command{Action: address.ActionOpenAccount}, func(a *address.Command) { a.Nonce, a.Expires = 0, a.Expires-1 }); code != AccountExists {
+			if code := c.Ask(w, address.Command{Action: address.ActionOpenAccount}, func(a *address.Command) { a.Nonce, a.Expires = 0, a.Expires-1 }); code != AccountExists {
 				t.Errorf("opening twice: %s", code)
 			}
-			if code := c.ask(w, address.Command{Action: address.ActionCancel}); code != OK || c.s.Accounts.at(id).Nonce != 2 {
+			if code := c.Ask(w, address.Command{Action: address.ActionCancel}); code != OK || At(&c.State.Accounts, id).Nonce != 2 {
 				t.Errorf("a request: %s", code)
 			}
-			forged := w.sign(c.text(w, address.Command{Action: address.ActionCancel}))
-			forged.Signature = w.sign("another text").Signature
-			if code := c.run(Command{Intent: forged}); code != BadSignature {
+			forged := w.Sign(c.Text(w, address.Command{Action: address.ActionCancel}))
+			forged.Signature = w.Sign("another text").Signature
+			if code := c.Run(Command{Intent: forged}); code != BadSignature {
 				t.Errorf("a signature of another text: %s", code)
 			}
 		})
 	}
-	before := frame(c.s)
-	if code := c.ask(btcWallet(14), address.Command{Action: address.ActionOpenAccount}, func(a *address.Command) { a.Nonce = 1 }); code != BadNonce || frame(c.s) != before {
+	before := Frame(c.State)
+	if code := c.Ask(BTCWallet(14), address.Command{Action: address.ActionOpenAccount}, func(a *address.Command) { a.Nonce = 1 }); code != BadNonce || Frame(c.State) != before {
 		t.Errorf("opening with nonce 1: %s", code)
 	}
 }
@@ -382,59 +384,59 @@ func TestWallets(t *testing.T) {
 // OUTFLOW_CAP"; others go on, and a place is free again when one is paid or
 // cancelled (spec: outflows §10, 58).
 func TestFault58_SeventeenthOpenOutflow(t *testing.T) {
-	c, lender, borrower := lent(t)
-	id := accountOf(c, borrower)
+	c, lender, borrower := Lent(t)
+	id := AccountOf(c, borrower)
 	for i := range MaxAccountOpen {
-		if code := c.ask(borrower, c.borrowUSDT("100000000")); code != OK {
+		if code := c.Ask(borrower, c.BorrowUSDT("100000000")); code != OK {
 			t.Fatalf("outflow %d: %s", i+1, code)
 		}
 	}
-	if code := c.ask(borrower, c.borrowUSDT("100000000")); code != OutflowCap {
+	if code := c.Ask(borrower, c.BorrowUSDT("100000000")); code != OutflowCap {
 		t.Fatalf("the 17th: %s", code)
 	}
-	if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "100000000", payeeETH, "10000000")); code != OK {
+	if code := c.Ask(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "100000000", PayeeETH, "10000000")); code != OK {
 		t.Errorf("another account: %s", code)
 	}
-	first := c.s.Queue.keys()[0]
-	debt := c.s.Accounts.at(id).Position("usdt.eth").Debt
-	c.accepts(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first})
-	if o := c.s.Outflows.at(first); o.State != Refunded {
+	first := Keys(&c.State.Queue)[0]
+	debt := At(&c.State.Accounts, id).Position("usdt.eth").Debt
+	c.Accepts(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first})
+	if o := At(&c.State.Outflows, first); o.State != Refunded {
 		t.Errorf("cancelled outflow is %s", o.State)
 	}
-	if got := c.s.Accounts.at(id).Position("usdt.eth").Debt; !got.Less(debt) {
+	if got := At(&c.State.Accounts, id).Position("usdt.eth").Debt; !got.Less(debt) {
 		t.Errorf("the cancel left the debt at %s", got)
 	}
-	if code := c.ask(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first}); code != NotAllowed {
+	if code := c.Ask(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: first}); code != NotAllowed {
 		t.Errorf("cancelled twice: %s", code)
 	}
-	if code := c.ask(borrower, c.borrowUSDT("100000000")); code != OK {
+	if code := c.Ask(borrower, c.BorrowUSDT("100000000")); code != OK {
 		t.Errorf("in the free place: %s", code)
 	}
 	// Planned, it is beyond a cancel: a signature may exist.
-	c.tick(1000)
-	planned := c.payments()
+	c.Tick(1000)
+	planned := c.Payments()
 	if len(planned) == 0 {
 		t.Fatal("nothing was planned")
 	}
-	o := c.s.Outflows.at(planned[0].Outflows[0])
-	if code := c.ask(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: o.ID}); code != NotAllowed || c.s.Outflows.at(o.ID).State != Planned {
+	o := At(&c.State.Outflows, planned[0].Outflows[0])
+	if code := c.Ask(borrower, address.Command{Action: address.ActionCancelOutflow, Outflow: o.ID}); code != NotAllowed || At(&c.State.Outflows, o.ID).State != Planned {
 		t.Errorf("cancelled while planned: %s", code)
 	}
 }
 
 // LIMIT is the whole ledger's: retryable, so the nonce is unchanged.
 func TestLimitOfOpenOutflows(t *testing.T) {
-	c, _, borrower := lent(t, underRules(min(*rules, 2))) // TestFullQueue has the later rules
-	for i := uint64(0); c.s.Live.len()+c.s.Queue.len() < MaxOpenOutflows; i++ {
-		c.s.Live.put(1<<40+i, 1)
+	c, _, borrower := Lent(t, UnderRules(min(*InitialVersion, 2))) // TestFullQueue has the later rules
+	for i := uint64(0); c.State.Live.Len()+c.State.Queue.Len() < MaxOpenOutflows; i++ {
+		PayoutsOf(c.State).Live.Put(1<<40+i, 1)
 	}
-	before := frame(c.s)
-	in := Command{Intent: borrower.sign(c.text(borrower, c.borrowUSDT("1000000000")))}
-	if code := c.s.Apply(in); code != Limit || frame(c.s) != before {
-		t.Fatalf("with %d open: %s, changed: %v", MaxOpenOutflows, code, frame(c.s) != before)
+	before := Frame(c.State)
+	in := Command{Intent: borrower.Sign(c.Text(borrower, c.BorrowUSDT("1000000000")))}
+	if code := c.State.Apply(in); code != Limit || Frame(c.State) != before {
+		t.Fatalf("with %d open: %s, changed: %v", MaxOpenOutflows, code, Frame(c.State) != before)
 	}
-	c.s.Live.delete(1 << 40)
-	if code := c.s.Apply(in); code != OK {
+	PayoutsOf(c.State).Live.Delete(1 << 40)
+	if code := c.State.Apply(in); code != OK {
 		t.Errorf("the same text with one less open: %s", code)
 	}
 }
@@ -442,36 +444,36 @@ func TestLimitOfOpenOutflows(t *testing.T) {
 // A withdrawal of everything leaves nothing behind, and the account can say so
 // in one word.
 func TestWithdrawMax(t *testing.T) {
-	c, lender, _ := lent(t)
-	cmd := c.payout(address.ActionWithdraw, "usdt.eth", "1", payeeETH, "10000000")
-	cmd.Amount = c.s.Grammar().MaxAmount("usdt.eth")
-	c.accepts(lender, cmd)
-	if a := c.s.Accounts.at(accountOf(c, lender)); len(a.Positions) != 0 || a.Outflows != 1 {
+	c, lender, _ := Lent(t)
+	cmd := c.Payout(address.ActionWithdraw, "usdt.eth", "1", PayeeETH, "10000000")
+	cmd.Amount = c.State.Grammar().MaxAmount("usdt.eth")
+	c.Accepts(lender, cmd)
+	if a := At(&c.State.Accounts, AccountOf(c, lender)); len(a.Positions) != 0 || a.Outflows != 1 {
 		t.Errorf("account %+v", a)
 	}
-	if o := c.s.Outflows.at(c.s.Queue.keys()[0]); o.Gross.Less(c.lessFees(o.Account, "100000000000")) {
+	if o := At(&c.State.Outflows, Keys(&c.State.Queue)[0]); o.Gross.Less(c.LessFees(o.Account, "100000000000")) {
 		t.Errorf("withdrew %s", o.Gross)
 	}
 }
 
 // What the preview shows is what Apply does, and it changes nothing.
 func TestPreview(t *testing.T) {
-	c, _, borrower := lent(t)
+	c, _, borrower := Lent(t)
 	for units, code := range map[string]Code{"20000000000": OK, "41000000000": HealthFactor, "0": BelowMin} {
-		before := Marshal(c.s)
-		_, got := c.preview(c.text(borrower, c.borrowUSDT(units)))
-		if got != code || string(Marshal(c.s)) != string(before) {
+		before := Marshal(c.State)
+		_, got := c.Preview(c.Text(borrower, c.BorrowUSDT(units)))
+		if got != code || string(Marshal(c.State)) != string(before) {
 			t.Errorf("%s: %s, want %s", units, got, code)
 		}
 	}
-	if _, code := c.preview("hello"); code != Malformed {
+	if _, code := c.Preview("hello"); code != Malformed {
 		t.Error(code)
 	}
-	after, code := c.preview(c.text(borrower, c.borrowUSDT("20000000000")))
-	if code != OK || after.Outflows.Len() != c.s.Outflows.Len()+1 {
+	after, code := c.Preview(c.Text(borrower, c.BorrowUSDT("20000000000")))
+	if code != OK || after.Outflows.Len() != c.State.Outflows.Len()+1 {
 		t.Errorf("%s, %d outflows", code, after.Outflows.Len())
 	}
-	if fee, most, code := c.s.Quote("usdt.eth", payeeETH, fixed.New(1_000_000_000)); code != OK || fee.IsZero() || most.Less(fee) {
+	if fee, most, code := c.State.Quote("usdt.eth", PayeeETH, fixed.New(1_000_000_000)); code != OK || fee.IsZero() || most.Less(fee) {
 		t.Errorf("quote %s, at most %s, %s", fee, most, code)
 	}
 }

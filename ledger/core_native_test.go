@@ -1,116 +1,59 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// ethers is a cluster with a pool of ETH, and what the chain itself holds at every
-// address, kept apart from the ledger's books.
-type ethers struct {
-	*cluster
-	wei map[string]fixed.Int
-}
-
-func newEthers(t testing.TB, change ...func(*Genesis)) *ethers {
-	t.Helper()
-	c := running(t, func(g *Genesis) {
-		p := g.Pools[0]
-		p.Asset, p.MinSupply, p.MinBorrow, p.MinWithdraw = "eth", fixed.New(gweiCore), fixed.New(gweiCore), fixed.New(gweiCore)
-		g.Pools = []PoolParam{g.Pools[0], p, g.Pools[1]}
-		for _, f := range change {
-			f(g)
-		}
-	})
-	e := &ethers{c, map[string]fixed.Int{}}
-	for _, role := range address.ChainOf(Ethereum).Vaults {
-		w, _ := c.s.Vault(Ethereum, role)
-		e.wei[w.Address] = etherCore
-	}
-	return e
-}
-
-func (e *ethers) give(to, wei string) { e.wei[to] = must(fixed.Add(e.wei[to], n(wei))) }
-
-// at is where an account's ETH goes.
-func (e *ethers) at(id AccountID, p Purpose) string {
-	w, ok := e.s.AddressOf(id, Ethereum, p)
-	if !ok {
-		e.t.Fatal("no address")
-	}
-	return w.Address
-}
-
-// word is what members say of an address at the newest final height.
-func (e *ethers) word(addr string) (InflowFact, NativeWord) {
-	e.mine(Ethereum, 32)
-	h := e.s.Tips.at(Ethereum).Height
-	total, word := e.s.NativeReceived(addr, h, e.wei[addr])
-	return InflowFact{
-		Chain: Ethereum, ID: NativeID(addr, h), Address: addr, Asset: "eth", Amount: total, Height: h, Block: "final",
-	}, word
-}
-
-// counts has what an address received counted.
-func (e *ethers) counts(addr string) InflowFact {
-	e.t.Helper()
-	f, word := e.word(addr)
-	if word != NativeMore {
-		e.t.Fatalf("%s: word %d of %s", addr, word, e.wei[addr])
-	}
-	e.all(KindInflow, f)
-	return f
-}
-
 // lands has the newest transaction of a batch confirm, at the test's usual fee.
-func (e *ethers) lands(b Batch, how Outcome) {
-	e.t.Helper()
-	b = e.s.Batches.at(b.ID)
-	tx, f := b.Newest().Ethereum, e.finalFact(b, how)
+func lands(e *Ethers, b Batch, how Outcome) {
+	e.T.Helper()
+	b = At(&e.State.Batches, b.ID)
+	tx, f := b.Newest().Ethereum, e.FinalFact(b, how)
 	took := f.Fee
 	if how == OutcomePaid && len(tx.Data) == 0 {
-		took = must(fixed.Add(took, tx.Value))
-		e.wei[tx.To] = must(fixed.Add(e.wei[tx.To], tx.Value))
+		took = Must(fixed.Add(took, tx.Value))
+		e.Wei[tx.To] = Must(fixed.Add(e.Wei[tx.To], tx.Value))
 	}
-	e.wei[tx.From] = must(fixed.Sub(e.wei[tx.From], took))
-	e.all(KindSpent, e.spentFact(b))
-	e.mine(Ethereum, 32)
-	f.Height = e.s.Tips.at(Ethereum).Height
-	e.all(KindFinal, f)
+	e.Wei[tx.From] = Must(fixed.Sub(e.Wei[tx.From], took))
+	e.All(KindSpent, e.SpentFact(b))
+	e.Mine(Ethereum, 32)
+	f.Height = At(&e.State.Tips, Ethereum).Height
+	e.All(KindFinal, f)
 }
 
 // exact: vaults hold what the books say, to the wei, and so does an address.
-func (e *ethers) exact(addrs ...string) {
-	e.t.Helper()
+func exact(e *Ethers, addrs ...string) {
+	e.T.Helper()
 	vaults := fixed.Int{}
 	for _, role := range address.ChainOf(Ethereum).Vaults {
-		w, _ := e.s.Vault(Ethereum, role)
-		vaults = must(fixed.Add(vaults, e.wei[w.Address]))
+		w, _ := e.State.Vault(Ethereum, role)
+		vaults = Must(fixed.Add(vaults, e.Wei[w.Address]))
 	}
-	if got := e.s.Books("eth"); got != vaults {
-		e.t.Errorf("vaults hold %s, the books %s", vaults, got)
+	if got := e.State.Books("eth"); got != vaults {
+		e.T.Errorf("vaults hold %s, the books %s", vaults, got)
 	}
 	for _, a := range addrs {
-		f := e.s.Senders.at(a)
-		if got := must(fixed.Add(f.Unswept, f.Float)); got != e.wei[a] || !f.Due.IsZero() {
-			e.t.Errorf("%s holds %s, its row is %+v", a, e.wei[a], f)
+		f := CustodyOf(e.State).Senders.At(a)
+		if got := Must(fixed.Add(f.Unswept, f.Float)); got != e.Wei[a] || !f.Due.IsZero() {
+			e.T.Errorf("%s holds %s, its row is %+v", a, e.Wei[a], f)
 		}
 	}
 }
 
 // floatAfter is the hot address's float after sweeps of ether that cost so many gwei. From rules
 // version 3 on the deposits pay for them.
-func (e *ethers) floatAfter(gwei uint64) fixed.Int {
-	if e.s.Version >= 3 {
-		return etherCore
+func floatAfter(e *Ethers, gwei uint64) fixed.Int {
+	if e.State.Version >= 3 {
+		return TenEther
 	}
-	return must(fixed.Sub(etherCore, fixed.New(gwei*gweiCore)))
+	return Must(fixed.Sub(TenEther, fixed.New(gwei*Gwei)))
 }
-
-const oneEther = "1000000000000000000"
 
 // "Native ETH: on the cumulative received amount at a finalized height; credit the
 // increase. Liquidity counts after the sweep" (spec: outflows §8.4). Every wei is
@@ -119,68 +62,68 @@ const oneEther = "1000000000000000000"
 // with the sweep's gas left to the pool, with unswept coin paid out, and with the
 // payout's gas taken from the float.
 func TestNativeDeposit(t *testing.T) {
-	e := newEthers(t)
-	w := ethWallet(5)
-	id := e.open(w)
-	addr := e.at(id, PurposeSupply)
-	e.give(addr, oneEther)
-	f, _ := e.word(addr)
-	e.some(2, KindInflow, f)
-	if e.s.Counted(f.ID) {
+	e := NewEthers(t)
+	w := ETHWallet(5)
+	id := e.Open(w)
+	addr := e.At(id, PurposeSupply)
+	e.Give(addr, OneEther)
+	f, _ := e.Word(addr)
+	e.Some(2, KindInflow, f)
+	if e.State.Counted(f.ID) {
 		t.Fatal("two words are enough")
 	}
-	e.all(KindInflow, f)
-	supplied := func() fixed.Int { return lendingOf(e.s).SupplyShares(id, "eth") }
-	if supplied() != e.lessFees(id, oneEther) {
+	e.All(KindInflow, f)
+	supplied := func() fixed.Int { return LendingOf(e.State).SupplyShares(id, "eth") }
+	if supplied() != e.LessFees(id, OneEther) {
 		t.Fatalf("credited %s", supplied())
 	}
-	e.exact(addr)
+	exact(e, addr)
 	// The same again, at another height, counts nothing.
-	if f, word := e.word(addr); word != NativeNothing || e.say(0, KindInflow, f) != DuplicateInflow {
+	if f, word := e.Word(addr); word != NativeNothing || e.Say(0, KindInflow, f) != DuplicateInflow {
 		t.Errorf("word %d of what is counted", word)
 	}
 	// Accepted at once, and not paid before the sweep.
-	e.accepts(w, e.payout(address.ActionWithdraw, "eth", "400000000000000000", payeeETH, "1000000000000000"))
-	e.tick(1000)
-	sweep := e.payment()
+	e.Accepts(w, e.Payout(address.ActionWithdraw, "eth", "400000000000000000", PayeeETH, "1000000000000000"))
+	e.Tick(1000)
+	sweep := e.Payment()
 	tx := sweep.Newest().Ethereum
-	if o := e.s.Outflows.at(sweep.Outflows[0]); o.Kind != OutflowSweep || tx.From != addr || tx.To != e.hot().Address || len(tx.Data) != 0 ||
-		must(fixed.Add(tx.Value, fixed.New(tx.Gas*tx.FeeCap))) != n(oneEther) {
+	if o := At(&e.State.Outflows, sweep.Outflows[0]); o.Kind != OutflowSweep || tx.From != addr || tx.To != e.Hot().Address || len(tx.Data) != 0 ||
+		Must(fixed.Add(tx.Value, fixed.New(tx.Gas*tx.FeeCap))) != Num(OneEther) {
 		t.Fatalf("not the sweep: %+v", tx)
 	}
 	// What arrives meanwhile is not mistaken for anything.
-	e.give(addr, "300000000000000000")
-	if late, word := e.word(addr); word != NativeLater || e.say(0, KindInflow, late) == OK {
+	e.Give(addr, "300000000000000000")
+	if late, word := e.Word(addr); word != NativeLater || e.Say(0, KindInflow, late) == OK {
 		t.Errorf("word %d while a sweep is under way", word)
 	}
-	e.lands(sweep, OutcomePaid)
-	e.wei[addr] = must(fixed.Sub(e.wei[addr], n("300000000000000000")))
-	e.exact(addr)
-	e.give(addr, "300000000000000000")
-	e.counts(addr)
-	if supplied() != e.lessFees(id, "900000000000000000") {
+	lands(e, sweep, OutcomePaid)
+	e.Wei[addr] = Must(fixed.Sub(e.Wei[addr], Num("300000000000000000")))
+	exact(e, addr)
+	e.Give(addr, "300000000000000000")
+	e.Counts(addr)
+	if supplied() != e.LessFees(id, "900000000000000000") {
 		t.Errorf("supplied %s", supplied())
 	}
-	e.tick(1000)
+	e.Tick(1000)
 	for range 3 {
-		for _, b := range e.payments() {
-			e.lands(b, OutcomePaid)
+		for _, b := range e.Payments() {
+			lands(e, b, OutcomePaid)
 		}
-		e.tick(1000)
+		e.Tick(1000)
 	}
-	if len(e.payments()) != 0 || e.s.Queue.len() != 0 {
-		t.Fatalf("%d under way, %d queued", len(e.payments()), e.s.Queue.len())
+	if len(e.Payments()) != 0 || e.State.Queue.Len() != 0 {
+		t.Fatalf("%d under way, %d queued", len(e.Payments()), e.State.Queue.Len())
 	}
-	e.exact(addr)
+	exact(e, addr)
 	// The client paid the fee of the plan, the chain took less: the pool's gain.
-	if paid := e.wei[payeeETH]; paid != n("399937000000000000") {
+	if paid := e.Wei[PayeeETH]; paid != Num("399937000000000000") {
 		t.Errorf("paid %s", paid)
 	}
-	p := e.s.Pools.at("eth")
-	if want := n("13000000000000"); p.FeeGains != want || !p.FeeLosses.IsZero() {
+	p := At(&e.State.Pools, "eth")
+	if want := Num("13000000000000"); p.FeeGains != want || !p.FeeLosses.IsZero() {
 		t.Errorf("the pool gained %s and lost %s", p.FeeGains, p.FeeLosses)
 	}
-	if float := e.s.Senders.at(e.hot().Address).Float; float != e.floatAfter(2*50_000+13_000) {
+	if float := CustodyOf(e.State).Senders.At(e.Hot().Address).Float; float != floatAfter(e, 2*50_000+13_000) {
 		t.Errorf("float %s: it bears two sweeps, and what one did not need of its gas", float)
 	}
 }
@@ -189,26 +132,26 @@ func TestNativeDeposit(t *testing.T) {
 // it back, and the next sweep pays with that. Seen failing with the rest left to the pool
 // (the payout is never planned).
 func TestAllNativeCoinCanLeave(t *testing.T) {
-	e := newEthers(t)
-	w := ethWallet(5)
-	addr := e.at(e.open(w), PurposeSupply)
+	e := NewEthers(t)
+	w := ETHWallet(5)
+	addr := e.At(e.Open(w), PurposeSupply)
 	for range 2 {
-		e.give(addr, oneEther)
-		e.counts(addr)
-		e.tick(1000)
-		e.lands(e.payment(), OutcomePaid)
-		e.exact(addr)
+		e.Give(addr, OneEther)
+		e.Counts(addr)
+		e.Tick(1000)
+		lands(e, e.Payment(), OutcomePaid)
+		exact(e, addr)
 	}
-	all := e.payout(address.ActionWithdraw, "eth", "1", payeeETH, "1000000000000000")
-	all.Amount = e.s.Grammar().MaxAmount("eth")
-	e.accepts(w, all)
-	e.tick(1000)
-	e.lands(e.payment(), OutcomePaid)
-	if paid := e.wei[payeeETH]; paid != e.lessFees(accountOf(e.cluster, w), "1999937000000000000") {
+	all := e.Payout(address.ActionWithdraw, "eth", "1", PayeeETH, "1000000000000000")
+	all.Amount = e.State.Grammar().MaxAmount("eth")
+	e.Accepts(w, all)
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomePaid)
+	if paid := e.Wei[PayeeETH]; paid != e.LessFees(AccountOf(e.Cluster, w), "1999937000000000000") {
 		t.Errorf("paid %s", paid)
 	}
-	e.exact(addr)
-	if left := e.s.Senders.at(addr); left.Float != fixed.New(13_000*gweiCore) || !left.Unswept.IsZero() {
+	exact(e, addr)
+	if left := CustodyOf(e.State).Senders.At(addr); left.Float != fixed.New(13_000*Gwei) || !left.Unswept.IsZero() {
 		t.Errorf("after two sweeps there is %+v, want what one left of its gas", left)
 	}
 }
@@ -217,41 +160,41 @@ func TestAllNativeCoinCanLeave(t *testing.T) {
 // spent; nor is a deposit gas. Seen failing without Gas in NativeReceived, and
 // with balances of any height (Settled).
 func TestNativeBesideTokens(t *testing.T) {
-	e := newEthers(t)
-	id := e.open(ethWallet(5))
-	addr := e.at(id, PurposeSupply)
-	e.all(KindInflow, e.inflowTo(id, "usdt.eth", PurposeSupply, "500000000"))
-	e.tick(1000)
-	gas := e.payment()
+	e := NewEthers(t)
+	id := e.Open(ETHWallet(5))
+	addr := e.At(id, PurposeSupply)
+	e.All(KindInflow, e.InflowTo(id, "usdt.eth", PurposeSupply, "500000000"))
+	e.Tick(1000)
+	gas := e.Payment()
 	tx := gas.Newest().Ethereum
-	e.give(addr, tx.Value.String()) // on the chain before any fact about it
-	if f, word := e.word(addr); word != NativeLater {
+	e.Give(addr, tx.Value.String()) // on the chain before any fact about it
+	if f, word := e.Word(addr); word != NativeLater {
 		t.Errorf("word %d of %s while gas is under way", word, f.Amount)
 	}
-	e.wei[addr] = must(fixed.Sub(e.wei[addr], tx.Value))
-	e.lands(gas, OutcomePaid)
-	e.give(addr, oneEther)
-	if _, word := e.word(addr); word != NativeLater {
+	e.Wei[addr] = Must(fixed.Sub(e.Wei[addr], tx.Value))
+	lands(e, gas, OutcomePaid)
+	e.Give(addr, OneEther)
+	if _, word := e.Word(addr); word != NativeLater {
 		t.Errorf("word %d while the sweep waits", word)
 	}
-	e.tick(1000)
-	e.lands(e.payment(), OutcomePaid)
-	f := e.counts(addr)
-	if f.Amount != n(oneEther) || lendingOf(e.s).SupplyShares(id, "eth") != must(fixed.Sub(n(oneEther), e.s.Inflows.at(f.ID).Fee)) {
-		t.Fatalf("received %s, credited %s", f.Amount, lendingOf(e.s).SupplyShares(id, "eth"))
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomePaid)
+	f := e.Counts(addr)
+	if f.Amount != Num(OneEther) || LendingOf(e.State).SupplyShares(id, "eth") != Must(fixed.Sub(Num(OneEther), At(&e.State.Inflows, f.ID).Fee)) {
+		t.Fatalf("received %s, credited %s", f.Amount, LendingOf(e.State).SupplyShares(id, "eth"))
 	}
-	e.exact(addr)
-	e.tick(1000)
-	e.lands(e.payment(), OutcomePaid)
-	e.exact(addr)
-	if e.s.Senders.at(addr).Float.IsZero() {
+	exact(e, addr)
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomePaid)
+	exact(e, addr)
+	if CustodyOf(e.State).Senders.At(addr).Float.IsZero() {
 		t.Error("the sweep of the coin took what was sent for tokens")
 	}
 	// A height before the last transaction tells of other times.
 	old := f
-	old.Amount, old.Height = n("2000000000000000000"), f.Height+1
+	old.Amount, old.Height = Num("2000000000000000000"), f.Height+1
 	old.ID = NativeID(addr, old.Height)
-	if code := e.say(0, KindInflow, old); code != Halted {
+	if code := e.Say(0, KindInflow, old); code != Halted {
 		t.Errorf("a balance from before the sweep: %s", code)
 	}
 }
@@ -260,33 +203,33 @@ func TestNativeBesideTokens(t *testing.T) {
 // then as one deposit; what repays goes to the repay address. Seen failing without
 // the minimum.
 func TestNativeWaitsForMore(t *testing.T) {
-	e := newEthers(t)
-	id := e.open(ethWallet(5))
-	addr := e.at(id, PurposeSupply)
-	e.give(addr, "629999999999999") // ten times 21,000 gas at 3 gwei, less one
-	if f, word := e.word(addr); word != NativeSmall || e.say(0, KindInflow, f) != BelowMin {
+	e := NewEthers(t)
+	id := e.Open(ETHWallet(5))
+	addr := e.At(id, PurposeSupply)
+	e.Give(addr, "629999999999999") // ten times 21,000 gas at 3 gwei, less one
+	if f, word := e.Word(addr); word != NativeSmall || e.Say(0, KindInflow, f) != BelowMin {
 		t.Fatalf("word %d", word)
 	}
-	e.give(addr, "1")
-	f := e.counts(addr)
-	if in := e.s.Inflows.at(f.ID); in.State != InflowCredited || in.Amount != e.lessFees(id, "630000000000000") {
+	e.Give(addr, "1")
+	f := e.Counts(addr)
+	if in := At(&e.State.Inflows, f.ID); in.State != InflowCredited || in.Amount != e.LessFees(id, "630000000000000") {
 		t.Errorf("inflow %+v", in)
 	}
 	bad := f
 	bad.ID = NativeID(addr, f.Height+1)
-	if code := e.say(0, KindInflow, bad); code != Malformed {
+	if code := e.Say(0, KindInflow, bad); code != Malformed {
 		t.Errorf("a name of another height: %s", code)
 	}
-	if f, word := e.word(e.hot().Address); word != NativeNothing || e.say(0, KindInflow, f) == OK {
+	if f, word := e.Word(e.Hot().Address); word != NativeNothing || e.Say(0, KindInflow, f) == OK {
 		t.Error("a vault's balance counts as a deposit")
 	}
 	// Gas became dearer: the sweep waits, and nothing is lost.
-	e.feeRate(Ethereum, 5*gweiCore, gweiCore)
-	if e.tick(1000); len(e.payments()) != 0 {
+	e.FeeRate(Ethereum, 5*Gwei, Gwei)
+	if e.Tick(1000); len(e.Payments()) != 0 {
 		t.Error("a sweep is planned that costs more than a tenth")
 	}
-	e.feeRate(Ethereum, gweiCore, gweiCore)
-	if e.tick(15_000); len(e.payments()) != 1 {
+	e.FeeRate(Ethereum, Gwei, Gwei)
+	if e.Tick(15_000); len(e.Payments()) != 1 {
 		t.Error("it is not planned when gas is cheap again")
 	}
 }
@@ -295,39 +238,39 @@ func TestNativeWaitsForMore(t *testing.T) {
 // the books stay those of the chain. A sweep that is dearer than what it left for
 // gas is sent more. Seen failing with the revert's gas booked as nobody's.
 func TestNativeRevertAndBump(t *testing.T) {
-	e := newEthers(t)
-	w := ethWallet(5)
-	id := e.open(w)
-	addr := e.at(id, PurposeSupply)
-	e.give(addr, oneEther)
-	e.counts(addr)
-	e.tick(1000)
-	sweep := e.payment()
-	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.tick(payouts.BumpMillis + 1000)
-	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.refresh()
+	e := NewEthers(t)
+	w := ETHWallet(5)
+	id := e.Open(w)
+	addr := e.At(id, PurposeSupply)
+	e.Give(addr, OneEther)
+	e.Counts(addr)
+	e.Tick(1000)
+	sweep := e.Payment()
+	e.FeeRate(Ethereum, 3*Gwei, 2*Gwei)
+	e.Tick(payouts.BumpMillis + 1000)
+	e.FeeRate(Ethereum, 3*Gwei, 2*Gwei)
+	e.Refresh()
 	for range 3 {
-		e.tick(1000)
-		for _, b := range e.payments() {
+		e.Tick(1000)
+		for _, b := range e.Payments() {
 			if b.ID != sweep.ID {
-				e.lands(b, OutcomePaid) // gas
+				lands(e, b, OutcomePaid) // gas
 			}
 		}
 	}
-	if sweep = e.s.Batches.at(sweep.ID); len(sweep.Attempts) != 2 {
+	if sweep = At(&e.State.Batches, sweep.ID); len(sweep.Attempts) != 2 {
 		t.Fatalf("%d transactions: no bump", len(sweep.Attempts))
 	}
-	e.lands(sweep, OutcomePaid)
-	e.exact(addr)
-	e.refresh()
-	e.feeRate(Ethereum, gweiCore, gweiCore)
-	held := lendingOf(e.s).SupplyShares(id, "eth")
-	e.accepts(w, e.payout(address.ActionWithdraw, "eth", "400000000000000000", payeeETH, "1000000000000000"))
-	e.tick(1000)
-	e.lands(e.payment(), OutcomeReverted)
-	e.exact(addr)
-	if lost := must(fixed.Sub(held, lendingOf(e.s).SupplyShares(id, "eth"))); lost != fixed.New(50_000*gweiCore) {
+	lands(e, sweep, OutcomePaid)
+	exact(e, addr)
+	e.Refresh()
+	e.FeeRate(Ethereum, Gwei, Gwei)
+	held := LendingOf(e.State).SupplyShares(id, "eth")
+	e.Accepts(w, e.Payout(address.ActionWithdraw, "eth", "400000000000000000", PayeeETH, "1000000000000000"))
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomeReverted)
+	exact(e, addr)
+	if lost := Must(fixed.Sub(held, LendingOf(e.State).SupplyShares(id, "eth"))); lost != fixed.New(50_000*Gwei) {
 		t.Errorf("the client lost %s, want the gas", lost)
 	}
 }
@@ -335,50 +278,50 @@ func TestNativeRevertAndBump(t *testing.T) {
 // Gas that was sent for a dearer sweep is no deposit, though the cheaper one was
 // final first. Seen failing without GasOpen in settled.
 func TestNativeGasAfterTheSweep(t *testing.T) {
-	e := newEthers(t)
-	addr := e.at(e.open(ethWallet(5)), PurposeSupply)
-	e.give(addr, oneEther)
-	e.counts(addr)
-	e.tick(1000)
-	sweep := e.payment()
-	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.tick(payouts.BumpMillis + 1000)
-	e.feeRate(Ethereum, 3*gweiCore, 2*gweiCore)
-	e.refresh()
-	e.tick(1000)
-	if len(e.payments()) != 2 {
-		t.Fatalf("%d under way, want the sweep and its gas", len(e.payments()))
+	e := NewEthers(t)
+	addr := e.At(e.Open(ETHWallet(5)), PurposeSupply)
+	e.Give(addr, OneEther)
+	e.Counts(addr)
+	e.Tick(1000)
+	sweep := e.Payment()
+	e.FeeRate(Ethereum, 3*Gwei, 2*Gwei)
+	e.Tick(payouts.BumpMillis + 1000)
+	e.FeeRate(Ethereum, 3*Gwei, 2*Gwei)
+	e.Refresh()
+	e.Tick(1000)
+	if len(e.Payments()) != 2 {
+		t.Fatalf("%d under way, want the sweep and its gas", len(e.Payments()))
 	}
-	gas := e.payments()[1]
-	e.lands(sweep, OutcomePaid)
+	gas := e.Payments()[1]
+	lands(e, sweep, OutcomePaid)
 	value := gas.Newest().Ethereum.Value.String()
-	e.give(addr, value)
-	if f, word := e.word(addr); word != NativeLater {
+	e.Give(addr, value)
+	if f, word := e.Word(addr); word != NativeLater {
 		t.Errorf("word %d of %s", word, f.Amount)
 	}
-	e.wei[addr] = must(fixed.Sub(e.wei[addr], n(value)))
-	e.lands(gas, OutcomePaid)
-	if f, word := e.word(addr); word != NativeNothing || f.Amount != n(oneEther) {
+	e.Wei[addr] = Must(fixed.Sub(e.Wei[addr], Num(value)))
+	lands(e, gas, OutcomePaid)
+	if f, word := e.Word(addr); word != NativeNothing || f.Amount != Num(OneEther) {
 		t.Errorf("word %d of %s", word, f.Amount)
 	}
-	e.exact(addr)
+	exact(e, addr)
 }
 
 // A balance of custody counts what lies at deposit addresses and is credited.
 // Seen failing without them (nothing is asked about, and 20 of 21 ETH would pass).
 func TestNativeSolvency(t *testing.T) {
-	e := newEthers(t)
-	addr := e.at(e.open(ethWallet(5)), PurposeSupply)
-	e.give(addr, oneEther)
-	e.counts(addr)
-	custodyOf(e.s).SetHalt("eth", "so that no sweep is planned")
-	credited := e.lessFees(accountOf(e.cluster, ethWallet(5)), oneEther)
-	for units, missing := range map[string]string{must(fixed.Add(n("20000000000000000000"), credited)).String(): "0", "20000000000000000000": credited.String()} {
-		k := e.asked("eth")
+	e := NewEthers(t)
+	addr := e.At(e.Open(ETHWallet(5)), PurposeSupply)
+	e.Give(addr, OneEther)
+	e.Counts(addr)
+	CustodyOf(e.State).SetHalt("eth", "so that no sweep is planned")
+	credited := e.LessFees(AccountOf(e.Cluster, ETHWallet(5)), OneEther)
+	for units, missing := range map[string]string{Must(fixed.Add(Num("20000000000000000000"), credited)).String(): "0", "20000000000000000000": credited.String()} {
+		k := e.Asked("eth")
 		if len(k.At) != 1 || k.At[0] != addr || k.Owed != credited {
 			t.Fatalf("asked about %v, owed %s", k.At, k.Owed)
 		}
-		if row := e.cluster.counts("eth", k, units); row.Newest.Missing() != n(missing) {
+		if row := e.Cluster.Counts("eth", k, units); row.Newest.Missing() != Num(missing) {
 			t.Errorf("of %s: %+v", units, row)
 		}
 	}
@@ -390,71 +333,71 @@ func TestNativeSolvency(t *testing.T) {
 // Seen failing with the payout's gas taken from the float ("vaults hold …, the books
 // …") and with the repay address's deposits taken for supply ("owes 900000000000000001").
 func TestNativeBorrow(t *testing.T) {
-	e := newEthers(t)
-	lender, borrower := ethWallet(5), btcWallet(2)
-	l, id := e.open(lender), e.open(borrower)
-	e.deposit(id, "btc", PurposeSupply, "100000000")
-	supply := e.at(l, PurposeSupply)
-	e.give(supply, "2000000000000000000")
-	e.counts(supply)
+	e := NewEthers(t)
+	lender, borrower := ETHWallet(5), BTCWallet(2)
+	l, id := e.Open(lender), e.Open(borrower)
+	e.Deposit(id, "btc", PurposeSupply, "100000000")
+	supply := e.At(l, PurposeSupply)
+	e.Give(supply, "2000000000000000000")
+	e.Counts(supply)
 	ask := func(units string) Code {
-		return e.ask(borrower, e.payout(address.ActionBorrow, "eth", units, payeeETH, "1000000000000000"))
+		return e.Ask(borrower, e.Payout(address.ActionBorrow, "eth", units, PayeeETH, "1000000000000000"))
 	}
-	e.refresh()
+	e.Refresh()
 	if code := ask("900000000000000001"); code != OK {
 		t.Fatalf("lent before the sweep: %s", code) // accepted against what is credited, paid when it is swept
 	}
 	settle := func() {
 		t.Helper()
 		for range 4 {
-			e.tick(1000)
-			for _, b := range e.payments() {
-				e.lands(b, OutcomePaid)
+			e.Tick(1000)
+			for _, b := range e.Payments() {
+				lands(e, b, OutcomePaid)
 			}
 		}
-		if len(e.payments())+e.s.Queue.len() != 0 {
-			t.Fatalf("%d under way, %d queued", len(e.payments()), e.s.Queue.len())
+		if len(e.Payments())+e.State.Queue.Len() != 0 {
+			t.Fatalf("%d under way, %d queued", len(e.Payments()), e.State.Queue.Len())
 		}
 	}
 	settle()
-	o := e.s.Outflows.at(e.s.NextOutflow - 1)
-	if o.Kind != OutflowBorrow || o.State != Paid || e.wei[payeeETH] != o.Net || must(fixed.Add(o.Net, o.Fee)) != n("900000000000000001") {
-		t.Fatalf("%s has %s: %+v", payeeETH, e.wei[payeeETH], o)
+	o := At(&e.State.Outflows, e.State.NextOutflow-1)
+	if o.Kind != OutflowBorrow || o.State != Paid || e.Wei[PayeeETH] != o.Net || Must(fixed.Add(o.Net, o.Fee)) != Num("900000000000000001") {
+		t.Fatalf("%s has %s: %+v", PayeeETH, e.Wei[PayeeETH], o)
 	}
-	owed := func() fixed.Int { return e.s.synced(id).Accounts.at(id).Position("eth").Debt }
-	if got := owed(); got.Less(n("900000000000000001")) {
+	owed := func() fixed.Int { return LendingOf(e.State).Host.Synced(id).Accounts.At(id).Position("eth").Debt }
+	if got := owed(); got.Less(Num("900000000000000001")) {
 		t.Fatalf("owes %s", got)
 	}
-	p := e.s.Pools.at("eth")
-	if want := must(fixed.Sub(o.Fee, fixed.New(50_000*gweiCore))); p.FeeGains != want || !p.FeeLosses.IsZero() {
+	p := At(&e.State.Pools, "eth")
+	if want := Must(fixed.Sub(o.Fee, fixed.New(50_000*Gwei))); p.FeeGains != want || !p.FeeLosses.IsZero() {
 		t.Errorf("the pool gained %s of a fee of %s", p.FeeGains, o.Fee)
 	}
-	if float := e.s.Senders.at(e.hot().Address).Float; float != e.floatAfter(50_000+13_000) {
+	if float := CustodyOf(e.State).Senders.At(e.Hot().Address).Float; float != floatAfter(e, 50_000+13_000) {
 		t.Errorf("float %s: it bears the sweep, and what that did not need of its gas", float)
 	}
-	e.exact(supply)
+	exact(e, supply)
 	if code := ask("60000000000000000000"); code != NoLiquidity {
 		t.Errorf("more than there is: %s", code)
 	}
-	repay := e.at(id, PurposeRepay)
-	e.give(repay, "1000000000000000000")
-	e.counts(repay)
+	repay := e.At(id, PurposeRepay)
+	e.Give(repay, "1000000000000000000")
+	e.Counts(repay)
 	if got := owed(); !got.IsZero() {
 		t.Errorf("owes %s", got)
 	}
-	if got := lendingOf(e.s).SuppliedIn(id, "eth"); got.Less(e.lessFees(id, "99999000000000000")) || !got.Less(n("100000000000000000")) {
+	if got := LendingOf(e.State).SuppliedIn(id, "eth"); got.Less(e.LessFees(id, "99999000000000000")) || !got.Less(Num("100000000000000000")) {
 		t.Errorf("supplied %s, want what was beyond 0.9 and its interest", got)
 	}
 	settle()
-	e.exact(supply, repay)
-	have := lendingOf(e.s).SuppliedIn(id, "eth")
-	e.refresh()
-	if code := e.ask(borrower, e.payout(address.ActionWithdraw, "eth", have.String(), payeeETH, "1000000000000000")); code != OK {
+	exact(e, supply, repay)
+	have := LendingOf(e.State).SuppliedIn(id, "eth")
+	e.Refresh()
+	if code := e.Ask(borrower, e.Payout(address.ActionWithdraw, "eth", have.String(), PayeeETH, "1000000000000000")); code != OK {
 		t.Fatalf("the excess is not to be had: %s", code)
 	}
 	settle()
-	if got := e.wei[payeeETH]; got != must(fixed.Add(o.Net, e.s.Outflows.at(e.s.NextOutflow-1).Net)) {
-		t.Errorf("%s has %s", payeeETH, got)
+	if got := e.Wei[PayeeETH]; got != Must(fixed.Add(o.Net, At(&e.State.Outflows, e.State.NextOutflow-1).Net)) {
+		t.Errorf("%s has %s", PayeeETH, got)
 	}
-	e.exact(supply, repay)
+	exact(e, supply, repay)
 }

@@ -1,157 +1,151 @@
-package ledger
+package ledger_test
 
 import (
+	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-func payee(to string) address.CAIP10 { return must(address.SplitCAIP10(ethCAIP2 + ":" + to)) }
-
-func (c *cluster) payees(w wallet, action string, to address.CAIP10) Code {
-	c.t.Helper()
-	return c.ask(w, address.Command{Action: action, To: to})
+func payees(c *Cluster, w Wallet, action string, to address.CAIP10) Code {
+	c.T.Helper()
+	return c.Ask(w, address.Command{Action: action, To: to})
 }
 
-func (c *cluster) require(w wallet, on bool) Code {
-	c.t.Helper()
-	return c.ask(w, address.Command{Action: address.ActionRequirePayoutList, On: on})
+func requirePayoutList(c *Cluster, w Wallet, on bool) Code {
+	c.T.Helper()
+	return c.Ask(w, address.Command{Action: address.ActionRequirePayoutList, On: on})
 }
 
-// wait lets the delay of payout lists pass; prices are fresh afterwards.
-func (c *cluster) wait(seconds uint64) {
-	c.t.Helper()
-	c.s.Millis += seconds * 1000
-	c.s.Raw = c.s.Millis
-	c.tick(1000)
-	c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
-	c.refresh()
+// waitForDelay lets the delay of payout lists pass; prices are fresh afterwards.
+func waitForDelay(c *Cluster, seconds uint64) {
+	c.T.Helper()
+	c.State.Millis += seconds * 1000
+	c.State.Raw = c.State.Millis
+	c.Tick(1000)
+	c.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: Gwei, Tip: Gwei}})
+	c.Refresh()
 }
 
 // given books coins that came from nowhere, so that the accounts hold together.
-func (c *cluster) given(pool string, amount fixed.Int) {
-	p := c.s.Pools.at(pool)
-	p.Credited = must(fixed.Add(p.Credited, amount))
-	c.s.Pools.put(pool, p)
-	lendingOf(c.s).RefreshRates()
+func given(c *Cluster, pool string, amount fixed.Int) {
+	p := At(&c.State.Pools, pool)
+	p.Credited = Must(fixed.Add(p.Credited, amount))
+	LendingOf(c.State).Pools.Put(pool, p)
+	LendingOf(c.State).RefreshRates()
 	if pool == "btc" {
-		giveCoin(c.s, payouts.Sats(amount))
+		GiveCoin(c.State, payouts.Sats(amount))
 	}
-}
-
-// giveCoin puts the coin that a direct booking stands for into custody.
-func giveCoin(s *State, sats uint64) {
-	at := custody.Outpoint("given", s.Coins.len())
-	s.Coins.put(at, Coin{Outpoint: at, Sats: sats, State: CoinAvailable})
 }
 
 // "With Require payout list: yes, every coin that leaves for the account goes
 // only to listed addresses; adding one takes effect after a delay, removing at
 // once, and turning the list off has the same delay."
 func TestPayoutList(t *testing.T) {
-	c, lender, borrower := lent(t)
-	c.s.Params.PayoutDelaySeconds = 3600
-	id := accountOf(c, borrower)
-	borrow := c.borrowUSDT("1000000000")
-	if code := c.require(borrower, true); code != OK {
+	c, lender, borrower := Lent(t)
+	c.State.Params.PayoutDelaySeconds = 3600
+	id := AccountOf(c, borrower)
+	borrow := c.BorrowUSDT("1000000000")
+	if code := requirePayoutList(c, borrower, true); code != OK {
 		t.Fatal(code)
 	}
-	if code := c.ask(borrower, borrow); code != DestinationNotList {
+	if code := c.Ask(borrower, borrow); code != DestinationNotList {
 		t.Fatalf("to an address not listed: %s", code)
 	}
-	if code := c.payees(borrower, address.ActionAddPayoutAddress, payee(payeeETH)); code != OK {
+	if code := payees(c, borrower, address.ActionAddPayoutAddress, EthereumPayee(PayeeETH)); code != OK {
 		t.Fatal(code)
 	}
-	if code := c.ask(borrower, borrow); code != DestinationNotList {
+	if code := c.Ask(borrower, borrow); code != DestinationNotList {
 		t.Errorf("before the delay: %s", code)
 	}
 	// Asked for again, it keeps its time.
-	from := c.s.Payouts.at(id).Payees[0].From
-	c.tick(10_000)
-	if code := c.payees(borrower, address.ActionAddPayoutAddress, payee(payeeETH)); code != OK || c.s.Payouts.at(id).Payees[0].From != from {
-		t.Errorf("added twice: %s, from %d, want %d", code, c.s.Payouts.at(id).Payees[0].From, from)
+	from := At(&c.State.Payouts, id).Payees[0].From
+	c.Tick(10_000)
+	if code := payees(c, borrower, address.ActionAddPayoutAddress, EthereumPayee(PayeeETH)); code != OK || At(&c.State.Payouts, id).Payees[0].From != from {
+		t.Errorf("added twice: %s, from %d, want %d", code, At(&c.State.Payouts, id).Payees[0].From, from)
 	}
-	c.wait(3600)
-	if code := c.ask(borrower, borrow); code != OK {
+	waitForDelay(c, 3600)
+	if code := c.Ask(borrower, borrow); code != OK {
 		t.Fatalf("after the delay: %s", code)
 	}
 	// Each way out asks the list.
-	lendingOf(c.s).Suspend(id, "btc", fixed.New(50_000), "PAUSED")
-	c.given("btc", fixed.New(50_000))
+	LendingOf(c.State).Suspend(id, "btc", fixed.New(50_000), "PAUSED")
+	given(c, "btc", fixed.New(50_000))
 	for _, cmd := range []address.Command{
-		c.payout(address.ActionWithdraw, "btc", "100000", payeeBTC(1), "10000"),
-		c.payout(address.ActionClaim, "btc", "0", payeeBTC(1), "10000"),
+		c.Payout(address.ActionWithdraw, "btc", "100000", PayeeBTC(1), "10000"),
+		c.Payout(address.ActionClaim, "btc", "0", PayeeBTC(1), "10000"),
 	} {
-		if code := c.ask(borrower, cmd); code != DestinationNotList {
+		if code := c.Ask(borrower, cmd); code != DestinationNotList {
 			t.Errorf("%s: %s", cmd.Action, code)
 		}
 	}
-	if code := c.ask(lender, c.payout(address.ActionWithdraw, "usdt.eth", "100000000", payeeETH, "10000000")); code != OK {
+	if code := c.Ask(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "100000000", PayeeETH, "10000000")); code != OK {
 		t.Errorf("another account: %s", code)
 	}
 	// Off only after the delay; saying it again does not put it off, "yes" takes
 	// it back.
-	if code := c.require(borrower, false); code != OK {
+	if code := requirePayoutList(c, borrower, false); code != OK {
 		t.Fatal(code)
 	}
-	off := c.s.Payouts.at(id).Off
-	c.tick(10_000)
-	if code := c.require(borrower, false); code != OK || c.s.Payouts.at(id).Off != off {
-		t.Errorf("asked to end twice: %s, %d, want %d", code, c.s.Payouts.at(id).Off, off)
+	off := At(&c.State.Payouts, id).Off
+	c.Tick(10_000)
+	if code := requirePayoutList(c, borrower, false); code != OK || At(&c.State.Payouts, id).Off != off {
+		t.Errorf("asked to end twice: %s, %d, want %d", code, At(&c.State.Payouts, id).Off, off)
 	}
-	bitcoin := c.payout(address.ActionWithdraw, "btc", "100000", payeeBTC(1), "10000")
-	if code := c.ask(borrower, bitcoin); code != DestinationNotList {
+	bitcoin := c.Payout(address.ActionWithdraw, "btc", "100000", PayeeBTC(1), "10000")
+	if code := c.Ask(borrower, bitcoin); code != DestinationNotList {
 		t.Errorf("while the end is pending: %s", code)
 	}
-	if code := c.require(borrower, true); code != OK || c.s.Payouts.at(id).Off != 0 {
+	if code := requirePayoutList(c, borrower, true); code != OK || At(&c.State.Payouts, id).Off != 0 {
 		t.Errorf("%s: the end is still pending", code)
 	}
-	if code := c.payees(borrower, address.ActionRemovePayoutAddress, payee(payeeETH)); code != OK {
+	if code := payees(c, borrower, address.ActionRemovePayoutAddress, EthereumPayee(PayeeETH)); code != OK {
 		t.Fatal(code)
 	}
-	if code := c.ask(borrower, borrow); code != DestinationNotList {
+	if code := c.Ask(borrower, borrow); code != DestinationNotList {
 		t.Errorf("to a removed address: %s", code)
 	}
-	if code := c.require(borrower, false); code != OK {
+	if code := requirePayoutList(c, borrower, false); code != OK {
 		t.Fatal(code)
 	}
-	c.wait(3600)
-	if code := c.ask(borrower, bitcoin); code != OK {
+	waitForDelay(c, 3600)
+	if code := c.Ask(borrower, bitcoin); code != OK {
 		t.Errorf("after the list ended: %s", code)
 	}
-	if code := c.require(borrower, false); code != OK || c.s.Payouts.len() != 0 {
-		t.Errorf("%s: rules of nothing are kept: %+v", code, c.s.Payouts.at(id))
+	if code := requirePayoutList(c, borrower, false); code != OK || c.State.Payouts.Len() != 0 {
+		t.Errorf("%s: rules of nothing are kept: %+v", code, At(&c.State.Payouts, id))
 	}
 }
 
 func TestPayoutListRefusals(t *testing.T) {
-	c, _, borrower := lent(t)
-	id := accountOf(c, borrower)
-	hot, _ := c.s.Vault(Ethereum, address.RoleHot)
-	own, _ := c.s.AddressOf(id, Bitcoin, PurposeSupply)
+	c, _, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	hot, _ := c.State.Vault(Ethereum, address.RoleHot)
+	own, _ := c.State.AddressOf(id, Bitcoin, PurposeSupply)
 	full := *c
-	full.s = c.s.View()
+	full.State = c.State.View()
 	for i := range payouts.MaxPayees {
-		if code := full.payees(borrower, address.ActionAddPayoutAddress, ethWallet(200+i).id); code != OK {
+		if code := payees(&full, borrower, address.ActionAddPayoutAddress, ETHWallet(200+i).ID); code != OK {
 			t.Fatal(code)
 		}
 	}
 	for name, tc := range map[string]struct {
-		at     *cluster
+		at     *Cluster
 		action string
 		to     string
 		code   Code
 	}{
-		"add our hot address":      {action: address.ActionAddPayoutAddress, to: ethCAIP2 + ":" + hot.Address, code: DestinationRefused},
-		"add an own deposit":       {action: address.ActionAddPayoutAddress, to: btcCAIP2 + ":" + own.Address, code: DestinationRefused},
-		"add a token's contract":   {action: address.ActionAddPayoutAddress, to: ethCAIP2 + ":" + coreToken, code: DestinationRefused},
-		"add on another network":   {action: address.ActionAddPayoutAddress, to: "eip155:1:" + payeeETH, code: DestinationRefused},
-		"add a 65th":               {at: &full, action: address.ActionAddPayoutAddress, to: ethCAIP2 + ":" + payeeETH, code: NotAllowed},
-		"remove what is not there": {action: address.ActionRemovePayoutAddress, to: ethCAIP2 + ":" + payeeETH, code: DestinationNotList},
+		"add our hot address":      {action: address.ActionAddPayoutAddress, to: EthereumCAIP2 + ":" + hot.Address, code: DestinationRefused},
+		"add an own deposit":       {action: address.ActionAddPayoutAddress, to: BitcoinCAIP2 + ":" + own.Address, code: DestinationRefused},
+		"add a token's contract":   {action: address.ActionAddPayoutAddress, to: EthereumCAIP2 + ":" + TokenContract, code: DestinationRefused},
+		"add on another network":   {action: address.ActionAddPayoutAddress, to: "eip155:1:" + PayeeETH, code: DestinationRefused},
+		"add a 65th":               {at: &full, action: address.ActionAddPayoutAddress, to: EthereumCAIP2 + ":" + PayeeETH, code: NotAllowed},
+		"remove what is not there": {action: address.ActionRemovePayoutAddress, to: EthereumCAIP2 + ":" + PayeeETH, code: DestinationNotList},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := c
@@ -159,51 +153,55 @@ func TestPayoutListRefusals(t *testing.T) {
 				c = tc.at
 			}
 			v := *c
-			v.t, v.s = t, c.s.View()
-			before, nonce := frame(v.s, apartFrom(id)), v.s.Accounts.at(id).Nonce
-			code := v.payees(borrower, tc.action, must(address.SplitCAIP10(tc.to)))
-			if code != tc.code || frame(v.s, apartFrom(id)) != before || v.s.Accounts.at(id).Nonce != nonce+1 {
-				t.Errorf("%s, want %s; changed: %v", code, tc.code, frame(v.s, apartFrom(id)) != before)
+			v.T, v.State = t, c.State.View()
+			before, nonce := Frame(v.State, ApartFrom(id)), At(&v.State.Accounts, id).Nonce
+			code := payees(&v, borrower, tc.action, Must(address.SplitCAIP10(tc.to)))
+			if code != tc.code || Frame(v.State, ApartFrom(id)) != before || At(&v.State.Accounts, id).Nonce != nonce+1 {
+				t.Errorf("%s, want %s; changed: %v", code, tc.code, Frame(v.State, ApartFrom(id)) != before)
 			}
 		})
 	}
 	// What one may no longer be paid to can still be taken off the list.
-	c.s.Payouts.put(id, Payouts{Payees: []Payee{{To: ethCAIP2 + ":" + hot.Address}}})
-	if code := c.payees(borrower, address.ActionRemovePayoutAddress, payee(hot.Address)); code != OK || c.s.Payouts.len() != 0 {
-		t.Errorf("%s, %d rules", code, c.s.Payouts.len())
+	LendingOf(c.State).Payouts.Put(id, Payouts{Payees: []Payee{{To: EthereumCAIP2 + ":" + hot.Address}}})
+	if code := payees(c, borrower, address.ActionRemovePayoutAddress, EthereumPayee(hot.Address)); code != OK || c.State.Payouts.Len() != 0 {
+		t.Errorf("%s, %d rules", code, c.State.Payouts.Len())
 	}
 }
 
 // Each check of a payment answers before the one below it (spec: lending §6.4,
 // §6.5, and §8.4 for where the policy layer stands among them).
 func TestPaymentOrder(t *testing.T) {
-	c, _, borrower := lent(t)
-	id := accountOf(c, borrower)
-	hot, _ := c.s.Vault(Ethereum, address.RoleHot)
+	c, _, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	hot, _ := c.State.Vault(Ethereum, address.RoleHot)
 	pool := func(f func(*Pool)) func() {
-		return func() { p := c.s.Pools.at("usdt.eth"); f(&p); c.s.Pools.put("usdt.eth", p) }
+		return func() { p := At(&c.State.Pools, "usdt.eth"); f(&p); LendingOf(c.State).Pools.Put("usdt.eth", p) }
 	}
-	cmd := c.payout(address.ActionBorrow, "usdt.eth", "90000000000", payeeETH, "10000000")
+	cmd := c.Payout(address.ActionBorrow, "usdt.eth", "90000000000", PayeeETH, "10000000")
 	for _, r := range []struct {
 		code  Code
 		spoil func()
 	}{
 		{HealthFactor, func() {}},
 		{NoLiquidity, pool(func(p *Pool) { p.Deficit, p.Cash = p.Cash, fixed.Int{} })},
-		{PriceStale, func() { p := c.s.Prices.at("btc"); p.Millis -= 121_000; c.s.Prices.put("btc", p) }},
+		{PriceStale, func() { p := At(&c.State.Prices, "btc"); p.Millis -= 121_000; LendingOf(c.State).Prices.Put("btc", p) }},
 		{FeeTooHigh, func() { cmd.MaxFee.Units = "1" }},
-		{OutflowCap, func() { a := c.s.Accounts.at(id); a.Outflows = MaxAccountOpen; c.s.Accounts.put(id, a) }},
-		{Halted, func() { c.s.OutflowsHalt = "test" }},
-		{DestinationNotList, func() { c.s.Payouts.put(id, Payouts{Required: true}) }},
-		{DestinationRefused, func() { cmd.To = payee(hot.Address) }},
+		{OutflowCap, func() {
+			a := At(&c.State.Accounts, id)
+			a.Outflows = MaxAccountOpen
+			LendingOf(c.State).Accounts.Put(id, a)
+		}},
+		{Halted, func() { c.State.OutflowsHalt = "test" }},
+		{DestinationNotList, func() { LendingOf(c.State).Payouts.Put(id, Payouts{Required: true}) }},
+		{DestinationRefused, func() { cmd.To = EthereumPayee(hot.Address) }},
 		{BelowMin, func() { cmd.Amount.Units = "1" }},
-		{BorrowDisabled, func() { c.s.BorrowOff = true }},
+		{BorrowDisabled, func() { c.State.BorrowOff = true }},
 		{Frozen, pool(func(p *Pool) { p.Frozen = true })},
 		{Paused, pool(func(p *Pool) { p.Paused = true })},
 		{UnknownPool, func() { cmd.Pool = "doge" }},
 	} {
 		r.spoil()
-		if code := c.s.View().Apply(Command{Intent: borrower.sign(c.text(borrower, cmd))}); code != r.code {
+		if code := c.State.View().Apply(Command{Intent: borrower.Sign(c.Text(borrower, cmd))}); code != r.code {
 			t.Fatalf("%s, want %s", code, r.code)
 		}
 	}
@@ -212,66 +210,66 @@ func TestPaymentOrder(t *testing.T) {
 // "Repay from own supply balance of the same asset: repay and withdraw in one
 // Apply, no outflow."
 func TestRepayFromSupply(t *testing.T) {
-	c, lender, borrower := lent(t)
-	id := accountOf(c, borrower)
-	c.accepts(borrower, c.borrowUSDT("20000000000"))
-	c.tick(1000)
-	c.pay(c.payment())
+	c, lender, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	c.Accepts(borrower, c.BorrowUSDT("20000000000"))
+	c.Tick(1000)
+	c.Pay(c.Payment())
 	// Supply beside the debt: what a repayment had too much, or a refund.
-	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
-	c.given("usdt.eth", fixed.New(5_000_000_000))
-	c.wait(30 * 86_400)
+	LendingOf(c.State).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
+	given(c, "usdt.eth", fixed.New(5_000_000_000))
+	waitForDelay(c, 30*86_400)
 	request := func(units string) address.Command {
-		cmd := address.Command{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: c.s.Grammar().Amount("usdt.eth", units)}
+		cmd := address.Command{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: c.State.Grammar().Amount("usdt.eth", units)}
 		if units == "max" {
-			cmd.Amount = c.s.Grammar().MaxAmount("usdt.eth")
+			cmd.Amount = c.State.Grammar().MaxAmount("usdt.eth")
 		}
 		return cmd
 	}
 	// All of the cash is lent out: it does not matter.
-	p := c.s.Pools.at("usdt.eth")
-	p.Deficit, p.FeeLosses, p.Cash = p.Cash, must(fixed.Add(p.FeeLosses, p.Cash)), fixed.Int{}
-	c.s.Params.FreezeDeficitBps = 0
-	c.s.Pools.put("usdt.eth", p)
+	p := At(&c.State.Pools, "usdt.eth")
+	p.Deficit, p.FeeLosses, p.Cash = p.Cash, Must(fixed.Add(p.FeeLosses, p.Cash)), fixed.Int{}
+	c.State.Params.FreezeDeficitBps = 0
+	LendingOf(c.State).Pools.Put("usdt.eth", p)
 	health := func() fixed.Int {
-		h, code := c.s.Health(id)
+		h, code := c.State.Health(id)
 		if code != OK || h.HF == nil {
 			t.Fatalf("health: %s", code)
 		}
 		return *h.HF
 	}
-	was, before := health(), c.s.Accounts.at(id).Position("usdt.eth")
-	c.accepts(borrower, request("1000000000"))
-	if q := c.s.Pools.at("usdt.eth"); q.Cash != p.Cash || q.Credited != p.Credited || q.Reserved != p.Reserved {
+	was, before := health(), At(&c.State.Accounts, id).Position("usdt.eth")
+	c.Accepts(borrower, request("1000000000"))
+	if q := At(&c.State.Pools, "usdt.eth"); q.Cash != p.Cash || q.Credited != p.Credited || q.Reserved != p.Reserved {
 		t.Errorf("cash %s, credited %s, reserved %s; before %s, %s, %s", q.Cash, q.Credited, q.Reserved, p.Cash, p.Credited, p.Reserved)
 	}
-	at := c.s.Accounts.at(id).Position("usdt.eth")
-	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.s.Outflows.Len() != int(c.s.NextOutflow-1) {
+	at := At(&c.State.Accounts, id).Position("usdt.eth")
+	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.State.Outflows.Len() != int(c.State.NextOutflow-1) {
 		t.Errorf("position %+v, before %+v", at, before)
 	}
 	if now := health(); !was.Less(now) {
 		t.Errorf("HF %s, before %s", now, was)
 	}
-	if code := c.ask(borrower, request("4100000000")); code != InsufficientBalance {
+	if code := c.Ask(borrower, request("4100000000")); code != InsufficientBalance {
 		t.Errorf("more than is supplied: %s", code)
 	}
-	c.accepts(borrower, request("max"))
-	if at := c.s.Accounts.at(id).Position("usdt.eth"); !at.Supply.IsZero() || at.Debt.IsZero() {
+	c.Accepts(borrower, request("max"))
+	if at := At(&c.State.Accounts, id).Position("usdt.eth"); !at.Supply.IsZero() || at.Debt.IsZero() {
 		t.Errorf("max with less supply than debt leaves %+v", at)
 	}
-	if code := c.ask(borrower, request("max")); code != InsufficientBalance {
+	if code := c.Ask(borrower, request("max")); code != InsufficientBalance {
 		t.Errorf("without supply: %s", code)
 	}
 	// More supply than debt: the debt ends, the rest stays, nothing is lost to it.
-	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(50_000_000_000))
-	c.given("usdt.eth", fixed.New(50_000_000_000))
-	c.accepts(borrower, request("50000000000"))
-	at = c.s.Accounts.at(id).Position("usdt.eth")
+	LendingOf(c.State).Mint(id, "usdt.eth", fixed.New(50_000_000_000))
+	given(c, "usdt.eth", fixed.New(50_000_000_000))
+	c.Accepts(borrower, request("50000000000"))
+	at = At(&c.State.Accounts, id).Position("usdt.eth")
 	if !at.Debt.IsZero() || at.Supply.IsZero() {
 		t.Errorf("position %+v", at)
 	}
 	for name, tc := range map[string]struct {
-		by    wallet
+		by    Wallet
 		cmd   address.Command
 		spoil func(*Pool)
 		code  Code
@@ -284,16 +282,16 @@ func TestRepayFromSupply(t *testing.T) {
 		"a paused pool":   {by: borrower, cmd: request("0"), spoil: func(p *Pool) { p.Paused = true }, code: Paused},
 	} {
 		v := *c
-		v.s = c.s.View()
+		v.State = c.State.View()
 		if tc.spoil != nil {
-			p := v.s.Pools.at("usdt.eth")
+			p := At(&v.State.Pools, "usdt.eth")
 			tc.spoil(&p)
-			v.s.Pools.put("usdt.eth", p)
+			LendingOf(v.State).Pools.Put("usdt.eth", p)
 		}
-		of := accountOf(&v, tc.by)
-		before := frame(v.s, apartFrom(of))
-		if code := v.ask(tc.by, tc.cmd); code != tc.code || frame(v.s, apartFrom(of)) != before {
-			t.Errorf("%s: %s, want %s; changed: %v", name, code, tc.code, frame(v.s, apartFrom(of)) != before)
+		of := AccountOf(&v, tc.by)
+		before := Frame(v.State, ApartFrom(of))
+		if code := v.Ask(tc.by, tc.cmd); code != tc.code || Frame(v.State, ApartFrom(of)) != before {
+			t.Errorf("%s: %s, want %s; changed: %v", name, code, tc.code, Frame(v.State, ApartFrom(of)) != before)
 		}
 	}
 }
@@ -301,31 +299,31 @@ func TestRepayFromSupply(t *testing.T) {
 // An account that passes its gates passes them still, at whatever prices and
 // amounts, and nobody else is worse off: I1, I2 and I3 hold.
 func TestRepayFromSupplyKeepsHealth(t *testing.T) {
-	c, _, borrower := lent(t)
-	id := accountOf(c, borrower)
-	c.accepts(borrower, c.borrowUSDT("30000000000"))
-	c.tick(1000)
-	c.pay(c.payment())
-	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(7_777_777_777))
-	c.given("usdt.eth", fixed.New(7_777_777_777))
-	c.wait(86_400 * 77)
+	c, _, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	c.Accepts(borrower, c.BorrowUSDT("30000000000"))
+	c.Tick(1000)
+	c.Pay(c.Payment())
+	LendingOf(c.State).Mint(id, "usdt.eth", fixed.New(7_777_777_777))
+	given(c, "usdt.eth", fixed.New(7_777_777_777))
+	waitForDelay(c, 86_400*77)
 	for _, units := range []uint64{1_000_000, 1_000_003, 77_777_777, 5_000_000_000} {
 		for _, stable := range []string{"97000000", "100000000", "103000000"} {
 			v := *c
-			v.t, v.s = t, c.s.View()
-			v.prices("5000000000000", "250000000000", stable)
-			before, code := v.s.Health(id)
+			v.T, v.State = t, c.State.View()
+			v.Prices("5000000000000", "250000000000", stable)
+			before, code := v.State.Health(id)
 			if code != OK {
 				t.Fatal(code)
 			}
-			if _, code := lendingOf(v.s).RepayFromSupply(id, "usdt.eth", fixed.New(units), false); code != OK {
+			if _, code := LendingOf(v.State).RepayFromSupply(id, "usdt.eth", fixed.New(units), false); code != OK {
 				t.Fatalf("%d: %s", units, code)
 			}
-			after, code := v.s.Health(id)
+			after, code := v.State.Health(id)
 			if code != OK || before.Healthy() && after.HF.Less(*before.HF) {
 				t.Errorf("repay %d at %s: HF %s, before %s", units, stable, after.HF, before.HF)
 			}
-			if err := v.s.Check(); err != nil {
+			if err := v.State.Check(); err != nil {
 				t.Errorf("repay %d: %v", units, err)
 			}
 		}
@@ -335,31 +333,108 @@ func TestRepayFromSupplyKeepsHealth(t *testing.T) {
 // What would leave an impaired pool by a withdrawal does not leave it by a
 // repayment either: "so that the first to run gains nothing" (spec: lending §8.4).
 func TestRepayFromSupplyOfAnImpairedPool(t *testing.T) {
-	c, _, borrower := lent(t)
-	id := accountOf(c, borrower)
-	c.accepts(borrower, c.borrowUSDT("20000000000"))
-	c.tick(1000)
-	c.pay(c.payment())
-	lendingOf(c.s).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
-	c.given("usdt.eth", fixed.New(5_000_000_000))
-	p := c.s.Pools.at("usdt.eth")
-	p.Deficit, p.FeeLosses, p.Cash = p.Cash, must(fixed.Add(p.FeeLosses, p.Cash)), fixed.Int{}
-	c.s.Pools.put("usdt.eth", p)
-	c.refresh()
-	c.beat()
-	if !c.s.Pools.at("usdt.eth").Impaired.Open {
+	c, _, borrower := Lent(t)
+	id := AccountOf(c, borrower)
+	c.Accepts(borrower, c.BorrowUSDT("20000000000"))
+	c.Tick(1000)
+	c.Pay(c.Payment())
+	LendingOf(c.State).Mint(id, "usdt.eth", fixed.New(5_000_000_000))
+	given(c, "usdt.eth", fixed.New(5_000_000_000))
+	p := At(&c.State.Pools, "usdt.eth")
+	p.Deficit, p.FeeLosses, p.Cash = p.Cash, Must(fixed.Add(p.FeeLosses, p.Cash)), fixed.Int{}
+	LendingOf(c.State).Pools.Put("usdt.eth", p)
+	c.Refresh()
+	beat(c)
+	if !At(&c.State.Pools, "usdt.eth").Impaired.Open {
 		t.Fatal("the pool is not impaired")
 	}
-	cmd := address.Command{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: c.s.Grammar().MaxAmount("usdt.eth")}
-	before := frame(c.s, apartFrom(id))
-	if code := c.ask(borrower, cmd); code != DeficitLimit || frame(c.s, apartFrom(id)) != before {
+	cmd := address.Command{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: c.State.Grammar().MaxAmount("usdt.eth")}
+	before := Frame(c.State, ApartFrom(id))
+	if code := c.Ask(borrower, cmd); code != DeficitLimit || Frame(c.State, ApartFrom(id)) != before {
 		t.Fatalf("all of it: %s", code)
 	}
-	cmd.Amount = c.s.Grammar().Amount("usdt.eth", "1000000")
-	if code := c.ask(borrower, cmd); code != OK {
+	cmd.Amount = c.State.Grammar().Amount("usdt.eth", "1000000")
+	if code := c.Ask(borrower, cmd); code != OK {
 		t.Fatalf("within the limit: %s", code)
 	}
-	if h := lending.HeldIn(c.s.Accounts.at(id), c.s.Pools.at("usdt.eth")); h.Withdrawn != n("1000000") {
+	if h := lending.HeldIn(At(&c.State.Accounts, id), At(&c.State.Pools, "usdt.eth")); h.Withdrawn != Num("1000000") {
 		t.Errorf("counted %s against the limit", h.Withdrawn)
+	}
+}
+
+// Repaying: the debt falls by what arrived, what is beyond becomes supply.
+func TestRepayment(t *testing.T) {
+	c, w, _, b := Borrowed(t)
+	id := AccountOf(c, w)
+	c.Pay(b)
+	c.Deposit(id, "usdt.eth", PurposeRepay, "400000000")
+	debt, code := c.State.FullRepay(id, "usdt.eth", 0)
+	if code != OK || c.LessFees(id, debt.String()).Less(Num("600000000")) || Num("600100000").Less(c.LessFees(id, debt.String())) {
+		t.Fatalf("owed %s, %s", debt, code)
+	}
+	c.Refresh()
+	c.Deposit(id, "usdt.eth", PurposeRepay, "700000000")
+	p := At(&c.State.Accounts, id).Position("usdt.eth")
+	if !p.Debt.IsZero() || p.Supply.Less(c.LessFees(id, "99000000")) {
+		t.Errorf("position %+v", p)
+	}
+}
+
+// A debt is repaid in full with a little more, as everybody does who cannot know its
+// interest to the second. What is left is supply, however small; under the first rules
+// it was in suspense, and a claim cost more.
+func TestRepaidWithALittleMore(t *testing.T) {
+	for rules, want := range map[uint64]struct {
+		state  InflowState
+		reason string
+	}{
+		1: {InflowSuspense, string(BelowMin)},
+		2: {InflowCredited, ""},
+	} {
+		c, w, _, b := Borrowed(t, func(g *Genesis) { g.Version = rules })
+		id := AccountOf(c, w)
+		c.Pay(b)
+		c.Refresh()
+		debt, _ := c.State.FullRepay(id, "usdt.eth", 0)
+		c.Deposit(id, "usdt.eth", PurposeRepay, Must(fixed.Add(debt, fixed.New(50_000))).String())
+		var in Inflow
+		for _, x := range c.State.Inflows.All() {
+			if x.Purpose == PurposeRepay {
+				in = x
+			}
+		}
+		left := At(&c.State.Suspense, id+"/usdt.eth").Amount
+		if in.State != want.state || in.Reason != want.reason || rules == 1 != !left.IsZero() {
+			t.Errorf("rules %d: inflow %+v, %s in suspense", rules, in, left)
+		}
+		if p := At(&c.State.Accounts, id).Position("usdt.eth"); !p.Debt.IsZero() || p.Supply.IsZero() == (rules == 2) {
+			t.Errorf("rules %d: position %+v", rules, p)
+		}
+	}
+}
+
+// Where the pool takes no supply, what repaid debt and what waits for a claim are two things.
+func TestRepaidMoreIntoAFrozenPool(t *testing.T) {
+	c, w, _, b := Borrowed(t)
+	id := AccountOf(c, w)
+	c.Pay(b)
+	p := At(&c.State.Pools, "usdt.eth")
+	p.Frozen = true
+	LendingOf(c.State).Pools.Put("usdt.eth", p)
+	c.Deposit(id, "usdt.eth", PurposeRepay, "2000000000")
+	var rest, used Event
+	for _, e := range c.Emitted {
+		switch e.Name {
+		case "suspended":
+			rest = e
+		case "credited":
+			used = e
+		}
+	}
+	if rest.Name == "" || Must(fixed.Add(Num(rest.Amount), Num(used.Amount))) != c.LessFees(id, "2000000000") || !strings.HasSuffix(rest.Note, " "+string(Frozen)) {
+		t.Fatalf("suspended %+v, credited %+v", rest, used)
+	}
+	if got := At(&c.State.Suspense, id+"/usdt.eth").Amount; got != Num(rest.Amount) {
+		t.Errorf("%s in suspense, the effect says %s", got, rest.Amount)
 	}
 }

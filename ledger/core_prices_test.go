@@ -1,65 +1,67 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// report is one member's price of btc for a round, observed now.
-func (c *cluster) report(member int, round uint64, price string) Code {
-	c.t.Helper()
-	return c.say(member, KindPrice, []PriceReport{{Asset: "btc", Round: round, Price: n(price), Observed: c.s.Millis}})
+// reportPrice is one member's price of btc for a round, observed now.
+func reportPrice(c *Cluster, member int, round uint64, price string) Code {
+	c.T.Helper()
+	return c.Say(member, KindPrice, []PriceReport{{Asset: "btc", Round: round, Price: Num(price), Observed: c.State.Millis}})
 }
 
 // nextRound moves ledger time into a round of its own and returns it.
-func (c *cluster) nextRound() uint64 {
-	c.t.Helper()
-	c.tick(15_000)
-	return c.s.Time() / 15
+func nextRound(c *Cluster) uint64 {
+	c.T.Helper()
+	c.Tick(15_000)
+	return c.State.Time() / 15
 }
 
 // "When at least 2f+1 remain the round may close and all of them count: low is
 // the lower and high the upper middle, no mean" (spec: lending §12.2).
 func TestPriceRounds(t *testing.T) {
-	c := running(t)
-	at := func() Price { return c.s.Prices.at("btc") }
+	c := Running(t)
+	at := func() Price { return At(&c.State.Prices, "btc") }
 	old := at()
-	r := c.nextRound()
+	r := nextRound(c)
 	for i, p := range []string{"5000000000000", "5001000000000"} {
-		if code := c.report(i, r, p); code != OK || at() != old {
+		if code := reportPrice(c, i, r, p); code != OK || at() != old {
 			t.Fatalf("word %d: %s, %+v: closed below 2f+1", i, code, at())
 		}
 	}
 	// A second report of one member for a round never counts.
 	for range 3 {
-		if c.report(1, r, "5009000000000"); at() != old {
+		if reportPrice(c, 1, r, "5009000000000"); at() != old {
 			t.Fatal("one member closed a round by speaking twice")
 		}
 	}
-	c.report(2, r, "4000000000000")
-	if p := at(); p.Low != n("5000000000000") || p.High != p.Low || p.Round != r || p.Millis != c.s.Millis {
+	reportPrice(c, 2, r, "4000000000000")
+	if p := at(); p.Low != Num("5000000000000") || p.High != p.Low || p.Round != r || p.Millis != c.State.Millis {
 		t.Fatalf("closed at %+v, want the middle of three", p)
 	}
 	// Late: the round is closed, what comes changes nothing.
 	closed := at()
-	if c.report(3, r, "5002000000000"); at() != closed {
+	if reportPrice(c, 3, r, "5002000000000"); at() != closed {
 		t.Errorf("a late report changed the price to %+v", at())
 	}
 	// An older round never opens again.
-	if c.report(0, r-1, "1"); at() != closed {
+	if reportPrice(c, 0, r-1, "1"); at() != closed {
 		t.Errorf("an old round changed the price to %+v", at())
 	}
 
 	// One liar of three stays outside; and it is the first report that counts.
-	r = c.nextRound()
-	c.report(0, r, "5000000000000")
-	c.report(1, r, "5010000000000")
-	c.report(1, r, "1")
-	c.report(2, r, "9999000000000")
-	if p := at(); p.Low != n("5010000000000") || p.High != p.Low {
+	r = nextRound(c)
+	reportPrice(c, 0, r, "5000000000000")
+	reportPrice(c, 1, r, "5010000000000")
+	reportPrice(c, 1, r, "1")
+	reportPrice(c, 2, r, "9999000000000")
+	if p := at(); p.Low != Num("5010000000000") || p.High != p.Low {
 		t.Errorf("one liar of three: %+v", p)
 	}
 }
@@ -67,22 +69,22 @@ func TestPriceRounds(t *testing.T) {
 // closeRound sees all fresh reports of a round: with an even count there are
 // two middles.
 func TestPriceMiddles(t *testing.T) {
-	c := running(t)
-	r := c.nextRound()
-	x := &execution{s: c.s.View()}
+	c := Running(t)
+	r := nextRound(c)
+	x := NewExecution(c.State.View())
 	for i, p := range []string{"5000000000000", "5030000000000", "5010000000000", "5020000000000"} {
-		seat := x.s.Seats.at(idOf(c.keys[i]).String())
-		seat.Reports = []PriceReport{{Asset: "btc", Round: r, Price: n(p), Observed: x.s.Millis}}
-		x.s.Seats.put(idOf(c.keys[i]).String(), seat)
+		seat := At(&x.State().Seats, IDOf(c.Keys[i]).String())
+		seat.Reports = []PriceReport{{Asset: "btc", Round: r, Price: Num(p), Observed: x.State().Millis}}
+		CommitteeOf(x.State()).Seats.Put(IDOf(c.Keys[i]).String(), seat)
 	}
-	x.closeRound("btc", r)
-	if p := x.s.Prices.at("btc"); p.Low != n("5010000000000") || p.High != n("5020000000000") {
+	x.CloseRound("btc", r)
+	if p := At(&x.State().Prices, "btc"); p.Low != Num("5010000000000") || p.High != Num("5020000000000") {
 		t.Errorf("middles %s and %s", p.Low, p.High)
 	}
 	// Reports older than a minute are none.
-	x.s.Millis += 60_001
-	x.closeRound("btc", r+1)
-	if p := x.s.Prices.at("btc"); p.Round != r {
+	x.State().Millis += 60_001
+	x.CloseRound("btc", r+1)
+	if p := At(&x.State().Prices, "btc"); p.Round != r {
 		t.Errorf("stale reports closed round %d", p.Round)
 	}
 }
@@ -103,26 +105,26 @@ func TestSuspectPrices(t *testing.T) {
 		"down as well":                    {{15_000, "4749999999999", true, "a unit more"}},
 		"confirmed after a minute":        {{15_000, "4000000000000", true, "a fall"}, {30_000, "4000000000000", true, "30 s"}, {45_000, "4010000000000", false, "75 s, within 1 %"}},
 		"not confirmed while it moves":    {{15_000, "4000000000000", true, "a fall"}, {75_000, "4100000000000", true, "2.5 % further"}, {15_000, "4101000000000", true, "calm, and not what it jumped to"}, {15_000, "4040000000000", false, "exactly 1 % from that"}},
-		"not by small steps":              {{15_000, "4000000000000", true, "a fall"}, {75_000, "4040000000001", true, "a unit above 1 %"}, {15_000, "4060000000000", true, "0.5 % on"}, {15_000, "3959999999999", *rules < core.TimelyLiquidations.Since(), "a unit below"}, {15_000, "3960000000000", false, "1 % below"}},
+		"not by small steps":              {{15_000, "4000000000000", true, "a fall"}, {75_000, "4040000000001", true, "a unit above 1 %"}, {15_000, "4060000000000", true, "0.5 % on"}, {15_000, "3959999999999", *InitialVersion < core.TimelyLiquidations.Since(), "a unit below"}, {15_000, "3960000000000", false, "1 % below"}},
 		"a minute at least":               {{15_000, "4000000000000", true, "a fall"}, {59_999, "4000000000000", true, "a millisecond short"}, {15_000, "4000000000000", false, "75 s"}},
 		"a second jump is confirmed anew": {{15_000, "4000000000000", true, "a fall"}, {75_000, "5000000000000", true, "back"}, {45_000, "5000000000000", true, "45 s"}, {15_000, "5000000000000", false, "a minute after it came back"}},
 		"for ten minutes at most":         {{15_000, "4000000000000", true, "a fall"}, {300_000, "4400000000000", true, "moving"}, {285_000, "4000000000000", true, "still moving"}, {15_000, "4400000000000", false, "ten minutes"}},
 		"back where it was, yet a second": {{15_000, "4000000000000", true, "a fall"}, {15_000, "5000000000000", true, "back"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := running(t)
-			before := c.s.Prices.at("btc").Low
+			c := Running(t)
+			before := At(&c.State.Prices, "btc").Low
 			for _, s := range steps {
-				c.tick(s.after)
-				c.prices(s.price, "250000000000", "100000000")
-				p := c.s.Prices.at("btc")
+				c.Tick(s.after)
+				c.Prices(s.price, "250000000000", "100000000")
+				p := At(&c.State.Prices, "btc")
 				if got := p.Suspect != 0; got != s.suspect {
 					t.Fatalf("%s: suspect %v, want %v", s.why, got, s.suspect)
 				}
 				if s.suspect && (p.SusLow != before || p.SusHigh != before) {
 					t.Fatalf("%s: the price before is %s, want %s", s.why, p.SusLow, before)
 				}
-				if p.Low != n(s.price) {
+				if p.Low != Num(s.price) {
 					t.Fatalf("%s: the price itself is %s", s.why, p.Low)
 				}
 			}
@@ -130,10 +132,10 @@ func TestSuspectPrices(t *testing.T) {
 	}
 }
 
-func (c *cluster) fee(member int, rate, tip uint64) {
-	c.t.Helper()
-	if code := c.say(member, KindFee, []FeeReport{{Chain: Ethereum, Rate: rate, Tip: tip}}); code != OK {
-		c.t.Fatal(code)
+func reportFee(c *Cluster, member int, rate, tip uint64) {
+	c.T.Helper()
+	if code := c.Say(member, KindFee, []FeeReport{{Chain: Ethereum, Rate: rate, Tip: tip}}); code != OK {
+		c.T.Fatal(code)
 	}
 }
 
@@ -141,18 +143,18 @@ func (c *cluster) fee(member int, rate, tip uint64) {
 // Fee rates: the upper middle of at least 2f+1 fresh ones, between floor and
 // cap, at most doubled or halved per ten minutes (spec: outflows §7).
 func TestFault15_AbsurdFees(t *testing.T) {
-	c := running(t)
-	at := func() FeeRate { return c.s.Rates.at(Ethereum) }
+	c := Running(t)
+	at := func() FeeRate { return At(&c.State.Rates, Ethereum) }
 	say := func(rates ...uint64) {
 		for i, r := range rates {
-			c.fee(i, r*gweiCore, gweiCore)
+			reportFee(c, i, r*Gwei, Gwei)
 		}
 	}
-	if say(100, 100, 100, 100); at().Rate != 2*gweiCore {
+	if say(100, 100, 100, 100); at().Rate != 2*Gwei {
 		t.Fatalf("from 1 to %d: more than doubled in a window", at().Rate)
 	}
 	for range 5 {
-		c.tick(600_001)
+		c.Tick(600_001)
 		say(8, 8, 8, 8)
 	}
 	for i, tc := range []struct {
@@ -166,40 +168,40 @@ func TestFault15_AbsurdFees(t *testing.T) {
 		{[]uint64{100, 100, 100, 100}, 16, "doubled at most, from where the window began"},
 		{[]uint64{8, 8, 8, 8}, 8, "back"},
 	} {
-		if say(tc.rates...); at().Rate != tc.want*gweiCore {
+		if say(tc.rates...); at().Rate != tc.want*Gwei {
 			t.Errorf("%d, %s: %d, want %d gwei", i, tc.why, at().Rate, tc.want)
 		}
 	}
 	for range 4 { // three windows on it is at the cap, and stays
-		c.tick(600_000)
+		c.Tick(600_000)
 		say(100, 100, 100, 100)
 	}
-	if at().Rate != 20*gweiCore {
+	if at().Rate != 20*Gwei {
 		t.Errorf("rate %d, want the cap", at().Rate)
 	}
 	for range 8 {
-		c.tick(600_000)
+		c.Tick(600_000)
 		say(0, 0, 0, 0)
 	}
-	if at().Rate != gweiCore || at().Tip != gweiCore {
+	if at().Rate != Gwei || at().Tip != Gwei {
 		t.Errorf("rate %d, want the floor", at().Rate)
 	}
 	// Below 2f+1 fresh ones there is no new rate, and the old one goes stale.
-	c.tick(600_001)
+	c.Tick(600_001)
 	was := at()
-	c.fee(0, 2*gweiCore, gweiCore)
-	c.fee(1, 2*gweiCore, gweiCore)
+	reportFee(c, 0, 2*Gwei, Gwei)
+	reportFee(c, 1, 2*Gwei, Gwei)
 	if at() != was {
 		t.Error("two members made a rate")
 	}
-	if _, ok := payoutsOf(c.s).FreshRate(Ethereum); ok {
+	if _, ok := PayoutsOf(c.State).FreshRate(Ethereum); ok {
 		t.Error("an old rate counts as fresh")
 	}
-	if _, _, code := c.s.Quote("usdt.eth", payeeETH, n("1000000000")); code != Halted {
+	if _, _, code := c.State.Quote("usdt.eth", PayeeETH, Num("1000000000")); code != Halted {
 		t.Errorf("a quote without a rate: %s", code)
 	}
-	c.fee(2, 2*gweiCore, gweiCore)
-	if _, ok := payoutsOf(c.s).FreshRate(Ethereum); !ok {
+	reportFee(c, 2, 2*Gwei, Gwei)
+	if _, ok := PayoutsOf(c.State).FreshRate(Ethereum); !ok {
 		t.Error("three members make no rate")
 	}
 }
@@ -208,78 +210,78 @@ func TestFault15_AbsurdFees(t *testing.T) {
 // count. Two different words of one member for one round are evidence, and the
 // first counts (spec: lending §12.2, §12.3).
 func TestDroppedReports(t *testing.T) {
-	c := running(t)
-	c.tick(60_000) // so that something can be a minute old
-	r := c.nextRound()
-	now := c.s.Millis
-	eth := PriceReport{Asset: "eth", Round: r, Price: n("250000000000"), Observed: now}
+	c := Running(t)
+	c.Tick(60_000) // so that something can be a minute old
+	r := nextRound(c)
+	now := c.State.Millis
+	eth := PriceReport{Asset: "eth", Round: r, Price: Num("250000000000"), Observed: now}
 	btc := func(round, observed uint64, price string) PriceReport {
-		return PriceReport{Asset: "btc", Round: round, Price: n(price), Observed: observed}
+		return PriceReport{Asset: "btc", Round: round, Price: Num(price), Observed: observed}
 	}
 	for name, bad := range map[string]PriceReport{
 		"zero":                   btc(r, now, "0"),
 		"older than a minute":    btc(r, now-60_001, "5000000000000"),
 		"observed in time ahead": btc(r, now+1, "5000000000000"),
 		"of a round to come":     btc(r+1, now, "5000000000000"),
-		"of an unknown asset":    {Asset: "doge", Round: r, Price: n("1"), Observed: now},
+		"of an unknown asset":    {Asset: "doge", Round: r, Price: Num("1"), Observed: now},
 	} {
 		w := *c
-		w.s = c.s.View()
-		before := w.s.Prices.at("btc")
-		for i := range w.keys {
-			if code := w.say(i, KindPrice, []PriceReport{bad, eth}); code != OK {
+		w.State = c.State.View()
+		before := At(&w.State.Prices, "btc")
+		for i := range w.Keys {
+			if code := w.Say(i, KindPrice, []PriceReport{bad, eth}); code != OK {
 				t.Errorf("%s, beside a good one: %s", name, code)
 			}
 		}
-		if w.s.Prices.at("btc") != before || w.s.Prices.at("eth").Round != r {
-			t.Errorf("%s: btc %+v, eth of round %d", name, w.s.Prices.at("btc"), w.s.Prices.at("eth").Round)
+		if At(&w.State.Prices, "btc") != before || At(&w.State.Prices, "eth").Round != r {
+			t.Errorf("%s: btc %+v, eth of round %d", name, At(&w.State.Prices, "btc"), At(&w.State.Prices, "eth").Round)
 		}
-		if code := w.say(0, KindPrice, []PriceReport{bad}); code != Malformed {
+		if code := w.Say(0, KindPrice, []PriceReport{bad}); code != Malformed {
 			t.Errorf("%s, alone: %s", name, code)
 		}
 	}
 	w := *c
-	w.s = c.s.View()
-	for i := range w.keys { // a minute old to the millisecond counts
-		w.say(i, KindPrice, []PriceReport{btc(r, now-60_000, "5000000000000")})
+	w.State = c.State.View()
+	for i := range w.Keys { // a minute old to the millisecond counts
+		w.Say(i, KindPrice, []PriceReport{btc(r, now-60_000, "5000000000000")})
 	}
-	if w.s.Prices.at("btc").Round != r {
+	if At(&w.State.Prices, "btc").Round != r {
 		t.Error("a minute is too old")
 	}
 }
 
-func (c *cluster) events(member int, body any) []Event {
-	c.t.Helper()
-	c.seq++
-	res := c.s.Execute(Marshal(Command{Attestation: NewAttestation(c.keys[member], c.s.Cluster, c.seq, KindPrice, body)}))
+func eventsOf(c *Cluster, member int, body any) []Event {
+	c.T.Helper()
+	c.Seq++
+	res := c.State.Execute(Marshal(Command{Attestation: NewAttestation(c.Keys[member], c.State.Cluster, c.Seq, KindPrice, body)}))
 	if res.Code != OK {
-		c.t.Fatal(res.Code)
+		c.T.Fatal(res.Code)
 	}
 	return res.Events
 }
 
 func TestTwoWordsAreEvidence(t *testing.T) {
-	c := running(t)
-	r := c.nextRound()
-	first := []PriceReport{{Asset: "btc", Round: r, Price: n("5000000000000"), Observed: c.s.Millis}}
-	if e := c.events(1, first); len(e) != 0 {
+	c := Running(t)
+	r := nextRound(c)
+	first := []PriceReport{{Asset: "btc", Round: r, Price: Num("5000000000000"), Observed: c.State.Millis}}
+	if e := eventsOf(c, 1, first); len(e) != 0 {
 		t.Fatalf("a first word: %+v", e)
 	}
-	if e := c.events(1, first); len(e) != 0 {
+	if e := eventsOf(c, 1, first); len(e) != 0 {
 		t.Errorf("the same word again is no evidence: %+v", e)
 	}
 	for name, change := range map[string]func(*PriceReport){
-		"another price": func(p *PriceReport) { p.Price = n("5000000000001") },
+		"another price": func(p *PriceReport) { p.Price = Num("5000000000001") },
 		"another time":  func(p *PriceReport) { p.Observed-- },
 	} {
 		second := first[0]
 		change(&second)
-		e := c.events(1, []PriceReport{second})
-		if len(e) != 1 || e[0].Name != "evidence-e1" || e[0].Asset != "btc" || e[0].Note != reportNote(idOf(c.keys[1]), second) {
+		e := eventsOf(c, 1, []PriceReport{second})
+		if len(e) != 1 || e[0].Name != "evidence-e1" || e[0].Asset != "btc" || e[0].Note != ReportNote(IDOf(c.Keys[1]), second) {
 			t.Errorf("%s: %+v", name, e)
 		}
 	}
-	if got := c.s.Seats.at(idOf(c.keys[1]).String()).Reports; got[0] != first[0] {
+	if got := At(&c.State.Seats, IDOf(c.Keys[1]).String()).Reports; got[0] != first[0] {
 		t.Errorf("the first word is %+v", got[0])
 	}
 }
@@ -287,34 +289,34 @@ func TestTwoWordsAreEvidence(t *testing.T) {
 // "The price log is public and signed; every liquidation can be recomputed from
 // it": a closed round says which reports made it, and they make it again.
 func TestPriceLog(t *testing.T) {
-	c := running(t)
-	r := c.nextRound()
+	c := Running(t)
+	r := nextRound(c)
 	var events []Event
 	for i, p := range []string{"5000000000000", "5030000000000", "5010000000000"} {
-		events = c.events(i, []PriceReport{{Asset: "btc", Round: r, Price: n(p), Observed: c.s.Millis - uint64(i)}})
+		events = eventsOf(c, i, []PriceReport{{Asset: "btc", Round: r, Price: Num(p), Observed: c.State.Millis - uint64(i)}})
 	}
 	if len(events) != 4 || events[0].Name != "price" || events[0].Amount != "5010000000000" || events[0].Note != "5010000000000" {
 		t.Fatalf("events %+v", events)
 	}
-	kept := c.s.Rounds.at("btc").Reports
+	kept := At(&c.State.Rounds, "btc").Reports
 	var ps []fixed.Int
 	said := map[string]string{}
 	for _, e := range events[1:] {
 		if e.Name != "price-report" || e.Asset != "btc" {
 			t.Errorf("event %+v", e)
 		}
-		ps, said[e.Note] = append(ps, n(e.Amount)), e.Amount
+		ps, said[e.Note] = append(ps, Num(e.Amount)), e.Amount
 	}
 	if len(kept) != 3 {
 		t.Fatalf("kept %+v", kept)
 	}
 	for _, k := range kept {
-		if said[reportNote(k.Member, PriceReport{Round: r, Observed: k.Observed})] != k.Price.String() {
+		if said[ReportNote(k.Member, PriceReport{Round: r, Observed: k.Observed})] != k.Price.String() {
 			t.Errorf("kept %+v, said %v", k, said)
 		}
 	}
 	slices.SortFunc(ps, fixed.Int.Cmp)
-	if p := c.s.Prices.at("btc"); ps[1] != p.Low || ps[1] != p.High {
+	if p := At(&c.State.Prices, "btc"); ps[1] != p.Low || ps[1] != p.High {
 		t.Errorf("reports %v make %+v", ps, p)
 	}
 }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -43,7 +45,7 @@ func forEveryAsset(t *testing.T, runs int, scenario func(quoteTrial)) {
 func newQuoteTrial(rng *rand.Rand, version uint64, asset, other string) quoteTrial {
 	for {
 		// Nobody knows beforehand what a token will keep of a transfer, so no quote covers that.
-		if w := newWholeWorld(rng, version, wholeCoverage{}); w.s.Pools.has(asset) && w.s.Pools.has(other) && !w.tokenFee {
+		if w := newWholeWorld(rng, version, wholeCoverage{}); Has(&w.s.Pools, asset) && Has(&w.s.Pools, other) && !w.tokenFee {
 			return quoteTrial{w, asset, other}
 		}
 	}
@@ -57,7 +59,7 @@ func (q quoteTrial) run(scenario func(quoteTrial)) (failure any) {
 			}
 		}
 	}()
-	q.feeScale[q.s.Pools.at(q.asset).Chain] = 4 // so that fees can fall too
+	q.feeScale[At(&q.s.Pools, q.asset).Chain] = 4 // so that fees can fall too
 	q.catchUp(q.s.Millis + 1_000)
 	q.finishEpoch()
 	q.progress(15_000)
@@ -67,16 +69,16 @@ func (q quoteTrial) run(scenario func(quoteTrial)) (failure any) {
 	}
 	q.finish()
 	if q.oneIn(2) { // a pool minimum that is above the sweep minimum
-		p := q.s.Pools.at(q.asset)
+		p := At(&q.s.Pools, q.asset)
 		p.Param.MinSupply = q.worth(q.asset, 60)
-		q.s.Pools.put(q.asset, p)
+		LendingOf(q.s).Pools.Put(q.asset, p)
 	}
 	scenario(q)
 	return nil
 }
 
 func (q quoteTrial) newUser() wholeUser {
-	u, code := q.openAs(ethWallet(q.s.Accounts.Len()).id)
+	u, code := q.openAs(ETHWallet(q.s.Accounts.Len()).ID)
 	q.accepted("account", code)
 	return u
 }
@@ -101,14 +103,14 @@ func (q quoteTrial) borrower(collateral, pool string, usd uint64) wholeUser {
 // follow has a user send earlier transfers of awkward sizes, and then exactly what is quoted,
 // as late as the quote allows and while fees move. Afterwards no further transfer may be asked for.
 func (q quoteTrial) follow(id AccountID, purpose Purpose, quote func([]Sighted) DepositQuote) {
-	chain := q.s.Pools.at(q.asset).Chain
+	chain := At(&q.s.Pools, q.asset).Chain
 	to, _ := q.s.AddressOf(id, chain, purpose)
 	var sighted []Sighted
 	for range pickOne(q.wholeWorld, 0, 1, 1, 2, 3) {
 		first := quote(sighted)
 		swept, _ := q.s.SweepLeast(to.Address, q.asset)
-		whole := pickOne(q.wholeWorld, first.Send, first.Send, first.Minimum, swept, q.s.Pools.at(q.asset).Param.MinSupply)
-		part := must(fixed.MulDivFloor(whole, fixed.New(pickOne[uint64](q.wholeWorld, 1, 3_000, 6_000, 9_990, 9_999)), fixed.Bps)).Max(fixed.New(1))
+		whole := pickOne(q.wholeWorld, first.Send, first.Send, first.Minimum, swept, At(&q.s.Pools, q.asset).Param.MinSupply)
+		part := Must(fixed.MulDivFloor(whole, fixed.New(pickOne[uint64](q.wholeWorld, 1, 3_000, 6_000, 9_990, 9_999)), fixed.Bps)).Max(fixed.New(1))
 		if len(sighted) > 0 || q.oneIn(4) {
 			sighted = append(sighted, Sighted{q.asset, purpose, part})
 			continue
@@ -126,15 +128,15 @@ func (q quoteTrial) follow(id AccountID, purpose Purpose, quote func([]Sighted) 
 		if again := quote(append(sighted, Sighted{q.asset, purpose, shown.Send})); !again.Send.IsZero() {
 			q.fail("more is asked for while the quoted amount is on its way", "%+v", again)
 		}
-		if limit := addCapped(q.worth(q.asset, 2_500), shown.Minimum); limit.Less(shown.Send) {
+		if limit := AddCapped(q.worth(q.asset, 2_500), shown.Minimum); limit.Less(shown.Send) {
 			q.fail("the quote is excessive", "%+v", shown)
 		}
 	}
-	scale := pickOne[uint64](q.wholeWorld, 4/feeHeadroom, 4, 4*feeHeadroom, 4*feeHeadroom)
+	scale := pickOne[uint64](q.wholeWorld, 4/FeeHeadroom, 4, 4*FeeHeadroom, 4*FeeHeadroom)
 	moveFees := func() {
 		if !shown.Send.IsZero() {
 			q.feeScale[chain] = scale
-			q.pass(feeWindowMillis)
+			q.pass(FeeWindowMillis)
 		}
 	}
 	early := q.oneIn(2)
@@ -171,7 +173,7 @@ func (q quoteTrial) startSweeps() {
 
 // uncountedEther is what a node sights of ether that the ledger has not counted.
 func (q quoteTrial) uncountedEther(to Watch) []Sighted {
-	if more := subFloored(q.received[to.Address], q.s.Senders.at(to.Address).Received); q.asset == "eth" && !more.IsZero() {
+	if more := SubFloored(q.received[to.Address], CustodyOf(q.s).Senders.At(to.Address).Received); q.asset == "eth" && !more.IsZero() {
 		return []Sighted{{q.asset, to.Purpose, more}}
 	}
 	return nil
@@ -187,12 +189,12 @@ func TestQuotedRepaymentEndsTheDebtInEveryAsset(t *testing.T) {
 			q.ask(whale, q.plainPayout(address.ActionBorrow, q.asset, q.s.BorrowLimit(whale.id, q.asset).Amount, payeePlain))
 		}
 		if owed, _ := q.s.FullRepay(u.id, q.asset, 0); q.oneIn(2) { // Only interest and a fee are left.
-			to, _ := q.s.AddressOf(u.id, q.s.Pools.at(q.asset).Chain, PurposeRepay)
+			to, _ := q.s.AddressOf(u.id, At(&q.s.Pools, q.asset).Chain, PurposeRepay)
 			q.transfer(to, q.asset, owed)
 			q.finish()
 		} else if q.oneIn(2) { // Half of the debt goes to the wrong address, where it repays from rules version 3 on.
-			q.supply(u.id, q.asset, must(fixed.DivFloor(owed, fixed.New(2))))
-			repays := q.s.Version >= 3 && !q.s.Pools.at(q.asset).Param.SameAsset
+			q.supply(u.id, q.asset, Must(fixed.DivFloor(owed, fixed.New(2))))
+			repays := q.s.Version >= 3 && !At(&q.s.Pools, q.asset).Param.SameAsset
 			if quote := q.s.QuoteRepayment(u.id, q.asset, nil); repays && quote.Minimum.Less(quote.Send) && !quote.Send.Less(owed) {
 				q.fail("a deposit to the supply address is ignored", "%+v", quote)
 			}
@@ -207,21 +209,21 @@ func TestQuotedRepaymentEndsTheDebtInEveryAsset(t *testing.T) {
 func TestQuotedCollateralGrantsTheLoanInEveryAsset(t *testing.T) {
 	forEveryAsset(t, quoteRuns, func(q quoteTrial) {
 		collateral := q.worth(q.asset, pickOne[uint64](q.wholeWorld, 100, 2_000))
-		leg := lendingOf(q.s).EmptyLeg(q.asset, lending.AsClosed)
-		usd, _ := must(fixed.MulDivFloor(must(leg.CollValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
-		amount := subFloored(q.worth(q.other, usd/pickOne[uint64](q.wholeWorld, 1, 1, 2)), fixed.New(3)) // often at the limit
+		leg := LendingOf(q.s).EmptyLeg(q.asset, lending.AsClosed)
+		usd, _ := Must(fixed.MulDivFloor(Must(leg.CollValue(collateral)), fixed.New(leg.LTV), fixed.New(core.BpsScale*1e8))).Uint64()
+		amount := SubFloored(q.worth(q.other, usd/pickOne[uint64](q.wholeWorld, 1, 1, 2)), fixed.New(3)) // often at the limit
 		terms := q.plainPayout(address.ActionBorrow, q.other, amount, payeePlain)
-		terms.MaxFee = q.units(q.other, must(fixed.DivFloor(amount, fixed.New(2))))
-		u, code := q.openLoanAs(btcWallet(1).id, terms, q.asset, collateral, q.newPayee(q.asset, payeePlain))
+		terms.MaxFee = q.units(q.other, Must(fixed.DivFloor(amount, fixed.New(2))))
+		u, code := q.openLoanAs(BTCWallet(1).ID, terms, q.asset, collateral, q.newPayee(q.asset, payeePlain))
 		q.accepted("simple loan", code)
 		q.follow(u.id, PurposeSupply, func(sighted []Sighted) DepositQuote {
-			if q.s.Loans.at(u.id).Phase == LoanGranted {
+			if At(&q.s.Loans, u.id).Phase == LoanGranted {
 				return DepositQuote{Code: OK}
 			}
 			return q.s.QuoteLoanCollateral(u.id, sighted)
 		})
 		q.progress(15_000)
-		if l := q.s.Loans.at(u.id); l.Phase != LoanGranted {
+		if l := At(&q.s.Loans, u.id); l.Phase != LoanGranted {
 			q.fail("the loan is not granted", "%+v", l)
 		}
 	})
@@ -249,16 +251,16 @@ func TestQuotedTopUpReachesTheHealthFactorInEveryAsset(t *testing.T) {
 func TestQuotedMinimumDepositIsCreditedInEveryAsset(t *testing.T) {
 	forEveryAsset(t, quoteRuns, func(q quoteTrial) {
 		u := q.newUser()
-		to, _ := q.s.AddressOf(u.id, q.s.Pools.at(q.asset).Chain, PurposeSupply)
+		to, _ := q.s.AddressOf(u.id, At(&q.s.Pools, q.asset).Chain, PurposeSupply)
 		id := AccountID("")
 		if swept, _ := q.s.SweepLeast("", q.asset); q.oneIn(2) { // a shortfall
 			id = u.id
-			q.transfer(to, q.asset, must(fixed.MulDivCeil(swept, fixed.New(pickOne[uint64](q.wholeWorld, 1, 4, 9)), fixed.New(10))))
+			q.transfer(to, q.asset, Must(fixed.MulDivCeil(swept, fixed.New(pickOne[uint64](q.wholeWorld, 1, 4, 9)), fixed.New(10))))
 			q.finish()
 		}
 		shown := q.s.QuoteMinimumDeposit(id, q.asset, PurposeSupply, q.uncountedEther(to))
-		q.feeScale[to.Chain] = pickOne[uint64](q.wholeWorld, 4/feeHeadroom, 4, 4*feeHeadroom)
-		q.pass(feeWindowMillis)
+		q.feeScale[to.Chain] = pickOne[uint64](q.wholeWorld, 4/FeeHeadroom, 4, 4*FeeHeadroom)
+		q.pass(FeeWindowMillis)
 		q.finish()
 		before := q.balance(u.id, q.asset)
 		q.transfer(to, q.asset, shown.Send)
@@ -279,7 +281,7 @@ func TestLimitsAreTheMostThatIsAcceptedInEveryAsset(t *testing.T) {
 			if limit.Amount.IsZero() {
 				return
 			}
-			more := q.ask(u, q.plainPayout(action, pool, addCapped(limit.Amount, fixed.New(1)), payeePlain))
+			more := q.ask(u, q.plainPayout(action, pool, AddCapped(limit.Amount, fixed.New(1)), payeePlain))
 			if code := q.ask(u, q.plainPayout(action, pool, limit.Amount, payeePlain)); code != OK && code != BelowMin || more != limit.By && more != BelowMin {
 				q.fail("the limit is not exact", "%s %+v: %s, and %s for more", action, limit, code, more)
 			}
@@ -287,7 +289,7 @@ func TestLimitsAreTheMostThatIsAcceptedInEveryAsset(t *testing.T) {
 		if limit := q.s.BorrowLimit(u.id, q.asset); limit.Amount.IsZero() {
 			q.fail("nothing can be borrowed", "")
 		}
-		lender := wholeUser{ethWallet(0).id, q.s.ownAccount(ethWallet(0).id.String())}
+		lender := wholeUser{ETHWallet(0).ID, q.s.OwnAccount(ETHWallet(0).ID.String())}
 		q.accepted("loan", q.ask(u, q.plainPayout(address.ActionBorrow, q.asset, q.worth(q.asset, 500), payeePlain)))
 		if q.oneIn(2) {
 			exact(u, address.ActionBorrow, q.asset, q.s.BorrowLimit(u.id, q.asset))

@@ -1,12 +1,14 @@
-package ledger
+package ledger_test
 
 import (
 	"maps"
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // The keys are rotated during a short spike of the gas price, without a recovery or a thief. The float
@@ -17,12 +19,12 @@ func TestRotationEndsAfterAGasSpike(t *testing.T) {
 	for name, gwei := range map[string]uint64{"no spike": 1, "spike": 9} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
-			w.voteRekey()
-			w.tick(1000)
-			w.activateNext()
-			w.feeRate(Ethereum, gwei*gweiCore, gweiCore)
-			w.proveKeys()
-			w.tick(1000)
+			w.VoteRekey()
+			w.Tick(1000)
+			w.ActivateNext()
+			w.FeeRate(Ethereum, gwei*Gwei, Gwei)
+			w.ProveKeys()
+			w.Tick(1000)
 			for range 60 {
 				if w.stepAt(1); w.moved() {
 					return
@@ -39,43 +41,43 @@ func TestRotationEndsAfterAGasSpike(t *testing.T) {
 func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
 	base, hot := lowFloatWorld(t, 0)
 	deposit := base.depositAddress()
-	base.receive(deposit, "eth", oneEther)
+	base.receive(deposit, "eth", OneEther)
 	base.until("the sweep is planned", func() bool { return base.batchFrom(deposit) >= 0 })
 	base.signAll()
 	base.beginRecovery()
-	base.rekey()
-	base.refreshFees()
-	base.tick(1000)
+	base.Rekey()
+	base.RefreshFees()
+	base.Tick(1000)
 	for name, reversed := range map[string]bool{"in the order of mining": false, "the fee first": true} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
 			w.signAll()
-			height := w.s.Tips.at(Ethereum).Height + 1
+			height := At(&w.State.Tips, Ethereum).Height + 1
 			var finals []FinalFact
 			for _, sender := range []string{deposit, hot} {
-				b := w.payments()[w.batchFrom(sender)]
+				b := w.Payments()[w.batchFrom(sender)]
 				f, mined := w.execute(b, w.signed[b.ID][0])
 				if !mined {
 					t.Fatalf("the transaction of %s cannot be mined", sender)
 				}
 				f.Height = height
 				finals = append(finals, f)
-				w.some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
+				w.Some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
 			}
 			w.history[height] = maps.Clone(w.balances)
-			w.mine(Ethereum, 1)
+			w.Mine(Ethereum, 1)
 			if reversed {
 				slices.Reverse(finals)
 			}
 			for _, f := range finals {
-				w.some(3, KindFinal, f)
+				w.Some(3, KindFinal, f)
 			}
-			vault := w.s.Senders.at(hot)
-			if booked := must(fixed.Sub(must(fixed.Add(vault.Holding("eth").Amount, vault.Float)), vault.Due)); booked != w.holds(hot, "eth") {
+			vault := CustodyOf(w.State).Senders.At(hot)
+			if booked := Must(fixed.Sub(Must(fixed.Add(vault.Holding("eth").Amount, vault.Float)), vault.Due)); booked != w.holds(hot, "eth") {
 				t.Errorf("the vault holds %s wei, and the books have %s", w.holds(hot, "eth"), booked)
 			}
 			w.steps(30)
-			if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() {
+			if row := At(&w.State.Solvency, "eth"); row.Halt != "" || !row.Newest.Missing().IsZero() {
 				t.Errorf("ETH has a shortage; halt: %q", row.Halt)
 			}
 		})
@@ -87,29 +89,29 @@ func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
 func TestAffordableMoveAtAnAwaitedVaultIsBumped(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
-	w.s.OutflowsHalt = "a precaution"
+	w.State.OutflowsHalt = "a precaution"
 	w.beginRecovery()
-	w.rekey()
+	w.Rekey()
 	var move uint64
 	w.until("the move is planned", func() bool {
-		for _, b := range w.payments() {
+		for _, b := range w.Payments() {
 			if tx := b.Newest().Ethereum; tx.From == hot && len(tx.Data) > 0 {
 				move = b.Outflows[0]
 			}
 		}
 		return move != 0
 	})
-	w.feeRate(Ethereum, 4*gweiCore, gweiCore)
+	w.FeeRate(Ethereum, 4*Gwei, Gwei)
 	for range 12 {
 		w.stepAt(4)
 	}
 	if w.paid[move] != 1 {
-		t.Errorf("the move is %s; the vault holds %s wei and %s USDT", w.state(move), w.holds(hot, "eth"), w.holds(hot, evmToken))
+		t.Errorf("the move is %s; the vault holds %s wei and %s USDT", w.StateOf(move), w.holds(hot, "eth"), w.holds(hot, evmToken))
 	}
 }
 
 func (w *evmWorld) batchFrom(sender string) int {
-	return slices.IndexFunc(w.payments(), func(b Batch) bool { return b.Newest().Ethereum.From == sender })
+	return slices.IndexFunc(w.Payments(), func(b Batch) bool { return b.Newest().Ethereum.From == sender })
 }
 
 // drainedBesideASweep returns a world in which a foreign transaction has taken the ether of an
@@ -118,17 +120,17 @@ func drainedBesideASweep(t *testing.T) (w *evmWorld, hot string) {
 	w = newEVMWorld(t)
 	hot = w.vault(address.RoleHot)
 	payout := w.withdraw("eth", "5000000000000000000")
-	w.until("the pool has no ether", func() bool { return w.state(payout) == Paid })
+	w.until("the pool has no ether", func() bool { return w.StateOf(payout) == Paid })
 	deposit := w.depositAddress()
 	w.receive(deposit, evmToken, thousandUSDT)
 	w.until("the sweep is planned", func() bool { return w.batchFrom(deposit) >= 0 })
 	w.add(deposit, "eth", evmDust)
-	w.s.OutflowsHalt = "a precaution"
+	w.State.OutflowsHalt = "a precaution"
 	w.beginRecovery()
-	w.rekey()
+	w.Rekey()
 	w.steal(hot, "eth", w.holds(hot, "eth"))
 	w.attestThefts()
-	w.tick(1000)
+	w.Tick(1000)
 	return w, hot
 }
 
@@ -138,8 +140,8 @@ func TestEmptyTransferIsNotBumpedWithMissingEther(t *testing.T) {
 	w, hot := drainedBesideASweep(t)
 	w.frozen[hot] = true
 	w.operate(140, w.recovered) // about the two hours after which the operators look
-	for _, b := range w.payments() {
-		if tx := b.Newest().Ethereum; tx.From == hot && tx.FeeCap > 6*gweiCore {
+	for _, b := range w.Payments() {
+		if tx := b.Newest().Ethereum; tx.From == hot && tx.FeeCap > 6*Gwei {
 			t.Errorf("the transfer offers %d wei per gas with a tip of %d, in body %d", tx.FeeCap, tx.Tip, b.Bodies())
 		}
 	}
@@ -150,29 +152,29 @@ func TestEmptyTransferIsNotBumpedWithMissingEther(t *testing.T) {
 func TestRotationEndsAfterAGasSpikeAtAnAbandonedVault(t *testing.T) {
 	base, hot := lowFloatWorld(t, 250_000)
 	base.planTokenPayouts(1)
-	base.s.OutflowsHalt = "a precaution"
+	base.State.OutflowsHalt = "a precaution"
 	base.beginRecovery()
-	base.voteRekey()
-	base.tick(1000)
-	base.activateNext()
-	base.feeRate(Ethereum, 9*gweiCore, gweiCore)
-	base.proveKeys()
-	base.tick(1000)
+	base.VoteRekey()
+	base.Tick(1000)
+	base.ActivateNext()
+	base.FeeRate(Ethereum, 9*Gwei, Gwei)
+	base.ProveKeys()
+	base.Tick(1000)
 	for name, blocks := range map[string]int{"a short spike": 1, "a long spike": 12} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
 			for range blocks {
 				w.stepAt(9)
 			}
-			w.feeRate(Ethereum, gweiCore, gweiCore)
-			w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+			w.FeeRate(Ethereum, Gwei, Gwei)
+			w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
 			for range 80 {
 				if w.recoversAt(1, 1); w.moved() {
 					return
 				}
 			}
 			w.logOpenBatches()
-			t.Errorf("the vault holds %s wei and %s USDT; status: %q", w.holds(hot, "eth"), w.holds(hot, evmToken), w.s.QuenchWaits())
+			t.Errorf("the vault holds %s wei and %s USDT; status: %q", w.holds(hot, "eth"), w.holds(hot, evmToken), w.State.QuenchWaits())
 		})
 	}
 }

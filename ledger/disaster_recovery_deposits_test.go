@@ -1,9 +1,10 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -12,23 +13,23 @@ import (
 func TestRecoveryWaitsForADepositAtARetiredAddress(t *testing.T) {
 	w := newBitcoinWorld(t)
 	w.dropGasFloats()
-	f := InflowFact{Chain: Bitcoin, ID: fmt.Sprintf("%064x:0", w.s.Height), Address: w.supplyAddresses()[0].Address, Asset: "btc", Amount: fixed.New(50_000_000), Height: w.height(), Block: "block-1"}
+	f := InflowFact{Chain: Bitcoin, ID: fmt.Sprintf("%064x:0", w.State.Height), Address: w.supplyAddresses()[0].Address, Asset: "btc", Amount: fixed.New(50_000_000), Height: w.height(), Block: "block-1"}
 	w.unspent[f.ID], w.address[f.ID] = 50_000_000, f.Address
-	(&seats{cluster: w.cluster}).quenched()
-	w.finishKeyShares()
+	(&seats{Cluster: w.Cluster}).quenched()
+	finishKeyShares(w.Cluster)
 	w.skipEthereum()
 	w.rotate()
 	w.blocks(8)
-	if len(w.payments()) > 0 || !w.s.quenching() {
-		t.Fatalf("%d moves are open: %+v", len(w.payments()), w.s.Quenched)
+	if len(w.payments()) > 0 || !w.State.Quenching() {
+		t.Fatalf("%d moves are open: %+v", len(w.payments()), w.State.Quenched)
 	}
-	w.tick(w.s.Params.FeeMaxAgeMillis + 1000)
-	w.all(KindInflow, f)
-	w.mine(Bitcoin, 12)
-	if w.tick(1000); !w.s.quenching() {
+	w.Tick(w.State.Params.FeeMaxAgeMillis + 1000)
+	w.All(KindInflow, f)
+	w.Mine(Bitcoin, 12)
+	if w.Tick(1000); !w.State.Quenching() {
 		t.Fatal("without a fee rate, the recovery ends although the deposit is unspent")
 	}
-	if w.blocks(10); w.s.quenching() {
+	if w.blocks(10); w.State.Quenching() {
 		t.Error("the recovery does not end")
 	}
 	w.evacuated()

@@ -1,47 +1,49 @@
-package ledger
+package ledger_test
 
 import (
 	"maps"
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // stepAt is step at a base fee, in gwei. The chain mines no transaction whose fee cap is lower.
 func (w *evmWorld) stepAt(baseGwei uint64) {
 	w.signAll()
-	height := w.s.Tips.at(Ethereum).Height + 1
+	height := At(&w.State.Tips, Ethereum).Height + 1
 	var finals []FinalFact
-	for _, b := range w.payments() {
+	for _, b := range w.Payments() {
 		for _, a := range slices.Backward(w.signed[b.ID]) {
-			if a.Ethereum.FeeCap < baseGwei*gweiCore {
+			if a.Ethereum.FeeCap < baseGwei*Gwei {
 				continue
 			}
 			if f, mined := w.execute(b, a); mined {
 				f.Height = height
 				finals = append(finals, f)
-				w.some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
+				w.Some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
 			}
 		}
 	}
 	w.history[height] = maps.Clone(w.balances)
-	w.mine(Ethereum, 1)
+	w.Mine(Ethereum, 1)
 	for _, f := range finals {
-		w.some(3, KindFinal, f)
+		w.Some(3, KindFinal, f)
 	}
 	w.attestThefts()
-	w.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: baseGwei * gweiCore, Tip: gweiCore}})
-	w.refresh()
-	w.tick(50_000)
+	w.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: baseGwei * Gwei, Tip: Gwei}})
+	w.Refresh()
+	w.Tick(50_000)
 	w.attestBalances()
 }
 
 func (w *evmWorld) recoversAt(baseGwei uint64, steps int) bool {
 	for range steps {
-		w.mine(Bitcoin, 6)
+		w.Mine(Bitcoin, 6)
 		w.stepAt(baseGwei)
 		if w.resumePayouts(); w.recovered() {
 			return true
@@ -51,9 +53,9 @@ func (w *evmWorld) recoversAt(baseGwei uint64, steps int) bool {
 }
 
 func (w *evmWorld) openFeeCaps(vault string) (gwei []uint64) {
-	for _, b := range w.payments() {
+	for _, b := range w.Payments() {
 		if tx := b.Newest().Ethereum; tx.From == vault {
-			gwei = append(gwei, tx.FeeCap/gweiCore)
+			gwei = append(gwei, tx.FeeCap/Gwei)
 		}
 	}
 	return gwei
@@ -66,10 +68,10 @@ func TestEmptyTransferFollowsARisingGasPrice(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
 			w.recoversAt(gwei, 3)
-			w.add(hot, "eth", n("1000000000000000000"))
+			w.add(hot, "eth", Num("1000000000000000000"))
 			if !w.recoversAt(gwei, 150) {
 				t.Errorf("the vault holds %s wei, but its transfer offers %v gwei at a base fee of %d; status: %s",
-					w.holds(hot, "eth"), w.openFeeCaps(hot), gwei, w.s.QuenchWaits())
+					w.holds(hot, "eth"), w.openFeeCaps(hot), gwei, w.State.QuenchWaits())
 			}
 		})
 	}
@@ -82,7 +84,7 @@ func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
 	w.steal(hot, "eth", fixed.Int{})
 	w.recoversAt(40, 3)
 	w.recoversAt(1, 10)
-	w.add(hot, "eth", fixed.New(maxHidden*payouts.TransferGas*2*2*gweiCore))
+	w.add(hot, "eth", fixed.New(MaxHidden*payouts.TransferGas*2*2*Gwei))
 	before := w.nonces[hot]
 	if !w.recoversAt(1, 100) {
 		t.Errorf("%d nonces were used; the vault holds %s wei, and its transfer offers %v gwei", w.nonces[hot]-before, w.holds(hot, "eth"), w.openFeeCaps(hot))
@@ -93,15 +95,15 @@ func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
 func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
-	signedUpTo := w.nonces[hot] + maxHidden
-	w.rekey()
-	w.rekey()
+	signedUpTo := w.nonces[hot] + MaxHidden
+	w.Rekey()
+	w.Rekey()
 	w.beginRecovery()
-	for _, v := range custodyOf(w.s).AllRetiredVaults(Ethereum) {
+	for _, v := range CustodyOf(w.State).AllRetiredVaults(Ethereum) {
 		w.add(v.Address, "eth", evmDust)
 	}
 	if !w.operate(60, w.recovered) {
-		t.Fatal(w.s.QuenchWaits())
+		t.Fatal(w.State.QuenchWaits())
 	}
 	if w.nonces[hot] < signedUpTo {
 		t.Errorf("the recovery has ended, but the nonces %d to %d can still pay", w.nonces[hot], signedUpTo-1)
@@ -115,14 +117,14 @@ func TestRecountDuringAnEmptyTransferLosesNoEther(t *testing.T) {
 	hot := base.vault(address.RoleHot)
 	for _, offset := range []uint64{1, 30_000} {
 		w := base.copy(t)
-		w.s.OutflowsHalt = "a precaution"
+		w.State.OutflowsHalt = "a precaution"
 		w.beginRecovery()
-		w.rekey()
-		w.steal(hot, "eth", must(fixed.Sub(w.s.Senders.at(hot).Float, evmDust)))
+		w.Rekey()
+		w.steal(hot, "eth", Must(fixed.Sub(CustodyOf(w.State).Senders.At(hot).Float, evmDust)))
 		w.attestThefts()
-		w.tick(offset)
+		w.Tick(offset)
 		w.steps(50)
-		if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || !row.Unattributed.IsZero() {
+		if row := At(&w.State.Solvency, "eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || !row.Unattributed.IsZero() {
 			t.Errorf("offset %d ms: %s wei are missing and %s are unattributed; halt: %q", offset, row.Newest.Missing(), row.Unattributed, row.Halt)
 		}
 	}
@@ -134,14 +136,14 @@ func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
 	hot := base.vault(address.RoleHot)
 	for _, offset := range []uint64{1, 30_000} {
 		w := base.copy(t)
-		w.s.OutflowsHalt = "a precaution"
+		w.State.OutflowsHalt = "a precaution"
 		w.beginRecovery()
-		w.rekey()
-		w.tick(offset)
+		w.Rekey()
+		w.Tick(offset)
 		for range 14 {
 			w.step()
-			from := w.s.Senders.at(hot)
-			if booked := must(fixed.Add(from.Float, from.Holding("eth").Amount)); booked != w.holds(hot, "eth") {
+			from := CustodyOf(w.State).Senders.At(hot)
+			if booked := Must(fixed.Add(from.Float, from.Holding("eth").Amount)); booked != w.holds(hot, "eth") {
 				t.Errorf("offset %d ms: the vault holds %s wei, and the books have %s", offset, w.holds(hot, "eth"), booked)
 				break
 			}
@@ -153,7 +155,7 @@ func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
 func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
 	w, hot, _ := emptiedVault(t)
 	w.recoversAt(5, 3)
-	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
 	w.frozen[hot] = false
 	for left := 100; left > 0 && !w.holds(hot, evmToken).IsZero(); left-- {
 		w.recoversAt(5, 1)
@@ -166,16 +168,16 @@ func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
 // The recovery begins under protocol version 3, with and without its list of nonces.
 func TestRecoveryUsesUpNoncesAcrossTheVoteForVersion4(t *testing.T) {
 	for _, halt := range []string{"", "a precaution"} {
-		w := &evmWorld{cluster: running(t, underRules(3), soon)}
+		w := &evmWorld{Cluster: Running(t, UnderRules(3), Soon)}
 		hot := w.vault(address.RoleHot)
-		signedUpTo := w.s.Senders.at(hot).Next + maxHidden
-		w.s.OutflowsHalt = halt
+		signedUpTo := CustodyOf(w.State).Senders.At(hot).Next + MaxHidden
+		w.State.OutflowsHalt = halt
 		w.beginRecovery()
-		w.voteRules(4)
-		w.tick(1000)
-		w.rekey()
-		if !slices.Contains(w.s.AwaitedVaults(), SequenceEnd{hot, signedUpTo}) {
-			t.Errorf("halt %q: the recovery waits for %+v", halt, w.s.AwaitedVaults())
+		w.VoteRules(4)
+		w.Tick(1000)
+		w.Rekey()
+		if !slices.Contains(w.State.AwaitedVaults(), SequenceEnd{hot, signedUpTo}) {
+			t.Errorf("halt %q: the recovery waits for %+v", halt, w.State.AwaitedVaults())
 		}
 	}
 }

@@ -1,11 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // lowFloatWorld returns a world whose hot vault holds no ether but a float of the given size.
@@ -13,10 +15,10 @@ func lowFloatWorld(t *testing.T, floatGwei uint64) (w *evmWorld, hot string) {
 	w = newEVMWorld(t)
 	hot = w.vault(address.RoleHot)
 	payout := w.withdraw("eth", "5000000000000000000")
-	w.until("the pool has no ether", func() bool { return w.state(payout) == Paid })
-	from := w.s.Senders.at(hot)
-	spent := must(fixed.Sub(from.Float, fixed.New(floatGwei*gweiCore))) // the fees of earlier payouts
-	w.s.Senders.put(hot, from.Spend(spent))
+	w.until("the pool has no ether", func() bool { return w.StateOf(payout) == Paid })
+	from := CustodyOf(w.State).Senders.At(hot)
+	spent := Must(fixed.Sub(from.Float, fixed.New(floatGwei*Gwei))) // the fees of earlier payouts
+	CustodyOf(w.State).Senders.Put(hot, from.Spend(spent))
 	w.take(hot, "eth", spent)
 	w.steps(2)
 	return w, hot
@@ -24,24 +26,24 @@ func lowFloatWorld(t *testing.T, floatGwei uint64) (w *evmWorld, hot string) {
 
 // planTokenPayouts plans payouts that nobody has signed yet.
 func (w *evmWorld) planTokenPayouts(count int) {
-	w.t.Helper()
+	w.T.Helper()
 	for range count {
 		payout := w.withdraw(evmToken, thousandUSDT)
-		for left := 10; w.state(payout) != Planned; left-- {
+		for left := 10; w.StateOf(payout) != Planned; left-- {
 			if left == 0 {
-				w.t.Fatalf("payout %d is %s", payout, w.state(payout))
+				w.T.Fatalf("payout %d is %s", payout, w.StateOf(payout))
 			}
-			w.tick(1000)
+			w.Tick(1000)
 		}
 	}
 }
 
 func (w *evmWorld) logOpenBatches() {
-	w.t.Helper()
-	for _, b := range w.payments() {
+	w.T.Helper()
+	for _, b := range w.Payments() {
 		tx := b.Newest().Ethereum
-		w.t.Logf("%s at nonce %d of %s: %d wei per gas, %d bodies, cancels: %t, superseded: %t",
-			w.s.Outflows.at(b.Outflows[0]).Kind, tx.Sequence, tx.From, tx.FeeCap, b.Bodies(), b.Newest().Cancels(), w.s.Superseded(b.Newest()))
+		w.T.Logf("%s at nonce %d of %s: %d wei per gas, %d bodies, cancels: %t, superseded: %t",
+			At(&w.State.Outflows, b.Outflows[0]).Kind, tx.Sequence, tx.From, tx.FeeCap, b.Bodies(), b.Newest().Cancels(), w.State.Superseded(b.Newest()))
 	}
 }
 
@@ -52,11 +54,11 @@ func TestPayoutAtARetiredVaultIsCancelledWithUnbookedEther(t *testing.T) {
 	w.planTokenPayouts(2)
 	w.landLostPayouts(hot, 1)
 	w.beginRecovery()
-	w.rekey()
-	w.add(hot, "eth", n(oneEther))
+	w.Rekey()
+	w.add(hot, "eth", Num(OneEther))
 	if !w.operate(60, w.recovered) {
 		w.logOpenBatches()
-		t.Errorf("the vault holds %s wei; status: %s", w.holds(hot, "eth"), w.s.QuenchWaits())
+		t.Errorf("the vault holds %s wei; status: %s", w.holds(hot, "eth"), w.State.QuenchWaits())
 	}
 }
 
@@ -65,15 +67,15 @@ func TestCancellationAtARetiredVaultFollowsARisingGasPrice(t *testing.T) {
 	base, hot := lowFloatWorld(t, 250_000)
 	base.planTokenPayouts(1)
 	base.beginRecovery()
-	base.rekey()
+	base.Rekey()
 	for name, gwei := range map[string]uint64{"unchanged": 1, "risen": 9} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
-			w.feeRate(Ethereum, gwei*gweiCore, gweiCore)
-			w.add(hot, "eth", n(oneEther))
+			w.FeeRate(Ethereum, gwei*Gwei, Gwei)
+			w.add(hot, "eth", Num(OneEther))
 			if !w.recoversAt(gwei, 80) {
 				w.logOpenBatches()
-				t.Errorf("the vault holds %s wei at a base fee of %d gwei; status: %s", w.holds(hot, "eth"), gwei, w.s.QuenchWaits())
+				t.Errorf("the vault holds %s wei at a base fee of %d gwei; status: %s", w.holds(hot, "eth"), gwei, w.State.QuenchWaits())
 			}
 		})
 	}
@@ -83,9 +85,9 @@ func TestCancellationAtARetiredVaultFollowsARisingGasPrice(t *testing.T) {
 func TestMoveAtAnAwaitedVaultFollowsARisingGasPrice(t *testing.T) {
 	base := newEVMWorld(t)
 	hot := base.vault(address.RoleHot)
-	base.rekey()
+	base.Rekey()
 	base.until("the move of the ether is planned", func() bool {
-		return slices.ContainsFunc(base.payments(), func(b Batch) bool {
+		return slices.ContainsFunc(base.Payments(), func(b Batch) bool {
 			return b.Newest().Ethereum.From == hot && !b.Newest().Ethereum.Value.IsZero()
 		})
 	})
@@ -93,11 +95,11 @@ func TestMoveAtAnAwaitedVaultFollowsARisingGasPrice(t *testing.T) {
 	for name, gwei := range map[string]uint64{"unchanged": 1, "risen": 7} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
-			w.feeRate(Ethereum, gwei*gweiCore, gweiCore)
-			w.add(hot, "eth", n(oneEther))
+			w.FeeRate(Ethereum, gwei*Gwei, Gwei)
+			w.add(hot, "eth", Num(OneEther))
 			if !w.recoversAt(gwei, 80) {
 				w.logOpenBatches()
-				t.Errorf("the vault holds %s wei at a base fee of %d gwei; status: %s", w.holds(hot, "eth"), gwei, w.s.QuenchWaits())
+				t.Errorf("the vault holds %s wei at a base fee of %d gwei; status: %s", w.holds(hot, "eth"), gwei, w.State.QuenchWaits())
 			}
 		})
 	}
@@ -110,24 +112,24 @@ func TestOpenSweepDoesNotStopARecoveryForEver(t *testing.T) {
 	hot, deposit := base.vault(address.RoleHot), base.depositAddress()
 	base.receive(deposit, evmToken, "100000000000")
 	base.until("the sweep is planned", func() bool {
-		return slices.ContainsFunc(base.payments(), func(b Batch) bool { return b.Newest().Ethereum.From == deposit })
+		return slices.ContainsFunc(base.Payments(), func(b Batch) bool { return b.Newest().Ethereum.From == deposit })
 	})
-	base.s.OutflowsHalt = "a precaution"
+	base.State.OutflowsHalt = "a precaution"
 	base.beginRecovery()
-	base.rekey()
-	base.steal(hot, evmToken, n(thousandUSDT)) // A lost payout confirms.
+	base.Rekey()
+	base.steal(hot, evmToken, Num(thousandUSDT)) // A lost payout confirms.
 	base.attestThefts()
 	for name, hiddenNonces := range map[string]uint64{"the sweep is cancelled": 0, "a thief has delegated the deposit address": 1} {
 		t.Run(name, func(t *testing.T) {
 			w := base.copy(t)
 			w.nonces[deposit] += hiddenNonces
 			if hiddenNonces > 0 && !w.operate(20, w.recovered) {
-				w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+				w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
 			}
 			if !w.operate(80, w.recovered) {
 				w.logOpenBatches()
 				t.Errorf("the vault holds %s wei and %s USDT; it waits for a recount: %t; status: %s",
-					w.holds(hot, "eth"), w.holds(hot, evmToken), w.s.Senders.at(hot).Holding("eth").Recount, w.s.QuenchWaits())
+					w.holds(hot, "eth"), w.holds(hot, evmToken), CustodyOf(w.State).Senders.At(hot).Holding("eth").Recount, w.State.QuenchWaits())
 			}
 		})
 	}

@@ -1,10 +1,12 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // Two histories share the empty transfers of a first recovery. The lost one ends that recovery and
@@ -12,13 +14,13 @@ import (
 func TestSecondRecoveryExtendsTheRangeOfAnAwaitedVault(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
-	signedUpTo := w.nonces[hot] + 2*maxHidden
+	signedUpTo := w.nonces[hot] + 2*MaxHidden
 	w.beginRecovery()
 	w.signAll()
-	w.rekey()
+	w.Rekey()
 	w.beginRecovery()
 	if !w.operate(80, w.recovered) {
-		t.Fatal(w.s.QuenchWaits())
+		t.Fatal(w.State.QuenchWaits())
 	}
 	if w.nonces[hot] < signedUpTo {
 		t.Errorf("the recovery has ended, but the nonces %d to %d can still pay", w.nonces[hot], signedUpTo-1)
@@ -32,13 +34,13 @@ func abandonedWithOpenTransfers(t *testing.T) (w *evmWorld, hot string) {
 	hot = w.vault(address.RoleHot)
 	w.beginRecovery()
 	w.signAll()
-	w.rekey()
+	w.Rekey()
 	for range 3 {
 		w.steal(hot, "eth", fixed.Int{})
 	}
-	w.steal(hot, "eth", must(fixed.Sub(w.holds(hot, "eth").Min(w.s.Senders.at(hot).Float), n("20000000000000000"))))
+	w.steal(hot, "eth", Must(fixed.Sub(w.holds(hot, "eth").Min(CustodyOf(w.State).Senders.At(hot).Float), Num("20000000000000000"))))
 	w.attestThefts()
-	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
 	return w, hot
 }
 
@@ -49,16 +51,16 @@ func TestEtherLeavesAnAbandonedVaultWithOpenTransfers(t *testing.T) {
 	w.beginRecovery()
 	w.signAll()
 	w.frozen[hot] = true
-	w.rekey()
+	w.Rekey()
 	w.steal(hot, "eth", fixed.Int{})
 	w.attestThefts()
-	w.agreed(ProposeAbandon, OutflowAct{Address: hot})
+	w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
 	mine := w.choose
 	w.choose = func(count int) int { return count }
 	w.steps(8)
 	w.choose, w.frozen[hot] = mine, false
 	if !w.operate(60, w.moved) {
-		for _, b := range w.payments() {
+		for _, b := range w.Payments() {
 			tx := b.Newest().Ethereum
 			t.Logf("nonce %d of %s sends %s wei", tx.Sequence, tx.From, tx.Value)
 		}
@@ -73,12 +75,12 @@ func TestTransfersOfAnAbandonedVaultAreChargedOnce(t *testing.T) {
 	for _, offset := range []uint64{1, 30_000} {
 		for delay := range 3 {
 			w := base.copy(t)
-			w.tick(offset)
+			w.Tick(offset)
 			w.choose = func(count int) int { return count }
 			w.steps(delay)
 			w.choose = base.choose
 			w.operate(25, func() bool { return false })
-			if row := w.s.Solvency.at("eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || evmDust.Less(w.holds(hot, "eth")) {
+			if row := At(&w.State.Solvency, "eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || evmDust.Less(w.holds(hot, "eth")) {
 				t.Errorf("offset %d ms, delay %d: %s wei are missing, and the vault holds %s; halt: %q", offset, delay, row.Newest.Missing(), w.holds(hot, "eth"), row.Halt)
 			}
 		}
@@ -89,29 +91,29 @@ func TestTransfersOfAnAbandonedVaultAreChargedOnce(t *testing.T) {
 func TestTokensDoNotWaitForAllEmptyTransfers(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
-	w.s.OutflowsHalt = "a precaution"
+	w.State.OutflowsHalt = "a precaution"
 	w.beginRecovery()
-	w.take(hot, evmToken, n(thousandUSDT)) // The issuer seizes them, which uses no nonce.
+	w.take(hot, evmToken, Num(thousandUSDT)) // The issuer seizes them, which uses no nonce.
 	first := w.nonces[hot]
-	w.rekey()
+	w.Rekey()
 	w.until("the tokens have moved", func() bool { return w.holds(hot, evmToken).IsZero() })
-	if used := w.nonces[hot] - first; used > maxHidden {
+	if used := w.nonces[hot] - first; used > MaxHidden {
 		t.Errorf("the tokens moved only with transaction %d", used)
 	}
 }
 
 func TestRecoverySkipsTheVaultOfACompletedRotation(t *testing.T) {
 	w := newEVMWorld(t)
-	w.rekey()
-	w.until("the rotation is complete", func() bool { r, _ := w.s.Rotation(); return r.Moved != 0 })
+	w.Rekey()
+	w.until("the rotation is complete", func() bool { r, _ := w.State.Rotation(); return r.Moved != 0 })
 	second := w.vault(address.RoleHot)
-	w.rekey()
+	w.Rekey()
 	w.beginRecovery()
-	if ends := w.s.AwaitedVaults(); len(ends) != 1 || ends[0].Address != second {
+	if ends := w.State.AwaitedVaults(); len(ends) != 1 || ends[0].Address != second {
 		t.Errorf("the recovery waits for %+v", ends)
 	}
 	if !w.operate(60, w.recovered) {
-		t.Fatal(w.s.QuenchWaits())
+		t.Fatal(w.State.QuenchWaits())
 	}
 	w.until("everything has moved", w.moved)
 	w.wantExactBooks()

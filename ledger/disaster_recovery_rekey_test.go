@@ -1,9 +1,10 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -14,7 +15,7 @@ func TestRotationDuringAHaltedDisasterRecovery(t *testing.T) {
 	hot := base.vault(address.RoleHot)
 	base.beginRecovery()
 	base.landLostPayouts(hot, 6)
-	base.rekey()
+	base.Rekey()
 	for _, moveIsFinal := range []bool{false, true} {
 		t.Run(fmt.Sprint("the move of ether is final: ", moveIsFinal), func(t *testing.T) {
 			w := base.copy(t)
@@ -22,15 +23,15 @@ func TestRotationDuringAHaltedDisasterRecovery(t *testing.T) {
 			if moveIsFinal {
 				w.until("everything has moved", w.moved)
 			}
-			w.unhalt()
+			w.Unhalt()
 			w.until("the recovery is over", func() bool {
-				w.mine(Bitcoin, 6)
-				return !w.s.quenching()
+				w.Mine(Bitcoin, 6)
+				return !w.State.Quenching()
 			})
 			w.until("everything has moved", w.moved)
 			w.wantRetiredVaultsEmpty()
 			payout := w.withdraw(evmToken, thousandUSDT)
-			w.until("a payout is made", func() bool { return w.state(payout) == Paid })
+			w.until("a payout is made", func() bool { return w.StateOf(payout) == Paid })
 			w.wantExactBooks()
 		})
 	}

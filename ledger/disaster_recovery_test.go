@@ -1,39 +1,42 @@
-package ledger
+package ledger_test
 
 import (
 	"crypto/ed25519"
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // quenched has the operators adopt the state as it is.
 func (c *seats) quenched(gone ...MemberID) {
-	c.t.Helper()
-	next, err := c.s.AfterQuench(gone)
+	c.T.Helper()
+	next, err := c.State.AfterQuench(gone)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	cert := Certificate{Approval: c.s.QuenchApproval(next)}
-	for _, k := range c.keys[:c.s.Epoch().Q()] {
+	cert := Certificate{Approval: c.State.QuenchApproval(next)}
+	for _, k := range c.Keys[:c.State.Epoch().Q()] {
 		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
 	}
-	if err := recoverWith(c.s, cert, gone); err != nil {
-		c.t.Fatal(err)
+	if err := recoverWith(c.State, cert, gone); err != nil {
+		c.T.Fatal(err)
 	}
-	if err := c.s.Check(); err != nil {
-		c.t.Fatal(err)
+	if err := c.State.Check(); err != nil {
+		c.T.Fatal(err)
 	}
 }
 
 // refreshed waits until the next KeyShares are planned, and puts them in force.
 func (c *seats) refreshed() {
-	c.t.Helper()
+	c.T.Helper()
 	c.wait(6_000)
-	if len(c.payments()) != 0 && c.payments()[0].Newest().Epoch == c.s.Epoch().Number {
-		c.t.Fatalf("a payment under the KeyShares of before")
+	if len(c.Payments()) != 0 && c.Payments()[0].Newest().Epoch == c.State.Epoch().Number {
+		c.T.Fatalf("a payment under the KeyShares of before")
 	}
 	c.reshare()
 	c.inForce(c.members())
@@ -43,37 +46,37 @@ func (c *seats) refreshed() {
 // settled makes what is planned final, as the chain would, until nothing is left or
 // payouts go on; it returns what was paid to clients meanwhile.
 func (c *seats) settled() (paid []Outflow) {
-	c.t.Helper()
+	c.T.Helper()
 	for range 60 {
-		for _, b := range c.payments() {
+		for _, b := range c.Payments() {
 			how := OutcomePaid
 			if b.Newest().Cancels() {
 				how = OutcomeSelf
 			}
 			if a := b.Newest(); a.Ethereum != nil && how == OutcomeSelf {
-				if err := c.s.VerifySpend(b.ID, a.K, []string{b.Anchor}, nil); err != nil {
-					c.t.Fatalf("nobody signs it: %v", err)
+				if err := c.State.VerifySpend(b.ID, a.K, []string{b.Anchor}, nil); err != nil {
+					c.T.Fatalf("nobody signs it: %v", err)
 				}
 			}
-			final := c.finalFact(b, how)
-			c.all(KindSpent, c.spentFact(b))
-			c.mine(b.Chain, 12)
-			c.all(KindFinal, final)
+			final := c.FinalFact(b, how)
+			c.All(KindSpent, c.SpentFact(b))
+			c.Mine(b.Chain, 12)
+			c.All(KindFinal, final)
 			for _, id := range b.Outflows {
-				if o := c.s.Outflows.at(id); how == OutcomePaid && o.Account != "" {
+				if o := At(&c.State.Outflows, id); how == OutcomePaid && o.Account != "" {
 					paid = append(paid, o)
 				}
 			}
 		}
-		c.mine(Bitcoin, 1)
-		c.mine(Ethereum, 1)
-		c.all(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: gweiCore, Tip: gweiCore}})
-		c.refresh()
-		if !c.s.quenching() && len(c.payments()) == 0 && c.s.Queue.len() == 0 {
+		c.Mine(Bitcoin, 1)
+		c.Mine(Ethereum, 1)
+		c.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: Gwei, Tip: Gwei}})
+		c.Refresh()
+		if !c.State.Quenching() && len(c.Payments()) == 0 && c.State.Queue.Len() == 0 {
 			return paid
 		}
 	}
-	c.t.Fatalf("payouts do not go on: %+v, %d open, halted %q", c.s.Quenched, len(c.payments()), c.s.OutflowsHalt)
+	c.T.Fatalf("payouts do not go on: %+v, %d open, halted %q", c.State.Quenched, len(c.Payments()), c.State.OutflowsHalt)
 	return nil
 }
 
@@ -82,31 +85,31 @@ func (c *seats) settled() (paid []Outflow) {
 // then paid, once.
 func TestQuench(t *testing.T) {
 	c := seated(t)
-	w := btcWallet(2)
-	id := c.open(w)
-	c.deposit(id, "btc", PurposeSupply, "90000000")
-	c.deposit(id, "btc", PurposeSupply, "50000000")
-	c.refresh()
-	c.accepts(w, c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(1), "100000"))
+	w := BTCWallet(2)
+	id := c.Open(w)
+	c.Deposit(id, "btc", PurposeSupply, "90000000")
+	c.Deposit(id, "btc", PurposeSupply, "50000000")
+	c.Refresh()
+	c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(1), "100000"))
 	c.wait(1_000)
-	planned := c.payment()
-	before := c.s.Coins.keys()
-	old := c.text(w, c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(2), "100000"))
+	planned := c.Payment()
+	before := Keys(&c.State.Coins)
+	old := c.Text(w, c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(2), "100000"))
 
 	c.quenched()
-	if e := c.s.Epoch(); e.Number != 2 || e.N() != 4 || c.s.Version < QuenchRules {
-		t.Fatalf("epoch %+v, rules %d", e, c.s.Version)
+	if e := c.State.Epoch(); e.Number != 2 || e.N() != 4 || c.State.Version < QuenchRules {
+		t.Fatalf("epoch %+v, rules %d", e, c.State.Version)
 	}
 	c.wait(1_000)
-	if code := c.run(Command{Intent: w.sign(old)}); code != Lost {
+	if code := c.Run(Command{Intent: w.Sign(old)}); code != Lost {
 		t.Errorf("a request that may have been carried out: %s", code)
 	}
-	if code := c.ask(w, address.Command{Action: address.ActionCancelOutflow, Outflow: planned.Outflows[0]}); code == OK {
+	if code := c.Ask(w, address.Command{Action: address.ActionCancelOutflow, Outflow: planned.Outflows[0]}); code == OK {
 		t.Error("given back what may have been paid")
 	}
 	c.refreshed()
 	c.wait(1_000)
-	if b := c.s.Batches.at(planned.ID); !b.Newest().Cancels() {
+	if b := At(&c.State.Batches, planned.ID); !b.Newest().Cancels() {
 		t.Errorf("the open payment goes on: %+v", b.Newest())
 	}
 	paid := c.settled()
@@ -114,20 +117,20 @@ func TestQuench(t *testing.T) {
 		t.Errorf("paid %+v", paid)
 	}
 	for _, p := range before {
-		if c.s.Coins.has(p) {
+		if Has(&c.State.Coins, p) {
 			t.Errorf("coin %s was never spent", p)
 		}
 	}
 	for _, role := range address.ChainOf(Ethereum).Vaults {
-		if v, _ := c.s.Vault(Ethereum, role); c.s.Senders.at(v.Address).Next < maxHidden {
-			t.Errorf("%s: sequences up to %d", role, c.s.Senders.at(v.Address).Next)
+		if v, _ := c.State.Vault(Ethereum, role); CustodyOf(c.State).Senders.At(v.Address).Next < MaxHidden {
+			t.Errorf("%s: sequences up to %d", role, CustodyOf(c.State).Senders.At(v.Address).Next)
 		}
 	}
-	if err := c.s.Check(); err != nil {
+	if err := c.State.Check(); err != nil {
 		t.Error(err)
 	}
-	late := func(cmd *address.Command) { cmd.Expires = int64(c.s.Time() + c.s.Params.ExpirySeconds) }
-	if code := c.ask(w, c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(2), "100000"), late); code != OK {
+	late := func(cmd *address.Command) { cmd.Expires = int64(c.State.Time() + c.State.Params.ExpirySeconds) }
+	if code := c.Ask(w, c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(2), "100000"), late); code != OK {
 		t.Errorf("a request signed afterwards: %s", code)
 	}
 }
@@ -135,48 +138,48 @@ func TestQuench(t *testing.T) {
 // A payment of the other history that landed shows as a spend that nobody planned; until
 // people have looked nothing is paid, and the sequences behind it are used up too.
 func TestQuenchMeetsHiddenPayments(t *testing.T) {
-	c := seated(t, soon)
-	w := btcWallet(2)
-	id := c.open(w)
-	f := c.deposit(id, "btc", PurposeSupply, "90000000")
-	c.deposit(id, "btc", PurposeSupply, "50000000")
-	c.refresh()
+	c := seated(t, Soon)
+	w := BTCWallet(2)
+	id := c.Open(w)
+	f := c.Deposit(id, "btc", PurposeSupply, "90000000")
+	c.Deposit(id, "btc", PurposeSupply, "50000000")
+	c.Refresh()
 	c.quenched()
 	c.refreshed()
-	if c.counts("btc", c.asked("btc"), "140000000"); custodyOf(c.s).UnprovenAsset("btc") != "" {
-		t.Fatalf("before anything is missing: %s", custodyOf(c.s).UnprovenAsset("btc"))
+	if c.Counts("btc", c.Asked("btc"), "140000000"); CustodyOf(c.State).UnprovenAsset("btc") != "" {
+		t.Fatalf("before anything is missing: %s", CustodyOf(c.State).UnprovenAsset("btc"))
 	}
 	// Its balance may be heard of before its spend: no second halt comes of that, and nobody signs.
-	if row := c.counts("btc", c.asked("btc"), "50000000"); row.Halt != "" || row.Short == 0 || custodyOf(c.s).UnprovenAsset("btc") == "" {
+	if row := c.Counts("btc", c.Asked("btc"), "50000000"); row.Halt != "" || row.Short == 0 || CustodyOf(c.State).UnprovenAsset("btc") == "" {
 		t.Errorf("a balance without the hidden payment: %+v", row)
 	}
-	c.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: f.ID, TxID: "hidden", Height: c.s.Tips.at(Bitcoin).Height, Block: "b"})
-	if c.s.OutflowsHalt == "" || c.s.Coins.has(f.ID) {
+	c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: f.ID, TxID: "hidden", Height: At(&c.State.Tips, Bitcoin).Height, Block: "b"})
+	if c.State.OutflowsHalt == "" || Has(&c.State.Coins, f.ID) {
 		t.Fatal("a coin is gone and nobody is told")
 	}
-	c.unhalt()
+	c.Unhalt()
 	c.wait(1_000)
-	hot, _ := c.s.Vault(Ethereum, address.RoleHot)
+	hot, _ := c.State.Vault(Ethereum, address.RoleHot)
 	var b Batch
-	for _, p := range c.payments() {
+	for _, p := range c.Payments() {
 		if tx := p.Newest().Ethereum; tx != nil && tx.From == hot.Address && tx.Sequence == 3 {
 			b = p
 		}
 	}
-	c.all(KindSpent, SpentFact{Batch: b.ID, Foreign: true, Height: c.s.Tips.at(Ethereum).Height, Block: "b"})
-	if d := c.agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "hidden", Fee: fixed.New(gweiCore)}); d.How != DecidedDone {
+	c.All(KindSpent, SpentFact{Batch: b.ID, Foreign: true, Height: At(&c.State.Tips, Ethereum).Height, Block: "b"})
+	if d := c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: "hidden", Fee: fixed.New(Gwei)}); d.How != DecidedDone {
 		t.Fatalf("%+v", d)
 	}
-	c.unhalt()
+	c.Unhalt()
 	c.settled()
-	if next := c.s.Senders.at(hot.Address).Next; next < 3+1+maxHidden {
+	if next := CustodyOf(c.State).Senders.At(hot.Address).Next; next < 3+1+MaxHidden {
 		t.Errorf("sequences up to %d", next)
 	}
 }
 
 func TestQuenchRefusals(t *testing.T) {
 	c := seated(t)
-	next, err := c.s.AfterQuench(nil)
+	next, err := c.State.AfterQuench(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,39 +190,39 @@ func TestQuenchRefusals(t *testing.T) {
 		}
 		return cert
 	}
-	a := c.s.QuenchApproval(next)
+	a := c.State.QuenchApproval(next)
 	other, root := a, a
 	other.Height++
 	root.Root[0]++
-	before := string(Marshal(c.s))
+	before := string(Marshal(c.State))
 	for name, cert := range map[string]Certificate{
-		"two of four":      sign(a, c.keys[:2]...),
-		"one twice":        sign(a, c.keys[0], c.keys[1], c.keys[1]),
-		"another height":   sign(other, c.keys...),
-		"another state":    sign(root, c.keys...),
+		"two of four":      sign(a, c.Keys[:2]...),
+		"one twice":        sign(a, c.Keys[0], c.Keys[1], c.Keys[1]),
+		"another height":   sign(other, c.Keys...),
+		"another state":    sign(root, c.Keys...),
 		"nobody":           sign(a),
-		"another's member": sign(a, c.keys[0], c.keys[1], memberKey(9)),
+		"another's member": sign(a, c.Keys[0], c.Keys[1], MemberKey(9)),
 	} {
-		if _, err := c.s.Quench(cert, nil); err == nil {
+		if _, err := c.State.Quench(cert, nil); err == nil {
 			t.Errorf("%s: adopted", name)
 		}
 	}
-	if _, err := c.s.Quench(sign(a, c.keys...), []MemberID{idOf(c.keys[3])}); err == nil {
+	if _, err := c.State.Quench(sign(a, c.Keys...), []MemberID{IDOf(c.Keys[3])}); err == nil {
 		t.Error("with another seat given up than was signed")
 	}
-	if string(Marshal(c.s)) != before {
+	if string(Marshal(c.State)) != before {
 		t.Error("a refusal changed the state")
 	}
-	three, err := c.s.AfterQuench([]MemberID{idOf(c.keys[3])})
-	if err != nil || three.N() != 3 || slices.ContainsFunc(three.Members, func(m Member) bool { return m.ID == idOf(c.keys[3]) }) {
+	three, err := c.State.AfterQuench([]MemberID{IDOf(c.Keys[3])})
+	if err != nil || three.N() != 3 || slices.ContainsFunc(three.Members, func(m Member) bool { return m.ID == IDOf(c.Keys[3]) }) {
 		t.Errorf("%+v, %v", three, err)
 	}
-	c.quenched(idOf(c.keys[3]))
+	c.quenched(IDOf(c.Keys[3]))
 	c.refreshed()
-	if e := c.s.Epoch(); e.N() != 3 || e.M != 3 {
+	if e := c.State.Epoch(); e.N() != 3 || e.M != 3 {
 		t.Errorf("epoch %+v", e)
 	}
-	if _, err := newCluster(t).s.AfterQuench(nil); err == nil {
+	if _, err := NewCluster(t).State.AfterQuench(nil); err == nil {
 		t.Error("before there are keys")
 	}
 }
@@ -227,35 +230,60 @@ func TestQuenchRefusals(t *testing.T) {
 // A coin kept for one payout may have paid another in the other history, which gave the first
 // one up; and one that is worth little alone may have paid a little. Both are spent too.
 func TestQuenchSpendsKeptAndSmallCoins(t *testing.T) {
-	c := seated(t, soon)
-	w := btcWallet(2)
-	id := c.open(w)
-	c.deposit(id, "btc", PurposeSupply, "90000000")
-	c.refresh()
-	c.accepts(w, c.payout(address.ActionWithdraw, "btc", "10000000", payeeBTC(1), "100000"))
+	c := seated(t, Soon)
+	w := BTCWallet(2)
+	id := c.Open(w)
+	c.Deposit(id, "btc", PurposeSupply, "90000000")
+	c.Refresh()
+	c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "10000000", PayeeBTC(1), "100000"))
 	c.wait(1_000)
-	b := c.payment()
-	if d := c.agreed(ProposeCancel, OutflowAct{Batch: b.ID, Outcome: VoteRequeue}); d.How != DecidedDone {
+	b := c.Payment()
+	if d := c.Agreed(ProposeCancel, OutflowAct{Batch: b.ID, Outcome: VoteRequeue}); d.How != DecidedDone {
 		t.Fatalf("%+v", d)
 	}
-	b = c.s.Batches.at(b.ID)
-	final := c.finalFact(b, OutcomeSelf)
-	c.all(KindSpent, c.spentFact(b))
-	c.mine(Bitcoin, 12)
-	c.all(KindFinal, final)
-	heir := c.s.Outflows.at(b.Outflows[0]).Heir
+	b = At(&c.State.Batches, b.ID)
+	final := c.FinalFact(b, OutcomeSelf)
+	c.All(KindSpent, c.SpentFact(b))
+	c.Mine(Bitcoin, 12)
+	c.All(KindFinal, final)
+	heir := At(&c.State.Outflows, b.Outflows[0]).Heir
 	if heir == "" {
-		t.Fatalf("no coin is kept for %+v", c.s.Outflows.at(b.Outflows[0]))
+		t.Fatalf("no coin is kept for %+v", At(&c.State.Outflows, b.Outflows[0]))
 	}
-	small := c.deposit(id, "btc", PurposeSupply, "3000")
+	small := c.Deposit(id, "btc", PurposeSupply, "3000")
 	c.quenched()
 	c.refreshed()
-	if paid := c.settled(); len(paid) != 1 || c.s.Batches.at(paid[0].Batch).Anchor == heir {
+	if paid := c.settled(); len(paid) != 1 || At(&c.State.Batches, paid[0].Batch).Anchor == heir {
 		t.Errorf("paid %+v, from the kept coin: it may have been used", paid)
 	}
 	for what, p := range map[string]string{"kept": heir, "small": small.ID} {
-		if c.s.Coins.has(p) {
+		if Has(&c.State.Coins, p) {
 			t.Errorf("the %s coin was never spent", what)
 		}
+	}
+}
+
+// After operators adopted a history, what the other one paid on a numbered chain leaves no
+// coin to be spent back: its numbers are not used again, and a vote has to let payouts go on.
+func TestQuenchOnNumberedChains(t *testing.T) {
+	c := OnFourChains(t)
+	hot, _ := c.State.Vault(Solana, address.RoleHot)
+	before := CustodyOf(c.State).Senders.At(hot.Address).Next
+	next, err := c.State.AfterQuench(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert := Certificate{Approval: c.State.QuenchApproval(next)}
+	for _, k := range c.Keys[:3] {
+		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
+	}
+	if err := recoverWith(c.State, cert, nil); err != nil {
+		t.Fatal(err)
+	}
+	if c.State.HaltOf("sol") == "" || c.State.HaltOf("icp") == "" || c.State.HaltOf("btc") != "" {
+		t.Errorf("halted: sol %q, icp %q, btc %q", c.State.HaltOf("sol"), c.State.HaltOf("icp"), c.State.HaltOf("btc"))
+	}
+	if got := CustodyOf(c.State).Senders.At(hot.Address).Next; got < before+payouts.LostNumbers {
+		t.Errorf("number %d after %d", got, before)
 	}
 }

@@ -1,41 +1,43 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// answer has members estimate everything that is requested, except what they stay silent about.
-func (c *cluster) answer(silent func(GasAsk) bool) {
-	for of, ask := range c.s.GasAsks() {
+// answerEstimates has members estimate everything that is requested, except what they stay silent about.
+func answerEstimates(c *Cluster, silent func(GasAsk) bool) {
+	for of, ask := range c.State.GasAsks() {
 		if !silent(ask) {
-			c.estimate(of, ask)
+			c.Estimate(of, ask)
 		}
 	}
 }
 
 // withEther is a cluster in which each of the wallets has supplied one ether.
-func withEther(t *testing.T, ws ...wallet) *ethers {
-	e := newEthers(t)
+func withEther(t *testing.T, ws ...Wallet) *Ethers {
+	e := NewEthers(t)
 	for _, w := range ws {
-		at := e.at(e.open(w), PurposeSupply)
-		e.give(at, oneEther)
-		e.counts(at)
-		e.tick(1000)
-		e.lands(e.payment(), OutcomePaid)
+		at := e.At(e.Open(w), PurposeSupply)
+		e.Give(at, OneEther)
+		e.Counts(at)
+		e.Tick(1000)
+		lands(e, e.Payment(), OutcomePaid)
 	}
-	e.refresh()
+	e.Refresh()
 	return e
 }
 
 // Members give no answer about one payee. Payouts to it hold up no other, however many they are
 // and however long they stay.
 func TestUnansweredEstimatesHoldUpNobody(t *testing.T) {
-	needsRules3(t)
-	odd := ethWallet(77).id.Address
+	NeedsRules3(t)
+	odd := ETHWallet(77).ID.Address
 	for name, tc := range map[string]struct {
 		accounts, each      int
 		pool, units, maxFee string
@@ -46,28 +48,28 @@ func TestUnansweredEstimatesHoldUpNobody(t *testing.T) {
 		"64, before another asset": {4, 16, "usdt.eth", "1000000000", "10000000", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ws := []wallet{ethWallet(1)}
+			ws := []Wallet{ETHWallet(1)}
 			for i := range tc.accounts {
-				ws = append(ws, ethWallet(10+i))
+				ws = append(ws, ETHWallet(10+i))
 			}
 			e := withEther(t, ws...)
-			e.deposit(accountOf(e.cluster, ws[0]), "usdt.eth", PurposeSupply, "5000000000")
-			e.estimating = true // by hand from here on
+			e.Deposit(AccountOf(e.Cluster, ws[0]), "usdt.eth", PurposeSupply, "5000000000")
+			e.Estimating = true // by hand from here on
 			for _, w := range ws[1:] {
 				for range tc.each {
-					e.accepts(w, e.payout(address.ActionWithdraw, "eth", "5000000000000000", odd, "1000000000000000"))
+					e.Accepts(w, e.Payout(address.ActionWithdraw, "eth", "5000000000000000", odd, "1000000000000000"))
 				}
 			}
 			// The later payouts meet the repeated requests, and wait for nothing.
 			for _, rounds := range []int{tc.rounds, 1, 1, 1, 1, 1, 1} {
-				id := e.s.NextOutflow
-				e.accepts(ws[0], e.payout(address.ActionWithdraw, tc.pool, tc.units[:len(tc.units)-1], payeeETH, tc.maxFee))
-				for i := 0; i < rounds && e.state(id) == Queued; i++ {
-					e.refreshFees()
-					e.answer(func(a GasAsk) bool { return a.To == odd })
+				id := e.State.NextOutflow
+				e.Accepts(ws[0], e.Payout(address.ActionWithdraw, tc.pool, tc.units[:len(tc.units)-1], PayeeETH, tc.maxFee))
+				for i := 0; i < rounds && e.StateOf(id) == Queued; i++ {
+					e.RefreshFees()
+					answerEstimates(e.Cluster, func(a GasAsk) bool { return a.To == odd })
 				}
-				if e.state(id) != Planned {
-					t.Fatalf("payout %d is %s; %d requests are open", id, e.state(id), len(e.s.GasAsks()))
+				if e.StateOf(id) != Planned {
+					t.Fatalf("payout %d is %s; %d requests are open", id, e.StateOf(id), len(e.State.GasAsks()))
 				}
 			}
 		})
@@ -77,33 +79,33 @@ func TestUnansweredEstimatesHoldUpNobody(t *testing.T) {
 // One ledger on the Internet Computer cannot be reached, and many deposits wait there. Ethereum
 // and the other asset of the same chain are paid all the same, and the deposits when it is back.
 func TestOutageOfOneAssetHoldsUpNoOther(t *testing.T) {
-	needsRules3(t)
-	c := onFourChains(t)
-	w := ethWallet(7)
-	c.supplied(w, "icp", "100000000000", icpFee)
-	c.estimating = true
+	NeedsRules3(t)
+	c := OnFourChains(t)
+	w := ETHWallet(7)
+	c.Supplied(w, "icp", "100000000000", ICPFee)
+	c.Estimating = true
 	for i := range payouts.MaxGasAsks + 6 {
-		c.some(3, KindInflow, c.inflowTo(c.open(ethWallet(100+i)), "usdc.icp", PurposeSupply, "5000000"))
+		c.Some(3, KindInflow, c.InflowTo(c.Open(ETHWallet(100+i)), "usdc.icp", PurposeSupply, "5000000"))
 	}
-	c.time(1000)
-	usdt := c.s.NextOutflow
-	c.accepts(btcWallet(2), c.borrowUSDT("1000000000"))
-	icp := c.withdraws(w, "icp", "1000000000", payeeICP, "20000").ID
-	c.answer(func(a GasAsk) bool { return bytes.Equal(a.Data, []byte(ckUSDC)) })
-	if c.state(usdt) != Planned || c.state(icp) != Planned {
-		t.Fatalf("USDT is %s, ICP is %s", c.state(usdt), c.state(icp))
+	c.Time(1000)
+	usdt := c.State.NextOutflow
+	c.Accepts(BTCWallet(2), c.BorrowUSDT("1000000000"))
+	icp := c.Withdraws(w, "icp", "1000000000", PayeeICP, "20000").ID
+	answerEstimates(c.Cluster, func(a GasAsk) bool { return bytes.Equal(a.Data, []byte(CKUSDC)) })
+	if c.StateOf(usdt) != Planned || c.StateOf(icp) != Planned {
+		t.Fatalf("USDT is %s, ICP is %s", c.StateOf(usdt), c.StateOf(icp))
 	}
-	c.time(120_000)
-	c.estimating = false
+	c.Time(120_000)
+	c.Estimating = false
 	for range 10 {
-		c.time(15_000)
-		for _, b := range c.payments() {
+		c.Time(15_000)
+		for _, b := range c.Payments() {
 			if b.Chain == ICP {
-				c.lands(b, tokenFee)
+				c.Lands(b, TokenFee)
 			}
 		}
 	}
-	if got := c.s.Waiting.len(); got != 0 || c.s.Gas.len() != 0 {
-		t.Errorf("after the outage %d addresses wait, and %d estimates are left", got, c.s.Gas.len())
+	if got := c.State.Waiting.Len(); got != 0 || c.State.Gas.Len() != 0 {
+		t.Errorf("after the outage %d addresses wait, and %d estimates are left", got, c.State.Gas.Len())
 	}
 }

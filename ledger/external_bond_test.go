@@ -1,11 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // Keys of nobody: points of the curve in ascending order.
@@ -23,95 +25,95 @@ var bondKeys = []string{
 func guarded(g *Genesis) { g.Params.Guardians, g.Params.GuardianQuorum = bondKeys[:3], 2 }
 
 // vouch locks Bitcoin for a member outside the pool.
-func (c *cluster) vouch(i int, sats uint64) InflowFact {
-	c.t.Helper()
-	if code := c.say(i, KindBondKey, BondKey{Key: bondKeys[3+i]}); code != OK {
-		c.t.Fatalf("key of member %d: %s", i, code)
+func vouch(c *Cluster, i int, sats uint64) InflowFact {
+	c.T.Helper()
+	if code := c.Say(i, KindBondKey, BondKey{Key: bondKeys[3+i]}); code != OK {
+		c.T.Fatalf("key of member %d: %s", i, code)
 	}
 	at := ""
-	for a, v := range c.s.Vouchers.All() {
-		if v.Member == c.s.Epoch().Members[i].ID {
+	for a, v := range c.State.Vouchers.All() {
+		if v.Member == c.State.Epoch().Members[i].ID {
 			at = a
 		}
 	}
 	f := InflowFact{
-		Chain: Bitcoin, ID: fmt.Sprintf("%064x:%d", c.s.Height, i), Address: at, Asset: "btc", Amount: fixed.New(sats), Height: c.s.Tips.at(Bitcoin).Height, Block: "b",
+		Chain: Bitcoin, ID: fmt.Sprintf("%064x:%d", c.State.Height, i), Address: at, Asset: "btc", Amount: fixed.New(sats), Height: At(&c.State.Tips, Bitcoin).Height, Block: "b",
 	}
-	c.all(KindInflow, f)
+	c.All(KindInflow, f)
 	return f
 }
 
 func TestExternalBonds(t *testing.T) {
-	c, _, _ := lent(t, quick, guarded)
-	if c.s.Epoch().M != 3 {
-		t.Fatalf("m is %d", c.s.Epoch().M)
+	c, _, _ := Lent(t, quick, guarded)
+	if c.State.Epoch().M != 3 {
+		t.Fatalf("m is %d", c.State.Epoch().M)
 	}
-	before := c.s.Books("btc")
+	before := c.State.Books("btc")
 	var coins []InflowFact
 	for i, sats := range []uint64{40_000_000, 10_000_000, 20_000_000} {
-		coins = append(coins, c.vouch(i, sats))
+		coins = append(coins, vouch(c, i, sats))
 	}
-	worth := func(c *cluster, sats uint64) {
+	worth := func(c *Cluster, sats uint64) {
 		t.Helper()
-		want := must(fixed.MulDivFloor(c.s.Prices.at("btc").Low, fixed.New(sats), fixed.New(100_000_000)))
-		if w := c.s.TheftCover(); w != want {
+		want := Must(fixed.MulDivFloor(At(&c.State.Prices, "btc").Low, fixed.New(sats), fixed.New(100_000_000)))
+		if w := c.State.TheftCover(); w != want {
 			t.Errorf("the three smallest are worth %s, want %s", w, want)
 		}
 	}
 	worth(c, 30_000_000) // the fourth has nothing at stake
-	coins = append(coins, c.vouch(3, 80_000_000))
+	coins = append(coins, vouch(c, 3, 80_000_000))
 	worth(c, 70_000_000)
-	if got := c.s.Books("btc"); got != before || !c.s.Unspent(coins[0].ID) || c.s.Coins.has(coins[0].ID) {
+	if got := c.State.Books("btc"); got != before || !c.State.Unspent(coins[0].ID) || Has(&c.State.Coins, coins[0].ID) {
 		t.Errorf("custody has %s, had %s", got, before)
 	}
-	c.mine(Bitcoin, address.BondBlocks-lastBondBlocks-1)
-	if c.s.TheftCover().IsZero() {
+	c.Mine(Bitcoin, address.BondBlocks-LastBondBlocks-1)
+	if c.State.TheftCover().IsZero() {
 		t.Error("they do not count a block before 30 days before they open")
 	}
-	spent := c.apart()
-	spent.all(KindForeign, ForeignFact{Chain: Bitcoin, Resource: coins[1].ID, TxID: "t", Height: 1, Block: "b"})
+	spent := c.Apart()
+	spent.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: coins[1].ID, TxID: "t", Height: 1, Block: "b"})
 	worth(spent, 60_000_000)
-	if spent.s.OutflowsHalt != "" {
-		t.Errorf("a bond that is taken back halts: %s", spent.s.OutflowsHalt)
+	if spent.State.OutflowsHalt != "" {
+		t.Errorf("a bond that is taken back halts: %s", spent.State.OutflowsHalt)
 	}
-	other := c.apart()
-	other.voted(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Name: "guardians", Value: bondKeys[0] + "," + bondKeys[2]}}})
-	if !other.s.TheftCover().IsZero() {
+	other := c.Apart()
+	other.Voted(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Name: "guardians", Value: bondKeys[0] + "," + bondKeys[2]}}})
+	if !other.State.TheftCover().IsZero() {
 		t.Error("they count although other guardians are in force")
 	}
-	c.mine(Bitcoin, 1)
-	if w := c.s.TheftCover(); !w.IsZero() {
+	c.Mine(Bitcoin, 1)
+	if w := c.State.TheftCover(); !w.IsZero() {
 		t.Errorf("they count until they open: %s", w)
 	}
-	if err := c.s.Check(); err != nil {
+	if err := c.State.Check(); err != nil {
 		t.Error(err)
 	}
 }
 
 // Where nothing is there yet, bonds let the first deposit in.
 func TestFirstDepositIsCovered(t *testing.T) {
-	c := running(t, quick, guarded, func(g *Genesis) { g.Params.TheftCoverBps = 5_000 })
-	id := c.open(btcWallet(8))
-	if n := c.s.TheftCoverBps(); n != 0 {
+	c := Running(t, quick, guarded, func(g *Genesis) { g.Params.TheftCoverBps = 5_000 })
+	id := c.Open(BTCWallet(8))
+	if n := c.State.TheftCoverBps(); n != 0 {
 		t.Errorf("%d without bonds", n)
 	}
-	c.deposit(id, "btc", PurposeSupply, "100000000")
-	if s := c.s.Suspense.at(id + "/btc"); s.Reason != string(Uncovered) {
+	c.Deposit(id, "btc", PurposeSupply, "100000000")
+	if s := At(&c.State.Suspense, id+"/btc"); s.Reason != string(Uncovered) {
 		t.Errorf("without bonds: %+v", s)
 	}
 	for i := range 4 {
-		c.vouch(i, 100_000_000)
+		vouch(c, i, 100_000_000)
 	}
-	c.deposit(id, "btc", PurposeSupply, "100000001")
-	if lendingOf(c.s).SuppliedIn(id, "btc").IsZero() {
+	c.Deposit(id, "btc", PurposeSupply, "100000001")
+	if LendingOf(c.State).SuppliedIn(id, "btc").IsZero() {
 		t.Error("the first deposit is not taken, although bonds cover it")
 	}
 }
 
 func TestBondKeyRequests(t *testing.T) {
-	c, _, _ := lent(t, quick, guarded)
-	c.vouch(0, minBondSats)
-	at, _, _ := c.s.Vouchers.first()
+	c, _, _ := Lent(t, quick, guarded)
+	vouch(c, 0, MinBondSats)
+	at := Keys(&c.State.Vouchers)[0]
 	for name, tc := range map[string]struct {
 		kind Kind
 		body any
@@ -122,52 +124,52 @@ func TestBondKeyRequests(t *testing.T) {
 		"another member's":      {KindBondKey, BondKey{bondKeys[3]}, 1, NotAllowed},
 		"a guardian's":          {KindBondKey, BondKey{bondKeys[0]}, 1, BadParam},
 		"no key":                {KindBondKey, BondKey{"x"}, 1, BadParam},
-		"dust beside the bond":  {KindInflow, InflowFact{Chain: Bitcoin, ID: "x:0", Address: at, Asset: "btc", Amount: fixed.New(minBondSats - 1)}, 1, BelowMin},
+		"dust beside the bond":  {KindInflow, InflowFact{Chain: Bitcoin, ID: "x:0", Address: at, Asset: "btc", Amount: fixed.New(MinBondSats - 1)}, 1, BelowMin},
 		"a spend of no coin":    {KindForeign, ForeignFact{Chain: Bitcoin, Resource: "x:0"}, 1, OK},
-		"another asset's chain": {KindInflow, InflowFact{Chain: Bitcoin, ID: "x:0", Address: at, Asset: "usdt.eth", Amount: fixed.New(minBondSats)}, 1, UnknownPool},
+		"another asset's chain": {KindInflow, InflowFact{Chain: Bitcoin, ID: "x:0", Address: at, Asset: "usdt.eth", Amount: fixed.New(MinBondSats)}, 1, UnknownPool},
 	} {
-		if code := c.apart().say(tc.by, tc.kind, tc.body); code != tc.code {
+		if code := c.Apart().Say(tc.by, tc.kind, tc.body); code != tc.code {
 			t.Errorf("%s: %s, want %s", name, code, tc.code)
 		}
 	}
-	old, _, _ := lent(t, quick, firstRules)
-	if code := old.say(0, KindBondKey, BondKey{bondKeys[3]}); code != Malformed {
+	old, _, _ := Lent(t, quick, UnderFirstRules)
+	if code := old.Say(0, KindBondKey, BondKey{bondKeys[3]}); code != Malformed {
 		t.Errorf("under the first rules: %s", code)
 	}
-	if code := old.propose(0, setting1("", "theft_cover_bps", "1")); code != BadParam {
+	if code := old.Propose(0, SetProposal("", "theft_cover_bps", "1")); code != BadParam {
 		t.Errorf("a limit under the first rules: %s", code)
 	}
 }
 
 // Below what a vote asked for, supply is not taken, or nobody borrows; who has something leaves as ever.
 func TestCoverageLimits(t *testing.T) {
-	c, lender, borrower := lent(t, quick, guarded)
-	c.deposit(c.open(btcWallet(9)), "usdt.eth", PurposeSupply, "1000000000")
-	theft, loss := c.apart(), c.apart()
-	theft.voted(setting1("", "theft_cover_bps", "100"))
-	loss.voted(setting1("", "loss_cover_bps", "2000"))
-	theft.refresh()
-	loss.refresh()
+	c, lender, borrower := Lent(t, quick, guarded)
+	c.Deposit(c.Open(BTCWallet(9)), "usdt.eth", PurposeSupply, "1000000000")
+	theft, loss := c.Apart(), c.Apart()
+	theft.Voted(SetProposal("", "theft_cover_bps", "100"))
+	loss.Voted(SetProposal("", "loss_cover_bps", "2000"))
+	theft.Refresh()
+	loss.Refresh()
 
-	id := accountOf(theft, lender)
-	had := lendingOf(theft.s).SuppliedIn(id, "usdt.eth")
-	theft.deposit(id, "usdt.eth", PurposeSupply, "1000000000")
-	if s := theft.s.Suspense.at(id + "/usdt.eth"); s.Reason != string(Uncovered) || had.Less(lendingOf(theft.s).SuppliedIn(id, "usdt.eth")) {
+	id := AccountOf(theft, lender)
+	had := LendingOf(theft.State).SuppliedIn(id, "usdt.eth")
+	theft.Deposit(id, "usdt.eth", PurposeSupply, "1000000000")
+	if s := At(&theft.State.Suspense, id+"/usdt.eth"); s.Reason != string(Uncovered) || had.Less(LendingOf(theft.State).SuppliedIn(id, "usdt.eth")) {
 		t.Errorf("supply without cover: %+v", s)
 	}
-	theft.accepts(borrower, theft.borrowUSDT("1000000000"))
+	theft.Accepts(borrower, theft.BorrowUSDT("1000000000"))
 	for i := range 4 {
-		theft.vouch(i, 1_000_000_000)
+		vouch(theft, i, 1_000_000_000)
 	}
-	theft.deposit(id, "usdt.eth", PurposeSupply, "1000000000")
-	if !had.Less(lendingOf(theft.s).SuppliedIn(id, "usdt.eth")) {
+	theft.Deposit(id, "usdt.eth", PurposeSupply, "1000000000")
+	if !had.Less(LendingOf(theft.State).SuppliedIn(id, "usdt.eth")) {
 		t.Error("covered supply is not taken")
 	}
 
-	if code := loss.ask(borrower, loss.borrowUSDT("1000000000")); code != Uncovered {
+	if code := loss.Ask(borrower, loss.BorrowUSDT("1000000000")); code != Uncovered {
 		t.Errorf("a loan without cover: %s", code)
 	}
-	loss.accepts(lender, loss.payout(address.ActionWithdraw, "usdt.eth", "1000000000", payeeETH, "100000000"))
-	loss.accepts(lender, loss.lock(0, "usdt.eth", "40000000000"))
-	loss.accepts(borrower, loss.borrowUSDT("1000000000"))
+	loss.Accepts(lender, loss.Payout(address.ActionWithdraw, "usdt.eth", "1000000000", PayeeETH, "100000000"))
+	loss.Accepts(lender, lockCommand(loss, 0, "usdt.eth", "40000000000"))
+	loss.Accepts(borrower, loss.BorrowUSDT("1000000000"))
 }

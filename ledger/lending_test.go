@@ -1,13 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
-
-func n(s string) fixed.Int { return fixed.MustParse(s) }
 
 // the pools of the worked examples (spec: lending §17): liquidation threshold
 // 80 %, max LTV 75 %.
@@ -29,7 +29,7 @@ func lendingState(t *testing.T) *State {
 			t.Fatal(err)
 		}
 		s.Genesis.Pools = append(s.Genesis.Pools, p)
-		s.Pools.put(a.ID, lending.NewPool(p, a, s.Time()))
+		LendingOf(s).Pools.Put(a.ID, lending.NewPool(p, a, s.Time()))
 	}
 	price(s, "btc", "5000000000000")
 	price(s, "eth", "300000000000")
@@ -38,7 +38,7 @@ func lendingState(t *testing.T) *State {
 }
 
 func price(s *State, asset, at string) {
-	s.Prices.put(asset, Price{Low: n(at), High: n(at), Millis: s.Millis})
+	LendingOf(s).Prices.Put(asset, Price{Low: Num(at), High: Num(at), Millis: s.Millis})
 }
 
 // want runs an operation as Apply does: kept only when it is accepted, and the
@@ -50,10 +50,10 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 		t.Fatalf("code %s, want %s", got, code)
 	}
 	if code == OK {
-		lendingOf(w).RefreshRates()
+		LendingOf(w).RefreshRates()
 		*s = *w
 	}
-	if err := s.checkLending(); err != nil {
+	if err := s.CheckLending(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -61,7 +61,7 @@ func want(t *testing.T, s *State, code Code, op func(*State) Code) {
 func supplied(t *testing.T, s *State, who, pool, amount string) {
 	t.Helper()
 	want(t, s, OK, func(s *State) Code {
-		reason, code := lendingOf(s).Supply(who, pool, n(amount))
+		reason, code := LendingOf(s).Supply(who, pool, Num(amount))
 		if reason != "" {
 			t.Fatalf("suspended: %s", reason)
 		}
@@ -72,15 +72,15 @@ func supplied(t *testing.T, s *State, who, pool, amount string) {
 // borrows runs borrow and creates the outflow, as the command does.
 func borrows(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		minted, code := lendingOf(s).Borrow(who, pool, n(amount))
-		open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: pool, Gross: n(amount), Minted: minted})
+		minted, code := LendingOf(s).Borrow(who, pool, Num(amount))
+		open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: pool, Gross: Num(amount), Minted: minted})
 		return code
 	}
 }
 
 func withdraws(who, pool, amount string) func(*State) Code {
 	return func(s *State) Code {
-		gross, code := lendingOf(s).Withdraw(who, pool, n(amount), false)
+		gross, code := LendingOf(s).Withdraw(who, pool, Num(amount), false)
 		open(s, Outflow{Kind: OutflowWithdraw, Account: who, Asset: pool, Gross: gross})
 		return code
 	}
@@ -89,7 +89,7 @@ func withdraws(who, pool, amount string) func(*State) Code {
 func open(s *State, o Outflow) Outflow {
 	s.NextOutflow++
 	o.ID, o.State = s.NextOutflow, Queued
-	s.Outflows.put(o.ID, o)
+	PayoutsOf(s).Outflows.Put(o.ID, o)
 	return o
 }
 
@@ -143,13 +143,13 @@ func TestQuotesAreTheLimits(t *testing.T) {
 				t.Errorf("%s: nothing", name)
 			}
 			want(t, s.View(), OK, c.op("alice", c.pool, c.most.String()))
-			want(t, s.View(), MaxLTV, c.op("alice", c.pool, must(fixed.Add(c.most, one)).String()))
+			want(t, s.View(), MaxLTV, c.op("alice", c.pool, Must(fixed.Add(c.most, one)).String()))
 		}
 	}
 	if got := s.MaxBorrow("nobody", "usdt.eth"); !got.IsZero() {
 		t.Errorf("nobody may borrow %s", got)
 	}
-	if m, code := s.Market("usdt.eth"); code != OK || m.Borrowed.Less(n("20000000001")) || m.BorrowAPY.Less(m.Pool.BorrowRate) {
+	if m, code := s.Market("usdt.eth"); code != OK || m.Borrowed.Less(Num("20000000001")) || m.BorrowAPY.Less(m.Pool.BorrowRate) {
 		t.Errorf("market %+v %s", m, code)
 	}
 }

@@ -1,12 +1,14 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // In these tests, the usual loan is 37,000 USDT against 1 BTC. At the crashed price of 30,000 USD, a
@@ -21,26 +23,26 @@ func wholeUSDT(units fixed.Int) int {
 	return int((v + 500_000) / 1_000_000)
 }
 
-func (c *cluster) usdtOf(w wallet) int {
-	return wholeUSDT(lendingOf(c.s).SuppliedIn(accountOf(c, w), "usdt.eth"))
+func usdtOf(c *Cluster, w Wallet) int {
+	return wholeUSDT(LendingOf(c.State).SuppliedIn(AccountOf(c, w), "usdt.eth"))
 }
 
-func (c *cluster) usdtOwed(w wallet) int {
-	return wholeUSDT(lendingOf(c.s).OwedIn(accountOf(c, w), "usdt.eth"))
+func usdtOwed(c *Cluster, w Wallet) int {
+	return wholeUSDT(LendingOf(c.State).OwedIn(AccountOf(c, w), "usdt.eth"))
 }
 
 // bookedUSDT is all that the pool has lost.
-func (c *cluster) bookedUSDT() int { return wholeUSDT(c.s.Pools.at("usdt.eth").Treasury.Losses) }
+func bookedUSDT(c *Cluster) int { return wholeUSDT(At(&c.State.Pools, "usdt.eth").Treasury.Losses) }
 
-func (c *cluster) lenderOf(i int, usdt uint64) wallet {
-	w := ethWallet(i)
-	c.deposit(c.open(w), "usdt.eth", PurposeSupply, decimal(usdt*1_000_000))
+func lenderOf(c *Cluster, i int, usdt uint64) Wallet {
+	w := ETHWallet(i)
+	c.Deposit(c.Open(w), "usdt.eth", PurposeSupply, Decimal(usdt*1_000_000))
 	return w
 }
 
-func (c *cluster) seizing(borrower wallet, pool string) address.Command {
-	cmd := c.liquidate(borrower, "max", "", "0")
-	cmd.CollateralPool, cmd.MaxFee = pool, c.s.Grammar().Amount(pool, "0")
+func seizing(c *Cluster, borrower Wallet, pool string) address.Command {
+	cmd := liquidateCommand(c, borrower, "max", "", "0")
+	cmd.CollateralPool, cmd.MaxFee = pool, c.State.Grammar().Amount(pool, "0")
 	return cmd
 }
 
@@ -53,39 +55,39 @@ func wantAbout(t *testing.T, what string, got, want int) {
 }
 
 func TestLendersOfTheMomentBearBadDebt(t *testing.T) {
-	c, stayer, borrower := dipped(t, btcSound, underRules(NewestRules))
-	runner, liquidator := c.lenderOf(8, 100_000), c.lenderOf(9, 28_575)
-	c.btcAt(btcCrashed)
-	c.accepts(liquidator, c.liquidate(borrower, "max", "", "0"))
-	c.explainedLiquidation()
-	if p := c.s.Pools.at("usdt.eth"); !p.Deficit.IsZero() || p.Frozen || c.s.Recoveries.len() > 0 {
-		t.Fatalf("deficit %s, frozen: %v, %d recoveries", p.Deficit, p.Frozen, c.s.Recoveries.len())
+	c, stayer, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+	runner, liquidator := lenderOf(c, 8, 100_000), lenderOf(c, 9, 28_575)
+	btcAt(c, btcCrashed)
+	c.Accepts(liquidator, liquidateCommand(c, borrower, "max", "", "0"))
+	explainedLiquidation(c)
+	if p := At(&c.State.Pools, "usdt.eth"); !p.Deficit.IsZero() || p.Frozen || c.State.Recoveries.Len() > 0 {
+		t.Fatalf("deficit %s, frozen: %v, %d recoveries", p.Deficit, p.Frozen, c.State.Recoveries.Len())
 	}
-	wantAbout(t, "the runner's supply", c.usdtOf(runner), 100_000-usualLoss/2)
-	c.accepts(runner, c.payout(address.ActionWithdraw, "usdt.eth", c.s.MaxWithdraw(accountOf(c, runner), "usdt.eth").String(), payeeETH, "10000000"))
-	c.settle()
-	wantAbout(t, "what the runner has left", c.usdtOf(runner), 0)
-	wantAbout(t, "the other lender's supply", c.usdtOf(stayer), 100_000-usualLoss/2)
+	wantAbout(t, "the runner's supply", usdtOf(c, runner), 100_000-usualLoss/2)
+	c.Accepts(runner, c.Payout(address.ActionWithdraw, "usdt.eth", c.State.MaxWithdraw(AccountOf(c, runner), "usdt.eth").String(), PayeeETH, "10000000"))
+	c.Settle()
+	wantAbout(t, "what the runner has left", usdtOf(c, runner), 0)
+	wantAbout(t, "the other lender's supply", usdtOf(c, stayer), 100_000-usualLoss/2)
 
 	// The booking is final, so the borrower keeps a later deposit.
-	c.deposit(accountOf(c, borrower), "usdt.eth", PurposeSupply, "5000000000")
-	wantAbout(t, "the borrower's later deposit", c.usdtOf(borrower), 5_000)
-	c.restart()
+	c.Deposit(AccountOf(c, borrower), "usdt.eth", PurposeSupply, "5000000000")
+	wantAbout(t, "the borrower's later deposit", usdtOf(c, borrower), 5_000)
+	c.Restart()
 }
 
 func TestLaterDepositLiquidatesAndLeavesAtPar(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
-	second := btcWallet(9)
-	c.deposit(c.open(second), "btc", PurposeSupply, "100000000")
-	c.refresh()
-	c.accepts(second, c.borrowUSDT("26000000000"))
-	c.settle()
-	c.btcAt(btcCrashed)
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	newcomer := c.lenderOf(8, 50_000)
-	c.btcAt(btcCrashed)
-	c.accepts(newcomer, c.liquidate(second, "10000000000", "", "0"))
-	wantAbout(t, "what the newcomer may withdraw", wholeUSDT(c.s.MaxWithdraw(accountOf(c, newcomer), "usdt.eth")), 40_000)
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+	second := BTCWallet(9)
+	c.Deposit(c.Open(second), "btc", PurposeSupply, "100000000")
+	c.Refresh()
+	c.Accepts(second, c.BorrowUSDT("26000000000"))
+	c.Settle()
+	btcAt(c, btcCrashed)
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+	newcomer := lenderOf(c, 8, 50_000)
+	btcAt(c, btcCrashed)
+	c.Accepts(newcomer, liquidateCommand(c, second, "10000000000", "", "0"))
+	wantAbout(t, "what the newcomer may withdraw", wholeUSDT(c.State.MaxWithdraw(AccountOf(c, newcomer), "usdt.eth")), 40_000)
 }
 
 func TestOrderOfThoseWhoPayForBadDebt(t *testing.T) {
@@ -95,44 +97,44 @@ func TestOrderOfThoseWhoPayForBadDebt(t *testing.T) {
 		"both before the lenders":     {insurer: 2_000, bond: 2_000, insurerPays: 2_000, bondPays: 2_000, lendersPay: usualLoss - 4_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
-			insurer := c.lenderOf(8, uint64(tc.insurer))
-			c.s.Params.Insurance = []AccountID{accountOf(c, insurer)}
+			c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+			insurer := lenderOf(c, 8, uint64(tc.insurer))
+			c.State.Params.Insurance = []AccountID{AccountOf(c, insurer)}
 			if tc.bond > 0 {
-				c.accepts(c.lenderOf(9, uint64(tc.bond+2)), c.lock(0, "usdt.eth", fmt.Sprint(tc.bond*1_000_000)))
+				c.Accepts(lenderOf(c, 9, uint64(tc.bond+2)), lockCommand(c, 0, "usdt.eth", fmt.Sprint(tc.bond*1_000_000)))
 			}
-			c.btcAt(btcCrashed)
-			c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-			bond := lendingOf(c.s).SuppliedIn(c.s.BondID(c.s.Epoch().Members[0].ID, "usdt.eth"), "usdt.eth")
-			wantAbout(t, "the insurer", c.usdtOf(insurer), tc.insurer-tc.insurerPays)
+			btcAt(c, btcCrashed)
+			c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+			bond := LendingOf(c.State).SuppliedIn(c.State.BondID(c.State.Epoch().Members[0].ID, "usdt.eth"), "usdt.eth")
+			wantAbout(t, "the insurer", usdtOf(c, insurer), tc.insurer-tc.insurerPays)
 			wantAbout(t, "the bond", wholeUSDT(bond), tc.bond-tc.bondPays)
-			wantAbout(t, "the lender", c.usdtOf(lender), 100_000-28_571-tc.lendersPay)
+			wantAbout(t, "the lender", usdtOf(c, lender), 100_000-28_571-tc.lendersPay)
 		})
 	}
 }
 
 // A liquidation accepts prices that are 15 minutes old, and the members attest those prices.
 func TestBondsTakeOverBadDebtAtOldPrices(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
-	operator := btcWallet(8)
-	c.deposit(c.open(operator), "btc", PurposeSupply, "100000000")
-	c.accepts(operator, c.lock(0, "btc", "100000000"))
-	c.btcAt(btcCrashed)
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+	operator := BTCWallet(8)
+	c.Deposit(c.Open(operator), "btc", PurposeSupply, "100000000")
+	c.Accepts(operator, lockCommand(c, 0, "btc", "100000000"))
+	btcAt(c, btcCrashed)
 	for range 10 {
-		c.tick(15_000)
+		c.Tick(15_000)
 	}
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	wantAbout(t, "the lender", c.usdtOf(lender), 100_000-28_571)
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+	wantAbout(t, "the lender", usdtOf(c, lender), 100_000-28_571)
 }
 
 func TestBriefLowForgivesNoDebt(t *testing.T) {
-	c, lender, borrower := dipped(t, "90000000000", underRules(NewestRules)) // The collateral is worth 900 USD.
-	if code := c.ask(lender, c.seizing(borrower, "usdt.eth")); code != NoCollateral {
+	c, lender, borrower := dipped(t, "90000000000", UnderRules(NewestRules)) // The collateral is worth 900 USD.
+	if code := c.Ask(lender, seizing(c, borrower, "usdt.eth")); code != NoCollateral {
 		t.Errorf("a request for a write-off: %s", code)
 	}
-	c.btcAt("90000000000")
-	c.btcAt(btcSound)
-	wantAbout(t, "the debt", c.usdtOwed(borrower), 37_000)
+	btcAt(c, "90000000000")
+	btcAt(c, btcSound)
+	wantAbout(t, "the debt", usdtOwed(c, borrower), 37_000)
 }
 
 func TestAllSupplyIsSeizedBeforeTheBooking(t *testing.T) {
@@ -145,14 +147,14 @@ func TestAllSupplyIsSeizedBeforeTheBooking(t *testing.T) {
 		"one wei":          {wei: "1", threshold: 8_000, loss: usualLoss},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lender, borrower := dipped(t, btcSound, underRules(NewestRules), etherPool, func(g *Genesis) { g.Pools[1].LTV, g.Pools[1].LT = 0, tc.threshold })
-			c.mintSupply(accountOf(c, borrower), "eth", n(tc.wei))
-			c.btcAt(btcCrashed)
-			c.accepts(lender, c.seizing(borrower, "btc"))
-			wantAbout(t, "the loss while supply remains", c.bookedUSDT(), 0)
-			c.accepts(lender, c.seizing(borrower, "eth"))
-			c.explainedLiquidation()
-			wantAbout(t, "the loss", c.bookedUSDT(), tc.loss)
+			c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules), etherPool, func(g *Genesis) { g.Pools[1].LTV, g.Pools[1].LT = 0, tc.threshold })
+			mintSupply(c, AccountOf(c, borrower), "eth", Num(tc.wei))
+			btcAt(c, btcCrashed)
+			c.Accepts(lender, seizing(c, borrower, "btc"))
+			wantAbout(t, "the loss while supply remains", bookedUSDT(c), 0)
+			c.Accepts(lender, seizing(c, borrower, "eth"))
+			explainedLiquidation(c)
+			wantAbout(t, "the loss", bookedUSDT(c), tc.loss)
 		})
 	}
 }
@@ -167,166 +169,166 @@ func TestSupplyThatCannotBeSeizedDefersTheBookingUnlessItIsDust(t *testing.T) {
 		"250 USD with a stale price": {wei: "100000000000000000"},
 		"25 USD in a paused pool":    {wei: "10000000000000000", paused: true},
 	} {
-		c, lender, borrower := dipped(t, btcSound, underRules(NewestRules), etherPool)
-		c.mintSupply(accountOf(c, borrower), "eth", n(tc.wei))
-		c.btcAt(btcCrashed)
-		price, p := c.s.Prices.at("eth"), c.s.Pools.at("eth")
+		c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules), etherPool)
+		mintSupply(c, AccountOf(c, borrower), "eth", Num(tc.wei))
+		btcAt(c, btcCrashed)
+		price, p := At(&c.State.Prices, "eth"), At(&c.State.Pools, "eth")
 		price.Millis, p.Paused = price.Millis-1_000_000, tc.paused
-		c.s.Prices.put("eth", price)
-		c.s.Pools.put("eth", p)
-		c.accepts(lender, c.seizing(borrower, "btc"))
-		c.explainedLiquidation()
-		wantAbout(t, name, c.bookedUSDT(), tc.loss)
+		LendingOf(c.State).Prices.Put("eth", price)
+		LendingOf(c.State).Pools.Put("eth", p)
+		c.Accepts(lender, seizing(c, borrower, "btc"))
+		explainedLiquidation(c)
+		wantAbout(t, name, bookedUSDT(c), tc.loss)
 	}
 }
 
 // mintSupply credits an amount of any size without a chain.
-func (c *cluster) mintSupply(id AccountID, pool string, amount fixed.Int) {
-	p := c.s.Pools.at(pool)
-	p.Credited = must(fixed.Add(p.Credited, amount))
-	c.s.Pools.put(pool, p)
-	if _, code := lendingOf(c.s).Mint(id, pool, amount); code != OK {
-		c.t.Fatal(code)
+func mintSupply(c *Cluster, id AccountID, pool string, amount fixed.Int) {
+	p := At(&c.State.Pools, pool)
+	p.Credited = Must(fixed.Add(p.Credited, amount))
+	LendingOf(c.State).Pools.Put(pool, p)
+	if _, code := LendingOf(c.State).Mint(id, pool, amount); code != OK {
+		c.T.Fatal(code)
 	}
 }
 
 func TestSuspendedBalanceIsAppliedBeforeTheBooking(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules), func(g *Genesis) { g.Pools[0].SupplyCap = n("100000000") })
-	c.deposit(accountOf(c, borrower), "btc", PurposeSupply, "10500000")
-	c.btcAt(btcCrashed)
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	c.explainedLiquidation()
-	wantAbout(t, "the loss while the deposit can be seized", c.bookedUSDT(), 0)
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	wantAbout(t, "the loss", c.bookedUSDT(), usualLoss-3_000)
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules), func(g *Genesis) { g.Pools[0].SupplyCap = Num("100000000") })
+	c.Deposit(AccountOf(c, borrower), "btc", PurposeSupply, "10500000")
+	btcAt(c, btcCrashed)
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+	explainedLiquidation(c)
+	wantAbout(t, "the loss while the deposit can be seized", bookedUSDT(c), 0)
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+	wantAbout(t, "the loss", bookedUSDT(c), usualLoss-3_000)
 }
 
 func TestRepaymentInTransitPostponesItsOwnValue(t *testing.T) {
 	for usdt, loss := range map[uint64]int{100: usualLoss - 100, 3_000: usualLoss - 3_000, 10_000: 0} {
-		c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
-		c.all(KindInflow, c.inflowTo(accountOf(c, borrower), "usdt.eth", PurposeRepay, decimal(usdt*1_000_000)))
-		c.btcAt(btcCrashed)
-		c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-		c.explainedLiquidation()
-		wantAbout(t, "the loss with the last seizure", c.bookedUSDT(), loss)
-		c.restart()
-		c.rounds(4)
-		c.btcAt(btcCrashed)
-		wantAbout(t, "the loss in the end", c.bookedUSDT(), loss)
-		if c.s.Accounts.at(accountOf(c, borrower)).Indebted() || c.s.Recoveries.len() > 0 {
-			t.Errorf("%d USDT: the borrower owes %d, with %d records", usdt, c.usdtOwed(borrower), c.s.Recoveries.len())
+		c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+		c.All(KindInflow, c.InflowTo(AccountOf(c, borrower), "usdt.eth", PurposeRepay, Decimal(usdt*1_000_000)))
+		btcAt(c, btcCrashed)
+		c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+		explainedLiquidation(c)
+		wantAbout(t, "the loss with the last seizure", bookedUSDT(c), loss)
+		c.Restart()
+		c.Rounds(4)
+		btcAt(c, btcCrashed)
+		wantAbout(t, "the loss in the end", bookedUSDT(c), loss)
+		if At(&c.State.Accounts, AccountOf(c, borrower)).Indebted() || c.State.Recoveries.Len() > 0 {
+			t.Errorf("%d USDT: the borrower owes %d, with %d records", usdt, usdtOwed(c, borrower), c.State.Recoveries.Len())
 		}
 	}
 }
 
 // withdrawing is the usual loan after its liquidation, while a withdrawal of further collateral is being canceled.
-func withdrawing(t *testing.T, sats string) (c *cluster, lender, borrower wallet, b Batch) {
-	c, lender, borrower = dipped(t, btcSound, underRules(NewestRules))
-	c.deposit(accountOf(c, borrower), "btc", PurposeSupply, sats)
-	c.refresh()
-	c.withdrawBTC(borrower, sats)
-	c.tick(1_000)
-	b = c.payment()
-	c.btcAt(btcCrashed)
-	c.live(360_000)
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+func withdrawing(t *testing.T, sats string) (c *Cluster, lender, borrower Wallet, b Batch) {
+	c, lender, borrower = dipped(t, btcSound, UnderRules(NewestRules))
+	c.Deposit(AccountOf(c, borrower), "btc", PurposeSupply, sats)
+	c.Refresh()
+	c.WithdrawBTC(borrower, sats)
+	c.Tick(1_000)
+	b = c.Payment()
+	btcAt(c, btcCrashed)
+	c.Live(360_000)
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
 	return c, lender, borrower, b
 }
 
-func (c *cluster) confirmCancellation(b Batch) {
-	c.t.Helper()
-	b, newest := c.newest(b)
+func confirmCancellation(c *Cluster, b Batch) {
+	c.T.Helper()
+	b, newest := c.Newest(b)
 	if !newest.Cancels() {
-		c.t.Fatal("the payout is not being canceled")
+		c.T.Fatal("the payout is not being canceled")
 	}
-	spent, final := c.spentFact(b), c.finalFact(b, OutcomeSelf)
-	c.all(KindSpent, spent)
-	c.mine(b.Chain, 12)
-	c.all(KindFinal, final)
+	spent, final := c.SpentFact(b), c.FinalFact(b, OutcomeSelf)
+	c.All(KindSpent, spent)
+	c.Mine(b.Chain, 12)
+	c.All(KindFinal, final)
 }
 
 func TestCanceledWithdrawalPaysTheDebtThatItCovers(t *testing.T) {
 	c, lender, borrower, b := withdrawing(t, "110000000")
-	c.btcAt("1000000000") // A brief low books nothing of the covered debt.
-	c.btcAt(btcCrashed)
-	c.confirmCancellation(b)
-	c.rounds(2)
-	if state := c.state(b.Outflows[0]); state != Refunded || c.bookedUSDT() > 0 {
-		t.Errorf("the withdrawal is %s, and %d USDT are lost", state, c.bookedUSDT())
+	btcAt(c, "1000000000") // A brief low books nothing of the covered debt.
+	btcAt(c, btcCrashed)
+	confirmCancellation(c, b)
+	c.Rounds(2)
+	if state := c.StateOf(b.Outflows[0]); state != Refunded || bookedUSDT(c) > 0 {
+		t.Errorf("the withdrawal is %s, and %d USDT are lost", state, bookedUSDT(c))
 	}
-	wantAbout(t, "the debt", c.usdtOwed(borrower), usualLoss)
-	wantAbout(t, "the lender", c.usdtOf(lender), 100_000-28_571)
+	wantAbout(t, "the debt", usdtOwed(c, borrower), usualLoss)
+	wantAbout(t, "the lender", usdtOf(c, lender), 100_000-28_571)
 }
 
 func TestWithdrawalThatIsPaidAfterAllIsBookedThen(t *testing.T) {
 	c, _, _, b := withdrawing(t, "110000000")
-	spent, final := c.spentFact(b), c.finalFact(b, OutcomePaid)
+	spent, final := c.SpentFact(b), c.FinalFact(b, OutcomePaid)
 	spent.Body, final.Body = 0, 0
-	c.all(KindSpent, spent)
-	c.mine(Bitcoin, 12)
-	c.all(KindFinal, final)
-	c.btcAt(btcCrashed)
-	wantAbout(t, "the loss", c.bookedUSDT(), usualLoss)
+	c.All(KindSpent, spent)
+	c.Mine(Bitcoin, 12)
+	c.All(KindFinal, final)
+	btcAt(c, btcCrashed)
+	wantAbout(t, "the loss", bookedUSDT(c), usualLoss)
 }
 
 // 0.1 BTC in transit cover 3,000 USDT, and the rest is booked. Then the price recovers.
 func TestWhatRemainsOfFundsInTransitJoinsTheReserve(t *testing.T) {
 	const sats, own = 10_000_000, 7_000_000
-	repay := func(c *cluster, _, borrower wallet) { c.repayOnEthereum(borrower, "3010000000") }
+	repay := func(c *Cluster, _, borrower Wallet) { repayOnEthereum(c, borrower, "3010000000") }
 	for name, tc := range map[string]struct {
 		price         string
-		before, after func(c *cluster, lender, borrower wallet) // the cancellation is final
+		before, after func(c *Cluster, lender, borrower Wallet) // the cancellation is final
 		recovered     uint64
 	}{
-		"a liquidator takes a part": {price: "3500000000000", recovered: sats - 9_000_000, after: func(c *cluster, lender, borrower wallet) {
-			c.btcAt("3500000000000")
-			c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
+		"a liquidator takes a part": {price: "3500000000000", recovered: sats - 9_000_000, after: func(c *Cluster, lender, borrower Wallet) {
+			btcAt(c, "3500000000000")
+			c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
 		}},
 		"the borrower repays afterwards": {price: btcSound, after: repay, recovered: sats},
 		"the borrower repays first":      {price: btcSound, before: repay, recovered: sats},
 		"more remains than was lost":     {price: "10000000000000", after: repay, recovered: 5_429_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, lender, borrower, b := withdrawing(t, decimal(sats))
-			id := accountOf(c, borrower)
-			wantAbout(t, "the loss", c.bookedUSDT(), usualLoss-3_000)
-			lenderHad := c.usdtOf(lender)
+			c, lender, borrower, b := withdrawing(t, Decimal(sats))
+			id := AccountOf(c, borrower)
+			wantAbout(t, "the loss", bookedUSDT(c), usualLoss-3_000)
+			lenderHad := usdtOf(c, lender)
 			for range 5 { // until a jump is confirmed
-				c.btcAt(tc.price)
+				btcAt(c, tc.price)
 			}
 			if tc.before != nil {
 				tc.before(c, lender, borrower)
 			}
-			c.confirmCancellation(b)
+			confirmCancellation(c, b)
 			if tc.after != nil {
-				if code := c.ask(borrower, c.payout(address.ActionWithdraw, "btc", "100000", payeeBTC(1), "20000")); code != HasDebt {
+				if code := c.Ask(borrower, c.Payout(address.ActionWithdraw, "btc", "100000", PayeeBTC(1), "20000")); code != HasDebt {
 					t.Errorf("a withdrawal of recoverable funds: %s", code)
 				}
-				c.restart()
+				c.Restart()
 				tc.after(c, lender, borrower)
 			}
-			c.deposit(id, "btc", PurposeSupply, decimal(own))
-			c.btcAt(tc.price)
-			p := c.s.Pools.at("btc")
-			reserve, _ := lessOrZero(p.TreasuryBalance(), c.s.Treasury("btc").Payable).Uint64()
-			if reserve+2_000 < tc.recovered || reserve > tc.recovered+2_000 || c.usdtOf(lender) > lenderHad {
-				t.Errorf("%d sat cannot be paid out, want about %d; the lender went from %d to %d USDT", reserve, tc.recovered, lenderHad, c.usdtOf(lender))
+			c.Deposit(id, "btc", PurposeSupply, Decimal(own))
+			btcAt(c, tc.price)
+			p := At(&c.State.Pools, "btc")
+			reserve, _ := LessOrZero(p.TreasuryBalance(), c.State.Treasury("btc").Payable).Uint64()
+			if reserve+2_000 < tc.recovered || reserve > tc.recovered+2_000 || usdtOf(c, lender) > lenderHad {
+				t.Errorf("%d sat cannot be paid out, want about %d; the lender went from %d to %d USDT", reserve, tc.recovered, lenderHad, usdtOf(c, lender))
 			}
-			if has := c.holdsBTC(id); has.Less(fixed.New(own)) || c.s.Recoveries.len() > 0 {
-				t.Errorf("the borrower keeps %s sat of a later deposit of %d, with %d records", has, own, c.s.Recoveries.len())
+			if has := c.HoldsBTC(id); has.Less(fixed.New(own)) || c.State.Recoveries.Len() > 0 {
+				t.Errorf("the borrower keeps %s sat of a later deposit of %d, with %d records", has, own, c.State.Recoveries.Len())
 			}
 		})
 	}
 }
 
 // repayOnEthereum has a repayment swept and credited, and leaves Bitcoin's payouts where they are.
-func (c *cluster) repayOnEthereum(borrower wallet, units string) {
-	c.all(KindInflow, c.inflowTo(accountOf(c, borrower), "usdt.eth", PurposeRepay, units))
+func repayOnEthereum(c *Cluster, borrower Wallet, units string) {
+	c.All(KindInflow, c.InflowTo(AccountOf(c, borrower), "usdt.eth", PurposeRepay, units))
 	for range 4 {
-		c.tick(1_000)
-		for _, b := range c.payments() {
+		c.Tick(1_000)
+		for _, b := range c.Payments() {
 			if b.Chain == Ethereum {
-				c.pay(b)
+				c.Pay(b)
 			}
 		}
 	}
@@ -334,75 +336,75 @@ func (c *cluster) repayOnEthereum(borrower wallet, units string) {
 
 func TestLaterDepositIsNeverRecovered(t *testing.T) {
 	c, _, borrower, b := withdrawing(t, "10000000")
-	id := accountOf(c, borrower)
-	c.deposit(id, "btc", PurposeSupply, "70000000")
-	c.btcAt(btcCrashed)
-	c.confirmCancellation(b)
-	c.deposit(id, "usdt.eth", PurposeRepay, "3010000000")
-	if has := c.holdsBTC(id); !near(has, n("70000000")) {
+	id := AccountOf(c, borrower)
+	c.Deposit(id, "btc", PurposeSupply, "70000000")
+	btcAt(c, btcCrashed)
+	confirmCancellation(c, b)
+	c.Deposit(id, "usdt.eth", PurposeRepay, "3010000000")
+	if has := c.HoldsBTC(id); !near(has, Num("70000000")) {
 		t.Errorf("the borrower keeps %s sat", has)
 	}
 }
 
 // A deposit of 0.5 BTC is withdrawn, and then leaves the chain for longer than 72 blocks.
 func TestReversedDepositIsAwaitedBookedAndRecovered(t *testing.T) {
-	c, _, other := lent(t, underRules(NewestRules))
-	w := btcWallet(9)
-	id := c.open(w)
-	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
-	c.all(KindInflow, f)
-	c.withdrawBTC(w, "50000000")
-	c.tick(1_000)
-	c.undo(f)
-	c.pay(c.payment())
-	c.live(600_000)
-	if lost := c.s.Pools.at("btc").Treasury.Losses; !lost.IsZero() {
+	c, _, other := Lent(t, UnderRules(NewestRules))
+	w := BTCWallet(9)
+	id := c.Open(w)
+	f := c.InflowTo(id, "btc", PurposeSupply, "50000000")
+	c.All(KindInflow, f)
+	c.WithdrawBTC(w, "50000000")
+	c.Tick(1_000)
+	c.Undo(f)
+	c.Pay(c.Payment())
+	c.Live(600_000)
+	if lost := At(&c.State.Pools, "btc").Treasury.Losses; !lost.IsZero() {
 		t.Fatalf("%s sat are booked while the deposit is expected back", lost)
 	}
-	c.mine(Bitcoin, core.ReversalWindow)
-	c.btcAt(btcSound)
-	left := c.holdsBTC(accountOf(c, other))
-	if c.s.Accounts.at(id).Indebted() || n("50010000").Less(left) {
+	c.Mine(Bitcoin, core.ReversalWindow)
+	btcAt(c, btcSound)
+	left := c.HoldsBTC(AccountOf(c, other))
+	if At(&c.State.Accounts, id).Indebted() || Num("50010000").Less(left) {
 		t.Fatalf("the debt is not booked, and the lender has %s sat", left)
 	}
-	c.restart()
-	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
-	c.all(KindInflow, f)
-	if p := c.s.Pools.at("btc"); !near(c.holdsBTC(id), fixed.Int{}) || !near(p.TreasuryBalance(), n("50000000")) || c.holdsBTC(accountOf(c, other)) != left {
-		t.Errorf("its owner has %s sat, and the treasury %s", c.holdsBTC(id), p.TreasuryBalance())
+	c.Restart()
+	f.Height, f.Block = At(&c.State.Tips, Bitcoin).Height, "block-3"
+	c.All(KindInflow, f)
+	if p := At(&c.State.Pools, "btc"); !near(c.HoldsBTC(id), fixed.Int{}) || !near(p.TreasuryBalance(), Num("50000000")) || c.HoldsBTC(AccountOf(c, other)) != left {
+		t.Errorf("its owner has %s sat, and the treasury %s", c.HoldsBTC(id), p.TreasuryBalance())
 	}
 }
 
 // The only lender of a pool loses everything, twice.
 func TestPoolWorksAfterATotalLoss(t *testing.T) {
-	c := running(t, underRules(NewestRules), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
+	c := Running(t, UnderRules(NewestRules), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
 	for i := range 2 {
-		lender, borrower := c.lenderOf(10+i, 37_010), btcWallet(20+i)
-		wantAbout(t, "a new lender's supply", c.usdtOf(lender), 37_010)
-		c.deposit(c.open(borrower), "btc", PurposeSupply, "100000000")
+		lender, borrower := lenderOf(c, 10+i, 37_010), BTCWallet(20+i)
+		wantAbout(t, "a new lender's supply", usdtOf(c, lender), 37_010)
+		c.Deposit(c.Open(borrower), "btc", PurposeSupply, "100000000")
 		for range 2 {
-			c.live(600_000)
-			c.btcAt(btcSound)
+			c.Live(600_000)
+			btcAt(c, btcSound)
 		}
-		c.accepts(borrower, c.borrowUSDT(c.s.Pools.at("usdt.eth").Cash.String()))
-		c.settle()
-		c.btcAt("1")
-		c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-		if p := c.s.Pools.at("usdt.eth"); p.SupplyIndex.IsZero() || p.Frozen || c.usdtOf(lender) > 50 {
-			t.Fatalf("loss %d: index %s, frozen: %v, and the lender has %d USDT", i+1, p.SupplyIndex, p.Frozen, c.usdtOf(lender))
+		c.Accepts(borrower, c.BorrowUSDT(At(&c.State.Pools, "usdt.eth").Cash.String()))
+		c.Settle()
+		btcAt(c, "1")
+		c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+		if p := At(&c.State.Pools, "usdt.eth"); p.SupplyIndex.IsZero() || p.Frozen || usdtOf(c, lender) > 50 {
+			t.Fatalf("loss %d: index %s, frozen: %v, and the lender has %d USDT", i+1, p.SupplyIndex, p.Frozen, usdtOf(c, lender))
 		}
-		c.btcAt(btcSound)
+		btcAt(c, btcSound)
 	}
 }
 
 func TestOutageGraceEndsWithAMargin(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules), soon)
-	c.voted(stop("", FlagHalt))
-	c.liftHalt()
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules), Soon)
+	c.Voted(StopProposal("", FlagHalt))
+	liftHalt(c)
 	for price, want := range map[string]Code{"4280000000000": Grace, "4270000000000": OK} { // 37,000 · 1.05 · 1.1 = 42,735
-		c := c.apart()
-		if c.btcAt(price); c.ask(lender, c.liquidate(borrower, "max", "", "0")) != want {
-			t.Errorf("at %s: %s, want %s", price, c.last.Code, want)
+		c := c.Apart()
+		if btcAt(c, price); c.Ask(lender, liquidateCommand(c, borrower, "max", "", "0")) != want {
+			t.Errorf("at %s: %s, want %s", price, c.Last.Code, want)
 		}
 	}
 }
@@ -420,11 +422,11 @@ func TestJumpIsConfirmedByTheRoundsAfterIt(t *testing.T) {
 		"one jump after another":        {940, 940, NewestRules, true},
 		"a fall under version 3":        {940, 993, 3, true},
 	} {
-		c, _, _ := lent(t, underRules(tc.version))
+		c, _, _ := Lent(t, UnderRules(tc.version))
 		price := 50_000 * 100_000_000 * tc.jump / 1_000
 		for round := range 5 {
-			c.btcAt(decimal(price))
-			if suspect := lendingOf(c.s).Suspected(c.s.Prices.at("btc")); suspect != (round < 4 || tc.suspect) {
+			btcAt(c, Decimal(price))
+			if suspect := LendingOf(c.State).Suspected(At(&c.State.Prices, "btc")); suspect != (round < 4 || tc.suspect) {
 				t.Errorf("%s: suspect %d s after the jump: %v", name, 15*round, suspect)
 			}
 			price = price * tc.step / 1_000
@@ -433,81 +435,81 @@ func TestJumpIsConfirmedByTheRoundsAfterIt(t *testing.T) {
 }
 
 func TestReorganizedTopUpLeavesFinalCollateralAlone(t *testing.T) {
-	c, _, borrower := dipped(t, btcSound, underRules(NewestRules))
-	id := accountOf(c, borrower)
-	before, _ := c.s.Health(id)
-	f := c.inflowTo(id, "btc", PurposeSupply, "30000000")
-	c.all(KindInflow, f)
-	c.undo(f)
+	c, _, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+	id := AccountOf(c, borrower)
+	before, _ := c.State.Health(id)
+	f := c.InflowTo(id, "btc", PurposeSupply, "30000000")
+	c.All(KindInflow, f)
+	c.Undo(f)
 	f.Block = "block-other"
-	c.all(KindInflow, f)
-	if after, _ := c.s.Health(id); after.CollValue != before.CollValue {
+	c.All(KindInflow, f)
+	if after, _ := c.State.Health(id); after.CollValue != before.CollValue {
 		t.Errorf("the collateral went from %s to %s", before.CollValue, after.CollValue)
 	}
 }
 
 // The debt of a reversed deposit is booked, and its owner takes a new loan before it returns.
 func TestNewLoanCannotTakeARecovery(t *testing.T) {
-	c, _, other := lent(t, underRules(NewestRules))
-	c.deposit(accountOf(c, other), "btc", PurposeSupply, "100000000")
-	w := btcWallet(9)
-	id := c.open(w)
-	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
-	c.all(KindInflow, f)
-	c.withdrawBTC(w, "50000000")
-	c.tick(1_000)
-	c.undo(f)
-	c.pay(c.payment())
-	c.mine(Bitcoin, core.ReversalWindow)
-	c.btcAt(btcSound)
-	if c.s.Accounts.at(id).Indebted() {
+	c, _, other := Lent(t, UnderRules(NewestRules))
+	c.Deposit(AccountOf(c, other), "btc", PurposeSupply, "100000000")
+	w := BTCWallet(9)
+	id := c.Open(w)
+	f := c.InflowTo(id, "btc", PurposeSupply, "50000000")
+	c.All(KindInflow, f)
+	c.WithdrawBTC(w, "50000000")
+	c.Tick(1_000)
+	c.Undo(f)
+	c.Pay(c.Payment())
+	c.Mine(Bitcoin, core.ReversalWindow)
+	btcAt(c, btcSound)
+	if At(&c.State.Accounts, id).Indebted() {
 		t.Fatal("the debt is not booked")
 	}
-	c.deposit(id, "usdt.eth", PurposeSupply, "50000000000")
-	c.live(3_600_000)
-	c.refresh()
-	borrow := c.payout(address.ActionBorrow, "btc", "50000000", payeeBTC(1), "10000")
-	if code := c.ask(w, borrow); code != HasDebt {
+	c.Deposit(id, "usdt.eth", PurposeSupply, "50000000000")
+	c.Live(3_600_000)
+	c.Refresh()
+	borrow := c.Payout(address.ActionBorrow, "btc", "50000000", PayeeBTC(1), "10000")
+	if code := c.Ask(w, borrow); code != HasDebt {
 		t.Errorf("a loan that the deposit would repay: %s", code)
 	}
-	f.Height, f.Block = c.s.Tips.at(Bitcoin).Height, "block-3"
-	c.all(KindInflow, f)
-	c.accepts(w, borrow)
+	f.Height, f.Block = At(&c.State.Tips, Bitcoin).Height, "block-3"
+	c.All(KindInflow, f)
+	c.Accepts(w, borrow)
 }
 
 // A pause may mean that the price is wrong, so nobody can seize supply at it.
 func TestRecoveryWaitsForAPausedPool(t *testing.T) {
 	c, _, borrower, b := withdrawing(t, "10000000")
 	for range 5 {
-		c.btcAt("10000000000000") // The loss of 5,429 USDT is worth 5,429,000 sat.
+		btcAt(c, "10000000000000") // The loss of 5,429 USDT is worth 5,429,000 sat.
 	}
-	c.confirmCancellation(b)
-	c.carried(stop("btc", FlagPaused))
+	confirmCancellation(c, b)
+	c.Carried(StopProposal("btc", FlagPaused))
 	for range 5 {
-		c.btcAt("1000000000000")
+		btcAt(c, "1000000000000")
 	}
-	if !c.s.Pools.at("btc").Paused {
+	if !At(&c.State.Pools, "btc").Paused {
 		t.Fatal("the pool is not paused")
 	}
-	c.repayOnEthereum(borrower, "3010000000")
-	if has := c.holdsBTC(accountOf(c, borrower)); has.Less(n("4500000")) {
+	repayOnEthereum(c, borrower, "3010000000")
+	if has := c.HoldsBTC(AccountOf(c, borrower)); has.Less(Num("4500000")) {
 		t.Errorf("the borrower keeps %s sat", has)
 	}
 }
 
 // A reversed deposit that does not return keeps the record of an assessment while the loan recovers.
 func TestOldAssessmentDoesNotPriceALaterOne(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(NewestRules))
-	id := accountOf(c, borrower)
-	f := c.inflowTo(id, "btc", PurposeSupply, "50000000")
-	c.all(KindInflow, f)
-	c.undo(f)
-	c.btcAt("1000000000000")
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0")) // 5,000 USDT are covered.
-	c.deposit(id, "btc", PurposeSupply, "100000000")
-	c.deposit(id, "btc", PurposeSupply, "10000")
-	before := c.bookedUSDT()
-	c.btcAt("100000000000")
-	c.accepts(lender, c.liquidate(borrower, "max", "", "0"))
-	wantAbout(t, "the second loss", c.bookedUSDT()-before, 5_000-952-500)
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules))
+	id := AccountOf(c, borrower)
+	f := c.InflowTo(id, "btc", PurposeSupply, "50000000")
+	c.All(KindInflow, f)
+	c.Undo(f)
+	btcAt(c, "1000000000000")
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0")) // 5,000 USDT are covered.
+	c.Deposit(id, "btc", PurposeSupply, "100000000")
+	c.Deposit(id, "btc", PurposeSupply, "10000")
+	before := bookedUSDT(c)
+	btcAt(c, "100000000000")
+	c.Accepts(lender, liquidateCommand(c, borrower, "max", "", "0"))
+	wantAbout(t, "the second loss", bookedUSDT(c)-before, 5_000-952-500)
 }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -9,17 +9,19 @@ import (
 	"testing"
 
 	"github.com/btcsuite/btcd/btcutil/base58"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"pgregory.net/rapid"
 )
 
 // payeeWorld is a ledger with every asset, in which each way of naming a payee succeeds.
 type payeeWorld struct {
-	numbered
-	rich, liquidator map[string]wallet // by asset: supplies it and has suspense in it; can seize it
+	NumberedCluster
+	rich, liquidator map[string]Wallet // by asset: supplies it and has suspense in it; can seize it
 	victim           map[string]AccountID
 }
 
@@ -33,82 +35,82 @@ func otherAsset(asset string) string {
 
 // dollars is an amount of an asset that is worth so many USD.
 func (w payeeWorld) dollars(asset string, usd uint64) fixed.Int {
-	a, _ := w.s.Asset(asset)
+	a, _ := w.State.Asset(asset)
 	units := fixed.New(usd * 1e8)
 	for range a.Decimals {
-		units = must(fixed.MulDivFloor(units, fixed.New(10), fixed.New(1)))
+		units = Must(fixed.MulDivFloor(units, fixed.New(10), fixed.New(1)))
 	}
-	return must(fixed.MulDivFloor(units, fixed.New(1), fixed.New(wholePrices[asset])))
+	return Must(fixed.MulDivFloor(units, fixed.New(1), fixed.New(WholePrices[asset])))
 }
 
 // newPayeeWorld books its balances directly, without deposits.
 func newPayeeWorld(t *testing.T) payeeWorld {
-	w := payeeWorld{rich: map[string]wallet{}, liquidator: map[string]wallet{}, victim: map[string]AccountID{}}
-	w.numbered = onFourChains(t, func(g *Genesis) {
+	w := payeeWorld{rich: map[string]Wallet{}, liquidator: map[string]Wallet{}, victim: map[string]AccountID{}}
+	w.NumberedCluster = OnFourChains(t, func(g *Genesis) {
 		ether := g.Pools[0]
 		ether.Asset = "eth"
 		g.Pools = slices.Insert(g.Pools, 1, ether)
 	})
-	w.time(15_000)
-	w.refresh()
-	assets := w.s.Pools.rw.Keys()
+	w.Time(15_000)
+	w.Refresh()
+	assets := LendingOf(w.State).Pools.Keys()
 	for i, asset := range assets {
-		w.rich[asset], w.liquidator[asset] = ethWallet(200+i), ethWallet(300+i)
-		w.open(w.rich[asset])
-		w.open(w.liquidator[asset])
-		w.victim[asset] = w.open(ethWallet(400 + i))
+		w.rich[asset], w.liquidator[asset] = ETHWallet(200+i), ETHWallet(300+i)
+		w.Open(w.rich[asset])
+		w.Open(w.liquidator[asset])
+		w.victim[asset] = w.Open(ETHWallet(400 + i))
 	}
 	supply := func(id AccountID, asset string, usd uint64) {
-		if why, code := lendingOf(w.s).Supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
+		if why, code := LendingOf(w.State).Supply(id, asset, w.dollars(asset, usd)); why != "" || code != OK {
 			t.Fatalf("supply %s: %s %s", asset, why, code)
 		}
 	}
 	for _, asset := range assets {
-		id := accountOf(w.cluster, w.rich[asset])
+		id := AccountOf(w.Cluster, w.rich[asset])
 		supply(id, asset, 1_000_000)
-		lendingOf(w.s).Suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
-		pool := w.s.Pools.at(asset)
-		pool.Credited = must(fixed.Add(pool.Credited, w.dollars(asset, 1_000)))
-		w.s.Pools.put(asset, pool)
-		supply(accountOf(w.cluster, w.liquidator[asset]), otherAsset(asset), 100_000)
+		LendingOf(w.State).Suspend(id, asset, w.dollars(asset, 1_000), string(Frozen))
+		pool := At(&w.State.Pools, asset)
+		pool.Credited = Must(fixed.Add(pool.Credited, w.dollars(asset, 1_000)))
+		LendingOf(w.State).Pools.Put(asset, pool)
+		supply(AccountOf(w.Cluster, w.liquidator[asset]), otherAsset(asset), 100_000)
 	}
 	for _, asset := range assets { // giving away half the collateral leaves the victim at a health factor below 0.9
 		id := w.victim[asset]
 		supply(id, asset, 20_000)
 		other := otherAsset(asset)
 		loan := payouts.Payment{Kind: OutflowBorrow, Account: id, Pool: other, Amount: w.dollars(other, 9_000), MaxFee: w.dollars(other, 100), To: w.walletAddress(other, 0)}
-		o, code := (&execution{s: w.s}).payouts().PayOut(loan)
+		o, code := ExecutionOf(w.State).PayOut(loan)
 		if code != OK {
 			t.Fatalf("borrow against %s: %s", asset, code)
 		}
-		w.s.Queue.delete(o.ID) // A loan that is still queued would be refunded instead of liquidated.
-		half := must(fixed.MulDivFloor(lendingOf(w.s).SupplyShares(id, asset), fixed.New(1), fixed.New(2)))
-		for holder, change := range map[AccountID]func(a, b fixed.Int) (fixed.Int, error){id: fixed.Sub, accountOf(w.cluster, w.rich[asset]): fixed.Add} {
-			a := w.s.Accounts.at(holder)
+		PayoutsOf(w.State).Queue.Delete(o.ID) // A loan that is still queued would be refunded instead of liquidated.
+		half := Must(fixed.MulDivFloor(LendingOf(w.State).SupplyShares(id, asset), fixed.New(1), fixed.New(2)))
+		for holder, change := range map[AccountID]func(a, b fixed.Int) (fixed.Int, error){id: fixed.Sub, AccountOf(w.Cluster, w.rich[asset]): fixed.Add} {
+			a := At(&w.State.Accounts, holder)
 			a.Positions = slices.Clone(a.Positions)
 			at := &a.Positions[slices.IndexFunc(a.Positions, func(p Position) bool { return p.Pool == asset })]
-			at.Supply = must(change(at.Supply, half))
-			w.s.Accounts.put(holder, a)
+			at.Supply = Must(change(at.Supply, half))
+			LendingOf(w.State).Accounts.Put(holder, a)
 		}
 	}
-	lendingOf(w.s).RefreshRates()
+	LendingOf(w.State).RefreshRates()
 	return w
 }
 
 func (w payeeWorld) on(asset, at string) address.CAIP10 {
-	return must(address.SplitCAIP10(w.s.Grammar().Pools[asset].Chain + ":" + at))
+	return Must(address.SplitCAIP10(w.State.Grammar().Pools[asset].Chain + ":" + at))
 }
 
 // walletAddress is the address of a key on an asset's chain.
 func (w payeeWorld) walletAddress(asset string, n int) address.CAIP10 {
-	switch a, _ := w.s.Asset(asset); a.Chain {
+	switch a, _ := w.State.Asset(asset); a.Chain {
 	case Bitcoin:
-		return w.on(asset, payeeBTC(n))
+		return w.on(asset, PayeeBTC(n))
 	case Ethereum:
-		return w.on(asset, ethWallet(1000+n).id.Address)
+		return w.on(asset, ETHWallet(1000+n).ID.Address)
 	default:
-		pub := ed25519.NewKeyFromSeed(seedOf("payee", n)).Public().(ed25519.PublicKey)
-		return w.on(asset, must(address.ChainOf(a.Chain).Signer(w.s.Grammar().Pools[asset].Chain, pub)))
+		pub := ed25519.NewKeyFromSeed(SeedOf("payee", n)).Public().(ed25519.PublicKey)
+		return w.on(asset, Must(address.ChainOf(a.Chain).Signer(w.State.Grammar().Pools[asset].Chain, pub)))
 	}
 }
 
@@ -116,13 +118,13 @@ func (w payeeWorld) walletAddress(asset string, n int) address.CAIP10 {
 func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request {
 	other := otherAsset(asset)
 	amount := func(pool string, usd uint64) address.Amount {
-		return w.s.Grammar().Amount(pool, w.dollars(pool, usd).String())
+		return w.State.Grammar().Amount(pool, w.dollars(pool, usd).String())
 	}
 	pay := func(action, pool string, to address.CAIP10) address.Command {
 		return address.Command{Action: action, Pool: pool, To: to, Amount: amount(pool, 1_000), MaxFee: amount(pool, 100)}
 	}
-	read := func(by wallet, c address.Command, change ...func(*address.Command)) Request {
-		r, _ := w.s.Read(w.text(by, c, change...))
+	read := func(by Wallet, c address.Command, change ...func(*address.Command)) Request {
+		r, _ := w.State.Read(w.Text(by, c, change...))
 		return r
 	}
 	loan := func(pool, collateral string, to, refundTo address.CAIP10, overpaymentTo ...address.CAIP10) Request {
@@ -142,10 +144,10 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 		"loan refund": loan(other, asset, w.walletAddress(other, 0), to),
 		"liquidation": read(w.liquidator[asset], address.Command{
 			Action: address.ActionLiquidate, Pool: other, Amount: amount(other, 1_000), CollateralPool: asset,
-			Borrower: must(core.HexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),
+			Borrower: Must(core.HexBytes16(w.victim[asset])), AutoWithdrawTo: to, MaxFee: amount(asset, 100),
 		}),
 	}
-	if w.s.Version >= 3 {
+	if w.State.Version >= 3 {
 		all["overpayment"] = loan(asset, other, w.walletAddress(asset, 0), w.walletAddress(other, 0), to)
 	}
 	return all
@@ -154,12 +156,12 @@ func (w payeeWorld) requests(asset string, to address.CAIP10) map[string]Request
 // lostAddresses returns one address of every kind that no user controls on an asset's chain.
 // It is written independently of the ledger's own tables.
 func (w payeeWorld) lostAddresses(t *rapid.T, asset string) (lost []string) {
-	a, _ := w.s.Asset(asset)
+	a, _ := w.State.Asset(asset)
 	filled := func(n int) []byte { return bytes.Repeat([]byte{rapid.Byte().Draw(t, "filler")}, n) }
-	deposit, _ := w.s.AddressOf(w.victim[asset], a.Chain, rapid.SampledFrom([]Purpose{PurposeSupply, PurposeRepay}).Draw(t, "purpose"))
-	vault, _ := w.s.Vault(a.Chain, address.ChainOf(a.Chain).Vaults[0])
+	deposit, _ := w.State.AddressOf(w.victim[asset], a.Chain, rapid.SampledFrom([]Purpose{PurposeSupply, PurposeRepay}).Draw(t, "purpose"))
+	vault, _ := w.State.Vault(a.Chain, address.ChainOf(a.Chain).Vaults[0])
 	lost = append(lost, deposit.Address, deposit.PaidAt(), vault.Address)
-	for _, token := range w.s.Assets {
+	for _, token := range w.State.Assets {
 		if token.Chain == a.Chain && token.Token != "" {
 			lost = append(lost, token.Token)
 		}
@@ -178,8 +180,8 @@ func (w payeeWorld) lostAddresses(t *rapid.T, asset string) (lost []string) {
 	system := append(binary.BigEndian.AppendUint64(nil, rapid.Uint64Range(0, 20).Draw(t, "system canister")), 1, 1)
 	subaccount := [32]byte{0: 0xff, 31: rapid.Byte().Draw(t, "subaccount")}
 	for _, owner := range [][]byte{
-		{}, {4}, system, must(address.ParsePrincipal("ryjl3-tyaaa-aaaaa-aaaba-cai")), must(address.ParsePrincipal(ckUSDC)),
-		must(address.ICPPrincipalOf(vault.Pub)),
+		{}, {4}, system, Must(address.ParsePrincipal("ryjl3-tyaaa-aaaaa-aaaba-cai")), Must(address.ParsePrincipal(CKUSDC)),
+		Must(address.ICPPrincipalOf(vault.Pub)),
 	} {
 		main := address.ICPAccountOf(owner, [32]byte{})
 		lost = append(lost, main.String(), main.ID, address.ICPAccountOf(owner, subaccount).String())
@@ -192,33 +194,33 @@ func (w payeeWorld) lostAddresses(t *rapid.T, asset string) (lost []string) {
 func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
 	t.Parallel()
 	w := newPayeeWorld(t)
-	for _, asset := range w.s.Pools.rw.Keys() {
+	for _, asset := range LendingOf(w.State).Pools.Keys() {
 		t.Run(asset, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				good := w.walletAddress(asset, rapid.IntRange(0, 1<<20).Draw(t, "key"))
-				if control := good.Control(); control != (address.Control{}) || w.s.Uncontrolled(good) != "" {
-					t.Fatalf("the wallet %s is suspected: %+v %s", good, control, w.s.Uncontrolled(good))
+				if control := good.Control(); control != (address.Control{}) || w.State.Uncontrolled(good) != "" {
+					t.Fatalf("the wallet %s is suspected: %+v %s", good, control, w.State.Uncontrolled(good))
 				}
 				for way, r := range w.requests(asset, good) {
-					if _, refused := w.s.Preview(r); refused.Code != OK {
+					if _, refused := w.State.Preview(r); refused.Code != OK {
 						t.Fatalf("%s to the wallet %s: %s", way, good, refused.Code)
 					}
 				}
 				all := w.lostAddresses(t, asset)
 				for _, at := range all {
-					if w.s.Uncontrolled(w.on(asset, at)) == "" {
+					if w.State.Uncontrolled(w.on(asset, at)) == "" {
 						t.Fatalf("%s is not known to be uncontrolled", at)
 					}
 				}
 				lost := w.on(asset, rapid.SampledFrom(all).Draw(t, "lost"))
 				for way, r := range w.requests(asset, lost) {
-					_, refused := w.s.Preview(r)
+					_, refused := w.State.Preview(r)
 					switch {
 					case !slices.Contains(r.Payees(), lost):
 						t.Fatalf("%s: nodes do not see the payee %s", way, lost)
-					case (refused.Code == DestinationRefused) != w.s.RefusesPayee(r) && w.knows(asset, lost):
-						t.Fatalf("%s to %s: %s, but RefusesPayee is %v", way, lost, refused.Code, w.s.RefusesPayee(r))
-					case w.s.Version >= 3 && refused.Code != DestinationRefused:
+					case (refused.Code == DestinationRefused) != w.State.RefusesPayee(r) && w.knows(asset, lost):
+						t.Fatalf("%s to %s: %s, but RefusesPayee is %v", way, lost, refused.Code, w.State.RefusesPayee(r))
+					case w.State.Version >= 3 && refused.Code != DestinationRefused:
 						t.Fatalf("%s to %s: %s", way, lost, refused.Code)
 					}
 				}
@@ -228,15 +230,15 @@ func TestPayoutsGoOnlyToControlledAddresses(t *testing.T) {
 }
 
 func (w payeeWorld) knows(asset string, to address.CAIP10) bool {
-	a, _ := w.s.Asset(asset)
+	a, _ := w.State.Asset(asset)
 	return a.Knows(to.Address)
 }
 
 func TestRules2StillPayASystemCanister(t *testing.T) {
 	w := newPayeeWorld(t)
-	w.s.Version = 2
+	w.State.Version = 2
 	for way, r := range w.requests("icp", w.on("icp", "ryjl3-tyaaa-aaaaa-aaaba-cai")) {
-		if _, refused := w.s.Preview(r); refused.Code != OK {
+		if _, refused := w.State.Preview(r); refused.Code != OK {
 			t.Errorf("%s: %s", way, refused.Code)
 		}
 	}
@@ -245,13 +247,13 @@ func TestRules2StillPayASystemCanister(t *testing.T) {
 func TestTooSmallToClaimAgreesWithAClaim(t *testing.T) {
 	for _, sats := range []uint64{546, 600, 5_000} {
 		t.Run(fmt.Sprint(sats), func(t *testing.T) {
-			c, _, borrower := lent(t)
-			id := accountOf(c, borrower)
-			c.deposit(id, "btc", PurposeSupply, fmt.Sprint(sats))
-			c.refresh()
-			fee, _, _ := c.s.Quote("btc", payeeBTC(1), fixed.New(sats))
-			small := c.s.TooSmallToClaim(id, "btc")
-			code := c.ask(borrower, c.payout(address.ActionClaim, "btc", "0", payeeBTC(1), fee.String()))
+			c, _, borrower := Lent(t)
+			id := AccountOf(c, borrower)
+			c.Deposit(id, "btc", PurposeSupply, fmt.Sprint(sats))
+			c.Refresh()
+			fee, _, _ := c.State.Quote("btc", PayeeBTC(1), fixed.New(sats))
+			small := c.State.TooSmallToClaim(id, "btc")
+			code := c.Ask(borrower, c.Payout(address.ActionClaim, "btc", "0", PayeeBTC(1), fee.String()))
 			if small != (sats < 1_000) || small != (code == BelowMin) || !small && code != OK {
 				t.Errorf("too small: %v, but the claim is %s", small, code)
 			}

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -10,55 +10,44 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/proofs"
 )
 
 // provable is a ledger with a root, and the certificate over it.
-func provable(t *testing.T) (c *cluster, id AccountID, cert Certificate) {
+func provable(t *testing.T) (c *Cluster, id AccountID, cert Certificate) {
 	t.Helper()
-	c, _, borrower := lent(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vectors stable
-	c.ask(borrower, c.borrowUSDT("20000000000"))
+	c, _, borrower := Lent(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vectors stable
+	c.Ask(borrower, c.BorrowUSDT("20000000000"))
 	for i := range 300 { // neighbours, in its own bucket and elsewhere
 		n := scaleID(i)
-		c.s.Accounts.put(n, Account{ID: n, Nonce: 1})
+		LendingOf(c.State).Accounts.Put(n, Account{ID: n, Nonce: 1})
 	}
-	id = accountOf(c, borrower)
+	id = AccountOf(c, borrower)
 	near := id[:4] + strings.Repeat("0", 28)
-	c.s.Accounts.put(near, Account{ID: near, Nonce: 1})
+	LendingOf(c.State).Accounts.Put(near, Account{ID: near, Nonce: 1})
 	far := id[:4] + strings.Repeat("f", 28)
-	c.s.Suspense.put(far+"/btc", Suspended{Amount: fixed.New(5)})
-	c.s.Suspense.put(id+"/btc", Suspended{Amount: fixed.New(11)})
-	p := c.s.Pools.at("btc")
-	p.Suspended = must(fixed.Add(p.Suspended, fixed.New(16)))
-	c.s.Pools.put("btc", p)
-	c.s.Root, c.s.RootHeight = c.s.root(), c.s.Height
-	return c, id, c.certified()
-}
-
-// certified is a certificate over the head as it stands.
-func (c *cluster) certified() Certificate {
-	a := Approval{
-		Cluster: c.s.Cluster, Epoch: c.s.Epoch().Number, Height: c.s.Height, Head: c.s.Head,
-		RootHeight: c.s.RootHeight, Root: c.s.Root, Members: c.s.Epoch().MembersHash(),
-	}
-	cert := Certificate{Approval: a}
-	for _, k := range c.keys[:c.s.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, SignApproval(k, a))
-	}
-	return cert
+	LendingOf(c.State).Suspense.Put(far+"/btc", Suspended{Amount: fixed.New(5)})
+	LendingOf(c.State).Suspense.Put(id+"/btc", Suspended{Amount: fixed.New(11)})
+	p := At(&c.State.Pools, "btc")
+	p.Suspended = Must(fixed.Add(p.Suspended, fixed.New(16)))
+	LendingOf(c.State).Pools.Put("btc", p)
+	c.State.Root, c.State.RootHeight = RootOf(c.State), c.State.Height
+	return c, id, c.Certified()
 }
 
 func TestProof(t *testing.T) {
 	c, id, cert := provable(t)
-	genesis := c.s.Genesis.Hash()
+	genesis := c.State.Genesis.Hash()
 	want := map[string]fixed.Int{}
-	for pool := range c.s.Pools.All() {
-		want[pool] = c.s.Suspense.at(id + "/" + pool).Amount
+	for pool := range c.State.Pools.All() {
+		want[pool] = At(&c.State.Suspense, id+"/"+pool).Amount
 	}
-	for account := range c.s.Accounts.All() {
-		p, err := c.s.Prove(account, cert)
+	for account := range c.State.Accounts.All() {
+		p, err := c.State.Prove(account, cert)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,12 +56,12 @@ func TestProof(t *testing.T) {
 			t.Fatalf("%s: %v", account, err)
 		}
 		for _, x := range got.Pools {
-			pool := c.s.Pools.at(x.Pool)
-			total := must(fixed.Add(must(fixed.MulDivFloor(must(fixed.Add(pool.SupplyShares, pool.TreasuryShares)), pool.SupplyIndex, fixed.Ray)), pool.Suspended))
+			pool := At(&c.State.Pools, x.Pool)
+			total := Must(fixed.Add(Must(fixed.MulDivFloor(Must(fixed.Add(pool.SupplyShares, pool.TreasuryShares)), pool.SupplyIndex, fixed.Ray)), pool.Suspended))
 			if x.Total != total {
 				t.Errorf("%s: total %s, the pool owes %s", x.Pool, x.Total, total)
 			}
-			if own := must(fixed.MulDivFloor(lendingOf(c.s).SupplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
+			if own := Must(fixed.MulDivFloor(LendingOf(c.State).SupplyShares(account, x.Pool), pool.SupplyIndex, fixed.Ray)); x.Supplied != own {
 				t.Errorf("%s: %s supplied, the ledger owes %s", x.Pool, x.Supplied, own)
 			}
 			if account == id && x.Suspended != want[x.Pool] {
@@ -81,26 +70,26 @@ func TestProof(t *testing.T) {
 		}
 	}
 	// What comes after the root changes no proof under it.
-	a := c.s.Accounts.at(id)
+	a := At(&c.State.Accounts, id)
 	a.Nonce += 7
-	c.s.Accounts.put(id, a)
-	c.s.Accounts.rw.Fold()
-	if p, err := c.s.Prove(id, cert); err != nil {
+	LendingOf(c.State).Accounts.Put(id, a)
+	LendingOf(c.State).Accounts.Fold()
+	if p, err := c.State.Prove(id, cert); err != nil {
 		t.Error(err)
 	} else if _, err := p.Verify(genesis); err != nil {
 		t.Errorf("after a change: %v", err)
 	}
-	if p, err := c.s.Prove(id[:4]+strings.Repeat("f", 28), cert); err != nil {
+	if p, err := c.State.Prove(id[:4]+strings.Repeat("f", 28), cert); err != nil {
 		t.Errorf("suspense of a dropped account: %v", err)
 	} else if got, err := p.Verify(genesis); err != nil || got.Pools[0].Suspended != fixed.New(5) {
 		t.Errorf("suspense of a dropped account: %+v %v", got, err)
 	}
-	if _, err := c.s.Prove(strings.Repeat("e", 32), cert); !errors.Is(err, ErrNotThere) {
+	if _, err := c.State.Prove(strings.Repeat("e", 32), cert); !errors.Is(err, ErrNotThere) {
 		t.Errorf("nobody's proof: %v", err)
 	}
 	other := cert
 	other.Approval.Root[0]++
-	if _, err := c.s.Prove(id, other); !errors.Is(err, ErrNoProof) {
+	if _, err := c.State.Prove(id, other); !errors.Is(err, ErrNoProof) {
 		t.Errorf("another root: %v", err)
 	}
 }
@@ -108,7 +97,7 @@ func TestProof(t *testing.T) {
 // Whatever is changed in a proof, it is refused.
 func TestProofTampered(t *testing.T) {
 	c, id, cert := provable(t)
-	whole, err := c.s.Prove(id, cert)
+	whole, err := c.State.Prove(id, cert)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,8 +105,8 @@ func TestProofTampered(t *testing.T) {
 		t.Fatalf("%d epochs, %d steps: too little to spoil", len(whole.Epochs), len(whole.Path))
 	}
 	raw := Marshal(whole)
-	genesis := c.s.Genesis.Hash()
-	vectors := proofVectors{Genesis: genesis.String(), Proof: hex.EncodeToString(raw), Shows: must(whole.Verify(genesis)).Pools, Spoilt: map[string]string{}}
+	genesis := c.State.Genesis.Hash()
+	vectors := proofVectors{Genesis: genesis.String(), Proof: hex.EncodeToString(raw), Shows: Must(whole.Verify(genesis)).Pools, Spoilt: map[string]string{}}
 	withSums := func(p *AccountProof) *Step {
 		for i := range p.Path {
 			if len(p.Path[i].Node.Owed) > 0 {
@@ -129,7 +118,7 @@ func TestProofTampered(t *testing.T) {
 	}
 	for name, spoil := range map[string]func(p *AccountProof){
 		"leaf: a lower balance": func(p *AccountProof) {
-			a := must(accounts.Unpack(string(p.Packed)))
+			a := Must(accounts.Unpack(string(p.Packed)))
 			for i := range a.Positions {
 				if !a.Positions[i].Supply.IsZero() {
 					a.Positions[i].Supply = fixed.New(1)
@@ -150,7 +139,7 @@ func TestProofTampered(t *testing.T) {
 		"sum: left out":         func(p *AccountProof) { withSums(p).Node.Owed = nil },
 		"sum: a pool twice":     func(p *AccountProof) { o := &withSums(p).Node; o.Owed = append(o.Owed, o.Owed[0]) },
 		"sum: an overflow": func(p *AccountProof) {
-			p.Path[1].Node.Owed = []Owed{{Pool: "btc", Shares: must(fixed.Parse("340282366920938463463374607431768211455"))}}
+			p.Path[1].Node.Owed = []Owed{{Pool: "btc", Shares: Must(fixed.Parse("340282366920938463463374607431768211455"))}}
 		},
 		"root: number of leaves": func(p *AccountProof) { p.Accounts-- },
 		"root: a total":          func(p *AccountProof) { p.Totals[0].Shares = fixed.New(1) },
@@ -187,7 +176,7 @@ func TestProofTampered(t *testing.T) {
 	if _, err := whole.Verify(Hash{1}); err == nil {
 		t.Error("another genesis is taken")
 	}
-	want := append(must(json.MarshalIndent(vectors, "", " ")), '\n')
+	want := append(Must(json.MarshalIndent(vectors, "", " ")), '\n')
 	path := filepath.Join("..", "sdk", "testdata", "proofs.json")
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -211,17 +200,17 @@ type proofVectors struct {
 // everybody signed it.
 func TestProofLeafLeftOut(t *testing.T) {
 	c, id, _ := provable(t)
-	a := c.s.Accounts.at(id)
+	a := At(&c.State.Accounts, id)
 	for i := range a.Positions {
 		a.Positions[i].Supply = fixed.New(1)
 	}
-	c.s.Accounts.put(id, a)
-	c.s.Root = c.s.root()
-	p, err := c.s.Prove(id, c.certified())
+	LendingOf(c.State).Accounts.Put(id, a)
+	c.State.Root = RootOf(c.State)
+	p, err := c.State.Prove(id, c.Certified())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Verify(c.s.Genesis.Hash()); err == nil || !strings.Contains(err.Error(), "accounts sum to") {
+	if _, err := p.Verify(c.State.Genesis.Hash()); err == nil || !strings.Contains(err.Error(), "accounts sum to") {
 		t.Errorf("a lowered leaf: %v", err)
 	}
 }
@@ -229,42 +218,42 @@ func TestProofLeafLeftOut(t *testing.T) {
 // An aborted refresh uses its epoch number up, so the next one skips a number.
 func TestBooksAndProofsAfterAbortedEpoch(t *testing.T) {
 	c := seated(t, func(g *Genesis) { g.Version = 2 }) // a fixed version keeps the vector stable
-	id := c.open(btcWallet(2))
-	c.deposit(id, "btc", PurposeSupply, "100000000")
+	id := c.Open(BTCWallet(2))
+	c.Deposit(id, "btc", PurposeSupply, "100000000")
 	refresh := func(text string) {
-		p := seatProposal(ProposeRefresh, Seats{Row: c.s.Epoch().Row()})
+		p := seatProposal(ProposeRefresh, Seats{Row: c.State.Epoch().Row()})
 		p.Text = text
 		c.decide(p, c.members())
 		c.wait(10_000)
 	}
 	refresh("first")
-	c.decide(seatProposal(ProposeAbort, Seats{Epoch: c.s.Next.Epoch.Number}), c.members())
+	c.decide(seatProposal(ProposeAbort, Seats{Epoch: c.State.Next.Epoch.Number}), c.members())
 	refresh("second")
 	c.reshare()
 	c.inForce(c.members())
 	c.proveTests()
 	c.wait(70_000) // over a root
 
-	cert := Certificate{Approval: c.certified().Approval}
-	for _, k := range c.keys {
+	cert := Certificate{Approval: c.Certified().Approval}
+	for _, k := range c.Keys {
 		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
 	}
-	books, err := c.s.BooksUnder(cert)
+	books, err := c.State.BooksUnder(cert)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := books.View().CheckBooks(c.s.Cluster, cert); err != nil {
+	if err := books.View().CheckBooks(c.State.Cluster, cert); err != nil {
 		t.Errorf("books that all four members approved: %v", err)
 	}
-	proof, err := c.s.Prove(id, cert)
+	proof, err := c.State.Prove(id, cert)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := proof.Verify(c.s.Cluster); err != nil {
+	if _, err := proof.Verify(c.State.Cluster); err != nil {
 		t.Errorf("a depositor's proof: %v", err)
 	}
 
-	want := append(must(json.MarshalIndent(map[string]string{"genesis": c.s.Cluster.String(), "proof": hex.EncodeToString(Marshal(proof))}, "", " ")), '\n')
+	want := append(Must(json.MarshalIndent(map[string]string{"genesis": c.State.Cluster.String(), "proof": hex.EncodeToString(Marshal(proof))}, "", " ")), '\n')
 	path := filepath.Join("..", "sdk", "testdata", "proof-aborted-epoch.json")
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {

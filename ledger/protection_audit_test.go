@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"encoding/json"
@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -20,7 +22,7 @@ const auditToleranceUSD = 100
 // debts are amounts in base units, by pool.
 type debts map[string]fixed.Int
 
-func (d debts) add(pool string, amount fixed.Int) { d[pool] = must(fixed.Add(d[pool], amount)) }
+func (d debts) add(pool string, amount fixed.Int) { d[pool] = Must(fixed.Add(d[pool], amount)) }
 
 // delayingCoins have delayed a liquidation, and are not part of the borrower's positions.
 type delayingCoins struct {
@@ -42,7 +44,7 @@ type loanAudit struct {
 
 func (a *loanAudit) usd(asset string, amount fixed.Int) uint64 {
 	listed, _ := a.s.Asset(asset)
-	value, _ := must(fixed.MulDivFloor(amount, a.s.Prices.at(asset).Low, must(fixed.Pow10(listed.Decimals+8)))).Uint64()
+	value, _ := Must(fixed.MulDivFloor(amount, At(&a.s.Prices, asset).Low, Must(fixed.Pow10(listed.Decimals+8)))).Uint64()
 	return value
 }
 
@@ -50,7 +52,7 @@ func (a *loanAudit) usd(asset string, amount fixed.Int) uint64 {
 // because only those deposits pay for it.
 func (a *loanAudit) lossUSD(c *delayingCoins) (usd uint64) {
 	for pool, amount := range c.lost {
-		usd += a.usd(pool, amount.Min(lessOrZero(a.lost[pool], a.s.ReversalDebts.at(a.id+"/"+pool).WrittenOff)))
+		usd += a.usd(pool, amount.Min(LessOrZero(a.lost[pool], At(&a.s.ReversalDebts, a.id+"/"+pool).WrittenOff)))
 	}
 	return usd
 }
@@ -79,11 +81,11 @@ func (a *loanAudit) afterCommand(r Result) {
 	if done.paidUSD+auditToleranceUSD < releasedUSD*88/100 {
 		a.fail("a borrower keeps coins while lenders bear the loss", "%d USD reinstate %d USD of %v: %+v", releasedUSD, done.paidUSD, a.lost, r.Events)
 	}
-	if d := a.s.Delays.at(a.id); d.Reason == DelayDeposit && d.PledgedAt != a.pledgedAt {
+	if d := At(&a.s.Delays, a.id); d.Reason == DelayDeposit && d.PledgedAt != a.pledgedAt {
 		a.pledgedAt = d.PledgedAt
 		a.noteDelay()
 	}
-	if !a.s.Accounts.at(a.id).Indebted() { // The loan has ended.
+	if !At(&a.s.Accounts, a.id).Indebted() { // The loan has ended.
 		a.coins = slices.DeleteFunc(a.coins, func(c *delayingCoins) bool { return a.lossUSD(c) == 0 })
 	}
 }
@@ -108,10 +110,10 @@ func (a *loanAudit) follow(e Event, done *auditedCommand) {
 			a.fail("more debt is reinstated than was written off", "%+v, of %s", e, a.lost[e.Asset])
 		}
 		a.reached["reinstated"] = true
-		a.lost[e.Asset] = lessOrZero(a.lost[e.Asset], amount)
+		a.lost[e.Asset] = LessOrZero(a.lost[e.Asset], amount)
 		done.paidUSD += a.usd(e.Asset, amount)
 		for _, c := range slices.Concat(a.coins, done.released) {
-			c.lost[e.Asset] = lessOrZero(c.lost[e.Asset], amount)
+			c.lost[e.Asset] = LessOrZero(c.lost[e.Asset], amount)
 		}
 	case "suspended":
 		if i >= 0 {
@@ -158,7 +160,7 @@ func (a *loanAudit) takeSuspense(asset string, amount fixed.Int) (taken []*delay
 			return false
 		}
 		part := c.amount.Min(amount)
-		c.amount, amount = lessOrZero(c.amount, part), lessOrZero(amount, part)
+		c.amount, amount = LessOrZero(c.amount, part), LessOrZero(amount, part)
 		taken = append(taken, &delayingCoins{asset: asset, amount: part, lost: maps.Clone(c.lost)})
 		return c.amount.IsZero()
 	})
@@ -171,9 +173,9 @@ func (a *loanAudit) releaseUnpledged(r Result, done *auditedCommand) {
 		if c.deposit != "" || a.s.Pledged(a.id, c.asset) {
 			continue
 		}
-		account := a.s.Accounts.at(a.id)
+		account := At(&a.s.Accounts, a.id)
 		account.Unfinal = nil
-		if h, code := lendingOf(a.s).WeighAccount(account, lending.AsClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
+		if h, code := LendingOf(a.s).WeighAccount(account, lending.AsClosed); code == OK && !h.Healthy() && a.usd(c.asset, c.amount) > auditToleranceUSD {
 			a.fail("coins that delayed a liquidation can be claimed from an unhealthy loan", "%s %s at HF %s: %+v", c.amount, c.asset, h.HF, r.Events)
 		}
 		done.released = append(done.released, a.takeSuspense(c.asset, c.amount)...)
@@ -188,19 +190,19 @@ func (a *loanAudit) noteDelay() {
 			a.coins = append(a.coins, &delayingCoins{deposit: in.ID, asset: in.Asset, amount: in.Amount, lost: debts{}})
 		}
 	}
-	for _, pool := range a.s.Pools.rw.Keys() {
-		amount := a.s.Suspense.at(a.id + "/" + pool).Amount
+	for _, pool := range LendingOf(a.s).Pools.Keys() {
+		amount := At(&a.s.Suspense, a.id+"/"+pool).Amount
 		for _, c := range a.coins {
 			if c.deposit == "" && c.asset == pool {
-				amount = lessOrZero(amount, c.amount)
+				amount = LessOrZero(amount, c.amount)
 			}
 		}
-		if !amount.IsZero() && !lendingOf(a.s).Seizable(pool) {
+		if !amount.IsZero() && !LendingOf(a.s).Seizable(pool) {
 			a.coins = append(a.coins, &delayingCoins{asset: pool, amount: amount, lost: debts{}})
 		}
 	}
 	for _, r := range a.s.RecentInflows(Bitcoin) {
-		if in := a.s.Inflows.at(r.ID); in.Account == a.id && lendingOf(a.s).Pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
+		if in := At(&a.s.Inflows, r.ID); in.Account == a.id && LendingOf(a.s).Pending(Unfinal{Chain: Bitcoin, Height: in.Height}) {
 			a.unfinal[r.ID] = true
 		}
 	}

@@ -1,16 +1,18 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 func (l failingLoan) openEtherSweep() {
 	to := l.s.AddressesOf(l.borrower.id, Ethereum, PurposeSupply)[0]
 	l.transfer(to, "eth", l.worth("eth", 100))
-	for i := 0; l.s.Senders.at(to.Address).Open == 0 && i < 30; i++ {
+	for i := 0; CustodyOf(l.s).Senders.At(to.Address).Open == 0 && i < 30; i++ {
 		l.reportBlocks()
 		l.countEther()
 		l.pass(1_000)
@@ -19,8 +21,8 @@ func (l failingLoan) openEtherSweep() {
 
 func (l failingLoan) liquidation() Code {
 	return l.ask(l.lender, address.Command{
-		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
-		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, n("0")),
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, Num("0")),
 	})
 }
 
@@ -37,7 +39,7 @@ func TestEtherProtectsALoanUntilTheHeldUpSweepIsFinal(t *testing.T) {
 		l.pass(300_000)
 		l.pass(240_000)
 		if code := l.liquidation(); code == OK {
-			l.fail("liquidated when the pause ends", "%d sweeps are open", l.s.Live.len()+l.s.Queue.len())
+			l.fail("liquidated when the pause ends", "%d sweeps are open", l.s.Live.Len()+l.s.Queue.Len())
 		}
 		for range 4 {
 			l.pass(15_000)

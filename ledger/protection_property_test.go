@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/series"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -20,11 +22,11 @@ var protectionObstacles = []struct {
 	begin func(w *wholeWorld, asset string)
 }{
 	{"none", func(*wholeWorld, string) {}},
-	{"freeze", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagFrozen)) }},
-	{"pool pause", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagPaused)) }},
-	{"cap", func(w *wholeWorld, asset string) { w.carry(setting1(asset, core.SettingSupplyCap, "1")) }},
-	{"halt", func(w *wholeWorld, _ string) { w.carry(stop("", FlagHalt)) }},
-	{"asset halt", func(w *wholeWorld, asset string) { w.carry(stop(asset, FlagHalt)) }},
+	{"freeze", func(w *wholeWorld, asset string) { w.carry(StopProposal(asset, FlagFrozen)) }},
+	{"pool pause", func(w *wholeWorld, asset string) { w.carry(StopProposal(asset, FlagPaused)) }},
+	{"cap", func(w *wholeWorld, asset string) { w.carry(SetProposal(asset, core.SettingSupplyCap, "1")) }},
+	{"halt", func(w *wholeWorld, _ string) { w.carry(StopProposal("", FlagHalt)) }},
+	{"asset halt", func(w *wholeWorld, asset string) { w.carry(StopProposal(asset, FlagHalt)) }},
 	{"member pause", func(w *wholeWorld, _ string) { w.say(w.member(), KindPause, Pause{Seconds: 600}) }},
 }
 
@@ -34,7 +36,7 @@ var protectionObstacles = []struct {
 func TestHeldCoinsProtectLoans(t *testing.T) {
 	t.Parallel()
 	seed := firstWholeSeed()
-	for _, asset := range newProtectionWorld(seed).s.Pools.rw.Keys() {
+	for _, asset := range LendingOf(newProtectionWorld(seed).s).Pools.Keys() {
 		for _, obstacle := range protectionObstacles {
 			for _, enough := range series.Of([]bool{true, false}, []bool{true, true, false}) {
 				seed++
@@ -75,7 +77,7 @@ func (w *wholeWorld) failureOf(play func()) (failure wholeFailure) {
 
 func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, string), enough bool) {
 	// The coins are of the asset that is owed, of the collateral, or of a third one.
-	others := slices.DeleteFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return pool == asset })
+	others := slices.DeleteFunc(LendingOf(w.s).Pools.Keys(), func(pool string) bool { return pool == asset })
 	w.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	pair := pickOne(w, [2]string{asset, others[0]}, [2]string{others[0], asset}, [2]string{others[0], others[1]})
 	debt, collateral := pair[0], pair[1]
@@ -84,13 +86,13 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 
 	obstruct(w, asset)
 	hfBps := 8_500 + w.rng.Uint64N(1_400)
-	wasBps, _ := must(fixed.MulDivFloor(*before.HF, fixed.Bps, fixed.Wad)).Uint64()
+	wasBps, _ := Must(fixed.MulDivFloor(*before.HF, fixed.Bps, fixed.Wad)).Uint64()
 	fallen := w.prices[collateral] / wasBps * hfBps
 	// The shortfall is closed by as much of the debt, or by collateral at its liquidation threshold.
-	debtUSD, _ := must(fixed.DivFloor(before.DebtValue, lending.OneUSD)).Uint64()
+	debtUSD, _ := Must(fixed.DivFloor(before.DebtValue, lending.OneUSD)).Uint64()
 	usd := debtUSD * (core.BpsScale - hfBps) / core.BpsScale
 	if asset != debt {
-		usd = usd * core.BpsScale / w.s.Pools.at(asset).Param.LT
+		usd = usd * core.BpsScale / At(&w.s.Pools, asset).Param.LT
 	}
 	if asset == collateral {
 		usd = usd * wasBps / hfBps
@@ -99,19 +101,19 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 	if enough {
 		percent = 105 + w.rng.Uint64N(100)
 	}
-	to := pickOne(w, w.s.AddressesOf(borrower.id, w.s.Pools.at(asset).Chain, pickOne(w, PurposeSupply, PurposeRepay))...)
+	to := pickOne(w, w.s.AddressesOf(borrower.id, At(&w.s.Pools, asset).Chain, pickOne(w, PurposeSupply, PurposeRepay))...)
 	w.transfer(to, asset, w.worth(asset, usd*percent/100))
 	if w.oneIn(2) {
 		w.settle()
 	}
-	held := lendingOf(w.s).SupplyShares(borrower.id, collateral)
+	held := LendingOf(w.s).SupplyShares(borrower.id, collateral)
 	w.prices[collateral] = fallen
 	w.pass(15_000)
 	w.pass(65_000)
 
 	liquidate := func() Code {
 		return w.ask(lender, address.Command{
-			Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
+			Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
 			CollateralPool: collateral, MaxFee: w.units(collateral, fixed.Int{}),
 		})
 	}
@@ -150,8 +152,8 @@ func (w *wholeWorld) playProtection(asset string, obstruct func(*wholeWorld, str
 		}
 		return ""
 	})
-	if lendingOf(w.s).SupplyShares(borrower.id, collateral).Less(held) {
-		w.fail("collateral is gone", "%s of %s shares are left", lendingOf(w.s).SupplyShares(borrower.id, collateral), held)
+	if LendingOf(w.s).SupplyShares(borrower.id, collateral).Less(held) {
+		w.fail("collateral is gone", "%s of %s shares are left", LendingOf(w.s).SupplyShares(borrower.id, collateral), held)
 	}
 }
 
@@ -160,15 +162,15 @@ func (w *wholeWorld) lendAgainst(debt, collateral string) (lender, borrower whol
 	w.catchUp(w.s.Millis + 1_000)
 	w.finishEpoch()
 	w.progress(15_000)
-	lender, _ = w.openAs(ethWallet(1).id)
-	borrower, _ = w.openAs(ethWallet(2).id)
+	lender, _ = w.openAs(ETHWallet(1).ID)
+	borrower, _ = w.openAs(ETHWallet(2).ID)
 	w.supply(lender.id, debt, w.worth(debt, 20_000_000))
 	w.supply(borrower.id, collateral, w.worth(collateral, 500_000))
 	w.settle()
 	payout := w.s.NextOutflow
 	w.accepted("loan", w.ask(borrower, w.plainPayout(address.ActionBorrow, debt, w.worth(debt, 250_000), payeePlain)))
 	w.within("payout", func() string {
-		if o := w.s.Outflows.at(payout); o.State != Paid {
+		if o := At(&w.s.Outflows, payout); o.State != Paid {
 			return "the loan is " + o.State.String()
 		}
 		return ""

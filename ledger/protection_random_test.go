@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"flag"
@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/series"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 var (
@@ -155,7 +157,7 @@ func playFailingLoans(r wholeRun) (*wholeWorld, wholeFailure) {
 
 func (l *failingLoans) open() {
 	l.careful, l.losses = true, true
-	pools := l.s.Pools.rw.Keys()
+	pools := LendingOf(l.s).Pools.Keys()
 	l.rng.Shuffle(len(pools), func(i, j int) { pools[i], pools[j] = pools[j], pools[i] })
 	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, custody.BtcAsset) {
 		l.assets[2] = custody.BtcAsset
@@ -171,7 +173,7 @@ func (l *failingLoans) open() {
 	pledge := l.worth(collateral, 500_000)
 	switch l.rng.IntN(4) {
 	case 0, 1:
-		second, _ := l.openAs(ethWallet(3).id)
+		second, _ := l.openAs(ETHWallet(3).ID)
 		l.supply(second.id, collateral, pledge)
 		l.settle()
 		l.ask(second, terms)
@@ -181,7 +183,7 @@ func (l *failingLoans) open() {
 		if l.s.Version >= 3 {
 			terms.AutoReturn, terms.OverpaymentTo = true, terms.To
 		}
-		if second, code := l.openLoanAs(btcWallet(3).id, terms, collateral, pledge, l.newPayee(collateral, payeePlain)); code == OK {
+		if second, code := l.openLoanAs(BTCWallet(3).ID, terms, collateral, pledge, l.newPayee(collateral, payeePlain)); code == OK {
 			l.supply(second.id, collateral, l.worth(collateral, 501_000))
 			l.settle()
 			l.users = append(l.users, second)
@@ -203,7 +205,7 @@ func (l *failingLoans) drawFailingOperations() []func() {
 }
 
 func (l *failingLoans) sendTo(u wholeUser, asset string, usd uint64) {
-	if to := l.s.AddressesOf(u.id, l.s.Pools.at(asset).Chain, pickOne(l.wholeWorld, PurposeSupply, PurposeRepay)); len(to) > 0 {
+	if to := l.s.AddressesOf(u.id, At(&l.s.Pools, asset).Chain, pickOne(l.wholeWorld, PurposeSupply, PurposeRepay)); len(to) > 0 {
 		l.transfer(pickOne(l.wholeWorld, to...), asset, l.worth(asset, usd))
 	}
 }
@@ -228,7 +230,7 @@ func (l *failingLoans) sendAndFall() {
 // moveHealth moves the price of the collateral so that a borrower's health factor comes near a value.
 func (l *failingLoans) moveHealth(u wholeUser, bps uint64) {
 	if h, _ := l.s.Health(u.id); h.HF != nil {
-		was, _ := must(fixed.MulDivFloor(h.HF.Min(must(fixed.Mul(fixed.Wad, fixed.New(5)))), fixed.Bps, fixed.Wad)).Uint64()
+		was, _ := Must(fixed.MulDivFloor(h.HF.Min(Must(fixed.Mul(fixed.Wad, fixed.New(5)))), fixed.Bps, fixed.Wad)).Uint64()
 		l.movePrice(l.assets[1], bps*100/max(was, 1))
 	}
 	l.pass(65_000)
@@ -236,8 +238,8 @@ func (l *failingLoans) moveHealth(u wholeUser, bps uint64) {
 
 // movePrice leaves a price suspect until a later round confirms it.
 func (l *failingLoans) movePrice(asset string, percent uint64) {
-	l.prices[asset] = min(max(l.prices[asset]/100*percent, wholePrices[asset]/20), wholePrices[asset]*2)
-	if wholePrices[asset] == 1e8 { // As collateral, a stablecoin is worth a dollar at most.
+	l.prices[asset] = min(max(l.prices[asset]/100*percent, WholePrices[asset]/20), WholePrices[asset]*2)
+	if WholePrices[asset] == 1e8 { // As collateral, a stablecoin is worth a dollar at most.
 		l.prices[asset] = min(l.prices[asset], 1e8)
 	}
 	l.note("   the price of %s becomes %d", asset, l.prices[asset])
@@ -270,8 +272,8 @@ func (l *failingLoans) stopPrice() {
 func (l *failingLoans) obstruct() { l.obstructAsset(l.asset()) }
 
 func (l *failingLoans) obstructAsset(asset string) {
-	l.carry(pickOne(l.wholeWorld, stop(asset, FlagFrozen), stop(asset, FlagPaused), stop(asset, FlagPaused), stop(asset, FlagHalt), stop("", FlagHalt),
-		setting1(asset, core.SettingSupplyCap, "1")))
+	l.carry(pickOne(l.wholeWorld, StopProposal(asset, FlagFrozen), StopProposal(asset, FlagPaused), StopProposal(asset, FlagPaused), StopProposal(asset, FlagHalt), StopProposal("", FlagHalt),
+		SetProposal(asset, core.SettingSupplyCap, "1")))
 }
 
 // resumeSweeps lifts pauses and halts. Freezes stay, and so do the limits of pools with a deficit.
@@ -295,9 +297,9 @@ func (l *failingLoans) liquidateAll() {
 	for _, u := range l.users {
 		for _, debt := range l.assets {
 			for _, collateral := range l.assets {
-				if at := l.s.Accounts.at(u.id); !at.Position(debt).Debt.IsZero() && l.unhealthy(u) && (collateral == debt || !at.Position(collateral).Supply.IsZero()) {
+				if at := At(&l.s.Accounts, u.id); !at.Position(debt).Debt.IsZero() && l.unhealthy(u) && (collateral == debt || !at.Position(collateral).Supply.IsZero()) {
 					l.ask(l.lender, address.Command{
-						Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(u.id)), Pool: debt, Amount: l.s.Grammar().MaxAmount(debt),
+						Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(u.id)), Pool: debt, Amount: l.s.Grammar().MaxAmount(debt),
 						CollateralPool: collateral, MaxFee: l.units(collateral, fixed.Int{}),
 					})
 				}
@@ -310,23 +312,23 @@ func (l *failingLoans) liquidateAll() {
 func (l *failingLoans) undo() {
 	u := l.user()
 	r, found := pickWhere(l.wholeWorld, l.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
-		return l.s.Inflows.at(r.ID).Account == u.id && lendingOf(l.s).Pending(Unfinal{Chain: Bitcoin, Height: r.Height})
+		return At(&l.s.Inflows, r.ID).Account == u.id && LendingOf(l.s).Pending(Unfinal{Chain: Bitcoin, Height: r.Height})
 	})
 	if found {
-		l.undone = append(l.undone, l.s.Inflows.at(r.ID))
+		l.undone = append(l.undone, At(&l.s.Inflows, r.ID))
 		l.attest(KindReversed, ReversedFact{ID: r.ID, Block: r.Block})
 	}
 }
 
 func (l *failingLoans) mineAgain() {
 	for _, in := range l.undone {
-		l.transferAs(in.ID, l.s.Watched.at(Bitcoin+"/"+in.Address), in.Asset, in.Amount)
+		l.transferAs(in.ID, At(&l.s.Watched, Bitcoin+"/"+in.Address), in.Asset, in.Amount)
 	}
 	l.undone = nil
 }
 
 func (l *failingLoans) socialiseDeficit() {
-	if pool, found := pickWhere(l.wholeWorld, l.assets, func(pool string) bool { return !l.s.Pools.at(pool).Deficit.IsZero() }); found {
+	if pool, found := pickWhere(l.wholeWorld, l.assets, func(pool string) bool { return !At(&l.s.Pools, pool).Deficit.IsZero() }); found {
 		l.carry(Proposal{Kind: ProposeSocialise, Pool: pool})
 	}
 }
@@ -335,7 +337,7 @@ func (l *failingLoans) socialiseDeficit() {
 func (l *failingLoans) takeOut() {
 	u := l.user()
 	for _, asset := range l.assets {
-		if held := l.s.Suspense.at(u.id + "/" + asset).Amount; !held.IsZero() {
+		if held := At(&l.s.Suspense, u.id+"/"+asset).Amount; !held.IsZero() {
 			pledged := l.s.Pledged(u.id, asset)
 			if l.ask(u, l.plainPayout(address.ActionClaim, asset, l.payable(asset, held), payeePlain)) == OK && pledged {
 				l.fail("pledged coins are claimed", "%s %s", held, asset)
@@ -376,7 +378,7 @@ func (l *failingLoans) wait() {
 			break
 		}
 		if l.delayed[u.id] += interval; l.delayed[u.id] > MaxDelayMillis {
-			l.fail("delays exceed 24 hours", "%d ms: %+v", l.delayed[u.id], l.s.Delays.at(u.id))
+			l.fail("delays exceed 24 hours", "%d ms: %+v", l.delayed[u.id], At(&l.s.Delays, u.id))
 		}
 	}
 }
@@ -384,13 +386,13 @@ func (l *failingLoans) wait() {
 // refused reports whether a delay alone keeps a borrower from being liquidated.
 func (l *failingLoans) refused(u wholeUser) bool {
 	why, _ := l.s.LiquidationDelay(u.id)
-	positions := l.s.Accounts.at(u.id).Positions
+	positions := At(&l.s.Accounts, u.id).Positions
 	return why != "" && slices.ContainsFunc(positions, func(debt Position) bool {
 		return !debt.Debt.IsZero() && slices.ContainsFunc(positions, func(collateral Position) bool {
-			if lendingOf(l.s).Collateral(l.s.Accounts.at(u.id), collateral).IsZero() {
+			if LendingOf(l.s).Collateral(At(&l.s.Accounts, u.id), collateral).IsZero() {
 				return false
 			}
-			_, code := lendingOf(l.s.View()).Liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
+			_, code := LendingOf(l.s.View()).Liquidate(l.lender.id, u.id, debt.Pool, collateral.Pool, fixed.Max)
 			return code == Grace
 		})
 	})

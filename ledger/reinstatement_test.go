@@ -1,12 +1,14 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -19,10 +21,10 @@ func TestCoinsThatDelayedALiquidationPayItsWrittenOffDebt(t *testing.T) {
 		purpose  Purpose
 		obstacle Proposal
 	}{
-		"repayment":                   {"usdc.sol", PurposeRepay, stop("", FlagHalt)},
-		"repayment, wrong address":    {"usdc.sol", PurposeSupply, stop("", FlagHalt)},
-		"collateral":                  {"icp", PurposeSupply, stop("", FlagHalt)},
-		"collateral of a paused pool": {"icp", PurposeSupply, stop("icp", FlagPaused)},
+		"repayment":                   {"usdc.sol", PurposeRepay, StopProposal("", FlagHalt)},
+		"repayment, wrong address":    {"usdc.sol", PurposeSupply, StopProposal("", FlagHalt)},
+		"collateral":                  {"icp", PurposeSupply, StopProposal("", FlagHalt)},
+		"collateral of a paused pool": {"icp", PurposeSupply, StopProposal("icp", FlagPaused)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := protectionWorldUnder(3, 1)
@@ -37,7 +39,7 @@ func (w *wholeWorld) playReinstatement(asset string, purpose Purpose, obstacle P
 	const debt = "usdc.sol"
 	lender, borrower := w.lendAgainst(debt, "btc") // 250,000 USD against 10 BTC
 	w.carry(obstacle)
-	to, _ := w.s.AddressOf(borrower.id, w.s.Pools.at(asset).Chain, purpose)
+	to, _ := w.s.AddressOf(borrower.id, At(&w.s.Pools, asset).Chain, purpose)
 	w.transfer(to, asset, w.worth(asset, 60_000))
 	w.settle()
 	liquidateAt := func(price uint64, want Code) {
@@ -45,16 +47,16 @@ func (w *wholeWorld) playReinstatement(asset string, purpose Purpose, obstacle P
 		w.pass(15_000)
 		w.pass(65_000)
 		if code := w.ask(lender, address.Command{
-			Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
-			CollateralPool: "btc", MaxFee: w.units("btc", n("0")),
+			Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(borrower.id)), Pool: debt, Amount: w.s.Grammar().MaxAmount(debt),
+			CollateralPool: "btc", MaxFee: w.units("btc", Num("0")),
 		}); code != want {
 			w.fail("a liquidation has another result", "%s, want %s", code, want)
 		}
 	}
 	liquidateAt(29_000e8, Grace)
 	liquidateAt(22_000e8, OK)
-	if w.owes(borrower) || w.s.Pools.at(debt).Deficit.IsZero() {
-		w.fail("the write-off is postponed", "%+v", w.s.Accounts.at(borrower.id).Positions)
+	if w.owes(borrower) || At(&w.s.Pools, debt).Deficit.IsZero() {
+		w.fail("the write-off is postponed", "%+v", At(&w.s.Accounts, borrower.id).Positions)
 	}
 	if code := w.ask(borrower, w.plainPayout(address.ActionClaim, asset, w.worth(asset, 60_000), payeePlain)); code == OK {
 		w.fail("the coins are claimed", "after the write-off")
@@ -66,12 +68,12 @@ func (w *wholeWorld) playReinstatement(asset string, purpose Purpose, obstacle P
 	w.settle()
 	w.progress(15_000)
 	w.checkState()
-	if deficit := w.s.Pools.at(debt).Deficit; !deficit.IsZero() || w.s.Reinstatable.len() > 0 {
-		w.fail("lenders bear the loss", "%s, with %d records", deficit, w.s.Reinstatable.len())
+	if deficit := At(&w.s.Pools, debt).Deficit; !deficit.IsZero() || w.s.Reinstatable.Len() > 0 {
+		w.fail("lenders bear the loss", "%s, with %d records", deficit, w.s.Reinstatable.Len())
 	}
 	// The shortfall was about 40,500 USD.
 	h, _ := w.s.Health(borrower.id)
-	if left, _ := lessOrZero(h.CollValue, h.DebtValue).Uint64(); left < 19_000e8 || left > 20_000e8 {
+	if left, _ := LessOrZero(h.CollValue, h.DebtValue).Uint64(); left < 19_000e8 || left > 20_000e8 {
 		w.fail("the borrower is left with another amount", "%d", left)
 	}
 }
@@ -109,13 +111,13 @@ func playFailingLoanUnder(t *testing.T, version uint64, debt, collateral string,
 }
 
 func (l failingLoan) send(asset string, usd uint64) {
-	to, _ := l.s.AddressOf(l.borrower.id, l.s.Pools.at(asset).Chain, PurposeSupply)
+	to, _ := l.s.AddressOf(l.borrower.id, At(&l.s.Pools, asset).Chain, PurposeSupply)
 	l.transfer(to, asset, l.worth(asset, usd))
 }
 
 // fallTo moves the collateral to a percentage of its first price.
 func (l failingLoan) fallTo(percent uint64) {
-	l.prices[l.collateral] = wholePrices[l.collateral] * percent / 100
+	l.prices[l.collateral] = WholePrices[l.collateral] * percent / 100
 	l.pass(15_000)
 	l.pass(65_000)
 }
@@ -123,8 +125,8 @@ func (l failingLoan) fallTo(percent uint64) {
 func (l failingLoan) writeOff() {
 	l.fallTo(44)
 	l.accepted("liquidation", l.ask(l.lender, address.Command{
-		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
-		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, n("0")),
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		CollateralPool: l.collateral, MaxFee: l.units(l.collateral, Num("0")),
 	}))
 	l.wantDeficit(40_000, 41_000)
 }
@@ -138,15 +140,15 @@ func (l failingLoan) liftFlag(flag Flag) {
 }
 
 func (l failingLoan) wantDeficit(leastUSD, mostUSD uint64) {
-	if deficit := l.s.Pools.at(l.debt).Deficit; deficit.Less(l.worth(l.debt, leastUSD)) || l.worth(l.debt, mostUSD).Less(deficit) {
+	if deficit := At(&l.s.Pools, l.debt).Deficit; deficit.Less(l.worth(l.debt, leastUSD)) || l.worth(l.debt, mostUSD).Less(deficit) {
 		l.fail("the deficit is wrong", "%s, want between %d and %d USD", deficit, leastUSD, mostUSD)
 	}
 }
 
 func TestCoinsWithoutAPriceReinstateDebtOnce(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
-		l.carry(stop("", FlagHalt))
-		l.carry(stop("icp", FlagFrozen))
+		l.carry(StopProposal("", FlagHalt))
+		l.carry(StopProposal("icp", FlagFrozen))
 		l.send("icp", 15_750) // They pay 15,000 USD after the liquidation bonus.
 		l.writeOff()
 		l.unpriced["icp"] = true
@@ -165,7 +167,7 @@ func TestCoinsWithoutAPriceReinstateDebtOnce(t *testing.T) {
 
 func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
-		l.carry(stop("btc", FlagPaused))
+		l.carry(StopProposal("btc", FlagPaused))
 		l.send("btc", 60_000)
 		l.settle()
 		l.fallTo(58)
@@ -179,7 +181,7 @@ func TestFurtherDepositDoesNotReleasePledgedCoinsFromWrittenOffDebt(t *testing.T
 
 func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
-		l.carry(stop("", FlagHalt))
+		l.carry(StopProposal("", FlagHalt))
 		for i := range uint64(payouts.MaxWaitingAtAddress) {
 			l.send("usdc.sol", 1_000+2*i)
 		}
@@ -198,10 +200,10 @@ func TestMergedDepositsStillPayWrittenOffDebt(t *testing.T) {
 func TestDepositAfterAWriteOffDoesNotPayForIt(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 		to, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
-		l.transfer(to, "icp", n("1"))
+		l.transfer(to, "icp", Num("1"))
 		l.writeOff()
 		l.pass(1_000)
-		l.carry(stop("btc", FlagPaused))
+		l.carry(StopProposal("btc", FlagPaused))
 		l.send("btc", 60_000)
 		l.settle()
 		l.liftFlag(FlagPaused)
@@ -213,10 +215,10 @@ func TestDepositAfterAWriteOffDoesNotPayForIt(t *testing.T) {
 // Supplied beside the debt, the coins would be liquidated for a bonus that lenders pay.
 func TestCoinsRepayTheDebtThatTheyReinstateInTheirOwnAsset(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
-		p := l.s.Pools.at(l.debt)
+		p := At(&l.s.Pools, l.debt)
 		p.Param.SameAsset = true
-		l.s.Pools.put(l.debt, p)
-		l.carry(stop("", FlagHalt))
+		LendingOf(l.s).Pools.Put(l.debt, p)
+		l.carry(StopProposal("", FlagHalt))
 		l.send("usdc.sol", 30_000)
 		l.writeOff()
 		l.liftFlag(FlagHalt)
@@ -234,7 +236,7 @@ func TestSmallReversalDoesNotPreventAReinstatement(t *testing.T) {
 		to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeRepay)
 		l.transferAs("undone:0", to, "btc", l.worth("btc", 100))
 		l.attest(KindReversed, ReversedFact{ID: "undone:0", Block: l.block(Bitcoin)})
-		l.carry(stop("", FlagHalt))
+		l.carry(StopProposal("", FlagHalt))
 		l.send("usdc.sol", 60_000)
 		l.writeOff()
 		l.liftFlag(FlagHalt)
@@ -248,7 +250,7 @@ func TestUndoneDepositPaysWrittenOffDebtWhenItConfirmsAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 				if !undoneFirst {
-					l.carry(stop("btc", FlagPaused))
+					l.carry(StopProposal("btc", FlagPaused))
 				}
 				to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeSupply)
 				l.transferAs("undone:0", to, "btc", l.worth("btc", 60_000))
@@ -277,8 +279,8 @@ func TestUndoneDepositPaysWrittenOffDebtWhenItConfirmsAgain(t *testing.T) {
 func TestDepositThatConfirmsAgainReinstatesDebtOnce(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "eth", func(l failingLoan) {
 		dust, _ := l.s.AddressOf(l.borrower.id, ICP, PurposeSupply)
-		l.transfer(dust, "icp", n("1"))
-		l.carry(stop("btc", FlagPaused))
+		l.transfer(dust, "icp", Num("1"))
+		l.carry(StopProposal("btc", FlagPaused))
 		to, _ := l.s.AddressOf(l.borrower.id, Bitcoin, PurposeSupply)
 		l.transferAs("undone:0", to, "btc", l.worth("btc", 31_500)) // It pays 30,000 USD after the liquidation bonus.
 		l.fallTo(58)
@@ -294,7 +296,7 @@ func TestDepositThatConfirmsAgainReinstatesDebtOnce(t *testing.T) {
 
 func TestInheritedWriteOffIsStillReinstated(t *testing.T) {
 	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
-		l.carry(stop("", FlagHalt))
+		l.carry(StopProposal("", FlagHalt))
 		l.send(l.debt, 60_000)
 		l.writeOff()
 		l.decideRules(NewestRules, false)

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/series"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -49,18 +51,18 @@ func TestEthereumRotation(t *testing.T) {
 }
 
 func evmMovesInOrder(t *testing.T, w *evmWorld) {
-	hot, gas, tokens := w.vault(address.RoleHot), w.vault(address.RoleGas), w.s.Books(evmToken)
-	w.rekey()
-	payouts := []uint64{w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", oneEther)}
-	w.tick(1000)
+	hot, gas, tokens := w.vault(address.RoleHot), w.vault(address.RoleGas), w.State.Books(evmToken)
+	w.Rekey()
+	payouts := []uint64{w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", OneEther)}
+	w.Tick(1000)
 	for _, id := range payouts {
-		if wait := w.s.WaitsForPlan(w.s.Outflows.at(id)); w.state(id) != Queued || wait.Code != NoLiquidity {
-			t.Errorf("before the move, payout %d is %s and waits for %+v", id, w.state(id), wait)
+		if wait := w.State.WaitsForPlan(At(&w.State.Outflows, id)); w.StateOf(id) != Queued || wait.Code != NoLiquidity {
+			t.Errorf("before the move, payout %d is %s and waits for %+v", id, w.StateOf(id), wait)
 		}
 	}
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 	var order []string
-	for _, o := range w.s.Outflows.All() {
+	for _, o := range w.State.Outflows.All() {
 		if o.Kind == OutflowMove && o.State == Paid {
 			order = append(order, o.From+"/"+o.Asset)
 			if o.Asset == evmToken && o.Gross != tokens {
@@ -72,16 +74,16 @@ func evmMovesInOrder(t *testing.T, w *evmWorld) {
 		t.Errorf("the moves were %v, want %v", order, want)
 	}
 	for _, id := range payouts {
-		if o := w.s.Outflows.at(id); o.State != Paid || o.Binding != 0 {
+		if o := At(&w.State.Outflows, id); o.State != Paid || o.Binding != 0 {
 			t.Errorf("payout %d is %s after %d failures", id, o.State, o.Binding)
 		}
 	}
-	float := w.s.Senders.at(w.vault(address.RoleHot)).Float
-	w.all(KindFloat, FloatFact{Chain: Ethereum, Address: w.vault(address.RoleHot), Amount: etherCore})
-	if now := w.s.Senders.at(w.vault(address.RoleHot)).Float; now != float || !now.Less(etherCore) {
+	float := CustodyOf(w.State).Senders.At(w.vault(address.RoleHot)).Float
+	w.All(KindFloat, FloatFact{Chain: Ethereum, Address: w.vault(address.RoleHot), Amount: TenEther})
+	if now := CustodyOf(w.State).Senders.At(w.vault(address.RoleHot)).Float; now != float || !now.Less(TenEther) {
 		t.Errorf("the float was %s after the move, and is %s", float, now)
 	}
-	if r, _ := w.s.Rotation(); r.Moved == 0 {
+	if r, _ := w.State.Rotation(); r.Moved == 0 {
 		t.Error("the rotation is not complete")
 	}
 	w.wantRetiredVaultsEmpty()
@@ -89,19 +91,21 @@ func evmMovesInOrder(t *testing.T, w *evmWorld) {
 }
 
 func evmMovesDuringHalt(t *testing.T, w *evmWorld) {
-	old, credited := w.depositAddress(), w.s.Pools.at(evmToken).Credited
+	old, credited := w.depositAddress(), At(&w.State.Pools, evmToken).Credited
 	payout := w.withdraw(evmToken, thousandUSDT)
-	w.tick(1000)
-	w.s.OutflowsHalt = "HALT: a test"
-	custodyOf(w.s).SetHalt("eth", "a test")
-	w.some(1, KindPause, Pause{Seconds: 3600})
+	w.Tick(1000)
+	w.State.OutflowsHalt = "HALT: a test"
+	CustodyOf(w.State).SetHalt("eth", "a test")
+	w.Some(1, KindPause, Pause{Seconds: 3600})
 	w.receive(old, evmToken, thousandUSDT)
-	w.receive(old, "eth", oneEther)
+	w.receive(old, "eth", OneEther)
 	w.step()
-	w.rekey()
-	w.until("everything has moved", func() bool { return w.moved() && len(w.payments())+w.s.Waiting.len() == 0 && w.s.Queue.len() == 1 })
-	if w.state(payout) != Queued || !credited.Less(w.s.Pools.at(evmToken).Credited) || evmDust.Less(w.holds(old, "eth")) {
-		t.Errorf("the payout is %s, and the old address holds %s USDT and %s wei", w.state(payout), w.holds(old, evmToken), w.holds(old, "eth"))
+	w.Rekey()
+	w.until("everything has moved", func() bool {
+		return w.moved() && len(w.Payments())+w.State.Waiting.Len() == 0 && w.State.Queue.Len() == 1
+	})
+	if w.StateOf(payout) != Queued || !credited.Less(At(&w.State.Pools, evmToken).Credited) || evmDust.Less(w.holds(old, "eth")) {
+		t.Errorf("the payout is %s, and the old address holds %s USDT and %s wei", w.StateOf(payout), w.holds(old, evmToken), w.holds(old, "eth"))
 	}
 	w.wantRetiredVaultsEmpty()
 }
@@ -109,18 +113,18 @@ func evmMovesDuringHalt(t *testing.T, w *evmWorld) {
 func evmOpenPayouts(t *testing.T, base *evmWorld) {
 	for _, cancelWins := range []bool{true, false} {
 		w := base.copy(t)
-		payouts := []uint64{w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", oneEther)}
-		w.tick(1000)
+		payouts := []uint64{w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", OneEther)}
+		w.Tick(1000)
 		w.signAll()
-		w.rekey()
-		w.tick(1000)
+		w.Rekey()
+		w.Tick(1000)
 		if !cancelWins {
 			w.choose = func(int) int { return 0 }
 		}
 		w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 		for _, id := range payouts {
-			if o := w.s.Outflows.at(id); o.State != Paid || w.s.Retired(w.batchOf(id).Key) == cancelWins || w.holds(payeeETH, o.Asset) != o.Net {
-				t.Errorf("the cancel wins: %v; the payee has %s of %+v", cancelWins, w.holds(payeeETH, o.Asset), o)
+			if o := At(&w.State.Outflows, id); o.State != Paid || w.State.Retired(w.BatchOf(id).Key) == cancelWins || w.holds(PayeeETH, o.Asset) != o.Net {
+				t.Errorf("the cancel wins: %v; the payee has %s of %+v", cancelWins, w.holds(PayeeETH, o.Asset), o)
 			}
 		}
 		w.wantRetiredVaultsEmpty()
@@ -131,19 +135,19 @@ func evmOpenPayouts(t *testing.T, base *evmWorld) {
 func evmOpenSweeps(t *testing.T, base *evmWorld) {
 	for stage := range 4 {
 		w := base.copy(t)
-		tokens, ether := w.depositAddress(), w.s.AllAddressesOf(w.account, Ethereum, PurposeRepay)[0].Address
+		tokens, ether := w.depositAddress(), w.State.AllAddressesOf(w.account, Ethereum, PurposeRepay)[0].Address
 		w.receive(tokens, evmToken, thousandUSDT)
-		w.receive(ether, "eth", oneEther)
-		w.tick(1000)
+		w.receive(ether, "eth", OneEther)
+		w.Tick(1000)
 		w.steps(min(stage, 1))
 		w.signAll()
 		if stage == 2 { // The sweeps win against their cancels.
 			w.choose = func(int) int { return 0 }
 		}
-		w.rekey()
-		w.tick(1000)
+		w.Rekey()
+		w.Tick(1000)
 		if stage == 3 { // The cancels are overtaken by another rotation.
-			w.rekey()
+			w.Rekey()
 		}
 		w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 		if !w.holds(tokens, evmToken).IsZero() || evmDust.Less(w.holds(ether, "eth")) {
@@ -157,15 +161,15 @@ func evmOpenSweeps(t *testing.T, base *evmWorld) {
 func evmFrozenToken(t *testing.T, w *evmWorld) {
 	hot, gas := w.vault(address.RoleHot), w.vault(address.RoleGas)
 	w.frozen[hot] = true
-	w.rekey()
-	tokens, ether := w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", oneEther)
-	w.until("the ether has moved", func() bool { return w.state(ether) == Paid && w.holds(gas, "eth").Less(evmDust) })
-	if left := w.holds(hot, "eth"); w.moved() || w.state(tokens) != Queued || left.Less(evmDust) || n("10000000000000000").Less(left) {
-		t.Errorf("the token payout is %s, and %s wei are left for gas", w.state(tokens), left)
+	w.Rekey()
+	tokens, ether := w.withdraw(evmToken, thousandUSDT), w.withdraw("eth", OneEther)
+	w.until("the ether has moved", func() bool { return w.StateOf(ether) == Paid && w.holds(gas, "eth").Less(evmDust) })
+	if left := w.holds(hot, "eth"); w.moved() || w.StateOf(tokens) != Queued || left.Less(evmDust) || Num("10000000000000000").Less(left) {
+		t.Errorf("the token payout is %s, and %s wei are left for gas", w.StateOf(tokens), left)
 	}
 	w.wantExactBooks()
 	w.frozen[hot] = false
-	w.until("the token has moved", func() bool { return w.moved() && w.state(tokens) == Paid })
+	w.until("the token has moved", func() bool { return w.moved() && w.StateOf(tokens) == Paid })
 	w.wantRetiredVaultsEmpty()
 	w.wantExactBooks()
 }
@@ -173,19 +177,19 @@ func evmFrozenToken(t *testing.T, w *evmWorld) {
 // emptyHotVaultOfEther returns the address of the hot vault, which then holds only tokens.
 func (w *evmWorld) emptyHotVaultOfEther() string {
 	hot := w.vault(address.RoleHot)
-	w.withdraw("eth", w.s.Pools.at("eth").Cash.String())
+	w.withdraw("eth", At(&w.State.Pools, "eth").Cash.String())
 	w.until("the pool is empty", w.idle)
-	w.take(hot, "eth", w.s.Senders.at(hot).Float)
-	w.s.Senders.put(hot, w.s.Senders.at(hot).Spend(w.s.Senders.at(hot).Float))
+	w.take(hot, "eth", CustodyOf(w.State).Senders.At(hot).Float)
+	CustodyOf(w.State).Senders.Put(hot, CustodyOf(w.State).Senders.At(hot).Spend(CustodyOf(w.State).Senders.At(hot).Float))
 	w.step()
 	return hot
 }
 
 func evmVaultWithoutGas(t *testing.T, w *evmWorld) {
 	hot := w.emptyHotVaultOfEther()
-	w.rekey()
+	w.Rekey()
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
-	if w.s.Senders.at(hot).Gas.IsZero() {
+	if CustodyOf(w.State).Senders.At(hot).Gas.IsZero() {
 		t.Error("the vault needed no gas")
 	}
 	w.wantRetiredVaultsEmpty()
@@ -195,39 +199,39 @@ func evmVaultWithoutGas(t *testing.T, w *evmWorld) {
 func evmLostRace(t *testing.T, base *evmWorld) {
 	for _, planned := range []bool{false, true} {
 		w := base.copy(t)
-		hot, loot := w.vault(address.RoleHot), n("30000000000")
+		hot, loot := w.vault(address.RoleHot), Num("30000000000")
 		w.steal(hot, evmToken, loot)
-		w.steal(hot, "eth", n(oneEther))
-		w.rekey()
+		w.steal(hot, "eth", Num(OneEther))
+		w.Rekey()
 		if planned {
-			w.tick(1000)
+			w.Tick(1000)
 		} else {
 			w.attestThefts()
 		}
 		w.until("the rest has moved", func() bool { return w.moved() && w.idle() })
 		w.wantRetiredVaultsEmpty()
 		w.steps(2)
-		if row := w.s.Solvency.at(evmToken); w.s.OutflowsHalt == "" || row.Halt == "" || row.Newest.Missing() != loot {
-			t.Errorf("the halt is %q, and the token's solvency %+v", w.s.OutflowsHalt, row)
+		if row := At(&w.State.Solvency, evmToken); w.State.OutflowsHalt == "" || row.Halt == "" || row.Newest.Missing() != loot {
+			t.Errorf("the halt is %q, and the token's solvency %+v", w.State.OutflowsHalt, row)
 		}
 	}
 }
 
 func evmLateDeposits(t *testing.T, w *evmWorld) {
 	old := w.depositAddress()
-	w.rekey()
+	w.Rekey()
 	w.until("everything has moved", w.moved)
-	for _, deposit := range []struct{ asset, units string }{{"eth", oneEther}, {evmToken, thousandUSDT}} {
-		before := w.s.Pools.at(deposit.asset).Credited
+	for _, deposit := range []struct{ asset, units string }{{"eth", OneEther}, {evmToken, thousandUSDT}} {
+		before := At(&w.State.Pools, deposit.asset).Credited
 		w.receive(old, deposit.asset, deposit.units)
-		w.until("the sweep is planned", func() bool { return len(w.payments()) > 0 })
-		if w.s.Pools.at(deposit.asset).Credited != before || !w.moved() {
+		w.until("the sweep is planned", func() bool { return len(w.Payments()) > 0 })
+		if At(&w.State.Pools, deposit.asset).Credited != before || !w.moved() {
 			t.Errorf("%s was credited before its sweep, or reopened the rotation", deposit.asset)
 		}
 		w.until("the sweep is final", w.idle)
 		w.steps(1)
-		got := must(fixed.Sub(w.s.Pools.at(deposit.asset).Credited, before))
-		if least := must(fixed.MulDivFloor(n(deposit.units), fixed.New(99), fixed.New(100))); got.Less(least) || n(deposit.units).Less(got) {
+		got := Must(fixed.Sub(At(&w.State.Pools, deposit.asset).Credited, before))
+		if least := Must(fixed.MulDivFloor(Num(deposit.units), fixed.New(99), fixed.New(100))); got.Less(least) || Num(deposit.units).Less(got) {
 			t.Errorf("%s of %s %s were credited", got, deposit.units, deposit.asset)
 		}
 	}
@@ -235,16 +239,16 @@ func evmLateDeposits(t *testing.T, w *evmWorld) {
 }
 
 func evmStolenDeposits(t *testing.T, w *evmWorld) {
-	old, other := w.depositAddress(), w.s.AllAddressesOf(w.account, Ethereum, PurposeRepay)[0].Address
-	w.rekey()
+	old, other := w.depositAddress(), w.State.AllAddressesOf(w.account, Ethereum, PurposeRepay)[0].Address
+	w.Rekey()
 	w.until("everything has moved", w.moved)
-	credited := w.s.Pools.at("eth").Credited
-	w.receive(old, "eth", oneEther)
+	credited := At(&w.State.Pools, "eth").Credited
+	w.receive(old, "eth", OneEther)
 	w.step()
-	sweep := w.s.Outflows.at(w.payment().Outflows[0])
+	sweep := At(&w.State.Outflows, w.Payment().Outflows[0])
 	w.steal(old, "eth", w.holds(old, "eth"))
 	w.step()
-	if in := w.s.Inflows.at(sweep.Carries[0]); in.State != InflowLost || w.s.Pools.at("eth").Credited != credited {
+	if in := At(&w.State.Inflows, sweep.Carries[0]); in.State != InflowLost || At(&w.State.Pools, "eth").Credited != credited {
 		t.Errorf("the stolen deposit is %+v", in)
 	}
 
@@ -252,52 +256,52 @@ func evmStolenDeposits(t *testing.T, w *evmWorld) {
 	float := w.holds(w.vault(address.RoleGas), "eth")
 	w.receive(other, evmToken, thousandUSDT)
 	w.steps(2)
-	w.steal(other, evmToken, n(thousandUSDT))
+	w.steal(other, evmToken, Num(thousandUSDT))
 
 	// Ether pays for its own sweep, and is credited in full despite the earlier theft.
-	w.receive(old, "eth", oneEther)
+	w.receive(old, "eth", OneEther)
 	w.steps(3)
-	got := must(fixed.Sub(w.s.Pools.at("eth").Credited, credited))
-	if got.Less(n("999000000000000000")) || n(oneEther).Less(got) || w.holds(w.vault(address.RoleGas), "eth") != float || w.s.OutflowsHalt != "" {
-		t.Errorf("%s wei were credited, the gas vault holds %s of %s, and the halt is %q", got, w.holds(w.vault(address.RoleGas), "eth"), float, w.s.OutflowsHalt)
+	got := Must(fixed.Sub(At(&w.State.Pools, "eth").Credited, credited))
+	if got.Less(Num("999000000000000000")) || Num(OneEther).Less(got) || w.holds(w.vault(address.RoleGas), "eth") != float || w.State.OutflowsHalt != "" {
+		t.Errorf("%s wei were credited, the gas vault holds %s of %s, and the halt is %q", got, w.holds(w.vault(address.RoleGas), "eth"), float, w.State.OutflowsHalt)
 	}
 	w.wantExactBooks()
 }
 
 func evmStolenCreditedEther(t *testing.T, w *evmWorld) {
 	old := w.depositAddress()
-	w.receive(old, "eth", oneEther)
+	w.receive(old, "eth", OneEther)
 	w.step()
 	w.steal(old, "eth", w.holds(old, "eth"))
-	w.rekey()
+	w.Rekey()
 	w.steps(5)
 	w.wantRetiredVaultsEmpty()
-	if w.s.OutflowsHalt == "" || w.moved() {
-		t.Errorf("the halt is %q, and %v are unmoved", w.s.OutflowsHalt, w.s.Unmoved())
+	if w.State.OutflowsHalt == "" || w.moved() {
+		t.Errorf("the halt is %q, and %v are unmoved", w.State.OutflowsHalt, w.State.Unmoved())
 	}
-	w.add(old, "eth", n(oneEther))
+	w.add(old, "eth", Num(OneEther))
 	w.until("the refill is swept", func() bool { return w.moved() && w.idle() })
 	w.wantExactBooks()
 }
 
 func evmGiftToRetiredVault(t *testing.T, w *evmWorld) {
 	hot := w.vault(address.RoleHot)
-	w.rekey()
+	w.Rekey()
 	w.until("everything has moved", w.moved)
-	w.add(hot, evmToken, n(thousandUSDT))
-	w.add(hot, "eth", n(oneEther))
+	w.add(hot, evmToken, Num(thousandUSDT))
+	w.add(hot, "eth", Num(OneEther))
 	w.steps(2)
-	w.steal(hot, evmToken, n(thousandUSDT))
+	w.steal(hot, evmToken, Num(thousandUSDT))
 	w.steal(hot, "eth", w.holds(hot, "eth"))
 	w.wantExactBooks()
-	if w.s.OutflowsHalt != "" || !w.moved() {
-		t.Errorf("the halt is %q, and %v are unmoved", w.s.OutflowsHalt, w.s.Unmoved())
+	if w.State.OutflowsHalt != "" || !w.moved() {
+		t.Errorf("the halt is %q, and %v are unmoved", w.State.OutflowsHalt, w.State.Unmoved())
 	}
 
 	// What operators send to the new gas vault can be booked by a vote, as before.
-	w.add(w.vault(address.RoleGas), "eth", n(oneEther))
+	w.add(w.vault(address.RoleGas), "eth", Num(OneEther))
 	w.steps(2)
-	if row := w.s.Solvency.at("eth"); row.AtGas != n(oneEther) || row.Unattributed != n(oneEther) {
+	if row := At(&w.State.Solvency, "eth"); row.AtGas != Num(OneEther) || row.Unattributed != Num(OneEther) {
 		t.Errorf("%s wei are unattributed, %s of them at the gas vault", row.Unattributed, row.AtGas)
 	}
 }
@@ -306,11 +310,11 @@ func evmSecondRotation(t *testing.T, base *evmWorld) {
 	for stage := range 3 {
 		w := base.copy(t)
 		w.choose = func(int) int { return 0 } // The first move wins against its cancel.
-		w.rekey()
-		w.tick(1000)
+		w.Rekey()
+		w.Tick(1000)
 		w.steps(stage)
 		w.signAll()
-		w.rekey()
+		w.Rekey()
 		w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 		w.wantRetiredVaultsEmpty()
 		w.wantExactBooks()
@@ -321,31 +325,31 @@ func evmSecondRotation(t *testing.T, base *evmWorld) {
 func evmTheftBeforeRotation(t *testing.T, base *evmWorld) {
 	for _, loot := range []string{"500000000000000000", "3000000000000000000"} { // less and more than the payout
 		w := base.copy(t)
-		hot, payout := w.vault(address.RoleHot), w.withdraw("eth", oneEther)
-		w.tick(1000)
-		w.steal(hot, "eth", n(loot))
+		hot, payout := w.vault(address.RoleHot), w.withdraw("eth", OneEther)
+		w.Tick(1000)
+		w.steal(hot, "eth", Num(loot))
 		w.steps(3)
-		w.rekey()
+		w.Rekey()
 		w.until("the rest has moved", w.moved)
 		w.wantRetiredVaultsEmpty()
-		if w.state(payout) != Hold {
-			t.Errorf("the payout is %s", w.state(payout))
+		if w.StateOf(payout) != Hold {
+			t.Errorf("the payout is %s", w.StateOf(payout))
 		}
 	}
 }
 
 func evmPayoutAtFeeLimit(t *testing.T, w *evmWorld) {
 	payout := w.withdraw(evmToken, thousandUSDT)
-	w.tick(1000)
+	w.Tick(1000)
 	for range 20 { // Nothing is signed meanwhile.
-		w.tick(payouts.BumpMillis)
-		w.refreshFees()
+		w.Tick(payouts.BumpMillis)
+		w.RefreshFees()
 	}
-	if w.batchOf(payout).Stuck == 0 {
+	if w.BatchOf(payout).Stuck == 0 {
 		t.Fatal("the payout is below its fee limit")
 	}
-	w.s.OutflowsHalt = "HALT: a test"
-	w.rekey()
+	w.State.OutflowsHalt = "HALT: a test"
+	w.Rekey()
 	w.until("everything has moved", w.moved)
 	w.wantRetiredVaultsEmpty()
 }
@@ -353,16 +357,16 @@ func evmPayoutAtFeeLimit(t *testing.T, w *evmWorld) {
 func evmPayoutAtMaxRate(t *testing.T, base *evmWorld) {
 	for _, signed := range []bool{false, true} {
 		w := base.copy(t)
-		fees := []FeeReport{{Chain: Ethereum, Rate: 2 * gweiCore, Tip: gweiCore}}
-		w.all(KindFee, fees)
+		fees := []FeeReport{{Chain: Ethereum, Rate: 2 * Gwei, Tip: Gwei}}
+		w.All(KindFee, fees)
 		payout := w.withdraw(evmToken, thousandUSDT)
-		w.tick(1000)
+		w.Tick(1000)
 		for range 20 {
-			w.tick(payouts.BumpMillis)
-			w.refreshFees()
+			w.Tick(payouts.BumpMillis)
+			w.RefreshFees()
 		}
-		chain, _ := w.s.Chain(Ethereum)
-		if feeCap := w.batchOf(payout).Newest().Ethereum.FeeCap; feeCap*110 <= chain.MaxRate*100 {
+		chain, _ := w.State.Chain(Ethereum)
+		if feeCap := w.BatchOf(payout).Newest().Ethereum.FeeCap; feeCap*110 <= chain.MaxRate*100 {
 			t.Fatalf("a cancel can outbid the fee cap of %d wei", feeCap)
 		}
 		want := Queued
@@ -371,12 +375,12 @@ func evmPayoutAtMaxRate(t *testing.T, base *evmWorld) {
 			w.signAll()
 			w.choose, want = func(int) int { return 0 }, Paid
 		}
-		w.s.OutflowsHalt = "HALT: a test"
-		w.rekey()
+		w.State.OutflowsHalt = "HALT: a test"
+		w.Rekey()
 		w.until("everything has moved", w.moved)
 		w.wantRetiredVaultsEmpty()
-		if w.state(payout) != want {
-			t.Errorf("the payout is %s, want %s", w.state(payout), want)
+		if w.StateOf(payout) != want {
+			t.Errorf("the payout is %s, want %s", w.StateOf(payout), want)
 		}
 	}
 }
@@ -384,41 +388,41 @@ func evmPayoutAtMaxRate(t *testing.T, base *evmWorld) {
 // The payout on HOLD keeps the vault from being recounted until members have voted.
 func evmHaltWithoutShortage(t *testing.T, w *evmWorld) {
 	w.withdraw(evmToken, thousandUSDT)
-	w.tick(1000)
-	b := w.payment()
+	w.Tick(1000)
+	b := w.Payment()
 	f, _ := w.execute(b, b.Newest())
-	f.Outcome, f.Height = OutcomeUnclear, w.s.Tips.at(Ethereum).Height+1
-	w.some(3, KindFinal, f)
+	f.Outcome, f.Height = OutcomeUnclear, At(&w.State.Tips, Ethereum).Height+1
+	w.Some(3, KindFinal, f)
 	w.steps(2)
-	custodyOf(w.s).SetHalt("eth", "a precaution")
-	w.rekey()
+	CustodyOf(w.State).SetHalt("eth", "a precaution")
+	w.Rekey()
 	w.until("the token has moved", func() bool { return !w.holds(w.vault(address.RoleHot), evmToken).IsZero() })
 }
 
 func evmDepositsDuringRecovery(t *testing.T, base *evmWorld) {
-	old := []string{base.depositAddress(), base.s.AllAddressesOf(base.account, Ethereum, PurposeRepay)[0].Address}
-	base.rekey()
+	old := []string{base.depositAddress(), base.State.AllAddressesOf(base.account, Ethereum, PurposeRepay)[0].Address}
+	base.Rekey()
 	base.until("everything has moved", func() bool { return base.moved() && base.idle() })
 	for _, stuck := range []bool{false, true} {
 		t.Run(fmt.Sprint("stuck sweep: ", stuck), func(t *testing.T) {
 			w, blocks := base.copy(t), 0
 			if stuck { // as in evmStuckRetiredSweeps
-				w.receive(old[0], "eth", oneEther)
+				w.receive(old[0], "eth", OneEther)
 				w.step()
-				w.take(old[0], "eth", n(oneEther))
+				w.take(old[0], "eth", Num(OneEther))
 			}
-			(&seats{cluster: w.cluster}).quenched()
-			w.tick(6_000)
-			w.activateNext()
-			w.proveKeys()
+			(&seats{Cluster: w.Cluster}).quenched()
+			w.Tick(6_000)
+			w.ActivateNext()
+			w.ProveKeys()
 			w.until("the recovery is over", func() bool {
 				if blocks++; !stuck {
 					w.receive(old[blocks%2], evmToken, thousandUSDT)
 				}
-				w.mine(Bitcoin, 6)
-				return !w.s.quenching()
+				w.Mine(Bitcoin, 6)
+				return !w.State.Quenching()
 			})
-			for _, end := range w.s.Quenched.Senders {
+			for _, end := range w.State.Quenched.Senders {
 				if w.nonces[end.Address] < end.End {
 					t.Errorf("%s has used %d of %d nonces", end.Address, w.nonces[end.Address], end.End)
 				}
@@ -429,33 +433,33 @@ func evmDepositsDuringRecovery(t *testing.T, base *evmWorld) {
 
 func evmPayoutAboveTip(t *testing.T, w *evmWorld) {
 	w.withdraw(evmToken, thousandUSDT)
-	w.tick(1000)
-	b := w.payment()
+	w.Tick(1000)
+	b := w.Payment()
 	f, _ := w.execute(b, b.Newest())
-	f.Height = w.s.Tips.at(Ethereum).Height + 1
-	w.some(3, KindFinal, f)
-	w.voteRekey()
-	w.tick(1000)
-	w.activateNext()
-	w.tick(solvencySeconds * 1000)
+	f.Height = At(&w.State.Tips, Ethereum).Height + 1
+	w.Some(3, KindFinal, f)
+	w.VoteRekey()
+	w.Tick(1000)
+	w.ActivateNext()
+	w.Tick(BalanceIntervalSeconds * 1000)
 	w.attestBalances()
-	if halt := w.s.Solvency.at(evmToken).Halt; halt != "" {
+	if halt := At(&w.State.Solvency, evmToken).Halt; halt != "" {
 		t.Fatal(halt)
 	}
-	w.proveKeys()
+	w.ProveKeys()
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 	w.wantExactBooks()
 }
 
 func evmDustAtRetiredVault(t *testing.T, w *evmWorld) {
 	hot := w.emptyHotVaultOfEther()
-	w.rekey()
+	w.Rekey()
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 	w.steps(2)
 	w.steal(hot, "eth", w.holds(hot, "eth"))
 	w.wantExactBooks()
-	if w.s.OutflowsHalt != "" {
-		t.Error(w.s.OutflowsHalt)
+	if w.State.OutflowsHalt != "" {
+		t.Error(w.State.OutflowsHalt)
 	}
 }
 
@@ -469,8 +473,8 @@ func evmStolenGas(t *testing.T, base *evmWorld) {
 	}{{"1", 100, false, false}, {thousandUSDT, 2, false, true}, {thousandUSDT, 1, true, true}} {
 		w := base.copy(t)
 		hot := w.emptyHotVaultOfEther()
-		w.steal(hot, evmToken, must(fixed.Sub(w.holds(hot, evmToken), n(test.left))))
-		w.rekey()
+		w.steal(hot, evmToken, Must(fixed.Sub(w.holds(hot, evmToken), Num(test.left))))
+		w.Rekey()
 		w.attestThefts()
 		w.afterMining = func() {
 			if wei := w.holds(hot, "eth"); !wei.IsZero() && len(w.stolen) <= test.thefts {
@@ -480,25 +484,25 @@ func evmStolenGas(t *testing.T, base *evmWorld) {
 			}
 		}
 		w.until("the rest has moved", func() bool { return w.moved() && w.idle() })
-		if arrived := w.holds(w.vault(address.RoleHot), evmToken); len(w.stolen) > 3 || (arrived == n(test.left)) != test.tokensArrive {
+		if arrived := w.holds(w.vault(address.RoleHot), evmToken); len(w.stolen) > 3 || (arrived == Num(test.left)) != test.tokensArrive {
 			t.Errorf("%+v: %s tokens have arrived after %d thefts", test, arrived, len(w.stolen))
 		}
 	}
 }
 
 func evmWeiJoinsLateDeposit(t *testing.T, w *evmWorld) {
-	old, before := w.depositAddress(), w.s.Pools.at("eth").Credited
-	w.voteRekey()
-	w.tick(1000)
-	w.activateNext() // Nothing is swept until the new keys have signed.
-	w.receive(old, "eth", oneEther)
+	old, before := w.depositAddress(), At(&w.State.Pools, "eth").Credited
+	w.VoteRekey()
+	w.Tick(1000)
+	w.ActivateNext() // Nothing is swept until the new keys have signed.
+	w.receive(old, "eth", OneEther)
 	w.step()
-	w.all(KindFee, []FeeReport{{Chain: Ethereum, Rate: 2 * gweiCore, Tip: gweiCore}})
+	w.All(KindFee, []FeeReport{{Chain: Ethereum, Rate: 2 * Gwei, Tip: Gwei}})
 	w.receive(old, "eth", "1")
 	w.step()
-	w.proveKeys()
+	w.ProveKeys()
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
-	if got := must(fixed.Sub(w.s.Pools.at("eth").Credited, before)); got.Less(n("999000000000000000")) || n("1000000000000000001").Less(got) {
+	if got := Must(fixed.Sub(At(&w.State.Pools, "eth").Credited, before)); got.Less(Num("999000000000000000")) || Num("1000000000000000001").Less(got) {
 		t.Errorf("%s wei were credited", got)
 	}
 	w.wantExactBooks()
@@ -508,18 +512,18 @@ func evmWeiJoinsLateDeposit(t *testing.T, w *evmWorld) {
 func evmStuckRetiredSweeps(t *testing.T, w *evmWorld) {
 	var retired []string
 	for i := range payouts.MaxSweepsStarting {
-		retired = append(retired, w.s.AllAddressesOf(w.open(ethWallet(10+i)), Ethereum, PurposeSupply)[0].Address)
+		retired = append(retired, w.State.AllAddressesOf(w.Open(ETHWallet(10+i)), Ethereum, PurposeSupply)[0].Address)
 	}
-	w.rekey()
+	w.Rekey()
 	w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 	for _, at := range retired {
-		w.receive(at, "eth", oneEther)
+		w.receive(at, "eth", OneEther)
 	}
 	w.step()
 	for _, at := range retired {
-		w.take(at, "eth", n(oneEther))
+		w.take(at, "eth", Num(OneEther))
 	}
-	w.receive(w.depositAddress(), "eth", oneEther)
+	w.receive(w.depositAddress(), "eth", OneEther)
 	w.steps(3)
 	if left := w.holds(w.depositAddress(), "eth"); evmDust.Less(left) {
 		t.Errorf("%s wei were not swept", left)
@@ -527,14 +531,14 @@ func evmStuckRetiredSweeps(t *testing.T, w *evmWorld) {
 }
 
 func TestEthereumFloatIsUnmovedUntilETHIsListed(t *testing.T) {
-	c := running(t, underRules(4), soon, func(g *Genesis) {
+	c := Running(t, UnderRules(4), Soon, func(g *Genesis) {
 		g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
 	})
-	c.rekey()
-	c.refreshFees()
-	c.tick(1000)
-	if c.s.Queue.len() > 0 || !slices.Contains(c.s.Unmoved(), Ethereum) {
-		t.Errorf("%d moves without an asset are queued, and %v are unmoved", c.s.Queue.len(), c.s.Unmoved())
+	c.Rekey()
+	c.RefreshFees()
+	c.Tick(1000)
+	if c.State.Queue.Len() > 0 || !slices.Contains(c.State.Unmoved(), Ethereum) {
+		t.Errorf("%d moves without an asset are queued, and %v are unmoved", c.State.Queue.Len(), c.State.Unmoved())
 	}
 }
 
@@ -555,13 +559,13 @@ func TestEthereumRotationAtRandom(t *testing.T) {
 						payouts = append(payouts, id)
 					}
 				}
-				w.tick(1000)
+				w.Tick(1000)
 				w.signAll()
-				if round == rotateAt || round > rotateAt && w.s.KeyGeneration() < 3 && rng.IntN(8) == 0 {
-					w.rekey()
+				if round == rotateAt || round > rotateAt && w.State.KeyGeneration() < 3 && rng.IntN(8) == 0 {
+					w.Rekey()
 				}
 				w.step()
-				w.restart()
+				w.Restart()
 			}
 			clear(w.frozen)
 			w.choose = func(count int) int { return count - 1 }
@@ -570,11 +574,11 @@ func TestEthereumRotationAtRandom(t *testing.T) {
 				w.wantRetiredVaultsEmpty()
 				return
 			}
-			w.s.OutflowsHalt = ""
+			w.State.OutflowsHalt = ""
 			w.until("everything has moved", func() bool { return w.moved() && w.idle() })
 			for _, id := range payouts {
-				if w.state(id) != Paid || w.paid[id] != 1 {
-					t.Errorf("payout %d is %s, and was executed %d times", id, w.state(id), w.paid[id])
+				if w.StateOf(id) != Paid || w.paid[id] != 1 {
+					t.Errorf("payout %d is %s, and was executed %d times", id, w.StateOf(id), w.paid[id])
 				}
 			}
 			w.wantRetiredVaultsEmpty()
@@ -585,9 +589,9 @@ func TestEthereumRotationAtRandom(t *testing.T) {
 
 // randomAction returns the ID of the payout that it has requested, if any.
 func (w *evmWorld) randomAction(rng *rand.Rand, thief bool) uint64 {
-	addresses := slices.Concat(w.s.AllAddressesOf(w.account, Ethereum, PurposeSupply), w.s.AllAddressesOf(w.account, Ethereum, PurposeRepay))
+	addresses := slices.Concat(w.State.AllAddressesOf(w.account, Ethereum, PurposeSupply), w.State.AllAddressesOf(w.account, Ethereum, PurposeRepay))
 	at := addresses[rng.IntN(len(addresses))].Address
-	retired := custodyOf(w.s).AllRetiredVaults(Ethereum)
+	retired := CustodyOf(w.State).AllRetiredVaults(Ethereum)
 	switch action := rng.IntN(8); {
 	case action == 0:
 		return w.withdraw(evmToken, thousandUSDT)
@@ -596,11 +600,11 @@ func (w *evmWorld) randomAction(rng *rand.Rand, thief bool) uint64 {
 	case action == 2:
 		w.receive(at, evmToken, thousandUSDT)
 	case action == 3:
-		w.receive(at, "eth", oneEther)
-	case action == 4 && w.s.OutflowsHalt == "":
-		w.s.OutflowsHalt = "HALT: a test"
+		w.receive(at, "eth", OneEther)
+	case action == 4 && w.State.OutflowsHalt == "":
+		w.State.OutflowsHalt = "HALT: a test"
 	case action == 4:
-		w.s.OutflowsHalt = ""
+		w.State.OutflowsHalt = ""
 	case action == 5 && len(retired) > 0:
 		w.frozen[retired[0].Address] = !w.frozen[retired[0].Address]
 	case action > 5 && thief && len(retired) > 0:
@@ -609,8 +613,8 @@ func (w *evmWorld) randomAction(rng *rand.Rand, thief bool) uint64 {
 		if rng.IntN(2) == 0 {
 			at = retired[rng.IntN(len(retired))].Address
 		}
-		if asset := []string{"eth", evmToken}[rng.IntN(2)]; w.s.RetiredAt(Ethereum, at) && w.s.Senders.at(at).Unswept.IsZero() {
-			w.steal(at, asset, must(fixed.DivFloor(w.holds(at, asset), fixed.New(3))))
+		if asset := []string{"eth", evmToken}[rng.IntN(2)]; w.State.RetiredAt(Ethereum, at) && CustodyOf(w.State).Senders.At(at).Unswept.IsZero() {
+			w.steal(at, asset, Must(fixed.DivFloor(w.holds(at, asset), fixed.New(3))))
 		}
 	}
 	return 0

@@ -1,23 +1,25 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // These tests follow borrowers and depositors through a key rotation in which nobody is faulty and no
 // key has leaked.
 
 // rotatedLoan is dipped with a pool of ether, after a rotation whose moves are final.
-func rotatedLoan(t *testing.T) (c *cluster, lender, borrower wallet) {
+func rotatedLoan(t *testing.T) (c *Cluster, lender, borrower Wallet) {
 	t.Helper()
-	c, lender, borrower = dipped(t, btcSound, underRules(4), soon, withEtherPool)
-	c.rekeyAccounts()
-	c.rounds(6)
+	c, lender, borrower = dipped(t, btcSound, UnderRules(4), Soon, withEtherPool)
+	rekeyAccounts(c)
+	c.Rounds(6)
 	return c, lender, borrower
 }
 
@@ -28,30 +30,30 @@ func withEtherPool(g *Genesis) {
 }
 
 // sendToRetired has a deposit to an account's address under the first keys attested.
-func (c *cluster) sendToRetired(id AccountID, asset string, purpose Purpose, units string) InflowFact {
-	c.t.Helper()
-	c.mine(c.s.Pools.at(asset).Chain, 1)
-	f := c.inflowTo(id, asset, purpose, units)
-	f.Address = custodyOf(c.s).AddressesUnder(1, id, f.Chain, purpose)[0].Address
+func sendToRetired(c *Cluster, id AccountID, asset string, purpose Purpose, units string) InflowFact {
+	c.T.Helper()
+	c.Mine(At(&c.State.Pools, asset).Chain, 1)
+	f := c.InflowTo(id, asset, purpose, units)
+	f.Address = CustodyOf(c.State).AddressesUnder(1, id, f.Chain, purpose)[0].Address
 	if asset == "eth" {
 		f.ID = NativeID(f.Address, f.Height)
 	}
-	c.all(KindInflow, f)
+	c.All(KindInflow, f)
 	return f
 }
 
 // protectedUntilCredited pays all batches, and fails if the loan can be liquidated meanwhile.
-func (c *cluster) protectedUntilCredited(f InflowFact, lender, borrower wallet) {
-	c.t.Helper()
+func protectedUntilCredited(c *Cluster, f InflowFact, lender, borrower Wallet) {
+	c.T.Helper()
 	for range 8 {
-		for _, step := range []func(){func() { c.mine(f.Chain, 6) }, c.refreshFees, c.settle} {
-			if step(); c.wouldLiquidate(lender, borrower) == OK {
-				c.t.Fatalf("the loan can be liquidated while its deposit is %+v", c.s.Inflows.at(f.ID))
+		for _, step := range []func(){func() { c.Mine(f.Chain, 6) }, c.RefreshFees, c.Settle} {
+			if step(); wouldLiquidate(c, lender, borrower) == OK {
+				c.T.Fatalf("the loan can be liquidated while its deposit is %+v", At(&c.State.Inflows, f.ID))
 			}
 		}
 	}
-	if in := c.s.Inflows.at(f.ID); in.State != InflowCredited {
-		c.t.Errorf("the deposit is %+v", in)
+	if in := At(&c.State.Inflows, f.ID); in.State != InflowCredited {
+		c.T.Errorf("the deposit is %+v", in)
 	}
 }
 
@@ -62,9 +64,9 @@ func TestDepositToARetiredAddressProtectsALoan(t *testing.T) {
 	}{"btc": {"20000000", PurposeSupply}, "eth": {"4000000000000000000", PurposeSupply}, "usdt.eth": {"10000000000", PurposeRepay}} {
 		t.Run(asset, func(t *testing.T) {
 			c, lender, borrower := rotatedLoan(t)
-			f := c.sendToRetired(accountOf(c, borrower), asset, deposit.purpose, deposit.units)
-			c.btcAt(btcLow)
-			c.protectedUntilCredited(f, lender, borrower)
+			f := sendToRetired(c, AccountOf(c, borrower), asset, deposit.purpose, deposit.units)
+			btcAt(c, btcLow)
+			protectedUntilCredited(c, f, lender, borrower)
 		})
 	}
 }
@@ -73,83 +75,83 @@ func TestDepositToARetiredAddressProtectsALoan(t *testing.T) {
 // At the account's newest address, it does so as soon as it is final.
 func TestCollateralAtARetiredAddressLimitsALiquidation(t *testing.T) {
 	c, lender, borrower := rotatedLoan(t)
-	id := accountOf(c, borrower)
-	seized := func(c *cluster, generation uint64) uint64 {
-		c.sendUnder(generation, id, "btc", PurposeSupply, n("6000000"))
-		c.mine(Bitcoin, 6)
-		c.btcAt(btcLow)
+	id := AccountOf(c, borrower)
+	seized := func(c *Cluster, generation uint64) uint64 {
+		sendUnder(c, generation, id, "btc", PurposeSupply, Num("6000000"))
+		c.Mine(Bitcoin, 6)
+		btcAt(c, btcLow)
 		for range 6 {
-			c.refreshFees()
+			c.RefreshFees()
 		}
-		after, code := c.largestLiquidation(lender, id)
+		after, code := largestLiquidation(c, lender, id)
 		if code == Grace { // The liquidation waits for the move, but no longer.
-			c.rounds(8)
-			c.mine(Bitcoin, 6)
-			c.btcAt(btcLow)
-			after, code = c.largestLiquidation(lender, id)
+			c.Rounds(8)
+			c.Mine(Bitcoin, 6)
+			btcAt(c, btcLow)
+			after, code = largestLiquidation(c, lender, id)
 		}
 		if code != OK {
 			t.Fatalf("generation %d: the liquidation is rejected with %s", generation, code)
 		}
-		return unitsOf(lendingOf(c.s).SuppliedIn(id, "btc")) - unitsOf(lendingOf(after).SuppliedIn(id, "btc"))
+		return unitsOf(LendingOf(c.State).SuppliedIn(id, "btc")) - unitsOf(LendingOf(after).SuppliedIn(id, "btc"))
 	}
-	if newest, retired := seized(c.apart(), 2), seized(c, 1); retired > newest+newest/100 {
+	if newest, retired := seized(c.Apart(), 2), seized(c, 1); retired > newest+newest/100 {
 		t.Errorf("%d sat are seized after a deposit to the retired address, and %d after one to the newest", retired, newest)
 	}
 }
 
 // The borrower repays in full to the address that the cluster shows. The rotation cancels its sweep.
 func TestRepaymentProtectsALoanWhenARotationCancelsItsSweep(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, underRules(4), soon)
-	f := c.inflowTo(accountOf(c, borrower), "usdt.eth", PurposeRepay, "37100000000")
-	c.all(KindInflow, f)
-	c.mine(Ethereum, 12)
-	sweep := func() Outflow { return c.s.Outflows.at(c.s.Inflows.at(f.ID).Outflow) }
+	c, lender, borrower := dipped(t, btcSound, UnderRules(4), Soon)
+	f := c.InflowTo(AccountOf(c, borrower), "usdt.eth", PurposeRepay, "37100000000")
+	c.All(KindInflow, f)
+	c.Mine(Ethereum, 12)
+	sweep := func() Outflow { return At(&c.State.Outflows, At(&c.State.Inflows, f.ID).Outflow) }
 	for range 4 {
-		if c.tick(1000); sweep().Batch == 0 {
-			for _, gas := range c.payments() {
-				c.pay(gas)
+		if c.Tick(1000); sweep().Batch == 0 {
+			for _, gas := range c.Payments() {
+				c.Pay(gas)
 			}
 		}
 	}
-	c.rekeyAccounts()
-	c.btcAt(btcLow)
-	c.wantLiquidation("while the sweep is open", Grace, lender, borrower)
-	b := c.s.Batches.at(sweep().Batch)
+	rekeyAccounts(c)
+	btcAt(c, btcLow)
+	wantLiquidation(c, "while the sweep is open", Grace, lender, borrower)
+	b := At(&c.State.Batches, sweep().Batch)
 	if !b.Newest().Cancels() {
 		t.Fatalf("the sweep is not being cancelled: %+v", b)
 	}
-	spent, final := c.spentFact(b), c.finalFact(b, OutcomeSelf)
-	c.all(KindSpent, spent)
-	c.mine(Ethereum, 12)
-	c.all(KindFinal, final)
-	c.wantLiquidation("when the cancellation is final", Grace, lender, borrower)
+	spent, final := c.SpentFact(b), c.FinalFact(b, OutcomeSelf)
+	c.All(KindSpent, spent)
+	c.Mine(Ethereum, 12)
+	c.All(KindFinal, final)
+	wantLiquidation(c, "when the cancellation is final", Grace, lender, borrower)
 }
 
 // numberedLoan has a loan of 37,000 USDT against 1 BTC after a rotation.
 type numberedLoan struct {
 	*numberedChains
-	borrower wallet
+	borrower Wallet
 }
 
 func newNumberedLoan(t *testing.T) numberedLoan {
 	t.Helper()
-	c := numberedLoan{newNumberedChains(t), btcWallet(2)}
-	c.refreshFees()
-	c.accepts(c.borrower, c.borrowUSDT("37000000000"))
-	c.settle()
-	c.account = accountOf(c.cluster, c.borrower)
-	c.rekey()
+	c := numberedLoan{newNumberedChains(t), BTCWallet(2)}
+	c.RefreshFees()
+	c.Accepts(c.borrower, c.BorrowUSDT("37000000000"))
+	c.Settle()
+	c.account = AccountOf(c.Cluster, c.borrower)
+	c.Rekey()
 	c.rest()
 	return c
 }
 
 // curableAtLowPrice reports whether the coins held for the borrower would save the loan at btcLow.
 func (c numberedLoan) curableAtLowPrice() bool {
-	s := c.s.View()
-	p := s.Prices.at("btc")
-	p.Low, p.High = n(btcLow), n(btcLow)
-	s.Prices.put("btc", p)
+	s := c.State.View()
+	p := At(&s.Prices, "btc")
+	p.Low, p.High = Num(btcLow), Num(btcLow)
+	LendingOf(s).Prices.Put("btc", p)
 	why, _ := s.LiquidationDelay(c.account)
 	h, _ := s.Health(c.account)
 	return why == DelayDeposit || h.Healthy()
@@ -168,17 +170,19 @@ func TestDepositAtARetiredAddressProtectsALoanAfterItsSweepHasExpired(t *testing
 			}
 			c.withhold()
 			f := c.depositUnder(1, asset, numberedTopUps[asset])
-			batch := func() Batch { return c.s.Batches.at(c.s.Outflows.at(c.s.Inflows.at(f.ID).Outflow).Batch) }
+			batch := func() Batch {
+				return At(&c.State.Batches, At(&c.State.Outflows, At(&c.State.Inflows, f.ID).Outflow).Batch)
+			}
 			c.until("the sweep is open", func() bool { return batch().ID != 0 })
-			for c.s.Millis <= batch().Newest().Deadline {
-				c.time(5_000)
+			for c.State.Millis <= batch().Newest().Deadline {
+				c.Time(5_000)
 			}
 			if !c.curableAtLowPrice() {
 				t.Fatal("the deposit does not protect the loan while its sweep is open")
 			}
-			c.some(3, KindFinal, FinalFact{Batch: batch().ID, Body: batch().Newest().Body, Outcome: OutcomeExpired})
+			c.Some(3, KindFinal, FinalFact{Batch: batch().ID, Body: batch().Newest().Body, Outcome: OutcomeExpired})
 			if !c.curableAtLowPrice() {
-				t.Errorf("the deposit no longer protects the loan: %+v", c.s.Inflows.at(f.ID))
+				t.Errorf("the deposit no longer protects the loan: %+v", At(&c.State.Inflows, f.ID))
 			}
 		})
 	}
@@ -189,19 +193,19 @@ func TestDepositAtARetiredAddressProtectsALoanAfterItsSweepHasExpired(t *testing
 func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
 	t.Parallel()
 	c := newNumberedChains(t)
-	c.rekey()
+	c.Rekey()
 	c.rest()
 	c.withhold()
 	var deposits []InflowFact
 	for i, units := range []uint64{300_000_000, 100_000_000, 15_000_000, 15_000_000} {
 		deposits = append(deposits, c.depositUnder(1, numberedAssets[i], units))
 	}
-	for end := c.s.Millis + 40*60_000; c.s.Millis < end; {
+	for end := c.State.Millis + 40*60_000; c.State.Millis < end; {
 		c.step()
 	}
 	c.deliver()
 	for _, f := range deposits {
-		if in := c.s.Inflows.at(f.ID); in.Reverts != 0 {
+		if in := At(&c.State.Inflows, f.ID); in.Reverts != 0 {
 			t.Errorf("%d expired sweeps of %s count as reverted", in.Reverts, f.Asset)
 		}
 		c.untilCredited(f)
@@ -210,10 +214,10 @@ func TestDepositAtARetiredAddressIsCreditedAfterAnOutage(t *testing.T) {
 
 // untilCredited allows for the longest pause after an expired sweep.
 func (c *numberedChains) untilCredited(f InflowFact) {
-	c.t.Helper()
-	for end := c.s.Millis + 75*60_000; !c.credited(f); c.step() {
-		if c.s.Millis > end {
-			c.t.Fatalf("the deposit is stranded: %+v", c.s.Inflows.at(f.ID))
+	c.T.Helper()
+	for end := c.State.Millis + 75*60_000; !c.credited(f); c.step() {
+		if c.State.Millis > end {
+			c.T.Fatalf("the deposit is stranded: %+v", At(&c.State.Inflows, f.ID))
 		}
 	}
 }
@@ -228,19 +232,19 @@ func TestFeeSpikeDoesNotConsumeADepositAtARetiredBitcoinAddress(t *testing.T) {
 			w.drain()
 			f := w.receive(w.supplyAddresses()[0], sats)
 			if planned {
-				w.mine(Bitcoin, 6)
+				w.Mine(Bitcoin, 6)
 				if w.plan(1000); len(w.payments()) != 1 {
 					t.Fatalf("%d moves are open", len(w.payments()))
 				}
 			}
 			w.rate = 200_000
 			w.plan(1000)
-			w.mine(Bitcoin, 14)
+			w.Mine(Bitcoin, 14)
 			w.plan(1000)
 			w.plan(1000)
 			w.rate = 2_000
 			w.drain()
-			if in := w.s.Inflows.at(f.ID); in.Incoming() || fixed.New(sats/w.s.Params.SweepMultiple).Less(in.Fee) {
+			if in := At(&w.State.Inflows, f.ID); in.Incoming() || fixed.New(sats/w.State.Params.SweepMultiple).Less(in.Fee) {
 				t.Errorf("a deposit of %d sat has paid %s sat for its move; still uncredited: %v", sats, in.Fee, in.Incoming())
 			}
 		})
@@ -251,30 +255,30 @@ func TestSimpleLoanIsFundedAfterARotation(t *testing.T) {
 	for asset, units := range map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"} {
 		for _, late := range []bool{false, true} {
 			t.Run(fmt.Sprint(asset, ", window ends before the sweep: ", late), func(t *testing.T) {
-				c, _, _ := lent(t, underRules(4), soon, withEtherPool, func(g *Genesis) { g.Params.LoanWindowSeconds = 3_600 })
-				owner := btcWallet(50)
-				text := c.loanText(owner, 0, func(a *address.Command) {
+				c, _, _ := Lent(t, UnderRules(4), Soon, withEtherPool, func(g *Genesis) { g.Params.LoanWindowSeconds = 3_600 })
+				owner := BTCWallet(50)
+				text := c.LoanText(owner, 0, func(a *address.Command) {
 					if asset == "usdt.eth" {
 						bitcoinLoan(c, a)
 					} else if asset == "eth" {
 						a.RefundTo = a.To
 					}
-					a.CollateralPool, a.Collateral = asset, c.s.Grammar().Amount(asset, units)
+					a.CollateralPool, a.Collateral = asset, c.State.Grammar().Amount(asset, units)
 				})
-				if code := c.run(Command{Intent: owner.sign(text)}); code != OK {
+				if code := c.Run(Command{Intent: owner.Sign(text)}); code != OK {
 					t.Fatalf("open loan: %s", code)
 				}
-				id := loanOf(c, owner, 0)
-				c.rekeyAccounts()
-				c.rounds(6)
-				c.sendToRetired(id, asset, PurposeSupply, units)
+				id := LoanOf(c, owner, 0)
+				rekeyAccounts(c)
+				c.Rounds(6)
+				sendToRetired(c, id, asset, PurposeSupply, units)
 				if late {
-					c.runFor(c.s.Params.LoanWindowSeconds)
+					c.RunFor(c.State.Params.LoanWindowSeconds)
 				}
-				c.mine(c.s.Pools.at(asset).Chain, 12)
-				c.rounds(10)
-				l, paid := c.loan(id), 0
-				for _, o := range c.s.Outflows.All() {
+				c.Mine(At(&c.State.Pools, asset).Chain, 12)
+				c.Rounds(10)
+				l, paid := c.Loan(id), 0
+				for _, o := range c.State.Outflows.All() {
 					if o.Account == id && o.State == Paid && (o.Kind == OutflowBorrow) != late {
 						paid++
 					}
@@ -291,14 +295,14 @@ func TestSimpleLoanIsFundedAfterARotation(t *testing.T) {
 func TestDustAtARetiredAddressDelaysNoLiquidation(t *testing.T) {
 	for _, price := range []string{btcLow, "4550000000000"} {
 		c, lender, borrower := rotatedLoan(t)
-		id := accountOf(c, borrower)
-		c.sendUnder(1, id, "btc", PurposeSupply, n("50000"))
-		c.btcAt(price)
+		id := AccountOf(c, borrower)
+		sendUnder(c, 1, id, "btc", PurposeSupply, Num("50000"))
+		btcAt(c, price)
 		for range 6 {
-			c.refreshFees()
+			c.RefreshFees()
 		}
-		if _, code := c.largestLiquidation(lender, id); code != OK || len(c.s.incomingFor(id)) != 1 {
-			t.Errorf("at a price of %s, with %d deposits on their way: %s", price, len(c.s.incomingFor(id)), code)
+		if _, code := largestLiquidation(c, lender, id); code != OK || len(c.State.IncomingFor(id)) != 1 {
+			t.Errorf("at a price of %s, with %d deposits on their way: %s", price, len(c.State.IncomingFor(id)), code)
 		}
 	}
 }
@@ -307,27 +311,27 @@ func TestDustAtARetiredAddressDelaysNoLiquidation(t *testing.T) {
 // never worth its move, so it stays on its way.
 func TestDustAtARetiredAddressDoesNotTurnSuspenseIntoADelay(t *testing.T) {
 	c, lender, borrower := rotatedLoan(t)
-	id := accountOf(c, borrower)
-	c.voted(stop("btc", FlagFrozen))
-	c.deposit(id, "btc", PurposeSupply, "6000000")
-	c.mine(Bitcoin, 6)
-	outcome := func(c *cluster) Code {
-		c.btcAt(btcLow)
+	id := AccountOf(c, borrower)
+	c.Voted(StopProposal("btc", FlagFrozen))
+	c.Deposit(id, "btc", PurposeSupply, "6000000")
+	c.Mine(Bitcoin, 6)
+	outcome := func(c *Cluster) Code {
+		btcAt(c, btcLow)
 		for range 6 {
-			c.refreshFees()
+			c.RefreshFees()
 		}
-		c.rounds(8)
-		c.btcAt(btcLow)
-		_, code := c.largestLiquidation(lender, id)
+		c.Rounds(8)
+		btcAt(c, btcLow)
+		_, code := largestLiquidation(c, lender, id)
 		return code
 	}
-	if code := outcome(c.apart()); code != OK {
+	if code := outcome(c.Apart()); code != OK {
 		t.Fatalf("without dust: %s", code)
 	}
-	c.sendUnder(1, id, "btc", PurposeSupply, n("1000"))
-	c.mine(Bitcoin, 6)
+	sendUnder(c, 1, id, "btc", PurposeSupply, Num("1000"))
+	c.Mine(Bitcoin, 6)
 	if code := outcome(c); code != OK {
-		why, until := c.s.LiquidationDelay(id)
-		t.Errorf("1,000 sat have the liquidation rejected with %s (%s), for %d more minutes", code, why, (until-c.s.Millis)/60_000)
+		why, until := c.State.LiquidationDelay(id)
+		t.Errorf("1,000 sat have the liquidation rejected with %s (%s), for %d more minutes", code, why, (until-c.State.Millis)/60_000)
 	}
 }

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -7,26 +7,28 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/series"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 func TestRekeyNumberedMovesEverything(t *testing.T) {
 	for name, stop := range map[string]func(*numberedChains){
 		"running": func(*numberedChains) {},
-		"halted":  func(c *numberedChains) { c.s.OutflowsHalt = "HALT: a backup has leaked" },
-		"paused":  func(c *numberedChains) { c.some(1, KindPause, Pause{Seconds: 3600}) },
+		"halted":  func(c *numberedChains) { c.State.OutflowsHalt = "HALT: a backup has leaked" },
+		"paused":  func(c *numberedChains) { c.Some(1, KindPause, Pause{Seconds: 3600}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newNumberedChains(t)
 			stop(c)
-			supply, float := c.s.Pools.at("sol").Cash, unitsOf(c.s.Senders.at(c.vault("sol").at).Float)
-			c.rekey()
+			supply, float := At(&c.State.Pools, "sol").Cash, unitsOf(CustodyOf(c.State).Senders.At(c.vault("sol").at).Float)
+			c.Rekey()
 			if c.moved() {
 				t.Fatal("the rotation is complete before anything has moved")
 			}
 			c.rest()
-			c.restart()
+			c.Restart()
 			c.wantBooks(nil)
 			for _, asset := range []string{"icp", "usdc.icp", "usdc.sol"} {
 				if left := c.balances[c.firstVault(asset)]; left != 0 {
@@ -34,13 +36,13 @@ func TestRekeyNumberedMovesEverything(t *testing.T) {
 				}
 			}
 			reserve := c.balances[c.firstVault("sol")]
-			if booked := c.s.Senders.at(c.firstVault("sol").at).Gas; reserve > 20_000_000 || booked != fixed.New(reserve) {
+			if booked := CustodyOf(c.State).Senders.At(c.firstVault("sol").at).Gas; reserve > 20_000_000 || booked != fixed.New(reserve) {
 				t.Errorf("%d lamports stay behind, and the fee reserve is %s", reserve, booked)
 			}
-			if got := unitsOf(c.s.Senders.at(c.vault("sol").at).Float); got != float-reserve-2*solanaFee-tokenAccountFee || c.s.Pools.at("sol").Cash != supply {
-				t.Errorf("a float of %d has become %d, and a pool of %s has become %s", float, got, supply, c.s.Pools.at("sol").Cash)
+			if got := unitsOf(CustodyOf(c.State).Senders.At(c.vault("sol").at).Float); got != float-reserve-2*solanaFee-tokenAccountFee || At(&c.State.Pools, "sol").Cash != supply {
+				t.Errorf("a float of %d has become %d, and a pool of %s has become %s", float, got, supply, At(&c.State.Pools, "sol").Cash)
 			}
-			if got := c.s.Pools.at("icp").FeeLosses; got != fixed.New(icpFee) {
+			if got := At(&c.State.Pools, "icp").FeeLosses; got != fixed.New(ICPFee) {
 				t.Errorf("the move has cost the pool of ICP %s", got)
 			}
 		})
@@ -56,7 +58,7 @@ func TestRekeyNumberedOpenBatchesExpireOrPay(t *testing.T) {
 		payouts = append(payouts, c.withdraw(asset), c.withdraw(asset))
 		deposits = append(deposits, c.depositUnder(1, asset, 3_000_000_000))
 	}
-	c.time(1000)
+	c.Time(1000)
 	old := map[uint64]Batch{}
 	for _, b := range c.openBatches() {
 		old[b.ID] = b
@@ -64,7 +66,7 @@ func TestRekeyNumberedOpenBatchesExpireOrPay(t *testing.T) {
 	if len(old) != 12 {
 		t.Fatalf("%d batches are open, want 12", len(old))
 	}
-	c.rekey()
+	c.Rekey()
 	c.withheld = func(b Batch) bool { // the first payout of each asset, and every other sweep
 		_, was := old[b.ID]
 		if i := slices.Index(payouts, b.Outflows[0]); i >= 0 {
@@ -74,16 +76,16 @@ func TestRekeyNumberedOpenBatchesExpireOrPay(t *testing.T) {
 	}
 	c.rest()
 	for id, b := range old {
-		if now := c.s.Batches.at(id).Newest(); now.K != b.Newest().K {
+		if now := At(&c.State.Batches, id).Newest(); now.K != b.Newest().K {
 			t.Errorf("batch %d was attempted again under its retired key", id)
 		}
 	}
 	requeued := 0
 	for _, id := range payouts {
-		if c.state(id) != Paid || c.executed[id] != 1 {
-			t.Errorf("payout %d is %s after %d transactions", id, c.state(id), c.executed[id])
+		if c.StateOf(id) != Paid || c.executed[id] != 1 {
+			t.Errorf("payout %d is %s after %d transactions", id, c.StateOf(id), c.executed[id])
 		}
-		if !c.s.Retired(c.batchOf(id).Key) {
+		if !c.State.Retired(c.BatchOf(id).Key) {
 			requeued++
 		}
 	}
@@ -101,17 +103,17 @@ func TestRekeyNumberedOpenBatchesExpireOrPay(t *testing.T) {
 func TestRekeyNumberedPayoutWaitsForTheMove(t *testing.T) {
 	c := newNumberedChains(t)
 	c.withhold()
-	c.rekey()
+	c.Rekey()
 	sol, icp := c.withdraw("sol"), c.withdraw("usdc.icp")
 	c.step()
-	if c.state(sol) != Queued || c.state(icp) != Queued {
-		t.Fatalf("before the moves, the payouts are %s and %s", c.state(sol), c.state(icp))
+	if c.StateOf(sol) != Queued || c.StateOf(icp) != Queued {
+		t.Fatalf("before the moves, the payouts are %s and %s", c.StateOf(sol), c.StateOf(icp))
 	}
-	c.until("the moves have expired", func() bool { return c.s.Senders.at(c.firstVault("icp").at).Next > 4 })
+	c.until("the moves have expired", func() bool { return CustodyOf(c.State).Senders.At(c.firstVault("icp").at).Next > 4 })
 	c.deliver()
 	c.rest()
-	if c.state(sol) != Paid || c.state(icp) != Paid {
-		t.Errorf("after the moves, the payouts are %s and %s", c.state(sol), c.state(icp))
+	if c.StateOf(sol) != Paid || c.StateOf(icp) != Paid {
+		t.Errorf("after the moves, the payouts are %s and %s", c.StateOf(sol), c.StateOf(icp))
 	}
 	c.wantBooks(nil)
 }
@@ -119,11 +121,11 @@ func TestRekeyNumberedPayoutWaitsForTheMove(t *testing.T) {
 func TestRekeyNumberedFrozenTokenStopsNoOtherMove(t *testing.T) {
 	c := newNumberedChains(t)
 	c.frozen[c.vault("usdc.sol")] = true
-	c.rekey()
+	c.Rekey()
 	paid := c.withdraw("sol")
-	c.until("SOL is paid out", func() bool { return c.state(paid) == Paid })
+	c.until("SOL is paid out", func() bool { return c.StateOf(paid) == Paid })
 	if c.moved() || c.balances[c.firstVault("icp")] != 0 {
-		t.Fatalf("unmoved: %v, with %d ICP", c.s.Unmoved(), c.balances[c.firstVault("icp")])
+		t.Fatalf("unmoved: %v, with %d ICP", c.State.Unmoved(), c.balances[c.firstVault("icp")])
 	}
 	clear(c.frozen)
 	c.rest()
@@ -134,7 +136,7 @@ func TestRekeyNumberedFrozenTokenStopsNoOtherMove(t *testing.T) {
 func TestRekeyNumberedStoppedTokenDelaysNoRecount(t *testing.T) {
 	c := newNumberedChains(t)
 	c.withhold()
-	c.rekey()
+	c.Rekey()
 	c.step()
 	c.stopped = "usdc.icp"
 	c.balances[c.firstVault("icp")] -= 15_000_000_000
@@ -151,7 +153,7 @@ func TestRekeyNumberedLaterDepositsDelayNoRecount(t *testing.T) {
 		t.Run(token, func(t *testing.T) {
 			c := newNumberedChains(t)
 			c.frozen[c.vault(token)] = true
-			c.rekey()
+			c.Rekey()
 			for range 30 {
 				c.depositUnder(1, coin, 100_000_000)
 				c.step()
@@ -172,14 +174,14 @@ func TestRekeyNumberedSurvivesACrashAtEveryStep(t *testing.T) {
 	c.withhold()
 	sol, icp := c.withdraw("sol"), c.withdraw("usdc.icp")
 	c.frozen[c.vault("usdc.sol")] = true
-	c.rekey()
-	c.withheld = func(b Batch) bool { return c.s.Retired(b.Key) && !c.s.Evacuates(b) }
+	c.Rekey()
+	c.withheld = func(b Batch) bool { return c.State.Retired(b.Key) && !c.State.Evacuates(b) }
 	f := c.depositUnder(1, "usdc.sol", 1_000_000_000)
 	c.until("everything is settled", func() bool {
-		if c.restart(); c.state(sol) == Paid {
+		if c.Restart(); c.StateOf(sol) == Paid {
 			clear(c.frozen)
 		}
-		return c.moved() && c.credited(f) && c.state(sol) == Paid && c.state(icp) == Paid
+		return c.moved() && c.credited(f) && c.StateOf(sol) == Paid && c.StateOf(icp) == Paid
 	})
 	c.rest()
 	c.wantBooks(nil)
@@ -188,13 +190,13 @@ func TestRekeyNumberedSurvivesACrashAtEveryStep(t *testing.T) {
 // A reserve that is lower than the books say is never refilled, and then no sweep succeeds.
 func TestRekeyNumberedFeeReserveFollowsARisingFee(t *testing.T) {
 	c := newNumberedChains(t)
-	c.rekey()
+	c.Rekey()
 	c.rest()
-	usual := c.gas
-	c.gas = func(ask GasAsk) uint64 { return usual(ask) - 80 } // estimated before the priority fee of 80 lamports
+	usual := c.Gas
+	c.Gas = func(ask GasAsk) uint64 { return usual(ask) - 80 } // estimated before the priority fee of 80 lamports
 	c.depositUnder(1, "sol", 1_000_000_000)
 	c.rest()
-	if booked, has := c.s.Senders.at(c.firstVault("sol").at).Gas, c.balances[c.firstVault("sol")]; booked != fixed.New(has) {
+	if booked, has := CustodyOf(c.State).Senders.At(c.firstVault("sol").at).Gas, c.balances[c.firstVault("sol")]; booked != fixed.New(has) {
 		t.Errorf("the retired vault holds %d lamports, and its fee reserve is %s", has, booked)
 	}
 }
@@ -207,17 +209,17 @@ func TestRekeyNumberedRaceIsLost(t *testing.T) {
 				c := newNumberedChains(t)
 				from := c.vault(asset)
 				if planned {
-					c.rekey()
-					c.time(2000)
+					c.Rekey()
+					c.Time(2000)
 				}
 				lost := map[string]uint64{asset: 15_000_000_000}
 				c.balances[from] -= lost[asset]
 				if !planned {
-					c.rekey()
+					c.Rekey()
 				}
 				c.rest()
 				if asset == "sol" { // The float of 10 SOL bears the loss first.
-					lost[asset] = unitsOf(c.s.Books(asset)) - c.balances[c.vault(asset)]
+					lost[asset] = unitsOf(c.State.Books(asset)) - c.balances[c.vault(asset)]
 					if lost[asset] < 5_000_000_000 || lost[asset] > 5_010_000_000 {
 						t.Errorf("the pool has lost %d lamports", lost[asset])
 					}
@@ -232,23 +234,23 @@ func TestRekeyNumberedRaceIsLost(t *testing.T) {
 func TestRekeyNumberedTokensMoveAfterAllSOLIsStolen(t *testing.T) {
 	c := newNumberedChains(t)
 	c.balances[c.vault("sol")] = 0
-	c.rekey()
-	c.until("the loss is recorded", func() bool { return c.s.Senders.at(c.firstVault("sol").at).Float.IsZero() })
+	c.Rekey()
+	c.until("the loss is recorded", func() bool { return CustodyOf(c.State).Senders.At(c.firstVault("sol").at).Float.IsZero() })
 	for range 10 {
 		c.step()
 	}
 	c.balances[c.firstVault("sol")] = 10_000_000
 	c.until("the tokens have moved", c.moved)
-	if has := c.balances[c.vault("usdc.sol")]; fixed.New(has) != c.s.Books("usdc.sol") {
-		t.Errorf("the new vault holds %d of %s", has, c.s.Books("usdc.sol"))
+	if has := c.balances[c.vault("usdc.sol")]; fixed.New(has) != c.State.Books("usdc.sol") {
+		t.Errorf("the new vault holds %d of %s", has, c.State.Books("usdc.sol"))
 	}
 }
 
 func TestRekeyNumberedLaterDeposits(t *testing.T) {
 	c := newNumberedChains(t)
-	c.rekey()
+	c.Rekey()
 	c.rest()
-	c.s.OutflowsHalt = "HALT: a backup has leaked"
+	c.State.OutflowsHalt = "HALT: a backup has leaked"
 	dust := c.depositUnder(1, "usdc.sol", 10)
 	for range 14 { // These use up the fee reserve.
 		var deposits []InflowFact
@@ -272,7 +274,7 @@ func TestRekeyNumberedLaterDeposits(t *testing.T) {
 }
 
 func (c *numberedChains) refills() (count int) {
-	for _, o := range c.s.Outflows.All() {
+	for _, o := range c.State.Outflows.All() {
 		if o.Kind == OutflowGas && o.Asset == "sol" {
 			count++
 		}
@@ -282,7 +284,7 @@ func (c *numberedChains) refills() (count int) {
 
 func TestRekeyNumberedStolenDepositIsLostWithoutAHalt(t *testing.T) {
 	c := newNumberedChains(t)
-	c.rekey()
+	c.Rekey()
 	c.rest()
 	c.withhold()
 	var stolen, later []InflowFact
@@ -309,15 +311,15 @@ func TestRekeyNumberedStolenDepositIsLostWithoutAHalt(t *testing.T) {
 
 func TestRekeyNumberedStolenFeeReserveIsNotRefilled(t *testing.T) {
 	c := newNumberedChains(t)
-	c.rekey()
+	c.Rekey()
 	c.rest()
 	c.balances[c.firstVault("sol")] = 0
 	f := c.depositUnder(1, "usdc.sol", 2_000_000)
-	first := c.s.NextOutflow
-	for end := c.s.Millis + 20*60_000; c.s.Millis < end; {
+	first := c.State.NextOutflow
+	for end := c.State.Millis + 20*60_000; c.State.Millis < end; {
 		c.step()
 	}
-	if sweeps := c.s.NextOutflow - first; c.refills() != 0 || c.credited(f) || sweeps != 1 {
+	if sweeps := c.State.NextOutflow - first; c.refills() != 0 || c.credited(f) || sweeps != 1 {
 		t.Errorf("%d refills and %d sweeps; credited: %v", c.refills(), sweeps, c.credited(f))
 	}
 	c.balances[c.firstVault("sol")] = 10_000_000 // The operators replace the reserve.
@@ -329,13 +331,13 @@ func TestRekeyNumberedStolenFeeReserveIsNotRefilled(t *testing.T) {
 func TestRekeyNumberedTwice(t *testing.T) {
 	c := newNumberedChains(t)
 	c.withhold()
-	c.rekey()
+	c.Rekey()
 	c.step()
 	if open := len(c.openBatches()); open != len(numberedAssets) {
 		t.Fatalf("%d moves are open", open)
 	}
-	c.rekey()
-	c.withheld = func(b Batch) bool { return !c.s.Evacuates(b) && b.Newest().Numbered.Token == ckUSDC }
+	c.Rekey()
+	c.withheld = func(b Batch) bool { return !c.State.Evacuates(b) && b.Newest().Numbered.Token == CKUSDC }
 	c.rest()
 	for generation := range uint64(3) {
 		f := c.depositUnder(generation+1, "usdc.sol", 1_000_000_000)
@@ -348,10 +350,10 @@ func TestRekeyNumberedTwice(t *testing.T) {
 
 func TestRekeyNumberedRefusesARetiredPrincipalAsPayee(t *testing.T) {
 	c := newNumberedChains(t)
-	hot, _ := c.s.Vault(ICP, address.RoleHot)
-	c.rekey()
-	to := address.ICPAccountOf(must(address.ICPPrincipalOf(hot.Pub)), [32]byte{31: 99})
-	if !payoutsOf(c.s).RefusedDestination(c.account, must(address.SplitCAIP10(icpCAIP2+":"+to.String()))) {
+	hot, _ := c.State.Vault(ICP, address.RoleHot)
+	c.Rekey()
+	to := address.ICPAccountOf(Must(address.ICPPrincipalOf(hot.Pub)), [32]byte{31: 99})
+	if !PayoutsOf(c.State).RefusedDestination(c.account, Must(address.SplitCAIP10(ICPCAIP2+":"+to.String()))) {
 		t.Error("a payout to an account of the retired principal is accepted")
 	}
 }
@@ -369,30 +371,30 @@ func TestRekeyNumberedAtRandom(t *testing.T) {
 			var deposits []InflowFact
 			for round := range 40 {
 				if round == first || round == second {
-					c.rekey()
+					c.Rekey()
 				}
 				asset := numberedAssets[rng.IntN(len(numberedAssets))]
 				switch draw := rng.IntN(10); {
 				case round == first+1 && seed%2 == 1 && asset != "sol":
 					lost[asset] = c.balances[c.firstVault(asset)] / 2
 					c.balances[c.firstVault(asset)] -= lost[asset]
-				case draw < 4 && c.s.OutflowsHalt == "" && len(lost) == 0 && c.s.Accounts.at(c.account).Outflows < 8:
+				case draw < 4 && c.State.OutflowsHalt == "" && len(lost) == 0 && At(&c.State.Accounts, c.account).Outflows < 8:
 					payouts = append(payouts, c.withdraw(asset))
 				case draw < 8 && round != first && round != second:
-					deposits = append(deposits, c.depositUnder(1+rng.Uint64N(c.s.KeyGeneration()), asset, 100_000_000+rng.Uint64N(1_000_000_000)))
+					deposits = append(deposits, c.depositUnder(1+rng.Uint64N(c.State.KeyGeneration()), asset, 100_000_000+rng.Uint64N(1_000_000_000)))
 				case draw == 8:
-					c.s.OutflowsHalt = "HALT: by the test"
+					c.State.OutflowsHalt = "HALT: by the test"
 				default:
-					c.s.OutflowsHalt = ""
+					c.State.OutflowsHalt = ""
 				}
 				c.step()
 			}
-			c.s.OutflowsHalt = ""
+			c.State.OutflowsHalt = ""
 			c.deliver()
 			c.until("everything is settled", func() bool {
 				settled := c.moved() && len(c.openBatches()) == 0
 				for _, id := range payouts { // One that has expired too often is refunded.
-					settled = settled && (c.state(id) == Paid || c.state(id) == Refunded || lost[c.s.Outflows.at(id).Asset] > 0)
+					settled = settled && (c.StateOf(id) == Paid || c.StateOf(id) == Refunded || lost[At(&c.State.Outflows, id).Asset] > 0)
 				}
 				for _, f := range deposits {
 					settled = settled && (c.credited(f) || lost[f.Asset] > 0)
@@ -400,8 +402,8 @@ func TestRekeyNumberedAtRandom(t *testing.T) {
 				return settled
 			})
 			for _, id := range payouts {
-				if (c.state(id) == Paid) != (c.executed[id] == 1) {
-					t.Errorf("payout %d is %s after %d transactions", id, c.state(id), c.executed[id])
+				if (c.StateOf(id) == Paid) != (c.executed[id] == 1) {
+					t.Errorf("payout %d is %s after %d transactions", id, c.StateOf(id), c.executed[id])
 				}
 			}
 			c.wantBooks(lost)

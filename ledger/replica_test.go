@@ -1,7 +1,8 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"reflect"
@@ -10,9 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"
 )
@@ -31,11 +34,11 @@ type bookingOp struct {
 }
 
 func (b booking) run(s *State) Code {
-	x := &execution{s: s}
-	code := x.guard("booking", func(x *execution) Code {
-		return x.try(func(x *execution) Code {
+	x := NewExecution(s)
+	code := x.Guard("booking", func(x *Execution) Code {
+		return x.Try(func(x *Execution) Code {
 			bookAll(x, b.Ops)
-			x.try(func(x *execution) Code {
+			x.Try(func(x *Execution) Code {
 				if bookAll(x, b.Inner); b.Keep {
 					return OK
 				}
@@ -47,44 +50,44 @@ func (b booking) run(s *State) Code {
 			if b.End == "refuse" {
 				return BadParam
 			}
-			return lendingOf(x.s).RefreshRates()
+			return LendingOf(x.State()).RefreshRates()
 		})
 	})
-	s.Accounts.rw.Fold()
+	LendingOf(s).Accounts.Fold()
 	s.OutflowsHalt = "" // or nothing would happen any more
 	return code
 }
 
-func bookAll(x *execution, ops []bookingOp) {
-	s := x.s
+func bookAll(x *Execution, ops []bookingOp) {
+	s := x.State()
 	for _, o := range ops {
 		switch o.Op {
 		case "supply":
-			if _, code := lendingOf(s).Supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
-				giveCoin(s, o.Units+5_100)
+			if _, code := LendingOf(s).Supply(o.Who, "btc", fixed.New(o.Units+5_100)); code == OK { // with the coin that it is
+				GiveCoin(s, o.Units+5_100)
 			}
 		case "borrow":
-			if code := lendingOf(s).Borrowable(s.Pools.at("usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
+			if code := LendingOf(s).Borrowable(At(&s.Pools, "usdt.eth"), fixed.New(o.Units+1_000_000)); code == OK {
 				v := s.View()
-				if minted, code := lendingOf(v).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
-					lendingOf(s).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
-					x.payouts().NewOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: payeeETH})
+				if minted, code := LendingOf(v).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000)); code == OK {
+					LendingOf(s).Borrow(o.Who, "usdt.eth", fixed.New(o.Units+1_000_000))
+					x.Payouts().NewOutflow(Outflow{Kind: OutflowBorrow, Account: o.Who, Asset: "usdt.eth", Gross: fixed.New(o.Units + 1_000_000), Minted: minted, To: PayeeETH})
 				}
 			}
 		case "repay":
-			lendingOf(s).Repay(o.Who, "usdt.eth", fixed.New(o.Units))
+			LendingOf(s).Repay(o.Who, "usdt.eth", fixed.New(o.Units))
 		case "touch":
-			if a, ok := s.Accounts.get(o.Who); ok {
+			if a, ok := s.Accounts.Get(o.Who); ok {
 				a.Active += o.Units
-				s.Accounts.put(o.Who, a)
+				LendingOf(s).Accounts.Put(o.Who, a)
 			}
 		case "add":
-			if !s.Accounts.has(o.Who) {
-				s.Accounts.put(o.Who, Account{ID: o.Who, Nonce: o.Units})
+			if !LendingOf(s).Accounts.Has(o.Who) {
+				LendingOf(s).Accounts.Put(o.Who, Account{ID: o.Who, Nonce: o.Units})
 			}
 		case "drop":
-			if a, ok := s.Accounts.get(o.Who); ok && len(a.Positions) == 0 && a.Outflows == 0 {
-				s.Accounts.rw.Delete(o.Who)
+			if a, ok := s.Accounts.Get(o.Who); ok && len(a.Positions) == 0 && a.Outflows == 0 {
+				LendingOf(s).Accounts.Delete(o.Who)
 			}
 		}
 	}
@@ -94,8 +97,8 @@ func bookAll(x *execution, ops []bookingOp) {
 // wherever one was restored from a stream, whenever one folded, looked or was
 // looked at, and whatever was refused, dropped or broke meanwhile (I29).
 func TestReplicasAgree(t *testing.T) {
-	c, _, _ := lent(t)
-	s := c.s.View()
+	c, _, _ := Lent(t)
+	s := c.State.View()
 	var ids []AccountID
 	for i := range 200 { // some pages, and pairs that share a bucket
 		id := scaleID(i / 2)
@@ -104,10 +107,10 @@ func TestReplicasAgree(t *testing.T) {
 		}
 		ids = append(ids, id)
 		if i%3 > 0 {
-			s.Accounts.put(id, Account{ID: id, Nonce: 1, Credited: true})
+			LendingOf(s).Accounts.Put(id, Account{ID: id, Nonce: 1, Credited: true})
 		}
 	}
-	s.Accounts.rw.Fold()
+	LendingOf(s).Accounts.Fold()
 	base := s.Frozen()
 	did := map[string]int{}
 	rapid.Check(t, func(r *rapid.T) {
@@ -151,11 +154,11 @@ func TestReplicasAgree(t *testing.T) {
 				switch rapid.SampledFrom([]string{"clock", "open", "garbage"}).Draw(r, "command") {
 				case "clock":
 					seq++
-					raw = Marshal(Command{Attestation: NewAttestation(c.keys[rapid.IntRange(0, 3).Draw(r, "member")], a.Cluster, seq, KindClock, Clock{Millis: a.Millis + 9000})})
+					raw = Marshal(Command{Attestation: NewAttestation(c.Keys[rapid.IntRange(0, 3).Draw(r, "member")], a.Cluster, seq, KindClock, Clock{Millis: a.Millis + 9000})})
 				case "open":
 					v := *c
-					v.s = a
-					raw = Marshal(Command{Intent: &Intent{Scheme: address.SchemeEIP191, Text: v.text(ethWallet(rapid.IntRange(50, 54).Draw(r, "wallet")), address.Command{Action: address.ActionOpenAccount}), Signature: "x"}})
+					v.State = a
+					raw = Marshal(Command{Intent: &Intent{Scheme: address.SchemeEIP191, Text: v.Text(ETHWallet(rapid.IntRange(50, 54).Draw(r, "wallet")), address.Command{Action: address.ActionOpenAccount}), Signature: "x"}})
 				default:
 					raw = rapid.SliceOf(rapid.Byte()).Draw(r, "bytes")
 				}
@@ -168,28 +171,28 @@ func TestReplicasAgree(t *testing.T) {
 					return fmt.Sprint(res.Code, res.Header, s.Root)
 				})
 			case "price":
-				p := a.Prices.at("btc")
-				p.Low = n(rapid.SampledFrom([]string{"4900000000000", "2000000000000", "1000000000", "5000000000000"}).Draw(r, "price"))
+				p := At(&a.Prices, "btc")
+				p.Low = Num(rapid.SampledFrom([]string{"4900000000000", "2000000000000", "1000000000", "5000000000000"}).Draw(r, "price"))
 				p.High = p.Low
-				each(func(s *State) any { s.Prices.put("btc", p); return nil })
+				each(func(s *State) any { LendingOf(s).Prices.Put("btc", p); return nil })
 			case "tick":
 				each(func(s *State) any {
 					s.Millis += 15_000
-					x := &execution{s: s}
-					x.tick()
-					s.Accounts.rw.Fold()
-					return fmt.Sprint(x.events)
+					x := NewExecution(s)
+					x.Tick()
+					LendingOf(s).Accounts.Fold()
+					return fmt.Sprint(x.Emitted())
 				})
 			case "other": // what nobody else may notice
 				switch did[kind]++; rapid.IntRange(0, 5).Draw(r, "what") {
 				case 0:
-					other.Accounts.rw.Fold()
+					LendingOf(other).Accounts.Fold()
 				case 1:
-					other.root()
+					RootOf(other)
 				case 2:
 					v := other.View()
 					booking{Ops: ops("aside", 10)}.run(v)
-					v.root()
+					RootOf(v)
 				case 3:
 					if err := other.Check(); err != nil {
 						r.Fatal(err)
@@ -197,7 +200,7 @@ func TestReplicasAgree(t *testing.T) {
 				case 4:
 					other.Frozen().Encode(io.Discard)
 				case 5:
-					other.Accounts.rw.Unmark()
+					LendingOf(other).Accounts.Unmark()
 				}
 			case "restore":
 				var stream bytes.Buffer
@@ -210,13 +213,13 @@ func TestReplicasAgree(t *testing.T) {
 				}
 				replicas["one restored"] = back
 			case "fold":
-				each(func(s *State) any { return s.root() })
+				each(func(s *State) any { return RootOf(s) })
 			}
 			did[kind]++
 			if kind == "root" {
 				want := rootOf(t, a)
 				each(func(s *State) any {
-					if got := s.root(); got != want {
+					if got := RootOf(s); got != want {
 						r.Fatalf("root %s, from scratch %s", got, want)
 					}
 					return nil
@@ -230,7 +233,7 @@ func TestReplicasAgree(t *testing.T) {
 				return stream.String()
 			})
 		}
-		each(func(s *State) any { return s.root() })
+		each(func(s *State) any { return RootOf(s) })
 		if err := a.Check(); err != nil {
 			r.Fatal(err)
 		}
@@ -246,16 +249,16 @@ func TestReplicasAgree(t *testing.T) {
 // A snapshot may come from a traitor: what is no state is refused, whatever it
 // says of itself, and takes no more room than its bytes deserve.
 func TestHostileSnapshots(t *testing.T) {
-	c, _, _ := lent(t)
-	rest := *c.s.View()
-	rest.Accounts, rest.Watched = Accounts{}, Watches{c.s.Watched.rw.Bare()}
+	c, _, _ := Lent(t)
+	rest := *c.State.View()
+	rest.Accounts, rest.Watched = Accounts{}, WrapWatches(CustodyOf(c.State).Watched.Bare())
 	first := Marshal(&rest)
 	packed := accounts.Pack(nil, Account{Wallets: []string{"w"}})
 	id := accounts.Key(scaleID(0))
 	stream := func(frames ...[]byte) []byte {
 		var b bytes.Buffer
 		for _, f := range frames {
-			writeFrame(&b, f)
+			WriteFrame(&b, f)
 		}
 		return b.Bytes()
 	}
@@ -266,12 +269,12 @@ func TestHostileSnapshots(t *testing.T) {
 		n := size / len(element)
 		return append([]byte{head | 26, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}, bytes.Repeat(element, n)...)
 	}
-	table := bytes.Index(first, append([]byte{0x12}, Marshal(c.s.Inflows)...)) // field 18
+	table := bytes.Index(first, append([]byte{0x12}, Marshal(c.State.Inflows)...)) // field 18
 	if table < 0 {
 		t.Fatal("the table of inflows is not where it was")
 	}
 	swollen := func(element ...byte) []byte {
-		return slices.Concat(first[:table+1], many(0x80, 8<<20, element...), first[table+1+len(Marshal(c.s.Inflows)):])
+		return slices.Concat(first[:table+1], many(0x80, 8<<20, element...), first[table+1+len(Marshal(c.State.Inflows)):])
 	}
 	for name, raw := range map[string][]byte{
 		"an id of 20 bytes":             stream(first, row(accounts.KeyOfHex+strings.Repeat("x", 20), packed), nil),
@@ -298,7 +301,7 @@ func TestHostileSnapshots(t *testing.T) {
 		"a frame of 8 MB":               append(stream(first), 0, 0x80, 0, 0, 1, 2, 3),
 		"a frame of 4 GiB":              append(stream(first), 255, 255, 255, 255, 1, 2, 3),
 		"no end":                        stream(first),
-		"no epoch":                      stream(Marshal(&State{Genesis: c.s.Genesis, Cluster: c.s.Cluster}), nil),
+		"no epoch":                      stream(Marshal(&State{Genesis: c.State.Genesis, Cluster: c.State.Cluster}), nil),
 		"nothing in it":                 stream(Marshal(&State{}), nil),
 	} {
 		before := allocated()
@@ -322,14 +325,14 @@ func allocated() uint64 {
 // Tips, Senders and Pools left out of share.
 func TestViewMarksEveryTable(t *testing.T) {
 	s := new(State)
-	s.Pools.put("btc", Pool{})
-	s.Outflows.put(1, Outflow{ID: 1})
-	s.Accounts.put("a", Account{ID: "a"})
-	s.Accounts.rw.Fold()
-	s.Accounts.put("b", Account{ID: "b"})
+	LendingOf(s).Pools.Put("btc", Pool{})
+	PayoutsOf(s).Outflows.Put(1, Outflow{ID: 1})
+	LendingOf(s).Accounts.Put("a", Account{ID: "a"})
+	LendingOf(s).Accounts.Fold()
+	LendingOf(s).Accounts.Put("b", Account{ID: "b"})
 	inPlace := func() []bool {
-		flag := func(table any, name string) bool { return reflect.ValueOf(table).FieldByName(name).Bool() }
-		return []bool{flag(s.Pools.rw, "own"), s.Outflows.rw.Own, flag(s.Accounts.rw, "own"), flag(s.Accounts.rw, "mine")}
+		flag := func(table any, name string) bool { return reflect.ValueOf(table).Elem().FieldByName(name).Bool() }
+		return []bool{flag(LendingOf(s).Pools, "own"), PayoutsOf(s).Outflows.Own, flag(LendingOf(s).Accounts, "own"), flag(LendingOf(s).Accounts, "mine")}
 	}
 	if slices.Contains(inPlace(), false) {
 		t.Fatalf("tables that were written to are shared: %v", inPlace())
@@ -357,5 +360,27 @@ func TestViewMarksEveryTable(t *testing.T) {
 	look("State", reflect.ValueOf(s).Elem(), reflect.ValueOf(v).Elem())
 	if marked < 40 {
 		t.Fatalf("%d tables marked: the test looks at too little", marked)
+	}
+}
+
+func TestRunningCluster(t *testing.T) {
+	c, lender, borrower := Lent(t)
+	if c.State.Epoch().Number != 1 || c.State.Keys.Len() != 2 || len(c.State.Flips) != 1 {
+		t.Fatalf("epoch %d, %d keys, %d flips", c.State.Epoch().Number, c.State.Keys.Len(), len(c.State.Flips))
+	}
+	ids := []AccountID{AccountOf(c, lender), AccountOf(c, borrower)}
+	slices.SortFunc(ids, cmp.Compare)
+	if got := LendingOf(c.State).Accounts.Keys(); !slices.Equal(got, ids) {
+		t.Errorf("accounts %v, want %v", got, ids)
+	}
+	// A replica restored from the snapshot goes on byte by byte like this one.
+	other, err := DecodeState(Marshal(c.State))
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := Marshal(Command{Intent: borrower.Sign(c.Text(borrower, c.BorrowUSDT("20000000000")))})
+	a, b := c.State.Execute(next), other.Execute(next)
+	if a.Code != OK || a.Header != b.Header || string(Marshal(c.State)) != string(Marshal(other)) {
+		t.Errorf("restored replica: %s %v, want %s %v", b.Code, b.Header, a.Code, a.Header)
 	}
 }

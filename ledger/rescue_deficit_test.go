@@ -1,30 +1,32 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // failWithDeficitIn sends coins during a halt, and has the loan written off together with another
 // one, which leaves a deficit in the pool of those coins.
 func (l failingLoan) failWithDeficitIn(asset string, usd ...uint64) {
 	other := failingLoan{wholeWorld: l.wholeWorld, lender: l.lender, debt: asset, collateral: l.collateral}
-	other.borrower, _ = l.openAs(ethWallet(3).id)
+	other.borrower, _ = l.openAs(ETHWallet(3).ID)
 	l.supply(l.lender.id, asset, l.worth(asset, 5_000_000))
 	other.send(l.collateral, 500_000)
 	l.settle()
 	l.accepted("loan", l.ask(other.borrower, l.plainPayout(address.ActionBorrow, asset, l.worth(asset, 250_000), payeePlain)))
 	l.settle()
-	l.carry(stop("", FlagHalt))
+	l.carry(StopProposal("", FlagHalt))
 	for _, amount := range usd {
 		l.send(asset, amount)
 	}
 	l.fallTo(58)
 	l.writeOff()
 	other.writeOff()
-	if !l.s.Pools.at(asset).Impaired.Open {
-		l.fail("the pool has no deficit limit", "%+v", l.s.Pools.at(asset))
+	if !At(&l.s.Pools, asset).Impaired.Open {
+		l.fail("the pool has no deficit limit", "%+v", At(&l.s.Pools, asset))
 	}
 }
 
@@ -37,7 +39,7 @@ func TestStaleDebtPriceDoesNotReleaseCoinsThatTheLoanNeeds(t *testing.T) {
 		l.liftFlag(FlagHalt)
 		l.settle()
 		l.wantDeficit(0, 0)
-		l.ask(l.borrower, l.plainPayout(address.ActionClaim, "icp", l.s.Suspense.at(l.borrower.id+"/icp").Amount, payeePlain))
+		l.ask(l.borrower, l.plainPayout(address.ActionClaim, "icp", At(&l.s.Suspense, l.borrower.id+"/icp").Amount, payeePlain))
 		if h, _ := l.s.Health(l.borrower.id); !h.Healthy() {
 			l.fail("the borrower claims what backs the debt", "%s of collateral is left for %s of debt", h.CollValue, h.DebtValue)
 		}

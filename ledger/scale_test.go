@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"crypto/sha256"
@@ -11,10 +11,12 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -112,15 +114,15 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 			tb.Fatal(err)
 		}
 		s.Assets, s.Genesis.Pools = append(s.Assets, a), append(s.Genesis.Pools, param)
-		s.Pools.put(p.id, lending.NewPool(param, a, s.Time()))
+		LendingOf(s).Pools.Put(p.id, lending.NewPool(param, a, s.Time()))
 		price(s, p.id, p.price)
 	}
-	s.list()
+	s.List()
 	s.Cluster = s.Genesis.Hash()
 	s.Epochs = []Epoch{{}}
 	ids := make([]AccountID, count)
 	for i := range count {
-		s.addScaleAccount(i)
+		addScaleAccount(s, i)
 		ids[i] = scaleID(i)
 	}
 	whale := Account{ID: scaleID(-1), Wallets: []string{scaleWallet(-1)}, Nonce: 1}
@@ -128,22 +130,22 @@ func scaleState(tb testing.TB, count int) (*State, []AccountID) {
 		if p.DebtShares.IsZero() {
 			continue
 		}
-		whale.Positions = append(whale.Positions, Position{Pool: p.Param.Asset, Supply: must(fixed.MulDivCeil(p.DebtShares, fixed.New(3), fixed.New(1)))})
+		whale.Positions = append(whale.Positions, Position{Pool: p.Param.Asset, Supply: Must(fixed.MulDivCeil(p.DebtShares, fixed.New(3), fixed.New(1)))})
 	}
 	for _, at := range whale.Positions {
-		s.addShares(at)
+		addShares(s, at)
 	}
-	s.Accounts.put(whale.ID, whale)
+	LendingOf(s).Accounts.Put(whale.ID, whale)
 	for id, p := range s.Pools.All() {
-		p.Cash = must(fixed.Add(p.SupplyShares, fixed.New(1_000_000)))
-		p.Cash = must(fixed.Sub(p.Cash, p.DebtShares))
-		p.Credited = must(fixed.Add(p.Cash, p.Reserved))
-		s.Pools.put(id, p)
+		p.Cash = Must(fixed.Add(p.SupplyShares, fixed.New(1_000_000)))
+		p.Cash = Must(fixed.Sub(p.Cash, p.DebtShares))
+		p.Credited = Must(fixed.Add(p.Cash, p.Reserved))
+		LendingOf(s).Pools.Put(id, p)
 	}
-	if code := lendingOf(s).RefreshRates(); code != OK {
+	if code := LendingOf(s).RefreshRates(); code != OK {
 		tb.Fatal(code)
 	}
-	if err := s.checkLending(); err != nil {
+	if err := s.CheckLending(); err != nil {
 		tb.Fatal(err)
 	}
 	return s, ids
@@ -157,14 +159,14 @@ func scaleWallet(i int) string {
 	return "bip122:000000000019d6689c085ae165831e93:bc1q" + hex.EncodeToString(h[:19])
 }
 
-func (s *State) addShares(at Position) {
-	p := s.Pools.at(at.Pool)
-	p.SupplyShares = must(fixed.Add(p.SupplyShares, at.Supply))
-	p.DebtShares = must(fixed.Add(p.DebtShares, at.Debt))
-	s.Pools.put(at.Pool, p)
+func addShares(s *State, at Position) {
+	p := At(&s.Pools, at.Pool)
+	p.SupplyShares = Must(fixed.Add(p.SupplyShares, at.Supply))
+	p.DebtShares = Must(fixed.Add(p.DebtShares, at.Debt))
+	LendingOf(s).Pools.Put(at.Pool, p)
 }
 
-func (s *State) addScaleAccount(i int) {
+func addScaleAccount(s *State, i int) {
 	d := newDice("positions", i)
 	a := Account{ID: scaleID(i), Wallets: []string{scaleWallet(i)}, Nonce: 1 + d.roll(50), Opened: s.Millis - d.roll(1e10), Active: s.Millis, Credited: true}
 	first := d.roll(7)
@@ -172,7 +174,7 @@ func (s *State) addScaleAccount(i int) {
 	third := (second + 1 + d.roll(2)) % 7
 	units := func(pool, value uint64) fixed.Int { // of value, USD · 10⁸
 		p := scalePools[pool]
-		return must(fixed.MulDivFloor(fixed.New(value), must(fixed.Pow10(p.decimals)), n(p.price)))
+		return Must(fixed.MulDivFloor(fixed.New(value), Must(fixed.Pow10(p.decimals)), Num(p.price)))
 	}
 	const usd = 100_000_000
 	one, two := (100+d.roll(50_000))*usd, (100+d.roll(50_000))*usd
@@ -191,10 +193,10 @@ func (s *State) addScaleAccount(i int) {
 		if p, ok := at[pool]; ok {
 			p.Pool = scalePools[pool].id
 			a.Positions = append(a.Positions, p)
-			s.addShares(p)
+			addShares(s, p)
 		}
 	}
-	s.Accounts.put(a.ID, a)
+	LendingOf(s).Accounts.Put(a.ID, a)
 }
 
 // cpu is what this process has used, in ns: on a machine that others use too,
@@ -255,21 +257,21 @@ func BenchmarkScaleOperation(b *testing.B) {
 		run  func(s *State, who AccountID, i int) Code
 	}{
 		{"supply", func(s *State, who AccountID, i int) Code {
-			_, code := lendingOf(s).Supply(who, pool(i), fixed.New(1000))
+			_, code := LendingOf(s).Supply(who, pool(i), fixed.New(1000))
 			return code
 		}},
 		{"repay", func(s *State, who AccountID, i int) Code {
-			_, _, code := lendingOf(s).Repay(who, owesIn(s.Accounts.at(who)), fixed.New(1))
+			_, _, code := LendingOf(s).Repay(who, owesIn(At(&s.Accounts, who)), fixed.New(1))
 			return code
 		}},
 		{"withdraw", func(s *State, who AccountID, i int) Code {
-			gross, code := lendingOf(s).Withdraw(whale, pool(i), fixed.New(1), false)
+			gross, code := LendingOf(s).Withdraw(whale, pool(i), fixed.New(1), false)
 			open(s, Outflow{Kind: OutflowWithdraw, Account: whale, Asset: pool(i), Gross: gross})
 			return code
 		}},
 		{"borrow", func(s *State, who AccountID, i int) Code {
-			in := owesIn(s.Accounts.at(who))
-			minted, code := lendingOf(s).Borrow(who, in, fixed.New(1))
+			in := owesIn(At(&s.Accounts, who))
+			minted, code := LendingOf(s).Borrow(who, in, fixed.New(1))
 			open(s, Outflow{Kind: OutflowBorrow, Account: who, Asset: in, Gross: fixed.New(1), Minted: minted})
 			return code
 		}},
@@ -278,17 +280,17 @@ func BenchmarkScaleOperation(b *testing.B) {
 			atScale(b, func(b *testing.B, s *State, ids []AccountID) {
 				refused := 0
 				measured(b, func(i int) {
-					x := &execution{s: s}
-					code := x.guard("operation", func(x *execution) Code {
-						if code := op.run(x.s, ids[(i*7919)%len(ids)], i); code != OK {
+					x := NewExecution(s)
+					code := x.Guard("operation", func(x *Execution) Code {
+						if code := op.run(x.State(), ids[(i*7919)%len(ids)], i); code != OK {
 							return code
 						}
-						return lendingOf(x.s).RefreshRates()
+						return LendingOf(x.State()).RefreshRates()
 					})
 					if code != OK {
 						refused++
 					}
-					s.Accounts.rw.Fold()
+					LendingOf(s).Accounts.Fold()
 				})
 				b.ReportMetric(float64(refused)/float64(b.N), "refused")
 			})
@@ -311,17 +313,17 @@ func BenchmarkScaleTick(b *testing.B) {
 	atScale(b, func(b *testing.B, s *State, _ []AccountID) {
 		measured(b, func(int) {
 			s.Millis += 15_000
-			x := &execution{s: s}
-			x.tick()
-			s.Accounts.rw.Fold()
+			x := NewExecution(s)
+			x.Tick()
+			LendingOf(s).Accounts.Fold()
 		})
 	})
 }
 
 // addAddresses registers the four addresses of an account, as if derived.
-func (s *State) addAddresses(i int) {
+func addAddresses(s *State, i int) {
 	id := scaleID(i)
-	raw := must(core.HexBytes16(id))
+	raw := Must(core.HexBytes16(id))
 	for _, chain := range []string{Bitcoin, Ethereum} {
 		for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
 			h := sha256.Sum256(fmt.Append(nil, chain, purpose, i))
@@ -330,9 +332,9 @@ func (s *State) addAddresses(i int) {
 				Account: id, Purpose: purpose, From: 800_000 + uint64(i),
 			}
 			if w.Address = address.EthereumAddress([20]byte(h[:20])); chain == Bitcoin {
-				w.Address = must(address.AddressOf(address.Mainnet, append([]byte{0, 20}, h[:20]...)))
+				w.Address = Must(address.AddressOf(address.Mainnet, append([]byte{0, 20}, h[:20]...)))
 			}
-			s.Watched.rw.Put(w)
+			CustodyOf(s).Watched.Put(w)
 		}
 	}
 }
@@ -345,7 +347,7 @@ func BenchmarkScaleAddresses(b *testing.B) {
 				s := new(State)
 				before, began := heap(), cpu()
 				for i := range n {
-					s.addAddresses(i)
+					addAddresses(s, i)
 				}
 				took := cpu() - began
 				after := heap()
@@ -361,19 +363,19 @@ func BenchmarkScaleAddresses(b *testing.B) {
 // A root after 4096 commands that each touched another account.
 func BenchmarkScaleRoot(b *testing.B) {
 	atScale(b, func(b *testing.B, s *State, ids []AccountID) {
-		s.root()
+		RootOf(s)
 		next := 0
 		measured(b, func(int) {
 			b.StopTimer()
 			for range RootInterval {
-				a := s.Accounts.at(ids[next*7919%len(ids)])
+				a := At(&s.Accounts, ids[next*7919%len(ids)])
 				a.Nonce++
-				s.Accounts.put(a.ID, a)
+				LendingOf(s).Accounts.Put(a.ID, a)
 				next++
 			}
-			s.Accounts.rw.Fold()
+			LendingOf(s).Accounts.Fold()
 			b.StartTimer()
-			s.root()
+			RootOf(s)
 		})
 	})
 }
@@ -385,10 +387,10 @@ func BenchmarkScaleSnapshot(b *testing.B) {
 		measured(b, func(int) {
 			began := time.Now()
 			f := s.Frozen()
-			a := s.Accounts.at(ids[0]) // the first write parts from it
+			a := At(&s.Accounts, ids[0]) // the first write parts from it
 			a.Nonce++
-			s.Accounts.put(a.ID, a)
-			s.Accounts.rw.Fold()
+			LendingOf(s).Accounts.Put(a.ID, a)
+			LendingOf(s).Accounts.Fold()
 			pause = max(pause, time.Since(began))
 			if err := f.Encode(io.Discard); err != nil {
 				b.Fatal(err)
@@ -405,16 +407,16 @@ func BenchmarkScaleDips(b *testing.B) {
 			atScale(b, func(b *testing.B, s *State, _ []AccountID) {
 				s.Version = version
 				for _, p := range scalePools {
-					if at := s.Prices.at(p.id); !p.stable {
-						at.Low = must(fixed.MulDivFloor(at.Low, fixed.New(9_330), fixed.Bps))
+					if at := At(&s.Prices, p.id); !p.stable {
+						at.Low = Must(fixed.MulDivFloor(at.Low, fixed.New(9_330), fixed.Bps))
 						at.High = at.Low
-						s.Prices.put(p.id, at)
+						LendingOf(s).Prices.Put(p.id, at)
 					}
 				}
-				evaluate := func(int) { (&execution{s: s}).task("dips", (*execution).noteDips) }
+				evaluate := func(int) { NewExecution(s).Task("dips", (*Execution).NoteDips) }
 				evaluate(0)
 				measured(b, evaluate)
-				b.ReportMetric(float64(s.Dips.len()), "dips")
+				b.ReportMetric(float64(s.Dips.Len()), "dips")
 			})
 		})
 	}

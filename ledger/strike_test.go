@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"crypto/ed25519"
@@ -6,6 +6,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // A struck command changes nothing but the head and the halt, the same on every replica.
@@ -14,7 +17,7 @@ import (
 // Seen failing with signatures counted, not members ("one twice"), with strangers counted,
 // and with Height and with Cluster left out of At.
 func TestStrike(t *testing.T) {
-	g, keys := coreGenesis()
+	g, keys := NewGenesis()
 	s, err := NewState(g)
 	if err != nil {
 		t.Fatal(err)

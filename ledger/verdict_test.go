@@ -1,68 +1,70 @@
-package ledger
+package ledger_test
 
 import (
 	"encoding/hex"
 	"math/rand/v2"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 	"golang.org/x/crypto/sha3"
 )
 
 // signed712 signs a request as MetaMask's eth_signTypedData_v4 does.
-func (w wallet) signed712(c *cluster, text string) *Intent {
-	cmd := must(c.s.Grammar().Parse(text))
-	message, ok := c.s.Grammar().Message(address.SchemeEIP712, w.id, cmd)
+func signed712(w Wallet, c *Cluster, text string) *Intent {
+	cmd := Must(c.State.Grammar().Parse(text))
+	message, ok := c.State.Grammar().Message(address.SchemeEIP712, w.ID, cmd)
 	if !ok {
-		c.t.Fatal("no typed data")
+		c.T.Fatal("no typed data")
 	}
 	h := sha3.NewLegacyKeccak256()
 	h.Write(message)
-	compact := ecdsa.SignCompact(w.key, h.Sum(nil), false)
+	compact := ecdsa.SignCompact(w.Key, h.Sum(nil), false)
 	return &Intent{Scheme: address.SchemeEIP712, Text: text, Signature: "0x" + hex.EncodeToString(append(compact[1:], compact[0]))}
 }
 
 // eip712 is refused by name until the parameters say otherwise, and then the
 // signature over the fields is good for the text (spec: requests §2).
 func TestEIP712IsOffUntilEnabled(t *testing.T) {
-	c := running(t)
-	w := ethWallet(5)
-	c.open(w)
-	text := c.text(w, address.Command{Action: address.ActionCancel})
-	in := w.signed712(c, text)
-	before := frame(c.s)
-	if code := c.run(Command{Intent: in}); code != SchemeUnsupported || frame(c.s) != before {
+	c := Running(t)
+	w := ETHWallet(5)
+	c.Open(w)
+	text := c.Text(w, address.Command{Action: address.ActionCancel})
+	in := signed712(w, c, text)
+	before := Frame(c.State)
+	if code := c.Run(Command{Intent: in}); code != SchemeUnsupported || Frame(c.State) != before {
 		t.Fatalf("off: %s, want %s and nothing changed", code, SchemeUnsupported)
 	}
-	if len(c.s.SignatureChecks(c.s.Decode(Marshal(Command{Intent: in})))) != 0 {
+	if len(c.State.SignatureChecks(c.State.Decode(Marshal(Command{Intent: in})))) != 0 {
 		t.Error("off: something to judge")
 	}
-	c.s.Params.EIP712 = true
+	c.State.Params.EIP712 = true
 	for name, bad := range map[string]*Intent{
-		"personal_sign under its name": {Scheme: address.SchemeEIP712, Text: text, Signature: w.sign(text).Signature},
+		"personal_sign under its name": {Scheme: address.SchemeEIP712, Text: text, Signature: w.Sign(text).Signature},
 		"its signature as eip191":      {Scheme: address.SchemeEIP191, Text: text, Signature: in.Signature},
-		"of another nonce": {Scheme: address.SchemeEIP712, Text: text, Signature: w.signed712(c,
-			c.text(w, address.Command{Action: address.ActionCancel}, func(a *address.Command) { a.Nonce++ })).Signature},
-		"of another action": {Scheme: address.SchemeEIP712, Text: text, Signature: w.signed712(c,
-			c.text(w, address.Command{Action: address.ActionCancelOutflow})).Signature},
-		"of another wallet": {Scheme: address.SchemeEIP712, Text: text, Signature: ethWallet(6).signed712(c, text).Signature},
+		"of another nonce": {Scheme: address.SchemeEIP712, Text: text, Signature: signed712(w, c,
+			c.Text(w, address.Command{Action: address.ActionCancel}, func(a *address.Command) { a.Nonce++ })).Signature},
+		"of another action": {Scheme: address.SchemeEIP712, Text: text, Signature: signed712(w, c,
+			c.Text(w, address.Command{Action: address.ActionCancelOutflow})).Signature},
+		"of another wallet": {Scheme: address.SchemeEIP712, Text: text, Signature: signed712(ETHWallet(6), c, text).Signature},
 	} {
-		if code := c.run(Command{Intent: bad}); code != BadSignature {
+		if code := c.Run(Command{Intent: bad}); code != BadSignature {
 			t.Errorf("%s: %s, want %s", name, code, BadSignature)
 		}
 	}
-	btc := btcWallet(5)
-	c.open(btc)
-	other := btc.sign(c.text(btc, address.Command{Action: address.ActionCancel}))
+	btc := BTCWallet(5)
+	c.Open(btc)
+	other := btc.Sign(c.Text(btc, address.Command{Action: address.ActionCancel}))
 	other.Scheme = address.SchemeEIP712
-	if code := c.run(Command{Intent: other}); code != SchemeUnsupported {
+	if code := c.Run(Command{Intent: other}); code != SchemeUnsupported {
 		t.Errorf("a Bitcoin wallet: %s", code)
 	}
-	if code := c.run(Command{Intent: in}); code != OK {
+	if code := c.Run(Command{Intent: in}); code != OK {
 		t.Errorf("on: %s", code)
 	}
-	if code := c.run(Command{Intent: w.sign(text)}); code != OK || c.s.Accounts.at(accountOf(c, w)).Nonce != 2 {
+	if code := c.Run(Command{Intent: w.Sign(text)}); code != OK || At(&c.State.Accounts, AccountOf(c, w)).Nonce != 2 {
 		t.Errorf("the same text under another scheme is the same request: %s", code)
 	}
 }
@@ -94,39 +96,39 @@ func (a always) Verdict(SignatureCheck) bool { return bool(a) }
 // An empty cache, a warm one and one that forgets give the same state byte by
 // byte, and what Execute asks was listed beforehand (spec: requests §5).
 func TestVerdictsChangeNothing(t *testing.T) {
-	c, lender, borrower := lent(t)
-	eth := ethWallet(9)
-	c.open(eth)
+	c, lender, borrower := Lent(t)
+	eth := ETHWallet(9)
+	c.Open(eth)
 	random := rand.New(rand.NewPCG(3, 1))
 	for i := range 40 {
-		w := []wallet{lender, borrower, eth}[random.IntN(3)]
-		in := w.sign(c.text(w, address.Command{Action: address.ActionCancel}))
+		w := []Wallet{lender, borrower, eth}[random.IntN(3)]
+		in := w.Sign(c.Text(w, address.Command{Action: address.ActionCancel}))
 		switch random.IntN(4) {
 		case 0:
-			in.Signature = lender.sign(in.Text + " ").Signature
+			in.Signature = lender.Sign(in.Text + " ").Signature
 		case 1:
-			c.seq++
-			a := NewAttestation(c.keys[i%4], c.s.Cluster, c.seq, KindClock, Clock{Millis: c.s.Millis + 100})
+			c.Seq++
+			a := NewAttestation(c.Keys[i%4], c.State.Cluster, c.Seq, KindClock, Clock{Millis: c.State.Millis + 100})
 			if i%3 == 0 {
 				a.Sig[5]++
 			}
-			c.run(Command{Attestation: a})
+			c.Run(Command{Attestation: a})
 		case 2:
-			c.ask(borrower, c.borrowUSDT("1000000"))
+			c.Ask(borrower, c.BorrowUSDT("1000000"))
 		}
-		c.run(Command{Intent: in})
+		c.Run(Command{Intent: in})
 		if random.IntN(3) == 0 {
-			c.run(Command{Intent: in}) // again: the stored result
+			c.Run(Command{Intent: in}) // again: the stored result
 		}
 	}
-	want := string(Marshal(c.s))
+	want := string(Marshal(c.State))
 	replay := func(v Verdicts, each func(s *State, raw []byte)) *State {
 		t.Helper()
-		s, err := NewState(c.s.Genesis)
+		s, err := NewState(c.State.Genesis)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, raw := range c.log {
+		for _, raw := range c.Log {
 			if each != nil {
 				each(s, raw)
 			}
@@ -143,10 +145,10 @@ func TestVerdictsChangeNothing(t *testing.T) {
 		}
 	})
 	for name, v := range map[string]Verdicts{
-		"computed": computed{}, "empty": &known{verdicts: map[Hash]bool{}}, "warm": warm,
+		"computed": Computed{}, "empty": &known{verdicts: map[Hash]bool{}}, "warm": warm,
 		"forgetting": &known{verdicts: map[Hash]bool{}, forget: func() bool { return random.IntN(2) == 0 }},
 	} {
-		if got := replay(v, nil); string(Marshal(got)) != want || got.Head != c.s.Head {
+		if got := replay(v, nil); string(Marshal(got)) != want || got.Head != c.State.Head {
 			t.Errorf("%s: another state", name)
 		}
 	}

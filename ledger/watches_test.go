@@ -1,22 +1,24 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 	"testing"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // Rows that are not in their one form, doubled, missing, or in another order than
 // they were registered in, are no table.
 func TestHostileWatches(t *testing.T) {
-	c, _, _ := lent(t)
+	c, _, _ := Lent(t)
 	var rows []storage.PackedRow
-	for r := range c.s.Watched.rw.PackedRows() {
+	for r := range CustodyOf(c.State).Watched.PackedRows() {
 		rows = append(rows, r)
 	}
-	bare := c.s.Watched.rw.Bare()
+	bare := CustodyOf(c.State).Watched.Bare()
 	if err := bare.Fill(func(w *custody.Watches) error { return w.Load(rows) }); err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +26,7 @@ func TestHostileWatches(t *testing.T) {
 	with := func(r ...storage.PackedRow) []storage.PackedRow {
 		return append(slices.Clone(rows[:len(rows)-1]), r...)
 	}
-	plain := append([]byte{custody.OtherWatch}, Marshal(must(custody.UnpackWatch(custody.WatchName(string(last.Key)), string(last.Packed))))...)
+	plain := append([]byte{custody.OtherWatch}, Marshal(Must(custody.UnpackWatch(custody.WatchName(string(last.Key)), string(last.Packed))))...)
 	for name, list := range map[string][]storage.PackedRow{
 		"none":                 nil,
 		"one missing":          rows[:len(rows)-1],
@@ -48,8 +50,8 @@ func TestHostileWatches(t *testing.T) {
 			t.Errorf("%s: read", name)
 		}
 	}
-	s := *c.s.View()
-	s.Accounts, s.Watched = Accounts{}, Watches{bare.Bare()}
+	s := *c.State.View()
+	s.Accounts, s.Watched = Accounts{}, WrapWatches(bare.Bare())
 	if _, err := DecodeState(Marshal(&s)); err == nil {
 		t.Error("a state without its addresses is read")
 	}

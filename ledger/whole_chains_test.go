@@ -1,14 +1,16 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"maps"
 	"slices"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -66,7 +68,7 @@ func (w *wholeWorld) reportBlocks() {
 		if address.ChainOf(c.Name).Recent {
 			w.heights[c.Name] += RecentEvery
 		}
-		if h := w.heights[c.Name]; h > w.s.Tips.at(c.Name).Height {
+		if h := w.heights[c.Name]; h > At(&w.s.Tips, c.Name).Height {
 			reports = append(reports, HeightReport{Chain: c.Name, Height: h, Hash: w.block(c.Name)})
 		}
 	}
@@ -78,7 +80,7 @@ func (w *wholeWorld) reportBlocks() {
 // reportRecent names a recent block where a queued or open transaction may need one.
 func (w *wholeWorld) reportRecent() {
 	for _, c := range w.s.Chains {
-		if address.ChainOf(c.Name).Recent && !w.outages[c.Name] && w.s.Queue.len()+w.s.Live.len()+w.s.Waiting.len() > 0 {
+		if address.ChainOf(c.Name).Recent && !w.outages[c.Name] && w.s.Queue.Len()+w.s.Live.Len()+w.s.Waiting.Len() > 0 {
 			w.heights[c.Name] += RecentEvery
 			w.agree(KindRecent, RecentFact{Chain: c.Name, Height: w.heights[c.Name] / RecentEvery * RecentEvery, Hash: w.block(c.Name)})
 		}
@@ -89,11 +91,11 @@ func (w *wholeWorld) block(chain string) string { return fmt.Sprint(chain, "-", 
 
 func (w *wholeWorld) reportFees() {
 	usual := map[string]FeeReport{
-		Bitcoin: {Rate: 2_000}, Ethereum: {Rate: gweiCore, Tip: gweiCore}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: markerFor},
+		Bitcoin: {Rate: 2_000}, Ethereum: {Rate: Gwei, Tip: Gwei}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: MarkerFor},
 	}
 	var reports []FeeReport
 	for _, c := range w.s.Chains {
-		r, agreed := usual[c.Name], w.s.Rates.at(c.Name)
+		r, agreed := usual[c.Name], At(&w.s.Rates, c.Name)
 		r.Chain, r.Rate = c.Name, min(r.Rate*w.feeScale[c.Name], c.MaxRate)
 		if !w.outages[c.Name] && (r.Rate != agreed.Rate || w.s.Millis-agreed.Millis > w.s.Params.FeeMaxAgeMillis/2) {
 			reports = append(reports, r)
@@ -109,7 +111,7 @@ func (w *wholeWorld) reportPrices() {
 	var reports []PriceReport
 	round := w.s.Time() / w.s.Params.RoundSeconds
 	for _, a := range w.s.Assets {
-		p, price := w.s.Prices.at(a.ID), fixed.New(w.prices[a.ID])
+		p, price := At(&w.s.Prices, a.ID), fixed.New(w.prices[a.ID])
 		due := p.Low != price || p.Suspect != 0 || w.s.Millis-p.Millis > w.s.Params.PriceMaxAge*1000/2
 		if due && p.Round < round && !w.unpriced[a.ID] {
 			reports = append(reports, PriceReport{Asset: a.ID, Round: round, Price: price, Observed: w.s.Millis})
@@ -149,8 +151,8 @@ func (w *wholeWorld) bringFloats() {
 			switch v, ok := w.s.Vault(c.Name, role); {
 			case !ok || w.outages[c.Name]:
 			case w.s.FloatWanted(v):
-				w.transfer(v, custody.BtcAsset, must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
-			case address.ChainOf(c.Name).Float && !w.s.Senders.at(v.Address).Booked:
+				w.transfer(v, custody.BtcAsset, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
+			case address.ChainOf(c.Name).Float && !CustodyOf(w.s).Senders.At(v.Address).Booked:
 				w.agree(KindFloat, FloatFact{Chain: c.Name, Address: v.Address, Amount: c.Float})
 			}
 		}
@@ -168,7 +170,7 @@ func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.
 	w.note("   %s %s arrive at %.12s (account %.6s, purpose %d)", amount, asset, to.Address, to.Account, to.Purpose)
 	w.heights[to.Chain]++
 	if a, _ := w.s.Asset(asset); a.IsNative() {
-		w.received[to.Address] = must(fixed.Add(w.received[to.Address], amount))
+		w.received[to.Address] = Must(fixed.Add(w.received[to.Address], amount))
 		w.countEther()
 		return
 	}
@@ -184,8 +186,8 @@ func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.
 func (w *wholeWorld) countEther() {
 	native, _ := w.s.Native(Ethereum)
 	for _, at := range slices.Sorted(maps.Keys(w.received)) {
-		from, height := w.s.Senders.at(at), w.heights[Ethereum]
-		balance, err := fixed.Sub(must(fixed.Add(w.received[at], from.Gas)), from.Spent)
+		from, height := CustodyOf(w.s).Senders.At(at), w.heights[Ethereum]
+		balance, err := fixed.Sub(Must(fixed.Add(w.received[at], from.Gas)), from.Spent)
 		if total, word := w.s.NativeReceived(at, height, balance); err == nil && word == NativeMore && !w.outages[Ethereum] {
 			w.agree(KindInflow, InflowFact{
 				Chain: Ethereum, ID: NativeID(at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(Ethereum),
@@ -233,12 +235,12 @@ func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
 func (w *wholeWorld) usualCost(chain, token string) uint64 {
 	switch {
 	case chain == Solana:
-		r := w.s.Rates.at(Solana)
+		r := At(&w.s.Rates, Solana)
 		return address.ChainOf(Solana).Cost(r.Rate, r.Tip)
 	case chain == ICP && token != "":
-		return tokenFee
+		return TokenFee
 	case chain == ICP:
-		return icpFee
+		return ICPFee
 	case token != "":
 		return 80_000
 	}
@@ -247,12 +249,12 @@ func (w *wholeWorld) usualCost(chain, token string) uint64 {
 
 // payments are the open batches that pay, on chains that work.
 func (w *wholeWorld) payments() []Batch {
-	return slices.DeleteFunc((&cluster{s: w.s}).payments(), func(b Batch) bool { return w.outages[b.Chain] })
+	return slices.DeleteFunc((&Cluster{State: w.s}).Payments(), func(b Batch) bool { return w.outages[b.Chain] })
 }
 
 // confirm has a transaction of a batch mined, and perhaps become final.
 func (w *wholeWorld) confirm(b Batch, final bool) {
-	if b = w.s.Batches.at(b.ID); b.Done {
+	if b = At(&w.s.Batches, b.ID); b.Done {
 		return
 	}
 	a, mined := b.BodySpent()
@@ -260,7 +262,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)
 		}
-		if a.Bitcoin != nil && !payoutsOf(w.s).HoldsAll(b, a) {
+		if a.Bitcoin != nil && !PayoutsOf(w.s).HoldsAll(b, a) {
 			return
 		}
 	}
@@ -283,7 +285,7 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 	if b.Spent != nil {
 		f.Height, f.Block = b.Spent.Height, b.Spent.Block
 	}
-	o := w.s.Outflows.at(b.Outflows[0])
+	o := At(&w.s.Outflows, b.Outflows[0])
 	asset, _ := w.s.Asset(o.Asset)
 	payee := w.payees[o.To]
 	if asset.Chain == Ethereum && asset.Token != "" {
@@ -296,12 +298,12 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 		w.losses = w.losses || a.Body > 0 // the chain was slow, and the pool pays for the replacement
 	case a.Ethereum != nil:
 		tx := a.Ethereum
-		gas, price := min(tx.Gas, w.usualCost(Ethereum, asset.Token)), min(tx.FeeCap, tx.Tip+w.s.Rates.at(Ethereum).Rate)
+		gas, price := min(tx.Gas, w.usualCost(Ethereum, asset.Token)), min(tx.FeeCap, tx.Tip+At(&w.s.Rates, Ethereum).Rate)
 		if fails || payee == payeeCostly || w.oneIn(4) {
 			gas, price = tx.Gas, tx.FeeCap
 		}
 		f.Fee = fixed.New(gas * price)
-		kept := must(fixed.MulDivFloor(o.Gross, fixed.New(1), fixed.New(1_000)))
+		kept := Must(fixed.MulDivFloor(o.Gross, fixed.New(1), fixed.New(1_000)))
 		if fails {
 			f.Outcome = OutcomeReverted
 		} else if w.tokenFee && o.Kind == OutflowSweep && asset.Token != "" && !kept.IsZero() && !a.Cancels() {
@@ -325,36 +327,36 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.Int) {
 	a, _ := w.s.Asset(asset)
 	w.say(w.member(), KindBalance, BalanceFact{Asset: asset})
-	row := w.s.Solvency.at(asset)
+	row := At(&w.s.Solvency, asset)
 	if row.Open == nil {
 		return
 	}
-	books, _, _ := w.s.booksAt(a, *row.Open)
+	books, _, _ := w.s.BooksAt(a, *row.Open)
 	f := BalanceFact{Asset: asset, Asked: row.Open.Asked, Height: row.Open.Height, Block: w.block(a.Chain), Amount: books, Waiting: row.Open.Owed}
 	if a.Chain == Bitcoin {
 		f.Strangers = surplus
 	} else {
-		f.Amount = must(fixed.Add(f.Amount, must(fixed.Add(row.Unattributed, surplus))))
+		f.Amount = Must(fixed.Add(f.Amount, Must(fixed.Add(row.Unattributed, surplus))))
 	}
 	if gas, ok := w.s.Vault(a.Chain, address.RoleGas); ok && a.IsNative() {
-		f.AtGas = must(fixed.Add(w.s.Senders.at(gas.Address).Float, row.AtGas))
+		f.AtGas = Must(fixed.Add(CustodyOf(w.s).Senders.At(gas.Address).Float, row.AtGas))
 		if role == address.RoleGas {
-			f.AtGas = must(fixed.Add(f.AtGas, surplus))
+			f.AtGas = Must(fixed.Add(f.AtGas, surplus))
 		}
 	}
-	if vault := w.s.Senders.at(row.Open.Vault); row.Open.Vault != "" { // A recount reads this vault instead.
+	if vault := CustodyOf(w.s).Senders.At(row.Open.Vault); row.Open.Vault != "" { // A recount reads this vault instead.
 		if f.AtGas = vault.Holding(asset).Amount; a.Token == "" {
-			f.AtGas = must(fixed.Add(f.AtGas, vault.Float))
+			f.AtGas = Must(fixed.Add(f.AtGas, vault.Float))
 		}
 	}
-	f.Amount = lessOrZero(f.Amount, shortfall)
+	f.Amount = LessOrZero(f.Amount, shortfall)
 	w.attest(KindBalance, f)
 }
 
 // recountRetiredVaults makes the reconciliations for which the moves of a retired vault wait.
 func (w *wholeWorld) recountRetiredVaults() {
 	for _, a := range w.s.Assets {
-		if payoutsOf(w.s).VaultToRecount(a, w.s.Tips.at(a.Chain).Height) != "" {
+		if PayoutsOf(w.s).VaultToRecount(a, At(&w.s.Tips, a.Chain).Height) != "" {
 			w.reportBalance(a.ID, address.RoleHot, fixed.Int{}, fixed.Int{})
 		}
 	}
@@ -370,9 +372,9 @@ func (w *wholeWorld) chain() string {
 // waitForDeadline lets time pass until just before, at or just after a deadline.
 func (w *wholeWorld) waitForDeadline() {
 	s, p := w.s, w.s.Params
-	deadlines := []uint64{s.Millis + p.AttemptMillis, s.Millis + p.QueueSeconds*1000, s.Millis + pruneMillis + p.LoanWindowSeconds*1000}
+	deadlines := []uint64{s.Millis + p.AttemptMillis, s.Millis + p.QueueSeconds*1000, s.Millis + PruneMillis + p.LoanWindowSeconds*1000}
 	for _, l := range s.Loans.All() {
-		deadlines = append(deadlines, l.Until, l.Until+pruneMillis)
+		deadlines = append(deadlines, l.Until, l.Until+PruneMillis)
 	}
 	for _, created := range s.Queue.All() {
 		deadlines = append(deadlines, created+p.QueueSeconds*1000)
@@ -395,20 +397,20 @@ func (w *wholeWorld) stall() {
 // factor ends near 1 or far below it.
 func (w *wholeWorld) movePrices() {
 	assets, bps := []string{w.asset()}, pickOne[uint64](w, 3_000, 9_499, 9_501, 10_501, 15_000)
-	lowest := must(fixed.Mul(fixed.Wad, fixed.New(100)))
+	lowest := Must(fixed.Mul(fixed.Wad, fixed.New(100)))
 	for _, u := range w.users {
 		h, _ := w.s.Health(u.id)
-		collateral := slices.DeleteFunc(w.s.Pools.rw.Keys(), func(pool string) bool {
-			at := w.s.Accounts.at(u.id).Position(pool)
+		collateral := slices.DeleteFunc(LendingOf(w.s).Pools.Keys(), func(pool string) bool {
+			at := At(&w.s.Accounts, u.id).Position(pool)
 			return at.Supply.IsZero() || !at.Debt.IsZero()
 		})
 		if len(collateral) > 0 && h.HF != nil && h.HF.Less(lowest) && !w.awkward(4) {
-			hfBps, _ := must(fixed.MulDivFloor(*h.HF, fixed.Bps, fixed.Wad)).Uint64()
+			hfBps, _ := Must(fixed.MulDivFloor(*h.HF, fixed.Bps, fixed.Wad)).Uint64()
 			lowest, assets, bps = *h.HF, collateral, pickOne[uint64](w, 10_001, 9_990, 9_400, 7_000, 5_000)*core.BpsScale/max(hfBps, 1)
 		}
 	}
 	for _, asset := range assets {
-		usual := wholePrices[asset]
+		usual := WholePrices[asset]
 		w.prices[asset] = min(max(w.prices[asset]/100*min(bps, 30_000)/100, usual/50), usual*20)
 		w.note("   the price of %s becomes %d", asset, w.prices[asset])
 	}
@@ -438,7 +440,7 @@ func (w *wholeWorld) moveFees() {
 	chain := w.chain()
 	w.feeScale[chain], w.losses = pickOne[uint64](w, 1, 2, 5, 100), true
 	w.note("   fees on %s become %d times the usual", chain, w.feeScale[chain])
-	w.pass(feeWindowMillis)
+	w.pass(FeeWindowMillis)
 }
 
 // openPayment returns an open payment, after giving the ledger time to plan one.
@@ -466,7 +468,7 @@ func (w *wholeWorld) mine(b Batch) { w.confirm(b, false) }
 
 func (w *wholeWorld) unmine(b Batch) {
 	w.mine(b)
-	if spent := w.s.Batches.at(b.ID).Spent; spent != nil && !Numbered(b.Chain) {
+	if spent := At(&w.s.Batches, b.ID).Spent; spent != nil && !Numbered(b.Chain) {
 		w.attest(KindUnmined, UnminedFact{Batch: b.ID, Block: spent.Block})
 	}
 }
@@ -498,8 +500,8 @@ func (w *wholeWorld) contradict(b Batch) {
 // spendUnplanned has a transaction that the ledger never planned consume a coin or a nonce.
 func (w *wholeWorld) spendUnplanned() {
 	hot, _ := w.s.Vault(Ethereum, address.RoleHot)
-	f := ForeignFact{Chain: Ethereum, Resource: EthereumAnchor(hot.Address, w.s.Senders.at(hot.Address).Next), TxID: w.txID()}
-	if coin := pickOne(w, slices.Concat(w.s.Coins.keys(), w.s.External.keys())...); coin != "" && !w.oneIn(4) {
+	f := ForeignFact{Chain: Ethereum, Resource: EthereumAnchor(hot.Address, CustodyOf(w.s).Senders.At(hot.Address).Next), TxID: w.txID()}
+	if coin := pickOne(w, slices.Concat(Keys(&w.s.Coins), Keys(&w.s.External))...); coin != "" && !w.oneIn(4) {
 		f.Chain, f.Resource = Bitcoin, coin
 	}
 	f.Height, f.Block, w.losses = w.heights[f.Chain], w.block(f.Chain), true
@@ -512,11 +514,11 @@ func (w *wholeWorld) reorganise() {
 	if r.ID == "" {
 		return
 	}
-	in := w.s.Inflows.at(r.ID)
+	in := At(&w.s.Inflows, r.ID)
 	w.losses = true
 	w.attest(KindReversed, ReversedFact{ID: r.ID, Block: r.Block})
 	if w.oneIn(3) {
-		w.transferAs(r.ID, w.s.Watched.at(Bitcoin+"/"+in.Address), in.Asset, in.Amount)
+		w.transferAs(r.ID, At(&w.s.Watched, Bitcoin+"/"+in.Address), in.Asset, in.Amount)
 	}
 }
 

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -10,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file says what the runs of the whole-ledger test must reach together.
@@ -28,11 +31,11 @@ func rulesCovered(from, to uint64) string   { return fmt.Sprintf("rules %d to %d
 // not show that, because it also answers a fact that is out of date.
 func tookEffect(before, after *State) bool {
 	withoutTallies := func(s *State) {
-		for _, key := range s.Tally.keys() {
-			committeeOf(s).DropTally(key)
+		for _, key := range Keys(&s.Tally) {
+			CommitteeOf(s).DropTally(key)
 		}
 	}
-	return frame(before, withoutTallies) != frame(after, withoutTallies)
+	return Frame(before, withoutTallies) != Frame(after, withoutTallies)
 }
 
 // wantedCoverage maps everything that must be reached to its name. The kinds of commands come
@@ -41,7 +44,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 	wanted := map[string]string{delegationCovered: delegationCovered}
 	for _, c := range declaredConstants(t, "address") {
 		if strings.HasPrefix(c.name, "Action") {
-			wanted[actionCovered(must(strconv.Unquote(c.literal)))] = c.name
+			wanted[actionCovered(Must(strconv.Unquote(c.literal)))] = c.name
 		}
 	}
 	kinds := 0
@@ -81,11 +84,11 @@ type declaredConstant struct{ name, typeName, literal string }
 
 // declaredConstants lists the constants of the package in a directory.
 func declaredConstants(t *testing.T, dir string) (all []declaredConstant) {
-	for _, path := range must(filepath.Glob(filepath.Join(dir, "*.go"))) {
+	for _, path := range Must(filepath.Glob(filepath.Join(dir, "*.go"))) {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
-		for _, d := range must(parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)).Decls {
+		for _, d := range Must(parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)).Decls {
 			if d, ok := d.(*ast.GenDecl); ok && d.Tok == token.CONST {
 				all = append(all, constantsOf(d)...)
 			}

@@ -1,6 +1,11 @@
-package ledger
+package ledger_test
 
-import "testing"
+import (
+	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
 
 // wholeObserver is told of every command of a whole-ledger run.
 var wholeObserver = func(*State, Result) {}
@@ -27,7 +32,7 @@ func PlayReinstatement(t *testing.T, observe func(*State, Result)) (borrower Acc
 	wholeObserver = observe
 	playWriteOff(t, "usdc.sol", "btc", func(l failingLoan) {
 		borrower = l.borrower.id
-		l.carry(stop("", FlagHalt))
+		l.carry(StopProposal("", FlagHalt))
 		l.send(l.debt, 60_000)
 		l.writeOff()
 		l.liftFlag(FlagHalt)

@@ -32,7 +32,7 @@ func TestHistoryAddsUp(t *testing.T) {
 	for ; !t.Failed() && (run < leastRuns || run < mostRuns && len(missing) > 0); run++ {
 		h := &recordedRun{t: t, run: run, seen: seen, accounts: map[ledger.AccountID]bool{}}
 		h.whole, h.released = history.Open(history.Config{}), history.Open(history.Config{})
-		ledger.PlayWholeLedger(t, run, []uint64{0, 0, 2}[run%3], h.observe)
+		PlayWholeLedger(t, run, []uint64{0, 0, 2}[run%3], h.observe)
 		h.check()
 		if run%4 == 0 { // This check reads every history many times.
 			h.checkPeriods()
@@ -48,7 +48,7 @@ func TestHistoryAddsUp(t *testing.T) {
 func TestHistoryShowsReinstatedDebtAsDebt(t *testing.T) {
 	h := &recordedRun{t: t, seen: map[string]int{}, accounts: map[ledger.AccountID]bool{}}
 	h.whole, h.released = history.Open(history.Config{}), history.Open(history.Config{})
-	borrower := ledger.PlayReinstatement(t, h.observe)
+	borrower := PlayReinstatement(t, h.observe)
 	h.check()
 	var reinstated []history.Movement
 	h.read(h.whole, h.state.Frozen(), borrower, func(step history.Step, m history.Movement) {

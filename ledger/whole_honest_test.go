@@ -1,13 +1,15 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file ends a run of the whole-ledger test: members lift what they and the chains caused,
@@ -49,12 +51,12 @@ func (w *wholeWorld) repair() {
 			}
 			continue
 		}
-		for _, key := range w.s.Ballots.keys() {
-			if b := w.s.Ballots.at(key); b.Passed == 0 {
+		for _, key := range Keys(&w.s.Ballots) {
+			if b := At(&w.s.Ballots, key); b.Passed == 0 {
 				w.voteOn(b.Proposal.Hash(), b.First != 0)
 			}
 		}
-		if w.s.Ballots.len() > 0 {
+		if w.s.Ballots.Len() > 0 {
 			continue
 		}
 		repairs := w.repairs()
@@ -70,27 +72,27 @@ func (w *wholeWorld) repair() {
 	for _, p := range w.repairs() {
 		left = append(left, describeProposal(p))
 	}
-	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q; %s", w.s.Version, w.s.Ballots.len(), left, w.s.QuenchWaits())
+	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q; %s", w.s.Version, w.s.Ballots.Len(), left, w.s.QuenchWaits())
 }
 
 // repairs are the proposals that members still need.
 func (w *wholeWorld) repairs() []Proposal {
 	s := w.s
 	all := append(w.listings(), slices.DeleteFunc(w.lifts(), func(p Proposal) bool {
-		return p.Flag == FlagFrozen && s.Pools.at(p.Pool).Impaired.Epoch > 0 && !w.losses // users alone caused the deficit
+		return p.Flag == FlagFrozen && At(&s.Pools, p.Pool).Impaired.Epoch > 0 && !w.losses // users alone caused the deficit
 	})...)
 	if _, _, paused := s.PausedBy(); paused {
 		all = append(all, Proposal{Kind: ProposeResume})
 	}
-	for _, id := range s.OnHold.keys() {
-		exits := w.holdExits(s.Batches.at(id))
+	for _, id := range Keys(&s.OnHold) {
+		exits := w.holdExits(At(&s.Batches, id))
 		if len(exits) == 0 {
-			w.fail("no vote ends a hold", "%+v", s.Batches.at(id))
+			w.fail("no vote ends a hold", "%+v", At(&s.Batches, id))
 		}
 		all = append(all, pickOne(w, exits...))
 	}
-	for _, pool := range s.Pools.rw.Keys() {
-		if w.losses && s.Pools.at(pool).Impaired.Open {
+	for _, pool := range LendingOf(s).Pools.Keys() {
+		if w.losses && At(&s.Pools, pool).Impaired.Open {
 			all = append(all, w.writeDown(pool))
 		}
 	}
@@ -101,9 +103,9 @@ func (w *wholeWorld) repairs() []Proposal {
 // supply enough to bear it.
 func (w *wholeWorld) writeDown(pool string) Proposal {
 	p := Proposal{Kind: ProposeSocialise, Pool: pool}
-	if w.s.possible(p) != OK && !w.s.Pools.at(pool).Frozen {
-		operator, _ := w.openAs(ethWallet(99).id)
-		w.supply(operator.id, pool, must(fixed.Add(w.s.Pools.at(pool).Deficit, w.worth(pool, 100_000))))
+	if CheckProposal(w.s, p) != OK && !At(&w.s.Pools, pool).Frozen {
+		operator, _ := w.openAs(ETHWallet(99).ID)
+		w.supply(operator.id, pool, Must(fixed.Add(At(&w.s.Pools, pool).Deficit, w.worth(pool, 100_000))))
 		w.settle()
 	}
 	return p
@@ -112,7 +114,7 @@ func (w *wholeWorld) writeDown(pool string) Proposal {
 // usualSettings are the proposals that would restore the settings of the catalog. Risk
 // parameters stay as members set them.
 func (w *wholeWorld) usualSettings() (all []Proposal) {
-	for _, pool := range append(w.s.Pools.rw.Keys(), "") {
+	for _, pool := range append(LendingOf(w.s).Pools.Keys(), "") {
 		usual := w.catalog.Params.Settings()
 		if i := slices.IndexFunc(w.catalog.Pools, func(p PoolParam) bool { return p.Asset == pool }); i >= 0 {
 			usual = w.catalog.Pools[i].Settings()
@@ -121,7 +123,7 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 		for _, v := range usual {
 			c := Change{Pool: pool, Name: v.Name, Value: v.Text()}
 			stays := c.Stepped() || slices.Contains([]string{"bonus", core.SettingGuardians, core.SettingGuardianQuorum, core.SettingDepositorVeto}, c.Name)
-			if now, _ := w.s.setting(c); now.Text() != c.Value && !stays {
+			if now, _ := w.s.Setting(c); now.Text() != c.Value && !stays {
 				p.Changes = append(p.Changes, c)
 			}
 		}
@@ -141,17 +143,17 @@ func (w *wholeWorld) usualSettings() (all []Proposal) {
 // a part of the deposit. A further user takes a simple loan, repays it and gets the collateral back.
 func (w *wholeWorld) serveHonestUsers() {
 	const loanUSD = 1_000
-	assets, users := w.s.Pools.rw.Keys(), map[string]wholeUser{}
+	assets, users := LendingOf(w.s).Pools.Keys(), map[string]wholeUser{}
 	w.progress(65_000)
 	for i, asset := range assets {
-		u, code := w.openAs(ethWallet(100 + i).id)
+		u, code := w.openAs(ETHWallet(100 + i).ID)
 		w.accepted("account", code)
 		users[asset] = u
 		w.supply(u.id, asset, w.ampleDeposit(asset))
 	}
 	w.within("deposit", func() string {
 		for _, asset := range assets {
-			if a := w.s.Accounts.at(users[asset].id); lendingOf(w.s).Collateral(a, a.Position(asset)).IsZero() {
+			if a := At(&w.s.Accounts, users[asset].id); LendingOf(w.s).Collateral(a, a.Position(asset)).IsZero() {
 				return fmt.Sprintf("%s of %.6s is not credited", asset, users[asset].id)
 			}
 		}
@@ -170,17 +172,17 @@ func (w *wholeWorld) serveHonestUsers() {
 	collateral := w.worth(collateralPool, 20*loanUSD)
 	terms := w.plainPayout(address.ActionBorrow, pool, w.worth(pool, loanUSD), payeePlain)
 	terms.AutoReturn, terms.OverpaymentTo = true, terms.To
-	loan, code := w.openLoanAs(btcWallet(100).id, terms, collateralPool, collateral, w.newPayee(collateralPool, payeePlain))
+	loan, code := w.openLoanAs(BTCWallet(100).ID, terms, collateralPool, collateral, w.newPayee(collateralPool, payeePlain))
 	w.accepted("simple loan", code)
-	w.supply(loan.id, collateralPool, must(fixed.Add(collateral, w.worth(collateralPool, loanUSD)))) // with room for the sweep's fee
+	w.supply(loan.id, collateralPool, Must(fixed.Add(collateral, w.worth(collateralPool, loanUSD)))) // with room for the sweep's fee
 
 	w.within("payout", func() string {
-		l := w.s.Loans.at(loan.id)
+		l := At(&w.s.Loans, loan.id)
 		if l.Phase != LoanGranted {
 			return fmt.Sprintf("the simple loan %.6s is %s: %s", loan.id, l.Phase, l.Code)
 		}
 		for _, id := range append(outflows, l.Outflow) {
-			if o := w.s.Outflows.at(id); o.State == Queued {
+			if o := At(&w.s.Outflows, id); o.State == Queued {
 				return fmt.Sprintf("outflow %d of %s is queued: %+v", id, o.Asset, w.s.WaitsForPlan(o))
 			} else if o.State != Paid {
 				return fmt.Sprintf("outflow %d of %s is %s", id, o.Asset, o.State)
@@ -195,14 +197,14 @@ func (w *wholeWorld) serveHonestUsers() {
 // everything that others are already entitled to.
 func (w *wholeWorld) ampleDeposit(asset string) fixed.Int {
 	var c fixed.Calc
-	p := w.s.Pools.at(asset)
+	p := At(&w.s.Pools, asset)
 	owed := c.Add(p.Reserved, p.Missing)
 	for _, l := range w.s.Loans.All() {
 		if l.Pool == asset && l.Phase == LoanWaiting {
 			owed = c.Add(owed, l.Amount)
 		}
 	}
-	return must(c.Add(w.worth(asset, 500_000), c.Mul(owed, fixed.New(core.BpsScale/DefaultCapHourBps))), c.Err())
+	return Must(c.Add(w.worth(asset, 500_000), c.Mul(owed, fixed.New(core.BpsScale/DefaultCapHourBps))), c.Err())
 }
 
 func (w *wholeWorld) accepted(what string, code Code) {

@@ -1,12 +1,14 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is the insurance in the whole-ledger test: the cover limit, consent and settlements.
@@ -18,8 +20,8 @@ func (w *wholeWorld) lockAllExternalBonds() {
 			w.say(m, KindBondKey, BondKey{Key: bondKeys[3+i]})
 		}
 	}
-	for _, at := range w.s.Vouchers.keys() {
-		w.transfer(w.s.Watched.at(Bitcoin+"/"+at), custody.BtcAsset, w.worth(custody.BtcAsset, 300_000))
+	for _, at := range Keys(&w.s.Vouchers) {
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), custody.BtcAsset, w.worth(custody.BtcAsset, 300_000))
 	}
 }
 
@@ -27,7 +29,7 @@ func (w *wholeWorld) lockAllExternalBonds() {
 func (w *wholeWorld) limitCover() {
 	w.prepare(func() bool { return !w.s.TheftCover().IsZero() }, w.lockAllExternalBonds)
 	limit := w.s.TheftCoverBps() * pickOne[uint64](w, 90, 99, 100, 110) / 100
-	w.carry(setting1("", core.SettingTheftCover, decimal(max(limit, 1))))
+	w.carry(SetProposal("", core.SettingTheftCover, Decimal(max(limit, 1))))
 }
 
 // fillCoverRoom sends about as much as the cover limit admits, or far more, to either of a user's addresses.
@@ -39,12 +41,12 @@ func (w *wholeWorld) fillCoverRoom() {
 	if !ok || !limited {
 		return
 	}
-	shares, rescuable := lendingOf(w.s).SupplyShares(id, asset), w.s.Dips.has(id) || w.s.Delays.has(id) || w.s.Reinstatable.len() > 0
+	shares, rescuable := LendingOf(w.s).SupplyShares(id, asset), Has(&w.s.Dips, id) || Has(&w.s.Delays, id) || w.s.Reinstatable.Len() > 0
 	far := w.worth(asset, 1_000_000)
 	w.transfer(to, asset, pickOne(w, w.around(room.Min(far)), far))
 	const rounding = 10
-	before := must(fixed.MulDivFloor(shares, w.s.Pools.at(asset).SupplyIndex, fixed.Ray)) // The deposit also accrues interest.
-	if after := w.balance(id, asset); w.s.Has(CoverLimit) && !rescuable && addCapped(addCapped(before, room), fixed.New(rounding)).Less(after) {
+	before := Must(fixed.MulDivFloor(shares, At(&w.s.Pools, asset).SupplyIndex, fixed.Ray)) // The deposit also accrues interest.
+	if after := w.balance(id, asset); w.s.Has(CoverLimit) && !rescuable && AddCapped(AddCapped(before, room), fixed.New(rounding)).Less(after) {
 		w.fail("a deposit exceeds the cover limit", "supply went from %s to %s with room for %s", before, after, room)
 	}
 }
@@ -52,9 +54,9 @@ func (w *wholeWorld) fillCoverRoom() {
 // settleOrder halts payouts and settles an order that paid some users too little, enough or too much.
 func (w *wholeWorld) settleOrder() {
 	w.losses = true
-	w.prepare(func() bool { return w.s.Vouchers.len() > 0 }, w.lockAllExternalBonds)
-	w.prepare(func() bool { return w.s.OutflowsHalt != "" }, func() { w.carry(stop("", FlagHalt)) })
-	order := Settlement{TxID: pickOne(w, w.txID(), pickOne(w, w.s.Settled.keys()...), w.txID())}
+	w.prepare(func() bool { return w.s.Vouchers.Len() > 0 }, w.lockAllExternalBonds)
+	w.prepare(func() bool { return w.s.OutflowsHalt != "" }, func() { w.carry(StopProposal("", FlagHalt)) })
+	order := Settlement{TxID: pickOne(w, w.txID(), pickOne(w, Keys(&w.s.Settled)...), w.txID())}
 	price := fixed.New(w.prices[custody.BtcAsset] * pickOne[uint64](w, 50, 100, 100, 200) / 100)
 	if !w.oneIn(4) {
 		order.Prices = []ClosingPrice{{Asset: custody.BtcAsset, Price: price}}
@@ -65,7 +67,7 @@ func (w *wholeWorld) settleOrder() {
 	}
 	slices.Sort(accounts)
 	for _, id := range slices.Compact(accounts) {
-		stake, _ := w.s.stake(id)
+		stake, _ := w.s.Stake(id)
 		claim, _ := fixed.MulDivFloor(stake, fixed.New(1e8), price)
 		sats, _ := pickOne(w, w.around(claim), w.amount(custody.BtcAsset)).Uint64()
 		order.Payments = append(order.Payments, Compensation{Account: id, Sats: max(sats, 1)})

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is what the whole-ledger test demands after every command and step.
@@ -46,7 +48,7 @@ func (w *wholeWorld) checkResult(what string, version uint64, r Result) {
 		return
 	}
 	kind := what + " breaks the ledger"
-	if o := w.s.Outflows.at(w.settling); o.Kind == OutflowSweep && r.Code == Broken {
+	if o := At(&w.s.Outflows, w.settling); o.Kind == OutflowSweep && r.Code == Broken {
 		kind = defectSweepBreaks
 	}
 	w.violate(version, kind, "%s under rules %d: %q: %+v", r.Code, version, r.Panics, r.Events)
@@ -60,12 +62,12 @@ func (w *wholeWorld) checkDefects() {
 		return // the accounts are being repaired
 	}
 	for id, b := range s.Bonds.All() {
-		if a := s.Accounts.at(id); slices.ContainsFunc(a.Positions, func(p Position) bool { return p.Pool != b.Pool && !p.Supply.IsZero() }) {
+		if a := At(&s.Accounts, id); slices.ContainsFunc(a.Positions, func(p Position) bool { return p.Pool != b.Pool && !p.Supply.IsZero() }) {
 			w.violate(s.Version, defectBondDeposit, "bond %+v: %+v", b, a.Positions)
 		}
 	}
 	for id, l := range s.Loans.All() {
-		if s.loanUnindexed(s.Accounts.at(id), l) {
+		if s.LoanUnindexed(At(&s.Accounts, id), l) {
 			w.violate(s.Version, defectLoanUnlisted, "loan %s: %+v", id, l)
 		}
 	}
@@ -79,11 +81,11 @@ func (w *wholeWorld) checkInvariants() {
 	}
 	for _, path := range custody.Vaults() {
 		vault, _ := w.s.Vault(path.Chain, path.Role)
-		if open := w.s.Senders.at(vault.Address).Open; open > 0 && !w.s.quenching() && !w.s.busyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
+		if open := CustodyOf(w.s).Senders.At(vault.Address).Open; open > 0 && !w.s.Quenching() && !w.s.BusyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
 			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)
 		}
 	}
-	for _, asset := range append(w.s.Pools.rw.Keys(), "") {
+	for _, asset := range append(LendingOf(w.s).Pools.Keys(), "") {
 		if cause := w.s.HaltCause(asset); strings.Contains(cause, string(Broken)) && !w.brokeEarlier {
 			w.fail("a halt is BROKEN", "%q: %s", asset, cause)
 		}
@@ -101,7 +103,7 @@ func (w *wholeWorld) checkState() {
 	if err != nil {
 		w.fail("the state does not load", "%v", err)
 	}
-	if got, want := loaded.root(), w.s.View().root(); got != want {
+	if got, want := RootOf(loaded), RootOf(w.s.View()); got != want {
 		w.fail("the loaded state has another root", "%s, want %s", got, want)
 	}
 }

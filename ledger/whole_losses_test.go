@@ -1,12 +1,14 @@
-package ledger
+package ledger_test
 
 import (
 	"maps"
 	"slices"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -26,9 +28,9 @@ func bookings(r Result) map[AccountID][]BadDebt {
 	for _, e := range r.Events {
 		switch e.Name {
 		case EventWrittenOff:
-			all[e.Account] = append(all[e.Account], BadDebt{Pool: e.Asset, Debt: n(e.Amount)})
+			all[e.Account] = append(all[e.Account], BadDebt{Pool: e.Asset, Debt: Num(e.Amount)})
 		case EventLiquidated:
-			if lost := must(ParseLiquidation(e.Note)).BadDebt; len(lost) > 0 {
+			if lost := Must(ParseLiquidation(e.Note)).BadDebt; len(lost) > 0 {
 				all[e.Account] = append(all[e.Account], lost...)
 			}
 		}
@@ -49,15 +51,15 @@ func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
 	for _, e := range r.Events {
 		switch e.Name {
 		case EventLiquidated:
-			if _, err := ExplainLiquidation(must(ParseLiquidation(e.Note))); err != nil {
+			if _, err := ExplainLiquidation(Must(ParseLiquidation(e.Note))); err != nil {
 				w.fail("a liquidation cannot be explained", "%v", err)
 			}
 			w.checkNothingLeftToBook(e.Account)
 		case EventLossRecovered:
-			if !slices.Contains(w.defaulted, e.Account) || w.s.Accounts.at(e.Account).Indebted() {
+			if !slices.Contains(w.defaulted, e.Account) || At(&w.s.Accounts, e.Account).Indebted() {
 				w.fail("funds are recovered without a loss, or before the debt", "%+v", e)
 			}
-			if was, is := before[e.Asset], w.s.Pools.at(e.Asset); was.LastSync == is.LastSync && was.SupplyIndex.Less(is.SupplyIndex) {
+			if was, is := before[e.Asset], At(&w.s.Pools, e.Asset); was.LastSync == is.LastSync && was.SupplyIndex.Less(is.SupplyIndex) {
 				w.fail("a recovery raises the index", "%+v", e)
 			}
 		case EventReinstated:
@@ -67,49 +69,49 @@ func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
 		}
 	}
 	for id := range w.s.Recoveries.All() {
-		if !w.s.Accounts.at(id).Indebted() && lendingOf(w.s).HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && w.s.Recoveries.at(id).Millis == w.s.Millis {
-			w.fail("recoverable funds stay with the borrower", "%s: %+v", id, w.s.Recoveries.at(id))
+		if !At(&w.s.Accounts, id).Indebted() && LendingOf(w.s).HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && At(&w.s.Recoveries, id).Millis == w.s.Millis {
+			w.fail("recoverable funds stay with the borrower", "%s: %+v", id, At(&w.s.Recoveries, id))
 		}
 	}
 }
 
 func (w *wholeWorld) reliablePrices() bool {
-	return !slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool { return !lendingOf(w.s).Seizable(pool) })
+	return !slices.ContainsFunc(LendingOf(w.s).Pools.Keys(), func(pool string) bool { return !LendingOf(w.s).Seizable(pool) })
 }
 
 func (w *wholeWorld) finalSupply(id AccountID, pool string) fixed.Int {
-	a := w.s.Accounts.at(id)
-	return must(fixed.MulDivFloor(lendingOf(w.s).Collateral(a, a.Position(pool)), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	a := At(&w.s.Accounts, id)
+	return Must(fixed.MulDivFloor(LendingOf(w.s).Collateral(a, a.Position(pool)), At(&w.s.Pools, pool).SupplyIndex, fixed.Ray))
 }
 
 // hasCollateral reports whether an account has final supply, apart from what has no reliable price and
 // is worth at most an amount in USD · 10⁸.
 func (w *wholeWorld) hasCollateral(id AccountID, dust fixed.Int) bool {
-	return slices.ContainsFunc(w.s.Pools.rw.Keys(), func(pool string) bool {
+	return slices.ContainsFunc(LendingOf(w.s).Pools.Keys(), func(pool string) bool {
 		supply := w.finalSupply(id, pool)
-		return !supply.IsZero() && (lendingOf(w.s).Seizable(pool) || w.s.Pools.at(pool).Paused || dust.Less(w.usd(pool, supply)))
+		return !supply.IsZero() && (LendingOf(w.s).Seizable(pool) || At(&w.s.Pools, pool).Paused || dust.Less(w.usd(pool, supply)))
 	})
 }
 
 func (w *wholeWorld) usd(pool string, amount fixed.Int) fixed.Int {
-	l := lendingOf(w.s).EmptyLeg(pool, lending.AsClosed)
-	return must(l.CollValue(amount))
+	l := LendingOf(w.s).EmptyLeg(pool, lending.AsClosed)
+	return Must(l.CollValue(amount))
 }
 
 // transitValue returns the value of an account's funds in transit: of those that must cover its debt,
 // and of all that may. The two differ by the deposits that may not be worth their sweep.
 func (w *wholeWorld) transitValue(id AccountID) (least, most fixed.Int) {
 	add := func(pool string, amount fixed.Int, certain bool) {
-		if most = addCapped(most, w.usd(pool, amount)); certain {
-			least = addCapped(least, w.usd(pool, amount))
+		if most = AddCapped(most, w.usd(pool, amount)); certain {
+			least = AddCapped(least, w.usd(pool, amount))
 		}
 	}
 	for _, in := range w.s.Inflows.All() {
 		switch fee, _ := w.s.DepositFee(in.Address, in.Asset); {
 		case in.Account != id:
 		case in.Incoming():
-			add(in.Asset, in.Amount, !in.Doubtful && in.Reverts == 0 && in.Outflow == 0 && fee.Less(in.Amount) && !w.s.Bonds.has(id))
-		case in.State == InflowUndone && w.s.Tips.at(in.Chain).Height <= in.Height+72:
+			add(in.Asset, in.Amount, !in.Doubtful && in.Reverts == 0 && in.Outflow == 0 && fee.Less(in.Amount) && !Has(&w.s.Bonds, id))
+		case in.State == InflowUndone && At(&w.s.Tips, in.Chain).Height <= in.Height+72:
 			add(in.Asset, in.Amount, true)
 		}
 	}
@@ -118,41 +120,41 @@ func (w *wholeWorld) transitValue(id AccountID) (least, most fixed.Int) {
 			add(o.Asset, o.Gross, true)
 		}
 	}
-	for _, pool := range w.s.Pools.rw.Keys() {
-		add(pool, addCapped(w.balance(id, pool), w.s.Suspense.at(id+"/"+pool).Amount), true)
+	for _, pool := range LendingOf(w.s).Pools.Keys() {
+		add(pool, AddCapped(w.balance(id, pool), At(&w.s.Suspense, id+"/"+pool).Amount), true)
 	}
 	return least, most
 }
 
 func (w *wholeWorld) debtValue(id AccountID) (value fixed.Int) {
-	for _, at := range w.s.Accounts.at(id).Positions {
-		l := lendingOf(w.s).EmptyLeg(at.Pool, lending.AsClosed)
-		value = addCapped(value, must(l.DebtValue(lendingOf(w.s).OwedIn(id, at.Pool))))
+	for _, at := range At(&w.s.Accounts, id).Positions {
+		l := LendingOf(w.s).EmptyLeg(at.Pool, lending.AsClosed)
+		value = AddCapped(value, Must(l.DebtValue(LendingOf(w.s).OwedIn(id, at.Pool))))
 	}
 	return value
 }
 
 // withSlack adds 0.2% and a cent, for the uncovered part that may wait and for rounding.
 func withSlack(usd fixed.Int) fixed.Int {
-	return addCapped(must(fixed.MulDivCeil(usd, fixed.New(10_020), fixed.Bps)), fixed.New(1_000_000))
+	return AddCapped(Must(fixed.MulDivCeil(usd, fixed.New(10_020), fixed.Bps)), fixed.New(1_000_000))
 }
 
 // checkBooking is law 1: nothing is booked while collateral, held funds or funds in transit could pay it.
 func (w *wholeWorld) checkBooking(id AccountID, lost []BadDebt) {
 	owed := w.debtValue(id)
 	for _, bad := range lost {
-		owed = addCapped(owed, w.usd(bad.Pool, bad.Debt))
+		owed = AddCapped(owed, w.usd(bad.Pool, bad.Debt))
 	}
-	if w.hasCollateral(id, must(fixed.DivFloor(owed, fixed.New(100)))) {
-		w.fail("a loss is booked while collateral remains", "%s: %+v", id, w.s.Accounts.at(id).Positions)
+	if w.hasCollateral(id, Must(fixed.DivFloor(owed, fixed.New(100)))) {
+		w.fail("a loss is booked while collateral remains", "%s: %+v", id, At(&w.s.Accounts, id).Positions)
 	}
-	if queued := queuedOf(&lending.QueuedPayouts{}, w.s, w.s.Accounts.at(id)); len(queued) > 0 {
+	if queued := QueuedOf(&lending.QueuedPayouts{}, w.s, At(&w.s.Accounts, id)); len(queued) > 0 {
 		w.fail("a loss is booked before a queued payout is refunded", "%+v", queued)
 	}
 	if least, _ := w.transitValue(id); withSlack(w.debtValue(id)).Less(least) {
 		w.fail("debt that funds in transit cover is booked", "%s owes %s and awaits %s", id, w.debtValue(id), least)
 	}
-	w.reached[reachedCoveredDebt] = w.reached[reachedCoveredDebt] || w.s.Accounts.at(id).Indebted()
+	w.reached[reachedCoveredDebt] = w.reached[reachedCoveredDebt] || At(&w.s.Accounts, id).Indebted()
 }
 
 // checkNothingLeftToBook is the rest of laws 1 and 2: once the last supply is seized, funds in transit
@@ -162,8 +164,8 @@ func (w *wholeWorld) checkNothingLeftToBook(id AccountID) {
 		return
 	}
 	w.reached[reachedLastSupply] = true
-	repriced := slices.ContainsFunc(w.s.Recoveries.at(id).Entries, func(e RecoveryEntry) bool {
-		p := w.s.Prices.at(e.Pool)
+	repriced := slices.ContainsFunc(At(&w.s.Recoveries, id).Entries, func(e RecoveryEntry) bool {
+		p := At(&w.s.Prices, e.Pool)
 		return !e.High.IsZero() && (p.Low != e.Low || p.High != e.High || p.Suspect != 0)
 	})
 	if _, most := w.transitValue(id); withSlack(most).Less(w.debtValue(id)) && (!repriced || most.IsZero()) {
@@ -173,8 +175,8 @@ func (w *wholeWorld) checkNothingLeftToBook(id AccountID) {
 
 // checkPayers is law 2: lenders pay last, by the index, and nothing is left for a later deposit to bear.
 func (w *wholeWorld) checkPayers(before Pool, bad BadDebt, r Result) {
-	p := w.s.Pools.at(bad.Pool)
-	emptied := !must(fixed.MulDivFloor(before.SupplyIndex, fixed.New(1), fixed.New(500))).Less(p.SupplyIndex)
+	p := At(&w.s.Pools, bad.Pool)
+	emptied := !Must(fixed.MulDivFloor(before.SupplyIndex, fixed.New(1), fixed.New(500))).Less(p.SupplyIndex)
 	alone := r.Request != nil // Other entries may also settle payouts, whose fees can leave a deficit.
 	if p.SupplyIndex.IsZero() || alone && !emptied && !p.SupplyShares.IsZero() && (before.Deficit.Less(p.Deficit) || p.Frozen && !before.Frozen && before.Deficit.IsZero()) {
 		w.fail("bad debt is left in the pool", "deficit %s, index %s, frozen: %v", p.Deficit, p.SupplyIndex, p.Frozen)
@@ -183,12 +185,12 @@ func (w *wholeWorld) checkPayers(before Pool, bad BadDebt, r Result) {
 		return
 	}
 	unpaid := p.TreasuryBalance()
-	for _, id := range lendingOf(w.s).BondsIn(bad.Pool) {
-		if !w.s.Accounts.at(id).Indebted() {
-			unpaid = addCapped(unpaid, w.balance(id, bad.Pool))
+	for _, id := range LendingOf(w.s).BondsIn(bad.Pool) {
+		if !At(&w.s.Accounts, id).Indebted() {
+			unpaid = AddCapped(unpaid, w.balance(id, bad.Pool))
 		}
 	}
-	if fixed.New(uint64(w.s.Bonds.len() + 1)).Less(unpaid) {
+	if fixed.New(uint64(w.s.Bonds.Len() + 1)).Less(unpaid) {
 		w.fail("lenders pay before the treasury or a bond", "%s of %s are left", unpaid, bad.Pool)
 	}
 }
@@ -201,12 +203,12 @@ func (w *wholeWorld) newLoan() (l failingLoan, ok bool) {
 		return l, false
 	}
 	w.losses = true
-	l.lender, _ = w.openAs(ethWallet(1_000 + int(w.next())).id)
-	l.borrower, _ = w.openAs(ethWallet(1_000 + int(w.next())).id)
+	l.lender, _ = w.openAs(ETHWallet(1_000 + int(w.next())).ID)
+	l.borrower, _ = w.openAs(ETHWallet(1_000 + int(w.next())).ID)
 	w.supply(l.lender.id, l.debt, w.worth(l.debt, 20_000))
 	w.supply(l.borrower.id, l.collateral, w.worth(l.collateral, 3_000))
 	w.settle()
-	most := must(fixed.MulDivFloor(w.s.MaxBorrow(l.borrower.id, l.debt), fixed.New(999), fixed.New(1_000)))
+	most := Must(fixed.MulDivFloor(w.s.MaxBorrow(l.borrower.id, l.debt), fixed.New(999), fixed.New(1_000)))
 	if w.ask(l.borrower, w.plainPayout(address.ActionBorrow, l.debt, w.payable(l.debt, most), payeePlain)) != OK {
 		return l, false
 	}
@@ -216,7 +218,7 @@ func (w *wholeWorld) newLoan() (l failingLoan, ok bool) {
 
 func (l failingLoan) seize(collateral string) Code {
 	return l.ask(l.lender, address.Command{
-		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.borrower.id)), Pool: l.debt, Amount: l.s.Grammar().MaxAmount(l.debt),
 		CollateralPool: collateral, MaxFee: l.units(collateral, fixed.Int{}),
 	})
 }
@@ -253,8 +255,8 @@ func (w *wholeWorld) defaultOnLoan() {
 	w.prices[l.collateral] = usual
 	if !w.oneIn(4) { // The borrower repays the covered debt, so all of the funds remain.
 		owed, _ := w.s.FullRepay(l.borrower.id, l.debt, 3_600)
-		if to, ok := w.s.AddressOf(l.borrower.id, w.s.Pools.at(l.debt).Chain, PurposeRepay); ok && !owed.IsZero() {
-			w.transfer(to, l.debt, addCapped(owed, w.worth(l.debt, 50)))
+		if to, ok := w.s.AddressOf(l.borrower.id, At(&w.s.Pools, l.debt).Chain, PurposeRepay); ok && !owed.IsZero() {
+			w.transfer(to, l.debt, AddCapped(owed, w.worth(l.debt, 50)))
 		}
 	}
 	w.pass(65_000)
@@ -264,8 +266,8 @@ func (w *wholeWorld) defaultOnLoan() {
 }
 
 func (l failingLoan) seizeAll() {
-	for _, pool := range l.s.Pools.rw.Keys() {
-		if !l.s.Prices.has(pool) || l.finalSupply(l.borrower.id, pool).IsZero() {
+	for _, pool := range LendingOf(l.s).Pools.Keys() {
+		if !Has(&l.s.Prices, pool) || l.finalSupply(l.borrower.id, pool).IsZero() {
 			continue
 		}
 		before := l.s.View()
@@ -277,7 +279,7 @@ func (l failingLoan) seizeAll() {
 			l.fail("supply cannot be seized", "%s %s: %s", l.finalSupply(l.borrower.id, pool), pool, code)
 		}
 		for _, u := range l.users {
-			if was := lendingOf(before).SupplyShares(u.id, l.debt); u != l.lender && u != l.borrower && !lendingOf(l.s).Insures(u.id) && was != lendingOf(l.s).SupplyShares(u.id, l.debt) {
+			if was := LendingOf(before).SupplyShares(u.id, l.debt); u != l.lender && u != l.borrower && !LendingOf(l.s).Insures(u.id) && was != LendingOf(l.s).SupplyShares(u.id, l.debt) {
 				l.fail("a lender bears another share than the rest", "%s had %s shares", u.id, was)
 			}
 		}
@@ -288,7 +290,7 @@ func (l failingLoan) seizeAll() {
 // round causes no loss, even in the grace period after a halt.
 func (w *wholeWorld) fallGradually() {
 	l, ok := w.newLoan()
-	if p := w.s.Pools.at(l.collateral).Param; !ok || !w.s.Has(core.TimelyLiquidations) || p.LT*p.Bonus > 8_500*core.BpsScale {
+	if p := At(&w.s.Pools, l.collateral).Param; !ok || !w.s.Has(core.TimelyLiquidations) || p.LT*p.Bonus > 8_500*core.BpsScale {
 		return
 	}
 	w.settle()
@@ -305,14 +307,14 @@ func (w *wholeWorld) fallGradually() {
 	w.pass(15_000)
 	w.pass(65_000)
 	if w.oneIn(2) {
-		w.carry(stop("", FlagHalt))
+		w.carry(StopProposal("", FlagHalt))
 		l.liftFlag(FlagHalt)
 	}
 	l.scalePrice(940)
 	for range 60 { // A loan that a cap has kept small may never become unhealthy.
 		switch l.seize(l.collateral) {
 		case Healthy, Grace, PriceSuspect:
-			if why, _ := w.s.LiquidationDelay(l.borrower.id); why == DelayDeposit || w.s.Prices.at(l.collateral).Low != fixed.New(w.prices[l.collateral]) {
+			if why, _ := w.s.LiquidationDelay(l.borrower.id); why == DelayDeposit || At(&w.s.Prices, l.collateral).Low != fixed.New(w.prices[l.collateral]) {
 				return // The loan itself is still in transit, or the price feed has stopped.
 			}
 		case OK:

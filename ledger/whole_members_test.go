@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"cmp"
@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strconv"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is what the members of the whole-ledger test do: votes, changes of the committee
@@ -52,7 +54,7 @@ func describeProposal(p Proposal) string {
 // voteOn has members vote for as long as a ballot is open.
 func (w *wholeWorld) voteOn(hash Hash, yes bool) {
 	for _, m := range committee.MemberIDs(w.s.Epoch()) {
-		if b, open := w.s.Ballots.get(hash.String()); open && b.Passed == 0 {
+		if b, open := w.s.Ballots.Get(hash.String()); open && b.Passed == 0 {
 			w.say(m, KindVote, Vote{Hash: hash, Yes: yes})
 		}
 	}
@@ -62,7 +64,7 @@ func (w *wholeWorld) voteOn(hash Hash, yes bool) {
 func (w *wholeWorld) carry(p Proposal) {
 	hash, _ := w.propose(p)
 	for range 3 { // a second vote, and the delay after it
-		if !w.s.Ballots.has(hash.String()) {
+		if !Has(&w.s.Ballots, hash.String()) {
 			return
 		}
 		w.pass(max(w.s.Terms(p).DelayMillis, 1_000))
@@ -80,8 +82,8 @@ func (w *wholeWorld) decide(p Proposal) {
 }
 
 func (w *wholeWorld) voteAgain() {
-	if key := pickOne(w, w.s.Ballots.keys()...); key != "" {
-		w.voteOn(w.s.Ballots.at(key).Proposal.Hash(), !w.oneIn(3))
+	if key := pickOne(w, Keys(&w.s.Ballots)...); key != "" {
+		w.voteOn(At(&w.s.Ballots, key).Proposal.Hash(), !w.oneIn(3))
 	}
 }
 
@@ -94,31 +96,31 @@ func (w *wholeWorld) changeSetting() {
 	case v.Name == "insurance":
 		v.Value = w.user().id
 	case v.Name == core.SettingLT || v.Name == core.SettingLTV: // they fall in steps, each of which takes time
-		v.Value = decimal(number + pickOne[uint64](w, 0, 99, 100, 149, 151, 250) - 250 + 50)
+		v.Value = Decimal(number + pickOne[uint64](w, 0, 99, 100, 149, 151, 250) - 250 + 50)
 	case (core.IsCap(v.Name) || (Change{Name: v.Name}).IsFloor()) && w.oneIn(2):
 		v.Value = w.amount(pool).String()
 	case err == nil:
-		v.Value = decimal(pickOne(w, 0, 1, number-1, number+1, number/2, number*2, core.BpsScale))
+		v.Value = Decimal(pickOne(w, 0, 1, number-1, number+1, number/2, number*2, core.BpsScale))
 	default:
 		v.Value = strconv.FormatBool(v.Value != "true")
 	}
 	w.losses = true
-	w.decide(setting1(v.Pool, v.Name, v.Value))
+	w.decide(SetProposal(v.Pool, v.Name, v.Value))
 }
 
 func (w *wholeWorld) stopSomething() {
-	w.decide(stop(pickOne(w, "", w.asset(), w.asset()), FlagPaused+Flag(w.rng.IntN(int(FlagHalt)))))
+	w.decide(StopProposal(pickOne(w, "", w.asset(), w.asset()), FlagPaused+Flag(w.rng.IntN(int(FlagHalt)))))
 }
 
 // lifts are the proposals that would lift every flag that is set.
 func (w *wholeWorld) lifts() (all []Proposal) {
-	for _, pool := range append(w.s.Pools.rw.Keys(), "") {
+	for _, pool := range append(LendingOf(w.s).Pools.Keys(), "") {
 		for f := FlagPaused; f <= FlagHalt; f++ {
-			p := lift(pool, f)
+			p := LiftProposal(pool, f)
 			if f == FlagHalt {
 				p.Halt = w.s.HaltCause(pool)
 			}
-			if p.WellFormed() && w.s.possible(p) == OK {
+			if p.WellFormed() && CheckProposal(w.s, p) == OK {
 				all = append(all, p)
 			}
 		}
@@ -155,7 +157,7 @@ func (w *wholeWorld) listings() (all []Proposal) {
 		}
 	}
 	for i, a := range w.catalog.Assets {
-		if !w.s.Pools.has(a.ID) {
+		if !Has(&w.s.Pools, a.ID) {
 			all = append(all, Proposal{Kind: ProposeAsset, Add: &Addition{Asset: &a, Pool: &w.catalog.Pools[i]}})
 		}
 	}
@@ -203,9 +205,9 @@ func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 	}
 	for _, act := range []OutflowAct{
 		{Outcome: VoteResume}, {Outcome: VoteRefund, TxID: txid, Fee: fee}, {Outcome: VoteRequeue, TxID: txid, Fee: fee},
-		{Outcome: VotePaid, TxID: txid, Fee: fee}, {Outcome: VotePaid, TxID: txid, Fee: fee, Body: a.Body, Height: w.s.Tips.at(b.Chain).Height},
+		{Outcome: VotePaid, TxID: txid, Fee: fee}, {Outcome: VotePaid, TxID: txid, Fee: fee, Body: a.Body, Height: At(&w.s.Tips, b.Chain).Height},
 	} {
-		if act.Batch = b.ID; payoutsOf(w.s).OutflowPossible(ProposeLeaveHold, act) == OK {
+		if act.Batch = b.ID; PayoutsOf(w.s).OutflowPossible(ProposeLeaveHold, act) == OK {
 			all = append(all, Proposal{Kind: ProposeLeaveHold, Act: &act})
 		}
 	}
@@ -213,9 +215,9 @@ func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 }
 
 func (w *wholeWorld) leaveHold() {
-	w.prepare(func() bool { return w.s.OnHold.len() > 0 }, func() { onPayment((*wholeWorld).contradict)(w) })
-	if id := pickOne(w, w.s.OnHold.keys()...); id != 0 {
-		if all := w.holdExits(w.s.Batches.at(id)); len(all) > 0 {
+	w.prepare(func() bool { return w.s.OnHold.Len() > 0 }, func() { onPayment((*wholeWorld).contradict)(w) })
+	if id := pickOne(w, Keys(&w.s.OnHold)...); id != 0 {
+		if all := w.holdExits(At(&w.s.Batches, id)); len(all) > 0 {
 			w.decide(pickOne(w, all...))
 		}
 	}
@@ -228,10 +230,10 @@ func (w *wholeWorld) cancelPayment(b Batch) {
 
 func (w *wholeWorld) topUp() {
 	w.losses = true
-	if w.s.Pools.at(custody.BtcAsset).Cash.IsZero() {
+	if At(&w.s.Pools, custody.BtcAsset).Cash.IsZero() {
 		w.supply(w.user().id, custody.BtcAsset, fixed.New(10*BoostLimit))
 	}
-	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), w.s.Pools.at(custody.BtcAsset).Cash))})
+	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), At(&w.s.Pools, custody.BtcAsset).Cash))})
 }
 
 // refillFloat sends the native coin to a vault and votes to book it as float.
@@ -265,8 +267,8 @@ func (w *wholeWorld) bookCoins() {
 // Reports about signing.
 
 func (w *wholeWorld) giveUp() {
-	if id := pickOne(w, w.s.Live.keys()...); id != 0 {
-		w.attest(KindGaveUp, GaveUp{Batch: id, Attempt: w.s.Batches.at(id).Newest().K})
+	if id := pickOne(w, Keys(&w.s.Live)...); id != 0 {
+		w.attest(KindGaveUp, GaveUp{Batch: id, Attempt: At(&w.s.Batches, id).Newest().K})
 	}
 }
 
@@ -287,7 +289,7 @@ func (w *wholeWorld) blame(b Batch) {
 // advanceEpoch takes the next epoch one stage further, and makes the test signatures that are due.
 func (w *wholeWorld) advanceEpoch() {
 	s, signer := w.s, wholeSigner
-	signer.s = s
+	signer.State = s
 	if s.Opening != nil {
 		signers := committee.MemberIDs(s.Epoch())[:s.Epoch().Q()]
 		cert := Certificate{Approval: Approval{
@@ -297,20 +299,20 @@ func (w *wholeWorld) advanceEpoch() {
 		w.say(w.member(), KindFlip, certifiedByMembers(cert.Approval, signers))
 		return
 	}
-	for _, id := range s.Live.keys() {
-		b := s.Batches.at(id)
+	for _, id := range Keys(&s.Live) {
+		b := At(&s.Batches, id)
 		if b.Kind == BatchPay || b.Done {
 			continue
 		}
 		speakers := []MemberID{w.member()}
-		if !slices.Contains(s.Infos.at(s.Epoch().Number).Tests, id) {
+		if !slices.Contains(At(&s.Infos, s.Epoch().Number).Tests, id) {
 			speakers = committee.MemberIDs(s.Next.Epoch)
 		}
 		kind, body := KindTestSig, any(nil)
 		if b.Kind == BatchTest {
-			body = TestSig{Batch: id, Signature: signer.sign(b.Key, b.Digest)}
+			body = TestSig{Batch: id, Signature: signer.Sign(b.Key, b.Digest)}
 		} else {
-			kind, body = KindShareReady, signer.shareReady(b.Key)
+			kind, body = KindShareReady, signer.ShareReady(b.Key)
 		}
 		for _, m := range speakers {
 			w.say(m, kind, body)
@@ -347,7 +349,7 @@ func (w *wholeWorld) changeCommittee() {
 	e := w.s.Epoch()
 	in := newcomer(5 + w.rng.IntN(3))
 	out := pickMostly(w, committee.MemberIDs(e), func(m MemberID) bool {
-		return slices.ContainsFunc(w.assets, func(pool string) bool { return w.s.Bonds.has(w.s.BondID(m, pool)) })
+		return slices.ContainsFunc(w.assets, func(pool string) bool { return Has(&w.s.Bonds, w.s.BondID(m, pool)) })
 	})
 	switch w.rng.IntN(5) {
 	case 0:
@@ -387,13 +389,13 @@ func (w *wholeWorld) wipe() {
 	}
 	w.pass(pickOne(w, 1_000, w.s.Params.RollbackSeconds*1000))
 	e := pickOne(w, w.s.Epochs[1:len(w.s.Epochs)-1]...)
-	w.say(pickOne(w, e.Members...).ID, KindWiped, Wiped{Generation: pickOne(w, w.s.Infos.at(e.Number).Keys...)})
+	w.say(pickOne(w, e.Members...).ID, KindWiped, Wiped{Generation: pickOne(w, At(&w.s.Infos, e.Number).Keys...)})
 }
 
 func (w *wholeWorld) drill() {
 	d := Drill{Name: fmt.Sprint("drill ", w.rng.IntN(3))}
-	for _, g := range w.s.Infos.at(w.s.Epoch().Number).Keys {
-		d.Signatures = append(d.Signatures, wholeSigner.sign(g.Key, DrillMessage(w.s.Cluster, g.Key, g.Epoch, d.Name)))
+	for _, g := range At(&w.s.Infos, w.s.Epoch().Number).Keys {
+		d.Signatures = append(d.Signatures, wholeSigner.Sign(g.Key, DrillMessage(w.s.Cluster, g.Key, g.Epoch, d.Name)))
 	}
 	w.say(w.member(), KindDrill, d)
 }
@@ -410,8 +412,8 @@ func (w *wholeWorld) equivocate() {
 }
 
 func (w *wholeWorld) waive() {
-	w.prepare(func() bool { return w.s.Faults.len() > 0 }, w.equivocate)
-	if key := pickOne(w, w.s.Faults.keys()...); key != "" {
+	w.prepare(func() bool { return w.s.Faults.Len() > 0 }, w.equivocate)
+	if key := pickOne(w, Keys(&w.s.Faults)...); key != "" {
 		w.decide(Proposal{Kind: ProposeWaive, Halt: key})
 	}
 }
@@ -419,8 +421,8 @@ func (w *wholeWorld) waive() {
 // lockExternalBond has a member name the key of an external bond, and sends Bitcoin to such a bond.
 func (w *wholeWorld) lockExternalBond() {
 	w.say(w.member(), KindBondKey, BondKey{Key: pickOne(w, bondKeys[3:]...)})
-	if at := pickOne(w, w.s.Vouchers.keys()...); at != "" {
-		w.transfer(w.s.Watched.at(Bitcoin+"/"+at), custody.BtcAsset, w.around(fixed.New(minBondSats)))
+	if at := pickOne(w, Keys(&w.s.Vouchers)...); at != "" {
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), custody.BtcAsset, w.around(fixed.New(MinBondSats)))
 	}
 }
 

@@ -1,6 +1,9 @@
-package ledger
+package ledger_test
 
-import "github.com/coffer-network/coffer/ledger/internal/committee"
+import (
+	. "github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
+)
 
 // recoverFromDisaster has the operators adopt the state as it is, and usually refresh the key shares.
 func (w *wholeWorld) recoverFromDisaster() {
@@ -36,7 +39,7 @@ func (w *wholeWorld) rotateDuringRecovery() {
 // reports whether it has ended.
 func (w *wholeWorld) finishRecovery() bool {
 	const rounds = 10
-	for round := 0; w.s.quenching(); round++ {
+	for round := 0; w.s.Quenching(); round++ {
 		if round == rounds {
 			return false
 		}

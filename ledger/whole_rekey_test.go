@@ -1,4 +1,8 @@
-package ledger
+package ledger_test
+
+import (
+	. "github.com/coffer-network/coffer/ledger"
+)
 
 // signKeyNotice has a member sign the notice of the newest keys, whether or not the ledger awaits it.
 func (w *wholeWorld) signKeyNotice() {

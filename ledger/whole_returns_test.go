@@ -1,10 +1,12 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is what the whole-ledger test does with automatic returns, and demands of them.
@@ -34,10 +36,10 @@ func (w *wholeWorld) openReturningLoan() {
 
 // repayLoan sends what a loan owes, and so many dollars more.
 func (w *wholeWorld) repayLoan(id AccountID, extraUSD uint64) {
-	pool := w.s.Loans.at(id).Pool
+	pool := At(&w.s.Loans, id).Pool
 	owed, _ := w.s.FullRepay(id, pool, 0)
-	if to, ok := w.s.AddressOf(id, w.s.Pools.at(pool).Chain, PurposeRepay); ok {
-		w.transfer(to, pool, must(fixed.Add(owed, w.worth(pool, extraUSD))))
+	if to, ok := w.s.AddressOf(id, At(&w.s.Pools, pool).Chain, PurposeRepay); ok {
+		w.transfer(to, pool, Must(fixed.Add(owed, w.worth(pool, extraUSD))))
 	}
 }
 
@@ -47,12 +49,12 @@ func (w *wholeWorld) checkReturns() {
 		if !l.AutoReturns() || l.Phase != LoanGranted {
 			continue
 		}
-		if l.Return.Repaid == w.s.Accounts.at(id).Indebted() {
-			w.fail("a loan is wrong about being repaid", "%s: %+v, %+v", id, l.Return, w.s.Accounts.at(id).Positions)
+		if l.Return.Repaid == At(&w.s.Accounts, id).Indebted() {
+			w.fail("a loan is wrong about being repaid", "%s: %+v, %+v", id, l.Return, At(&w.s.Accounts, id).Positions)
 		}
 		for _, v := range w.s.Returns(id) {
 			waits := v.State == ReturnWaiting || v.State == ReturnConfirming
-			if waits && l.Return.Due == 0 && w.s.Accounts.at(id).Outflows == 0 {
+			if waits && l.Return.Due == 0 && At(&w.s.Accounts, id).Outflows == 0 {
 				w.fail("a return waits for nothing", "%s: %+v, %+v", id, l.Return, v)
 			}
 		}
@@ -61,15 +63,15 @@ func (w *wholeWorld) checkReturns() {
 
 // checkReturnPayout verifies a payout that an automatic return has just made.
 func (w *wholeWorld) checkReturnPayout(e Event) {
-	l := w.s.Loans.at(e.Account)
-	if w.s.Accounts.at(e.Account).Indebted() || w.s.bitcoinPending(l.Return.RepaymentHeight) {
+	l := At(&w.s.Loans, e.Account)
+	if At(&w.s.Accounts, e.Account).Indebted() || w.s.BitcoinPending(l.Return.RepaymentHeight) {
 		w.fail("a return precedes a final repayment", "%+v: %+v", e, l)
 	}
 	to := l.RefundTo
 	if e.Asset != l.CollateralPool {
 		to = l.Return.Overpayment.To
 	}
-	if o, kept := w.s.Outflows.get(e.Outflow); kept && o.To != must(address.SplitCAIP10(to)).Address {
+	if o, kept := w.s.Outflows.Get(e.Outflow); kept && o.To != Must(address.SplitCAIP10(to)).Address {
 		w.fail("a return goes to an address that was not signed", "%+v: %+v", o, l)
 	}
 }
@@ -79,7 +81,7 @@ func (w *wholeWorld) returnHonestLoan(id AccountID) {
 	w.repayLoan(id, 300)
 	w.within("return", func() string {
 		for _, v := range w.s.Returns(id) {
-			if v.State != ReturnComplete || w.s.Outflows.at(v.Outflow).State != Paid {
+			if v.State != ReturnComplete || At(&w.s.Outflows, v.Outflow).State != Paid {
 				return fmt.Sprintf("%+v of loan %.6s", v, id)
 			}
 		}

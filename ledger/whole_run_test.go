@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -6,7 +6,9 @@ import (
 	"runtime/debug"
 	"slices"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file turns a seed into one run of the whole-ledger test. It uses swarm testing: each run
@@ -179,13 +181,13 @@ func (w *wholeWorld) start() {
 	w.finishEpoch()
 	w.progress(15_000)
 	for i, asset := range w.assets {
-		u, code := w.openAs(pickOne(w, ethWallet, btcWallet)(i).id)
+		u, code := w.openAs(pickOne(w, ETHWallet, BTCWallet)(i).ID)
 		w.accepted("account", code)
 		w.users = append(w.users, u)
 		w.supply(u.id, asset, w.worth(asset, pickOne[uint64](w, 3_000, 20_000, 100_000)))
 	}
 	if !w.oneIn(4) {
-		lender, _ := w.openAs(ethWallet(len(w.assets)).id)
+		lender, _ := w.openAs(ETHWallet(len(w.assets)).ID)
 		w.users = append(w.users, lender)
 		for _, asset := range w.assets {
 			w.supply(lender.id, asset, w.worth(asset, 200_000))

@@ -1,10 +1,12 @@
-package ledger
+package ledger_test
 
 import (
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is the part of the whole-ledger test that tries to have a payout paid twice.
@@ -13,13 +15,13 @@ import (
 func (w *wholeWorld) reverseAnchor() {
 	recent := func() (RecentInflow, bool) {
 		return pickWhere(w, w.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
-			return w.s.Batches.at(w.s.Coins.at(r.ID).Batch).Anchor == r.ID
+			return At(&w.s.Batches, At(&w.s.Coins, r.ID).Batch).Anchor == r.ID
 		})
 	}
 	if _, ok := recent(); !ok {
 		u, sats := w.user(), fixed.New(2*BoostLimit+w.rng.Uint64N(1_000_000_000))
 		w.supply(u.id, custody.BtcAsset, sats)
-		w.ask(u, w.plainPayout(address.ActionWithdraw, custody.BtcAsset, w.payable(custody.BtcAsset, lessOrZero(sats, fixed.New(10_000))), payeePlain))
+		w.ask(u, w.plainPayout(address.ActionWithdraw, custody.BtcAsset, w.payable(custody.BtcAsset, LessOrZero(sats, fixed.New(10_000))), payeePlain))
 		w.pass(1_000)
 	}
 	if r, ok := recent(); ok {
@@ -41,7 +43,7 @@ func (w *wholeWorld) resolveReversal() {
 		return
 	}
 	if height := w.heights[Bitcoin]; w.oneIn(3) {
-		txid := w.s.Batches.at(r.Batch).Newest().Bitcoin.TxID()
+		txid := At(&w.s.Batches, r.Batch).Newest().Bitcoin.TxID()
 		w.attest(KindForeign, ForeignFact{Chain: Bitcoin, Resource: r.Outpoint, TxID: txid, Height: height, Block: w.block(Bitcoin)})
 	} else {
 		w.attest(KindConflict, ConflictFact{Batch: r.Batch, TxID: w.txID(), Height: height, Block: w.block(Bitcoin)})
@@ -59,7 +61,7 @@ func (w *wholeWorld) recordLostPayout() {
 		w.recoverFromDisaster()
 	}
 	w.losses = true
-	if id, ok := pickWhere(w, w.s.Queue.keys(), func(id uint64) bool { return w.s.mayBeLost(w.s.Outflows.at(id)) }); ok && !w.oneIn(3) {
+	if id, ok := pickWhere(w, Keys(&w.s.Queue), func(id uint64) bool { return w.s.MayBeLost(At(&w.s.Outflows, id)) }); ok && !w.oneIn(3) {
 		w.decideAct(ProposeLeaveHold, OutflowAct{Outflow: id, Outcome: VotePaid, TxID: w.txID()})
 		return
 	}
@@ -77,14 +79,14 @@ func (w *wholeWorld) checkSinglePayment(r Result) {
 		if e.Name != "batch" || e.Note != "hold-left "+VoteRefund && e.Note != "hold-left "+VoteRequeue {
 			continue
 		}
-		b := w.s.Batches.at(e.Batch)
-		if b.Confirmed != nil || b.Held == HeldUndone && b.Conflict() == "" && w.s.Outflows.at(b.Outflows[0]).Account != "" {
+		b := At(&w.s.Batches, e.Batch)
+		if b.Confirmed != nil || b.Held == HeldUndone && b.Conflict() == "" && At(&w.s.Outflows, b.Outflows[0]).Account != "" {
 			w.fail("a payout can be paid twice", "%s: %+v", e.Note, b)
 		}
 	}
 	for _, b := range w.s.Ballots.All() {
-		if b.Proposal.RecordsPayout() && w.s.supported(b) {
-			if o := w.s.Outflows.at(b.Proposal.Act.Outflow); o.State != Queued && !o.Recorded {
+		if b.Proposal.RecordsPayout() && w.s.Supported(b) {
+			if o := At(&w.s.Outflows, b.Proposal.Act.Outflow); o.State != Queued && !o.Recorded {
 				w.fail("a payout did not wait for the vote on it", "%+v", o)
 			}
 		}

@@ -1,11 +1,13 @@
-package ledger
+package ledger_test
 
 import (
 	"slices"
 
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is what the whole-ledger test does with treasuries, floats and fee limits.
@@ -20,7 +22,7 @@ func (w *wholeWorld) buyForFloat() {
 		a, _ := w.s.Asset(pool)
 		coin, _ := w.s.Native(a.Chain)
 		tokens, coins := w.s.Books(pool), w.s.Books(coin.ID)
-		w.ask(u, address.Command{Action: address.ActionRefillFloat, Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, w.s.Pools.at(pool).ForSale()))})
+		w.ask(u, address.Command{Action: address.ActionRefillFloat, Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, At(&w.s.Pools, pool).ForSale()))})
 		if w.s.Books(pool) != tokens || w.s.Books(coin.ID) != coins {
 			w.fail("a sale for the float changes custody", "%s %s, was %s; %s %s, was %s", pool, w.s.Books(pool), tokens, coin.ID, w.s.Books(coin.ID), coins)
 		}
@@ -28,7 +30,7 @@ func (w *wholeWorld) buyForFloat() {
 }
 
 func (w *wholeWorld) payFromTreasury() {
-	pool := pickMostly(w, w.s.Pools.rw.Keys(), func(id string) bool { return !w.s.Treasury(id).Payable.IsZero() })
+	pool := pickMostly(w, LendingOf(w.s).Pools.Keys(), func(id string) bool { return !w.s.Treasury(id).Payable.IsZero() })
 	w.decide(Proposal{Kind: ProposeTreasury, Pool: pool, Grants: []Grant{{Account: w.user().id, Amount: w.upTo(pool, w.s.Treasury(pool).Payable)}}})
 }
 
@@ -36,10 +38,10 @@ func (w *wholeWorld) changeFeeLimit() {
 	chain, _ := w.s.Chain(w.chain())
 	limits := chain.FeeLimits()
 	if v := pickOne(w, limits.Settings()...); v.Name != "" {
-		now := n(v.Text())
-		value := pickOne(w, fixed.Int{}, n("1"), n("20000"), halfOf(now), addCapped(now, now), addCapped(now, n("1")), fixed.Max)
+		now := Num(v.Text())
+		value := pickOne(w, fixed.Int{}, Num("1"), Num("20000"), HalfOf(now), AddCapped(now, now), AddCapped(now, Num("1")), fixed.Max)
 		w.losses = true
-		w.decide(setting1(chain.Name, v.Name, value.String()))
+		w.decide(SetProposal(chain.Name, v.Name, value.String()))
 	}
 }
 
@@ -63,7 +65,7 @@ func (w *wholeWorld) checkTreasuryPayment(r Result) {
 		if e.Name != EventTreasuryPaid {
 			continue
 		}
-		if t := w.s.Treasury(e.Asset); t.Balance.Less(t.Reserve) || addCapped(t.Interest, t.Fees).Less(addCapped(t.Paid, addCapped(t.Gas, t.Losses))) {
+		if t := w.s.Treasury(e.Asset); t.Balance.Less(t.Reserve) || AddCapped(t.Interest, t.Fees).Less(AddCapped(t.Paid, AddCapped(t.Gas, t.Losses))) {
 			w.fail("a treasury pays too much", "%+v", t)
 		}
 	}

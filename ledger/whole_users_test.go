@@ -1,25 +1,25 @@
-package ledger
+package ledger_test
 
 import (
 	"encoding/hex"
 	"slices"
 
 	"github.com/coffer-network/coffer/internal/iccert/iccerttest"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
 // This file is what the users of the whole-ledger test do: requests and deposits, with a
 // preference for awkward values.
 
-func lessOrZero(a, b fixed.Int) fixed.Int { return must(fixed.Sub(a, a.Min(b))) }
-
 // worth is the amount of an asset that is worth so many US dollars now.
 func (w *wholeWorld) worth(asset string, usd uint64) fixed.Int {
 	a, _ := w.catalog.Listing().Asset(asset)
-	return must(fixed.MulDivCeil(fixed.New(usd*1e8), must(fixed.Pow10(a.Decimals)), fixed.New(w.prices[asset])))
+	return Must(fixed.MulDivCeil(fixed.New(usd*1e8), Must(fixed.Pow10(a.Decimals)), fixed.New(w.prices[asset])))
 }
 
 // around returns a limit, or a value slightly below or above it.
@@ -27,7 +27,7 @@ func (w *wholeWorld) around(limit fixed.Int) fixed.Int {
 	if above, err := fixed.Add(limit, fixed.New(1)); err == nil && w.oneIn(6) {
 		return above
 	}
-	return lessOrZero(limit, fixed.New(pickOne[uint64](w, 0, 0, 1, 2, 100)))
+	return LessOrZero(limit, fixed.New(pickOne[uint64](w, 0, 0, 1, 2, 100)))
 }
 
 // amount draws an amount of an asset: tiny, ordinary, or close to one of the ledger's fees and limits.
@@ -40,13 +40,13 @@ func (w *wholeWorld) amount(asset string) fixed.Int {
 	case 2:
 		return fixed.New(1 + w.rng.Uint64N(1<<w.rng.IntN(40)))
 	}
-	p := w.s.Pools.at(asset)
+	p := At(&w.s.Pools, asset)
 	fee, _, _ := w.s.Quote(asset, "", fixed.Int{})
 	swept, _ := w.s.SweepLeast("", asset)
 	hour, _ := w.s.Capacities(asset)
 	limits := []fixed.Int{
 		p.Param.MinSupply, p.Param.MinWithdraw, p.Param.SupplyCap, p.Cash, p.Deficit, fee, swept, swept, hour,
-		must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
+		Must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
 	}
 	if asset == custody.BtcAsset {
 		limits = append(limits, fixed.New(BoostLimit))
@@ -65,7 +65,7 @@ func (w *wholeWorld) upTo(asset string, limit fixed.Int) fixed.Int {
 	case w.awkward(8):
 		return pickOne(w, fixed.Max, fixed.New(1<<64-1))
 	}
-	return must(fixed.MulDivFloor(limit, fixed.New(pickOne[uint64](w, 100, 100, 99, 50, 3)), fixed.New(100)))
+	return Must(fixed.MulDivFloor(limit, fixed.New(pickOne[uint64](w, 100, 100, 99, 50, 3)), fixed.New(100)))
 }
 
 // payable limits an amount to what the outflow caps let one request pay.
@@ -92,13 +92,13 @@ func (w *wholeWorld) asset() string { return pickOne(w, w.assets...) }
 func (w *wholeWorld) user() wholeUser { return pickOne(w, w.users...) }
 
 func (w *wholeWorld) balance(id AccountID, pool string) fixed.Int {
-	return must(fixed.MulDivFloor(lendingOf(w.s).SupplyShares(id, pool), w.s.Pools.at(pool).SupplyIndex, fixed.Ray))
+	return Must(fixed.MulDivFloor(LendingOf(w.s).SupplyShares(id, pool), At(&w.s.Pools, pool).SupplyIndex, fixed.Ray))
 }
 
 // supplier usually returns a user together with a pool that they supply.
 func (w *wholeWorld) supplier() (wholeUser, string) {
 	supplies := func(u wholeUser) func(string) bool {
-		return func(pool string) bool { return !lendingOf(w.s).SupplyShares(u.id, pool).IsZero() }
+		return func(pool string) bool { return !LendingOf(w.s).SupplyShares(u.id, pool).IsZero() }
 	}
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, supplies(u)) })
 	return u, pickMostly(w, w.assets, supplies(u))
@@ -108,34 +108,34 @@ func (w *wholeWorld) supplier() (wholeUser, string) {
 func (w *wholeWorld) newPayee(asset string, behaviour wholePayee) address.CAIP10 {
 	a, _ := w.s.Asset(asset)
 	c, _ := w.s.Chain(a.Chain)
-	pub := seedOf("payee", int(w.next()))
+	pub := SeedOf("payee", int(w.next()))
 	var at string
 	switch a.Chain {
 	case Bitcoin:
-		at = payeeBTC(w.rng.IntN(4))
+		at = PayeeBTC(w.rng.IntN(4))
 	case Ethereum:
 		at = address.EthereumAddress([20]byte(pub))
 	default:
-		at = must(address.ChainOf(a.Chain).Signer(c.CAIP2, pub))
+		at = Must(address.ChainOf(a.Chain).Signer(c.CAIP2, pub))
 	}
 	if a.Chain != Bitcoin && behaviour != payeePlain {
 		w.payees[at] = behaviour
 		w.note("   payee %.12s has behaviour %d", at, behaviour)
 	}
-	return must(address.SplitCAIP10(c.CAIP2 + ":" + at))
+	return Must(address.SplitCAIP10(c.CAIP2 + ":" + at))
 }
 
 // payee draws a destination: a plain one, one that cannot be paid, one on the user's payout
 // list, or an address of the cluster.
 func (w *wholeWorld) payee(u wholeUser, asset string) address.CAIP10 {
 	chain := w.s.Grammar().Pools[asset].Chain
-	for _, p := range w.s.Payouts.at(u.id).Payees {
-		if to := must(address.SplitCAIP10(p.To)); to.Chain() == chain && w.oneIn(2) {
+	for _, p := range At(&w.s.Payouts, u.id).Payees {
+		if to := Must(address.SplitCAIP10(p.To)); to.Chain() == chain && w.oneIn(2) {
 			return to
 		}
 	}
-	if w.target.Chain == w.s.Pools.at(asset).Chain && w.awkward(20) {
-		return must(address.SplitCAIP10(chain + ":" + w.target.PaidAt()))
+	if w.target.Chain == At(&w.s.Pools, asset).Chain && w.awkward(20) {
+		return Must(address.SplitCAIP10(chain + ":" + w.target.PaidAt()))
 	}
 	if w.awkward(2) {
 		return w.newPayee(asset, wholePayee(w.rng.IntN(int(payeeBehaviours))))
@@ -154,16 +154,16 @@ func (w *wholeWorld) payout(u wholeUser, action, pool string, amount fixed.Int) 
 }
 
 func (w *wholeWorld) wallet() address.CAIP10 {
-	id := pickOne(w, ethWallet, btcWallet)(w.rng.IntN(8)).id
+	id := pickOne(w, ETHWallet, BTCWallet)(w.rng.IntN(8)).ID
 	// Where the Internet Computer is listed, an Internet Identity takes the place of one of these wallets.
-	if _, listed := w.s.Chain(ICP); listed && id == ethWallet(7).id {
-		return must(address.ParseCAIP10(icpCAIP2 + ":" + address.Principal(iccerttest.NewSession(0).Principal())))
+	if _, listed := w.s.Chain(ICP); listed && id == ETHWallet(7).ID {
+		return Must(address.ParseCAIP10(ICPCAIP2 + ":" + address.Principal(iccerttest.NewSession(0).Principal())))
 	}
 	return id
 }
 
 func (w *wholeWorld) openAs(wallet address.CAIP10) (wholeUser, Code) {
-	u := wholeUser{wallet, w.s.ownAccount(wallet.String())}
+	u := wholeUser{wallet, w.s.OwnAccount(wallet.String())}
 	return u, w.ask(u, address.Command{Action: address.ActionOpenAccount})
 }
 
@@ -175,7 +175,7 @@ func (w *wholeWorld) openAccount() {
 
 // supply sends coins to an account's deposit address.
 func (w *wholeWorld) supply(id AccountID, asset string, amount fixed.Int) {
-	if to := pickOne(w, w.s.AddressesOf(id, w.s.Pools.at(asset).Chain, PurposeSupply)...); to.Address != "" {
+	if to := pickOne(w, w.s.AddressesOf(id, At(&w.s.Pools, asset).Chain, PurposeSupply)...); to.Address != "" {
 		w.transfer(to, asset, amount)
 	}
 }
@@ -184,7 +184,7 @@ func (w *wholeWorld) supply(id AccountID, asset string, amount fixed.Int) {
 func (w *wholeWorld) depositToMany() {
 	asset := w.asset()
 	amount := pickOne(w, w.worth(asset, 20), w.amount(asset).Max(fixed.New(1)))
-	for _, id := range w.s.Accounts.rw.Keys() {
+	for _, id := range LendingOf(w.s).Accounts.Keys() {
 		if !slices.ContainsFunc(w.users, func(u wholeUser) bool { return u.id == id }) || w.oneIn(4) {
 			w.supply(id, asset, amount)
 		}
@@ -199,8 +199,8 @@ func (w *wholeWorld) depositPlainly() {
 // deposit sends a few awkward amounts to one of all addresses that the cluster watches,
 // whoever owns it.
 func (w *wholeWorld) deposit() {
-	asset := pickOne(w, w.asset(), pickOne(w, w.s.Pools.rw.Keys()...))
-	if chain := w.s.Pools.at(asset).Chain; w.target.Chain != chain || w.oneIn(2) {
+	asset := pickOne(w, w.asset(), pickOne(w, LendingOf(w.s).Pools.Keys()...))
+	if chain := At(&w.s.Pools, asset).Chain; w.target.Chain != chain || w.oneIn(2) {
 		var all []Watch
 		for _, at := range w.s.Watched.All() {
 			if at.Chain == chain {
@@ -226,7 +226,7 @@ func (w *wholeWorld) withdraw() {
 func (w *wholeWorld) leaveDust() {
 	pools := make([]string, len(w.users))
 	for i, u := range w.users {
-		if pool := pickOne(w, w.s.Pools.rw.Keys()...); w.s.Accounts.at(u.id).Credited && !w.oneIn(4) {
+		if pool := pickOne(w, LendingOf(w.s).Pools.Keys()...); At(&w.s.Accounts, u.id).Credited && !w.oneIn(4) {
 			pools[i] = pool
 			w.supply(u.id, pool, w.worth(pool, 100))
 		}
@@ -234,7 +234,7 @@ func (w *wholeWorld) leaveDust() {
 	w.settle()
 	for i, pool := range pools {
 		if u := w.users[i]; pool != "" {
-			amount := lessOrZero(w.balance(u.id, pool), fixed.New(pickOne[uint64](w, 1, 3, 5, 10)))
+			amount := LessOrZero(w.balance(u.id, pool), fixed.New(pickOne[uint64](w, 1, 3, 5, 10)))
 			w.ask(u, w.plainPayout(address.ActionWithdraw, pool, amount, payeePlain))
 		}
 	}
@@ -262,7 +262,7 @@ func (w *wholeWorld) borrow() {
 	may := func(u wholeUser) func(string) bool { // and the collateral is what limits the loan
 		return func(pool string) bool {
 			most := w.s.MaxBorrow(u.id, pool)
-			return w.worth(pool, 10).Less(most) && most.Less(w.s.Pools.at(pool).Cash) && w.balance(u.id, pool).Less(most)
+			return w.worth(pool, 10).Less(most) && most.Less(At(&w.s.Pools, pool).Cash) && w.balance(u.id, pool).Less(most)
 		}
 	}
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, may(u)) })
@@ -270,7 +270,7 @@ func (w *wholeWorld) borrow() {
 	w.ask(u, w.payout(u, address.ActionBorrow, pool, w.upTo(pool, w.payable(pool, w.s.MaxBorrow(u.id, pool)))))
 }
 
-func (w *wholeWorld) owes(u wholeUser) bool { return w.s.Accounts.at(u.id).Indebted() }
+func (w *wholeWorld) owes(u wholeUser) bool { return At(&w.s.Accounts, u.id).Indebted() }
 
 func (w *wholeWorld) unhealthy(u wholeUser) bool {
 	h, code := w.s.Health(u.id)
@@ -281,14 +281,14 @@ func (w *wholeWorld) unhealthy(u wholeUser) bool {
 func (w *wholeWorld) debtor(fits func(wholeUser) bool) (wholeUser, string) {
 	w.prepare(func() bool { return slices.ContainsFunc(w.users, w.owes) }, w.borrow)
 	u := pickMostly(w, w.users, fits)
-	return u, pickMostly(w, w.assets, func(pool string) bool { return !w.s.Accounts.at(u.id).Position(pool).Debt.IsZero() })
+	return u, pickMostly(w, w.assets, func(pool string) bool { return !At(&w.s.Accounts, u.id).Position(pool).Debt.IsZero() })
 }
 
 func (w *wholeWorld) repay() {
 	u, pool := w.debtor(w.owes)
 	owed, _ := w.s.FullRepay(u.id, pool, 0)
 	amount := w.upTo(pool, owed).Min(w.worth(pool, 10_000_000))
-	if to, ok := w.s.AddressOf(u.id, w.s.Pools.at(pool).Chain, PurposeRepay); ok && !amount.IsZero() {
+	if to, ok := w.s.AddressOf(u.id, At(&w.s.Pools, pool).Chain, PurposeRepay); ok && !amount.IsZero() {
 		w.transfer(to, pool, amount)
 	}
 }
@@ -309,10 +309,10 @@ func (w *wholeWorld) liquidate() {
 		w.borrow()
 		w.movePrices()
 	})
-	w.prepare(func() bool { return w.s.Idle.len()+w.s.IdleLoans.len() > 0 }, pickOne(w, w.openAccount, w.openLoan, w.openLoan))
+	w.prepare(func() bool { return w.s.Idle.Len()+w.s.IdleLoans.Len() > 0 }, pickOne(w, w.openAccount, w.openLoan, w.openLoan))
 	borrower, pool := w.debtor(w.unhealthy)
 	for _, u := range slices.Backward(w.users) {
-		for _, at := range w.s.Accounts.at(borrower.id).Positions {
+		for _, at := range At(&w.s.Accounts, borrower.id).Positions {
 			if u != borrower && !at.Supply.IsZero() && w.unhealthy(borrower) || w.awkward(20) {
 				w.liquidateAs(u, borrower, pool, at.Pool)
 			}
@@ -323,7 +323,7 @@ func (w *wholeWorld) liquidate() {
 func (w *wholeWorld) liquidateAs(u, borrower wholeUser, pool, collateral string) {
 	owed, _ := w.s.FullRepay(borrower.id, pool, 0)
 	c := address.Command{
-		Action: address.ActionLiquidate, Borrower: must(core.HexBytes16(borrower.id)), Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, owed)),
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(borrower.id)), Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, owed)),
 		CollateralPool: collateral, MaxFee: w.units(collateral, fixed.Int{}),
 	}
 	if w.oneIn(5) {
@@ -335,26 +335,26 @@ func (w *wholeWorld) liquidateAs(u, borrower wholeUser, pool, collateral string)
 
 func (w *wholeWorld) claim() {
 	has := func(u wholeUser) func(string) bool {
-		return func(pool string) bool { return w.s.Suspense.has(u.id + "/" + pool) }
+		return func(pool string) bool { return Has(&w.s.Suspense, u.id+"/"+pool) }
 	}
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return slices.ContainsFunc(w.assets, has(u)) })
 	pool := pickMostly(w, w.assets, has(u))
-	w.ask(u, w.payout(u, address.ActionClaim, pool, w.s.Suspense.at(u.id+"/"+pool).Amount))
+	w.ask(u, w.payout(u, address.ActionClaim, pool, At(&w.s.Suspense, u.id+"/"+pool).Amount))
 }
 
 // poolInDeficit usually returns a pool that has a deficit.
 func (w *wholeWorld) poolInDeficit() string {
-	short := func(pool string) bool { return !w.s.Pools.at(pool).Deficit.IsZero() }
+	short := func(pool string) bool { return !At(&w.s.Pools, pool).Deficit.IsZero() }
 	w.prepare(func() bool { return slices.ContainsFunc(w.assets, short) }, pickOne(w, w.liquidate, w.spendUnplanned))
 	return pickMostly(w, w.assets, short)
 }
 
 func (w *wholeWorld) coverDeficit() {
 	pool := w.poolInDeficit()
-	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !w.s.Accounts.at(u.id).Indebted() })
-	deficit := w.s.Pools.at(pool).Deficit
-	if !deficit.IsZero() && !lendingOf(w.s).MayCover(u.id) {
-		w.carry(setting1("", "insurance", u.id))
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return !w.balance(u.id, pool).IsZero() && !At(&w.s.Accounts, u.id).Indebted() })
+	deficit := At(&w.s.Pools, pool).Deficit
+	if !deficit.IsZero() && !LendingOf(w.s).MayCover(u.id) {
+		w.carry(SetProposal("", "insurance", u.id))
 	}
 	w.ask(u, address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: w.units(pool, w.upTo(pool, deficit))})
 }
@@ -368,7 +368,7 @@ func (w *wholeWorld) openLoanAs(wallet address.CAIP10, c address.Command, pool s
 
 func (w *wholeWorld) openLoan() {
 	owner, usd := w.user(), pickOne[uint64](w, 100, 1_000)
-	pool := pickMostly(w, w.assets, func(pool string) bool { return w.worth(pool, usd).Less(w.s.Pools.at(pool).Cash) })
+	pool := pickMostly(w, w.assets, func(pool string) bool { return w.worth(pool, usd).Less(At(&w.s.Pools, pool).Cash) })
 	collateralPool := pickMostly(w, w.assets, func(other string) bool { return other != pool })
 	collateral := w.worth(collateralPool, usd*pickOne[uint64](w, 134, 155, 300)/100)
 	c := w.payout(owner, address.ActionBorrow, pool, w.upTo(pool, w.payable(pool, w.worth(pool, usd))))
@@ -378,16 +378,16 @@ func (w *wholeWorld) openLoan() {
 }
 
 func (w *wholeWorld) fundLoan() {
-	w.prepare(func() bool { return w.s.Loans.len() > 0 }, w.openLoan)
-	if id := pickOne(w, w.s.Loans.keys()...); id != "" {
-		l := w.s.Loans.at(id)
+	w.prepare(func() bool { return w.s.Loans.Len() > 0 }, w.openLoan)
+	if id := pickOne(w, Keys(&w.s.Loans)...); id != "" {
+		l := At(&w.s.Loans, id)
 		w.supply(id, l.CollateralPool, w.upTo(l.CollateralPool, l.Collateral).Min(w.worth(l.CollateralPool, 1_000_000)).Max(fixed.New(1)))
 	}
 }
 
 func (w *wholeWorld) cancelOutflow() {
-	id := pickOne(w, append(w.s.Queue.keys(), w.rng.Uint64N(w.s.NextOutflow+1))...)
-	u := pickMostly(w, w.users, func(u wholeUser) bool { return u.id == w.s.Outflows.at(id).Account })
+	id := pickOne(w, append(Keys(&w.s.Queue), w.rng.Uint64N(w.s.NextOutflow+1))...)
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return u.id == At(&w.s.Outflows, id).Account })
 	w.ask(u, address.Command{Action: address.ActionCancelOutflow, Outflow: id})
 }
 
@@ -398,9 +398,9 @@ func (w *wholeWorld) linkWallet() {
 }
 
 func (w *wholeWorld) unlinkWallet() {
-	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(w.s.Accounts.at(u.id).Wallets) > 1 })
-	wallet := pickOne(w, slices.Concat(w.s.Accounts.at(u.id).Wallets, []string{u.wallet.String()})...)
-	w.ask(u, address.Command{Action: address.ActionUnlinkWallet, Wallet: must(address.ParseCAIP10(wallet))})
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(At(&w.s.Accounts, u.id).Wallets) > 1 })
+	wallet := pickOne(w, slices.Concat(At(&w.s.Accounts, u.id).Wallets, []string{u.wallet.String()})...)
+	w.ask(u, address.Command{Action: address.ActionUnlinkWallet, Wallet: Must(address.ParseCAIP10(wallet))})
 }
 
 func (w *wholeWorld) addPayee() {
@@ -409,10 +409,10 @@ func (w *wholeWorld) addPayee() {
 }
 
 func (w *wholeWorld) removePayee() {
-	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(w.s.Payouts.at(u.id).Payees) > 0 })
+	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(At(&w.s.Payouts, u.id).Payees) > 0 })
 	to := w.payee(u, w.asset())
-	if listed := pickOne(w, w.s.Payouts.at(u.id).Payees...); listed.To != "" {
-		to = must(address.SplitCAIP10(listed.To))
+	if listed := pickOne(w, At(&w.s.Payouts, u.id).Payees...); listed.To != "" {
+		to = Must(address.SplitCAIP10(listed.To))
 	}
 	w.ask(u, address.Command{Action: address.ActionRemovePayoutAddress, To: to})
 }
@@ -428,18 +428,18 @@ func (w *wholeWorld) requirePayoutList() {
 func (w *wholeWorld) lockBond() {
 	u, pool := w.supplier()
 	m := pickOne(w, w.s.Epoch().Members[:2]...).ID
-	limit := pickOne(w, lendingOf(w.s).LeastBond(u.id, w.s.BondID(m, pool), w.s.Pools.at(pool)), w.balance(u.id, pool))
+	limit := pickOne(w, LendingOf(w.s).LeastBond(u.id, w.s.BondID(m, pool), At(&w.s.Pools, pool)), w.balance(u.id, pool))
 	w.ask(u, address.Command{Action: address.ActionLockBond, Pool: pool, Member: m, Amount: w.units(pool, w.upTo(pool, limit))})
 }
 
 // releaseBond asks for a bond back, often after waiting for the day on which it opens.
 func (w *wholeWorld) releaseBond() {
-	retired := func(id AccountID) bool { return w.s.BondOpens(w.s.Bonds.at(id).Member) != 0 }
-	if w.s.Bonds.len() > 0 && w.oneIn(2) {
-		w.prepare(func() bool { return slices.ContainsFunc(w.s.Bonds.keys(), retired) }, w.changeCommittee)
+	retired := func(id AccountID) bool { return w.s.BondOpens(At(&w.s.Bonds, id).Member) != 0 }
+	if w.s.Bonds.Len() > 0 && w.oneIn(2) {
+		w.prepare(func() bool { return slices.ContainsFunc(Keys(&w.s.Bonds), retired) }, w.changeCommittee)
 	}
-	id := pickMostly(w, w.s.Bonds.keys(), retired)
-	b, ok := w.s.Bonds.get(id)
+	id := pickMostly(w, Keys(&w.s.Bonds), retired)
+	b, ok := w.s.Bonds.Get(id)
 	if !ok {
 		return
 	}
@@ -451,10 +451,10 @@ func (w *wholeWorld) releaseBond() {
 }
 
 func (w *wholeWorld) object() {
-	w.prepare(func() bool { return w.s.Ballots.len() > 0 }, w.changeSetting)
-	if key := pickMostly(w, w.s.Ballots.keys(), func(key string) bool { return w.s.Vetoable(w.s.Ballots.at(key)) }); key != "" {
+	w.prepare(func() bool { return w.s.Ballots.Len() > 0 }, w.changeSetting)
+	if key := pickMostly(w, Keys(&w.s.Ballots), func(key string) bool { return w.s.Vetoable(At(&w.s.Ballots, key)) }); key != "" {
 		u, _ := w.supplier()
-		w.ask(u, address.Command{Action: address.ActionObject, Proposal: [32]byte(must(hex.DecodeString(key)))})
+		w.ask(u, address.Command{Action: address.ActionObject, Proposal: [32]byte(Must(hex.DecodeString(key)))})
 	}
 }
 

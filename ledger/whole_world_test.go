@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"crypto/ed25519"
@@ -9,10 +9,12 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/iccert/iccerttest"
+	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/transcript"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
@@ -70,21 +72,17 @@ func (wholeVerdicts) Verdict(c SignatureCheck) bool { return c.Signature != forg
 var wholeNodes = func() map[MemberID]ed25519.PrivateKey {
 	keys := map[MemberID]ed25519.PrivateKey{}
 	for i := range MaxMembers {
-		keys[idOf(memberKey(i))] = memberKey(i)
+		keys[IDOf(MemberKey(i))] = MemberKey(i)
 	}
 	return keys
 }()
 
 // wholeSigner holds the master keys, for the helpers of cluster that sign with them.
-var wholeSigner = cluster{ecdsa: secp256k1.PrivKeyFromBytes(seedOf("ecdsa", 0)), ed25519: ed25519.NewKeyFromSeed(seedOf("ed25519", 0))}
-
-var wholePrices = map[string]uint64{
-	"btc": 50_000e8, "eth": 2_500e8, "icp": 5e8, "sol": 150e8, "usdc.icp": 1e8, "usdc.sol": 1e8, "usdt.eth": 1e8,
-}
+var wholeSigner = Cluster{ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)), Ed25519: ed25519.NewKeyFromSeed(SeedOf("ed25519", 0))}
 
 // newWholeWorld draws a genesis under the given rules.
 func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
-	version = initialRules(version)
+	version = InitialRules(version)
 	w := &wholeWorld{
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
@@ -108,13 +106,13 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 		g.Chains[0].Taproot, g.Params.DepositorVeto = w.oneIn(3), w.oneIn(2)
 		guarded(&g)
 	}
-	w.s = must(NewState(g))
+	w.s = Must(NewState(g))
 
 	for _, c := range w.catalog.Chains {
 		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
 	}
 	for _, a := range w.catalog.Assets {
-		w.prices[a.ID] = wholePrices[a.ID]
+		w.prices[a.ID] = WholePrices[a.ID]
 	}
 	for _, i := range rng.Perm(len(g.Assets))[:pickOne(w, 2, 3, 3, 3)] {
 		w.assets = append(w.assets, g.Assets[i].ID)
@@ -126,14 +124,14 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 // drawCatalog is a genesis with all chains. Its votes take effect within minutes, so that members
 // can repair a cluster before the requests of its users expire.
 func (w *wholeWorld) drawCatalog() Genesis {
-	g, _ := coreGenesis()
-	_, g.Epoch.Members = coreMembers(4 + w.rng.IntN(2))
+	g, _ := NewGenesis()
+	_, g.Epoch.Members = NewMembers(4 + w.rng.IntN(2))
 	ether := g.Pools[0]
-	ether.Asset, ether.MinSupply, ether.MinBorrow, ether.MinWithdraw = "eth", fixed.New(gweiCore), fixed.New(gweiCore), fixed.New(gweiCore)
+	ether.Asset, ether.MinSupply, ether.MinBorrow, ether.MinWithdraw = "eth", fixed.New(Gwei), fixed.New(Gwei), fixed.New(Gwei)
 	g.Pools = append(g.Pools, ether)
-	withRootKey(max(*rules, 2), icpCAIP2, iccerttest.Root.Hex())(&g)
+	withRootKey(max(*InitialVersion, 2), ICPCAIP2, iccerttest.Root.Hex())(&g)
 	if !w.oneIn(3) {
-		g.Chains[0].Float = fixed.New(testFloat)
+		g.Chains[0].Float = fixed.New(PoolFloat)
 	}
 	capped, tiny, sameAsset := w.oneIn(4), w.oneIn(3), w.oneIn(2)
 	for i := range g.Pools {
@@ -209,7 +207,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
-	r := transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
+	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)
@@ -290,9 +288,9 @@ func (w *wholeWorld) attest(kind Kind, body any) {
 
 // intent completes a user's request with its account, signer, nonce and expiry.
 func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
-	c.Account, c.Signer, c.Cluster, c.Expires = must(core.HexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
-	if a := w.s.Accounts.at(u.id); c.Action != address.ActionOpenAccount && c.Action != address.ActionOpenLoan && len(a.Wallets) > 0 {
-		c.Nonce, c.Signer = a.Nonce, must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
+	c.Account, c.Signer, c.Cluster, c.Expires = Must(core.HexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
+	if a := At(&w.s.Accounts, u.id); c.Action != address.ActionOpenAccount && c.Action != address.ActionOpenLoan && len(a.Wallets) > 0 {
+		c.Nonce, c.Signer = a.Nonce, Must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
 	}
 	scheme := func(wallet address.CAIP10) string {
 		switch {

@@ -1,0 +1,384 @@
+package ledgertest
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// This file runs a ledger with the settings of the model genesis, beside chains that take their
+// usual time. Ethereum mines a transaction only if it pays the base fee, and keeps real balances.
+
+// Time passes in rounds of 15 seconds.
+const (
+	MarketMinute = 4
+	MarketHour   = 60 * MarketMinute
+	MarketDay    = 24 * MarketHour
+)
+
+const (
+	TokenTransferGas = 52_022 // to a recipient without tokens
+	solanaPaymentFee = MarkerFor + 10_000
+)
+
+// marketDelays are the rounds from a transaction's plan until it can be mined, and from then until it is final.
+var marketDelays = map[string]struct{ mined, final int }{
+	ledger.Bitcoin: {10 * MarketMinute, 50 * MarketMinute}, ledger.Ethereum: {1, 14 * MarketMinute}, ledger.Solana: {1, 1}, ledger.ICP: {1, 1},
+}
+
+// modelSettings reads the numbers of the chains, the pools and Params from the model genesis, as it
+// is written for main networks and without guardians.
+func modelSettings(g *ledger.Genesis) {
+	FourChains(g)
+	g.Assets = slices.DeleteFunc(g.Assets, func(a ledger.AssetParam) bool { return a.ID == "usdc.icp" })
+	g.Pools, g.Params = nil, ledger.Params{}
+	model, _, _ := strings.Cut(string(Must(os.ReadFile(modelFile()))), "{{- if .Guardians}}")
+	model = regexp.MustCompile(`\{\{if \.Test\}\}[^{]*\{\{else\}\}([^{]*)\{\{end\}\}`).ReplaceAllString(model, "$1")
+	setting := regexp.MustCompile(`^(\w+) = '?([\w.%]+)'?( |$)`)
+	var section string
+	var into reflect.Value
+	for line := range strings.SplitSeq(model, "\n") {
+		m := setting.FindStringSubmatch(line)
+		switch {
+		case line == "[Params]":
+			section, into = line, reflect.ValueOf(&g.Params).Elem()
+		case strings.HasPrefix(line, "["):
+			section, into = line, reflect.Value{}
+		case m == nil:
+		case section == "[[Chains]]" && m[1] == "Name":
+			into = reflect.ValueOf(&g.Chains[slices.IndexFunc(g.Chains, func(c ledger.ChainParam) bool { return c.Name == m[2] })]).Elem()
+		case section == "[[Pools]]" && m[1] == "Asset":
+			g.Pools = append(g.Pools, ledger.PoolParam{Asset: m[2]})
+			into = reflect.ValueOf(&g.Pools[len(g.Pools)-1]).Elem()
+		case into.IsValid() && m[1] != "Taproot":
+			setModelValue(into.FieldByName(m[1]), m[1], m[2])
+		}
+	}
+	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return strings.Compare(a.Asset, b.Asset) })
+}
+
+// modelFile returns the path of the model genesis. Tests run in the directory of their own package.
+func modelFile() string {
+	dir := Must(os.Getwd())
+	for filepath.Base(dir) != "ledger" && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	return filepath.Join(dir, "..", "cmd", "coffer", "genesismodel.toml")
+}
+
+func setModelValue(field reflect.Value, name, value string) {
+	text, percent := strings.CutSuffix(strings.ReplaceAll(value, "_", ""), "%")
+	if field.Kind() != reflect.Uint64 {
+		field.Set(reflect.ValueOf(Num(text)))
+		return
+	}
+	number := Must(strconv.ParseFloat(text, 64))
+	if percent {
+		number *= 100
+	}
+	if name == "Bonus" {
+		number += core.BpsScale
+	}
+	field.SetUint(uint64(math.Round(number)))
+}
+
+type Market struct {
+	*Cluster
+	Round       int
+	Price       map[string]float64 // USD
+	Gwei, Tip   float64            // Ethereum's base fee and tip
+	due         map[int][]func()
+	Mined       map[uint64]bool      // batches
+	Charged     map[uint64]fixed.Int // what Ethereum took, by outflow
+	ether       map[string]fixed.Int // on the chain, by vault
+	etherAt     map[uint64][2]fixed.Int
+	users       int
+	WeighsEther bool // members attest the vaults' ether, one round late
+}
+
+type MarketUser struct {
+	Wallet
+	ID ledger.AccountID
+}
+
+// trusting skips signatures, which would take most of a long run's time.
+type trusting struct{}
+
+func (trusting) Verdict(ledger.SignatureCheck) bool { return true }
+
+func NewMarket(t *testing.T, change ...func(*ledger.Genesis)) *Market {
+	m := &Market{
+		Cluster: Running(t, append([]func(*ledger.Genesis){modelSettings}, change...)...), Gwei: 1, Tip: 0.01,
+		Price: map[string]float64{"btc": 100_000, "eth": 4_000, "sol": 200, "icp": 5, "usdt.eth": 1, "usdc.sol": 1},
+		due:   map[int][]func(){}, Mined: map[uint64]bool{}, Charged: map[uint64]fixed.Int{}, ether: map[string]fixed.Int{}, etherAt: map[uint64][2]fixed.Int{},
+	}
+	for _, role := range address.ChainOf(ledger.Ethereum).Vaults {
+		m.ether[m.Vault(ledger.Ethereum, role).Address] = m.Vault(ledger.Ethereum, role).Float
+	}
+	m.Run(16 * MarketMinute)
+	sol, _ := m.State.Chain(ledger.Solana)
+	m.Attest(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Solana, Address: m.Vault(ledger.Solana, address.RoleHot).Address, Amount: sol.Float})
+	t.Cleanup(func() {
+		if err := m.State.Check(); err != nil || m.State.OutflowsHalt != "" || m.State.HaltOf("eth") != "" {
+			t.Errorf("invalid or halted state: %v %s %s", err, m.State.OutflowsHalt, m.State.HaltOf("eth"))
+		}
+	})
+	return m
+}
+
+func (m *Market) Vault(chain, role string) ledger.Sender {
+	w, _ := m.State.Vault(chain, role)
+	return CustodyOf(m.State).Senders.At(w.Address)
+}
+
+func (m *Market) apply(cmd ledger.Command) ledger.Code {
+	r := m.State.Simulate(cmd, trusting{})
+	if len(r.Panics) > 0 {
+		m.T.Fatal(r.Panics)
+	}
+	return r.Code
+}
+
+// Attest has a quorum attest the body.
+func (m *Market) Attest(kind ledger.Kind, body any) {
+	raw := ledger.Marshal(body)
+	for _, k := range m.Keys[:3] {
+		m.Seq++
+		if code := m.apply(ledger.Command{Attestation: &ledger.Attestation{Cluster: m.State.Cluster, Member: IDOf(k), Seq: m.Seq, Kind: kind, Body: raw}}); code != ledger.OK {
+			m.T.Fatalf("%+v: %s", body, code)
+		}
+	}
+}
+
+func (m *Market) Request(u MarketUser, cmd address.Command) ledger.Code {
+	return m.apply(ledger.Command{Intent: &ledger.Intent{Text: m.Text(u.Wallet, cmd), Scheme: address.SchemeEIP191, Signature: "0x" + strings.Repeat("1b", 65)}})
+}
+
+func (m *Market) Ok(code ledger.Code) {
+	if m.T.Helper(); code != ledger.OK {
+		m.T.Fatal(code)
+	}
+}
+
+func (m *Market) after(rounds int, f func()) {
+	m.due[m.Round+rounds] = append(m.due[m.Round+rounds], f)
+}
+
+func (m *Market) Run(rounds int) {
+	for range rounds {
+		m.Step()
+	}
+}
+
+// Until runs until a condition holds, and returns false if that takes more rounds than the limit.
+func (m *Market) Until(limit int, done func() bool) bool {
+	for end := m.Round + limit; !done(); m.Step() {
+		if m.Round == end {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *Market) EthereumHeight() uint64 { return 1_000 + uint64(m.Round) }
+
+// FinalHeight is what members report as Ethereum's height. Facts about later blocks are a round ahead of it.
+func (m *Market) FinalHeight() uint64 {
+	return m.EthereumHeight() - uint64(marketDelays[ledger.Ethereum].mined+marketDelays[ledger.Ethereum].final) - 1
+}
+
+func (m *Market) Step() {
+	m.Round++
+	r := uint64(m.Round)
+	m.Attest(ledger.KindHeight, []ledger.HeightReport{
+		{Chain: ledger.Bitcoin, Height: 200 + r/40, Hash: "b"}, {Chain: ledger.Ethereum, Height: m.FinalHeight(), Hash: "e"},
+		{Chain: ledger.ICP, Height: r, Hash: "i"}, {Chain: ledger.Solana, Height: r * ledger.RecentEvery, Hash: "s"},
+	})
+	m.Attest(ledger.KindClock, ledger.Clock{Millis: m.State.Millis + 7_500})
+	if r%MarketMinute == 1 {
+		m.Attest(ledger.KindFee, []ledger.FeeReport{
+			{Chain: ledger.Bitcoin, Rate: 5_000}, {Chain: ledger.Ethereum, Rate: uint64(m.Gwei * Gwei), Tip: uint64(m.Tip * Gwei)},
+			{Chain: ledger.ICP, Rate: 1}, {Chain: ledger.Solana, Rate: 1_000, Tip: MarkerFor},
+		})
+	}
+	m.Attest(ledger.KindRecent, ledger.RecentFact{Chain: ledger.Solana, Height: r * ledger.RecentEvery, Hash: address.SolanaAddress(SeedOf("block", m.Round))})
+	m.Attest(ledger.KindClock, ledger.Clock{Millis: m.State.Millis + 7_500})
+	var prices []ledger.PriceReport
+	for _, a := range m.State.Assets {
+		if usd := m.Price[a.ID]; usd > 0 {
+			prices = append(prices, ledger.PriceReport{Asset: a.ID, Round: m.State.Time() / 15, Price: fixed.New(uint64(usd * 1e8)), Observed: m.State.Millis})
+		}
+	}
+	m.Attest(ledger.KindPrice, prices)
+	for _, f := range m.due[m.Round] {
+		f()
+	}
+	delete(m.due, m.Round)
+	m.weighEther()
+	m.EstimateGas()
+	m.MineBlocks()
+}
+
+func (m *Market) EstimateGas() {
+	var estimates []ledger.GasReport
+	asks := m.State.GasAsks()
+	for _, of := range slices.Sorted(maps.Keys(asks)) {
+		need := map[string]uint64{ledger.ICP: ICPFee, ledger.Solana: solanaPaymentFee}[asks[of].Chain]
+		if need == 0 && len(asks[of].Data) > 0 {
+			need = TokenTransferGas + TokenTransferGas/64 // An estimate is a little too high.
+		}
+		estimates = append(estimates, ledger.GasReport{Of: of, Gas: cmp.Or(need, 21_000)})
+	}
+	for some := range slices.Chunk(estimates, core.MaxReports) {
+		m.Attest(ledger.KindGas, some)
+	}
+}
+
+func (m *Market) weighEther() {
+	if c := At(&m.State.Solvency, "eth").Open; m.WeighsEther && c != nil && len(c.At) == 0 && m.Round%MarketMinute == 3 {
+		at := m.etherAt[c.Height]
+		m.Attest(ledger.KindBalance, ledger.BalanceFact{Asset: "eth", Asked: c.Asked, Height: c.Height, Block: "e", Amount: Must(fixed.Add(at[0], at[1])), AtGas: at[1]})
+	}
+}
+
+// MineBlocks confirms the newest transaction of each batch that a chain accepts.
+func (m *Market) MineBlocks() {
+	stuck := map[string]bool{} // Ethereum senders with an underpriced transaction
+	for id := range m.State.Live.All() {
+		b := At(&m.State.Batches, id)
+		if b.Kind != ledger.BatchPay || m.Mined[id] {
+			continue
+		}
+		spent, final := m.SpentFact(b), m.FinalFact(b, ledger.OutcomePaid)
+		if spent.Body, final.Body = b.Newest().Body, b.Newest().Body; b.Newest().Cancels() {
+			final.Outcome = ledger.OutcomeSelf
+		}
+		switch tx := b.Newest().Ethereum; {
+		case tx != nil && (stuck[tx.From] || float64(tx.FeeCap) < m.Gwei*Gwei):
+			stuck[tx.From] = true
+			continue
+		case tx != nil:
+			final.Fee, spent.Height, final.Height = m.ExecuteOnEthereum(tx), m.EthereumHeight(), m.EthereumHeight()
+			m.Charged[b.Outflows[0]] = final.Fee
+		case b.Chain == ledger.Solana:
+			final.Fee = fixed.New(solanaPaymentFee)
+		case b.Chain == ledger.ICP:
+			final.Fee = fixed.New(ICPFee)
+		}
+		m.Mined[id] = true
+		delay := marketDelays[b.Chain]
+		m.after(delay.mined, func() { m.Attest(ledger.KindSpent, spent) })
+		m.after(delay.mined+delay.final, func() { m.Attest(ledger.KindFinal, final) })
+	}
+	m.etherAt[m.EthereumHeight()] = [2]fixed.Int{m.ether[m.Vault(ledger.Ethereum, address.RoleHot).Address], m.ether[m.Vault(ledger.Ethereum, address.RoleGas).Address]}
+}
+
+// ExecuteOnEthereum moves the vaults' ether, and returns the fee.
+func (m *Market) ExecuteOnEthereum(tx *ledger.EthereumTx) fixed.Int {
+	used := uint64(21_000)
+	if len(tx.Data) > 0 {
+		used = TokenTransferGas
+	}
+	fee := Must(fixed.Mul(fixed.New(used), fixed.New(min(tx.FeeCap, uint64(m.Gwei*Gwei)+tx.Tip))))
+	if had, isVault := m.ether[tx.From]; isVault {
+		left, err := fixed.Sub(had, Must(fixed.Add(fee, tx.Value)))
+		if err != nil {
+			m.T.Fatalf("a vault with %s wei cannot pay for %+v", had, tx)
+		}
+		m.ether[tx.From] = left
+	}
+	if had, isVault := m.ether[tx.To]; isVault {
+		m.ether[tx.To] = Must(fixed.Add(had, tx.Value))
+	}
+	return fee
+}
+
+func (m *Market) Coins(asset string, v fixed.Int) float64 {
+	return Must(strconv.ParseFloat(v.String(), 64)) / math.Pow10(int(At(&m.State.Pools, asset).Decimals))
+}
+
+func (m *Market) Units(asset string, coins float64) string {
+	return fmt.Sprintf("%.0f", math.Floor(coins*math.Pow10(int(At(&m.State.Pools, asset).Decimals))))
+}
+
+func (m *Market) Has(u MarketUser, asset string) float64 {
+	return m.Coins(asset, LendingOf(m.State).SuppliedIn(u.ID, asset))
+}
+
+// User opens an account and sends it a deposit.
+func (m *Market) User(asset string, coins float64) MarketUser {
+	m.users++
+	u := MarketUser{Wallet: ETHWallet(m.users)}
+	u.ID = AccountOf(m.Cluster, u.Wallet)
+	m.Ok(m.Request(u, address.Command{Action: address.ActionOpenAccount}))
+	m.Send(u, asset, coins)
+	return u
+}
+
+// Funded is like User, but waits until the deposit is credited and has reached a vault.
+func (m *Market) Funded(asset string, coins float64) MarketUser {
+	u := m.User(asset, coins)
+	if !m.Until(2*MarketHour, func() bool {
+		return !m.State.MaxWithdraw(u.ID, asset).IsZero() && At(&m.State.Pools, asset).Unswept.IsZero()
+	}) {
+		m.T.Fatalf("%g %s are not credited", coins, asset)
+	}
+	m.Step() // until the sweep's block is reported as final
+	return u
+}
+
+func (m *Market) Send(u MarketUser, asset string, coins float64) {
+	f := m.InflowTo(u.ID, asset, ledger.PurposeSupply, m.Units(asset, coins))
+	if asset == "eth" {
+		f.Height = m.FinalHeight()
+		f.ID, f.Amount = ledger.NativeID(f.Address, f.Height), Must(fixed.Add(f.Amount, CustodyOf(m.State).Senders.At(f.Address).Received))
+	}
+	m.Attest(ledger.KindInflow, f)
+}
+
+// Payout returns a borrow or a withdrawal whose Max fee is a quarter of its amount.
+func (m *Market) Payout(action, asset string, coins float64) address.Command {
+	g := m.State.Grammar()
+	to := map[string]string{ledger.Bitcoin: PayeeBTC(1), ledger.Ethereum: PayeeETH, ledger.Solana: PayeeSOL, ledger.ICP: PayeeICP}[At(&m.State.Pools, asset).Chain]
+	return address.Command{
+		Action: action, Pool: asset, Amount: g.Amount(asset, m.Units(asset, coins)), MaxFee: g.Amount(asset, m.Units(asset, coins/4)),
+		To: Must(address.SplitCAIP10(g.Pools[asset].Chain + ":" + to)),
+	}
+}
+
+// Take requests a payout, and returns its outflow.
+func (m *Market) Take(u MarketUser, action, asset string, coins float64) uint64 {
+	m.T.Helper()
+	m.Ok(m.Request(u, m.Payout(action, asset, coins)))
+	return m.State.NextOutflow - 1
+}
+
+func (m *Market) PaidWithin(rounds int, outflow uint64) bool {
+	return m.Until(rounds, func() bool { return m.StateOf(outflow) == ledger.Paid })
+}
+
+func (m *Market) Refill(u MarketUser, pool string) ledger.Code {
+	return m.Request(u, address.Command{Action: address.ActionRefillFloat, Pool: pool, Amount: m.State.Grammar().MaxAmount(pool)})
+}
+
+const USDTPool = "usdt.eth"
+
+func ShortDelays(g *ledger.Genesis) { g.Params.SetSeconds = 60 }
+
+var WholePrices = map[string]uint64{
+	"btc": 50_000e8, "eth": 2_500e8, "icp": 5e8, "sol": 150e8, "usdc.icp": 1e8, "usdc.sol": 1e8, "usdt.eth": 1e8,
+}
