@@ -30,7 +30,10 @@ const (
 	replayProgram = "ledger/recorded/internal/replay"
 )
 
-// TestSameResultsAsRelease has the tests of package ledger write their log entries under each released
+// scenarioPackages are the packages whose tests use package ledgertest, and so write tapes and transcripts.
+var scenarioPackages = []string{"./ledger", "./ledger/internal/payouts"}
+
+// TestSameResultsAsRelease has the tests of scenarioPackages write their log entries under each released
 // version, and applies them to the ledger of the last release. Every head must agree, and so must the states.
 // Unlike the recorded logs, these entries include each scenario that was written after the release.
 func TestSameResultsAsRelease(t *testing.T) {
@@ -67,14 +70,16 @@ func TestSameResultsAsRelease(t *testing.T) {
 	}
 }
 
-// job is one run of a test of package ledger, and the file with its log entries.
+// job is one run of a test, and the file with its log entries.
 type job struct {
-	kind string // "scenario" or "generated"
-	args []string
-	file string
+	kind    string // "scenario" or "generated"
+	pkg     string
+	program string // the package's compiled tests
+	args    []string
+	file    string
 }
 
-// transcribe runs each test of package ledger under each released version. Each run is a process of
+// transcribe runs each test of scenarioPackages under each released version. Each run is a process of
 // its own, because a test of a newer feature may panic or never end.
 func transcribe(t *testing.T) []job {
 	t.Helper()
@@ -82,25 +87,28 @@ func transcribe(t *testing.T) []job {
 	if dir == "" {
 		dir = t.TempDir()
 	}
-	tests := filepath.Join(t.TempDir(), "ledger.test")
-	run(t, "..", "go", "test", "-c", "-o", tests, ".")
 	var jobs []job
-	for v := ledger.FirstRules; v <= released; v++ {
-		add := func(kind, name, test string, more ...string) {
-			jobs = append(jobs, job{
-				kind: kind,
-				args: append([]string{"-test.run", "^" + test + "$", "-test.short", "-rules", fmt.Sprint(v), "-transcript.rules", fmt.Sprint(released)}, more...),
-				file: filepath.Join(dir, fmt.Sprintf("%d-%s.gob", v, name)),
-			})
-		}
-		const generator = "TestTranscribeWholeLedger"
-		for _, test := range strings.Fields(run(t, "..", tests, "-test.list", "^Test")) {
-			if test != generator {
-				add("scenario", test, test)
+	for _, pkg := range scenarioPackages {
+		program := filepath.Join(t.TempDir(), "tests")
+		run(t, repository, "go", "test", "-c", "-o", program, pkg)
+		tests := strings.Fields(run(t, filepath.Join(repository, pkg), program, "-test.list", "^Test"))
+		for v := ledger.FirstRules; v <= released; v++ {
+			add := func(kind, name, test string, more ...string) {
+				jobs = append(jobs, job{
+					kind: kind, pkg: pkg, program: program,
+					args: append([]string{"-test.run", "^" + test + "$", "-test.short", "-rules", fmt.Sprint(v), "-transcript.rules", fmt.Sprint(released)}, more...),
+					file: filepath.Join(dir, fmt.Sprintf("%d-%s-%s.gob", v, filepath.Base(pkg), name)),
+				})
 			}
-		}
-		for seed := range *wholeRuns + *wholeRuns/10 { // Runs vary in length, so a tenth more reach the minimum.
-			add("generated", fmt.Sprint("whole-", seed), generator, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
+			for _, test := range tests {
+				if test != "TestTranscribeWholeLedger" {
+					add("scenario", test, test)
+					continue
+				}
+				for seed := range *wholeRuns + *wholeRuns/10 { // Runs vary in length, so a tenth more reach the minimum.
+					add("generated", fmt.Sprint("whole-", seed), test, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
+				}
+			}
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -114,8 +122,8 @@ func transcribe(t *testing.T) []job {
 			if err := os.WriteFile(j.file, nil, 0o644); err != nil { // A test without a cluster writes nothing.
 				t.Error(err)
 			}
-			cmd := exec.Command(tests, append(j.args, "-transcript", j.file, "-rapid.seed", "1", "-rapid.nofailfile", "-test.timeout", "3m")...)
-			cmd.Dir = ".."
+			cmd := exec.Command(j.program, append(j.args, "-transcript", j.file, "-rapid.seed", "1", "-rapid.nofailfile", "-test.timeout", "3m")...)
+			cmd.Dir = filepath.Join(repository, j.pkg)
 			if err := cmd.Run(); cmd.ProcessState == nil || !cmd.ProcessState.Exited() {
 				t.Errorf("%s: %v", cmd, err)
 			}
@@ -157,7 +165,7 @@ func replayAll(t *testing.T, program string, jobs []job) map[string]int {
 				return
 			}
 			if r.Difference != "" {
-				t.Errorf("%s\n\tin the entries of: go test ./ledger -transcript FILE '%s'", r.Difference, strings.Join(j.args, "' '"))
+				t.Errorf("%s\n\tin the entries of: go test %s -transcript FILE '%s'", r.Difference, j.pkg, strings.Join(j.args, "' '"))
 			}
 			mu.Lock()
 			for what, n := range r.Counts {

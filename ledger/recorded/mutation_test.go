@@ -97,7 +97,7 @@ func mutateChecks(t *testing.T, ledgerDir string) (checks []check) {
 	root, _ := filepath.Glob(filepath.Join(ledgerDir, "*.go"))
 	subjects, _ := filepath.Glob(filepath.Join(ledgerDir, "internal", "*", "*.go"))
 	for _, path := range append(root, subjects...) {
-		if strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "core" {
+		if dir := filepath.Base(filepath.Dir(path)); strings.HasSuffix(path, "_test.go") || dir == "core" || dir == "ledgertest" {
 			continue
 		}
 		fset := token.NewFileSet()

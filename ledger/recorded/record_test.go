@@ -19,7 +19,7 @@ import (
 
 var (
 	record = flag.Uint64("record", 0, "rules version whose logs are to be recorded")
-	taped  = flag.String("tapes", "", "folder that the tests of package ledger already filled with -tapes; empty: run them now")
+	taped  = flag.String("tapes", "", "folder that the tests of the ledger already filled with -tapes; empty: run them now")
 	whole  = flag.String("whole", "^TestRules", "regular expression for tests that are recorded to their end, and not only up to their last new answer")
 )
 
@@ -81,14 +81,16 @@ func tapes(t *testing.T, version uint64) []tape {
 	dir := *taped
 	if dir == "" {
 		dir = t.TempDir()
-		cmd := exec.Command("go", "test", "-count=1", "-short", "-timeout=30m", "..", "-rules", fmt.Sprint(version), "-tapes", dir, "-rapid.seed", "1")
+		cmd := exec.Command("go", slices.Concat([]string{"test", "-count=1", "-short", "-timeout=30m"}, scenarioPackages,
+			[]string{"-rules", fmt.Sprint(version), "-tapes", dir, "-rapid.seed", "1"})...)
+		cmd.Dir = repository
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.cbor"))
 	if err != nil || len(files) == 0 {
-		t.Fatalf("the tests of package ledger left nothing: %v", err)
+		t.Fatalf("the tests of the ledger left nothing: %v", err)
 	}
 	var all []tape
 	for _, f := range files {

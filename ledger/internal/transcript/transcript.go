@@ -1,5 +1,5 @@
-// Package transcript defines what the tests of package ledger write for the differential test in
-// package recorded: the log entries that their clusters apply, with the result of today's ledger.
+// Package transcript defines what package ledgertest writes for the differential test in package
+// recorded: the log entries that the clusters of tests apply, with the result of today's ledger.
 //
 // The package is copied into the source tree of a release, so it imports nothing.
 package transcript

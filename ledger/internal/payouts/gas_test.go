@@ -1,4 +1,4 @@
-package ledger_test
+package payouts_test
 
 import (
 	"bytes"
