@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // lowFloatWorld returns a world whose hot vault holds no ether but a float of the given size.
@@ -132,5 +134,175 @@ func TestOpenSweepDoesNotStopARecoveryForEver(t *testing.T) {
 					w.holds(hot, "eth"), w.holds(hot, evmToken), CustodyOf(w.State).Senders.At(hot).Holding("eth").Recount, w.State.QuenchWaits())
 			}
 		})
+	}
+}
+
+// stepAt is step at a base fee, in gwei. The chain mines no transaction whose fee cap is lower.
+func (w *evmWorld) stepAt(baseGwei uint64) {
+	w.signAll()
+	height := At(&w.State.Tips, Ethereum).Height + 1
+	var finals []FinalFact
+	for _, b := range w.Payments() {
+		for _, a := range slices.Backward(w.signed[b.ID]) {
+			if a.Ethereum.FeeCap < baseGwei*Gwei {
+				continue
+			}
+			if f, mined := w.execute(b, a); mined {
+				f.Height = height
+				finals = append(finals, f)
+				w.Some(3, KindSpent, SpentFact{Batch: b.ID, Body: f.Body, Height: height, Block: f.Block})
+			}
+		}
+	}
+	w.history[height] = maps.Clone(w.balances)
+	w.Mine(Ethereum, 1)
+	for _, f := range finals {
+		w.Some(3, KindFinal, f)
+	}
+	w.attestThefts()
+	w.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: baseGwei * Gwei, Tip: Gwei}})
+	w.Refresh()
+	w.Tick(50_000)
+	w.attestBalances()
+}
+
+func (w *evmWorld) recoversAt(baseGwei uint64, steps int) bool {
+	for range steps {
+		w.Mine(Bitcoin, 6)
+		w.stepAt(baseGwei)
+		if w.resumePayouts(); w.recovered() {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *evmWorld) openFeeCaps(vault string) (gwei []uint64) {
+	for _, b := range w.Payments() {
+		if tx := b.Newest().Ethereum; tx.From == vault {
+			gwei = append(gwei, tx.FeeCap/Gwei)
+		}
+	}
+	return gwei
+}
+
+// The base fee rises while an empty transfer lacks gas. The operators send far more than the manual asks for.
+func TestEmptyTransferFollowsARisingGasPrice(t *testing.T) {
+	base, hot, _ := emptiedVault(t)
+	for name, gwei := range map[string]uint64{"unchanged": 1, "risen": 5} {
+		t.Run(name, func(t *testing.T) {
+			w := base.copy(t)
+			w.recoversAt(gwei, 3)
+			w.add(hot, "eth", Num("1000000000000000000"))
+			if !w.recoversAt(gwei, 150) {
+				t.Errorf("the vault holds %s wei, but its transfer offers %v gwei at a base fee of %d; status: %s",
+					w.holds(hot, "eth"), w.openFeeCaps(hot), gwei, w.State.QuenchWaits())
+			}
+		})
+	}
+}
+
+// The transfer is planned during a spike. The operators send what the manual asks for after it.
+func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
+	w, hot, _ := emptiedVault(t)
+	w.recoversAt(40, 3)
+	w.steal(hot, "eth", fixed.Int{})
+	w.recoversAt(40, 3)
+	w.recoversAt(1, 10)
+	w.add(hot, "eth", fixed.New(MaxHidden*payouts.TransferGas*2*2*Gwei))
+	before := w.nonces[hot]
+	if !w.recoversAt(1, 100) {
+		t.Errorf("%d nonces were used; the vault holds %s wei, and its transfer offers %v gwei", w.nonces[hot]-before, w.holds(hot, "eth"), w.openFeeCaps(hot))
+	}
+}
+
+// Neither rotation is complete, so the exception in docs/recovery.md does not apply.
+func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	signedUpTo := w.nonces[hot] + MaxHidden
+	w.Rekey()
+	w.Rekey()
+	w.beginRecovery()
+	for _, v := range CustodyOf(w.State).AllRetiredVaults(Ethereum) {
+		w.add(v.Address, "eth", evmDust)
+	}
+	if !w.operate(60, w.recovered) {
+		t.Fatal(w.State.QuenchWaits())
+	}
+	if w.nonces[hot] < signedUpTo {
+		t.Errorf("the recovery has ended, but the nonces %d to %d can still pay", w.nonces[hot], signedUpTo-1)
+	}
+}
+
+// Lost payouts have spent the float of the hot vault, and none of the pool's ether. A recount can
+// then read the vault between the block of an empty transfer and the fact that it is final.
+func TestRecountDuringAnEmptyTransferLosesNoEther(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, offset := range []uint64{1, 30_000} {
+		w := base.copy(t)
+		w.State.OutflowsHalt = "a precaution"
+		w.beginRecovery()
+		w.Rekey()
+		w.steal(hot, "eth", Must(fixed.Sub(CustodyOf(w.State).Senders.At(hot).Float, evmDust)))
+		w.attestThefts()
+		w.Tick(offset)
+		w.steps(50)
+		if row := At(&w.State.Solvency, "eth"); row.Halt != "" || !row.Newest.Missing().IsZero() || !row.Unattributed.IsZero() {
+			t.Errorf("offset %d ms: %s wei are missing and %s are unattributed; halt: %q", offset, row.Newest.Missing(), row.Unattributed, row.Halt)
+		}
+	}
+}
+
+// Nothing is stolen, so no recount may report a loss.
+func TestEmptyTransfersAreNotReportedAsALoss(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	for _, offset := range []uint64{1, 30_000} {
+		w := base.copy(t)
+		w.State.OutflowsHalt = "a precaution"
+		w.beginRecovery()
+		w.Rekey()
+		w.Tick(offset)
+		for range 14 {
+			w.step()
+			from := CustodyOf(w.State).Senders.At(hot)
+			if booked := Must(fixed.Add(from.Float, from.Holding("eth").Amount)); booked != w.holds(hot, "eth") {
+				t.Errorf("offset %d ms: the vault holds %s wei, and the books have %s", offset, w.holds(hot, "eth"), booked)
+				break
+			}
+		}
+	}
+}
+
+// The members abandon a vault whose transfer is too cheap. The token has the next nonce.
+func TestTokenLeavesAnAbandonedVaultAfterTheGasPriceHasRisen(t *testing.T) {
+	w, hot, _ := emptiedVault(t)
+	w.recoversAt(5, 3)
+	w.Agreed(ProposeAbandon, OutflowAct{Address: hot})
+	w.frozen[hot] = false
+	for left := 100; left > 0 && !w.holds(hot, evmToken).IsZero(); left-- {
+		w.recoversAt(5, 1)
+	}
+	if !w.holds(hot, evmToken).IsZero() {
+		t.Errorf("the vault still holds %s USDT; its transactions offer %v gwei", w.holds(hot, evmToken), w.openFeeCaps(hot))
+	}
+}
+
+// The recovery begins under protocol version 3, with and without its list of nonces.
+func TestRecoveryUsesUpNoncesAcrossTheVoteForVersion4(t *testing.T) {
+	for _, halt := range []string{"", "a precaution"} {
+		w := &evmWorld{Cluster: Running(t, UnderRules(3), Soon)}
+		hot := w.vault(address.RoleHot)
+		signedUpTo := CustodyOf(w.State).Senders.At(hot).Next + MaxHidden
+		w.State.OutflowsHalt = halt
+		w.beginRecovery()
+		w.VoteRules(4)
+		w.Tick(1000)
+		w.Rekey()
+		if !slices.Contains(w.State.AwaitedVaults(), SequenceEnd{hot, signedUpTo}) {
+			t.Errorf("halt %q: the recovery waits for %+v", halt, w.State.AwaitedVaults())
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"fmt"
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
@@ -117,4 +118,51 @@ func TestRecoverySkipsTheVaultOfACompletedRotation(t *testing.T) {
 	}
 	w.until("everything has moved", w.moved)
 	w.wantExactBooks()
+}
+
+// Payouts of the lost history halt a disaster recovery, and add to the nonces that it has to use up.
+// The members take them for a theft and rotate the keys, so the vault is emptied during the halt.
+func TestRotationDuringAHaltedDisasterRecovery(t *testing.T) {
+	base := newEVMWorld(t)
+	hot := base.vault(address.RoleHot)
+	base.beginRecovery()
+	base.landLostPayouts(hot, 6)
+	base.Rekey()
+	for _, moveIsFinal := range []bool{false, true} {
+		t.Run(fmt.Sprint("the move of ether is final: ", moveIsFinal), func(t *testing.T) {
+			w := base.copy(t)
+			w.until("the token has moved", func() bool { return w.holds(hot, evmToken).IsZero() })
+			if moveIsFinal {
+				w.until("everything has moved", w.moved)
+			}
+			w.Unhalt()
+			w.until("the recovery is over", func() bool {
+				w.Mine(Bitcoin, 6)
+				return !w.State.Quenching()
+			})
+			w.until("everything has moved", w.moved)
+			w.wantRetiredVaultsEmpty()
+			payout := w.withdraw(evmToken, thousandUSDT)
+			w.until("a payout is made", func() bool { return w.StateOf(payout) == Paid })
+			w.wantExactBooks()
+		})
+	}
+}
+
+// Before version 4, dropping a rollback stored an empty batch 0, which every later resharing took for
+// its own. The recovery then never got new key shares.
+func TestRecoveryDuringARollback(t *testing.T) {
+	c := seated(t)
+	first := c.State.Epoch()
+	c.Carried(Proposal{Kind: ProposeRefresh, Text: "because", Seats: &Seats{Row: first.Row()}})
+	c.refreshed()
+	c.Carried(Proposal{Kind: ProposeRollback, Text: "because", Seats: &Seats{Row: first.Row(), Epoch: first.Number}})
+	if c.State.Opening == nil {
+		t.Fatal("the rollback is not being activated")
+	}
+	c.quenched()
+	c.refreshed()
+	if Has(&c.State.Batches, 0) || c.State.KeepsQuenchedShares() {
+		t.Errorf("the recovery has no new key shares, and batch 0 is %+v", At(&c.State.Batches, 0))
+	}
 }

@@ -261,3 +261,116 @@ func TestRecoveryResumesWhenARetiredVaultGetsItsGasBack(t *testing.T) {
 		t.Errorf("the vault has used %d of %d nonces", w.nonces[hot], signedUpTo)
 	}
 }
+
+// The lost history may have credited a deposit and signed a payout with it. If members attest the
+// deposit only after a rotation, it is not in the books, and just its move invalidates that payout.
+func TestRecoveryWaitsForADepositAtARetiredAddress(t *testing.T) {
+	w := newBitcoinWorld(t)
+	w.dropGasFloats()
+	f := InflowFact{Chain: Bitcoin, ID: fmt.Sprintf("%064x:0", w.State.Height), Address: w.supplyAddresses()[0].Address, Asset: "btc", Amount: fixed.New(50_000_000), Height: w.height(), Block: "block-1"}
+	w.unspent[f.ID], w.address[f.ID] = 50_000_000, f.Address
+	(&seats{Cluster: w.Cluster}).quenched()
+	finishKeyShares(w.Cluster)
+	w.skipEthereum()
+	w.rotate()
+	w.blocks(8)
+	if len(w.payments()) > 0 || !w.State.Quenching() {
+		t.Fatalf("%d moves are open: %+v", len(w.payments()), w.State.Quenched)
+	}
+	w.Tick(w.State.Params.FeeMaxAgeMillis + 1000)
+	w.All(KindInflow, f)
+	w.Mine(Bitcoin, 12)
+	if w.Tick(1000); !w.State.Quenching() {
+		t.Fatal("without a fee rate, the recovery ends although the deposit is unspent")
+	}
+	if w.blocks(10); w.State.Quenching() {
+		t.Error("the recovery does not end")
+	}
+	w.evacuated()
+}
+
+// A disaster recovery books every coin that arrives at a vault, and a coin at a retired vault is then
+// moved. Anybody can keep such moves open, so the recovery must not wait for them.
+func TestGiftsToARetiredVaultDoNotDelayARecovery(t *testing.T) {
+	w := newBitcoinWorld(t)
+	old, _ := w.State.Vault(Bitcoin, address.RoleMinter)
+	before := Keys(&w.State.Coins)
+	w.dropGasFloats()
+	w.Rekey()
+	(&seats{Cluster: w.Cluster}).quenched()
+	finishKeyShares(w.Cluster)
+	w.skipEthereum()
+	for block := 0; w.State.Quenching(); block++ {
+		if block == 60 {
+			t.Fatal("payouts do not resume")
+		}
+		if w.block(); block%3 == 0 && w.State.Quenching() {
+			f := InflowFact{Chain: Bitcoin, ID: fmt.Sprintf("%064x:0", w.State.Height), Address: old.Address, Asset: "btc", Amount: fixed.New(2_000), Height: w.height(), Block: "block-1"}
+			w.unspent[f.ID], w.address[f.ID] = 2_000, old.Address
+			w.Some(3, KindInflow, f)
+		}
+	}
+	for _, outpoint := range before {
+		if Has(&w.State.Coins, outpoint) {
+			t.Errorf("coin %s was not spent", outpoint)
+		}
+	}
+	w.blocks(30)
+	w.evacuated()
+}
+
+// Protocol version 3 decides by the epoch's number whether the key shares are from before a disaster
+// recovery, and version 4 by the shares themselves. Without a key rotation both agree, because a
+// resharing replaces every key, and no rollback leads back into or past the recovery's epoch.
+func TestQuenchedSharesEndWithTheirEpochWithoutARotation(t *testing.T) {
+	prepare := func(c *seats) {
+		if c.wait(6_000); c.State.Next == nil {
+			c.decide(seatProposal(ProposeRefresh, Seats{Row: c.State.Epoch().Row()}), c.members())
+			c.wait(6_000)
+		}
+	}
+	rollbacks := 0
+	steps := []struct {
+		name string
+		take func(*seats)
+	}{
+		{"recovery", func(c *seats) { c.quenched() }},
+		{"refresh", func(c *seats) { prepare(c); c.ActivateNext() }},
+		{"abort", func(c *seats) {
+			prepare(c)
+			c.decide(seatProposal(ProposeAbort, Seats{Epoch: c.State.Next.Epoch.Number}), c.members())
+		}},
+		{"rollback", func(c *seats) {
+			before := c.State.Epochs[len(c.State.Epochs)-2]
+			if c.vote(seatProposal(ProposeRollback, Seats{Row: before.Row(), Epoch: before.Number}), c.members()) == OK {
+				c.inForce(c.members())
+				rollbacks++
+			}
+		}},
+	}
+	var walk func(from *seats, path string, depth int)
+	walk = func(from *seats, path string, depth int) {
+		want := from.State.Epoch().Number == from.State.Quenched.Epoch
+		for _, version := range []uint64{3, 4} {
+			s := from.State.View()
+			if s.Version = version; s.KeepsQuenchedShares() != want {
+				t.Fatalf("after %s, version %d finds the old key shares: %t", path, version, !want)
+			}
+		}
+		if depth == 0 {
+			return
+		}
+		for _, step := range steps {
+			c := *from.Cluster
+			c.State, c.Log, c.Emitted = from.State.View(), nil, nil
+			next := &seats{&c, from.known}
+			step.take(next)
+			walk(next, path+", "+step.name, depth-1)
+		}
+	}
+	c := seated(t, UnderRules(3))
+	c.quenched()
+	if walk(c, "recovery", 4); rollbacks == 0 {
+		t.Error("no sequence had a rollback")
+	}
+}

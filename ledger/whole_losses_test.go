@@ -7,7 +7,9 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
@@ -326,5 +328,145 @@ func (w *wholeWorld) fallGradually() {
 			return
 		}
 		l.scalePrice(993)
+	}
+}
+
+// Insurance: the cover limit, consent and settlements.
+
+// lockAllExternalBonds has every member lock an external bond, as far as the test has keys.
+func (w *wholeWorld) lockAllExternalBonds() {
+	for i, m := range committee.MemberIDs(w.s.Epoch()) {
+		if 3+i < len(bondKeys) {
+			w.say(m, KindBondKey, BondKey{Key: bondKeys[3+i]})
+		}
+	}
+	for _, at := range Keys(&w.s.Vouchers) {
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), custody.BtcAsset, w.worth(custody.BtcAsset, 300_000))
+	}
+}
+
+// limitCover sets the cover limit close to the current cover, so that later operations meet it.
+func (w *wholeWorld) limitCover() {
+	w.prepare(func() bool { return !w.s.TheftCover().IsZero() }, w.lockAllExternalBonds)
+	limit := w.s.TheftCoverBps() * pickOne[uint64](w, 90, 99, 100, 110) / 100
+	w.carry(SetProposal("", core.SettingTheftCover, Decimal(max(limit, 1))))
+}
+
+// fillCoverRoom sends about as much as the cover limit admits, or far more, to either of a user's addresses.
+func (w *wholeWorld) fillCoverRoom() {
+	w.prepare(func() bool { return w.s.Params.TheftCoverBps > 0 }, w.limitCover)
+	id, asset := w.user().id, custody.BtcAsset
+	room, limited := w.s.CoverRoomIn(asset)
+	to, ok := w.s.AddressOf(id, Bitcoin, pickOne(w, PurposeSupply, PurposeRepay))
+	if !ok || !limited {
+		return
+	}
+	shares, rescuable := LendingOf(w.s).SupplyShares(id, asset), Has(&w.s.Dips, id) || Has(&w.s.Delays, id) || w.s.Reinstatable.Len() > 0
+	far := w.worth(asset, 1_000_000)
+	w.transfer(to, asset, pickOne(w, w.around(room.Min(far)), far))
+	const rounding = 10
+	before := Must(fixed.MulDivFloor(shares, At(&w.s.Pools, asset).SupplyIndex, fixed.Ray)) // The deposit also accrues interest.
+	if after := w.balance(id, asset); w.s.Has(CoverLimit) && !rescuable && AddCapped(AddCapped(before, room), fixed.New(rounding)).Less(after) {
+		w.fail("a deposit exceeds the cover limit", "supply went from %s to %s with room for %s", before, after, room)
+	}
+}
+
+// settleOrder halts payouts and settles an order that paid some users too little, enough or too much.
+func (w *wholeWorld) settleOrder() {
+	w.losses = true
+	w.prepare(func() bool { return w.s.Vouchers.Len() > 0 }, w.lockAllExternalBonds)
+	w.prepare(func() bool { return w.s.OutflowsHalt != "" }, func() { w.carry(StopProposal("", FlagHalt)) })
+	order := Settlement{TxID: pickOne(w, w.txID(), pickOne(w, Keys(&w.s.Settled)...), w.txID())}
+	price := fixed.New(w.prices[custody.BtcAsset] * pickOne[uint64](w, 50, 100, 100, 200) / 100)
+	if !w.oneIn(4) {
+		order.Prices = []ClosingPrice{{Asset: custody.BtcAsset, Price: price}}
+	}
+	var accounts []AccountID
+	for range 3 {
+		accounts = append(accounts, w.user().id)
+	}
+	slices.Sort(accounts)
+	for _, id := range slices.Compact(accounts) {
+		stake, _ := w.s.Stake(id)
+		claim, _ := fixed.MulDivFloor(stake, fixed.New(1e8), price)
+		sats, _ := pickOne(w, w.around(claim), w.amount(custody.BtcAsset)).Uint64()
+		order.Payments = append(order.Payments, Compensation{Account: id, Sats: max(sats, 1)})
+	}
+	w.decide(Proposal{Kind: ProposeSettle, Settle: &order})
+}
+
+// checkInsurance verifies that an order is settled once, and that an account which a vote named
+// under protocol version 4 pays for a loss only by its own request.
+func (w *wholeWorld) checkInsurance(r Result) {
+	for _, e := range r.Events {
+		switch {
+		case e.Name == EventOrderSettled && slices.Contains(w.settledOrders, e.Note):
+			w.fail("an order is settled twice", "%s", e.Note)
+		case e.Name == EventOrderSettled:
+			w.settledOrders = append(w.settledOrders, e.Note)
+		case e.Name == "covered" && e.Note == "" && w.s.Genesis.Version >= core.VoluntaryInsurance.Since():
+			w.fail("an account pays for a loss without its consent", "%+v", e)
+		}
+	}
+}
+
+// Treasuries, floats and fee limits.
+
+// buyForFloat has the users, newest first, try to buy the tokens that were paid for gas.
+func (w *wholeWorld) buyForFloat() {
+	pool := w.asset()
+	if offers := w.s.FloatOffers(); len(offers) > 0 {
+		pool = pickOne(w, offers...).Pool
+	}
+	for _, u := range slices.Backward(w.users) {
+		a, _ := w.s.Asset(pool)
+		coin, _ := w.s.Native(a.Chain)
+		tokens, coins := w.s.Books(pool), w.s.Books(coin.ID)
+		w.ask(u, address.Command{Action: address.ActionRefillFloat, Pool: pool, Amount: w.unitsOrMax(pool, w.upTo(pool, At(&w.s.Pools, pool).ForSale()))})
+		if w.s.Books(pool) != tokens || w.s.Books(coin.ID) != coins {
+			w.fail("a sale for the float changes custody", "%s %s, was %s; %s %s, was %s", pool, w.s.Books(pool), tokens, coin.ID, w.s.Books(coin.ID), coins)
+		}
+	}
+}
+
+func (w *wholeWorld) payFromTreasury() {
+	pool := pickMostly(w, LendingOf(w.s).Pools.Keys(), func(id string) bool { return !w.s.Treasury(id).Payable.IsZero() })
+	w.decide(Proposal{Kind: ProposeTreasury, Pool: pool, Grants: []Grant{{Account: w.user().id, Amount: w.upTo(pool, w.s.Treasury(pool).Payable)}}})
+}
+
+func (w *wholeWorld) changeFeeLimit() {
+	chain, _ := w.s.Chain(w.chain())
+	limits := chain.FeeLimits()
+	if v := pickOne(w, limits.Settings()...); v.Name != "" {
+		now := Num(v.Text())
+		value := pickOne(w, fixed.Int{}, Num("1"), Num("20000"), HalfOf(now), AddCapped(now, now), AddCapped(now, Num("1")), fixed.Max)
+		w.losses = true
+		w.decide(SetProposal(chain.Name, v.Name, value.String()))
+	}
+}
+
+// usualFeeLimits is the proposal that would restore the fee limits of a chain, as far as a vote may.
+func (w *wholeWorld) usualFeeLimits(chain ChainParam) Proposal {
+	listed, _ := w.s.ChainAsListed(chain.Name)
+	usual, p := listed.FeeLimits(), Proposal{Kind: ProposeSet}
+	for _, name := range []string{core.SettingFloat, core.SettingMaxRate, core.SettingMinRate, core.SettingMinTip} {
+		if v, ok := core.SettingNamed(usual.Settings(), name); ok {
+			if c := (Change{Pool: chain.Name, Name: name, Value: v.Text()}); w.s.MaySetFeeLimits([]Change{c}) == nil {
+				p.Changes = append(p.Changes, c)
+			}
+		}
+	}
+	return p
+}
+
+// checkTreasuryPayment verifies that a payment left its pool's reserve, and no more than its income went.
+func (w *wholeWorld) checkTreasuryPayment(r Result) {
+	for _, e := range r.Events {
+		if e.Name != EventTreasuryPaid {
+			continue
+		}
+		if t := w.s.Treasury(e.Asset); t.Balance.Less(t.Reserve) || AddCapped(t.Interest, t.Fees).Less(AddCapped(t.Paid, AddCapped(t.Gas, t.Losses))) {
+			w.fail("a treasury pays too much", "%+v", t)
+		}
 	}
 }
