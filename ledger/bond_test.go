@@ -21,7 +21,7 @@ func releaseCommand(c *Cluster, m MemberID, pool string) address.Command {
 	return address.Command{Action: address.ActionReleaseBond, Pool: pool, Member: m}
 }
 
-// bonded is a borrower who cannot be saved any more, and two bonds in the pool that he owes to.
+// bonded returns a borrower who is insolvent, and two bonds in the pool of the debt.
 func bonded(t *testing.T, one, two string, more ...func(*Genesis)) (c *Cluster, lender, borrower Wallet, a, b Wallet) {
 	t.Helper()
 	c, lender, borrower = dipped(t, "3000000000000", append(more, quick)...)
@@ -38,12 +38,12 @@ func bonded(t *testing.T, one, two string, more ...func(*Genesis)) (c *Cluster, 
 	return c, lender, borrower, a, b
 }
 
-// near: but for what a moment's interest makes.
+// near reports whether two amounts differ by no more than the interest of a moment.
 func near(a, b fixed.Int) bool {
 	return Must(fixed.Sub(core.Greater(a, b), core.Lesser(a, b))).Less(fixed.New(1000))
 }
 
-// What a pool loses, bonds pay by their size, and depositors nothing while they last.
+// Bonds bear a pool's loss in proportion to their size, and depositors lose nothing while the bonds last.
 func TestBondsBearLosses(t *testing.T) {
 	bare, lender, borrower, _, _ := bonded(t, "", "")
 	bare.Accepts(lender, liquidateCommand(bare, borrower, "max", "", "0"))
@@ -67,7 +67,7 @@ func TestBondsBearLosses(t *testing.T) {
 		t.Errorf("bonds of 1 : 3 paid %v of a loss of %s", paid, loss)
 	}
 
-	// Insurance accounts come first, and what is beyond all of it falls on the lenders.
+	// Insurance accounts pay first, and lenders bear whatever exceeds both insurance and bonds.
 	c, lender, borrower, a, _ := bonded(t, "1000000", "")
 	other := ETHWallet(10)
 	c.Deposit(c.Open(other), "usdt.eth", PurposeSupply, "2000000")
@@ -88,7 +88,7 @@ func TestBondsBearLosses(t *testing.T) {
 	}
 }
 
-// Who may lock and who gets back, and when.
+// These are the conditions for locking and releasing a bond.
 func TestBondRequests(t *testing.T) {
 	c, lender, _ := Lent(t, quick)
 	other, m := ETHWallet(8), c.State.Epoch().Members[0].ID
@@ -128,7 +128,7 @@ func TestBondRequests(t *testing.T) {
 	}
 }
 
-// A deposit that may still be undone is no bond: its owner would have coins back that never came.
+// A deposit that can still be reversed cannot be a bond, or its owner could get back coins that never arrived.
 func TestBondOfAnUnfinalDeposit(t *testing.T) {
 	c, _, borrower := Lent(t, quick)
 	id := AccountOf(c, borrower)
@@ -145,7 +145,7 @@ func TestBondOfAnUnfinalDeposit(t *testing.T) {
 	c.Accepts(borrower, lockCommand(c, 0, "btc", "120000000"))
 }
 
-// Ninety days after the member lost its seat the owner has his bond back, and nobody else.
+// Ninety days after the member lost its seat, the bond returns to its owner and to no one else.
 func TestBondGoesBack(t *testing.T) {
 	c, lender, _ := Lent(t, quick)
 	owner, m := AccountOf(c, lender), c.State.Epoch().Members[3].ID
@@ -176,7 +176,7 @@ func TestBondGoesBack(t *testing.T) {
 	}
 }
 
-// Who asks what covers him is told of each coin and of all by their prices.
+// The cover is reported for each asset, and in total at current prices.
 func TestCover(t *testing.T) {
 	c, lender, borrower := Lent(t, quick) // 100,000 USDT and 1 BTC
 	if n := c.State.CoverBps(); n != 0 {
@@ -193,7 +193,7 @@ func TestCover(t *testing.T) {
 	}
 }
 
-// Nobody gains and no claim is lost, whatever is locked, lost and given back.
+// No account gains and no claim is lost, whatever is locked, lost and released.
 func TestBondsKeepTheBooks(t *testing.T) {
 	for seed := range series.Of[uint64](4, 20) {
 		r := rand.New(rand.NewPCG(seed, 20))
@@ -282,8 +282,8 @@ func TestBondIsReleasedAfterEviction(t *testing.T) {
 	}
 }
 
-// What a pool loses, bonds in another coin take over as debt: depositors have lost nothing, and
-// who locks the coin that is owed buys the other bond free.
+// Bonds in another asset take over a pool's loss as debt, so depositors lose nothing. Locking the asset that is owed
+// repays the debt of the other bond.
 func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	c, lender, borrower, _, _ := bonded(t, "", "")
 	bare := c.Apart()
@@ -310,7 +310,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 		t.Errorf("its owner has it back while it owes: %s", code)
 	}
 
-	// Any liquidator settles it as other debts, once it is below HF 1.
+	// Any liquidator can settle it like other debt, once its health factor is below 1.
 	w := c.Apart()
 	w.Prices("1000000000000", "250000000000", "100000000") // a third
 	if code := w.Ask(lender, releaseCommand(c, m, "btc")); code != InsufficientBalance {
@@ -337,7 +337,7 @@ func TestBondsInOtherCoinsTakeLossesOver(t *testing.T) {
 	}
 }
 
-// Beyond what a bond bears by the worse price the loss is Deficit, and without a price all of it.
+// A loss beyond what a bond can bear at the worse price becomes a Deficit. Without a price, all of it does.
 func TestBondsTakeNoMoreThanTheyBear(t *testing.T) {
 	c, lender, borrower, _, _ := bonded(t, "", "")
 	owner := BTCWallet(8)

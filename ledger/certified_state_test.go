@@ -14,7 +14,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// Whoever reads the books elsewhere finds the root that members approved, and no other books have it.
+// A reader of a certified state computes the root that members approved, and no other state has that root.
 func TestBooksAreWhatMembersApproved(t *testing.T) {
 	c, _, borrower := Lent(t, quick)
 	c.Accepts(borrower, c.BorrowUSDT("10000000000"))
@@ -71,7 +71,7 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 	}
 }
 
-// Who lent is owed what he lent, who borrowed what he has beyond that, and who insures nothing.
+// A lender's claim is its supply, a borrower's is its supply net of its debt, and an insurer has none.
 func TestClaims(t *testing.T) {
 	c, lender, borrower := Lent(t, quick) // 100,000 USDT and 1 BTC
 	insurer := ETHWallet(9)

@@ -19,10 +19,10 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
-// What other tests reach by writing to the state, these reach by commands alone, as a
-// cluster does: the recorded logs (package recorded) are made of what tests tell.
+// Other tests reach these cases by writing to the state. These tests use only log entries, as a cluster does, because
+// package recorded builds its logs from the entries of tests.
 
-// quick is for clusters whose votes and lists take effect within seconds.
+// quick makes votes and payout lists take effect within seconds.
 func quick(g *Genesis) {
 	Soon(g)
 	p := &g.Params
@@ -33,7 +33,7 @@ func coverCommand(c *Cluster, pool, units string) address.Command {
 	return address.Command{Action: address.ActionCoverDeficit, Pool: pool, Amount: c.State.Grammar().Amount(pool, units)}
 }
 
-// Every refusal of a borrow that stands on what members voted or said.
+// This covers every rejection of a borrow that results from members' votes or attestations.
 func TestBorrowRefusedAfterVotes(t *testing.T) {
 	base, lender, borrower := Lent(t, quick)
 	empty := ETHWallet(7)
@@ -75,8 +75,7 @@ func TestBorrowRefusedAfterVotes(t *testing.T) {
 	}
 }
 
-// A jump of prices that no one liquidates on, and a liquidation that would leave its
-// borrower worse off.
+// No liquidation is accepted on a price jump, or if it would leave the borrower worse off.
 func TestLiquidationRefusedAfterVotes(t *testing.T) {
 	c, lender, borrower := Lent(t, quick)
 	c.Accepts(borrower, c.BorrowUSDT("37000000000"))
@@ -93,7 +92,7 @@ func TestLiquidationRefusedAfterVotes(t *testing.T) {
 	}
 }
 
-// A pool that lost: who may leave, who may cover, and what a vote spreads.
+// This covers withdrawing from a pool with a deficit, covering the deficit, and socializing it by vote.
 func TestDeficitByCommands(t *testing.T) {
 	c, lender, borrower := dipped(t, "3000000000000", quick)
 	if code := c.Ask(lender, coverCommand(c, "usdt.eth", "1000000")); code != NotAllowed {
@@ -136,8 +135,8 @@ func TestDeficitByCommands(t *testing.T) {
 	}
 }
 
-// A quorum may say that more came than there is. What cannot be counted is refused, or
-// breaks the command, which halts outflows and ends no process.
+// A quorum may attest more units than exist. An amount that overflows is rejected, or makes the entry BROKEN, which
+// halts outflows but ends no process.
 func TestMoreUnitsThanThereAre(t *testing.T) {
 	c, _, _ := Lent(t)
 	rich := ETHWallet(9)
@@ -178,7 +177,7 @@ func TestIndebtedInsurance(t *testing.T) {
 	}
 }
 
-// A pool whose suppliers would have nothing left is not socialised.
+// A pool's deficit is not socialized if its suppliers would have nothing left.
 func TestInsolventPool(t *testing.T) {
 	c := Running(t, quick, func(g *Genesis) { g.Params.DeviationBps = 10_000 })
 	lender, borrower := BTCWallet(1), ETHWallet(2)
@@ -197,7 +196,7 @@ func TestInsolventPool(t *testing.T) {
 	}
 }
 
-// Requests that need what genesis or time must bring.
+// These requests depend on a setting in the genesis or on the passage of time.
 func TestRareRequests(t *testing.T) {
 	c, lender, borrower := Lent(t, quick, func(g *Genesis) { g.Pools[1].SameAsset, g.Params.RepayGraceSec = true, 1800 })
 	id := AccountOf(c, lender)
@@ -228,7 +227,7 @@ func TestRareRequests(t *testing.T) {
 	c.Voted(Proposal{Kind: ProposeResume, Text: "because"})
 }
 
-// Each scheme opens an account and is heard again under the next nonce.
+// Each signature scheme opens an account, and is accepted again with the next nonce.
 func TestEverySchemeThroughTheLog(t *testing.T) {
 	const solana, icp = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", "icp:test"
 	c := Running(t, func(g *Genesis) { g.Wallets, g.Params.EIP712 = []string{icp, solana}, true })
@@ -287,8 +286,7 @@ func TestEverySchemeThroughTheLog(t *testing.T) {
 	}
 }
 
-// On Ethereum too a payment is priced anew when members find its fee absurd, and
-// cancelled when they vote for it.
+// On Ethereum too, a payment is repriced when members attest that its fee is absurd, and canceled by their vote.
 func TestEthereumReplacementsByCommands(t *testing.T) {
 	c, _, _, b := Borrowed(t)
 	c.All(KindFee, []FeeReport{{Chain: Ethereum, Rate: 5 * Gwei, Tip: 2 * Gwei}})
@@ -305,8 +303,7 @@ func TestEthereumReplacementsByCommands(t *testing.T) {
 	c.All(KindFinal, c.FinalFact(At(&c.State.Batches, b.ID), OutcomeSelf))
 }
 
-// Two days and what they bring: loans whose coins were too few or never came, an account
-// that nobody paid for, insurance.
+// Two days pass. This covers loans with too little collateral or none, an account that was never funded, and insurance.
 func TestDaysByCommands(t *testing.T) {
 	c, lender, borrower := Lent(t, quick, func(g *Genesis) { g.Params.LoanWindowSeconds = 600 })
 	c.Accepts(borrower, c.BorrowUSDT("37000000000"))
@@ -334,7 +331,7 @@ func TestDaysByCommands(t *testing.T) {
 	}
 }
 
-// A stranger's transaction takes the anchor of a payout that is under way.
+// A foreign transaction consumes the anchor of a pending payout.
 func TestAnchorConsumedByCommands(t *testing.T) {
 	c, _, o, b := PlannedWithdrawal(t)
 	c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "thief", Height: At(&c.State.Tips, Bitcoin).Height, Block: "b"})
@@ -343,7 +340,7 @@ func TestAnchorConsumedByCommands(t *testing.T) {
 	}
 }
 
-// A deposit leaves the chain after what it paid for was final.
+// A deposit is reversed after the payout that it funded became final.
 func TestSpentDepositIsUndoneByCommands(t *testing.T) {
 	c, w, f := deposited(t, PurposeSupply)
 	c.WithdrawBTC(w, "140000000") // more than is there without it

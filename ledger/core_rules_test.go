@@ -55,8 +55,7 @@ func TestRulesRiseByOneCommand(t *testing.T) {
 	}
 }
 
-// What lacks its votes is to every program what it is to 6dae4d2: MALFORMED, and
-// nothing changes.
+// A decision without enough votes is MALFORMED and changes nothing, in every release since 6dae4d2.
 func TestRulesWithoutVotes(t *testing.T) {
 	c := Running(t, oldRules)
 	stranger := ed25519.NewKeyFromSeed(SeedOf("stranger", 0))
@@ -164,7 +163,7 @@ func TestRulesWaitForAnEpoch(t *testing.T) {
 	}
 }
 
-// A program meets a decision for rules that it does not know, or a state that needs them.
+// A binary meets a decision for a protocol version that it does not know, or a state that needs that version.
 func TestTooOldForTheRules(t *testing.T) {
 	c := Running(t, oldRules)
 	d := Marshal(Command{Rules: c.Decision(c.RulesChange(NewestRules+1, false), c.Keys[:3]...)})

@@ -35,8 +35,8 @@ func weight(tx *BitcoinTx) int64 {
 	return btcd.GetTransactionWeight(btcutil.NewTx(m))
 }
 
-// paysRight: a plan pays for its size, names the kind of each input, passes VerifySpend, and gives
-// change to the vault as it stands.
+// paysRight checks that a plan pays for its size, names the type of each input, passes VerifySpend, and sends its
+// change to the vault's current address.
 func paysRight(c *Cluster, b Batch) *BitcoinTx {
 	c.T.Helper()
 	tx := b.Newest().Bitcoin
@@ -74,8 +74,8 @@ func signable(c *Cluster, b Batch) {
 	}
 }
 
-// bothKinds: an account has a P2WPKH address, which is the one that clients of every release derive,
-// and then a P2TR one, for each purpose.
+// bothKinds checks that, for each purpose, an account has a P2WPKH address, which clients of every release derive, and
+// then a P2TR address.
 func bothKinds(c *Cluster, id AccountID) {
 	c.T.Helper()
 	for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
@@ -91,7 +91,7 @@ func bothKinds(c *Cluster, id AccountID) {
 	}
 }
 
-// depositsAtBoth: who pays to either address of an account is credited.
+// depositsAtBoth checks that a deposit to either address of an account is credited.
 func depositsAtBoth(c *Cluster, id AccountID) {
 	c.T.Helper()
 	supplied := LendingOf(c.State).SupplyShares(id, "btc")
@@ -107,7 +107,7 @@ func depositsAtBoth(c *Cluster, id AccountID) {
 	c.Refresh()
 }
 
-// paysFromBoth: a payout of more than lies at the addresses of one kind.
+// paysFromBoth makes a payout that exceeds the coins at the addresses of either type.
 func paysFromBoth(c *Cluster, w Wallet, sats string) {
 	c.T.Helper()
 	c.WithdrawBTC(w, sats)
@@ -119,8 +119,7 @@ func paysFromBoth(c *Cluster, w Wallet, sats string) {
 	c.Pay(c.Payment())
 }
 
-// TestTaprootFromTheStart: a cluster whose genesis says so has vaults at P2TR addresses, and accounts
-// at both kinds.
+// If the genesis enables Taproot, vaults have P2TR addresses, and accounts have both types.
 func TestTaprootFromTheStart(t *testing.T) {
 	c, _, w := Lent(t, Soon, func(g *Genesis) { g.Version, g.Chains[0].Taproot = NewestRules, true })
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
@@ -148,8 +147,8 @@ func TestTaprootFromTheStart(t *testing.T) {
 	}
 }
 
-// TestVoteBringsTaproot: a running cluster gets Taproot addresses besides. What was planned before goes
-// on; coins at both are spent together, by the vault that they are of. Seen failing with the pool's coins told by its present address.
+// A vote adds Taproot addresses to a running cluster. Earlier plans continue, and each vault spends its coins at both
+// addresses together. The test fails if the pool's coins are identified by its current address.
 func TestVoteBringsTaproot(t *testing.T) {
 	if *InitialVersion < 2 {
 		t.Skip("votes list from rules version 2 on")
@@ -190,7 +189,7 @@ func TestVoteBringsTaproot(t *testing.T) {
 		t.Error("the account waits for addresses that it has")
 	}
 
-	// Change of what was planned before goes to the old vault, and is found there.
+	// The change of an earlier plan goes to the vault's old address, and is found there.
 	signable(c, At(&c.State.Batches, before.ID))
 	c.Pay(At(&c.State.Batches, before.ID))
 	depositsAtBoth(c, id)

@@ -12,10 +12,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// What a rules version does not know it refuses, for ever and whoever says it: a later
-// program that knew better under the same version would leave the others.
+// A protocol version rejects what it does not know, permanently and from any sender. A later binary that accepted it
+// under the same version would diverge from the others.
 
-// anyMap is a CBOR map with more than its type has.
+// anyMap is a CBOR map that can have more fields than its type.
 type anyMap map[uint64]any
 
 // widened is the encoding of v, which is a struct, with one field more.

@@ -8,8 +8,8 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// What a command was taken apart by, an older state or none, changes nothing: here the text
-// names a chain that is listed between the two.
+// The result does not depend on whether a log entry was decoded in advance, even by an older state. Here the text names
+// a chain that is listed in between.
 func TestDecodedBefore(t *testing.T) {
 	c, _, borrower := Lent(t, twoChains, Soon)
 	icp := Must(address.ParseCAIP10(ICPCAIP2 + ":" + address.Principal([]byte{1, 2, 3})))
@@ -36,7 +36,7 @@ func TestDecodedBefore(t *testing.T) {
 	}
 }
 
-// What panics here is answered by Execute, and ends no node.
+// Execute reports a panic during decoding as a result, so the node keeps running.
 func TestDecodeThatBreaks(t *testing.T) {
 	if d := (*State)(nil).Decode(Marshal(Command{Intent: &Intent{Text: "x"}})); d == nil || d.Intent == nil || d.ParsedRequest() != nil {
 		t.Errorf("taken apart: %+v", d)

@@ -16,7 +16,7 @@ func loseCustody(c *Cluster, pool, units string) {
 	LendingOf(c.State).RefreshRates()
 }
 
-// socialised passes both votes. The cluster needs soon.
+// socialised passes both votes. The cluster must have been started with Soon.
 func socialised(c *Cluster, pool string) {
 	c.T.Helper()
 	p := Proposal{Kind: ProposeSocialise, Text: "x", Pool: pool}

@@ -44,7 +44,7 @@ func forEveryAsset(t *testing.T, runs int, scenario func(quoteTrial)) {
 
 func newQuoteTrial(rng *rand.Rand, version uint64, asset, other string) quoteTrial {
 	for {
-		// Nobody knows beforehand what a token will keep of a transfer, so no quote covers that.
+		// A token's transfer fee is not known in advance, so no quote covers it.
 		if w := newWholeWorld(rng, version, wholeCoverage{}); Has(&w.s.Pools, asset) && Has(&w.s.Pools, other) && !w.tokenFee {
 			return quoteTrial{w, asset, other}
 		}
@@ -171,7 +171,7 @@ func (q quoteTrial) startSweeps() {
 	q.estimate()
 }
 
-// uncountedEther is what a node sights of ether that the ledger has not counted.
+// uncountedEther is the ether that a node sees and the ledger has not counted.
 func (q quoteTrial) uncountedEther(to Watch) []Sighted {
 	if more := SubFloored(q.received[to.Address], CustodyOf(q.s).Senders.At(to.Address).Received); q.asset == "eth" && !more.IsZero() {
 		return []Sighted{{q.asset, to.Purpose, more}}

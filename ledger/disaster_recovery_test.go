@@ -31,7 +31,7 @@ func (c *seats) quenched(gone ...MemberID) {
 	}
 }
 
-// refreshed waits until the next KeyShares are planned, and puts them in force.
+// refreshed waits until the next key shares are planned, and activates them.
 func (c *seats) refreshed() {
 	c.T.Helper()
 	c.wait(6_000)
@@ -43,8 +43,8 @@ func (c *seats) refreshed() {
 	c.proveTests()
 }
 
-// settled makes what is planned final, as the chain would, until nothing is left or
-// payouts go on; it returns what was paid to clients meanwhile.
+// settled finalizes the planned batches, as the chain would, until none is left or payouts resume. It returns what was
+// paid to users meanwhile.
 func (c *seats) settled() (paid []Outflow) {
 	c.T.Helper()
 	for range 60 {
@@ -80,9 +80,8 @@ func (c *seats) settled() (paid []Outflow) {
 	return nil
 }
 
-// After a Quench nothing is paid before there are new KeyShares, and before every coin and
-// sequence that the old ones may have signed for is used up by ourselves. What was owed is
-// then paid, once.
+// After a disaster recovery, nothing is paid until there are new key shares, and the cluster has used up every coin and
+// nonce that the old ones may have signed for. What was owed is then paid once.
 func TestQuench(t *testing.T) {
 	c := seated(t)
 	w := BTCWallet(2)
@@ -135,8 +134,8 @@ func TestQuench(t *testing.T) {
 	}
 }
 
-// A payment of the other history that landed shows as a spend that nobody planned; until
-// people have looked nothing is paid, and the sequences behind it are used up too.
+// A confirmed payment of the lost history appears as an unplanned spend. Nothing is paid until operators have
+// investigated, and the nonces after it are used up too.
 func TestQuenchMeetsHiddenPayments(t *testing.T) {
 	c := seated(t, Soon)
 	w := BTCWallet(2)
@@ -149,7 +148,7 @@ func TestQuenchMeetsHiddenPayments(t *testing.T) {
 	if c.Counts("btc", c.Asked("btc"), "140000000"); CustodyOf(c.State).UnprovenAsset("btc") != "" {
 		t.Fatalf("before anything is missing: %s", CustodyOf(c.State).UnprovenAsset("btc"))
 	}
-	// Its balance may be heard of before its spend: no second halt comes of that, and nobody signs.
+	// The balance may be attested before the spend. That causes no second halt, and no member signs.
 	if row := c.Counts("btc", c.Asked("btc"), "50000000"); row.Halt != "" || row.Short == 0 || CustodyOf(c.State).UnprovenAsset("btc") == "" {
 		t.Errorf("a balance without the hidden payment: %+v", row)
 	}
@@ -227,8 +226,8 @@ func TestQuenchRefusals(t *testing.T) {
 	}
 }
 
-// A coin kept for one payout may have paid another in the other history, which gave the first
-// one up; and one that is worth little alone may have paid a little. Both are spent too.
+// A coin that is reserved for one payout may have paid another in the lost history, which gave up the first. A small
+// coin may have paid a small payout. The recovery spends both too.
 func TestQuenchSpendsKeptAndSmallCoins(t *testing.T) {
 	c := seated(t, Soon)
 	w := BTCWallet(2)
@@ -263,8 +262,8 @@ func TestQuenchSpendsKeptAndSmallCoins(t *testing.T) {
 	}
 }
 
-// After operators adopted a history, what the other one paid on a numbered chain leaves no
-// coin to be spent back: its numbers are not used again, and a vote has to let payouts go on.
+// After a disaster recovery on a nonce-based chain, there is no coin whose spending would invalidate the payments of
+// the lost history. Their numbers are not used again, and payouts resume only by vote.
 func TestQuenchOnNumberedChains(t *testing.T) {
 	c := OnFourChains(t)
 	hot, _ := c.State.Vault(Solana, address.RoleHot)

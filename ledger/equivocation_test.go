@@ -28,8 +28,8 @@ func contradiction(c *Cluster, one, other []int) Contradiction {
 	return Contradiction{[2]Certificate{told(a, one), told(b, other)}}
 }
 
-// Who approved two histories loses a twentieth of his bonds, after three days, once an epoch; who
-// made a quorum for both with others, all.
+// A member that approved two histories loses a twentieth of its bonds, after three days and once per epoch. Members
+// that together formed a quorum for both lose all of their bonds.
 func TestContradictionsCostBonds(t *testing.T) {
 	c, lender, _ := Lent(t, func(g *Genesis) { g.Params.SetSeconds = 100 })
 	m := SignApproval(c.Keys[0], Approval{}).Member
@@ -82,7 +82,7 @@ func TestContradictionsCostBonds(t *testing.T) {
 	}
 }
 
-// Whatever else members say and do is no evidence.
+// Nothing else that members attest or do counts as evidence.
 func TestWhatIsNoEvidence(t *testing.T) {
 	c, _, _ := Lent(t, quick)
 	good := func() Contradiction { return contradiction(c, []int{0}, []int{0}) }
@@ -112,8 +112,8 @@ func resigned(c *Cluster, cert Certificate, change func(*Approval)) Certificate 
 	return cert
 }
 
-// Depositors with more than half stop a decision in the first half of its delay, if the members gave them
-// that right; about guardians they always have it.
+// Depositors with more than half of the deposits can veto a decision in the first half of its delay, if the members
+// gave them that right. They can always veto a decision about guardians.
 func TestDepositorsVeto(t *testing.T) {
 	base, lender, borrower := Lent(t, func(g *Genesis) { g.Params.SetSeconds, g.Params.LowerSeconds = 1000, 1000 }) // 100,000 USDT and 1 BTC
 	passed := func(c *Cluster, p Proposal) (hash Hash) {
@@ -178,8 +178,8 @@ func object(h Hash) address.Command {
 	return address.Command{Action: address.ActionObject, Proposal: h}
 }
 
-// An honest member approves one head of each height in an epoch. Whatever others make of its
-// approvals, through refreshes, restarts and reorganisations, it loses nothing.
+// An honest member approves one head for each height in an epoch. It loses nothing, however others use its approvals
+// across refreshes, restarts and reorganizations.
 func TestHonestMembersLoseNothing(t *testing.T) {
 	c, _, _ := Lent(t, quick)
 	s, e := c.State.View(), c.State.Epoch()

@@ -10,7 +10,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// Keys of nobody: points of the curve in ascending order.
+// These keys belong to no one. They are points of the curve in ascending order.
 var bondKeys = []string{
 	"2f8bde4d1a07209355b4a7250a5c5128e88b84bddc619ab7cba8d569b240efe4",
 	"79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798",
@@ -90,7 +90,7 @@ func TestExternalBonds(t *testing.T) {
 	}
 }
 
-// Where nothing is there yet, bonds let the first deposit in.
+// Bonds admit the first deposit into an empty cluster.
 func TestFirstDepositIsCovered(t *testing.T) {
 	c := Running(t, quick, guarded, func(g *Genesis) { g.Params.TheftCoverBps = 5_000 })
 	id := c.Open(BTCWallet(8))
@@ -141,7 +141,7 @@ func TestBondKeyRequests(t *testing.T) {
 	}
 }
 
-// Below what a vote asked for, supply is not taken, or nobody borrows; who has something leaves as ever.
+// If the cover is below the voted minimum, the ledger accepts no supply or no borrows. Withdrawals are unaffected.
 func TestCoverageLimits(t *testing.T) {
 	c, lender, borrower := Lent(t, quick, guarded)
 	c.Deposit(c.Open(BTCWallet(9)), "usdt.eth", PurposeSupply, "1000000000")

@@ -30,7 +30,7 @@ func addAsset() Proposal {
 	}}
 }
 
-// twoChains has wallets of two chains more, and votes wait a minute.
+// twoChains accepts wallets of two more chains, and delays votes by one minute.
 func twoChains(g *Genesis) {
 	g.Wallets, g.Params.SetSeconds = []string{ICPCAIP2, SolanaCAIP2}, 60
 }
@@ -74,7 +74,7 @@ func TestChainByVote(t *testing.T) {
 		t.Fatal("no vault on the new chain")
 	}
 
-	// The way to everybody's addresses: some ticks, the same for who joins in between.
+	// Creating the addresses of all accounts takes several ticks, and includes accounts that are opened meanwhile.
 	ids := LendingOf(c.State).Accounts.Keys()
 	count := func() (n int) {
 		for _, id := range ids {
@@ -238,7 +238,7 @@ func TestAdditionsRefused(t *testing.T) {
 	}
 }
 
-// The 65th asset would not fit in a member's word about prices.
+// A 65th asset would not fit in a member's price attestation.
 func TestAssetsAreLimited(t *testing.T) {
 	c := NewCluster(t, func(g *Genesis) {
 		for len(g.Assets) < core.MaxAssets {
@@ -254,7 +254,7 @@ func TestAssetsAreLimited(t *testing.T) {
 	}
 }
 
-// An asset whose time comes before its chain's waits for it, and is refused once that failed.
+// An asset that is due before its chain waits for the chain, and is rejected if the chain's listing fails.
 func TestAssetWaitsForItsChain(t *testing.T) {
 	c := NewCluster(t, twoChains, func(g *Genesis) { g.Params.ProposalSeconds = 200 })
 	c.Tick(1000)
@@ -286,7 +286,7 @@ func TestAssetWaitsForItsChain(t *testing.T) {
 	}
 }
 
-// Under rules 1 a vote on a chain is what it is to 6dae4d2: MALFORMED, whoever sends it.
+// Under protocol version 1, a vote on a chain is MALFORMED from any sender, as it is in release 6dae4d2.
 func TestAdditionsUnderFirstRules(t *testing.T) {
 	c := Running(t, oldRules)
 	stranger := &Cluster{T: t, State: c.State, Keys: []ed25519.PrivateKey{MemberKey(50)}, Seq: c.Seq}

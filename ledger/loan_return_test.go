@@ -92,7 +92,7 @@ func (r returningLoan) expect(state ReturnState, waits Code, payouts int) {
 
 func (r returningLoan) repay() { r.Deposit(r.id, "usdt.eth", PurposeRepay, "20001000000") }
 
-// skip lets time pass, up to a beat with fresh fee rates.
+// skip advances time to a price round with fresh fee rates.
 func (r returningLoan) skip(ms uint64) {
 	r.State.Millis += ms
 	r.State.Raw = r.State.Millis

@@ -13,8 +13,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// This file is what TestFailingLoans demands after every command. It follows a borrower's coins
-// and write-offs through the events, and does not read the ledger's records of reinstatable debt.
+// This file checks what TestFailingLoans requires after every log entry. It follows a borrower's coins and write-offs
+// through the events, and does not read the ledger's records of reinstatable debt.
 
 // auditToleranceUSD covers fees, interest and rounding on loans of 250,000 USD.
 const auditToleranceUSD = 100

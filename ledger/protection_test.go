@@ -263,7 +263,7 @@ func etherPool(g *Genesis) {
 	g.Pools = slices.Insert(g.Pools, 1, ether)
 }
 
-// runWithoutEther is runFor at btcLow, while nobody reports a price of ether.
+// runWithoutEther is RunFor at btcLow, while nobody reports a price of ether.
 func runWithoutEther(c *Cluster, seconds uint64) {
 	for end := c.State.Millis + seconds*1000; c.State.Millis < end; {
 		c.Later(570_000)

@@ -125,7 +125,7 @@ func (w *evmWorld) steal(at, asset string, amount fixed.Int) {
 	w.nonces[at]++
 }
 
-// withdraw requests a payout to payeeETH, and returns its ID, or 0 if the request was refused.
+// withdraw requests a payout to PayeeETH, and returns its ID, or 0 if the request was refused.
 func (w *evmWorld) withdraw(asset, units string) uint64 {
 	maxFee, id := "10000000", w.State.NextOutflow
 	if asset == "eth" {

@@ -30,7 +30,7 @@ const (
 	payeeBehaviours
 )
 
-// pass lets time pass. A long gap is skipped in one step, as by cluster.later.
+// pass lets time pass. A long gap is skipped in one step, as by Cluster.Later.
 func (w *wholeWorld) pass(ms uint64) {
 	const attested = 15_000
 	if ms > attested {

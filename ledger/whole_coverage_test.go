@@ -27,8 +27,8 @@ func attestationCovered(k Kind) string      { return fmt.Sprint("attestation ", 
 func proposalCovered(k ProposalKind) string { return fmt.Sprint("proposal ", uint8(k)) }
 func rulesCovered(from, to uint64) string   { return fmt.Sprintf("rules %d to %d", from, to) }
 
-// tookEffect reports whether an attestation did more than add a word to a tally. The code OK does
-// not show that, because it also answers a fact that is out of date.
+// tookEffect reports whether an attestation did more than count toward a quorum. The code OK does not show that,
+// because it also answers a fact that is out of date.
 func tookEffect(before, after *State) bool {
 	withoutTallies := func(s *State) {
 		for _, key := range Keys(&s.Tally) {

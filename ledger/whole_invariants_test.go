@@ -14,7 +14,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// This file is what the whole-ledger test demands after every command and step.
+// This file checks what must hold after every log entry and step of the whole-ledger test.
 
 // wholeFailure ends a run. Failures of the same kind have the same cause, as far as the test can tell.
 type wholeFailure struct{ kind, detail string }

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// This file is the laws of bad debt (docs/protocol/losses.md) in the whole-ledger test. The checks
-// read the tables themselves, and do not use the ledger's indexes of funds in transit.
+// This file checks the laws of bad debt (docs/protocol/losses.md) in the whole-ledger test. The checks read the tables
+// themselves, and do not use the ledger's indexes of funds in transit.
 
 // What the runs must reach, so that no law holds only because its case never came up.
 const (

@@ -16,8 +16,8 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// This file is what the members of the whole-ledger test do: votes, changes of the committee
-// and of the rules, and reports about signing.
+// This file has the members' operations in the whole-ledger test: votes, changes of the committee and of the protocol
+// version, and reports about signing.
 
 func (w *wholeWorld) member() MemberID { return pickOne(w, w.s.Epoch().Members...).ID }
 

@@ -225,8 +225,8 @@ func (r wholeRun) shrink(kind string) wholeRun {
 // wholeObserver is told of every command of a whole-ledger run.
 var wholeObserver = func(*State, Result) {}
 
-// PlayWholeLedger makes the n-th run of the whole-ledger test for a test outside this package, and
-// calls observe after each command. rules is the version under which it stays; 0 draws one.
+// PlayWholeLedger makes the n-th run of the whole-ledger test, and calls observe after each command. rules is the
+// version under which it stays; 0 draws one.
 func PlayWholeLedger(t *testing.T, n, rules uint64, observe func(*State, Result)) {
 	t.Helper()
 	was := wholeObserver

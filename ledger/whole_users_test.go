@@ -14,8 +14,8 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// This file is what the users of the whole-ledger test do: requests and deposits, with a
-// preference for awkward values.
+// This file has the users' operations in the whole-ledger test: requests and deposits, with a preference for awkward
+// values.
 
 // worth is the amount of an asset that is worth so many US dollars now.
 func (w *wholeWorld) worth(asset string, usd uint64) fixed.Int {

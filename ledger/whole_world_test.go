@@ -77,7 +77,7 @@ var wholeNodes = func() map[MemberID]ed25519.PrivateKey {
 	return keys
 }()
 
-// wholeSigner holds the master keys, for the helpers of cluster that sign with them.
+// wholeSigner holds the master keys, for the methods of Cluster that sign with them.
 var wholeSigner = Cluster{ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)), Ed25519: ed25519.NewKeyFromSeed(SeedOf("ed25519", 0))}
 
 // newWholeWorld draws a genesis under the given rules.

@@ -34,7 +34,7 @@ func (c *coverage) String() string {
 		c.commands, c.codes, c.actions, c.schemes, c.kinds, c.proposals, c.attempts, c.upgrades)
 }
 
-// add counts a command that left s.
+// add counts a log entry, given the state s after it.
 func (c *coverage) add(s *ledger.State, st Step, res ledger.Result) {
 	c.commands++
 	c.codes[res.Code]++
@@ -61,8 +61,8 @@ func (c *coverage) add(s *ledger.State, st Step, res ledger.Result) {
 	}
 }
 
-// planned says of the payments that the newest command planned on which chain, how the
-// attempt came about, and what it pays. Only transactions that a member would sign count.
+// planned describes the payments that the newest log entry planned: the chain, the kind of attempt and the kind of
+// outflow. Only transactions that a member would sign count.
 func planned(s *ledger.State, plans []Plan) (attempts []string) {
 	for _, p := range plans {
 		if len(p.Bytes) == 0 || p.Refused {
@@ -89,7 +89,7 @@ func planned(s *ledger.State, plans []Plan) (attempts []string) {
 	return slices.Compact(attempts)
 }
 
-// carriedOut are the kinds of the proposals that took effect with a command.
+// carriedOut returns the kinds of the proposals that took effect with a log entry.
 func carriedOut(s *ledger.State, res ledger.Result) (kinds []ledger.ProposalKind) {
 	for _, e := range res.Events {
 		if e.Name != "proposal-done" {
@@ -104,11 +104,11 @@ func carriedOut(s *ledger.State, res ledger.Result) (kinds []ledger.ProposalKind
 	return kinds
 }
 
-// known is what a rules version knows and the one before does not.
+// known lists what a protocol version adds to the previous one.
 type known struct {
 	codes     []ledger.Code
-	byHand    []ledger.Code // answered after operators adopted a history: no log alone leads there
-	waits     []ledger.Code // why a payout waits: no command is answered so
+	byHand    []ledger.Code // returned only after a disaster recovery, which no log contains
+	waits     []ledger.Code // reasons why a payout waits, which are never the result of an entry
 	actions   []string
 	schemes   []string
 	kinds     []ledger.Kind
@@ -119,7 +119,7 @@ type known struct {
 
 var versions = map[uint64]known{
 	1: {
-		codes: ledger.Codes[:53], // later ones stand behind these
+		codes: ledger.Codes[:53], // Later codes are appended to these.
 		actions: []string{
 			address.ActionOpenAccount, address.ActionBorrow, address.ActionWithdraw, address.ActionRepayFromSupply, address.ActionLiquidate,
 			address.ActionClaim, address.ActionCoverDeficit, address.ActionOpenLoan, address.ActionCancelOutflow, address.ActionLinkWallet,
@@ -181,8 +181,7 @@ var versions = map[uint64]known{
 	},
 }
 
-// Whoever adds a code or a scheme says here with which version, and so that its logs must
-// have it.
+// Every code and scheme must be listed under the version that introduces it, whose logs must then contain it.
 func TestEveryCodeHasAVersion(t *testing.T) {
 	var codes []ledger.Code
 	var schemes []string
@@ -197,7 +196,7 @@ func TestEveryCodeHasAVersion(t *testing.T) {
 	}
 }
 
-// gaps says what the logs of a version lack.
+// gaps lists what the logs of a version lack.
 func (c *coverage) gaps(version uint64) []string {
 	var gaps []string
 	for _, v := range slices.Sorted(maps.Keys(versions)) {

@@ -20,29 +20,29 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// released is the newest rules version that a release contains. Its logs stand for ever.
+// released is the newest protocol version that a release contains. Its logs never change.
 const released = 3
 
 // lastRelease is the commit of that release.
 const lastRelease = "67cac61eba96a08eda3dbcd46ff8b7b396b35081"
 
-// stateEvery is after how many commands the state is recorded too.
+// stateEvery is the number of log entries between recorded states.
 const stateEvery = 100
 
-// Log is a cluster's commands with what they came to. Many logs begin alike, so one may
-// go on from a step of an earlier one.
+// Log holds a cluster's log entries and their results. Many logs begin alike, so one may continue from a step of an
+// earlier one.
 type Log struct {
 	Name    string `cbor:"1,keyasint"`
-	Genesis []byte `cbor:"2,keyasint"` // CBOR; empty: that of the log it goes on from
+	Genesis []byte `cbor:"2,keyasint"` // CBOR; empty: that of the log that it continues
 	From    uint64 `cbor:"3,keyasint"` // index of that log
-	Shared  uint64 `cbor:"4,keyasint"` // how many commands it has before the first of Steps; 0: none, From says nothing
+	Shared  uint64 `cbor:"4,keyasint"` // the number of entries taken from that log; if 0, From is unused
 	Steps   []Step `cbor:"5,keyasint"`
 }
 
-// Step is one command with its answer.
+// Step is one log entry with its result.
 type Step struct {
 	Command []byte `cbor:"1,keyasint"`
-	Answer  []byte `cbor:"2,keyasint"`           // CBOR of code and effects, of which Header.Result is the hash
+	Answer  []byte `cbor:"2,keyasint"`           // CBOR of code and events, of which Header.Result is the hash
 	Plans   []Plan `cbor:"3,keyasint,omitempty"` // attempts that it planned
 	State   []byte `cbor:"4,keyasint,omitempty"` // SHA-256 of the snapshot after it: every stateEvery commands, and after the last
 }
@@ -53,10 +53,10 @@ type Plan struct {
 	Attempt uint64   `cbor:"2,keyasint"`
 	Bytes   []byte   `cbor:"3,keyasint"`           // the unsigned transaction; empty: a test signature, or none that can be built
 	Digests [][]byte `cbor:"4,keyasint"`           // what each key signs: a digest, or the whole message on Solana and ICP
-	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend bars its way to a session
+	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend rejects it
 }
 
-// place is behind so many commands of a log.
+// place is the position after a number of entries of a log.
 type place struct{ log, height uint64 }
 
 func fileOf(version uint64) string {

@@ -23,16 +23,15 @@ var (
 	whole  = flag.String("whole", "^TestRules", "regular expression for tests that are recorded to their end, and not only up to their last new answer")
 )
 
-// enough is how often the logs look for an answer of one kind. More of them would be
-// more clocks.
+// enough is how many results of one kind the logs keep. More would only add clock attestations.
 const enough = 4
 
-// longest is where a path ends at the latest. What tests show only after hours of clocks
-// costs more room than all else together.
+// longest limits the length of a path. Cases that tests reach only after hours of clock attestations would take more
+// space than all others together.
 const longest = 1_200
 
-// TestRecord writes the logs of a rules version: of what package ledger's tests tell their
-// clusters when these begin with it, and of a run of the simulator.
+// TestRecord writes the logs of a protocol version. They come from the ledger's tests, run under that version, and from
+// one run of the simulator.
 func TestRecord(t *testing.T) {
 	v := *record
 	if v == 0 {
@@ -63,7 +62,7 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// tape is what one cluster of a test was told, as package ledger's tests write it.
+// tape holds the log entries of one cluster of a test, as package ledgertest writes them.
 type tape struct {
 	Name    string         `cbor:"1,keyasint"`
 	Genesis ledger.Genesis `cbor:"2,keyasint"`
@@ -107,7 +106,7 @@ func tapes(t *testing.T, version uint64) []tape {
 	return all
 }
 
-// path is one way through a tape, from the genesis to where the test left it.
+// path is one branch of a tape, from the genesis to the test's last entry.
 type path struct {
 	name    string
 	genesis []byte
@@ -116,7 +115,7 @@ type path struct {
 	untaped bool // a simulator run: it has no heads to compare, and no limit on its length
 }
 
-// simulated is a run long enough to fold a state root at its regular height.
+// simulated returns a simulator run that is long enough to compute a state root at its regular height.
 func simulated(t *testing.T, version uint64) path {
 	t.Helper()
 	const length = ledger.RootInterval + 100
@@ -131,8 +130,7 @@ func simulated(t *testing.T, version uint64) path {
 	return p
 }
 
-// paths are those of all tapes, the short ones first: what they show need not be looked
-// for in long ones.
+// paths returns the paths of all tapes, shortest first, so that long paths are kept only for what short ones lack.
 func paths(tapes []tape) []path {
 	var ps []path
 	for _, p := range tapes {
@@ -148,7 +146,7 @@ func paths(tapes []tape) []path {
 			way := []taping{x}
 			for x.Before != p.Genesis.Hash() {
 				before, ok := by[x.Before]
-				if !ok { // a state that no command led to
+				if !ok { // The test changed the state directly.
 					way = nil
 					break
 				}
@@ -168,22 +166,21 @@ func paths(tapes []tape) []path {
 	return ps
 }
 
-// recorder makes logs of paths.
+// recorder turns paths into logs.
 type recorder struct {
 	logs    []Log
 	reached map[ledger.Hash]reached // by head
-	answers map[string]int          // how often the logs have an answer of a kind
+	answers map[string]int          // how many results of each kind the logs contain
 }
 
-// reached is a state that a log comes to.
+// reached is a state that a log reaches.
 type reached struct {
 	place
 	s *ledger.State
 }
 
-// play records a path from where it leaves the logs up to the last answer that they lack.
-// Where a test laid hands on the state itself the path ends: no log comes to the same from
-// there on.
+// play records a path from where it leaves the existing logs up to the last kind of result that they lack. The path
+// ends where a test changed the state directly, because no log reproduces that.
 func (r *recorder) play(p path) error {
 	l := Log{Name: p.name, Genesis: p.genesis}
 	replica, err := newReplica(p.genesis)
@@ -231,8 +228,8 @@ func (r *recorder) play(p path) error {
 	return nil
 }
 
-// kindOf is what a command was, its code, and its effects with the words in them. Whatever
-// cannot be read is of a kind of its own: a later program may learn to read it.
+// kindOf classifies a log entry by its type, its code, and its events with the words of their notes. Each entry that
+// cannot be parsed is a kind of its own, because a later binary might learn to parse it.
 func kindOf(s *ledger.State, st Step, res ledger.Result) string {
 	command := st.Command
 	switch res.Code {

@@ -11,8 +11,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// TestRecordedLogs executes every log that releases left and compares. A difference is
-// no log to be recorded anew: members of that release would leave the others there.
+// TestRecordedLogs replays the logs of every released version and compares the results. Do not fix a difference by
+// recording the log again: members that run that release would diverge from the others at this entry.
 func TestRecordedLogs(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("testdata", "rules-*.cbor.gz"))
 	if err != nil || len(files) < released {
@@ -41,9 +41,8 @@ func TestRecordedLogs(t *testing.T) {
 	}
 }
 
-// replay executes the logs. One that goes on from another does so on a replica restored
-// from the snapshot of there, and one that does not is restored halfway: a state that was
-// read and one that grew, as when the log was recorded, come to the same bytes.
+// replay executes the logs. A log that continues another starts from a snapshot of that point, and any other is
+// restored from a snapshot halfway. A restored state must produce the same bytes as the one that recorded the log.
 func replay(logs []Log, version uint64, seen *coverage) error {
 	snapshots := map[place][]byte{}
 	for _, l := range logs {
@@ -99,7 +98,7 @@ func replay(logs []Log, version uint64, seen *coverage) error {
 	return nil
 }
 
-// words is a command as people speak of it.
+// words describes a log entry for an error message.
 func words(s *ledger.State, raw []byte) string {
 	var c ledger.Command
 	if err := ledger.Unmarshal(raw, &c); err != nil {
@@ -121,7 +120,7 @@ func words(s *ledger.State, raw []byte) string {
 	return "neither or both of request and attestation"
 }
 
-// difference says where the answers and plans of two steps part first; empty: nowhere.
+// difference describes the first difference between the results and plans of two steps, or returns "".
 func difference(want, got Step) string {
 	if !bytes.Equal(want.Answer, got.Answer) {
 		return fmt.Sprintf("\n\twant %s\n\tgot  %s", answered(want.Answer), answered(got.Answer))
@@ -146,7 +145,7 @@ func difference(want, got Step) string {
 	return ""
 }
 
-// answered is a code with its effects, one a line.
+// answered formats a code and its events, one on each line.
 func answered(b []byte) string {
 	var a struct {
 		_      struct{} `cbor:",toarray"`

@@ -17,7 +17,7 @@ import (
 // replica is a ledger whose planned transactions are built as a node builds them.
 type replica struct{ s *ledger.State }
 
-// nowhere is the node of the adapters: Build and Reads ask none.
+// nowhere is the adapters' URL. Build and Reads never contact a chain node.
 const nowhere = "http://127.0.0.1:0"
 
 func newReplica(genesis []byte) (*replica, error) {
@@ -29,7 +29,7 @@ func newReplica(genesis []byte) (*replica, error) {
 	return &replica{s}, err
 }
 
-// restored is the replica that reads a snapshot.
+// restored returns a replica that is loaded from a snapshot.
 func restored(snapshot []byte) (*replica, error) {
 	s, err := ledger.ReadState(bytes.NewReader(snapshot))
 	return &replica{s}, err
@@ -54,7 +54,7 @@ func (r *replica) adapter(name string) (chains.Chain, error) {
 func snapshot(s *ledger.State) []byte {
 	var b bytes.Buffer
 	if err := s.Encode(&b); err != nil {
-		panic(err) // a buffer takes everything
+		panic(err) // Writing to a buffer cannot fail.
 	}
 	return b.Bytes()
 }
@@ -64,8 +64,7 @@ func hashOf(s *ledger.State) []byte {
 	return h[:]
 }
 
-// step executes a command. The state is part of it every stateEvery commands, and
-// if it is the last.
+// step executes a log entry. It records the state's hash every stateEvery entries, and after the last one.
 func (r *replica) step(command []byte, last bool) (Step, ledger.Result) {
 	res := r.s.Execute(command)
 	st := Step{Command: command, Answer: answer(res), Plans: r.plans()}
@@ -75,11 +74,11 @@ func (r *replica) step(command []byte, last bool) (Step, ledger.Result) {
 	return st, res
 }
 
-// answer is what the hash in the header is of.
+// answer returns the bytes whose hash is Header.Result.
 func answer(res ledger.Result) []byte { return ledger.Marshal([]any{res.Code, res.Events}) }
 
-// plans are the attempts of the newest command, as a member that is to sign them
-// comes by their bytes and digests (signrules.Inputs).
+// plans returns the attempts that the newest log entry planned, with their bytes and digests as a signing member
+// derives them.
 func (r *replica) plans() []Plan {
 	var plans []Plan
 	for id, planned := range r.s.Live.All() {

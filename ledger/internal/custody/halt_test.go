@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// What release 6dae4d2 wrote into states and effects.
+// These are the texts that release 6dae4d2 wrote into states and events.
 func TestSentencesOfTheFirstRules(t *testing.T) {
 	old, now := &State{Env: core.Env{Version: 1}}, &State{Env: core.Env{Version: 2}}
 	for _, c := range []struct {

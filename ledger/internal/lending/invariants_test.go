@@ -94,8 +94,8 @@ func checkRound(t *testing.T, round int, property func(*rapid.T)) {
 	})
 }
 
-// stands demands that the books hold, added exactly, and reports whether the rules in force keep
-// them: rules 1 drop what makes a pool too full (TestFullPoolIsNotBroken).
+// stands checks the pools' invariants with exact sums, and reports whether the active protocol version accepts the
+// state. Version 1 drops an entry that makes a pool too full (TestFullPoolIsNotBroken).
 func stands(r *rapid.T, s *fixture, op string) bool {
 	if s.check() == nil {
 		return true

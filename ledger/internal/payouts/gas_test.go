@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// needs is a cluster, of at least the second rules, whose members' nodes estimate as told.
+// needs returns a cluster, of at least protocol version 2, whose members give the specified estimates.
 func needs(t *testing.T, gas func(GasAsk) uint64) (*Cluster, Wallet) {
 	t.Helper()
 	c, _, w := Lent(t, func(g *Genesis) { g.Version = max(*InitialVersion, 2) }, Soon)
@@ -20,9 +20,8 @@ func needs(t *testing.T, gas func(GasAsk) uint64) (*Cluster, Wallet) {
 	return c, w
 }
 
-// The first holder of a token costs a new slot: the limit is what members estimate, with a
-// quarter of room, and one of them who lies does not move it. Seen failing with the
-// genesis' 100,000 and with the largest word.
+// A token's first holder costs a new storage slot. The gas limit is the members' estimate plus a quarter, and one lying
+// member cannot move it. The test fails with the genesis's 100,000, and with the largest estimate.
 func TestGasIsWhatTheChainSays(t *testing.T) {
 	words := 0
 	c, w := needs(t, nil)
@@ -52,9 +51,8 @@ func TestGasIsWhatTheChainSays(t *testing.T) {
 	}
 }
 
-// USDT is paused: the payout waits, others go on, and it is paid when the pause ends. After
-// a day it is given back whole. Seen failing with estimates that never grow old, and
-// without refusedByToken in expireQueue after a first try.
+// While USDT is paused, its payout waits and others continue. It is paid when the pause ends, or refunded in full after
+// a day. The test fails if estimates never expire, or if expireQueue ignores refusedByToken after a first attempt.
 func TestTokenThatPauses(t *testing.T) {
 	paused := true
 	c, w := needs(t, func(a GasAsk) uint64 {
@@ -84,7 +82,7 @@ func TestTokenThatPauses(t *testing.T) {
 		t.Fatalf("after the pause: %+v", got)
 	}
 
-	// It reverts, since the token paused again meanwhile: nobody pays for that but the float.
+	// It reverts because the token was paused again meanwhile. Only the float pays for that.
 	paused = true
 	c.Some(3, KindFinal, c.FinalFact(At(&c.State.Batches, got.Batch), OutcomeReverted))
 	c.Tick(1000)
@@ -106,8 +104,7 @@ func TestTokenThatPauses(t *testing.T) {
 	}
 }
 
-// A token that reverts whatever members estimate is not tried for ever, and its payee is
-// not to blame. Seen failing with the client paying for it.
+// A token that reverts despite successful estimates is not retried forever, and the user is not charged for it.
 func TestTokenThatReverts(t *testing.T) {
 	c, w := needs(t, nil)
 	o := c.Borrows(w)
@@ -127,8 +124,8 @@ func TestTokenThatReverts(t *testing.T) {
 	}
 }
 
-// A contract that takes no ether: nothing is sent, everything is back at once, and the
-// same destination is refused for a day. Seen failing with the payment sent.
+// If a contract accepts no ether, nothing is sent, the payout is refunded at once, and the same destination is rejected
+// for a day.
 func TestRecipientThatTakesNoEther(t *testing.T) {
 	e := NewEthers(t)
 	if e.State.Version < 2 {
@@ -154,8 +151,8 @@ func TestRecipientThatTakesNoEther(t *testing.T) {
 	}
 }
 
-// A new account costs more than a transfer: gas for the first token deposit at an address
-// gets there, and the sweep has what it was estimated to need. Seen failing with 21,000.
+// Creating an account costs more than the 21,000 gas of a transfer. The gas for the first token deposit at an address
+// still arrives, and the sweep has as much as it was estimated to need.
 func TestGasForANewAddress(t *testing.T) {
 	c := Running(t, func(g *Genesis) { g.Version = 2 })
 	c.Gas = func(a GasAsk) uint64 {
@@ -194,8 +191,8 @@ func TestGasForANewAddress(t *testing.T) {
 	}
 }
 
-// Of two deposits at one address one is not there, since its block was undone: the other is
-// credited. Seen failing without wouldFail's turn: none was.
+// One of two deposits at an address is missing because its block was reorganized. The other is credited. Without the
+// rotation in wouldFail, neither is.
 func TestMissingDepositHoldsUpNone(t *testing.T) {
 	c := Running(t, func(g *Genesis) { g.Version = 2 })
 	id := c.Open(ETHWallet(5))
@@ -220,8 +217,8 @@ func TestMissingDepositHoldsUpNone(t *testing.T) {
 	}
 }
 
-// A token refuses one payee, as issuers do with accounts on a list: others are paid before
-// him. Seen failing while what would fail kept its place: "the other is QUEUED".
+// A token rejects one payee, as issuers do with blocklisted accounts. Other payees are paid first, because a payout
+// that would fail does not keep its place in the queue.
 func TestTokenThatRefusesOnePayee(t *testing.T) {
 	listed := ETHWallet(77).ID.Address
 	c, w := needs(t, func(a GasAsk) uint64 {
@@ -239,9 +236,9 @@ func TestTokenThatRefusesOnePayee(t *testing.T) {
 	}
 }
 
-// Who withdraws all, or asks for a fee before he knows the amount, is quoted for a payment:
-// one of nothing makes no account and no holder, and costs a tenth. Programs of 0.1.0 name
-// nobody, and what is suggested to them pays a new account too.
+// A user who withdraws everything, or asks for a fee before knowing the amount, is quoted for a real payment. A payment
+// of zero creates no account and no holder, and costs a tenth. Clients of 0.1.0 name no payee, so their quote also
+// covers a new account.
 func TestQuoteReachesNewAccounts(t *testing.T) {
 	e := NewEthers(t)
 	if e.State.Version < 2 {

@@ -10,8 +10,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// ICP is collateral for native Bitcoin, and goes back to who owns it. What arrives at the
-// vault is credited: the deposit less the ledger's fee.
+// ICP is collateral for native Bitcoin, and returns to its owner. What arrives at the vault is credited, which is the
+// deposit minus the ledger canister's fee.
 func TestICPAsCollateral(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -45,7 +45,7 @@ func TestICPAsCollateral(t *testing.T) {
 	}
 }
 
-// A retry has the same number and time, and lives longer; the batch keeps it alone.
+// A retry has the same number and time, and a later expiry. The batch keeps only that attempt.
 func TestNumberedRetries(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -71,9 +71,8 @@ func TestNumberedRetries(t *testing.T) {
 	}
 }
 
-// Members attest that every attempt is dead while another is planned: that word is void, and
-// the one about the newest counts. Seen failing with the body not compared: refunded, and
-// then paid.
+// Members attest that every attempt is dead while another is being planned. That attestation is void, and only one
+// about the newest attempt counts. Otherwise the payout would be refunded and then paid.
 func TestFault64_RetryWhileAllAreCalledDead(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -98,7 +97,7 @@ func TestFault64_RetryWhileAllAreCalledDead(t *testing.T) {
 	}
 }
 
-// What never lands is tried under another number, and then given back whole.
+// A payment that never confirms is tried under another number, and then refunded in full.
 func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -126,8 +125,8 @@ func TestNumberedPaymentThatNeverLands(t *testing.T) {
 	}
 }
 
-// A token's payment and every sweep take lamports of the float; what an address needs to be
-// stays there once, and is not credited.
+// Token payments and all sweeps take lamports from the float. An address keeps its rent once, and that amount is not
+// credited.
 func TestSolanaFloat(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -160,9 +159,9 @@ func TestSolanaFloat(t *testing.T) {
 	}
 }
 
-// A payment that landed is gone from custody a minute before its cost is known: the balance
-// asked for meanwhile is good. Seen failing with it counted as unsure: where one payout
-// follows the other no balance would ever be, and after ten minutes nobody signs.
+// A confirmed payment leaves custody a minute before its cost is known, and a balance that is requested meanwhile is
+// good. If it counted as uncertain, consecutive payouts would prevent any good balance, and members would stop signing
+// after ten minutes.
 func TestNumberedPaymentIsLeaving(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -186,8 +185,8 @@ func TestNumberedPaymentIsLeaving(t *testing.T) {
 	}
 }
 
-// Members find that a sweep of two deposits would fail: they go one by one, and both arrive.
-// Seen failing with the waiting one forgotten when the other was planned.
+// Members find that a sweep of two deposits would fail, so they are swept one by one. The waiting deposit must not be
+// forgotten when the other is planned.
 func TestSweepsOneByOneOnNumberedChains(t *testing.T) {
 	c := OnFourChains(t, UnderRules(2)) // later rules keep them together: TestPauseOfATokenHoldsNoDeposit
 	w := ETHWallet(7)
@@ -220,8 +219,8 @@ func TestSweepsOneByOneOnNumberedChains(t *testing.T) {
 	}
 }
 
-// A first sweep of SOL that never landed left nothing behind: the next one does. Seen failing
-// with the rest taken for kept: a stranger's lamport would make every further sweep fail.
+// A first sweep of SOL that never confirmed left no rent behind, so the next one does. If the rent counted as already
+// kept, a stranger's lamport would make every further sweep fail.
 func TestSweepThatExpiredKeepsNothing(t *testing.T) {
 	c := OnFourChains(t)
 	w := ETHWallet(7)
@@ -237,8 +236,8 @@ func TestSweepThatExpiredKeepsNothing(t *testing.T) {
 	}
 }
 
-// One address of an account takes ICP and a token alike. Each goes its own way into its own pool, at its own
-// ledger's fee, and what one has is no cover for the other.
+// One address of an account receives both ICP and a token. Each is swept separately into its own pool, at the fee of
+// its own ledger canister, and neither balance covers the other.
 func TestTokenBesideICP(t *testing.T) {
 	c := OnFourChains(t)
 	lender, w := ETHWallet(7), ETHWallet(8)
@@ -268,7 +267,7 @@ func TestTokenBesideICP(t *testing.T) {
 		}
 	}
 
-	// Borrowed, and paid to whom the token's ledger can have.
+	// The token is borrowed, and paid to an account that its ledger canister supports.
 	id = c.Supplied(w, "icp", "100000000000", ICPFee)
 	identifier := Must(address.ParseICPAccount(PayeeICP)).ID
 	ask := func(to string) Code {
