@@ -51,6 +51,7 @@ var rooms = []struct {
 	{"ledger/internal/custody", below("core", "batches", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
 	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
 	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
+	{"ledger/internal/testhook", below("core", "lending", "payouts"), "package ledger sets it, so it cannot import that package", nil},
 	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
 	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
 	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
@@ -169,6 +170,9 @@ var impure = map[string]string{
 // curve under running sessions.
 var weakening = []string{"SetNoProofMod", "SetNoProofFac", "SetCurve"}
 
+// fixture counts as test code, so no other code may import it.
+const fixture = "ledger/internal/ledgertest"
+
 // source is one Go file of the repository.
 type source struct {
 	path string // slash-separated, from the root
@@ -177,7 +181,7 @@ type source struct {
 }
 
 func (f source) dir() string { return path.Dir(f.path) }
-func (f source) test() bool  { return strings.HasSuffix(f.path, "_test.go") }
+func (f source) test() bool  { return strings.HasSuffix(f.path, "_test.go") || f.dir() == fixture }
 func (f source) at(n ast.Node) string {
 	return fmt.Sprintf("%s:%d", f.path, f.fset.Position(n.Pos()).Line)
 }
@@ -367,6 +371,9 @@ func ownImports(files []source) []violation {
 			ours, ok := strings.CutPrefix(importPath(imp), module)
 			if ours == "internal/atomicfile" && !covers("ledger/...", f.dir()) { // Every package that may write files uses it.
 				continue
+			}
+			if ours == fixture {
+				vs = append(vs, violation{"own imports", f.at(imp), r.dir + " imports " + ours, "only tests may import the ledger's fixture"})
 			}
 			if ok && ours != f.dir() && !slices.ContainsFunc(r.may, func(m string) bool { return covers(m, ours) }) {
 				vs = append(vs, violation{"own imports", f.at(imp), r.dir + " imports " + ours, r.why})

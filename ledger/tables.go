@@ -74,7 +74,6 @@ func (t *Inflows) UnmarshalCBOR(b []byte) error            { return t.rw.Unmarsh
 
 func (t *Inflows) get(k string) (Inflow, bool) { return t.rw.Get(k) }
 func (t *Inflows) at(k string) Inflow          { return t.rw.At(k) }
-func (t *Inflows) has(k string) bool           { return t.rw.Has(k) }
 func (t *Inflows) put(k string, v Inflow)      { t.rw.Put(k, v) }
 
 // Senders is the table of the cluster's addresses that have sent or hold something.
@@ -104,5 +103,3 @@ func (t *Outflows) UnmarshalCBOR(b []byte) error             { return t.rw.Unmar
 
 func (t *Outflows) get(k uint64) (Outflow, bool) { return t.rw.Get(k) }
 func (t *Outflows) at(k uint64) Outflow          { return t.rw.At(k) }
-func (t *Outflows) has(k uint64) bool            { return t.rw.Has(k) }
-func (t *Outflows) put(k uint64, v Outflow)      { t.rw.Put(k, v) }

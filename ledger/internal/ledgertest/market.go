@@ -77,7 +77,7 @@ func modelFile() string {
 	for filepath.Base(dir) != "ledger" && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 	}
-	return filepath.Join(dir, "..", "cmd", "coffer", "genesismodel.toml")
+	return filepath.Join(dir, "..", "cmd", "coffer", "internal", "operation", "genesismodel.toml")
 }
 
 func setModelValue(field reflect.Value, name, value string) {
