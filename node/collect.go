@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -404,10 +405,8 @@ func (f *figures) watch(ctx context.Context, m *member, leads func() (leader led
 				m.metrics.BeginPeer(other.Name)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !worker.Wait(ctx, tick.C) {
 			return
-		case <-tick.C:
 		}
 	}
 }

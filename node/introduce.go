@@ -115,12 +115,7 @@ func (n *seats) meet(ctx context.Context) {
 	tick := time.NewTicker(askAroundEach)
 	defer tick.Stop()
 	led := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for worker.Wait(ctx, tick.C) {
 		if _, ok := n.raft.Leader(); ok {
 			led = time.Now()
 		} else if time.Since(led) > strandedAfter {

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
 // archiveMarginMiB is how far above low_mib the archive begins to shrink, so that the next
@@ -52,10 +53,8 @@ func (a *logArchive) run(ctx context.Context, certs certificates, disk *room) {
 	defer tick.Stop()
 	for {
 		a.report(a.step(certs, disk))
-		select {
-		case <-ctx.Done():
+		if !worker.Wait(ctx, tick.C) {
 			return
-		case <-tick.C:
 		}
 	}
 }

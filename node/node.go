@@ -228,26 +228,17 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Sender: n.voice, Consensus: cons, Observer: n.observer, Facts: n.facts, Learner: n.restored.Learner, Traitor: n.liar,
 	})
 	n.reg.MustRegister(collector{&n.backend, &n.figures})
-	n.peers.HandleGossip(consensus.GossipApproval, func(from p2p.ID, body []byte) {
-		if err := n.cons.HandleApproval(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("rejected a peer's approval", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
-		}
-	})
-	n.peers.HandleGossip(consensus.GossipHead, func(from p2p.ID, body []byte) {
-		if err := n.cons.HandleHead(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("rejected a peer's head report", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
-		}
-	})
-	n.peers.HandleGossip(consensus.GossipComplaint, func(from p2p.ID, body []byte) {
-		if err := n.cons.HandleComplaint(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("rejected a peer's complaint about the leader", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
-		}
-	})
-	n.peers.HandleGossip(consensus.GossipAccount, func(from p2p.ID, body []byte) {
-		if err := n.cons.HandleAccount(ledger.MemberID(from), body); err != nil {
-			n.log.Debug("rejected a peer's report of the leader's signed entries", slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
-		}
-	})
+	hear := func(kind byte, what string, handle func(ledger.MemberID, []byte) error) {
+		n.peers.HandleGossip(kind, func(from p2p.ID, body []byte) {
+			if err := handle(ledger.MemberID(from), body); err != nil {
+				n.log.Debug("rejected a peer's "+what, slog.String("peer", n.name(ledger.MemberID(from))), slog.Any("err", err))
+			}
+		})
+	}
+	hear(consensus.GossipApproval, "approval", cons.HandleApproval)
+	hear(consensus.GossipHead, "head report", cons.HandleHead)
+	hear(consensus.GossipComplaint, "complaint about the leader", cons.HandleComplaint)
+	hear(consensus.GossipAccount, "report of the leader's signed entries", cons.HandleAccount)
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
 	n.peers.HandleGossip(observing.GossipHints, n.observer.HearHints)
 	metrics.WatchConsensus(n.reg, n.cons.Status)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
 // room knows whether the disk takes more. It looks once a second; what is asked
@@ -53,13 +54,8 @@ func (r *room) look() error {
 func (r *room) watch(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			_ = r.look() // logged
-		}
+	for worker.Wait(ctx, tick.C) {
+		_ = r.look() // logged
 	}
 }
 

@@ -107,12 +107,7 @@ func (r *rulesPoll) hear(from p2p.ID, body []byte) {
 func (r *rulesPoll) run(ctx context.Context) {
 	tick := time.NewTicker(rulesEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for worker.Wait(ctx, tick.C) {
 		r.say()
 		d := r.decision(r.View())
 		if d == nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -153,11 +154,8 @@ func (n *seats) follow(ctx context.Context) {
 			}
 		}
 		if is := seatOf(v, n.self); is != seat {
-			if seat = is; seat == "" {
-				seat = "none"
-			}
 			if is != ledger.SeatActive {
-				n.log.Info("this node's membership status", slog.String("state", string(seat)))
+				n.log.Info("this node's membership status", slog.String("state", cmp.Or(string(is), "none")))
 			}
 			seat = is
 		}
@@ -166,10 +164,8 @@ func (n *seats) follow(ctx context.Context) {
 			return
 		case <-tick.C:
 		case <-changed:
-			select { // commands come by the hundred
-			case <-ctx.Done():
+			if !worker.Sleep(ctx, 50*time.Millisecond) { // commands come by the hundred
 				return
-			case <-time.After(50 * time.Millisecond):
 			}
 		}
 	}

@@ -230,7 +230,7 @@ func cut[T any](s *server, list []T, in *pageInput, form *regexp.Regexp, id func
 	if in.Cursor != "" {
 		i := slices.IndexFunc(list, func(x T) bool { return id(x) == in.Cursor })
 		if i < 0 && !form.MatchString(in.Cursor) {
-			return nil, "", s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+			return nil, "", s.badCursor()
 		}
 		if i < 0 {
 			return nil, "", nil

@@ -32,24 +32,17 @@ const (
 )
 
 func (s *server) events(api huma.API) {
-	s.stream(api, "get-events", "/v1/events", "Stream the events of one or more topics (SSE)", func(in *eventsInput) []string {
-		return strings.Split(in.Topics, ",")
+	all := streamOperation(api, "get-events", "/v1/events", "Stream the events of one or more topics (SSE)")
+	huma.Register(api, all, func(_ context.Context, in *topicsInput) (*huma.StreamResponse, error) {
+		return s.open(strings.Split(in.Topics, ","), in.After, in.LastEventID, in.Levels)
 	})
-	s.stream(api, "get-account-events", "/v1/accounts/{id}/events", "Stream an account's events (SSE)", func(in *eventsInput) []string {
-		return []string{"account:" + in.ID}
-	})
-	s.stream(api, "get-request-events", "/v1/requests/{id}/events", "Stream the events of a request and its payout (SSE)", func(in *eventsInput) []string {
-		return []string{"request:" + in.ID}
-	})
-}
-
-type eventsInput struct {
-	ID          string
-	Topics      string
-	After       uint64
-	LastEventID string
-	Levels      string
-	addr        string
+	one := func(kind string) func(context.Context, *streamInput) (*huma.StreamResponse, error) {
+		return func(_ context.Context, in *streamInput) (*huma.StreamResponse, error) {
+			return s.open([]string{kind + ":" + in.ID}, in.After, in.LastEventID, in.Levels)
+		}
+	}
+	huma.Register(api, streamOperation(api, "get-account-events", "/v1/accounts/{id}/events", "Stream an account's events (SSE)"), one("account"))
+	huma.Register(api, streamOperation(api, "get-request-events", "/v1/requests/{id}/events", "Stream the events of a request and its payout (SSE)"), one("request"))
 }
 
 type topicsInput struct {
@@ -67,9 +60,9 @@ type streamInput struct {
 }
 
 // stream registers one spelling of the one stream.
-func (s *server) stream(api huma.API, id, path, summary string, topics func(*eventsInput) []string) {
+func streamOperation(api huma.API, id, path, summary string) huma.Operation {
 	schema := func(v any) *huma.Schema { return api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(v), true, "") }
-	op := huma.Operation{
+	return huma.Operation{
 		OperationID: id, Method: http.MethodGet, Path: path, Summary: summary, Errors: []int{400, 503},
 		Description: "The stream has five kinds of frames:\n\n" +
 			"- `ledger`: all events of one log index that match the topics.\n" +
@@ -85,19 +78,9 @@ func (s *server) stream(api huma.API, id, path, summary string, topics func(*eve
 			}}},
 		}}},
 	}
-	if path == "/v1/events" {
-		huma.Register(api, op, func(ctx context.Context, in *topicsInput) (*huma.StreamResponse, error) {
-			return s.open(topics, &eventsInput{Topics: in.Topics, After: in.After, LastEventID: in.LastEventID, Levels: in.Levels})
-		})
-		return
-	}
-	huma.Register(api, op, func(ctx context.Context, in *streamInput) (*huma.StreamResponse, error) {
-		return s.open(topics, &eventsInput{ID: in.ID, After: in.After, LastEventID: in.LastEventID, Levels: in.Levels})
-	})
 }
 
-func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*huma.StreamResponse, error) {
-	names := topics(in)
+func (s *server) open(names []string, after uint64, lastEventID, levels string) (*huma.StreamResponse, error) {
 	for i, name := range names {
 		if kind, id, ok := strings.Cut(name, ":"); ok && strings.EqualFold(typed.Clean(kind), "account") && s.ofWallet(&id) {
 			names[i] = kind + ":" + id
@@ -107,19 +90,18 @@ func (s *server) open(topics func(*eventsInput) []string, in *eventsInput) (*hum
 	if err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
-	health, err := newHealthWatch(t.accounts, in.Levels)
+	health, err := newHealthWatch(t.accounts, levels)
 	if err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
-	after := in.After
-	if in.LastEventID != "" {
-		last, err := strconv.ParseUint(in.LastEventID, 10, 64)
+	begun := after != 0 || lastEventID != ""
+	if lastEventID != "" {
+		last, err := strconv.ParseUint(lastEventID, 10, 64)
 		if err != nil {
 			return nil, s.problem(ledger.Malformed, "Last-Event-ID: expected a log index")
 		}
 		after = max(after, last)
 	}
-	begun := in.After != 0 || in.LastEventID != ""
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
 		last, _ := s.history.Now()

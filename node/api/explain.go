@@ -16,12 +16,6 @@ type liquidationInput struct {
 	ID uint64 `path:"id" doc:"The liquidation's ID, which is the log index at which it was executed."`
 }
 
-type pastInput struct {
-	ReadInput
-	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
-	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
-}
-
 // recorded is a liquidation as this node remembers it, with the request that
 // asked for it.
 type recorded struct {
@@ -42,12 +36,12 @@ func recordedIn(r history.Record) (out []recorded) {
 	return out
 }
 
-func (s *server) pastLiquidations(_ context.Context, v view, in *pastInput) (*client.PastLiquidations, error) {
+func (s *server) pastLiquidations(_ context.Context, v view, in *listInput) (*client.PastLiquidations, error) {
 	below := uint64(0)
 	if in.Cursor != "" {
 		n, err := strconv.ParseUint(in.Cursor, 10, 63)
 		if err != nil || n == 0 {
-			return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+			return nil, s.badCursor()
 		}
 		below = n
 	}

@@ -143,7 +143,7 @@ func (s *server) historyRows(ctx context.Context, v view, in *historyInput, yiel
 		h, err := strconv.ParseUint(height, 10, 63)
 		n, err2 := strconv.Atoi(shown)
 		if !ok || err != nil || err2 != nil || n < 0 {
-			return s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+			return s.badCursor()
 		}
 		if from, skip = h, n; from > 0 {
 			below = from + 1

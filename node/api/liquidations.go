@@ -17,16 +17,10 @@ func (s *server) liquidations(api huma.API) {
 	route(s, api, "explain-liquidation", "/v1/liquidations/{id}/explain", "Recompute a liquidation from its record, step by step", s.explainLiquidation)
 }
 
-type atRiskInput struct {
-	ReadInput
-	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
-	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
-}
-
 // atRisk pages through what the ledger's last evaluation found, each weighed
 // anew at ledger time. By account and not by health, so that a page costs what
 // it shows and a cursor stays true while prices move.
-func (s *server) atRisk(_ context.Context, v view, in *atRiskInput) (*client.AtRisk, error) {
+func (s *server) atRisk(_ context.Context, v view, in *listInput) (*client.AtRisk, error) {
 	if in.Cursor != "" {
 		if _, err := client.ParseAccount(in.Cursor); err != nil {
 			return nil, s.problem(ledger.Malformed, "cursor: "+err.Error())
@@ -42,9 +36,7 @@ func (s *server) atRisk(_ context.Context, v view, in *atRiskInput) (*client.AtR
 	for _, r := range list {
 		a := client.AtRiskAccount{
 			ID: r.Account, Debt: r.DebtValue.String(), Collateral: r.CollValue.String(), Since: at(r.Since), Code: string(r.Code),
-		}
-		if !r.BadDebt.IsZero() {
-			a.BadDebt = r.BadDebt.String()
+			BadDebt: unlessZero(r.BadDebt),
 		}
 		if r.HF != nil {
 			exact, shown := r.HF.String(), ledger.DisplayHF(r.HF)

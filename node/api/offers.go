@@ -12,17 +12,11 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-type offersInput struct {
-	ReadInput
-	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
-	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
-}
-
 var offerCursorForm = regexp.MustCompile(`^([0-9a-f]{32}/[0-9a-f]{16})?$`)
 
-func (s *server) fillableOffers(_ context.Context, v view, in *offersInput) (*client.Offers, error) {
+func (s *server) fillableOffers(_ context.Context, v view, in *listInput) (*client.Offers, error) {
 	if !offerCursorForm.MatchString(in.Cursor) {
-		return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+		return nil, s.badCursor()
 	}
 	list, next := v.FillableOffers(in.Cursor, min(max(in.Limit, 1), maxPage))
 	out := &client.Offers{Offers: []client.Offer{}, Next: next}

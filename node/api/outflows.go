@@ -136,19 +136,13 @@ func (v view) openOutflows() (out []ledger.Outflow) {
 	return out
 }
 
-type openInput struct {
-	ReadInput
-	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
-	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
-}
-
 // openOutflows goes on by number, since the last one shown may be paid meanwhile.
-func (s *server) openOutflows(_ context.Context, v view, in *openInput) (*client.Outflows, error) {
+func (s *server) openOutflows(_ context.Context, v view, in *listInput) (*client.Outflows, error) {
 	after := uint64(0)
 	if in.Cursor != "" {
 		var err error
 		if after, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
-			return nil, s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+			return nil, s.badCursor()
 		}
 	}
 	out := &client.Outflows{Outflows: []client.Outflow{}}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -781,9 +782,7 @@ func (v view) ours(to address.CAIP10) string {
 func accountID(c *address.Command) ledger.AccountID { return hex.EncodeToString(c.Account[:]) }
 
 func writeProblem(w http.ResponseWriter, p *client.Problem) {
-	for k, v := range p.GetHeaders() {
-		w.Header()[k] = v
-	}
+	maps.Copy(w.Header(), p.GetHeaders())
 	w.Header().Set("Content-Type", p.ContentType(""))
 	w.WriteHeader(p.Status)
 	json.NewEncoder(w).Encode(p) // the caller has gone if this fails

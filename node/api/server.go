@@ -276,6 +276,17 @@ type ReadInput struct {
 
 func (r *ReadInput) read() *ReadInput { return r }
 
+// listInput selects a page of a list that belongs to no account.
+type listInput struct {
+	ReadInput
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
+	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
+}
+
+func (s *server) badCursor() error {
+	return s.problem(ledger.Malformed, "cursor: expected the value of next from the previous page")
+}
+
 type reader interface{ read() *ReadInput }
 
 // pointerTo is *T with what every answer can.

@@ -85,7 +85,7 @@ func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 
 func (v view) indebted(id ledger.AccountID) bool {
 	a, _ := v.account(id)
-	return slices.ContainsFunc(a.Positions, func(p ledger.Position) bool { return !p.Debt.IsZero() })
+	return indebted(a)
 }
 
 // healthFrame returns an account's figures. ok is false if it has debt that cannot be valued.

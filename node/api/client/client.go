@@ -158,16 +158,16 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 
 // Cluster is what the node says about the cluster, compared with the pin.
 func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
-	var cl Cluster
-	if err := c.Get(ctx, "/v1/cluster", nil, &cl); err != nil {
+	cl, err := get[Cluster](ctx, c, "/v1/cluster")
+	if err != nil {
 		return nil, err
 	}
 	if pin := c.Pin(); pin != nil {
-		if err := pin.Check(c.name, &cl); err != nil {
+		if err := pin.Check(c.name, cl); err != nil {
 			return nil, err
 		}
 	}
-	return &cl, nil
+	return cl, nil
 }
 
 // Assets are the listed assets by id.
@@ -290,12 +290,8 @@ func pages[T any](ctx context.Context, c *Client, account, list, cursor string, 
 		if limit > 0 {
 			page = min(page, limit-have)
 		}
-		q := url.Values{"limit": {strconv.Itoa(page)}}
-		if cursor != "" {
-			q.Set("cursor", cursor)
-		}
-		answer := new(T)
-		if err := c.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/"+list, q, answer); err != nil {
+		answer, err := getPage[T](ctx, c, "/v1/accounts/"+url.PathEscape(account)+"/"+list, cursor, page)
+		if err != nil {
 			return err
 		}
 		if have, cursor = add(answer); cursor == "" || limit > 0 && have >= limit {
@@ -399,6 +395,19 @@ func (c *Client) Request(ctx context.Context, id, account string, wait time.Dura
 func get[T any](ctx context.Context, c *Client, path string) (*T, error) {
 	out := new(T)
 	if err := c.Get(ctx, path, nil, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// getPage reads one page of a list. An empty cursor selects the first page.
+func getPage[T any](ctx context.Context, c *Client, path, cursor string, limit int) (*T, error) {
+	q := url.Values{"limit": {strconv.Itoa(limit)}}
+	if cursor != "" {
+		q.Set("cursor", cursor)
+	}
+	out := new(T)
+	if err := c.Get(ctx, path, q, out); err != nil {
 		return nil, err
 	}
 	return out, nil

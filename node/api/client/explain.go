@@ -164,15 +164,7 @@ type Short struct {
 
 // PastLiquidations reads a page of those done; cursor "" is the newest.
 func (c *Client) PastLiquidations(ctx context.Context, cursor string, limit int) (*PastLiquidations, error) {
-	q := url.Values{"limit": {strconv.Itoa(limit)}}
-	if cursor != "" {
-		q.Set("cursor", cursor)
-	}
-	out := new(PastLiquidations)
-	if err := c.Get(ctx, "/v1/liquidations/past", q, out); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return getPage[PastLiquidations](ctx, c, "/v1/liquidations/past", cursor, limit)
 }
 
 // Liquidation reads one by its id.

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"net/url"
-	"strconv"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -52,9 +50,7 @@ func (l Liquidation) command(g *address.Grammar, signer address.CAIP10) (address
 	if cmd.Borrower, err = ParseAccount(l.Borrower); err != nil {
 		return cmd, err
 	}
-	if cmd.Amount = g.Amount(l.Debt, l.Amount); l.Amount == "max" {
-		cmd.Amount = g.MaxAmount(l.Debt)
-	}
+	cmd.Amount = amountOrMax(g, l.Debt, l.Amount)
 	fee := "0"
 	if l.AutoWithdrawTo != "" {
 		if cmd.AutoWithdrawTo, err = typed.Address(l.AutoWithdrawTo, coll.Chain); err != nil {
@@ -76,8 +72,8 @@ func (c *Client) PrepareCover(ctx context.Context, signer address.CAIP10, accoun
 	if err != nil {
 		return Action{}, err
 	}
-	if _, ok := g.Pools[pool]; !ok {
-		return Action{}, fmt.Errorf("unknown pool %q", pool)
+	if err := knownPools(g, pool); err != nil {
+		return Action{}, err
 	}
 	return c.prepareFor(ctx, account, address.Command{
 		Action: address.ActionCoverDeficit, Pool: pool, Amount: g.Amount(pool, amount), Signer: signer,
@@ -97,13 +93,5 @@ func (c *Client) prepareFor(ctx context.Context, account string, cmd address.Com
 // AtRisk reads a page of the accounts below health factor 1, at most limit of
 // them behind the cursor, which is next of the page before.
 func (c *Client) AtRisk(ctx context.Context, cursor string, limit int) (*AtRisk, error) {
-	q := url.Values{"limit": {strconv.Itoa(limit)}}
-	if cursor != "" {
-		q.Set("cursor", cursor)
-	}
-	out := new(AtRisk)
-	if err := c.Get(ctx, "/v1/liquidations", q, out); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return getPage[AtRisk](ctx, c, "/v1/liquidations", cursor, limit)
 }

@@ -43,5 +43,5 @@ func (p Pool) oraclePrice() Price {
 
 // unitValue converts the price of a whole token to the value of one base unit.
 func (p Pool) unitValue(price *big.Int) *big.Rat {
-	return new(big.Rat).SetFrac(price, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(p.Decimals)), nil))
+	return new(big.Rat).SetFrac(price, tenTo(int(p.Decimals)))
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -126,13 +124,5 @@ func (o Offer) fill(g *address.Grammar, signer address.CAIP10, units string) (ad
 // FillableOffers reads a page of at most limit offers that can be filled now. cursor is Next
 // of the page before.
 func (c *Client) FillableOffers(ctx context.Context, cursor string, limit int) (*Offers, error) {
-	q := url.Values{"limit": {strconv.Itoa(limit)}}
-	if cursor != "" {
-		q.Set("cursor", cursor)
-	}
-	out := new(Offers)
-	if err := c.Get(ctx, "/v1/offers", q, out); err != nil {
-		return nil, err
-	}
-	return out, nil
+	return getPage[Offers](ctx, c, "/v1/offers", cursor, limit)
 }

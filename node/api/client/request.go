@@ -110,8 +110,8 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 	if err != nil {
 		return Action{}, err
 	}
-	if _, ok := g.Pools[p.Pool]; !ok {
-		return Action{}, fmt.Errorf("unknown pool %q", p.Pool)
+	if err := knownPools(g, p.Pool); err != nil {
+		return Action{}, err
 	}
 	units := p.Amount
 	if action == address.ActionClaim {
@@ -143,12 +143,8 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 		}
 	}
 	cmd := address.Command{Action: action, Pool: p.Pool, To: to, MaxFee: g.Amount(p.Pool, fee), Signer: signer}
-	switch {
-	case action == address.ActionClaim:
-	case p.Amount == "max":
-		cmd.Amount = g.MaxAmount(p.Pool)
-	default:
-		cmd.Amount = g.Amount(p.Pool, p.Amount)
+	if action != address.ActionClaim {
+		cmd.Amount = amountOrMax(g, p.Pool, p.Amount)
 	}
 	if account != "" {
 		if cmd.Account, err = ParseAccount(account); err != nil {
@@ -249,10 +245,8 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 	if err != nil {
 		return Action{}, err
 	}
-	for _, pool := range []string{t.Pool, t.CollateralPool} {
-		if _, ok := g.Pools[pool]; !ok {
-			return Action{}, fmt.Errorf("unknown pool %q", pool)
-		}
+	if err := knownPools(g, t.Pool, t.CollateralPool); err != nil {
+		return Action{}, err
 	}
 	to, refused := c.destination(ctx, t.To, t.Pool, t.Amount)
 	if to == (address.CAIP10{}) {

@@ -39,12 +39,12 @@ func (x HistoryRow) Statement() (lines [][]string) {
 	}
 	switch {
 	case x.State != "":
-		fee, feeKind = signed(x.Fee), "payout-fee"
+		fee, feeKind = number(x.Fee), "payout-fee"
 	case x.Inflow != "":
-		fee, feeKind = signed(x.Fee), "deposit-fee"
+		fee, feeKind = number(x.Fee), "deposit-fee"
 	}
-	owed := signed(x.OwedChange)
-	changes := []*big.Int{owed.Neg(owed), signed(x.SuppliedChange), signed(x.SuspenseChange)}
+	owed := number(x.OwedChange)
+	changes := []*big.Int{owed.Neg(owed), number(x.SuppliedChange), number(x.SuspenseChange)}
 	unchanged := x.OwedChange == "" && x.SuppliedChange == "" && x.SuspenseChange == "" // the fee took the whole deposit
 	for i, balance := range []string{"debt", "supplied", "set-aside"} {
 		if changes[i].Sign() == 0 && (!unchanged || balance != "supplied") {
@@ -64,7 +64,7 @@ func (x HistoryRow) Statement() (lines [][]string) {
 func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []string {
 	const usdDecimals = 8
 	value, price := "", ""
-	if p := signed(x.Price); p.Sign() > 0 {
+	if p := number(x.Price); p.Sign() > 0 {
 		price = display.Exact(p, usdDecimals)
 		value = new(big.Rat).SetFrac(new(big.Int).Mul(amount, p), tenTo(int(x.Decimals)+usdDecimals)).FloatString(2)
 		value = strings.Replace(value, "-0.00", "0.00", 1)
@@ -78,14 +78,6 @@ func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []strin
 		x.Time.UTC().Format(time.RFC3339), textCell(kind), textCell(x.Symbol), display.Exact(amount, int(x.Decimals)), value, price,
 		balance, textCell(x.Pool), textCell(txid), strconv.FormatUint(x.LogIndex, 10), textCell(note),
 	}
-}
-
-// signed reads a decimal integer. Anything else is 0.
-func signed(text string) *big.Int {
-	if n, ok := new(big.Int).SetString(text, 10); ok {
-		return n
-	}
-	return new(big.Int)
 }
 
 func tenTo(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }

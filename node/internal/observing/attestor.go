@@ -65,10 +65,8 @@ func (n *Attestor) Run(ctx context.Context, advanced func()) {
 				break
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !worker.Wait(ctx, tick.C) {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -93,12 +93,7 @@ func (n *Observer) reportUnexplained(chain string, p *chains.Polling) {
 func (n *Observer) AnnounceHints(ctx context.Context, peers worker.Gossiper) {
 	tick := time.NewTicker(hintsEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for worker.Wait(ctx, tick.C) {
 		if body := n.hints.Announcement(time.Now()); body != nil {
 			if err := peers.Broadcast(GossipHints, body); err != nil {
 				n.Log().Debug("cannot announce the expected deposits", slog.Any("err", err))

@@ -75,11 +75,14 @@ func Names(v *ledger.State, ms []ledger.MemberID) []string {
 }
 
 // Sleep waits for d, and returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
+func Sleep(ctx context.Context, d time.Duration) bool { return Wait(ctx, time.After(d)) }
+
+// Wait waits for the next tick of a timer or ticker, and returns false if ctx ends first.
+func Wait(ctx context.Context, tick <-chan time.Time) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(d):
+	case <-tick:
 		return true
 	}
 }

@@ -121,14 +121,7 @@ func Opened(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	c := New(t, change...)
 	c.Tick(1000)
 	c.Tick(1000)
-	for _, k := range c.State.Next.Keys {
-		c.All(ledger.KindShareReady, c.Ready(k))
-	}
-	for _, k := range c.State.Next.Keys {
-		for _, id := range k.Tests {
-			c.All(ledger.KindTestSig, c.Test(id))
-		}
-	}
+	c.prepareNext(c.All)
 	if c.State.Opening == nil {
 		t.Fatal("no epoch is opened")
 	}
@@ -221,14 +214,7 @@ func (c *Cluster) Rekey() {
 	p := ledger.Proposal{Kind: ledger.ProposeRekey, Text: "a backup has leaked", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
 	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledger.Vote{Hash: p.Hash(), Proposal: &p, Yes: true})
 	c.Tick(1000)
-	for _, k := range c.State.Next.Keys {
-		c.All(ledger.KindShareReady, c.Ready(k))
-	}
-	for _, k := range c.State.Next.Keys {
-		for _, id := range k.Tests {
-			c.All(ledger.KindTestSig, c.Test(id))
-		}
-	}
+	c.prepareNext(c.All)
 	c.Say(0, ledger.KindFlip, c.Flip())
 	info, _ := c.State.Infos.Get(c.State.Epoch().Number)
 	for _, id := range info.Tests {

@@ -48,18 +48,24 @@ func (c *Cluster) Reseat(p ledger.Proposal) {
 		}
 	}
 	c.Tick(2_000)
-	for _, k := range c.State.Next.Keys {
-		c.AllNext(ledger.KindShareReady, c.Ready(k))
-	}
-	for _, k := range c.State.Next.Keys {
-		for _, id := range k.Tests {
-			c.AllNext(ledger.KindTestSig, c.Test(id))
-		}
-	}
+	c.prepareNext(c.AllNext)
 	if c.State.Opening == nil {
 		c.T.Fatal("the next epoch is not opened")
 	}
 	c.Say(0, ledger.KindFlip, c.Flip())
+}
+
+// prepareNext has the members attest their key shares of the next epoch, and then its test signatures.
+func (c *Cluster) prepareNext(attest func(ledger.Kind, any)) {
+	c.T.Helper()
+	for _, k := range c.State.Next.Keys {
+		attest(ledger.KindShareReady, c.Ready(k))
+	}
+	for _, k := range c.State.Next.Keys {
+		for _, id := range k.Tests {
+			attest(ledger.KindTestSig, c.Test(id))
+		}
+	}
 }
 
 // AllNext has every member of the next epoch attest body.
