@@ -306,11 +306,7 @@ func (n *Node) Run(ctx context.Context) error {
 			n.settings.Restarting(ctx, "alerts", func(ctx context.Context) { n.settings.Alerts().Run(ctx) })
 		})
 	for _, w := range work {
-		n.wg.Add(1)
-		go func() {
-			defer n.wg.Done()
-			w(ctx)
-		}()
+		n.wg.Go(func() { w(ctx) })
 	}
 	streams, endStreams := context.WithCancel(ctx)
 	defer endStreams()
@@ -363,13 +359,11 @@ func (n *Node) Run(ctx context.Context) error {
 
 func (n *Node) serve(l net.Listener, h http.Handler) *http.Server {
 	s := api.HTTPServer(h, n.log)
-	n.wg.Add(1)
-	go func() {
-		defer n.wg.Done()
+	n.wg.Go(func() {
 		if err := s.Serve(api.Bound(l)); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			n.log.Error("listener stopped unexpectedly", slog.String("addr", l.Addr().String()), slog.Any("err", err))
 		}
-	}()
+	})
 	return s
 }
 

@@ -130,11 +130,7 @@ func (e *Engine) Run(ctx context.Context) {
 	defer e.http.CloseIdleConnections()
 	defer wg.Wait()
 	for _, w := range e.rules {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			e.deliver(ctx, w)
-		}()
+		wg.Go(func() { e.deliver(ctx, w) })
 	}
 	after, more := e.cfg.History.Now() // what happened before the start is no news
 	t := time.NewTicker(e.cfg.look)
@@ -330,11 +326,9 @@ func (e *Engine) send(ctx context.Context, w *watch, a Alert, retrying func()) e
 	for i := range tries {
 		if i > 0 {
 			retrying()
-			t := time.NewTimer(pause)
 			select {
-			case <-t.C:
+			case <-time.After(pause):
 			case <-ctx.Done():
-				t.Stop()
 				return ctx.Err()
 			}
 			pause *= 4

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -137,10 +138,7 @@ func scaled(text string, digits int) (fixed.Int, error) {
 		return fixed.Int{}, errors.New("not a decimal")
 	}
 	n := strings.TrimLeft(whole+fraction+strings.Repeat("0", digits-len(fraction)), "0")
-	if n == "" {
-		n = "0"
-	}
-	return fixed.Parse(n)
+	return fixed.Parse(cmp.Or(n, "0"))
 }
 
 // checkURL: figures travel encrypted, or not beyond this machine.

@@ -104,8 +104,7 @@ func (v view) payoutList(id ledger.AccountID) *client.PayoutList {
 	}
 	out := &client.PayoutList{Required: p.Requires(v.Millis), Addresses: []client.Payee{}}
 	if out.Required && p.Off != 0 {
-		ends := at(p.Off)
-		out.Ends = &ends
+		out.Ends = new(at(p.Off))
 	}
 	for _, e := range p.Payees {
 		out.Addresses = append(out.Addresses, client.Payee{To: e.To, From: at(e.From), Pending: v.Millis < e.From})

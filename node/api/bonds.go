@@ -26,8 +26,7 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 		Insured: v.Insured(), CoverLimitBps: v.Params.TheftCoverBps,
 	}
 	if room, limited := v.CoverRoom(); limited {
-		text := room.String()
-		out.CoverRoom = &text
+		out.CoverRoom = new(room.String())
 	}
 	for key, f := range v.Faults.All() {
 		member, epoch := faultOf(key)

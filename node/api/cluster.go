@@ -115,8 +115,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 			Name: c.Name, CAIP2: c.CAIP2, Height: tip.Height, Reached: atOrNil(tip.Millis), Final: c.Final, Vaults: v.vaults(c.Name), Taproot: c.Taproot,
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
-			age := v.age(r.Millis)
-			x.Rate, x.Tip, x.RateAge = r.Rate, r.Tip, &age
+			x.Rate, x.Tip, x.RateAge = r.Rate, r.Tip, new(v.age(r.Millis))
 		}
 		x.FloatTargets = floatTargets(c, x.Vaults)
 		for _, a := range x.Vaults {
@@ -180,8 +179,7 @@ func (s *server) certificate(_ context.Context, v view, in *certificateInput) (*
 }
 
 func (s *server) status(_ context.Context, v view, _ *ReadInput) (*client.Status, error) {
-	out := s.statusOf(v)
-	return &out, nil
+	return new(s.statusOf(v)), nil
 }
 
 // Spare is how many members are heard from beyond the m that signing needs;

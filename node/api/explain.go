@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -111,8 +112,7 @@ func (v view) pastLiquidation(r recorded) client.PastLiquidation {
 		out.Requested = maxWord
 	}
 	if r.HFAfter != nil {
-		after := r.HFAfter.String()
-		out.HFAfter = &after
+		out.HFAfter = new(r.HFAfter.String())
 	}
 	for _, b := range r.BadDebt {
 		out.BadDebt = append(out.BadDebt, client.Loss{Pool: b.Pool, Debt: b.Debt.String(), Covered: b.Covered.String()})
@@ -279,8 +279,7 @@ func (v view) explainSeizure(step stepper, r recorded, z ledger.Seizure, debt, c
 // explainAfter is what the borrower was left with.
 func (v view) explainAfter(step stepper, r recorded, z ledger.Seizure) {
 	var c fixed.Calc
-	left := make([]ledger.LegRecord, len(r.Legs))
-	copy(left, r.Legs)
+	left := slices.Clone(r.Legs)
 	for i, g := range left {
 		if g.Pool == r.DebtPool {
 			left[i].Debt = c.Sub(left[i].Debt, z.DebtBurnt)

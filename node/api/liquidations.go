@@ -39,8 +39,7 @@ func (s *server) atRisk(_ context.Context, v view, in *listInput) (*client.AtRis
 			BadDebt: unlessZero(r.BadDebt),
 		}
 		if r.HF != nil {
-			exact, shown := r.HF.String(), ledger.DisplayHF(r.HF)
-			a.HealthFactor, a.HealthFactorShown = &exact, &shown
+			a.HealthFactor, a.HealthFactorShown = new(r.HF.String()), new(ledger.DisplayHF(r.HF))
 		}
 		out.Accounts = append(out.Accounts, a)
 	}

@@ -144,8 +144,7 @@ func (v view) limits(out *client.Pool, m ledger.MarketView) {
 		if limit.IsZero() {
 			return nil
 		}
-		left := minus(limit, used).String()
-		return &left
+		return new(minus(limit, used).String())
 	}
 	out.SupplyRoom, out.BorrowRoom = room(par.SupplyCap, m.Capped), room(par.BorrowCap, m.Borrowed)
 	out.ClearingRate = fixed.Ray.String()

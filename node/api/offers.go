@@ -46,8 +46,7 @@ func (v view) offer(o ledger.OfferView) client.Offer {
 		out.Trigger, out.Target = address.Hundredths(o.Trigger), address.Hundredths(o.Target)
 	}
 	if p, _ := v.Payouts.Get(o.Account); p.Requires(v.Millis) && v.Millis < o.Opens {
-		opens := at(o.Opens)
-		out.Opens = &opens
+		out.Opens = new(at(o.Opens))
 	}
 	if o.HF != nil {
 		out.SalePrice, out.HealthFactor = o.Price.String(), o.HF.String()

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,9 +25,7 @@ func (v view) capWaiting(o ledger.Outflow) (client.Waiting, bool) {
 	if !capped && expected == 0 {
 		return client.Waiting{}, false
 	}
-	if expected == 0 {
-		expected = w.Until
-	}
+	expected = cmp.Or(expected, w.Until)
 	out := client.Waiting{What: waitOutflowCap, Need: "more capacity, expected by " + at(expected).Format(time.RFC3339)}
 	drawn, most := v.coins(o.Asset, w.Drawn), v.coins(o.Asset, w.Capacity)
 	window := map[string]string{"hour": "hourly", "day": "daily"}[w.Window]

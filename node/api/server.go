@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -158,11 +159,7 @@ func newServer(b Backend, cfg Config) *server {
 }
 
 func (s *server) newAPI(cfg Config, title string, gate *admission.Gate) (*routeTable, huma.API) {
-	version := cfg.Version
-	if version == "" {
-		version = "0"
-	}
-	hc := huma.DefaultConfig(title, version)
+	hc := huma.DefaultConfig(title, cmp.Or(cfg.Version, "0"))
 	hc.DocsPath, hc.SchemasPath = "", "" // no page from elsewhere, no $schema in answers
 	hc.CreateHooks = nil
 	hc.Transformers = []huma.Transformer{s.stamp}

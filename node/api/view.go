@@ -22,16 +22,12 @@ func atOrNil(millis uint64) *time.Time {
 	if millis == 0 {
 		return nil
 	}
-	t := at(millis)
-	return &t
+	return new(at(millis))
 }
 
 // age in whole seconds; a price from a clock ahead has none.
 func (v view) age(millis uint64) uint64 {
-	if v.Millis < millis {
-		return 0
-	}
-	return (v.Millis - millis) / 1000
+	return (v.Millis - min(millis, v.Millis)) / 1000
 }
 
 func (v view) account(id ledger.AccountID) (ledger.Account, bool) { return v.Accounts.Get(id) }
@@ -103,8 +99,7 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 		out.Unknown = string(h.Code)
 	}
 	if h.HF != nil {
-		exact, shown := h.HF.String(), ledger.DisplayHF(h.HF)
-		out.HealthFactor, out.HealthFactorShown = &exact, &shown
+		out.HealthFactor, out.HealthFactorShown = new(h.HF.String()), new(ledger.DisplayHF(h.HF))
 	}
 	if h.LTV != nil && h.Code == ledger.OK {
 		ltv := small(*h.LTV)

@@ -70,8 +70,7 @@ func (s *server) requestWhy(ctx context.Context, v view, in *requestWhyInput) (*
 
 // tell adds what the log says of a request.
 func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
-	when := at(old.Millis)
-	out.Time, out.Action, out.Pool, out.Amount = &when, old.Action, old.Pool, old.Amount
+	out.Time, out.Action, out.Pool, out.Amount = new(at(old.Millis)), old.Action, old.Pool, old.Amount
 	out.NonceUsed = out.NonceUsed || old.Final
 	if a, ok := v.Asset(old.Pool); ok {
 		out.Symbol, out.Decimals = a.Symbol, a.Decimals

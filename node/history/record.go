@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -112,30 +113,14 @@ func (r Record) empty() bool {
 //
 // Deprecated: Look up the records of an account with the key ByAccount.
 func (r Record) Touches(account ledger.AccountID) bool {
-	if r.Account == account {
-		return true
-	}
-	for _, e := range r.Entries {
-		if e.Event.Account == account {
-			return true
-		}
-	}
-	return false
+	return r.Account == account || slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account })
 }
 
 // Concerns reports whether an entry concerns an outflow.
 //
 // Deprecated: Look up the records of a payout with the key ByOutflow.
 func (e Entry) Concerns(outflow uint64) bool {
-	if e.Event.Outflow == outflow {
-		return true
-	}
-	for _, o := range e.Outflows {
-		if o == outflow {
-			return true
-		}
-	}
-	return false
+	return e.Event.Outflow == outflow || slices.Contains(e.Outflows, outflow)
 }
 
 // Key is what records are found by.
@@ -203,14 +188,7 @@ func (r Record) keys() []Key {
 	return out
 }
 
-func (r Record) has(k Key) bool {
-	for _, x := range r.keys() {
-		if x == k {
-			return true
-		}
-	}
-	return false
-}
+func (r Record) has(k Key) bool { return slices.Contains(r.keys(), k) }
 
 var encMode = func() cbor.EncMode {
 	m, err := cbor.CoreDetEncOptions().EncMode()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -98,9 +99,7 @@ func (c *Client) SawWrite(logIndex uint64) {
 func (c *Client) Get(ctx context.Context, path string, query url.Values, out any) error {
 	if seen := c.Seen(); seen > 0 {
 		q := url.Values{"minIndex": {strconv.FormatUint(seen, 10)}, "wait": {readWait.String()}}
-		for k, v := range query {
-			q[k] = v
-		}
+		maps.Copy(q, query)
 		query = q
 	}
 	if len(query) > 0 {
@@ -229,15 +228,13 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 		return a, nil
 	}
 	var found []Asset
-	known := make([]string, 0, len(assets))
-	for id, a := range assets {
-		known = append(known, id)
+	for _, a := range assets {
 		if strings.EqualFold(a.Symbol, name) {
 			found = append(found, a)
 		}
 	}
 	if len(found) != 1 {
-		return Asset{}, fmt.Errorf("asset %q: expected one of %s", name, strings.Join(sorted(known), ", "))
+		return Asset{}, fmt.Errorf("asset %q: expected one of %s", name, strings.Join(slices.Sorted(maps.Keys(assets)), ", "))
 	}
 	return found[0], nil
 }
@@ -437,8 +434,7 @@ func Settled(o *OutflowDetail) bool {
 // retryable: the same call may be made again. What is no problem document is
 // the network's.
 func retryable(err error) bool {
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		return p.Retryable
 	}
 	var u *url.Error
@@ -446,10 +442,8 @@ func retryable(err error) bool {
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

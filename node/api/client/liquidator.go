@@ -276,8 +276,7 @@ func (r *round) takeAll(ctx context.Context, offers []offer, took func(Liquidate
 			continue
 		}
 		done, err := r.take(ctx, o)
-		var refused *Problem
-		if errors.As(err, &refused) && refused.LogIndex != 0 {
+		if refused, ok := errors.AsType[*Problem](err); ok && refused.LogIndex != 0 {
 			offers = slices.Delete(offers, i, i+1)
 			r.rest(Skipped{Borrower: o.Borrower}, refused, skipped)
 			continue
@@ -452,8 +451,7 @@ func (r *round) previewCommand(ctx context.Context, cmd address.Command) (Previe
 	}
 	for {
 		p, err := r.Client.Preview(ctx, Action{Text: text})
-		var busy *Problem
-		if errors.As(err, &busy) && busy.Code == "OVERLOADED" {
+		if busy, ok := errors.AsType[*Problem](err); ok && busy.Code == "OVERLOADED" {
 			if err := sleep(ctx, time.Duration(max(1, busy.After))*time.Second); err != nil {
 				return Preview{}, fmt.Errorf("preview: %w: %w", err, busy)
 			}
@@ -522,8 +520,7 @@ func (r *round) withWithdrawal(ctx context.Context, o offer) (_ offer, kept stri
 
 // keptBy returns the code for an error that kept a withdrawal from being attached.
 func keptBy(err error) string {
-	var refused *Problem
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*Problem](err); ok {
 		return refused.Code
 	}
 	return SkipWithdrawalFailed

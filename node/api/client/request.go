@@ -414,8 +414,7 @@ func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
 		s.AllowDoubtfulPayee = false
 		return c.Post(ctx, s)
 	}
-	var p *Problem
-	if errors.As(err, &p) && !p.Retryable {
+	if p, ok := errors.AsType[*Problem](err); ok && !p.Retryable {
 		c.SawWrite(p.LogIndex)
 	}
 	return nil, err

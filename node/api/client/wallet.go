@@ -8,16 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"github.com/btcsuite/btcd/btcutil/base58"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/secret"
+	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
 // Wallet holds one Bitcoin and one Ethereum key and the pin of the cluster they
@@ -330,9 +328,4 @@ func bitcoinNetwork(caip2 string) (string, error) {
 		return "", fmt.Errorf("%q is not a Bitcoin network", caip2)
 	}
 	return address.BitcoinNetwork(ref)
-}
-
-func sorted(list []string) []string {
-	slices.Sort(list)
-	return list
 }

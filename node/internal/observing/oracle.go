@@ -123,12 +123,10 @@ func (f feed) median(ctx context.Context, symbol string, now time.Time) (venues.
 		answers = make([]answer, len(f.venues))
 	)
 	for i, v := range f.venues {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			q, err := v.Quote(ctx, symbol, now)
 			answers[i] = answer{v.Name(), q, err}
-		}()
+		})
 	}
 	wg.Wait()
 	var qs []venues.Quote
