@@ -59,7 +59,7 @@ type streamInput struct {
 	Levels      string `query:"levels" doc:"Up to 8 comma-separated health factors below which the stream sends a warning, or none to disable warnings. If you set levels, the stream begins with a health frame for every account. The default is 1.5,1.2,1.05,1." example:"1.3,1.1"`
 }
 
-// stream registers one spelling of the one stream.
+// streamOperation describes one route of the event stream.
 func streamOperation(api huma.API, id, path, summary string) huma.Operation {
 	schema := func(v any) *huma.Schema { return api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(v), true, "") }
 	return huma.Operation{
@@ -121,7 +121,6 @@ type topicSet struct {
 	outflows map[uint64]bool
 	markets  bool
 	cluster  bool
-	sessions bool
 }
 
 func parseTopics(names []string) (*topicSet, error) {
@@ -145,8 +144,7 @@ func parseTopics(names []string) (*topicSet, error) {
 			t.markets = true
 		case name == "cluster":
 			t.cluster = true
-		case name == "sessions":
-			t.sessions = true
+		case name == "sessions": // It has only local frames, which are selected by name.
 		case kind == "account":
 			if _, err := client.ParseAccount(id); err != nil {
 				return nil, err

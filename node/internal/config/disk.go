@@ -22,15 +22,9 @@ const MiB = 1 << 20
 
 // DiskDefaults returns l with the default for each limit that is not set.
 func DiskDefaults(l DiskLimits) DiskLimits {
-	if l.LowMiB == 0 {
-		l.LowMiB = 2048
-	}
-	if l.FullMiB == 0 {
-		l.FullMiB = min(512, l.LowMiB)
-	}
-	if l.LogMiB == 0 {
-		l.LogMiB = logarchive.DefaultMiB
-	}
+	l.LowMiB = cmp.Or(l.LowMiB, 2048)
+	l.FullMiB = cmp.Or(l.FullMiB, min(512, l.LowMiB))
+	l.LogMiB = cmp.Or(l.LogMiB, logarchive.DefaultMiB)
 	l.SyncP99 = cmp.Or(l.SyncP99, Duration(200*time.Millisecond))
 	return l
 }

@@ -196,10 +196,8 @@ func (b *Backups) Run(ctx context.Context) {
 		if ctx.Err() == nil && (err != nil || !wants) {
 			b.noteBackupFailing(to, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !worker.Wait(ctx, tick.C) {
 			return
-		case <-tick.C:
 		}
 	}
 }
