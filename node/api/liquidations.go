@@ -53,3 +53,20 @@ func badDebtShare(before, after view, at ledger.Position) fixed.Int {
 	lost, _ := fixed.MulDivFloor(at.Supply, minus(was.Pool.SupplyIndex, is.Pool.SupplyIndex), fixed.Ray) // It is a part of a balance, so it fits.
 	return lost
 }
+
+// liquidationPenalty is the largest liquidation bonus, in basis points, among the collateral
+// of an account. It is nil if the account owes nothing or has no collateral.
+func (v view) liquidationPenalty(a ledger.Account) *uint64 {
+	if !indebted(a) {
+		return nil
+	}
+	var largest *uint64
+	for _, at := range a.Positions {
+		pool, _ := v.Pools.Get(at.Pool)
+		penalty := pool.Param.Bonus - min(pool.Param.Bonus, 10_000)
+		if !at.Supply.IsZero() && pool.Param.LT > 0 && (largest == nil || penalty > *largest) {
+			largest = &penalty
+		}
+	}
+	return largest
+}

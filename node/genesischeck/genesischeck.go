@@ -10,11 +10,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/p2p"
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 )
 
 // maxClockLead allows for a wrong time zone on the machine that wrote the genesis.
@@ -87,4 +94,102 @@ func assetHint(a ledger.AssetParam, earlier ledger.Listing) string {
 		return " (write the ID in lowercase, as in usdt.eth, and the Symbol in uppercase, as in USDT)"
 	}
 	return ""
+}
+
+// CheckAddition returns a mistake in the chain or asset that a vote would add to s. It guides the
+// vote of one member. The ledger must not apply it, because it has to replay earlier votes.
+func CheckAddition(s *ledger.State, a ledger.Addition) error {
+	if a.Chain != nil {
+		return checkAddedChain(s.Chains, *a.Chain, s.Version)
+	}
+	for _, c := range possibleChains(s, a.Asset.Chain) {
+		if err := checkAsset(*a.Asset, c); err != nil {
+			return fmt.Errorf("asset %s: %w", a.Asset.ID, err)
+		}
+	}
+	return nil
+}
+
+func checkAddedChain(listed []ledger.ChainParam, c ledger.ChainParam, version uint64) error {
+	if slices.ContainsFunc(listed, func(old ledger.ChainParam) bool { return old.Name == c.Name }) {
+		return nil // A vote for Taproot addresses has to repeat the listed values, whatever they are.
+	}
+	if err := cmp.Or(checkChain(c, ledger.Listing{}), checkSolanaRent(c, version)); err != nil {
+		return fmt.Errorf("chain %s: %w", c.Name, err)
+	}
+	if checkNetworkMix(listed) != nil {
+		return nil // An earlier release allowed this cluster to have both kinds of network.
+	}
+	return checkNetworkMix(append(slices.Clip(listed), c))
+}
+
+// possibleChains returns the listed chain with this name, or else the proposals for it. Without
+// either, it returns a chain of which only the name is known.
+func possibleChains(s *ledger.State, name string) []ledger.ChainParam {
+	if c, ok := s.Chain(name); ok {
+		return []ledger.ChainParam{c}
+	}
+	var proposed []ledger.ChainParam
+	for _, b := range s.Ballots.All() {
+		if add := b.Proposal.Add; add != nil && add.Chain != nil && add.Chain.Name == name {
+			proposed = append(proposed, *add.Chain)
+		}
+	}
+	if proposed == nil {
+		return []ledger.ChainParam{{Name: name}}
+	}
+	return proposed
+}
+
+func checkMembers(members []ledger.Member) error {
+	var errs []error
+	for i, m := range members {
+		admission := ledger.Proposal{Kind: ledger.ProposeAdmit, Text: "genesis", Seats: &ledger.Seats{In: &m}}
+		if !admission.WellFormed() || fold(m.Name) == "" || fold(m.Operator) == "" {
+			errs = append(errs, fmt.Errorf("member %.16s needs an ID, a Name of up to 32 bytes and an Operator of up to 128 bytes, each on one line", m.ID))
+			continue
+		}
+		if !dialable(m.Addr) {
+			errs = append(errs, fmt.Errorf("member %s: Addr must be the address at which the others reach it, such as /ip4/203.0.113.1/tcp/7101 or /dns/node.example.org/tcp/7101", m.Name))
+		}
+		for _, other := range members[:i] {
+			for _, field := range []struct {
+				name string
+				same bool
+			}{
+				{"Name, apart from case, spaces and punctuation", fold(m.Name) == fold(other.Name)},
+				{"Operator, apart from case, spaces and punctuation", fold(m.Operator) == fold(other.Operator)},
+				{"Addr", m.Addr != "" && strings.EqualFold(m.Addr, other.Addr)},
+			} {
+				if field.same {
+					errs = append(errs, fmt.Errorf("members %s and %s have the same %s", other.Name, m.Name, field.name))
+				}
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// dialable reports whether peers can connect to addr. A member without an address connects to the
+// others itself.
+func dialable(addr string) bool {
+	if addr == "" {
+		return true
+	}
+	parts := strings.Split(addr, "/") // "", "ip4", host, "tcp", port
+	if p2p.CheckAddr(addr) != nil || len(parts) < 5 {
+		return false
+	}
+	ip, err := netip.ParseAddr(parts[2])
+	return (err != nil || !ip.IsUnspecified()) && strings.Trim(parts[4], "0") != ""
+}
+
+// fold reduces a name to its letters, digits and symbols, so that two spellings of it are equal.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.S) {
+			return r
+		}
+		return -1
+	}, norm.NFKC.String(cases.Fold().String(name)))
 }

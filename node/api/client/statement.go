@@ -1,12 +1,22 @@
 package client
 
 import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
 	"math/big"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/display"
 )
 
@@ -95,4 +105,105 @@ func textCell(text string) string {
 		atStart = r == ';' || unicode.IsControl(r) || atStart && (unicode.IsSpace(r) || r == '"')
 	}
 	return out.String()
+}
+
+// Period is the time from From up to, but not including, To. A zero time leaves that side open.
+type Period struct{ From, To time.Time }
+
+// dateLayouts are the forms of a date, each with the years, months and days that it spans. Forms
+// such as 03/04/2024 are missing, because countries disagree on which number is the month.
+var dateLayouts = []struct {
+	years, months, days int
+	layouts             []string
+}{
+	{1, 0, 0, []string{"2006"}},
+	{0, 1, 0, []string{"2006-1", "2006/1", "Jan 2006", "January 2006"}},
+	{0, 0, 1, []string{"2006-1-2", "2006/1/2", "20060102", "2.1.2006", "2 Jan 2006", "2 January 2006", "Jan 2 2006", "January 2 2006"}},
+	{0, 0, 0, []string{
+		"2006-1-2T15:04:05Z07:00", "2006-1-2T15:04Z07:00", "2006-1-2T15:04:05", "2006-1-2T15:04",
+		"2006-1-2 15:04:05Z07:00", "2006-1-2 15:04Z07:00", "2006-1-2 15:04:05", "2006-1-2 15:04",
+	}},
+}
+
+// ParsePeriod reads the first and the last year, month or day of a period, so from 2024 to 2024 is
+// that whole year. If to has a time of day, the period ends just before it. Dates and times are in
+// UTC unless they have an offset. Empty text leaves that side open.
+func ParsePeriod(from, to string) (p Period, err error) {
+	if p.From, _, err = parseDate(from); err != nil {
+		return Period{}, fmt.Errorf("from %w", err)
+	}
+	if _, p.To, err = parseDate(to); err != nil {
+		return Period{}, fmt.Errorf("to %w", err)
+	}
+	if !p.To.IsZero() && !p.From.Before(p.To) {
+		return Period{}, errors.New("the period is empty: from must be earlier than to")
+	}
+	return p, nil
+}
+
+func parseDate(text string) (start, end time.Time, err error) {
+	if text == "" {
+		return start, end, nil
+	}
+	words := strings.Fields(strings.ToUpper(strings.ReplaceAll(typed.Clean(text), ",", " ")))
+	date := strings.TrimSuffix(strings.Join(words, " "), " UTC")
+	for _, form := range dateLayouts {
+		for _, layout := range form.layouts {
+			t, err := time.Parse(layout, date)
+			if t = t.UTC().Truncate(time.Millisecond); err == nil && t.Year() >= 1970 && t.Year() < 9999 {
+				return t, t.AddDate(form.years, form.months, form.days), nil
+			}
+		}
+	}
+	return start, end, fmt.Errorf("%s: expected a year, month, day or time, such as 2024, 2024-03, 2024-03-31 or 2024-03-31T12:00:00+02:00", typed.Shown(text))
+}
+
+// String returns the period as an ISO 8601 interval, in which ".." is an open side.
+func (p Period) String() string {
+	side := func(t time.Time) string {
+		if t.IsZero() {
+			return ".."
+		}
+		return t.UTC().Format(time.RFC3339Nano)
+	}
+	return side(p.From) + "/" + side(p.To)
+}
+
+// rawAnswer receives a response that is not JSON.
+type rawAnswer struct {
+	header http.Header
+	body   []byte
+}
+
+var numberPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
+
+// Statement returns the lines of an account's statement for a period, beginning with the names of
+// the columns. It fails if the node does not confirm the period, which release 0.3.0 ignores.
+func (c *Client) Statement(ctx context.Context, account string, p Period) ([][]string, error) {
+	query := url.Values{}
+	for name, t := range map[string]time.Time{"from": p.From, "to": p.To} {
+		if !t.IsZero() {
+			query.Set(name, t.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	var answer rawAnswer
+	err := c.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/statement", query, &answer)
+	if len(query) > 0 && (IsCode(err, "UNKNOWN_PATH") || err == nil && answer.header.Get("X-Period") == "") {
+		return nil, errors.New("this node's release cannot limit a statement to a period: use a node with a newer release, or export the whole history")
+	}
+	if err != nil {
+		return nil, err
+	}
+	lines, err := csv.NewReader(bytes.NewReader(answer.body)).ReadAll()
+	if err != nil || len(lines) == 0 || !slices.Contains(lines[0], "amount") {
+		return nil, fmt.Errorf("the response from %s is not a statement", c.name)
+	}
+	for _, line := range lines {
+		for i, cell := range line {
+			if !numberPattern.MatchString(cell) { // The node is not trusted to keep formulas out.
+				line[i] = textCell(typed.Printable(cell))
+			}
+		}
+	}
+	return lines, nil
 }

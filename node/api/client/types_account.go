@@ -297,3 +297,55 @@ type Activity struct {
 	Liquidation   uint64    `json:"liquidation,omitempty"`
 	TxID          string    `json:"txid,omitempty"`
 }
+
+// AutoReturn is what a simple loan pays back without a further request once its debt is repaid.
+type AutoReturn struct {
+	Collateral  Return  `json:"collateral" doc:"The return of the collateral, including later top-ups."`
+	Overpayment *Return `json:"overpayment,omitempty" doc:"The return of any amount repaid beyond the debt. If it is absent, an overpayment stays in the account."`
+}
+
+// Return is the automatic return of one asset.
+type Return struct {
+	Pool    string `json:"pool"`
+	To      string `json:"to" doc:"The return address, in CAIP-10 form."`
+	MaxFee  string `json:"maxFee" doc:"The maximum fee for one payout, in base units of the pool's asset."`
+	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds."`
+	Waits   string `json:"waits,omitempty" doc:"The code that blocked the last attempt, such as NO_LIQUIDITY."`
+	Outflow uint64 `json:"outflow,omitempty" doc:"The number of the latest payout of this return."`
+}
+
+// The states of a Return.
+const (
+	ReturnPending    = "PENDING"
+	ReturnConfirming = "CONFIRMING"
+	ReturnWaiting    = "WAITING"
+	ReturnSending    = "SENDING"
+	ReturnComplete   = "COMPLETE"
+	ReturnFailed     = "FAILED"
+)
+
+// WalletAccounts lists the accounts that belong to one wallet.
+type WalletAccounts struct {
+	Meta
+	Wallet   string   `json:"wallet" doc:"The wallet's address, in CAIP-10 form."`
+	Accounts []string `json:"accounts" doc:"The IDs of the accounts that the wallet controls: the one that it is linked to, and the one that it opened."`
+	Loans    []string `json:"loans" doc:"The account IDs of the simple loans that the wallet signed, in the order of their nonces. The search ends after 1,024 consecutive unused nonces, or at nonce 8,192."`
+}
+
+// SolanaBlockhash is what a wallet needs in order to build a Solana transaction.
+type SolanaBlockhash struct {
+	Meta
+	Blockhash string `json:"blockhash" doc:"The newest confirmed blockhash of this node's Solana endpoint, in Base58."`
+}
+
+// SolanaBalances are the balances of a Solana address on the chain.
+type SolanaBalances struct {
+	Meta
+	Balances []SolanaBalance `json:"balances" doc:"One entry for each listed Solana asset, ordered by asset ID."`
+}
+
+// SolanaBalance is the balance of one asset.
+type SolanaBalance struct {
+	Asset  string `json:"asset" doc:"The asset's ID."`
+	Amount string `json:"amount" doc:"The finalized balance, in base units. Tokens are counted only in the associated token account."`
+}

@@ -2,6 +2,7 @@ package observing
 
 import (
 	"context"
+	"crypto/ed25519"
 	"log/slog"
 	"time"
 
@@ -96,4 +97,15 @@ func (n *Attestor) world(ctx context.Context, v *ledger.State) plan.World {
 // the node has applied the entries that it received.
 func InTouch(s consensus.Status) bool {
 	return s.Leading || s.HasLeader && time.Since(s.LastContact) < 2*time.Second
+}
+
+// planKeyNotice returns this member's signature of the newest keys, if the ledger lacks it. The ledger has keys
+// only once a certificate has activated their epoch. A node waits until its ledger is verified, because clients
+// send their coins to addresses that this signature authenticates.
+func planKeyNotice(v *ledger.State, w plan.World, identity ed25519.PrivateKey) []plan.Statement {
+	n, awaited := v.AwaitsKeyNotice(w.Self)
+	if !awaited || !w.Vouched {
+		return nil
+	}
+	return []plan.Statement{{Kind: ledger.KindKeyNotice, Body: ledger.SignKeyNotice(n, identity)}}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -138,4 +139,97 @@ func (c control) ready(ctx context.Context, v ledger.Vote) error {
 		return nil
 	}
 	return c.node.Ready(ctx, *p.Add)
+}
+
+// recordsLostPayout reports whether a proposal is about a payout that a lost history made.
+func recordsLostPayout(p ledger.Proposal) bool {
+	return p.Kind == ledger.ProposeDebit || p.RecordsPayout()
+}
+
+// lostPayout brings the transaction ID of such a proposal into its chain's spelling, or says why the
+// proposal cannot be made. No earlier protocol version's log may contain it.
+func (v view) lostPayout(p ledger.Proposal) (why string) {
+	a := p.Act
+	if !v.Has(ledger.SinglePayment) {
+		return v.requires("recording a payout of a lost history", ledger.SinglePayment.Since())
+	}
+	asset, _ := v.Asset(a.Asset)
+	if o, ok := v.Outflows.Get(a.Outflow); ok {
+		asset, _ = v.Asset(o.Asset)
+	}
+	if a.TxID, a.Account = strings.TrimSpace(a.TxID), strings.ToLower(a.Account); !ledger.Numbered(asset.Chain) {
+		a.TxID = txID(asset.Chain, a.TxID)
+	}
+	switch {
+	case ledger.Proposal{Kind: p.Kind, Text: "any", Act: a}.WellFormed(): // The ledger checks the other fields.
+		return ""
+	case p.Kind == ledger.ProposeDebit:
+		return "a debit needs an account ID of 32 hex digits, an asset, an amount above 0 and a txid, and takes no other fields"
+	}
+	return "leave-hold without a batch records a queued payout as paid: it needs the outcome paid, an outflow and a txid, and takes no fee, body or height"
+}
+
+// lostPayoutEffect describes what such a proposal does.
+func (v view) lostPayoutEffect(p ledger.Proposal) string {
+	a := p.Act
+	if p.Kind == ledger.ProposeDebit {
+		return fmt.Sprintf("account %s is debited %s, which a lost history paid in transaction %s; what its balance does not cover becomes debt",
+			a.Account, v.coins(a.Asset, a.Amount), a.TxID)
+	}
+	payout := fmt.Sprintf("payout %d", a.Outflow)
+	if o, ok := v.Outflows.Get(a.Outflow); ok {
+		payout += fmt.Sprintf(" of %s to %s", v.coins(o.Asset, o.Gross), o.To)
+	}
+	return fmt.Sprintf("%s: QUEUED → PAID, because a lost history paid it in transaction %s", payout, a.TxID)
+}
+
+// settlementShown is a proposal's settlement as the API shows it, or nil if it has none.
+func settlementShown(o *ledger.Settlement) *client.Settlement {
+	if o == nil {
+		return nil
+	}
+	out := &client.Settlement{TxID: o.TxID}
+	for _, p := range o.Payments {
+		out.Payments = append(out.Payments, client.Compensation{Account: p.Account, Sats: p.Sats})
+	}
+	for _, p := range o.Prices {
+		out.Prices = append(out.Prices, client.ClosingPrice{Asset: p.Asset, Price: p.Price.String()})
+	}
+	return out
+}
+
+// settlement reads the settlement of a proposal, or says why it cannot be proposed. It returns nil
+// for the other kinds of proposals.
+func (v view) settlement(kind ledger.ProposalKind, o *client.Settlement) (_ *ledger.Settlement, why string) {
+	if (kind == ledger.ProposeSettle) != (o != nil) {
+		return nil, "the field settle is required for the kind settle, and not allowed for other kinds"
+	}
+	if o == nil {
+		return nil, ""
+	}
+	out := &ledger.Settlement{TxID: o.TxID}
+	for _, p := range o.Payments {
+		out.Payments = append(out.Payments, ledger.Compensation{Account: p.Account, Sats: p.Sats})
+	}
+	for _, p := range o.Prices {
+		price, err := fixed.Parse(p.Price)
+		if err != nil {
+			return nil, "settle: a price must be written with digits only"
+		}
+		out.Prices = append(out.Prices, ledger.ClosingPrice{Asset: p.Asset, Price: price})
+	}
+	if err := v.MaySettle(*out); err != nil {
+		return nil, err.Error()
+	}
+	return out, ""
+}
+
+// settlementEffect describes what settling an order does.
+func settlementEffect(o ledger.Settlement) string {
+	var sats uint64
+	for _, p := range o.Payments {
+		sats += p.Sats
+	}
+	return fmt.Sprintf("the %s that guardians paid in transaction %s is deducted from the supply of its recipients (%d in all)",
+		readableAmount(fmt.Sprint(sats), 8, "BTC"), o.TxID, len(o.Payments))
 }
