@@ -43,7 +43,7 @@ func (w *tree) add(b testing.TB, r *rand.ChaCha8) []byte {
 
 // fullBlock is 4 MWU of what mainnet mostly carries: one or two inputs and two
 // outputs, 5 in 9 of them P2WPKH, 2 P2TR, the rest older, and a few to us.
-func fullBlock(b testing.TB, ours [][]byte, r *rand.ChaCha8) *btcutil.Block {
+func fullBlock(ours [][]byte, r *rand.ChaCha8) *btcutil.Block {
 	rnd := rand.New(r)
 	msg := wire.NewMsgBlock(&wire.BlockHeader{Bits: 0x1d00ffff})
 	coinbase := wire.NewMsgTx(1)
@@ -117,7 +117,7 @@ func BenchmarkFault52_WatchSet(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	block := fullBlock(b, ours, r)
+	block := fullBlock(ours, r)
 	v := chains.View{Watched: w, Coin: func(p string) bool { _, ok := w.coins.Get(p); return ok }}
 	inputs, outputs := 0, 0
 	for _, tx := range block.MsgBlock().Transactions {

@@ -48,7 +48,7 @@ func TestCursorNewerThanTheLedgerKeepsTheFenceShut(t *testing.T) {
 			}
 			again := w.plan(1, 0, nil)
 			e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, givesNext(2)
-			w.refusesNumberOne(t, e, again)
+			w.refusesRepeat(t, e, again, 2)
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestVaultThatAppearsLaterKeepsTheFenceShut(t *testing.T) {
 			}
 			again := w.plan(1, 0, nil)
 			e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, givesNext(2)
-			w.refusesNumberOne(t, e, again)
+			w.refusesRepeat(t, e, again, 2)
 		})
 	}
 }
@@ -135,19 +135,6 @@ func TestOwnPayoutDoesNotEndATokensIsolation(t *testing.T) {
 			}
 		})
 	}
-}
-
-// refusesNumberOne sends a payout under number 1 if the check before signing lets it pass, and reports what it paid.
-func (w *world) refusesNumberOne(t *testing.T, e *eye, again ledger.Attempt) {
-	t.Helper()
-	if !e.signsICP(t, 1, 2) {
-		return
-	}
-	w.setSpoil(nil)
-	before := w.holds(t, vault)
-	e.send(t, again)
-	w.pass(5 * time.Second)
-	t.Errorf("the fence lets a paid payout be repeated: the vault goes from %s to %s", before, w.holds(t, vault))
 }
 
 // A payment from before the start can still be under way, or hidden by a lagging replica.

@@ -38,7 +38,7 @@ func TestForgottenSweepKeepsTheFenceShutWhileTheTokenFails(t *testing.T) {
 			}
 			again := w.plan(1, 0, nil)
 			e.view.Anchors[0] = anchor(again)
-			w.refusesSecondPayment(t, e, again)
+			w.refusesRepeat(t, e, again, 3)
 		})
 	}
 }

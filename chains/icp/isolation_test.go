@@ -47,22 +47,9 @@ func TestFailedStepDoesNotIsolateAToken(t *testing.T) {
 			}
 			again := w.plan(1, 0, nil)
 			e.view.Anchors[0] = anchor(again)
-			w.refusesSecondPayment(t, e, again)
+			w.refusesRepeat(t, e, again, 3)
 		})
 	}
-}
-
-// refusesSecondPayment lets the token recover before it reads the vault's balance.
-func (w *world) refusesSecondPayment(t *testing.T, e *eye, again ledger.Attempt) {
-	t.Helper()
-	if !e.signsICP(t, 1, 3) {
-		return
-	}
-	w.setSpoil(nil)
-	before := w.holds(t, vault)
-	e.send(t, again)
-	w.pass(5 * time.Second)
-	t.Errorf("the fence lets a paid payout be repeated: the vault goes from %s to %s", before, w.holds(t, vault))
 }
 
 // A node drops the cursor of a successful step if no other endpoint confirms that step.
@@ -87,7 +74,7 @@ func TestUnconfirmedStepDoesNotIsolateAToken(t *testing.T) {
 	w.failToken()
 	again := w.plan(1, 0, nil)
 	e.view.Anchors[0] = anchor(again)
-	w.refusesSecondPayment(t, e, again)
+	w.refusesRepeat(t, e, again, 3)
 }
 
 // The manual counts the seven minutes from the start of the node.

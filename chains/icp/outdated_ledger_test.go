@@ -138,11 +138,13 @@ func noHealthyNodes(out http.ResponseWriter) {
 	http.Error(out, "error: no_healthy_nodes", http.StatusServiceUnavailable)
 }
 
+// refusesRepeat sends a payout under number 1 if the check before signing lets it pass, and reports what it paid.
 func (w *world) refusesRepeat(t *testing.T, e *eye, again ledger.Attempt, next uint64) {
 	t.Helper()
 	if !e.signsICP(t, 1, next) {
 		return
 	}
+	w.setSpoil(nil) // The token must recover before the vault's balance can be read.
 	before := w.holds(t, vault)
 	e.send(t, again)
 	w.pass(5 * time.Second)

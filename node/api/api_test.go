@@ -64,6 +64,17 @@ func serve(t *testing.T, c *apitest.Cluster) *world {
 	return w
 }
 
+// check returns a function that passes a result on, and ends the test on an error.
+func check[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
 // borrower opens an account and deposits 1 BTC; a lender supplies USDT.
 func (w *world) borrower() string {
 	w.t.Helper()
@@ -213,14 +224,8 @@ func TestRefusalsHaveNames(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
 	btc := w.wallet.SignerBTC()
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := w.client.Grammar(w.ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
+	g := check(w.client.Grammar(w.ctx))(t)
 	to := address.CAIP10{Namespace: "eip155", Reference: "1337", Address: payee}
 	now := int64(w.View().Time())
 	good := address.Command{

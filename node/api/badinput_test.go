@@ -39,14 +39,8 @@ func TestBadInput(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
 	signer := w.wallet.SignerBTC()
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := w.client.Grammar(w.ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
+	g := check(w.client.Grammar(w.ctx))(t)
 	v := w.View()
 	now := int64(v.Time())
 	ours := func(role, chain string) string {
@@ -225,14 +219,8 @@ func TestSmallDepositIsClaimed(t *testing.T) {
 	if after.Supplied != before.Supplied || after.Suspense == nil || after.Suspense.Amount != "9999" || after.Suspense.Reason != "BELOW_MIN" {
 		t.Fatalf("position %+v with suspense %+v", after, after.Suspense)
 	}
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := w.client.Grammar(w.ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
+	g := check(w.client.Grammar(w.ctx))(t)
 	signer := w.wallet.SignerBTC()
 	c := address.Command{
 		Action: address.ActionClaim, Pool: "btc", To: signer.ID(), MaxFee: g.Amount("btc", "9000"), Account: raw, Signer: signer.ID(),

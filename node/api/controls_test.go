@@ -15,10 +15,7 @@ import (
 func TestControlsOfAnAccount(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	spare, err := client.NewWallet(w.wallet.Pin())
 	if err != nil {
 		t.Fatal(err)
@@ -86,10 +83,7 @@ func TestControlsOfAnAccount(t *testing.T) {
 	if err := ask(btc, nil, address.Command{Action: address.ActionRemovePayoutAddress, To: eth.ID()}); err != nil || len(account().PayoutList.Addresses) != 0 {
 		t.Errorf("removed: %v", err)
 	}
-	g, err := w.client.Grammar(w.ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := check(w.client.Grammar(w.ctx))(t)
 	repay := address.Command{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: g.MaxAmount("usdt.eth")}
 	if err := ask(btc, nil, repay); !client.IsCode(err, "NO_DEBT") {
 		t.Errorf("repay from supply: %v", err)

@@ -27,10 +27,7 @@ func TestAPIAndLedgerJudgeAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	linked, stranger := other.SignerETH(), other.SignerBTC()
 	link, err := s.client.Prepare(s.ctx, address.Command{Action: address.ActionLinkWallet, NewWallet: linked.ID(), Account: raw, Signer: btc.ID()})
 	if err != nil {

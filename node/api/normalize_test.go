@@ -275,10 +275,7 @@ func TestALinkedWalletFindsItsAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	btc, eth := w.wallet.SignerBTC(), spare.SignerETH()
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	a, err := w.client.Prepare(w.ctx, address.Command{Action: address.ActionLinkWallet, NewWallet: eth.ID(), Account: raw, Signer: btc.ID()})
 	if err != nil {
 		t.Fatal(err)

@@ -524,10 +524,7 @@ func refusedByWallets(t *testing.T, reached map[ledger.Code]bool) {
 	link := address.Command{Action: address.ActionLinkWallet, NewWallet: spare.SignerETH().ID()}
 	s.refuse(refusal{name: "unlink the last", account: id, by: btc, cmd: address.Command{Action: address.ActionUnlinkWallet, Wallet: btc.ID()}, code: ledger.SoleAccount})
 	s.refuse(refusal{name: "link without the new one's word", account: id, by: btc, cmd: link, code: ledger.BadSignature, free: true})
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	do := func(by, co client.Signer, cmd address.Command) {
 		t.Helper()
 		cmd.Account, cmd.Signer = raw, by.ID()
@@ -561,10 +558,7 @@ func refusedByTheNode(t *testing.T, reached map[ledger.Code]bool) {
 	s := newScene(t, reached, apitest.NewWithKeys(t))
 	btc := s.wallet.SignerBTC()
 	id := s.account(btc, "btc", 100_000_000)
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	a, err := s.client.Prepare(s.ctx, address.Command{Action: address.ActionCancel, Account: raw, Signer: btc.ID()})
 	if err != nil {
 		t.Fatal(err)
@@ -626,10 +620,7 @@ func refusedByTheNode(t *testing.T, reached map[ledger.Code]bool) {
 // machine's until they are shed, and holds that one's nonce and the state.
 func (s *scene) floods(t *testing.T, id string, by client.Signer) {
 	handler := api.New(s.Cluster, api.Config{})
-	raw, err := client.ParseAccount(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := check(client.ParseAccount(id))(t)
 	for range 100 {
 		a, err := s.client.Prepare(s.ctx, address.Command{Action: address.ActionCancel, Account: raw, Signer: by.ID()})
 		if err != nil {

@@ -106,10 +106,7 @@ func TestMarketsSayWhichLimitBlocks(t *testing.T) {
 func TestPreviewShowsTheRatesAfterwards(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
-	g, err := w.client.Grammar(w.ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := check(w.client.Grammar(w.ctx))(t)
 	raw, _ := client.ParseAccount(id)
 	a, err := w.client.Prepare(w.ctx, address.Command{
 		Action: address.ActionBorrow, Amount: g.Amount("usdt.eth", "20000000000"), Pool: "usdt.eth", Account: raw,

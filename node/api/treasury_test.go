@@ -15,17 +15,6 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// check returns a function that passes a result on, and ends the test on an error.
-func check[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
-
 func (w *world) treasuryOf(pool string) client.Treasury {
 	w.t.Helper()
 	all := check(w.client.Treasuries(w.ctx))(w.t).Pools

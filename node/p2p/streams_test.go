@@ -166,12 +166,7 @@ func TestOversizeFrameIsRefused(t *testing.T) {
 	if _, err := st.Write(header); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := st.Read(make([]byte, 1)); !errors.Is(err, network.ErrReset) {
-		t.Fatalf("the stream ends with %v, want a reset", err)
-	}
-	if n := h.Refused(RefusedFrameSize); n != 1 {
-		t.Fatalf("%d refusals", n)
-	}
+	wantReset(t, h, st, RefusedFrameSize)
 	// The host lives, and so does the connection.
 	st = rawStream(t, s, h, tssProtocol)
 	binary.BigEndian.PutUint32(header[queueNameSize+8:], 2)
@@ -204,12 +199,7 @@ func TestTooManyStreamsAreRefused(t *testing.T) {
 	if _, err := st.Write([]byte{1}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := st.Read(make([]byte, 1)); !errors.Is(err, network.ErrReset) {
-		t.Fatalf("the stream ends with %v, want a reset", err)
-	}
-	if n := h.Refused(RefusedStreams); n != 1 {
-		t.Fatalf("%d refusals", n)
-	}
+	wantReset(t, h, st, RefusedStreams)
 }
 
 func TestRequest(t *testing.T) {
@@ -305,12 +295,7 @@ func TestOversizeRequestIsRefused(t *testing.T) {
 	if _, err := st.Write(header[:]); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := st.Read(make([]byte, 1)); !errors.Is(err, network.ErrReset) {
-		t.Fatalf("the stream ends with %v, want a reset", err)
-	}
-	if n := h.Refused(RefusedFrameSize); n != 1 {
-		t.Fatalf("%d refusals", n)
-	}
+	wantReset(t, h, st, RefusedFrameSize)
 }
 
 func TestHandlerLearnsThatTheAskerLeft(t *testing.T) {
@@ -434,10 +419,16 @@ func TestGossipFloodIsSlowedDown(t *testing.T) {
 	if _, err := st.Write(frame[:]); err != nil {
 		t.Fatal(err)
 	}
+	wantReset(t, h, st, RefusedFrameSize)
+}
+
+// wantReset checks that the host has reset the stream, and has counted one refusal of the kind.
+func wantReset(t *testing.T, h *Host, st network.Stream, kind Refusal) {
+	t.Helper()
 	if _, err := st.Read(make([]byte, 1)); !errors.Is(err, network.ErrReset) {
 		t.Fatalf("the stream ends with %v, want a reset", err)
 	}
-	if n := h.Refused(RefusedFrameSize); n != 1 {
+	if n := h.Refused(kind); n != 1 {
 		t.Fatalf("%d refusals", n)
 	}
 }

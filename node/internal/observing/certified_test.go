@@ -2,7 +2,6 @@ package observing
 
 import (
 	"context"
-	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,9 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
-	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
@@ -53,25 +50,8 @@ func (p *lateProof) Certificate(uint64) (ledger.Certificate, bool) {
 // A rewind can take back the entry that counted a deposit. The member must then attest it again.
 func TestDepositIsRememberedUntilItsCreditIsCertified(t *testing.T) {
 	c := apitest.NewWithKeys(t)
-	srv := httptest.NewServer(api.New(c, api.Config{}))
-	defer srv.Close()
-	node, err := client.New(srv.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pin, err := client.Meet(t.Context(), node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w, err := client.NewWallet(pin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a, err := node.Open(t.Context(), w.SignerETH())
-	if err != nil {
-		t.Fatal(err)
-	}
-	at, _ := c.View().AddressOf(a.ID, ledger.Bitcoin, ledger.PurposeSupply)
+	id := openAccount(t, c)
+	at, _ := c.View().AddressOf(id, ledger.Bitcoin, ledger.PurposeSupply)
 	c.Mine(ledger.Bitcoin, 10)
 	tip, _ := c.View().Tips.Get(ledger.Bitcoin)
 	deposit := ledger.InflowFact{Chain: ledger.Bitcoin, ID: ledger.Hash{1}.String() + ":0", Address: at.Address, Asset: "btc",

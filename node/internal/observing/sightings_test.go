@@ -14,14 +14,9 @@ import (
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 )
 
-// For Ether, the adapter reports the total that an address has ever received. The owner sees the part that the
-// ledger has not counted, and the shortfall if that is too little.
-func TestSightingsOfEther(t *testing.T) {
-	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
-		p := g.Pools[0]
-		p.Asset = "eth"
-		g.Pools = slices.Insert(g.Pools, 1, p)
-	})
+// openAccount opens the account of a new wallet.
+func openAccount(t *testing.T, c *apitest.Cluster) ledger.AccountID {
+	t.Helper()
 	srv := httptest.NewServer(api.New(c, api.Config{}))
 	defer srv.Close()
 	node, err := client.New(srv.URL, nil)
@@ -40,7 +35,19 @@ func TestSightingsOfEther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, _ := c.View().AddressOf(a.ID, ledger.Ethereum, ledger.PurposeSupply)
+	return a.ID
+}
+
+// For Ether, the adapter reports the total that an address has ever received. The owner sees the part that the
+// ledger has not counted, and the shortfall if that is too little.
+func TestSightingsOfEther(t *testing.T) {
+	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
+		p := g.Pools[0]
+		p.Asset = "eth"
+		g.Pools = slices.Insert(g.Pools, 1, p)
+	})
+	id := openAccount(t, c)
+	at, _ := c.View().AddressOf(id, ledger.Ethereum, ledger.PurposeSupply)
 	const ether = 1_000_000_000_000_000_000
 	received := func(wei uint64) chains.Seen {
 		c.Mine(ledger.Ethereum, 32)
@@ -58,7 +65,7 @@ func TestSightingsOfEther(t *testing.T) {
 	next := received(ether + 5)
 	o := NewObserver(workertest.At(c.View()), "", nil)
 	o.noteChain(ledger.Ethereum, 1, chains.Observations{Small: []chains.Seen{next}}, nil)
-	got := o.Sightings(a.ID)
+	got := o.Sightings(id)
 	if len(got) != 1 || got[0].Amount != "5" || got[0].Shortfall == nil || got[0].Shortfall.Found != "5" || !got[0].Shortfall.TopUp {
 		t.Fatalf("5 wei more: %+v", got)
 	}
