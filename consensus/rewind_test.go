@@ -3,14 +3,15 @@ package consensus
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"io"
+	"math"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/hashicorp/raft"
 )
 
 // behindSnapshot runs a test with a member that needs the leader's snapshot, and that gossips but
@@ -78,6 +79,50 @@ func TestFalseSnapshotOfOlderRulesIsDropped(t *testing.T) {
 		s.corrupt(s.leader())
 		s.connect()
 		s.put(2 * toyRoots)
+		s.recovers(false)
+	})
+}
+
+// The member comes back with a snapshot whose headers begin above the dropped entry, so no header
+// ever differs. What the application derived from that entry is void nevertheless.
+func TestRewindUndoesWhatNoHeaderContradicts(t *testing.T) {
+	virtual(t, 4, brief, func(t *testing.T, c *cluster) {
+		s := newSiege(t, c)
+		m := s.follower()
+		s.faulty = s.leader()
+		s.cut(m, true)
+		keep := m.entryOf(m.Promise().Height)
+		s.commit(m, m.term()+1, &raft.Log{Data: []byte("false")})
+		s.eventually("the false entry", func() bool { return m.now().index == m.fence.lastIndex() })
+		dropped := m.Height()
+		if err := m.doubt(math.MaxInt, keep, keep.index); !errors.Is(err, ErrRewind) {
+			t.Fatal(err)
+		}
+		s.stop(m)
+		height := s.put(400)
+		s.cut(m, false)
+		s.start(m)
+		s.eventually("it catches up", func() bool { return m.Height() >= height })
+		if _, err := m.Head(dropped); !errors.Is(err, ErrNotKept) {
+			t.Fatalf("the header that replaces the dropped one: %v", err)
+		}
+		if from := m.undone.Load(); from <= s.before.Height || from > dropped {
+			t.Errorf("undone from height %d; %d is certified and %d was dropped", from, s.before.Height, dropped)
+		}
+	})
+}
+
+// The faulty member confirms the later place once, so that two members promise it, and falls silent.
+func TestSameHeadAtAnotherIndexIsRewound(t *testing.T) {
+	besiege(t, func(t *testing.T, s *siege) {
+		s.placeTwice()
+		for _, m := range s.honest[1:] {
+			at := m.now()
+			p, _ := m.positionOf(appliedEntry{at.index, at.Height}, at.Rules)
+			if err := m.HandleHead(s.faulty.id, ledger.Marshal(p)); err != nil {
+				t.Fatal(err)
+			}
+		}
 		s.recovers(false)
 	})
 }

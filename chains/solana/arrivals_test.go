@@ -9,11 +9,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gagliardetto/solana-go"
-
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
+	"github.com/gagliardetto/solana-go"
 )
 
 // fund gives each of count new addresses one deposit, and returns the view and the deposits by ID.
@@ -434,4 +433,18 @@ func TestLongHistoriesDoNotStarveOtherDeposits(t *testing.T) {
 		}
 	}
 	t.Error("the deposit waits until the long histories are read")
+}
+
+// After a restart or a rewind the ledger lacks the newest addresses for a while. An account's
+// history is read only once, so its deposits must be remembered until the address is back.
+func TestDepositOutlastsALedgerThatLacksItsAddress(t *testing.T) {
+	w := open(t)
+	ours := addressOf(t.Name())
+	registered := chains.View{Watched: chains.Watch(map[string]uint64{ours: 0})}
+	want := map[string]uint64{w.give(ours, sol) + "/" + ours: sol}
+	w.mine(1)
+	var cursor chains.Cursor
+	sameAmounts(t, "at first", w.watch(registered, &cursor), want)
+	sameAmounts(t, "without the address", w.watch(chains.View{Watched: chains.Watch(nil)}, &cursor), map[string]uint64{})
+	sameAmounts(t, "with the address again", w.watch(registered, &cursor), want)
 }

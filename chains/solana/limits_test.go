@@ -12,13 +12,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gagliardetto/solana-go"
-	"github.com/gagliardetto/solana-go/programs/system"
-
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
+	"github.com/gagliardetto/solana-go"
+	"github.com/gagliardetto/solana-go/programs/system"
 )
 
 // setNode changes settings of the shared node until the test ends.
@@ -306,5 +305,80 @@ func TestPayoutConcludesWithoutTheFirstAvailableBlock(t *testing.T) {
 	var cursor chains.Cursor
 	if o := w.watch(chains.View{Anchors: []chains.Anchor{anchorOf(7, payout)}}, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != ledger.OutcomePaid {
 		t.Errorf("spends %+v, reported %+v", o.Spends, o.Ignored)
+	}
+}
+
+// A stranger sends dust to ten addresses of their own. The step that reads it also brings every
+// other deposit, the recent block that payouts need, and the estimates, so its work must be bounded.
+func TestDustDoesNotLengthenAStep(t *testing.T) {
+	w := open(t)
+	list := chains.Watch(nil)
+	const addresses = 10
+	for i := range addresses {
+		at := addressOf(fmt.Sprint(t.Name(), i))
+		list.Add(at, 0)
+		w.give(at, leastBalance)
+		for j := range stepTransactions - 1 {
+			w.give(at, uint64(1+j))
+		}
+		w.mine(1)
+	}
+	honest := addressOf(t.Name() + "honest")
+	list.Add(honest, 0)
+	w.give(honest, 10*sol)
+	w.mine(1)
+	proxy := rpcproxy.Start(w.cfg.URL)
+	defer proxy.Close()
+	w.cfg.URL = proxy.URL
+	c, v := w.adapter(), chains.View{Watched: list}
+	o, cursor, err := c.Watch(t.Context(), v, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := proxy.Calls("getTransaction"); got > stepBudget+stepTransactions/2 {
+		t.Errorf("one step read %d transactions", got)
+	}
+	if !slices.ContainsFunc(o.Inflows, func(in chains.Seen) bool { return in.Fact.Address == honest }) {
+		t.Error("the first step does not report the deposit of 10 SOL")
+	}
+	o, _ = w.drain(v, &cursor)
+	if len(o.Inflows) != addresses*stepTransactions+1 {
+		t.Errorf("in the end %d deposits are reported", len(o.Inflows))
+	}
+}
+
+// Since 4.0, Agave answers -32020 if it does not know the signature in "before". That is a
+// replica that lags or has pruned, and says nothing about the size of a page.
+func TestUnknownBeforeIsNoPageLimit(t *testing.T) {
+	lagging, limits := 4, []int(nil)
+	s := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		var call struct{ Params []json.RawMessage }
+		var page struct {
+			Before string
+			Limit  int
+		}
+		_ = json.NewDecoder(r.Body).Decode(&call)
+		_ = json.Unmarshal(call.Params[1], &page)
+		switch limits = append(limits, page.Limit); {
+		case page.Before == "":
+			fmt.Fprintf(out, `{"result":[{"signature":%q,"slot":101,"err":null}]}`, solana.Signature{1})
+		case lagging > 0:
+			lagging--
+			fmt.Fprintf(out, `{"error":{"code":-32020,"message":"Transaction %s not found"}}`, page.Before)
+		default:
+			fmt.Fprint(out, `{"result":[]}`)
+		}
+	}))
+	defer s.Close()
+	cfg := config
+	cfg.URL = s.URL
+	c, err := New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = c.node.history(t.Context(), solana.PublicKey{1}, "", 0, 100)
+	lagging, limits = 0, nil
+	if _, err := c.node.history(t.Context(), solana.PublicKey{2}, "", 0, 100); err != nil || limits[0] != historyAtOnce {
+		t.Errorf("another address is now read in pages of %d, want %d: %v", limits[0], historyAtOnce, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
 )
 
 // AllCodes are those that an answer may carry: the ledger's and the API's own.
@@ -30,3 +31,16 @@ func RouteClasses(h http.Handler) map[string]string {
 
 // DeclaredRoutes are the patterns for which a class is declared.
 func DeclaredRoutes() []string { return slices.Sorted(maps.Keys(routeClasses)) }
+
+// HealthChanges returns one stream's health evaluation, which a test can step without a clock.
+func HealthChanges(levels string, accounts ...string) func(*ledger.State) []client.HealthFrame {
+	set := map[ledger.AccountID]bool{}
+	for _, id := range accounts {
+		set[id] = true
+	}
+	w, err := newHealthWatch(set, levels)
+	if err != nil {
+		panic(err)
+	}
+	return func(s *ledger.State) []client.HealthFrame { return w.changes(view{s}) }
+}

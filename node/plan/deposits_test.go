@@ -57,3 +57,29 @@ func TestFinalFactThatWouldHaltIsKeptBack(t *testing.T) {
 		}
 	}
 }
+
+// A member attests a conflict until the ledger has it, and a held batch's own transaction likewise.
+func TestPlanFactsAboutAReversedAnchor(t *testing.T) {
+	c, b := paying(t)
+	r := c.State.RecentInflows(ledger.Bitcoin)[0]
+	conflict := ledger.ConflictFact{Batch: b.ID, TxID: "conflict", Height: 206, Block: "b"}
+	sees := func(o chains.Observations) []Statement {
+		return c.plan(World{Seen: map[string]chains.Observations{ledger.Bitcoin: o}, CaughtUp: true})
+	}
+	doubleSpent := chains.Observations{Conflicts: []ledger.ConflictFact{conflict}}
+	expect(t, "before the reversal", sees(doubleSpent))
+	c.All(ledger.KindReversed, ledger.ReversedFact{ID: r.ID, Block: r.Block})
+	want := ledger.ReversedAnchor{Batch: b.ID, Outpoint: b.Anchor, Height: r.Height, Block: r.Block}
+	if got := ChainView(c.State, ledger.Bitcoin).Reversed; len(got) != 1 || got[0] != want {
+		t.Fatalf("the adapter is asked about %+v, want %+v", got, want)
+	}
+	expect(t, "after the reversal", sees(doubleSpent), ledger.KindConflict)
+	c.All(ledger.KindConflict, conflict)
+	expect(t, "after the quorum", sees(doubleSpent))
+
+	confirmed := chains.Observations{Spends: []chains.SeenSpend{{Anchor: b.Anchor, Foreign: true, Final: true, TxID: b.Newest().Bitcoin.TxID(), Height: 206, Block: "c"}}}
+	got := sees(confirmed)
+	expect(t, "the batch confirms", got, ledger.KindForeign)
+	c.All(ledger.KindForeign, got[0].Body)
+	expect(t, "the ledger knows that", sees(confirmed))
+}

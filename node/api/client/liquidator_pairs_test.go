@@ -3,6 +3,8 @@ package client
 import (
 	"fmt"
 	"testing"
+
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 func TestPairsIncludeAllSupplyOfAnInsolventBorrower(t *testing.T) {
@@ -31,5 +33,16 @@ func TestGainCountsAPositionThatIsSpentEntirely(t *testing.T) {
 	}, Liquidation{Debt: "usdt", Collateral: "btc"})
 	if o.repaid.Int64() != 100 || o.profit.Int64() != 5 {
 		t.Errorf("repaid %s for a profit of %s", o.repaid, o.profit)
+	}
+}
+
+func TestFloatOfferOfAPoolWithADeficitIsSkipped(t *testing.T) {
+	r := round{
+		grammar: &address.Grammar{Pools: map[string]address.Asset{"eth": {}, "usdt.eth": {}}},
+		pools:   []Pool{{ID: "usdt.eth", Deficit: "1"}},
+	}
+	why, err := r.ruleOut(t.Context(), FloatOffer{Pool: "usdt.eth", CoinPool: "eth", Code: "OK"})
+	if err != nil || why.Code != SkipDeficit {
+		t.Errorf("skipped with %+v, %v", why, err)
 	}
 }
