@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -136,82 +137,14 @@ func (c Chaos) Run(ctx context.Context) (ChaosReport, error) {
 // ChaosReport is the result of a chaos test.
 //
 // Deprecated: Use Report of package testnet/chaos.
-type ChaosReport struct {
-	OK                   bool           `json:"ok"`
-	Faults               map[string]int `json:"faults"`
-	Acknowledged         int            `json:"acknowledged"`
-	AcknowledgedLost     int            `json:"acknowledged_lost"`
-	DoublePayments       int            `json:"double_payments"`
-	HeadDivergence       int            `json:"head_divergence"`
-	Solvent              bool           `json:"solvent"`
-	LeaderKillMS         Spread         `json:"leader_kill_ms"`
-	SignCompletedPercent float64        `json:"sign_completed_percent"`
-	Linearizable         bool           `json:"linearizable"`
-	Leaks                int            `json:"leaks"`
-	SignP99Seconds       float64        `json:"sign_p99_seconds"`
-	Detail               ChaosDetail    `json:"detail"`
-}
+type ChaosReport = chaosreport.Report
 
 // ChaosDetail holds the measurements behind a ChaosReport.
 //
 // Deprecated: Use Detail of package testnet/chaos.
-type ChaosDetail struct {
-	Seed         uint64                 `json:"seed"`
-	Version      string                 `json:"version"`
-	N            int                    `json:"n"`
-	F            int                    `json:"f"`
-	M            int                    `json:"m"`
-	Q            int                    `json:"q"`
-	Seconds      float64                `json:"seconds"`
-	RaftMillis   int                    `json:"raft_millis"`
-	Judged       bool                   `json:"times_judged"`
-	Faults       []faultDone            `json:"faults"`
-	HandoverMS   Spread                 `json:"handover_ms"`
-	LongestQuiet float64                `json:"longest_without_fault_seconds"`
-	Skipped      map[string]string      `json:"skipped"`
-	Sent         int                    `json:"sent"`
-	PerSecond    float64                `json:"sent_per_second"`
-	ByAction     map[string]int         `json:"by_action"`
-	Refused      map[string]int         `json:"refused"`
-	Ambiguous    int                    `json:"ambiguous"`
-	Retried      int                    `json:"retried"`
-	Reads        int                    `json:"linearizable_reads"`
-	History      string                 `json:"history"`
-	Unremembered int                    `json:"unremembered"`
-	Outflows     map[string]int         `json:"outflows"`
-	Compared     int                    `json:"heads_compared"`
-	Custody      map[string]string      `json:"custody"`
-	Liabilities  map[string]string      `json:"liabilities"`
-	Processes    map[string]processSize `json:"processes"`
-	Breaches     []string               `json:"breaches"`
-}
+type ChaosDetail = chaosreport.Detail
 
 // Spread summarizes durations in milliseconds.
 //
 // Deprecated: Use Spread of package testnet/chaos.
-type Spread struct {
-	P50 float64 `json:"p50"`
-	Max float64 `json:"max"`
-}
-
-type faultDone struct {
-	Kind      string  `json:"kind"`
-	Target    string  `json:"target"`
-	WasLeader bool    `json:"was_leader"`
-	Start     float64 `json:"start"`
-	End       float64 `json:"end"`
-	Gap       int64   `json:"first_ok_ms"`
-}
-
-func (f faultDone) String() string {
-	who := f.Target
-	if f.WasLeader {
-		who += " (leader)"
-	}
-	return fmt.Sprintf("%6.1fs %-9s %s", f.Start, f.Kind, who)
-}
-
-type processSize struct {
-	FDs    [2]int     `json:"fds"`
-	RSSMiB [2]float64 `json:"rss_mib"`
-}
+type Spread = chaosreport.Spread

@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
@@ -67,7 +68,7 @@ type chaosRun struct {
 	breaches []string
 
 	bringers   []*bringer
-	faults     []faultDone
+	faults     []chaosreport.Fault
 	misbehaved map[string]bool        // hostile kinds that the member really carried out
 	sick       int                    // node of the last fault; -1: none yet
 	expected   map[*testnet.Proc]bool // processes that a full disk may end
@@ -118,7 +119,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	r = Report{Faults: map[string]int{}, Detail: Detail{
 		Seed: c.Seed, Version: node.Version, N: chaosNodes, F: chaosF, M: chaosM, Q: run.net.Genesis.Epoch.Q(), RaftMillis: c.RaftMillis, Judged: !c.Untimed,
 		Skipped: skipped, Refused: map[string]int{}, ByAction: map[string]int{}, Outflows: map[string]int{}, Custody: map[string]string{}, Liabilities: map[string]string{},
-		Processes: map[string]processSize{}, Breaches: []string{},
+		Processes: map[string]chaosreport.ProcessSize{}, Breaches: []string{},
 	}}
 	for kind, why := range skipped {
 		run.say("skipped: %s (%s)", kind, why)
@@ -132,7 +133,7 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 		run.breach("not cleaned up: %s", l)
 	}
 	r.Detail.Breaches = append(r.Detail.Breaches, run.breaches...)
-	r.verdict()
+	verdict(&r)
 	if r.OK {
 		err = os.RemoveAll(dir)
 	} else {
@@ -234,7 +235,7 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	}
 	for name, was := range sizes {
 		now := r.sizes()[name]
-		rep.Detail.Processes[name] = processSize{FDs: [2]int{was.FDs[0], now.FDs[0]}, RSSMiB: [2]float64{was.RSSMiB[0], now.RSSMiB[0]}}
+		rep.Detail.Processes[name] = chaosreport.ProcessSize{FDs: [2]int{was.FDs[0], now.FDs[0]}, RSSMiB: [2]float64{was.RSSMiB[0], now.RSSMiB[0]}}
 		if now.FDs[0] > was.FDs[0]+fdSlack {
 			rep.Leaks++
 			r.breach("%s has %d open files, and had %d at the start", name, now.FDs[0], was.FDs[0])
@@ -310,7 +311,7 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
 			}
 			repeats = 0
 		} else if r.sick >= 0 && r.sick != i {
-			last := r.faults[len(r.faults)-1].begun
+			last := r.faults[len(r.faults)-1].Begun
 			soon, cancel := context.WithDeadline(within(ctx, backSoon), last.Add(startSoon))
 			// An error is that it is not back in time, which the next lines ask again.
 			_ = testnet.Poll(soon, func() (bool, error) { return r.back(soon, r.sick), nil })
@@ -437,8 +438,7 @@ func (r *chaosRun) lag(ctx context.Context, i int) uint64 {
 
 func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 	np := r.net.Nodes[i]
-	d := faultDone{Kind: f.Kind, Target: np.Name, WasLeader: r.leader(ctx) == i, begun: time.Now(), Gap: -1}
-	d.Start = d.begun.Sub(r.begun).Seconds()
+	d := r.beginFault(f.Kind, np.Name, r.leader(ctx) == i)
 	r.say("%s", d)
 	p := np.Proc()
 	var err error
@@ -449,7 +449,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 		for tries := 0; ; tries++ {
 			soon, cancel := ctx, context.CancelFunc(func() {})
 			if tries < startTries {
-				soon, cancel = context.WithDeadline(ctx, d.begun.Add(startSoon))
+				soon, cancel = context.WithDeadline(ctx, d.Begun.Add(startSoon))
 			}
 			e := r.net.StartNode(soon, i, as...)
 			late := soon.Err() != nil && ctx.Err() == nil
@@ -461,8 +461,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 				return fmt.Errorf("%s did not restart: %w", np.Name, e)
 			}
 			r.faulted(d) // the end of soon killed it
-			d = faultDone{Kind: faultKill, Target: np.Name, begun: time.Now(), Gap: -1}
-			d.Start = d.begun.Sub(r.begun).Seconds()
+			d = r.beginFault(faultKill, np.Name, false)
 			r.say("%s, while it starts", d)
 		}
 	}
@@ -520,7 +519,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 				r.awaitMisbehaviour(ctx, f, marker)
 			} else {
 				// Where its start took long it lies for a second only: its end is the next fault.
-				until, next := time.Now().Add(f.For), d.begun.Add(startSoon)
+				until, next := time.Now().Add(f.For), d.Begun.Add(startSoon)
 				if soon := time.Now().Add(time.Second); next.Before(soon) {
 					next = soon
 				}
@@ -530,8 +529,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 				sleepUntil(ctx, until)
 			}
 			r.faulted(d)
-			d = faultDone{Kind: faultKill, Target: np.Name, WasLeader: r.leader(ctx) == i, begun: time.Now(), Gap: -1}
-			d.Start = d.begun.Sub(r.begun).Seconds()
+			d = r.beginFault(faultKill, np.Name, r.leader(ctx) == i)
 			r.say("%s, the Byzantine member", d)
 			np.Proc().Kill()
 			err = start()
@@ -576,7 +574,12 @@ func (r *chaosRun) awaitRewind(ctx context.Context) {
 	})
 }
 
-func (r *chaosRun) faulted(d faultDone) {
+func (r *chaosRun) beginFault(kind, target string, wasLeader bool) chaosreport.Fault {
+	now := time.Now()
+	return chaosreport.Fault{Kind: kind, Target: target, WasLeader: wasLeader, Begun: now, Start: now.Sub(r.begun).Seconds(), Gap: -1}
+}
+
+func (r *chaosRun) faulted(d chaosreport.Fault) {
 	d.End = time.Since(r.begun).Seconds()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -755,7 +758,7 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 	for i := range r.faults {
 		f := &r.faults[i]
 		rep.Faults[f.Kind]++
-		ms, ok := firstAfter(reqs, f.begun)
+		ms, ok := firstAfter(reqs, f.Begun)
 		if ok {
 			f.Gap = ms
 		}
@@ -779,10 +782,10 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 }
 
 // sizes are of the nodes' processes now; where the system does not tell, nothing.
-func (r *chaosRun) sizes() map[string]processSize {
-	m := map[string]processSize{}
+func (r *chaosRun) sizes() map[string]chaosreport.ProcessSize {
+	m := map[string]chaosreport.ProcessSize{}
 	for _, np := range r.net.Nodes {
-		var s processSize
+		var s chaosreport.ProcessSize
 		fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", np.Proc().Pid()))
 		if err != nil {
 			continue

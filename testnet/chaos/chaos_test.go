@@ -102,7 +102,7 @@ func TestChaosReportSchema(t *testing.T) {
 func TestVerdictNeedsEveryGoal(t *testing.T) {
 	good := Report{Acknowledged: 1, Solvent: true, Linearizable: true, SignCompletedPercent: 100,
 		LeaderKillMS: Spread{P50: 900, Max: 1900}, Detail: Detail{Judged: true, HandoverMS: Spread{P50: 240, Max: 900}}}
-	if good.verdict(); !good.OK {
+	if verdict(&good); !good.OK {
 		t.Fatal("a good run is not ok")
 	}
 	for name, spoil := range map[string]func(*Report){
@@ -121,13 +121,13 @@ func TestVerdictNeedsEveryGoal(t *testing.T) {
 	} {
 		r := good
 		spoil(&r)
-		if r.verdict(); r.OK {
+		if verdict(&r); r.OK {
 			t.Errorf("%s: ok", name)
 		}
 	}
 	slow := good
 	slow.LeaderKillMS.Max, slow.Detail.Judged = 5000, false
-	if slow.verdict(); !slow.OK {
+	if verdict(&slow); !slow.OK {
 		t.Error("times are judged although they are not to be")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
@@ -148,30 +149,8 @@ func permitted(kinds []string, missing map[string]string) []string {
 	return slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return missing[k] != "" })
 }
 
-// faultDone is the outcome of a fault in the report.
-type faultDone struct {
-	Kind      string  `json:"kind"`
-	Target    string  `json:"target"`
-	WasLeader bool    `json:"was_leader"`
-	Start     float64 `json:"start"` // seconds since the start of the load
-	End       float64 `json:"end"`   // when the node answered again
-	// Gap is the time in milliseconds from the fault until a request that was posted after it was acknowledged, or -1
-	// if none was.
-	Gap int64 `json:"first_ok_ms"`
-
-	begun time.Time
-}
-
-func (f faultDone) String() string {
-	who := f.Target
-	if f.WasLeader {
-		who += " (leader)"
-	}
-	return fmt.Sprintf("%6.1fs %-9s %s", f.Start, f.Kind, who)
-}
-
 // longestQuiet returns the longest time between the starts of two consecutive faults.
-func longestQuiet(fs []faultDone) (most float64) {
+func longestQuiet(fs []chaosreport.Fault) (most float64) {
 	for i := 1; i < len(fs); i++ {
 		most = max(most, fs[i].Start-fs[i-1].Start)
 	}

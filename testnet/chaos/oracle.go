@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 )
 
 // The chaos run's verdicts: functions of what the chains, the nodes and the clients were seen to say. None asks a node
@@ -193,66 +194,12 @@ func linearizable(reqs []posted, reads []readDone) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(nonceModel, ops, checkFor)
 }
 
-// Report is the verdict (spec: consensus §13).
-type Report struct {
-	OK                   bool           `json:"ok"`
-	Faults               map[string]int `json:"faults"`
-	Acknowledged         int            `json:"acknowledged"`
-	AcknowledgedLost     int            `json:"acknowledged_lost"`
-	DoublePayments       int            `json:"double_payments"` // unowed ones too
-	HeadDivergence       int            `json:"head_divergence"`
-	Solvent              bool           `json:"solvent"`
-	LeaderKillMS         Spread         `json:"leader_kill_ms"` // to the next acknowledged request; 0: no leader was killed
-	SignCompletedPercent float64        `json:"sign_completed_percent"`
-	Linearizable         bool           `json:"linearizable"`
-	Leaks                int            `json:"leaks"`
-	SignP99Seconds       float64        `json:"sign_p99_seconds"`
-	Detail               Detail         `json:"detail"`
-}
-
-// Spread is of milliseconds.
-type Spread struct {
-	P50 float64 `json:"p50"`
-	Max float64 `json:"max"`
-}
-
-// Detail is what the verdict rests on.
-type Detail struct {
-	Seed         uint64                 `json:"seed"`
-	Version      string                 `json:"version"`
-	N            int                    `json:"n"`
-	F            int                    `json:"f"`
-	M            int                    `json:"m"`
-	Q            int                    `json:"q"`
-	Seconds      float64                `json:"seconds"`
-	RaftMillis   int                    `json:"raft_millis"`
-	Judged       bool                   `json:"times_judged"`
-	Faults       []faultDone            `json:"faults"`
-	HandoverMS   Spread                 `json:"handover_ms"` // from a leader's SIGTERM to the next acknowledged request; 0: there was none
-	LongestQuiet float64                `json:"longest_without_fault_seconds"`
-	Skipped      map[string]string      `json:"skipped"`
-	Sent         int                    `json:"sent"`
-	PerSecond    float64                `json:"sent_per_second"`
-	ByAction     map[string]int         `json:"by_action"`
-	Refused      map[string]int         `json:"refused"`
-	Ambiguous    int                    `json:"ambiguous"`
-	Retried      int                    `json:"retried"`
-	Reads        int                    `json:"linearizable_reads"`
-	History      string                 `json:"history"`      // Ok, Illegal, Unknown
-	Unremembered int                    `json:"unremembered"` // texts older than sixteen that a node's own history lacks
-	Outflows     map[string]int         `json:"outflows"`     // by state
-	Compared     int                    `json:"heads_compared"`
-	Custody      map[string]string      `json:"custody"`     // by pool, read from the chains
-	Liabilities  map[string]string      `json:"liabilities"` // likewise, of the ledger
-	Processes    map[string]processSize `json:"processes"`
-	Breaches     []string               `json:"breaches"`
-}
-
-// processSize of a node at the begin and at the end.
-type processSize struct {
-	FDs    [2]int     `json:"fds"`
-	RSSMiB [2]float64 `json:"rss_mib"`
-}
+// The report and its parts are declared and documented in package internal/chaosreport.
+type (
+	Report = chaosreport.Report // the verdict of a run
+	Spread = chaosreport.Spread // summarizes durations in milliseconds
+	Detail = chaosreport.Detail // the measurements behind the verdict
+)
 
 // Goals of spec consensus §13.
 const (
@@ -263,7 +210,7 @@ const (
 )
 
 // verdict fills OK: the conjunction of the goals; times only where they are judged.
-func (r *Report) verdict() {
+func verdict(r *Report) {
 	quick := r.LeaderKillMS.P50 <= goalLeaderP50 && r.LeaderKillMS.Max <= goalLeaderMax && r.Detail.HandoverMS.P50 <= goalHandover
 	r.OK = r.AcknowledgedLost == 0 && r.DoublePayments == 0 && r.HeadDivergence == 0 && r.Solvent && r.Linearizable && r.Leaks == 0 &&
 		r.SignCompletedPercent >= goalSign && len(r.Detail.Breaches) == 0 && r.Acknowledged > 0 && (quick || !r.Detail.Judged)
