@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/testnet/icpnode"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 const (
@@ -49,19 +50,12 @@ func StartICP(dir string, port int) (*ICP, error) {
 	return i, nil
 }
 
-func (i *ICP) tick(ctx context.Context) error {
-	every := time.NewTicker(ICPBlockEvery)
-	defer every.Stop()
-	for {
-		if _, err := i.node.Fund(icpnode.ICP, icpNobody, 1); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-every.C:
-		}
-	}
+func (i *ICP) tick(ctx context.Context) (err error) {
+	host.Until(ctx, ICPBlockEvery, func() bool {
+		_, err = i.node.Fund(icpnode.ICP, icpNobody, 1)
+		return err != nil
+	})
+	return err
 }
 
 // RootKey returns the DER-encoded key that verifies the network's certificates.

@@ -408,7 +408,7 @@ func (n *Network) becomeReady(ctx context.Context) error {
 		err = n.until(ctx, func(st *client.Status) bool { return takesRequests(st) && len(st.Prices) >= 3 })
 	}
 	if err == nil {
-		err = n.untilFloats(ctx)
+		err = n.await(ctx, func() bool { return n.floatsBooked(ctx) })
 	}
 	task.End(err)
 	return err
@@ -421,71 +421,59 @@ func takesRequests(st *client.Status) bool {
 	return st.Ready && !st.CatchingUp && st.Now.Sub(st.LedgerTime) < time.Minute
 }
 
+// statusEvery is how often the network looks at its nodes and processes.
+const statusEvery = 200 * time.Millisecond
+
 // until waits for every node's status; a node that dies ends the wait.
 func (n *Network) until(ctx context.Context, done func(*client.Status) bool) error {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		all := true
-		for _, np := range n.Nodes {
+	return n.await(ctx, func() bool {
+		return !slices.ContainsFunc(n.Nodes, func(np *NodeProc) bool {
 			st, err := np.Client.Status(ctx)
-			all = all && err == nil && done(st)
-		}
-		if all {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case err := <-n.died():
-			return err
-		case <-tick.C:
-		}
-	}
+			return err != nil || !done(st)
+		})
+	})
 }
 
-// died receives the error of a child that ended without being asked to.
-func (n *Network) died() <-chan error {
-	c := make(chan error, 1)
-	for _, p := range n.procs() {
-		select {
-		case <-p.Done():
-			if err := p.Err(); err != nil {
-				select {
-				case c <- err:
-				default:
-				}
-			}
-		default:
+// await waits until ready returns true. It fails if a child dies or ctx ends first.
+func (n *Network) await(ctx context.Context, ready func() bool) (err error) {
+	ended := func() bool {
+		if ready() {
+			return true
+		}
+		err = firstDeath(n.procs())
+		return err != nil
+	}
+	if !host.Until(ctx, statusEvery, ended) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// firstDeath returns the error of the first process that has ended without being asked to, if any.
+func firstDeath(procs []*Proc) error {
+	for _, p := range procs {
+		if err := p.Err(); err != nil {
+			return err
 		}
 	}
-	return c
+	return nil
 }
 
 // Wait returns when ctx ends or a chain node dies. That a node of the cluster died is told, and the others go on: this is
 // what the network is there to show.
-func (n *Network) Wait(ctx context.Context, say io.Writer) error {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
+func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
 	told := map[*Proc]bool{}
-	for {
+	host.Until(ctx, statusEvery, func() bool {
 		for _, np := range n.Nodes {
 			if p := np.Proc(); p.Err() != nil && !told[p] {
 				told[p] = true
 				fmt.Fprintf(say, "%v\nThe other nodes keep running. Restart it with: coffer testnet start %s --dir %s\n", p.Err(), np.Name, n.Dir)
 			}
 		}
-		for _, p := range n.chainProcs() {
-			if err := p.Err(); err != nil {
-				return err
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+		err = firstDeath(n.chainProcs())
+		return err != nil
+	})
+	return err
 }
 
 // named is the number and process of a node that was started.
@@ -619,35 +607,12 @@ func (n *Network) fundPool(ctx context.Context, to string) error {
 	return os.WriteFile(mark, nil, 0o600)
 }
 
-// untilFloats waits until a payout could be quoted: fee rates are agreed and the floats booked.
-func (n *Network) untilFloats(ctx context.Context) error {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if ok, err := n.floatsBooked(ctx); ok {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case err := <-n.died():
-			return err
-		case <-tick.C:
-		}
-	}
-}
-
-func (n *Network) floatsBooked(ctx context.Context) (bool, error) {
+// floatsBooked reports whether a payout could be quoted: fee rates are agreed and the floats booked.
+func (n *Network) floatsBooked(ctx context.Context) bool {
 	cl, err := n.Nodes[0].Client.Cluster(ctx)
-	if err != nil {
-		return false, err
-	}
-	for _, c := range cl.Chains {
-		if c.RateAge == nil || c.Name == ledger.Ethereum && len(c.Floats) < 2 || c.Name == ledger.Solana && len(c.Floats) < 1 {
-			return false, nil
-		}
-	}
-	return true, nil
+	return err == nil && !slices.ContainsFunc(cl.Chains, func(c client.Chain) bool {
+		return c.RateAge == nil || c.Name == ledger.Ethereum && len(c.Floats) < 2 || c.Name == ledger.Solana && len(c.Floats) < 1
+	})
 }
 
 // Stop ends every process in order, nodes first, and leaves the directory. It may be called more than once.

@@ -23,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/testnet/internal/processes"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
@@ -205,8 +206,8 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	}
 	work.Go(func() { r.load.read(loading, ps, r.Seed) })
 	watch.Go(func() { r.load.watch(watching) })
-	watch.Go(func() { r.watchHeads(watching) })
-	work.Go(func() { every(loading, 10*time.Second, r.progress) })
+	watch.Go(func() { host.Every(watching, headEvery, func() { r.sampleHeads(watching) }) })
+	work.Go(func() { host.Every(loading, 10*time.Second, r.progress) })
 
 	err = r.inject(ctx, planFaults(r.Seed, r.Duration, kinds, chaosNodes))
 	if err != nil {
@@ -565,9 +566,7 @@ func (r *chaosRun) awaitRewind(ctx context.Context) {
 		r.mu.Lock()
 		r.heads = newHeads()
 		r.mu.Unlock()
-		for end := time.Now().Add(headsAtRest); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(headEvery / 2) {
-			r.sampleHeads(ctx)
-		}
+		r.sampleHeadsAtRest(ctx)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		return len(r.heads.breaches) == 0, nil
@@ -597,8 +596,10 @@ func (r *chaosRun) deaths() {
 	}
 }
 
-func (r *chaosRun) watchHeads(ctx context.Context) {
-	every(ctx, headEvery, func() { r.sampleHeads(ctx) })
+func (r *chaosRun) sampleHeadsAtRest(ctx context.Context) {
+	for end := time.Now().Add(headsAtRest); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(headEvery / 2) {
+		r.sampleHeads(ctx)
+	}
 }
 
 func (r *chaosRun) sampleHeads(ctx context.Context) {
@@ -644,11 +645,7 @@ func (r *chaosRun) rest(ctx context.Context) {
 	if r.misbehaved[traitor.FalseCommit] {
 		r.awaitRewind(ctx)
 	}
-	end := time.Now().Add(headsAtRest)
-	for time.Now().Before(end) && ctx.Err() == nil {
-		r.sampleHeads(ctx)
-		time.Sleep(headEvery / 2)
-	}
+	r.sampleHeadsAtRest(ctx)
 	r.deaths()
 }
 

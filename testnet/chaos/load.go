@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum/common"
 )
 
@@ -153,30 +154,16 @@ func (l *chaosLoad) note(r posted) {
 	l.reqs = append(l.reqs, r)
 }
 
-// every calls f until ctx ends, at most that often.
-func every(ctx context.Context, d time.Duration, f func()) {
-	tick := time.NewTicker(d)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			f()
-		}
-	}
-}
-
 // toggle says "Require payout list", yes and no in turn.
 func (l *chaosLoad) toggle(ctx, grace context.Context, p *payer) {
-	every(ctx, toggleEvery, func() {
+	host.Every(ctx, toggleEvery, func() {
 		l.post(grace, p, address.Command{Action: address.ActionRequirePayoutList, On: p.nonce%2 == 1}, nil)
 	})
 }
 
 // pay asks for payouts to addresses that nobody else has.
 func (l *chaosLoad) pay(ctx, grace context.Context, p *payer, action, pool string, units int64, d time.Duration) {
-	every(ctx, d, func() { l.payout(grace, p, action, pool, units) })
+	host.Every(ctx, d, func() { l.payout(grace, p, action, pool, units) })
 }
 
 // payout asks for one.
@@ -239,7 +226,7 @@ func (l *chaosLoad) read(ctx context.Context, ps []*payer, seed uint64) {
 			fresh = append(fresh, n)
 		}
 	}
-	every(ctx, readEvery, func() {
+	host.Every(ctx, readEvery, func() {
 		p, c := ps[r.IntN(len(ps))], fresh[r.IntN(len(fresh))]
 		call := time.Now()
 		var a client.Account
@@ -258,7 +245,7 @@ func (l *chaosLoad) read(ctx context.Context, ps []*payer, seed uint64) {
 // watch notes when each acknowledged payout is signed, as seen at any node.
 func (l *chaosLoad) watch(ctx context.Context) {
 	node := 0
-	every(ctx, 300*time.Millisecond, func() {
+	host.Every(ctx, 300*time.Millisecond, func() {
 		for _, r := range l.requests() {
 			if r.Outflow == 0 || !l.signedAt(r.Outflow).IsZero() {
 				continue

@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/coffer-network/coffer/tss"
 )
 
@@ -112,14 +113,7 @@ func (s *Saboteur) Babble(ctx context.Context, peers *p2p.Host, others func() []
 	if s.kind == falseJoins {
 		every = joinEvery
 	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	host.Every(ctx, every, func() {
 		ids := others()
 		switch {
 		case slices.ContainsFunc(ids, func(id p2p.ID) bool { return !peers.Connected(id) }):
@@ -129,7 +123,7 @@ func (s *Saboteur) Babble(ctx context.Context, peers *p2p.Host, others func() []
 		default:
 			s.attackRaft(ids)
 		}
-	}
+	})
 }
 
 // attackRaft sends one round of forged requests, if the misbehaviour involves any.

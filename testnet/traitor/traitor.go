@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // Traitor is a node.Traitor.
@@ -96,14 +97,9 @@ const lastKind = 8
 
 // Babble sends random bytes to every peer as session frames, requests and gossip, until ctx ends.
 func (t *Traitor) Babble(ctx context.Context, peers *p2p.Host, others func() []p2p.ID) {
-	tick := time.NewTicker(babbleEvery)
-	defer tick.Stop()
-	for kind := byte(1); ; kind = kind%lastKind + 1 {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	var kind byte
+	host.Every(ctx, babbleEvery, func() {
+		kind = kind%lastKind + 1
 		for _, to := range others() {
 			call, cancel := context.WithTimeout(ctx, babbleEvery)
 			// Errors are expected. The chaos run's checks show whether a peer was harmed.
@@ -112,7 +108,7 @@ func (t *Traitor) Babble(ctx context.Context, peers *p2p.Host, others func() []p
 			_ = peers.SendTo(to, kind, noise())
 			cancel()
 		}
-	}
+	})
 }
 
 // noise returns up to 255 random bytes.

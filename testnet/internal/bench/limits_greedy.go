@@ -144,15 +144,10 @@ func (g *greedyClient) compute(ctx context.Context, all *sync.WaitGroup, api str
 		{http.MethodPost, "/v1/requests/preview", preview},
 		{http.MethodPost, "/v1/requests", submission},
 	}
-	tick := time.NewTicker(time.Second / greedyRate)
-	defer tick.Stop()
-	for n := 0; ; n++ {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			c := calls[n%len(calls)]
-			all.Go(func() { g.call(ctx, c.method, api+c.path, bytes.NewReader(c.body)) })
-		}
-	}
+	n := 0
+	host.Every(ctx, time.Second/greedyRate, func() {
+		c := calls[n%len(calls)]
+		n++
+		all.Go(func() { g.call(ctx, c.method, api+c.path, bytes.NewReader(c.body)) })
+	})
 }

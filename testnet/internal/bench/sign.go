@@ -357,22 +357,16 @@ func newBenchCluster(n, m int, sets []*keygen.LocalPreParams, inProcess bool, jo
 }
 
 func (c *benchCluster) connect() error {
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		all := true
-		for i, h := range c.hosts {
-			for j := range c.hosts {
-				all = all && (i == j || h.Connected(p2p.ID(c.parties[j])))
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	for i, h := range c.hosts {
+		for j, other := range c.parties {
+			if i != j && !host.Until(ctx, 10*time.Millisecond, func() bool { return h.Connected(p2p.ID(other)) }) {
+				return errors.New("members did not connect on loopback")
 			}
 		}
-		if all {
-			return nil
-		}
-		if time.Now().After(deadline) {
-			return errors.New("members did not connect on loopback")
-		}
-		time.Sleep(10 * time.Millisecond)
 	}
+	return nil
 }
 
 // request is for one signature under a derived key, as for a payout.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/btcsuite/btcd/btcec/v2"
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
-
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -235,23 +234,17 @@ func (n *Network) newGuardian(dir string, others ...string) (*guardian.Guardian,
 }
 
 // lookUntil polls all guardians once a second until wanted accepts every report.
-func lookUntil(ctx context.Context, guardians []*guardian.Guardian, wanted func(guardian.Report) bool) error {
-	for {
-		var lacking error
+func lookUntil(ctx context.Context, guardians []*guardian.Guardian, wanted func(guardian.Report) bool) (lacking error) {
+	host.Until(ctx, time.Second, func() bool {
+		lacking = nil
 		for i, g := range guardians {
 			if r, err := g.Look(ctx); err != nil || !wanted(r) {
 				lacking = errors.Join(fmt.Errorf("guardian %d is at height %d: %s", i+1, r.Height, cmp.Or(r.Alarm, r.Waiting)), err)
 			}
 		}
-		if lacking == nil {
-			return nil
-		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return lacking
-		}
-	}
+		return lacking == nil
+	})
+	return lacking
 }
 
 // steal stops three of four nodes and spends the funds with their combined key shares.

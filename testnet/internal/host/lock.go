@@ -36,19 +36,14 @@ func tryLock(path string) (unlock func(), err error) {
 
 // waitLock waits for the lock as long as ctx lets it.
 func waitLock(ctx context.Context, path string) (unlock func(), err error) {
-	tick := time.NewTicker(lockPoll)
-	defer tick.Stop()
-	for {
+	answered := func() bool {
 		unlock, err = tryLock(path)
-		if !errors.Is(err, errLocked) {
-			return unlock, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("wait for lock %s: %w", path, ctx.Err())
-		case <-tick.C:
-		}
+		return !errors.Is(err, errLocked)
 	}
+	if !Until(ctx, lockPoll, answered) {
+		return nil, fmt.Errorf("wait for lock %s: %w", path, ctx.Err())
+	}
+	return unlock, err
 }
 
 // LockDir makes this process the only testnet of the directory, which it creates if needed.

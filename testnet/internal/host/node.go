@@ -51,18 +51,41 @@ func (p *NodeProc) Proc() *Proc {
 const PollEvery = 100 * time.Millisecond
 
 // Poll calls done until it returns true or an error, or until ctx ends.
-func Poll(ctx context.Context, done func() (bool, error)) error {
-	tick := time.NewTicker(PollEvery)
+func Poll(ctx context.Context, done func() (bool, error)) (err error) {
+	ended := func() (ok bool) {
+		ok, err = done()
+		return ok || err != nil
+	}
+	if !Until(ctx, PollEvery, ended) {
+		return fmt.Errorf("gave up waiting: %w", ctx.Err())
+	}
+	return err
+}
+
+// Until calls done now and then once per interval, until it returns true. It returns false if ctx ends first.
+func Until(ctx context.Context, interval time.Duration, done func() bool) bool {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for {
-		ok, err := done()
-		if ok || err != nil {
-			return err
-		}
+	for !done() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("gave up waiting: %w", ctx.Err())
+			return false
 		case <-tick.C:
+		}
+	}
+	return true
+}
+
+// Every calls f at the end of each interval, until ctx ends.
+func Every(ctx context.Context, interval time.Duration, f func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			f()
 		}
 	}
 }
