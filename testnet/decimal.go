@@ -21,10 +21,7 @@ func parseDecimal(text string, decimals int) (*big.Int, error) {
 	case len(fraction) > decimals:
 		return nil, fmt.Errorf("%.40q has more than %d decimals", text, decimals)
 	}
-	units, ok := new(big.Int).SetString(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10)
-	if !ok {
-		return nil, fmt.Errorf("%.40q is not a decimal number", text)
-	}
+	units, _ := new(big.Int).SetString(whole+fraction+strings.Repeat("0", decimals-len(fraction)), 10) // These are only digits.
 	return units, nil
 }
 

@@ -111,9 +111,13 @@ func (b RequestBench) Run(ctx context.Context, testnet Testnet) (f RequestFigure
 	}
 	defer os.RemoveAll(dir)
 	f = RequestFigures{Request: benchRequest, Wallet: b.Wallet, Seconds: b.Duration.Seconds(), Rounds: b.Rounds, Cores: runtime.NumCPU()}
-	coffer, stop, err := b.coffer(ctx, testnet, filepath.Join(dir, "net"))
-	defer stop()
+	net, err := testnet.Start(ctx, filepath.Join(dir, "net"), requestNodes, 2, 0)
 	if err != nil {
+		return f, err
+	}
+	defer net.Stop()
+	coffer := &cofferSide{net: net}
+	if err := coffer.open(ctx, b); err != nil {
 		return f, err
 	}
 	f.Bytes = coffer.bytes
@@ -212,8 +216,6 @@ func median(of []float64) float64 {
 	return r[(len(r)-1)/2]
 }
 
-func (b RequestBench) without(name string) bool { return slices.Contains(b.Without, name) }
-
 // cofferSide is a whole network with an account for every client.
 type cofferSide struct {
 	net   *Network
@@ -229,15 +231,6 @@ type benchUser struct {
 	account [16]byte
 	nonce   uint64 // of the next to be signed
 	ready   []client.Submission
-}
-
-func (b RequestBench) coffer(ctx context.Context, testnet Testnet, dir string) (*cofferSide, func(), error) {
-	net, err := testnet.Start(ctx, dir, requestNodes, 2, 0)
-	if err != nil {
-		return nil, func() {}, err
-	}
-	c := &cofferSide{net: net}
-	return c, net.Stop, c.open(ctx, b)
 }
 
 // open makes an account for each client.
@@ -414,18 +407,27 @@ func (u *benchUser) one(g *address.Grammar, cluster string) (client.Submission, 
 }
 
 func (c *cofferSide) run(ctx context.Context, clients int, d time.Duration) (int64, error) {
+	return closedLoop(ctx, clients, d, func(ctx context.Context, i, _ int) error {
+		u := c.users[i]
+		s, err := u.one(c.rules, c.net.Genesis.ClusterName())
+		if err == nil {
+			_, err = u.api.SubmitText(ctx, s, accountHex(u.account))
+		}
+		return err
+	})
+}
+
+// closedLoop has each client i send its request n as soon as the previous one is answered, and counts the answers that
+// arrive within d. A request that fails ends the benchmark.
+func closedLoop(ctx context.Context, clients int, d time.Duration, send func(ctx context.Context, i, n int) error) (int64, error) {
 	var done atomic.Int64
 	g, ctx := errgroup.WithContext(ctx)
 	end := time.Now().Add(d)
-	for _, u := range c.users[:clients] {
+	for i := range clients {
 		g.Go(func() error {
-			for time.Now().Before(end) {
-				s, err := u.one(c.rules, c.net.Genesis.ClusterName())
-				if err != nil {
+			for n := 0; time.Now().Before(end); n++ {
+				if err := send(ctx, i, n); err != nil {
 					return err
-				}
-				if _, err := u.api.SubmitText(ctx, s, accountHex(u.account)); err != nil {
-					return err // a request that is not accepted ends the benchmark
 				}
 				if time.Now().Before(end) {
 					done.Add(1)
@@ -441,7 +443,7 @@ func (c *cofferSide) run(ctx context.Context, clients int, d time.Duration) (int
 // etcd is three members, driven by etcd's own client over gRPC.
 func (b RequestBench) etcd(ctx context.Context, dir string, size int) (*side, error) {
 	s := newSide("etcd")
-	if b.without("etcd") {
+	if slices.Contains(b.Without, "etcd") {
 		return s, nil
 	}
 	bin, err := etcdServer.build(ctx, b.Progress)
@@ -495,7 +497,7 @@ func (b RequestBench) etcd(ctx context.Context, dir string, size int) (*side, er
 // rqlite is three members, driven over HTTP, its native protocol: one upsert by key is its put.
 func (b RequestBench) rqlite(ctx context.Context, dir string, size int) (*side, error) {
 	s := newSide("rqlite")
-	if b.without("rqlite") {
+	if slices.Contains(b.Without, "rqlite") {
 		return s, nil
 	}
 	bin, err := rqliteServer.build(ctx, b.Progress)
@@ -554,25 +556,10 @@ func (b RequestBench) rqlite(ctx context.Context, dir string, size int) (*side, 
 		})
 	}
 	s.run = func(ctx context.Context, clients int) (int64, error) {
-		var done atomic.Int64
-		g, ctx := errgroup.WithContext(ctx)
-		end := time.Now().Add(b.Duration)
-		for i := range clients {
-			g.Go(func() error {
-				for n := 0; time.Now().Before(end); n++ {
-					v := fmt.Sprintf("%08d%s", n, value)[:size]
-					if err := execute(ctx, i%requestNodes, "INSERT INTO kv(k,v) VALUES(?,?) ON CONFLICT(k) DO UPDATE SET v=excluded.v", fmt.Sprintf("client-%d", i), v); err != nil {
-						return err
-					}
-					if time.Now().Before(end) {
-						done.Add(1)
-					}
-				}
-				return nil
-			})
-		}
-		err := g.Wait()
-		return done.Load(), err
+		return closedLoop(ctx, clients, b.Duration, func(ctx context.Context, i, n int) error {
+			v := fmt.Sprintf("%08d%s", n, value)[:size]
+			return execute(ctx, i%requestNodes, "INSERT INTO kv(k,v) VALUES(?,?) ON CONFLICT(k) DO UPDATE SET v=excluded.v", fmt.Sprintf("client-%d", i), v)
+		})
 	}
 	return s, s.prepare(ctx, 1)
 }

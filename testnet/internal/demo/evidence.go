@@ -43,10 +43,6 @@ func (d *demo) ethereumSigners(ctx context.Context, s *Step, o *client.OutflowDe
 		return fmt.Errorf("transaction %s: %w", o.TxID, err)
 	}
 	_, r, sv := tx.RawSignatureValues()
-	return d.signers(ctx, s, o, r, sv)
-}
-
-func (d *demo) signers(ctx context.Context, s *Step, o *client.OutflowDetail, r, sv *big.Int) error {
 	return d.signedBy(ctx, s, o, hex.EncodeToString(append(r.FillBytes(make([]byte, 32)), sv.FillBytes(make([]byte, 32))...)))
 }
 
@@ -86,7 +82,7 @@ func (d *demo) bitcoinPaid(ctx context.Context, txid string, to address.CAIP10) 
 func (d *demo) bitcoinSigners(ctx context.Context, s *Step, o *client.OutflowDetail, tx *wire.MsgTx) error {
 	w := tx.TxIn[0].Witness
 	if len(w) == 1 && len(w[0]) == 64 { // of a Taproot coin
-		return d.signers(ctx, s, o, new(big.Int).SetBytes(w[0][:32]), new(big.Int).SetBytes(w[0][32:]))
+		return d.signedBy(ctx, s, o, hex.EncodeToString(w[0]))
 	}
 	if len(w) != 2 || len(w[0]) < 9 {
 		return fmt.Errorf("%s: input 0 spends neither P2WPKH nor P2TR by its key", o.TxID)
@@ -97,5 +93,5 @@ func (d *demo) bitcoinSigners(ctx context.Context, s *Step, o *client.OutflowDet
 	}
 	r, sv := sig.R(), sig.S()
 	rb, sb := r.Bytes(), sv.Bytes()
-	return d.signers(ctx, s, o, new(big.Int).SetBytes(rb[:]), new(big.Int).SetBytes(sb[:]))
+	return d.signedBy(ctx, s, o, hex.EncodeToString(append(rb[:], sb[:]...)))
 }

@@ -183,11 +183,7 @@ func (d *demo) openLoan(ctx context.Context, units int64) (*client.OutflowDetail
 	if err := d.deposit(ctx, &Step{}, txid); err != nil {
 		return nil, err
 	}
-	to, err := freshEthereum()
-	if err != nil {
-		return nil, err
-	}
-	o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, units)
+	o, err := d.payout(ctx, d.borrower, address.ActionBorrow, freshEthereum(), units)
 	if err != nil {
 		return nil, err
 	}
@@ -385,10 +381,7 @@ func (p *person) position(ctx context.Context, pool string) (client.Position, er
 // quoted fee is final there. It closes arrived when the coins are in a block.
 func (d *demo) borrow(amount int64, health string, arrived milestone) func(context.Context, *Step) error {
 	return func(ctx context.Context, s *Step) error {
-		to, err := freshEthereum()
-		if err != nil {
-			return err
-		}
+		to := freshEthereum()
 		o, err := d.payout(ctx, d.borrower, address.ActionBorrow, to, amount)
 		if err != nil {
 			return err
@@ -518,10 +511,7 @@ func (d *demo) refused(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	to, err := freshEthereum()
-	if err != nil {
-		return err
-	}
+	to := freshEthereum()
 	_, err = d.borrower.Borrow(ctx, d.borrower.signer, d.borrower.account, client.Payout{Pool: usdtPool, Amount: fmt.Sprint(25_000 * usdt), To: to.Hex()})
 	if !client.IsCode(err, "HEALTH_FACTOR") {
 		return fmt.Errorf("expected the rejection HEALTH_FACTOR, got: %w", err)
@@ -562,10 +552,7 @@ func (d *demo) kill(ctx context.Context, s *Step) error {
 }
 
 func (d *demo) killOnce(ctx context.Context, s *Step) (again bool, err error) {
-	to, err := freshEthereum()
-	if err != nil {
-		return false, err
-	}
+	to := freshEthereum()
 	o, err := d.payout(ctx, d.lender, address.ActionWithdraw, to, 1_000*usdt)
 	if err != nil {
 		return false, err
@@ -702,7 +689,7 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 	return d.bitcoinSigners(ctx, s, o, tx)
 }
 
-func freshEthereum() (a common.Address, err error) {
-	_, err = rand.Read(a[:])
-	return a, err
+func freshEthereum() (a common.Address) {
+	_, _ = rand.Read(a[:]) // It never fails.
+	return a
 }

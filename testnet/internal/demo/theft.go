@@ -183,11 +183,7 @@ func (d *theft) leaveDust(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	to, err := freshEthereum()
-	if err != nil {
-		return err
-	}
-	o, err := d.payout(ctx, d.accomplice, address.ActionWithdraw, to, credited-usdt/10)
+	o, err := d.payout(ctx, d.accomplice, address.ActionWithdraw, freshEthereum(), credited-usdt/10)
 	if err == nil {
 		_, err = d.paid(ctx, o.ID)
 	}
@@ -265,11 +261,7 @@ func (d *theft) steal(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	hideout, err := freshEthereum()
-	if err != nil {
-		return err
-	}
-	tokens, err := thieves.Take(ctx, d.before, d.ChainURLs[ledger.Ethereum], usdtPool, hideout.Hex())
+	tokens, err := thieves.Take(ctx, d.before, d.ChainURLs[ledger.Ethereum], usdtPool, freshEthereum().Hex())
 	if err != nil {
 		return err
 	}
