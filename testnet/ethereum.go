@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	_ "embed"
@@ -105,9 +106,7 @@ func newEthereum(cfg *EthereumConfig) (*Ethereum, error) {
 		return nil, err
 	}
 	cfg.Dir = dir
-	if cfg.Every == 0 {
-		cfg.Every = EthBlockEvery
-	}
+	cfg.Every = cmp.Or(cfg.Every, EthBlockEvery)
 	keys, err := loadFaucetKeys(cfg.Dir)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package testnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,9 +70,7 @@ func (i *ICP) Fund(token, account string, units uint64) error {
 
 // send is like Fund, but returns the transfer's ID, which consists of the ledger and the block index.
 func (i *ICP) send(token, account string, units uint64) (id string, err error) {
-	if token == "" {
-		token = icpnode.ICP
-	}
+	token = cmp.Or(token, icpnode.ICP)
 	block, err := i.node.Fund(token, account, units)
 	if err != nil {
 		return "", fmt.Errorf("fund %.80q: %w", account, err)

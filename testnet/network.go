@@ -200,7 +200,7 @@ func (p Placement) command(i int, path string, args []string) (string, []string)
 	if i >= len(p.Enter) {
 		return path, args
 	}
-	all := append(append(append([]string{}, p.Enter[i]...), path), args...)
+	all := slices.Concat(p.Enter[i], []string{path}, args)
 	return all[0], all[1:]
 }
 
@@ -239,14 +239,8 @@ func (n *Network) pickPorts() (saved, error) {
 
 // checkPorts: a resumed network must find its ports free, since genesis and configurations name them.
 func checkPorts(s saved) error {
-	all := append([]int{s.BitcoinRPC, s.BitcoinPeer, s.Ethereum, s.Prices}, s.Peers...)
-	for _, p := range []int{s.Solana, s.ICP} {
-		if p != 0 {
-			all = append(all, p)
-		}
-	}
-	all = append(append(all, s.APIs...), s.Operators...)
-	for _, p := range all {
+	optional := slices.DeleteFunc([]int{s.Solana, s.ICP}, func(port int) bool { return port == 0 })
+	for _, p := range slices.Concat([]int{s.BitcoinRPC, s.BitcoinPeer, s.Ethereum, s.Prices}, s.Peers, optional, s.APIs, s.Operators) {
 		if _, err := PickPort(PortWish{Purpose: "used by this network before", Number: p, Flag: "a fresh --dir"}); err != nil {
 			return err
 		}
@@ -284,34 +278,24 @@ func (n *Network) startChains(ctx context.Context, with programs, s saved) error
 	if _, err := loadFaucetKeys(n.Dir); err != nil {
 		return err
 	}
-	errs := make(chan error, 4)
-	go func() {
-		var err error
-		if s.Solana != 0 {
-			n.Solana, err = StartSolana(ctx, n.Dir, s.Solana)
-		}
-		errs <- err
-	}()
-	go func() {
-		var err error
-		if s.ICP != 0 {
-			n.ICP, err = StartICP(n.Dir, s.ICP)
-		}
-		errs <- err
-	}()
-	go func() {
-		var err error
-		n.Bitcoin, err = StartBitcoin(ctx, BitcoinConfig{
+	var errs [4]error
+	var wg sync.WaitGroup
+	if s.Solana != 0 {
+		wg.Go(func() { n.Solana, errs[0] = StartSolana(ctx, n.Dir, s.Solana) })
+	}
+	if s.ICP != 0 {
+		wg.Go(func() { n.ICP, errs[1] = StartICP(n.Dir, s.ICP) })
+	}
+	wg.Go(func() {
+		n.Bitcoin, errs[2] = StartBitcoin(ctx, BitcoinConfig{
 			Dir: n.Dir, BTCD: with.btcd, RPCPort: s.BitcoinRPC, PeerPort: s.BitcoinPeer, Every: bitcoinEvery, Log: n.Log,
 		})
-		errs <- err
-	}()
-	go func() {
-		var err error
-		n.Ethereum, err = StartEthereum(ctx, EthereumConfig{Dir: n.Dir, Program: with.ethNode, Port: s.Ethereum})
-		errs <- err
-	}()
-	return errors.Join(<-errs, <-errs, <-errs, <-errs)
+	})
+	wg.Go(func() {
+		n.Ethereum, errs[3] = StartEthereum(ctx, EthereumConfig{Dir: n.Dir, Program: with.ethNode, Port: s.Ethereum})
+	})
+	wg.Wait()
+	return errors.Join(errs[:]...)
 }
 
 func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.MemberID) error {
@@ -363,15 +347,13 @@ func (n *Network) startNodes(ctx context.Context, s saved) error {
 		}
 		n.Nodes = append(n.Nodes, &NodeProc{Name: NodeName(i), API: api, Client: c})
 	}
-	errs := make(chan error, len(n.Nodes))
+	errs := make([]error, len(n.Nodes))
+	var wg sync.WaitGroup
 	for i := range n.Nodes {
-		go func() { errs <- n.StartNode(ctx, i) }()
+		wg.Go(func() { errs[i] = n.StartNode(ctx, i) })
 	}
-	var all []error
-	for range n.Nodes {
-		all = append(all, <-errs)
-	}
-	return errors.Join(all...)
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
 // StartNode starts node i, or starts it again, by coffer node start or by the command as.
@@ -626,11 +608,7 @@ func (n *Network) Stop() {
 		var wg sync.WaitGroup
 		for _, np := range n.Nodes {
 			if p := np.Proc(); p != nil {
-				wg.Add(1)
-				go func() {
-					defer wg.Done()
-					n.note(p.Stop(ctx))
-				}()
+				wg.Go(func() { n.note(p.Stop(ctx)) })
 			}
 		}
 		wg.Wait()

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -227,10 +228,7 @@ func bitcoinMoved(tx *wire.MsgTx, coins map[wire.OutPoint]int64, ours map[string
 		case ours[string(o.PkScript)]:
 			coins[wire.OutPoint{Hash: id, Index: uint32(i)}] = o.Value
 		case spends:
-			to := names[string(o.PkScript)]
-			if to == "" {
-				to = "script " + hex.EncodeToString(o.PkScript)
-			}
+			to := cmp.Or(names[string(o.PkScript)], "script "+hex.EncodeToString(o.PkScript))
 			out = append(out, moved{ledger.Bitcoin, id.String(), to, big.NewInt(o.Value)})
 		}
 	}

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
 	"time"
@@ -123,17 +124,12 @@ type nonceOp struct {
 var nonceModel = porcupine.Model{
 	Partition: func(ops []porcupine.Operation) [][]porcupine.Operation {
 		by := map[string][]porcupine.Operation{}
-		var names []string
 		for _, o := range ops {
 			a := o.Input.(nonceOp).Account
-			if by[a] == nil {
-				names = append(names, a)
-			}
 			by[a] = append(by[a], o)
 		}
-		slices.Sort(names)
 		var out [][]porcupine.Operation
-		for _, n := range names {
+		for _, n := range slices.Sorted(maps.Keys(by)) {
 			out = append(out, by[n])
 		}
 		return out

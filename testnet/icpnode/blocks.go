@@ -1,16 +1,17 @@
 package icpnode
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"time"
-
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/ledger/address"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 const (
@@ -28,11 +29,7 @@ func encodeNative(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), n)
 	}
 	part := func(field protowire.Number, parts ...[]byte) []byte {
-		var all []byte
-		for _, p := range parts {
-			all = append(all, p...)
-		}
-		return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), all)
+		return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), slices.Concat(parts...))
 	}
 	account := func(field protowire.Number, a address.ICPAccount) []byte {
 		id, err := hex.DecodeString(a.ID)
@@ -63,7 +60,7 @@ func encodeNative(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		block = part(1, part(1, parent))
 	}
 	block = append(append(block, part(2, number(1, uint64(at.UnixNano())))...), part(3, tx)...)
-	return block, hashOf(block)
+	return block, sha256.Sum256(block)
 }
 
 // encodeICRC3 makes a block as ICRC-3 describes it.

@@ -11,11 +11,10 @@ import (
 	"slices"
 	"time"
 
-	bls "github.com/consensys/gnark-crypto/ecc/bls12-381"
-	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
-
 	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/ledger/address"
+	bls "github.com/consensys/gnark-crypto/ecc/bls12-381"
+	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
 )
 
 // subnet signs certificates with its own BLS key.
@@ -29,8 +28,6 @@ type subnet struct {
 func derive(seed []byte, name string) [64]byte {
 	return sha512.Sum512(append([]byte(name+"\x00"), seed...))
 }
-
-func hashOf(b []byte) [32]byte { return sha256.Sum256(b) }
 
 func selfAuthenticating(der []byte) []byte {
 	h := sha256.Sum224(der)

@@ -2,10 +2,13 @@ package icpnode
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/big"
 	"net/http"
 	"os"
@@ -14,12 +17,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 	"github.com/fxamacker/cbor/v2"
-
-	"github.com/coffer-network/coffer/chains/icp/wire"
-	"github.com/coffer-network/coffer/ledger/address"
 )
 
 const (
@@ -264,10 +266,7 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (n *Node) faucet(w http.ResponseWriter, r *http.Request) {
 	units, ok := new(big.Int).SetString(r.FormValue("units"), 10)
-	ledger := r.FormValue("ledger")
-	if ledger == "" {
-		ledger = ICP
-	}
+	ledger := cmp.Or(r.FormValue("ledger"), ICP)
 	if !ok || !units.IsUint64() {
 		http.Error(w, "units: not a number", http.StatusBadRequest)
 		return
@@ -374,7 +373,7 @@ func signedBy(der, sender, message, sig []byte) bool {
 	var r, s secp256k1.ModNScalar
 	r.SetByteSlice(sig[:32])
 	s.SetByteSlice(sig[32:])
-	h := hashOf(message)
+	h := sha256.Sum256(message)
 	return ecdsa.NewSignature(&r, &s).Verify(h[:], pub)
 }
 
@@ -426,9 +425,7 @@ func (n *Node) answerQuery(w http.ResponseWriter, id [32]byte, r *request) {
 	}
 	at := uint64(n.now().UnixNano())
 	said := map[string]any{"timestamp": at, "request_id": id[:]}
-	for k, v := range out {
-		said[k] = v
-	}
+	maps.Copy(said, out)
 	h, err := wire.Hash(said)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

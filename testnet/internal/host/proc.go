@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,6 @@ type Proc struct {
 	cfg     ProcConfig
 	pid     int
 	logPath string
-	grace   time.Duration
 
 	wanted atomic.Bool // its end was asked for
 	done   chan struct{}
@@ -74,10 +74,7 @@ func (e *DiedError) Error() string {
 
 // StartProc starts the child and waits until Ready returns nil. ctx bounds the start alone, not the child's life.
 func StartProc(ctx context.Context, cfg ProcConfig) (*Proc, error) {
-	p := &Proc{cfg: cfg, logPath: filepath.Join(cfg.Dir, "logs", cfg.Name+".log"), done: make(chan struct{}), grace: cfg.Grace}
-	if p.grace == 0 {
-		p.grace = defaultGrace
-	}
+	p := &Proc{cfg: cfg, logPath: filepath.Join(cfg.Dir, "logs", cfg.Name+".log"), done: make(chan struct{})}
 	if err := p.start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", cfg.Name, err)
 	}
@@ -140,10 +137,7 @@ func (p *Proc) waitReady(ctx context.Context) error {
 	if p.cfg.Ready == nil {
 		return nil
 	}
-	timeout := p.cfg.ReadyTimeout
-	if timeout == 0 {
-		timeout = defaultReadyTimeout
-	}
+	timeout := cmp.Or(p.cfg.ReadyTimeout, defaultReadyTimeout)
 	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(readyPoll)
@@ -231,7 +225,7 @@ func (p *Proc) Stop(ctx context.Context) error {
 	if err := p.Signal(syscall.SIGCONT); err != nil {
 		return err
 	}
-	timer := time.NewTimer(p.grace)
+	timer := time.NewTimer(cmp.Or(p.cfg.Grace, defaultGrace))
 	defer timer.Stop()
 	select {
 	case <-p.done:

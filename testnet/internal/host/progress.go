@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -97,8 +98,7 @@ type task struct {
 	started time.Time
 	draw    *progressbar.ProgressBar // nil: lines
 
-	mu   sync.Mutex
-	done int64
+	done atomic.Int64
 
 	once    sync.Once
 	stop    chan struct{}
@@ -125,17 +125,7 @@ func (t *task) newBar() *progressbar.ProgressBar {
 	)
 }
 
-func (t *task) Add(steps int64) {
-	t.mu.Lock()
-	t.done += steps
-	t.mu.Unlock()
-}
-
-func (t *task) steps() int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.done
-}
+func (t *task) Add(steps int64) { t.done.Add(steps) }
 
 func (t *task) run(every time.Duration) {
 	defer close(t.stopped)
@@ -153,7 +143,7 @@ func (t *task) run(every time.Duration) {
 
 func (t *task) show(elapsed time.Duration) {
 	if t.draw == nil {
-		t.p.Say(t.label + ": " + seconds(elapsed) + t.outlook(elapsed, t.steps()))
+		t.p.Say(t.label + ": " + seconds(elapsed) + t.outlook(elapsed, t.done.Load()))
 		return
 	}
 	t.p.mu.Lock()
@@ -161,7 +151,7 @@ func (t *task) show(elapsed time.Duration) {
 	switch {
 	case t.size.Total > 0:
 		// One step short of the end: reaching it would print the finished bar before End.
-		_ = t.draw.Set64(min(t.steps(), t.size.Total-1))
+		_ = t.draw.Set64(min(t.done.Load(), t.size.Total-1))
 	case t.size.Expected > 0:
 		_ = t.draw.Set64(min(int64(1000*elapsed/t.size.Expected), finalMilli))
 	default:
