@@ -18,7 +18,7 @@ import (
 )
 
 func newGuardianCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "guardian", Short: "Watch for theft, and pay depositors from the external bonds",
 		Long: `Guardians are depositors, or people whom depositors trust. They are never operators. Each guardian
 computes their own copy of the ledger from the cluster's log, and compares it with their own nodes
@@ -33,11 +33,7 @@ offline machine.`,
 		Example: `  coffer guardian init --dir ./g1 --genesis 9f2c… --node https://node-1.example.org \
     --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie
   coffer guardian watch --dir ./g1`,
-		Args: cli.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianAcceptCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), RollCommand(), newGuardianReturnCmd(), newGuardianSignCmd(), newGuardianSendCmd())
-	return cmd
+	}, newGuardianInitCmd(), newGuardianWatchCmd(), newGuardianAcceptCmd(), newGuardianJudgeCmd(), newGuardianSlashCmd(), RollCommand(), newGuardianReturnCmd(), newGuardianSignCmd(), newGuardianSendCmd())
 }
 
 // guardianCmd gives cmd the flags --dir and --json, and makes it run do with the guardian of that
@@ -168,13 +164,10 @@ who have reached the same conclusion.`,
 }
 
 func newEvidenceCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "evidence", Short: "Check or submit evidence of theft or of conflicting approvals",
 		Example: "  coffer evidence check theft.evidence --dir ./g1\n  coffer evidence submit ./n1/raft/contradictions/5f6c…-3 --dir ./n1",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(session.ControlCommand(&cobra.Command{
+	}, session.ControlCommand(&cobra.Command{
 		Use: "submit FILE", Short: "Submit evidence that a member approved conflicting histories",
 		Long: `Submits a file that a node wrote to DIR/raft/contradictions. It proves that a member approved
 two different heads at the same height. A member writes each approval to disk before sending it,
@@ -228,5 +221,4 @@ For evidence of conflicting approvals, the command verifies the signatures and n
 			p.Row("Your own chain node shows this loss, and your copy of the ledger does not explain it.")
 		})
 	}))
-	return cmd
 }

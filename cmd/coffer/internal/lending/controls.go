@@ -51,17 +51,13 @@ func newAccountUnlinkCmd() *cobra.Command {
 		Long:    "WALLET is a controller as coffer account shows it. You cannot remove the last controller.",
 		Example: "  coffer account unlink eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		c, err := s.Client(nil)
-		if err != nil {
-			return err
-		}
+	}, true, session.WithClient(func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		id, err := cli.AddressOn(ctx, c, a[0], true)
 		if err != nil {
 			return fmt.Errorf("wallet %s: %w", typed.Printable(a[0]), err)
 		}
 		return o.Run(ctx, s, address.Command{Action: address.ActionUnlinkWallet, Wallet: id}, nil)
-	})
+	}))
 	o.Flags(cmd)
 	return cmd
 }
@@ -85,17 +81,13 @@ coffer account to see the list and its pending changes.`,
 		sub := session.ClientCommand(&cobra.Command{
 			Use: x.use, Short: x.short, Args: cli.Args(cobra.ExactArgs(1)),
 			Example: "  coffer payout-list " + verb + " eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F --yes --json",
-		}, true, func(ctx context.Context, s *session.Session, a []string) error {
-			c, err := s.Client(nil)
-			if err != nil {
-				return err
-			}
+		}, true, session.WithClient(func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 			to, err := cli.AddressOn(ctx, c, a[0], false)
 			if err != nil {
 				return fmt.Errorf("address %s: %w", typed.Printable(a[0]), err)
 			}
 			return o.Run(ctx, s, address.Command{Action: x.action, To: to}, nil)
-		})
+		}))
 		o.Flags(sub)
 		cmd.AddCommand(sub)
 	}

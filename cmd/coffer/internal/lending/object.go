@@ -29,11 +29,7 @@ depositor_veto.
 Run coffer votes to list the proposals. The first few digits of HASH are enough.`,
 		Example: "  coffer veto 3b1f0c52",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		c, err := s.Client(nil)
-		if err != nil {
-			return err
-		}
+	}, true, session.WithClient(func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		votes, err := c.Votes(ctx)
 		if err != nil {
 			return err
@@ -53,7 +49,7 @@ Run coffer votes to list the proposals. The first few digits of HASH are enough.
 			return err
 		}
 		return o.Run(ctx, s, ask, nil)
-	})
+	}))
 	o.Flags(cmd)
 	return cmd
 }

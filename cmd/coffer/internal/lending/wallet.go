@@ -10,13 +10,10 @@ import (
 )
 
 func newWalletCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "wallet", Short: "Create, show or repin a wallet file for test networks",
 		Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet show",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(
+	},
 		session.ClientCommand(&cobra.Command{
 			Use: "new", Short: "Create a wallet and pin it to a cluster",
 			Long: `Generates keys for a test network and saves them in a wallet file. An existing file is never
@@ -27,7 +24,7 @@ Compare the printed values with those that the cluster's operators publish. Late
 any node that reports different ones.`,
 			Example: "  coffer wallet new --api http://127.0.0.1:7001\n  coffer wallet new --dir /tmp/coffer --file ./wallet.json --json",
 			Args:    cli.Args(cobra.NoArgs),
-		}, true, walletNew),
+		}, true, session.WithClient(walletNew)),
 		session.ClientCommand(&cobra.Command{
 			Use: "show", Short: "Show the wallet's addresses and pinned cluster, but no private keys",
 			Example: "  coffer wallet show\n  coffer wallet show --file ./wallet.json --json",
@@ -35,7 +32,6 @@ any node that reports different ones.`,
 		}, true, walletShow),
 		newRepinCmd(),
 	)
-	return cmd
 }
 
 // walletReport is what is shown of a wallet.
@@ -50,11 +46,7 @@ type walletReport struct {
 	Pin     *client.Pin `json:"pin"`
 }
 
-func walletNew(ctx context.Context, s *session.Session, _ []string) error {
-	c, err := s.Client(nil)
-	if err != nil {
-		return err
-	}
+func walletNew(ctx context.Context, s *session.Session, c *client.Client, _ []string) error {
 	file, err := s.WalletFile()
 	if err != nil {
 		return err

@@ -126,7 +126,8 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 			return printBackup(cmd, "written", out, h, f.json)
 		},
 	}
-	f.bindOptional(cmd)
+	f.bind(cmd)
+	delete(cmd.Flag("dir").Annotations, cobra.BashCompOneRequiredFlag) // --verify needs no directory.
 	keys.bind(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "backup file to write, which must not exist yet")
 	cmd.Flags().StringVar(&verify, "verify", "", "backup file to verify")

@@ -127,11 +127,7 @@ all members, because no member can prove that it did not sign.`,
 func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 	var o session.AccountRequest
 	var member string
-	cmd = session.ClientCommand(cmd, true, func(ctx context.Context, s *session.Session, a []string) error {
-		c, err := s.Client(nil)
-		if err != nil {
-			return err
-		}
+	cmd = session.ClientCommand(cmd, true, session.WithClient(func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 		asset, err := c.AssetNamed(ctx, a[len(a)-1])
 		if err != nil {
 			return err
@@ -148,7 +144,7 @@ func newBondAskCmd(cmd *cobra.Command, action string) *cobra.Command {
 			ask.Amount = address.Amount{Units: amount, Symbol: asset.Symbol, Decimals: asset.Decimals}
 		}
 		return o.Run(ctx, s, ask, nil)
-	})
+	}))
 	o.Flags(cmd)
 	cmd.Flags().StringVar(&member, "member", "", "name of the member, as coffer status shows it")
 	return cmd

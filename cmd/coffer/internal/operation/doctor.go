@@ -15,8 +15,7 @@ import (
 )
 
 func newNodeDoctorCmd() *cobra.Command {
-	var dir string
-	var asJSON bool
+	var f dirFlags
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Test the chain endpoints and price venues",
@@ -34,11 +33,11 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 			if timeout <= 0 {
 				return cli.Usagef("--timeout must be positive")
 			}
-			cfg, err := node.LoadConfig(dir)
+			cfg, err := node.LoadConfig(f.dir)
 			if err != nil {
 				return err
 			}
-			g, err := node.LoadGenesis(dir)
+			g, err := node.LoadGenesis(f.dir)
 			if err != nil {
 				return err
 			}
@@ -52,13 +51,11 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 			if err != nil {
 				return fmt.Errorf("configuration: %w", err)
 			}
-			return newDoctorReport(notes, results, ctx.Err() != nil).print(cmd.OutOrStdout(), asJSON)
+			return newDoctorReport(notes, results, ctx.Err() != nil).print(cmd.OutOrStdout(), f.json)
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	f.bind(cmd)
 	cmd.Flags().DurationVar(&timeout, "timeout", 2*time.Minute, "maximum time for all checks")
-	_ = cmd.MarkFlagRequired("dir") // The flag was defined above.
 	return cmd
 }
 

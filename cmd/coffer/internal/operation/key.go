@@ -19,8 +19,6 @@ func newKeyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Inspect your node's key shares",
 		Example: "  coffer key list --dir ./n1\n  coffer key audit --dir ./n1",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := session.ControlCommand(&cobra.Command{
 		Use: "list", Short: "List your running node's key shares with their epoch, state and holders",
@@ -60,8 +58,7 @@ a check.`,
 		}
 		return nil
 	})
-	cmd.AddCommand(list, audit, newKeyFailuresCmd())
-	return cmd
+	return cli.Group(cmd, list, audit, newKeyFailuresCmd())
 }
 
 func sound(k *client.KeyShares) bool {

@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -11,8 +10,7 @@ import (
 )
 
 func newNodeMayRestartCmd() *cobra.Command {
-	var dir string
-	var asJSON bool
+	var f dirFlags
 	cmd := &cobra.Command{
 		Use: "may-restart", Short: "Check whether your node can stop without delaying payouts",
 		Long: `Exits with code 0 if the other members can continue without this node. Otherwise it prints the
@@ -23,19 +21,14 @@ Scripts on all machines can therefore run this command before a restart, even si
 		Example: "  coffer node may-restart --dir ./n1 && systemctl restart coffer",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := node.MayRestart(cmd.Context(), dir)
+			l, err := node.MayRestart(cmd.Context(), f.dir)
 			if err != nil {
 				return fmt.Errorf("do not restart the node now: %w", err)
 			}
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "until": l.Until.UTC()})
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "You can restart the node until %s.\n", l.Until.UTC().Format(time.RFC3339))
-			return nil
+			until := l.Until.UTC()
+			return f.print(cmd, map[string]any{"until": until}, "You can restart the node until "+until.Format(time.RFC3339)+".")
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
-	_ = cmd.MarkFlagRequired("dir")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	f.bind(cmd)
 	return cmd
 }

@@ -17,32 +17,45 @@ import (
 )
 
 func newNodeCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newNodeInitCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
+	}, newNodeInitCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
 		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeQuenchCmd())
-	return cmd
 }
 
+// dirFlags are the flags of a command that works on a node's data directory.
+type dirFlags struct {
+	dir  string
+	json bool
+}
+
+// bind adds --json and a required --dir.
+func (f *dirFlags) bind(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.dir, "dir", "", "data directory of the node")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON document")
+	_ = cmd.MarkFlagRequired("dir") // The flag was defined above.
+}
+
+// print prints a successful result: doc with --json, and otherwise text.
+func (f *dirFlags) print(cmd *cobra.Command, doc map[string]any, text string) error {
+	if f.json {
+		doc["ok"] = true
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(doc)
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), text)
+	return nil
+}
+
+// nodeFlags are the flags of a command that also opens the node's keystore.
 type nodeFlags struct {
-	dir        string
+	dirFlags
 	passphrase passphraseSource
-	json       bool
 }
 
 func (f *nodeFlags) bind(cmd *cobra.Command) {
-	f.bindOptional(cmd)
-	_ = cmd.MarkFlagRequired("dir") // the flag exists: it was bound above
-}
-
-func (f *nodeFlags) bindOptional(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "dir", "", "data directory of the node")
+	f.dirFlags.bind(cmd)
 	f.passphrase.bind(cmd, "passphrase", "Passphrase: ", "the keystore's passphrase")
-	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON document")
 }
 
 func newNodeInitCmd() *cobra.Command {

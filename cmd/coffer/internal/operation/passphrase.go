@@ -1,9 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
-	"fmt"
-
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
@@ -42,11 +39,7 @@ Exits with code 3 if the current passphrase is wrong.`,
 			if err != nil {
 				return keyError(err)
 			}
-			if f.json {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "dir": f.dir})
-			}
-			fmt.Fprintln(cmd.OutOrStdout(), "The passphrase was changed. The node needs the new one at its next start.")
-			return nil
+			return f.print(cmd, map[string]any{"dir": f.dir}, "The passphrase was changed. The node needs the new one at its next start.")
 		},
 	}
 	f.bind(cmd)

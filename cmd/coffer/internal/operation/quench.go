@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -59,7 +58,7 @@ By signing, you promise never to start this member from an old disk again.`,
 				if err != nil {
 					return quenchError(err)
 				}
-				return f.quenched(cmd, map[string]any{"file": out, "height": h.Height, "key_shares": len(h.Shares), "restored": h.Restored},
+				return f.print(cmd, map[string]any{"file": out, "height": h.Height, "key_shares": len(h.Shares), "restored": h.Restored},
 					fmt.Sprintf("Wrote %s with this node's ledger up to height %d and the IDs of %d key shares.\nThe file contains no secrets. Send it to all other operators.", out, h.Height, len(h.Shares)))
 			}
 			q, err := node.ReadQuench(f.dir, pass, files, gone, history)
@@ -80,13 +79,13 @@ By signing, you promise never to start this member from an old disk again.`,
 				if err != nil {
 					return err
 				}
-				return f.quenched(cmd, map[string]any{"height": q.State.Height, "signature": line}, line)
+				return f.print(cmd, map[string]any{"height": q.State.Height, "signature": line}, line)
 			case len(signatures) > 0:
 				head, aside, err := q.Begin(sigs)
 				if err != nil {
 					return err
 				}
-				return f.quenched(cmd, map[string]any{"head": head, "old_log": aside}, fmt.Sprintf(
+				return f.print(cmd, map[string]any{"head": head, "old_log": aside}, fmt.Sprintf(
 					"This node will continue from head %.16s. Check that all operators see the same head.\nThe old log was moved to %s. Keep it until payouts have resumed.\nStart the node.", head, aside))
 			}
 			return f.showQuench(cmd, q)
@@ -108,16 +107,6 @@ func quenchError(err error) error {
 	return keyError(err)
 }
 
-// quenched prints the result of a step of a disaster recovery.
-func (f *nodeFlags) quenched(cmd *cobra.Command, doc map[string]any, text string) error {
-	if f.json {
-		doc["ok"] = true
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(doc)
-	}
-	fmt.Fprintln(cmd.OutOrStdout(), text)
-	return nil
-}
-
 // showQuench prints the summary that operators review before they sign.
 func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	e := q.State.Epoch()
@@ -129,7 +118,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 		return strings.Join(out, ", ")
 	}
 	if f.json {
-		return f.quenched(cmd, map[string]any{
+		return f.print(cmd, map[string]any{
 			"height": q.State.Height, "head": q.State.Head, "time": q.Time(), "of": q.Name(q.Chosen.Self), "epoch": q.Next.Number,
 			"holders": names(q.Holders), "signatures_needed": e.Q(), "replayed": q.Replayed, "overridden": append([]string{}, q.Overridden...),
 		}, "")

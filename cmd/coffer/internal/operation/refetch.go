@@ -1,9 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
-	"fmt"
-
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
@@ -38,14 +35,11 @@ caught up, so use --force only while the other members can elect a leader withou
 			if err != nil {
 				return keyError(err)
 			}
-			if f.json {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "aside": aside})
-			}
+			text := "Start the node. It will fetch the log from the other members."
 			if aside != "" {
-				fmt.Fprintf(cmd.OutOrStdout(), "The old log was moved to %s. Delete it once the node has caught up.\n", aside)
+				text = "The old log was moved to " + aside + ". Delete it once the node has caught up.\n" + text
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "Start the node. It will fetch the log from the other members.")
-			return nil
+			return f.print(cmd, map[string]any{"aside": aside}, text)
 		},
 	}
 	f.bind(cmd)

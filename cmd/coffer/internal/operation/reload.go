@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -22,8 +23,7 @@ func catchHangups() (<-chan os.Signal, func()) {
 }
 
 func newNodeReloadCmd() *cobra.Command {
-	var dir string
-	var asJSON bool
+	var f dirFlags
 	cmd := &cobra.Command{
 		Use: "reload", Short: "Reload node.toml in your running node",
 		Long: `Applies changes to chain endpoints, price sources, signing limits, screening, webhooks, disk
@@ -35,22 +35,18 @@ and names that setting. In both cases the node keeps its current settings.`,
 		Example: "  coffer node reload --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := node.Reload(cmd.Context(), dir)
+			r, err := node.Reload(cmd.Context(), f.dir)
 			if err != nil {
 				return err
 			}
 			out := cmd.OutOrStdout()
-			if asJSON {
+			if f.json {
 				return json.NewEncoder(out).Encode(struct {
 					OK bool `json:"ok"`
 					node.Reloaded
 				}{true, r})
 			}
-			changed := strings.Join(r.Changed, ", ")
-			if changed == "" {
-				changed = "nothing changed"
-			}
-			fmt.Fprintln(out, "reloaded "+changed)
+			fmt.Fprintln(out, "reloaded", cmp.Or(strings.Join(r.Changed, ", "), "nothing changed"))
 			for _, e := range r.Endpoints {
 				fmt.Fprintf(out, "endpoint %s %s: %s\n", e.Chain, e.URL, e)
 			}
@@ -60,8 +56,6 @@ and names that setting. In both cases the node keeps its current settings.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
-	_ = cmd.MarkFlagRequired("dir")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	f.bind(cmd)
 	return cmd
 }

@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -11,8 +10,7 @@ import (
 )
 
 func newNodeRescanCmd() *cobra.Command {
-	var dir string
-	var asJSON bool
+	var f dirFlags
 	cmd := &cobra.Command{
 		Use: "rescan CHAIN HEIGHT", Short: "Make your running node scan a chain's blocks again",
 		Long: `Scans CHAIN from its newest block down to HEIGHT while the node keeps working. Use it to find
@@ -27,20 +25,12 @@ it. That many operators must therefore run this command.`,
 			if err != nil {
 				return cli.Usagef("HEIGHT %q is not a block number", a[1])
 			}
-			if err := node.Rescan(cmd.Context(), dir, a[0], height); err != nil {
+			if err := node.Rescan(cmd.Context(), f.dir, a[0], height); err != nil {
 				return err
 			}
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(struct {
-					OK bool `json:"ok"`
-				}{true})
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "The node is scanning %s down to block %d. It logs a message when it has finished.\n", a[0], height)
-			return nil
+			return f.print(cmd, map[string]any{}, fmt.Sprintf("The node is scanning %s down to block %d. It logs a message when it has finished.", a[0], height))
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
-	_ = cmd.MarkFlagRequired("dir")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	f.bind(cmd)
 	return cmd
 }

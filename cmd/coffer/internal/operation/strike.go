@@ -1,9 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
-	"fmt"
-
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node"
 	"github.com/spf13/cobra"
@@ -40,11 +37,7 @@ Keep these lines in node.toml, because a node that replays the log needs them ag
 			if err != nil {
 				return keyError(err)
 			}
-			if f.json {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "command": a[0], "signature": line})
-			}
-			fmt.Fprintln(cmd.OutOrStdout(), line)
-			return nil
+			return f.print(cmd, map[string]any{"command": a[0], "signature": line}, line)
 		},
 	}
 	f.bind(cmd)

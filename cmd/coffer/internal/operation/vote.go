@@ -18,7 +18,7 @@ import (
 )
 
 func newVoteCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "vote", Short: "Make a proposal, or vote on one",
 		Long: `Your running node signs and submits your proposals and votes. The commands reach it through
 control.sock in its data directory, which only the directory's owner can open.
@@ -29,14 +29,10 @@ in these help texts are the defaults, and a cluster's genesis can set others.
 
 "coffer votes" shows the open proposals, who has agreed, and when they take effect.`,
 		Example: "  coffer vote param ltv=7400 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
+	}, newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
 		newVoteHaltCmd(), newVoteUnhaltCmd(), newVoteResumeCmd(), newVoteWaiveCmd(),
 		newVoteAdmitCmd(), newVoteReplaceCmd(), newVoteEvictCmd(), newVoteRefreshCmd(), newVoteRekeyCmd(), newVoteAbortCmd(), newVoteRollbackCmd(),
 		newVoteHoldCmd(), newVoteCancelCmd(), newVoteTopUpCmd(), newVoteFloatCmd(), newVoteBookCmd(), newVoteAbandonCmd(), newVoteDebitCmd(), newVoteRulesCmd(), newVoteChainCmd(), newVoteAssetCmd(), newVoteYesCmd(true), newVoteYesCmd(false))
-	return cmd
 }
 
 const reasonUsage = "public reason, which becomes part of the proposal"

@@ -61,13 +61,18 @@ func (s *Session) StartTimeout() (context.Context, context.CancelFunc) {
 
 // QueryCommand is ClientCommand for a query that needs no wallet.
 func QueryCommand(cmd *cobra.Command, do func(ctx context.Context, s *Session, c *client.Client, args []string) error) *cobra.Command {
-	return ClientCommand(cmd, false, func(ctx context.Context, s *Session, a []string) error {
+	return ClientCommand(cmd, false, WithClient(do))
+}
+
+// WithClient passes do a client for the selected node, which checks no pin.
+func WithClient(do func(ctx context.Context, s *Session, c *client.Client, args []string) error) func(context.Context, *Session, []string) error {
+	return func(ctx context.Context, s *Session, a []string) error {
 		c, err := s.Client(nil)
 		if err != nil {
 			return err
 		}
 		return do(ctx, s, c, a)
-	})
+	}
 }
 
 // TestnetFile is the part of a testnet's network.json that clients read.

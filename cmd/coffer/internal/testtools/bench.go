@@ -10,14 +10,10 @@ import (
 )
 
 func newBenchCmd() *cobra.Command {
-	cmd := &cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "bench", Short: "Run benchmarks that compare Coffer with a baseline",
 		Example: "  coffer bench sign --json\n  coffer bench requests --json",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd())
-	return cmd
+	}, newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd())
 }
 
 func newBenchSignCmd() *cobra.Command {

@@ -182,13 +182,17 @@ type controlFlags struct {
 	json bool
 }
 
-func (c *controlFlags) bind(cmd *cobra.Command) {
+// controlCmd gives cmd the flags that select a running testnet, and makes it run do.
+func controlCmd(cmd *cobra.Command, do func(cmd *cobra.Command, c controlFlags, args []string) error) *cobra.Command {
+	var c controlFlags
 	cmd.Flags().StringVar(&c.dir, "dir", "", "data directory of the running testnet")
 	cmd.Flags().BoolVar(&c.json, "json", false, "print one JSON document")
 	_ = cmd.MarkFlagRequired("dir")
+	cmd.RunE = func(cmd *cobra.Command, a []string) error { return do(cmd, c, a) }
+	return cmd
 }
 
-func (c *controlFlags) print(cmd *cobra.Command, text string, doc map[string]any) error {
+func (c controlFlags) print(cmd *cobra.Command, text string, doc map[string]any) error {
 	if c.json {
 		doc["ok"] = true
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(doc)
@@ -198,33 +202,29 @@ func (c *controlFlags) print(cmd *cobra.Command, text string, doc map[string]any
 }
 
 func newFaucetCmd() *cobra.Command {
-	var c controlFlags
-	cmd := &cobra.Command{
+	return controlCmd(&cobra.Command{
 		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins to an address",
 		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(3)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			r, err := faucetRequest(a[0], a[1], a[2])
-			if err != nil {
-				return err
-			}
-			ctl, err := testnet.DialControl(c.dir)
-			if err != nil {
-				return err
-			}
-			tx, err := ctl.Faucet(cmd.Context(), r)
-			if err != nil {
-				return err
-			}
-			said := "Sent"
-			if tx != "" {
-				said += " in transaction " + tx
-			}
-			return c.print(cmd, said, map[string]any{"txid": tx})
-		},
-	}
-	c.bind(cmd)
-	return cmd
+	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
+		r, err := faucetRequest(a[0], a[1], a[2])
+		if err != nil {
+			return err
+		}
+		ctl, err := testnet.DialControl(c.dir)
+		if err != nil {
+			return err
+		}
+		tx, err := ctl.Faucet(cmd.Context(), r)
+		if err != nil {
+			return err
+		}
+		said := "Sent"
+		if tx != "" {
+			said += " in transaction " + tx
+		}
+		return c.print(cmd, said, map[string]any{"txid": tx})
+	})
 }
 
 // faucetRequest is what the faucet reads of what was typed.
@@ -267,100 +267,85 @@ func plainAmount(text string, decimals uint8, symbol string, also ...string) (st
 }
 
 func newPriceCmd() *cobra.Command {
-	var c controlFlags
-	cmd := &cobra.Command{
+	return controlCmd(&cobra.Command{
 		Use: "price ASSET USD", Short: "Set an asset's price in the test price feed",
 		Example: "  coffer testnet price BTC 30000 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(2)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			ctl, err := testnet.DialControl(c.dir)
-			if err != nil {
-				return err
-			}
-			asset, _, _ := strings.Cut(strings.ToUpper(typed.Clean(a[0])), ".")
-			price, err := plainAmount(a[1], 8, "USD", "$")
-			if err != nil {
-				return err
-			}
-			if err := ctl.SetPrice(cmd.Context(), asset, price); err != nil {
-				return err
-			}
-			return c.print(cmd, "The price of "+asset+" will be "+price+" USD from the next price round.", map[string]any{"asset": asset, "price": price})
-		},
-	}
-	c.bind(cmd)
-	return cmd
+	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
+		ctl, err := testnet.DialControl(c.dir)
+		if err != nil {
+			return err
+		}
+		asset, _, _ := strings.Cut(strings.ToUpper(typed.Clean(a[0])), ".")
+		price, err := plainAmount(a[1], 8, "USD", "$")
+		if err != nil {
+			return err
+		}
+		if err := ctl.SetPrice(cmd.Context(), asset, price); err != nil {
+			return err
+		}
+		return c.print(cmd, "The price of "+asset+" will be "+price+" USD from the next price round.", map[string]any{"asset": asset, "price": price})
+	})
 }
 
 func newStopCmd() *cobra.Command {
-	var c controlFlags
 	var kill bool
-	cmd := &cobra.Command{
+	cmd := controlCmd(&cobra.Command{
 		Use: "stop NODE", Short: "Stop one node while the others keep running",
 		Example: "  coffer testnet stop node-4 --dir ./net\n  coffer testnet stop node-4 --kill --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			ctl, err := testnet.DialControl(c.dir)
-			if err != nil {
-				return err
-			}
-			if err := ctl.StopNode(cmd.Context(), a[0], kill); err != nil {
-				return err
-			}
-			return c.print(cmd, a[0]+" has stopped.", map[string]any{"node": a[0], "killed": kill})
-		},
-	}
-	c.bind(cmd)
+	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
+		ctl, err := testnet.DialControl(c.dir)
+		if err != nil {
+			return err
+		}
+		if err := ctl.StopNode(cmd.Context(), a[0], kill); err != nil {
+			return err
+		}
+		return c.print(cmd, a[0]+" has stopped.", map[string]any{"node": a[0], "killed": kill})
+	})
 	cmd.Flags().BoolVar(&kill, "kill", false, "send SIGKILL to simulate a crash")
 	return cmd
 }
 
 func newStartCmd() *cobra.Command {
-	var c controlFlags
-	cmd := &cobra.Command{
+	return controlCmd(&cobra.Command{
 		Use: "start NODE", Short: "Start a stopped node",
 		Example: "  coffer testnet start node-4 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			ctl, err := testnet.DialControl(c.dir)
-			if err != nil {
-				return err
-			}
-			if err := ctl.StartNode(cmd.Context(), a[0]); err != nil {
-				return err
-			}
-			return c.print(cmd, a[0]+" is running.", map[string]any{"node": a[0]})
-		},
-	}
-	c.bind(cmd)
-	return cmd
+	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
+		ctl, err := testnet.DialControl(c.dir)
+		if err != nil {
+			return err
+		}
+		if err := ctl.StartNode(cmd.Context(), a[0]); err != nil {
+			return err
+		}
+		return c.print(cmd, a[0]+" is running.", map[string]any{"node": a[0]})
+	})
 }
 
 func newMineCmd() *cobra.Command {
-	var c controlFlags
-	cmd := &cobra.Command{
+	return controlCmd(&cobra.Command{
 		Use: "mine [BLOCKS]", Short: "Mine Bitcoin blocks now",
 		Example: "  coffer testnet mine 6 --dir ./net",
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			blocks := 1
-			if len(a) == 1 {
-				var err error
-				if blocks, err = strconv.Atoi(a[0]); err != nil {
-					return cli.Usagef("%q is not a number of blocks", a[0])
-				}
+	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
+		blocks := 1
+		if len(a) == 1 {
+			var err error
+			if blocks, err = strconv.Atoi(a[0]); err != nil {
+				return cli.Usagef("%q is not a number of blocks", a[0])
 			}
-			ctl, err := testnet.DialControl(c.dir)
-			if err != nil {
-				return err
-			}
-			h, err := ctl.Mine(cmd.Context(), blocks)
-			if err != nil {
-				return err
-			}
-			return c.print(cmd, fmt.Sprintf("The Bitcoin chain is now at height %d.", h), map[string]any{"height": h})
-		},
-	}
-	c.bind(cmd)
-	return cmd
+		}
+		ctl, err := testnet.DialControl(c.dir)
+		if err != nil {
+			return err
+		}
+		h, err := ctl.Mine(cmd.Context(), blocks)
+		if err != nil {
+			return err
+		}
+		return c.print(cmd, fmt.Sprintf("The Bitcoin chain is now at height %d.", h), map[string]any{"height": h})
+	})
 }
