@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/big"
@@ -149,33 +150,20 @@ func readable(units string, decimals uint8, symbol string, r display.Rounding) s
 }
 
 // USD formats a value in USD · 10⁸ with cents, rounded down.
-func USD(value string) string {
-	text, _ := display.USD(value, display.Down)
-	return OrDash(text)
-}
+func USD(value string) string { return textOrDash(display.USD(value, display.Down)) }
 
 // USDUp is USD for a debt, which is rounded up.
-func USDUp(value string) string {
-	text, _ := display.USD(value, display.Up)
-	return OrDash(text)
-}
+func USDUp(value string) string { return textOrDash(display.USD(value, display.Up)) }
 
 // CoinPrice formats the price of one coin with at least four significant digits, rounded down.
-func CoinPrice(value string) string {
-	text, _ := display.Price(value, display.Down)
-	return OrDash(text)
-}
+func CoinPrice(value string) string { return textOrDash(display.Price(value, display.Down)) }
 
 // CoinPriceUp is CoinPrice for the price at which a debt is valued, which is rounded up.
-func CoinPriceUp(value string) string {
-	text, _ := display.Price(value, display.Up)
-	return OrDash(text)
-}
+func CoinPriceUp(value string) string { return textOrDash(display.Price(value, display.Up)) }
 
 // LiquidationPrice rounds a price so that no liquidation begins before it is reached.
 func LiquidationPrice(value, side string) string {
-	text, _ := display.LiquidationPrice(value, side)
-	return OrDash(text)
+	return textOrDash(display.LiquidationPrice(value, side))
 }
 
 // Percent formats a ratio in RAY (10²⁷) with two decimals, rounded down.
@@ -226,12 +214,10 @@ func Ago(t *time.Time, now time.Time) string {
 }
 
 // OrDash returns s, or a dash if s is empty.
-func OrDash(s string) string {
-	if s == "" {
-		return "–"
-	}
-	return s
-}
+func OrDash(s string) string { return cmp.Or(s, "–") }
+
+// textOrDash is OrDash for the results of package display, whose text is empty for an invalid value.
+func textOrDash(text string, _ bool) string { return OrDash(text) }
 
 // IsLess compares two amounts in base units. It is false if either is not a number.
 func IsLess(a, b string) bool {

@@ -30,10 +30,6 @@ func (f *backupKeys) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.identity, "identity-file", "", "age identity file (mode 0600) that decrypts the backup instead of a passphrase")
 }
 
-func (f *backupKeys) read(twice bool) ([]byte, error) {
-	return f.passphrase.read(twice)
-}
-
 // identities opens a backup.
 func (f *backupKeys) identities() ([]age.Identity, error) {
 	if f.identity != "" {
@@ -50,7 +46,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 		}
 		return ids, nil
 	}
-	pass, err := f.read(false)
+	pass, err := f.passphrase.read(false)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +110,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 			if err != nil {
 				return err
 			}
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}
@@ -147,7 +143,7 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 	if len(to) > 0 {
 		return to, nil
 	}
-	pass, err := longEnough(keys.read(true))
+	pass, err := longEnough(keys.passphrase.read(true))
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +196,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if err != nil {
 				return err
 			}
-			if o.Passphrase, err = f.read(true); err != nil {
+			if o.Passphrase, err = f.passphrase.read(true); err != nil {
 				return err
 			}
 			defer clear(o.Passphrase)

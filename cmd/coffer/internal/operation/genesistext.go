@@ -21,16 +21,11 @@ import (
 
 // ReadGenesis reads a genesis from the TOML file that an operator edited. It applies the rules of the
 // encoding itself, such as the order of lists.
-func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true) }
+func ReadGenesis(path string) (ledger.Genesis, error) { return readEntries(path, true, ratios) }
 
 // readEntries is ReadGenesis for a file that, unless whole is set, has only some entries of the lists, as
-// in a proposal to list a chain or an asset.
-func readEntries(path string, whole bool) (ledger.Genesis, error) {
-	return readEditedEntries(path, whole, ratios)
-}
-
-// readEditedEntries is readEntries with a function that rewrites the text before it is decoded.
-func readEditedEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (ledger.Genesis, error) {
+// in a proposal to list a chain or an asset. edit rewrites the text before it is decoded.
+func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (ledger.Genesis, error) {
 	var g ledger.Genesis
 	if err := node.ReadTOML(path, &g, edit); err != nil {
 		return g, fmt.Errorf("genesis: %w", err)

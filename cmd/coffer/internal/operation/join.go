@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -54,10 +55,7 @@ writes a node.toml for you to complete.`,
 			if err := o.Check(); err != nil {
 				return cli.Usagef("%w", err)
 			}
-			if addr == "" {
-				addr = o.Listen
-			}
-			line := client.Newcomer{Name: o.Name, Operator: operator, Addr: addr}
+			line := client.Newcomer{Name: o.Name, Operator: operator, Addr: cmp.Or(addr, o.Listen)}
 			genesis, peers, err := genesisFrom(cmd.Context(), from, hash)
 			if err != nil {
 				return err

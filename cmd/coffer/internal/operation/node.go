@@ -144,7 +144,7 @@ Exits with code 3 if the passphrase is wrong.`,
 			}
 			hangups, forget := catchHangups()
 			defer forget()
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}
@@ -222,7 +222,7 @@ func (f *nodeFlags) checkCommand(offline bool) error {
 	if _, err := f.passphrase.parseCommand(); err != nil || offline {
 		return err
 	}
-	passphrase, err := f.read(false)
+	passphrase, err := f.passphrase.read(false)
 	if err != nil {
 		return err
 	}
@@ -230,15 +230,10 @@ func (f *nodeFlags) checkCommand(offline bool) error {
 	return keyError(node.CheckPassphrase(f.dir, passphrase))
 }
 
-// read returns the passphrase; the caller clears it.
-func (f *nodeFlags) read(twice bool) ([]byte, error) {
-	return f.passphrase.read(twice)
-}
-
 // readNew returns a passphrase for a new keystore. One of a file may be short, with a
 // warning: scripts that a release ran go on.
 func (f *nodeFlags) readNew() ([]byte, error) {
-	p, err := f.read(true)
+	p, err := f.passphrase.read(true)
 	if f.passphrase.file == "" || err != nil || len(p) >= minPassphrase {
 		return longEnough(p, err)
 	}

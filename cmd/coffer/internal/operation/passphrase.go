@@ -25,7 +25,7 @@ Exits with code 3 if the current passphrase is wrong.`,
     && mv ./pass.new ./pass`,
 		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			old, err := f.read(false)
+			old, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}

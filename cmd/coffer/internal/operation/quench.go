@@ -48,7 +48,7 @@ By signing, you promise never to start this member from an old disk again.`,
 			if (out != "") == (len(files) > 0) {
 				return errors.New("pass either --out FILE to export this node's history, or the exported files of all members")
 			}
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}

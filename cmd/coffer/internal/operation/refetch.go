@@ -22,7 +22,7 @@ caught up, so use --force only while the other members can elect a leader withou
 		Example: "  coffer node refetch --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}

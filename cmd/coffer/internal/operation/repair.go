@@ -29,7 +29,7 @@ The machine's clock must be correct. If the command is interrupted, run it again
 		Example: "  coffer node repair --dir ./n1",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}

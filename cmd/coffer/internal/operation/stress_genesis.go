@@ -47,7 +47,7 @@ func ReadAnyGenesis(path string) (g ledger.Genesis, name string, err error) {
 	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
 		err = userfile.ReadJSON(path, userfile.MaxSettings, &g)
 	default:
-		g, err = readEditedEntries(path, true, func(text []byte) ([]byte, error) {
+		g, err = readEntries(path, true, func(text []byte) ([]byte, error) {
 			text = placeholderToken.ReplaceAll(text, []byte("Token = '0x1111111111111111111111111111111111111111'"))
 			return ratios(placeholderLine.ReplaceAll(text, nil))
 		})

@@ -28,7 +28,7 @@ Keep these lines in node.toml, because a node that replays the log needs them ag
 		Example: "  coffer node skip-entry --dir ./n1 4711:9f2c…",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
-			pass, err := f.read(false)
+			pass, err := f.passphrase.read(false)
 			if err != nil {
 				return err
 			}

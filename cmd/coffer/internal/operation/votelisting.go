@@ -30,7 +30,7 @@ with "coffer vote asset", which you can do on the same day.` + listingForm,
 		Example: "  coffer vote chain icp.toml --text 'ICP as collateral' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
-		g, err := readEntries(a[0], false)
+		g, err := readEntries(a[0], false, ratios)
 		if err != nil {
 			return p, err
 		}
@@ -53,7 +53,7 @@ floors for its outflow caps requires protocol version 4.` + listingForm,
 		Example: "  coffer vote asset icp.toml --text 'ICP as collateral' --dir ./n1\n  coffer vote asset tokens.toml usdc.eth --text 'requested by users' --dir ./n1",
 		Args:    cli.Args(cobra.RangeArgs(1, 2)),
 	}, false, func(_ string, a []string) (p client.Proposal, err error) {
-		g, err := readEntries(a[0], false)
+		g, err := readEntries(a[0], false, ratios)
 		if err != nil {
 			return p, err
 		}

@@ -255,13 +255,11 @@ func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, ac
 
 // assetOrUnits looks up an asset. If that fails, its amounts are shown in base units.
 func assetOrUnits(ctx context.Context, c *client.Client, asset string) client.Asset {
-	x := client.Asset{Symbol: asset}
-	if all, err := c.Assets(ctx); err == nil { // for decimals only
-		if a, ok := all[asset]; ok {
-			x = a
-		}
+	all, _ := c.Assets(ctx)
+	if a, ok := all[asset]; ok {
+		return a
 	}
-	return x
+	return client.Asset{Symbol: asset}
 }
 
 func shortRows(p *cli.Printer, x *client.Short, a client.Asset) {
