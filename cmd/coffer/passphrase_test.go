@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/node"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // A backup leaves the machine, so its passphrase must be long. A keystore still opens with a short
@@ -43,5 +46,51 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 	}
 	if err := change(short, long); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
 		t.Errorf("the old passphrase still opens: %v", err)
+	}
+}
+
+func TestEveryPassphraseFileHasACommand(t *testing.T) {
+	found := 0
+	var visit func(*cobra.Command)
+	visit = func(cmd *cobra.Command) {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if prefix, ok := strings.CutSuffix(f.Name, "passphrase-file"); ok {
+				if found++; cmd.Flags().Lookup(prefix+"passphrase-command") == nil {
+					t.Errorf("%s has --%s, but no command", cmd.CommandPath(), f.Name)
+				}
+			}
+		})
+		for _, child := range cmd.Commands() {
+			visit(child)
+		}
+	}
+	if visit(newRootCmd()); found < 10 {
+		t.Errorf("found only %d flags", found)
+	}
+}
+
+func TestPassphraseCommand(t *testing.T) {
+	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "my passphrase")
+	if err := os.WriteFile(file, []byte("correct horse battery\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	command := "cat '" + file + "'"
+	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", "sh -c 'echo different in process $$'"); err == nil || !strings.Contains(err.Error(), "a different passphrase") {
+		t.Fatalf("a command whose output varies: %v", err)
+	}
+	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", command, "--passphrase-file", file); cli.ExitCode(t.Context(), err) != cli.ExitUsage {
+		t.Fatalf("both a command and a file: %v", err)
+	}
+	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", command); err != nil {
+		t.Fatal(err)
+	}
+	if err := node.CheckPassphrase(dir, []byte("correct horse battery")); err != nil {
+		t.Errorf("the command's output does not open the keystore: %v", err)
+	}
+	if err := node.SaveGenesis(dir, testGenesis()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := nodeCmd(t, "start", "--check", "--dir", dir, "--passphrase-command", "echo wrong"); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
+		t.Errorf("--check with a wrong passphrase: %v", err)
 	}
 }

@@ -6,12 +6,15 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -263,4 +266,46 @@ func guardianKeys(texts []string) (keys []string, err error) {
 	}
 	slices.Sort(keys)
 	return keys, nil
+}
+
+// placeholderToken matches the contract that a template leaves open on a test network.
+var placeholderToken = regexp.MustCompile(`(?m)^Token = '<.*$`)
+
+// ReadAnyGenesis reads a genesis in any form that coffer node genesis writes or accepts, and
+// returns it with a name for the report. A template may still have its placeholders.
+func ReadAnyGenesis(path string) (g ledger.Genesis, name string, err error) {
+	if path == "" {
+		g, err = MainNetworkModel()
+		return g, "The model genesis", err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return g, "", fmt.Errorf("genesis: %w", err)
+	}
+	name = filepath.Base(path)
+	if info.IsDir() {
+		g, err = node.LoadGenesis(path)
+		return g, name, err
+	}
+	var data []byte
+	if info.Mode().IsRegular() { // A pipe can be read only once, so it must contain TOML.
+		if data, err = userfile.Read(path, userfile.MaxSettings); err != nil {
+			return g, "", fmt.Errorf("genesis: %w", err)
+		}
+	}
+	const cborMapType = 5
+	switch text, _ := typed.UTF8(data); {
+	case len(data) > 0 && data[0]>>5 == cborMapType:
+		if err = ledger.Unmarshal(data, &g); err != nil {
+			err = fmt.Errorf("genesis: %s is damaged, or was written by a newer release: %w", path, err)
+		}
+	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
+		err = userfile.ReadJSON(path, userfile.MaxSettings, &g)
+	default:
+		g, err = readEntries(path, true, func(text []byte) ([]byte, error) {
+			text = placeholderToken.ReplaceAll(text, []byte("Token = '0x1111111111111111111111111111111111111111'"))
+			return ratios(placeholderLine.ReplaceAll(text, nil))
+		})
+	}
+	return g, name, err
 }

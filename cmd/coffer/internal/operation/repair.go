@@ -72,3 +72,82 @@ func printRepairs(w io.Writer, r node.Repairs) {
 	}
 	fmt.Fprintln(w, "Start the node.")
 }
+
+func newNodeRefetchCmd() *cobra.Command {
+	var f nodeFlags
+	var force bool
+	cmd := &cobra.Command{
+		Use: "refetch", Short: "Replace a node's lost or damaged log with a copy from the other members",
+		Long: `Prepares a stopped node whose DIR/raft is lost or damaged to fetch the log from the other members
+at its next start. The keystore must be intact, because it holds the node's persisted approvals.
+No vote is needed.
+
+What remains of the old log is moved to DIR/raft.lost-N. Delete it once the node has caught up.
+
+An intact log is left unchanged unless you pass --force. The node does not vote until it has
+caught up, so use --force only while the other members can elect a leader without it.`,
+		Example: "  coffer node refetch --dir ./n1",
+		Args:    cli.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			pass, err := f.passphrase.read(false)
+			if err != nil {
+				return err
+			}
+			defer clear(pass)
+			refetch := node.Refetch
+			if force {
+				refetch = node.ForceRefetch
+			}
+			aside, err := refetch(f.dir, pass)
+			if err != nil {
+				return keyError(err)
+			}
+			text := "Start the node. It will fetch the log from the other members."
+			if aside != "" {
+				text = "The old log was moved to " + aside + ". Delete it once the node has caught up.\n" + text
+			}
+			return f.print(cmd, map[string]any{"aside": aside}, text)
+		},
+	}
+	f.bind(cmd)
+	cmd.Flags().BoolVar(&force, "force", false, "replace the log even if it appears to be intact")
+	return cmd
+}
+
+func newNodeStrikeCmd() *cobra.Command {
+	var f nodeFlags
+	cmd := &cobra.Command{
+		Use: "skip-entry HEIGHT:SHA256", Aliases: []string{"strike"}, Short: "Sign an agreement to skip a log entry that crashes every node",
+		Long: `This is the last resort when a log entry crashes every node that applies it, so that no node can
+start. At startup, a node reports the entry that it failed to finish as HEIGHT:SHA256. Compare it
+with the other operators: all nodes must have stopped at the same entry.
+
+The command prints your signature. Collect the signatures of a quorum of members, and add them to
+node.toml on every node:
+
+    [[strike]]
+    command = "HEIGHT:SHA256"
+    signatures = ["MEMBER:SIGNATURE", …]
+
+Then start the nodes. They skip the entry and record its result as BROKEN. Payouts are halted
+until the members lift the halt with "coffer vote unhalt".
+
+Keep these lines in node.toml, because a node that replays the log needs them again.`,
+		Example: "  coffer node skip-entry --dir ./n1 4711:9f2c…",
+		Args:    cli.Args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, a []string) error {
+			pass, err := f.passphrase.read(false)
+			if err != nil {
+				return err
+			}
+			defer clear(pass)
+			line, err := node.SignStrike(f.dir, pass, a[0])
+			if err != nil {
+				return keyError(err)
+			}
+			return f.print(cmd, map[string]any{"command": a[0], "signature": line}, line)
+		},
+	}
+	f.bind(cmd)
+	return cmd
+}

@@ -1,10 +1,14 @@
 package operation
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/insurance"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -154,5 +158,71 @@ halt payouts after this vote. The proposal needs protocol version 4.`,
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
 		return client.Proposal{Kind: "abandon", Address: a[0]}, nil
+	})
+}
+
+func newVoteDebitCmd() *cobra.Command {
+	var txid string
+	cmd := proposeCmd(&cobra.Command{
+		Use: "debit ACCOUNT ASSET UNITS", Short: "Propose to charge an account for a payout whose request was lost in a disaster",
+		Long: `After a disaster recovery, an account can still have a balance that the lost history paid out, or
+lack the debt that it borrowed there. This proposal debits the account by UNITS base units of ASSET
+for the transaction --txid. It takes the account's suspended balance first, then its supply, and the
+rest becomes debt. Debt without collateral is booked as a loss of the pool.
+
+The members must approve the proposal twice, at least a day apart, and it takes effect a day after
+the second vote. The account's payouts wait from the moment that more than f members support it.
+
+An account can be debited once for each transaction, until 30 days after the end of the recovery.
+The proposal needs protocol version 4. If the ledger still has the payout as QUEUED, use
+"coffer vote leave-hold 0 paid" instead.`,
+		Example: "  coffer vote debit 5c1e… btc 10000000 --txid 9f2c… --text 'a lost withdrawal' --dir ./n1",
+		Args:    cli.Args(cobra.ExactArgs(3)),
+	}, false, func(_ string, a []string) (client.Proposal, error) {
+		if txid == "" {
+			return client.Proposal{}, cli.Usagef("--txid is required: name the transaction that made the payout")
+		}
+		return client.Proposal{Kind: "debit", Account: a[0], Asset: a[1], Amount: a[2], TxID: txid}, nil
+	})
+	cmd.Flags().StringVar(&txid, "txid", "", "ID of the transaction that made the payout")
+	return cmd
+}
+
+func newVoteSettleCmd() *cobra.Command {
+	return proposeCmd(&cobra.Command{
+		Use: "settle ORDER", Short: "Propose to deduct what guardians have paid from the depositors' accounts",
+		Long: `If the cluster continues after guardians have paid depositors, those depositors still have their
+balances in the ledger. This proposal takes supply worth each payment from its account. That supply
+reduces its pool's deficit, and the rest goes to the treasury. If an account has too little supply,
+it owes the difference in BTC. Its queued withdrawals and loans are canceled.
+
+ORDER is a file from "coffer guardian slash". Settle every order, each with its own proposal. The
+ledger cannot see the order's transaction, so check on your own Bitcoin node that it is final.
+
+All payouts must stay halted until the proposal takes effect. Pause the pools as well, so that
+nobody can move their supply to another account. The members must approve the proposal twice, at
+least a day apart, and it takes effect a day after the second vote. To vote for exactly the order
+that you have checked, run this command with your own copy and the same --text.
+
+The proposal requires protocol version 4.`,
+		Example: "  coffer vote settle order.json --text 'paid by the guardians' --dir ./n1",
+		Args:    cli.Args(cobra.ExactArgs(1)),
+	}, false, func(_ string, a []string) (client.Proposal, error) {
+		order, err := insurance.ReadOrder(a[0])
+		if err != nil {
+			return client.Proposal{}, err
+		}
+		paid, err := order.Settlement()
+		if err != nil {
+			return client.Proposal{}, fmt.Errorf("%s: %w", a[0], err)
+		}
+		settle := &client.Settlement{TxID: paid.TxID}
+		for _, asset := range slices.Sorted(maps.Keys(paid.Prices)) {
+			settle.Prices = append(settle.Prices, client.ClosingPrice{Asset: asset, Price: paid.Prices[asset].String()})
+		}
+		for _, p := range paid.Payments {
+			settle.Payments = append(settle.Payments, client.Compensation{Account: p.Account, Sats: p.Sats})
+		}
+		return client.Proposal{Kind: "settle", Settle: settle}, nil
 	})
 }

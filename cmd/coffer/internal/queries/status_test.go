@@ -59,3 +59,37 @@ func TestActivitiesShowWhatIsFinished(t *testing.T) {
 		}
 	}
 }
+
+// coffer status shows what needs the operator's attention, and how long the disk space will last.
+func TestStatusSaysWhatToSeeTo(t *testing.T) {
+	days := 34
+	var out bytes.Buffer
+	p := cli.NewPrinter(&out)
+	statusRows(p, &client.Status{Local: client.LocalStatus{Care: []string{"backup: none"}, DiskDays: &days}}, nil)
+	if err := p.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{"disk enough space for 34 days", "needs attention backup: none"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in\n%s", want, out.String())
+		}
+	}
+}
+
+// A drill that is due is told in capitals, whether one was held or none.
+func TestLastDrill(t *testing.T) {
+	now := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
+	day := func(d int) *time.Time { x := now.AddDate(0, 0, d); return &x }
+	for want, st := range map[string]*client.Status{
+		"none with the current key shares":                           {DrillDue: day(1)},
+		"none with the current key shares, OVERDUE since 2026-05-31": {DrillDue: day(-1)},
+		cli.Ago(day(-2), now):                                        {Drilled: day(-2), DrillDue: day(28)},
+		cli.Ago(day(-31), now) + ", OVERDUE since 2026-05-31":        {Drilled: day(-31), DrillDue: day(-1)},
+	} {
+		st.LedgerTime = now
+		if got := lastDrill(st); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

@@ -4,6 +4,10 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -11,6 +15,40 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 )
+
+// A passphrase file with a byte-order mark cannot create a keystore, because nobody could type that
+// passphrase. It still opens an existing one.
+func TestPassphraseFileWithAMark(t *testing.T) {
+	for text, want := range map[string]string{
+		"correct horse battery\r\n": "correct horse battery", "correct horse battery": "correct horse battery", "\ufeffcorrect horse battery\n": "",
+	} {
+		file := filepath.Join(t.TempDir(), "pass")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := readPassphraseFile(file, true)
+		if want == "" && (err == nil || !strings.Contains(err.Error(), "byte-order mark")) || want != "" && (err != nil || string(got) != want) {
+			t.Errorf("%q makes %q, %v", text, got, err)
+		}
+		if old, err := readPassphraseFile(file, false); err != nil || string(old) != strings.TrimRight(text, "\r\n") {
+			t.Errorf("%q opens with %q, %v", text, old, err)
+		}
+	}
+}
+
+// SIGHUP is delivered on the channel. If it were not caught, it would end the test's process.
+func TestHangupIsCaught(t *testing.T) {
+	c, forget := catchHangups()
+	defer forget()
+	if err := syscall.Kill(syscall.Getpid(), syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-c:
+	case <-time.After(time.Minute):
+		t.Error("not handed over")
+	}
+}
 
 // A member is restored only if its previous node is known to have stopped. That is not known if the
 // ledger's time stopped while the node was still running.
