@@ -23,12 +23,8 @@ import (
 // nodeCmd runs one `coffer node` command.
 func nodeCmd(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	var out bytes.Buffer
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetArgs(append([]string{"node"}, args...))
-	err := root.ExecuteContext(t.Context())
-	return out.String(), err
+	out, _, err := capture(t.Context(), append([]string{"node"}, args...)...)
+	return out, err
 }
 
 // The commands as an operator gives them: write, verify, restore; a wrong

@@ -1,14 +1,10 @@
 package main
 
 import (
-	"bytes"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 )
 
@@ -22,19 +18,14 @@ func TestStartCheck(t *testing.T) {
 	}
 	g := testGenesis()
 	g.Epoch.Members[3].ID, g.Epoch.Members[3].Addr = id, "/ip4/127.0.0.1/tcp/7101"
-	slices.SortFunc(g.Epoch.Members, func(a, b ledger.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	if err := node.SaveGenesis(dir, g); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "node.toml"), []byte(`
+	saveGenesis(t, dir, g)
+	writeFile(t, filepath.Join(dir, "node.toml"), `
 listen = "/ip4/127.0.0.1/tcp/7102"
 api = "127.0.0.1:0"
 [[chain]]
 name = "eth"
 url = "http://us:hunter2@127.0.0.1:1"
-`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+`)
 	for _, x := range []struct {
 		args []string
 		want []string
@@ -43,21 +34,17 @@ url = "http://us:hunter2@127.0.0.1:1"
 		{[]string{"--offline"}, []string{"endpoint eth http://127.0.0.1:1: not checked"}},
 		{[]string{"--json"}, []string{`"error":"the chain node is unreachable"`, `"ok":true`}},
 	} {
-		var out bytes.Buffer
-		root := newRootCmd()
-		root.SetOut(&out)
-		root.SetErr(&out)
-		root.SetArgs(append([]string{"node", "start", "--check", "--dir", dir}, x.args...))
-		if err := root.ExecuteContext(t.Context()); err != nil {
-			t.Fatalf("%v: %v\n%s", x.args, err, out.String())
+		out, err := combined(t.Context(), append([]string{"node", "start", "--check", "--dir", dir}, x.args...)...)
+		if err != nil {
+			t.Fatalf("%v: %v\n%s", x.args, err, out)
 		}
 		for _, want := range x.want {
-			if !strings.Contains(out.String(), want) {
-				t.Errorf("%v: want %q in\n%s", x.args, want, out.String())
+			if !strings.Contains(out, want) {
+				t.Errorf("%v: want %q in\n%s", x.args, want, out)
 			}
 		}
-		if strings.Contains(out.String(), "hunter2") {
-			t.Errorf("%v: shows the password:\n%s", x.args, out.String())
+		if strings.Contains(out, "hunter2") {
+			t.Errorf("%v: shows the password:\n%s", x.args, out)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/loopback"
@@ -84,34 +82,22 @@ func TestComposeServices(t *testing.T) {
 // The manual's commands and settings lead to a node that accepts the compose file's arguments, and
 // that serves its metrics where Prometheus looks for them.
 func TestComposeSetUp(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operate.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## Run with Docker Compose\n")
+	page := readFile(t, "../../docs/operate.md")
+	_, section, _ := strings.Cut(page, "\n## Run with Docker Compose\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	services, dir, secrets := composeServices(t), t.TempDir(), t.TempDir()
 	onHost := strings.NewReplacer("/var/lib/coffer", dir, "/run/secrets", secrets).Replace
-	write := func(path, text string) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+
 	run := func(line string) string {
 		t.Helper()
-		var out bytes.Buffer
-		root := newRootCmd()
-		root.SetOut(&out)
-		root.SetErr(&out)
-		root.SetArgs(strings.Fields(onHost(line)))
-		if err := root.ExecuteContext(t.Context()); err != nil {
-			t.Fatalf("coffer %s: %v\n%s", line, err, &out)
+		out, code := runCoffer(t.Context(), strings.Fields(onHost(line))...)
+		if code != 0 {
+			t.Fatalf("coffer %s: %s", line, out)
 		}
-		return out.String()
+		return out
 	}
 	for _, name := range services["coffer"].Secrets {
-		write(filepath.Join(secrets, name), "a-secret-of-sufficient-length\n")
+		writeFile(t, filepath.Join(secrets, name), "a-secret-of-sufficient-length\n")
 	}
 
 	commands := regexp.MustCompile(`(?m)^ +docker compose run --rm coffer (.*)$`).FindAllStringSubmatch(section, -1)
@@ -130,15 +116,9 @@ func TestComposeSetUp(t *testing.T) {
 	if member == nil || g.Epoch.Members[0].ID.UnmarshalText([]byte(member[1])) != nil {
 		t.Fatal("the manual's first command prints no member ID")
 	}
-	slices.SortFunc(g.Epoch.Members, func(a, b ledger.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	if err := node.SaveGenesis(dir, g); err != nil {
-		t.Fatal(err)
-	}
-	model, err := os.ReadFile(filepath.Join(dir, "node.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	write(filepath.Join(dir, "node.toml"), onHost(settings[1])+"\n"+string(model))
+	saveGenesis(t, dir, g)
+	model := readFile(t, filepath.Join(dir, "node.toml"))
+	writeFile(t, filepath.Join(dir, "node.toml"), onHost(settings[1])+"\n"+model)
 	if out := run(strings.Join(services["coffer"].Command, " ") + " --check --offline"); strings.Contains(out, "metrics token is disabled") {
 		t.Errorf("the node cannot read its metrics token:\n%s", out)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/json"
@@ -36,35 +35,25 @@ func doctorDir(t *testing.T, replica *icpnode.Node) (dir string, configure func(
 	}
 	g := testGenesis()
 	g.Epoch.Members[3].ID, g.Epoch.Members[3].Addr = id, "/ip4/127.0.0.1/tcp/7101"
-	slices.SortFunc(g.Epoch.Members, func(a, b ledger.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	g.Chains = []ledger.ChainParam{{Name: ledger.ICP, CAIP2: "icp:test", MinRate: 1, MaxRate: 1, RootKey: hex.EncodeToString(replica.RootKey())}}
 	g.Assets = []ledger.AssetParam{{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000}}
-	if err := node.SaveGenesis(dir, g); err != nil {
-		t.Fatal(err)
-	}
+	saveGenesis(t, dir, g)
 	return dir, func(lines string) {
 		t.Helper()
 		text := "listen = '/ip4/127.0.0.1/tcp/7101'\napi = '127.0.0.1:0'\nvenues = []\n" + lines
-		if err := os.WriteFile(filepath.Join(dir, "node.toml"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, filepath.Join(dir, "node.toml"), text)
 	}
 }
 
 func runDoctor(t *testing.T, dir string, flags ...string) (string, error) {
 	t.Helper()
-	var out bytes.Buffer
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetErr(&out)
-	root.SetArgs(append([]string{"node", "doctor", "--dir", dir}, flags...))
-	err := root.ExecuteContext(t.Context())
+	out, err := combined(t.Context(), append([]string{"node", "doctor", "--dir", dir}, flags...)...)
 	for _, forbidden := range []string{doctorKey[:6], doctorPassword[:6], "b3BlcmF0b3I6", "\x1b", `\u001b`, "\r"} {
-		if strings.Contains(out.String()+fmt.Sprint(err), forbidden) {
+		if strings.Contains(out+fmt.Sprint(err), forbidden) {
 			t.Errorf("the output contains %q", forbidden)
 		}
 	}
-	return out.String(), err
+	return out, err
 }
 
 func TestDoctor(t *testing.T) {

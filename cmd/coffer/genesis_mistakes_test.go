@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,10 +13,7 @@ import (
 // Each mistake is one that releases accepted. It must be rejected for a new cluster, while a cluster
 // that already has it keeps its genesis and its hash.
 func TestPermanentMistakes(t *testing.T) {
-	model, err := genesisCmd(t, "--networks", "bitcoin,ethereum,solana,icp")
-	if err != nil {
-		t.Fatal(err)
-	}
+	model := genesisOutput(t, "--networks", "bitcoin,ethereum,solana,icp")
 	good := filled(model)
 	const usdt = "0xdAC17F958D2ee523a2206206994597C13D831ec7"
 	for name, tc := range map[string]struct{ pattern, replacement, cause string }{
@@ -60,9 +56,7 @@ func TestPermanentMistakes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			file := filepath.Join(dir, "genesis.toml")
-			if err := os.WriteFile(file, []byte(regexp.MustCompile(tc.pattern).ReplaceAllString(good, tc.replacement)), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			writeFile(t, file, regexp.MustCompile(tc.pattern).ReplaceAllString(good, tc.replacement))
 			for _, flags := range [][]string{{"--check"}, {"--dir", dir}} {
 				if _, err := genesisCmd(t, append(flags, "--from", file)...); err == nil || !strings.Contains(err.Error(), tc.cause) {
 					t.Fatalf("%v: got %v, want %q", flags, err, tc.cause)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,31 +26,36 @@ func testGenesis() ledger.Genesis {
 
 func genesisCmd(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	var out bytes.Buffer
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetArgs(append([]string{"node", "genesis"}, args...))
-	err := root.ExecuteContext(t.Context())
-	return out.String(), err
+	return nodeCmd(t, append([]string{"genesis"}, args...)...)
+}
+
+// genesisOutput is genesisCmd for a command that must succeed.
+func genesisOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := genesisCmd(t, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// saveGenesis sorts the members, as a genesis requires, and writes it to a node's directory.
+func saveGenesis(t *testing.T, dir string, g ledger.Genesis) {
+	t.Helper()
+	slices.SortFunc(g.Epoch.Members, func(a, b ledger.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	if err := node.SaveGenesis(dir, g); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // What is shown makes the same bytes again, in whatever order members are listed.
 func TestGenesisText(t *testing.T) {
-	dir, again := t.TempDir(), t.TempDir()
-	g := testGenesis()
-	if err := node.SaveGenesis(dir, g); err != nil {
-		t.Fatal(err)
-	}
-	text, err := genesisCmd(t, "--dir", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	again, g := t.TempDir(), testGenesis()
+	text := genesisText(t, g)
 	file := filepath.Join(again, "genesis.toml")
 	parts := strings.SplitAfter(text, "[[Epoch.Members]]")
 	slices.Reverse(parts[2:4]) // two members change places
-	if err := os.WriteFile(file, []byte(strings.Join(parts, "")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, strings.Join(parts, ""))
 	said, err := genesisCmd(t, "--from", file, "--dir", again)
 	if err != nil || !strings.Contains(said, g.ClusterName()) {
 		t.Fatalf("make: %v\n%s", err, said)
@@ -63,14 +67,7 @@ func TestGenesisText(t *testing.T) {
 }
 
 func TestGenesisRefusals(t *testing.T) {
-	dir := t.TempDir()
-	if err := node.SaveGenesis(dir, testGenesis()); err != nil {
-		t.Fatal(err)
-	}
-	text, err := genesisCmd(t, "--dir", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := genesisText(t, testGenesis())
 	for name, change := range map[string][2]string{
 		"an unknown key":        {"Version = ", "Versoin = 2\nVersion = "},
 		"a threshold of all":    {"M = 3", "M = 4"},
@@ -82,9 +79,7 @@ func TestGenesisRefusals(t *testing.T) {
 		if !strings.Contains(text, change[0]) {
 			t.Fatalf("%s: the text has no %q", name, change[0])
 		}
-		if err := os.WriteFile(file, []byte(strings.Replace(text, change[0], change[1], 1)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, file, strings.Replace(text, change[0], change[1], 1))
 		out := t.TempDir()
 		if _, err := genesisCmd(t, "--from", file, "--dir", out); err == nil {
 			t.Errorf("%s: accepted", name)

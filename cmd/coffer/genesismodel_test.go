@@ -50,24 +50,18 @@ func TestGenesisModels(t *testing.T) {
 		"bitcoin,ethereum,solana-mainnet,icp": "bip122:000000000019d6689c085ae165831e93 eip155:1 icp:mainnet solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp",
 		" bitcoin ethereum":                   "bip122:000000000019d6689c085ae165831e93 eip155:1",
 	} {
-		model, err := genesisCmd(t, "--networks", networks)
-		if err != nil {
-			t.Fatal(err)
-		}
+		model := genesisOutput(t, "--networks", networks)
 		if real := strings.HasSuffix(chains, "eip155:1") || strings.Contains(chains, "icp:mainnet"); strings.Contains(model, "not audited") != real {
 			t.Errorf("%s: whoever puts in coins that are worth something is to be warned, and nobody else", networks)
 		}
-		file := filepath.Join(t.TempDir(), "genesis.toml")
-		if err := os.WriteFile(file, []byte(model), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		_, err = genesisCmd(t, "--from", file, "--check")
+		file := tempFile(t, "genesis.toml", model)
+		_, err := genesisCmd(t, "--from", file, "--check")
 		for _, open := range leftOpen.FindAllString(model, -1) {
 			if err == nil || !strings.Contains(err.Error(), "replace the placeholder "+strings.Trim(open, "'")) {
 				t.Errorf("%s: %s is not named: %v", networks, open, err)
 			}
 		}
-		g, err := made(t, []byte(filled(model)))
+		g, err := made(t, filled(model))
 		if err != nil {
 			t.Fatalf("%s: %v", networks, err)
 		}
@@ -102,14 +96,7 @@ func checkNewSettingsSuffice(t *testing.T, g ledger.Genesis) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "node.toml")
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text = regexp.MustCompile(`# (\[\[chain\]\]\n)# (.*\n)# `).ReplaceAll(text, []byte("$1$2"))
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, regexp.MustCompile(`# (\[\[chain\]\]\n)# (.*\n)# `).ReplaceAllString(readFile(t, file), "$1$2"))
 	cfg, err := node.LoadConfig(dir)
 	if err == nil {
 		err = cfg.Validate(g)
@@ -121,19 +108,11 @@ func checkNewSettingsSuffice(t *testing.T, g ledger.Genesis) {
 
 // The check describes the genesis in words, and writes no file.
 func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
-	model, err := genesisCmd(t, "--networks", "signet,sepolia")
-	if err != nil {
-		t.Fatal(err)
-	}
+	model := genesisOutput(t, "--networks", "signet,sepolia")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "genesis.toml")
-	if err := os.WriteFile(file, []byte(filled(model)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	said, err := genesisCmd(t, "--from", file, "--check")
-	if err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, filled(model))
+	said := genesisOutput(t, "--from", file, "--check")
 	for _, want := range []string{
 		"btc: payouts may take " + cli.Bps(500) + " of custody per hour and " + cli.Bps(2_000) + " of custody per day\n",
 		"floors: 1.20 BTC per hour and 1.20 BTC per day",
@@ -198,15 +177,12 @@ func TestModelFloorsHaveSimilarValue(t *testing.T) {
 }
 
 func TestSolanaMaxRateMustCoverRentBeforeVersion4(t *testing.T) {
-	model, err := genesisCmd(t, "--networks", "solana")
-	if err != nil {
-		t.Fatal(err)
-	}
+	model := genesisOutput(t, "--networks", "solana")
 	for _, tc := range []struct {
 		version, maxRate uint64
 		rejected         bool
 	}{{3, 1_999_999, true}, {3, 2_000_000, false}, {4, 50_000, false}} {
-		g, err := made(t, []byte(filled(model)))
+		g, err := made(t, filled(model))
 		if err != nil {
 			t.Fatal(err)
 		}

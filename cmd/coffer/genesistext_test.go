@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -30,13 +28,9 @@ func lendingGenesis() ledger.Genesis {
 }
 
 // made returns the genesis that a text produces.
-func made(t *testing.T, text []byte) (ledger.Genesis, error) {
+func made(t *testing.T, text string) (ledger.Genesis, error) {
 	t.Helper()
-	dir := t.TempDir()
-	file := filepath.Join(dir, "genesis.toml")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	dir, file := t.TempDir(), tempFile(t, "genesis.toml", text)
 	if _, err := genesisCmd(t, "--from", file, "--dir", dir); err != nil {
 		return ledger.Genesis{}, err
 	}
@@ -46,14 +40,8 @@ func made(t *testing.T, text []byte) (ledger.Genesis, error) {
 func genesisText(t *testing.T, g ledger.Genesis) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := node.SaveGenesis(dir, g); err != nil {
-		t.Fatal(err)
-	}
-	text, err := genesisCmd(t, "--dir", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
+	saveGenesis(t, dir, g)
+	return genesisOutput(t, "--dir", dir)
 }
 
 // The usual ways of editing the text all produce the same genesis.
@@ -96,7 +84,7 @@ func TestGenesisTextAsOperatorsWriteIt(t *testing.T) {
 			return parts[0] + last + "[[Assets]]" + first + "[[Pools]]" + rest
 		},
 	} {
-		got, err := made(t, []byte(edit(text)))
+		got, err := made(t, edit(text))
 		if err != nil || got.Hash() != g.Hash() {
 			t.Errorf("%s: another genesis, %v", name, err)
 		}
@@ -126,7 +114,7 @@ func TestGenesisTextIsRefusedWithLineKeyAndCause(t *testing.T) {
 		if !strings.Contains(text, tc.old) {
 			t.Fatalf("%s: the text has no %q:\n%s", name, tc.old, text)
 		}
-		_, err := made(t, []byte(strings.Replace(text, tc.old, tc.new, 1)))
+		_, err := made(t, strings.Replace(text, tc.old, tc.new, 1))
 		for _, want := range tc.causes {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", name, err, want)

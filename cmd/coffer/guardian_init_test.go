@@ -27,9 +27,7 @@ func TestGuardianDirectoryGainsSettings(t *testing.T) {
 	}
 	want := settings()
 	want.Ethereum, want.Solana, want.ICP, want.Venues = "http://127.0.0.1:3", "http://127.0.0.1:4/hunter2/v1", "http://127.0.0.1:5", []string{"kraken", "http://127.0.0.1:6/{asset}"}
-	if err := os.WriteFile(file, []byte(want.Solana+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, want.Solana+"\n")
 	if text, code := initWith("--ethereum", "127.0.0.1:3", "--solana", "@"+file, "--icp", want.ICP, "--venues", "Kraken, "+want.Venues[1]); code != 0 {
 		t.Fatal(text)
 	}

@@ -51,12 +51,8 @@ func TestHookOutlivesItselfAndItsNode(t *testing.T) {
 	t.Cleanup(program.Close)
 	dir := t.TempDir()
 	secretFile, state := filepath.Join(dir, "secret"), filepath.Join(dir, "state")
-	if err := os.WriteFile(secretFile, []byte("0123456789abcdef0123"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(state, fmt.Appendf(nil, `{"through":%d}`, begin), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, secretFile, "0123456789abcdef0123")
+	writeFile(t, state, fmt.Sprintf(`{"through":%d}`, begin))
 	hook := func() (kill func()) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "coffer", "hook", "--api", "http://"+addr, "--topics", "account:"+account, "--to", program.URL, "--secret-file", secretFile, "--state", state)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -46,10 +45,7 @@ func TestLiquidatorCommandWithVenuesAndWithdrawals(t *testing.T) {
 	}))
 	defer venue.Close()
 	low, down := venue.URL+"/low/{asset}", venue.URL+"/down/{asset}"
-	file := filepath.Join(t.TempDir(), "venue")
-	if err := os.WriteFile(file, []byte(low+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := tempFile(t, "venue", low+"\n")
 	const withdraw = " --withdraw-to btc=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 	expect("--reserve usdt.eth=100,000.00", "reserved for liquidations (RESERVE)")
 	expect("--venues @"+file, "UNPROFITABLE")

@@ -267,11 +267,7 @@ func opened(url string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cl, err := first.Cluster(ctx)
-	if err != nil {
-		return "", err
-	}
-	pin, err := client.NewPin(cl)
+	pin, err := client.Meet(ctx, first)
 	if err != nil {
 		return "", err
 	}
@@ -288,11 +284,7 @@ func opened(url string) (string, error) {
 
 // "every command has --json and an example in its help"
 func TestEveryCommandHasAnExampleAndJSON(t *testing.T) {
-	var walk func(*cobra.Command)
-	walk = func(c *cobra.Command) {
-		if c.Hidden {
-			return
-		}
+	for _, c := range visibleCommands(newRootCmd()) {
 		group := c.HasSubCommands() && !c.Flags().HasFlags()
 		if name := c.CommandPath(); c.Name() != "help" && c.Name() != "completion" {
 			if !strings.Contains(c.Example, "coffer") {
@@ -305,11 +297,7 @@ func TestEveryCommandHasAnExampleAndJSON(t *testing.T) {
 				t.Errorf("%s: short help %q", name, c.Short)
 			}
 		}
-		for _, sub := range c.Commands() {
-			walk(sub)
-		}
 	}
-	walk(newRootCmd())
 }
 
 // Stdout of a failed --json command is one JSON document.
@@ -344,4 +332,51 @@ func TestExitCodes(t *testing.T) {
 			t.Errorf("%v exits %d, want %d", tc.err, got, tc.want)
 		}
 	}
+}
+
+// execute runs a command in this process.
+func execute(ctx context.Context, stdout, stderr io.Writer, args ...string) error {
+	root := newRootCmd()
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	root.SetArgs(args)
+	return root.ExecuteContext(ctx)
+}
+
+// capture runs a command and returns its two outputs.
+func capture(ctx context.Context, args ...string) (stdout, stderr string, err error) {
+	var out, warnings strings.Builder
+	err = execute(ctx, &out, &warnings, args...)
+	return out.String(), warnings.String(), err
+}
+
+// combined runs a command and returns both outputs as one text.
+func combined(ctx context.Context, args ...string) (string, error) {
+	var out strings.Builder
+	err := execute(ctx, &out, &out, args...)
+	return out.String(), err
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// tempFile writes a file in a new temporary directory, and returns its path.
+func tempFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	writeFile(t, path, text)
+	return path
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -19,15 +18,11 @@ import (
 
 // runCoffer runs a command in this process, and returns its output and its error as one text.
 func runCoffer(ctx context.Context, arguments ...string) (text string, code int) {
-	var out bytes.Buffer
-	root := newRootCmd()
-	root.SetArgs(arguments)
-	root.SetOut(&out)
-	root.SetErr(&out)
-	if err := root.ExecuteContext(ctx); err != nil {
-		return out.String() + err.Error(), cli.ExitCode(ctx, err)
+	out, err := combined(ctx, arguments...)
+	if err != nil {
+		return out + err.Error(), cli.ExitCode(ctx, err)
 	}
-	return out.String(), 0
+	return out, 0
 }
 
 func TestNotifyWatchesAWalletFile(t *testing.T) {

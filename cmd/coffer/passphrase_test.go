@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,9 +16,7 @@ import (
 func TestNewPassphrasesAreLong(t *testing.T) {
 	dir := t.TempDir()
 	short := filepath.Join(dir, "short")
-	if err := os.WriteFile(short, []byte("hunter2\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, short, "hunter2\n")
 	n1 := filepath.Join(dir, "n1")
 	if _, err := nodeCmd(t, "init", "--dir", n1, "--passphrase-file", short); err != nil {
 		t.Fatal(err)
@@ -31,9 +28,7 @@ func TestNewPassphrasesAreLong(t *testing.T) {
 
 	// After the change, only the new passphrase opens the keystore.
 	long := filepath.Join(dir, "long")
-	if err := os.WriteFile(long, []byte("correct horse battery\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, long, "correct horse battery\n")
 	change := func(old, next string) error {
 		_, err := nodeCmd(t, "passphrase", "--dir", n1, "--passphrase-file", old, "--new-passphrase-file", next)
 		return err
@@ -71,9 +66,7 @@ func TestEveryPassphraseFileHasACommand(t *testing.T) {
 
 func TestPassphraseCommand(t *testing.T) {
 	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "my passphrase")
-	if err := os.WriteFile(file, []byte("correct horse battery\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, "correct horse battery\n")
 	command := "cat '" + file + "'"
 	if _, err := nodeCmd(t, "init", "--dir", dir, "--passphrase-command", "sh -c 'echo different in process $$'"); err == nil || !strings.Contains(err.Error(), "a different passphrase") {
 		t.Fatalf("a command whose output varies: %v", err)
@@ -87,9 +80,7 @@ func TestPassphraseCommand(t *testing.T) {
 	if err := node.CheckPassphrase(dir, []byte("correct horse battery")); err != nil {
 		t.Errorf("the command's output does not open the keystore: %v", err)
 	}
-	if err := node.SaveGenesis(dir, testGenesis()); err != nil {
-		t.Fatal(err)
-	}
+	saveGenesis(t, dir, testGenesis())
 	if _, err := nodeCmd(t, "start", "--check", "--dir", dir, "--passphrase-command", "echo wrong"); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
 		t.Errorf("--check with a wrong passphrase: %v", err)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
@@ -34,13 +33,7 @@ func newPayeeCLI(t *testing.T) payeeCLI {
 }
 
 func (c payeeCLI) run(line string) (stdout, stderr string, err error) {
-	var out, warnings bytes.Buffer
-	root := newRootCmd()
-	root.SetArgs(strings.Fields(line))
-	root.SetOut(&out)
-	root.SetErr(&warnings)
-	err = root.ExecuteContext(c.t.Context())
-	return out.String(), warnings.String(), err
+	return capture(c.t.Context(), strings.Fields(line)...)
 }
 
 func (c payeeCLI) succeeds(line string) (stdout, stderr string) {

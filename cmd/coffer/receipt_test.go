@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,10 +28,8 @@ func TestReceiptLeavesSigningToVerbose(t *testing.T) {
 	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
 	for flags, technical := range map[string]bool{"": false, "--verbose": true} {
 		out := &paysWhenQueued{b: b}
-		root := newRootCmd()
-		root.SetArgs(strings.Fields("borrow 500 usdt.eth --until-paid --to " + ethPayee + " " + flags))
-		root.SetOut(out)
-		if err := root.ExecuteContext(t.Context()); err != nil {
+		line := "borrow 500 usdt.eth --until-paid --to " + ethPayee + " " + flags
+		if err := execute(t.Context(), out, io.Discard, strings.Fields(line)...); err != nil {
 			t.Fatal(err)
 		}
 		if !regexp.MustCompile(`\nstate +paid\n`).Match(out.Bytes()) || regexp.MustCompile(`anchor|binding|attempt`).Match(out.Bytes()) != technical {

@@ -49,10 +49,7 @@ func TestReferenceDoesNotDependOnTheEnvironment(t *testing.T) {
 
 func TestHelpIsReadable(t *testing.T) {
 	goName := regexp.MustCompile(`\b[A-Z][a-z]+([A-Z][a-z]+)+\b`)
-	alerts, err := os.ReadFile("operator/alerts.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	alerts := readFile(t, "operator/alerts.yml")
 	for _, cmd := range visibleCommands(newRootCmd()) {
 		name := cmd.CommandPath()
 		if cmd.Short == "" {
@@ -68,7 +65,7 @@ func TestHelpIsReadable(t *testing.T) {
 				t.Errorf("%s: a line of help has %d columns: %s", name, n, line)
 			}
 			for _, word := range goName.FindAllString(line, -1) {
-				if !strings.Contains(string(alerts), "alert: "+word+"\n") { // Operators know alerts by such names.
+				if !strings.Contains(alerts, "alert: "+word+"\n") { // Operators know alerts by such names.
 					t.Errorf("%s: the help contains the Go name %s", name, word)
 				}
 			}

@@ -20,18 +20,9 @@ func TestAWalletAndTheAppLearnNewKeys(t *testing.T) {
 	file, pinFile := filepath.Join(t.TempDir(), "wallet.json"), filepath.Join(t.TempDir(), "pin.json")
 	t.Setenv("COFFER_WALLET", file)
 	t.Setenv("COFFER_API", node.URL)
-	try := func(words ...string) (string, error) {
-		var out strings.Builder
-		root := newRootCmd()
-		root.SetArgs(words)
-		root.SetOut(&out)
-		root.SetErr(&out)
-		err := root.ExecuteContext(t.Context())
-		return out.String(), err
-	}
 	expect := func(want string, words ...string) {
 		t.Helper()
-		if out, err := try(words...); err != nil || !strings.Contains(out, want) {
+		if out, err := combined(t.Context(), words...); err != nil || !strings.Contains(out, want) {
 			t.Fatalf("coffer %v: %v; expected %q in:\n%s", words, err, want, out)
 		}
 	}
@@ -62,7 +53,7 @@ func TestAWalletAndTheAppLearnNewKeys(t *testing.T) {
 	cluster.RekeyUnannounced()
 	cluster.Tick(5 * time.Second)
 	published := cluster.View().KeyFingerprint()
-	if out, err := try("deposit-address", "btc"); err == nil || !strings.Contains(err.Error(), "coffer wallet repin FINGERPRINT") || strings.Contains(out, newest()) {
+	if out, err := combined(t.Context(), "deposit-address", "btc"); err == nil || !strings.Contains(err.Error(), "coffer wallet repin FINGERPRINT") || strings.Contains(out, newest()) {
 		t.Fatalf("with unconfirmed keys: %v\n%s", err, out)
 	}
 	expect("next nonce", "account")

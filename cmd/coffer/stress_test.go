@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -12,26 +13,11 @@ import (
 )
 
 func runStress(flags ...string) (stdout, stderr string, err error) {
-	var out, errOut bytes.Buffer
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetErr(&errOut)
-	root.SetArgs(append([]string{"stress"}, flags...))
-	err = root.Execute()
-	return out.String(), errOut.String(), err
-}
-
-func writeStressInput(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return capture(context.Background(), append([]string{"stress"}, flags...)...)
 }
 
 func TestStressReplaysFiles(t *testing.T) {
-	prices := writeStressInput(t, "btc.csv", "Date;Price\r\n2024-08-05 00:01;50,0\r\n2024-08-05 00:00;100,0\r\n2024-08-05 00:09;50,0\r\n")
+	prices := tempFile(t, "btc.csv", "Date;Price\r\n2024-08-05 00:01;50,0\r\n2024-08-05 00:00;100,0\r\n2024-08-05 00:09;50,0\r\n")
 	page := filepath.Join(t.TempDir(), "report.html")
 	stdout, stderr, err := runStress("--prices", "BTC="+prices, "--loans", "8", "--capital", "100 %", "--html", page, "--json")
 	if err != nil {
@@ -54,20 +40,17 @@ func TestStressReplaysFiles(t *testing.T) {
 
 func TestStressReadsEveryFormOfGenesis(t *testing.T) {
 	printed := func(flags ...string) string {
-		text, err := genesisCmd(t, flags...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := genesisOutput(t, flags...)
 		return text
 	}
 	template, dir := printed("--networks", "signet,hoodi"), t.TempDir()
-	edited := writeStressInput(t, "edited.toml", filled(template))
+	edited := tempFile(t, "edited.toml", filled(template))
 	printed("--from", edited, "--dir", dir)
 	for _, path := range []string{
-		writeStressInput(t, "template.toml", "\ufeff"+strings.ReplaceAll(template, "\n", "\r\n")),
+		tempFile(t, "template.toml", "\ufeff"+strings.ReplaceAll(template, "\n", "\r\n")),
 		edited, dir, filepath.Join(dir, "genesis.cbor"),
-		writeStressInput(t, "shown.toml", printed("--dir", dir)),
-		writeStressInput(t, "shown.json", printed("--dir", dir, "--json")),
+		tempFile(t, "shown.toml", printed("--dir", dir)),
+		tempFile(t, "shown.json", printed("--dir", dir, "--json")),
 	} {
 		stdout, _, err := runStress("--genesis", path, "--loans", "2", "--duration", "1m")
 		if err != nil || !strings.Contains(stdout, "2 loans of usdt.eth worth 80,000 USD, against btc, eth\n") {
@@ -78,11 +61,8 @@ func TestStressReadsEveryFormOfGenesis(t *testing.T) {
 
 func TestStressRunsOnEveryChain(t *testing.T) {
 	for _, networks := range []string{"bitcoin,icp", "solana"} {
-		template, err := genesisCmd(t, "--networks", networks)
-		if err != nil {
-			t.Fatal(err)
-		}
-		stdout, _, err := runStress("--genesis", writeStressInput(t, "genesis.toml", template), "--loans", "4", "--duration", "35m")
+		template := genesisOutput(t, "--networks", networks)
+		stdout, _, err := runStress("--genesis", tempFile(t, "genesis.toml", template), "--loans", "4", "--duration", "35m")
 		if err != nil || !strings.Contains(stdout, "Paid: 1. Unpaid at the end: 0.") {
 			t.Errorf("%s: %v\n%s", networks, err, stdout)
 		}
@@ -90,7 +70,7 @@ func TestStressRunsOnEveryChain(t *testing.T) {
 }
 
 func TestStressUsageErrors(t *testing.T) {
-	prices := writeStressInput(t, "btc.csv", "1724590800,1\n1724590860,1\n")
+	prices := tempFile(t, "btc.csv", "1724590800,1\n1724590860,1\n")
 	for want, flags := range map[string][]string{
 		"such as 5%":               {"--capital", "0.05"},
 		"from 0% to 200%":          {"--capital", "4000"},

@@ -51,11 +51,8 @@ func TestModelTestnetDiffersOnlyAsListed(t *testing.T) {
 		[]string{"Pools[btc].LTV", "Pools[btc].LT"},
 	)
 
-	text, err := genesisCmd(t, "--networks", "bitcoin,ethereum,solana,icp")
-	if err != nil {
-		t.Fatal(err)
-	}
-	onMain, err := made(t, []byte(filled(text)))
+	text := genesisOutput(t, "--networks", "bitcoin,ethereum,solana,icp")
+	onMain, err := made(t, filled(text))
 	if err != nil {
 		t.Fatal(err)
 	}

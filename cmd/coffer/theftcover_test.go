@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,33 +20,22 @@ var testGuardians = []string{
 
 func modelAndWarning(t *testing.T, flags ...string) (model, warning string) {
 	t.Helper()
-	var out, warned bytes.Buffer
-	root := newRootCmd()
-	root.SetOut(&out)
-	root.SetErr(&warned)
-	root.SetArgs(append([]string{"node", "genesis", "--networks", "signet,sepolia"}, flags...))
-	if err := root.ExecuteContext(t.Context()); err != nil {
+	out, warning, err := capture(t.Context(), append([]string{"node", "genesis", "--networks", "signet,sepolia"}, flags...)...)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return filled(out.String()), warned.String()
+	return filled(out), warning
 }
 
 func genesisSummary(t *testing.T, text string) string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "genesis.toml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	summary, err := genesisCmd(t, "--from", file, "--check")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return summary
+	file := tempFile(t, "genesis.toml", text)
+	return genesisOutput(t, "--from", file, "--check")
 }
 
 func TestGenesisModelWithGuardians(t *testing.T) {
 	model, warning := modelAndWarning(t, "--guardians", strings.ToUpper(testGuardians[2])+", 0x"+testGuardians[0]+" "+testGuardians[1])
-	g, err := made(t, []byte(model))
+	g, err := made(t, model)
 	if err != nil || warning != "" {
 		t.Fatalf("%v; warning %q", err, warning)
 	}

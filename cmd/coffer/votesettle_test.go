@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -35,11 +35,7 @@ func voteSettle(t *testing.T, c *apitest.Cluster, member int, file string) error
 	server := &http.Server{Handler: api.NewControl(c.Member(member), api.Config{}), ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(l) }()
 	defer server.Close()
-	root := newRootCmd()
-	root.SetOut(new(bytes.Buffer))
-	root.SetErr(new(bytes.Buffer))
-	root.SetArgs([]string{"vote", "settle", file, "--text", "paid by the guardians", "--dir", dir})
-	return root.ExecuteContext(t.Context())
+	return execute(t.Context(), io.Discard, io.Discard, "vote", "settle", file, "--text", "paid by the guardians", "--dir", dir)
 }
 
 func TestVoteSettleSettlesAnOrderFile(t *testing.T) {

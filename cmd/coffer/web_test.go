@@ -27,11 +27,7 @@ func webRun(t *testing.T, args ...string) (url string, err error) {
 	r, w := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		root := newRootCmd()
-		root.SetArgs(append([]string{"web", "--port", "0", "--json"}, args...))
-		root.SetOut(w)
-		root.SetErr(io.Discard)
-		err := root.ExecuteContext(ctx)
+		err := execute(ctx, w, io.Discard, append([]string{"web", "--port", "0", "--json"}, args...)...)
 		w.Close()
 		done <- err
 	}()
@@ -121,9 +117,7 @@ func TestWebPinsTheClusterAtTheFirstUse(t *testing.T) {
 	if _, err := webRun(t, "--api", gone.URL, "--api", one.URL, "--pin", file); err != nil {
 		t.Errorf("a silent node keeps the app from being served: %v", err)
 	}
-	if err := os.WriteFile(file, []byte(`{"cluster":"x"}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, `{"cluster":"x"}`)
 	if _, err := webRun(t, "--api", one.URL, "--pin", file); err == nil || !strings.Contains(err.Error(), "read pin "+file) {
 		t.Errorf("a damaged pin: %v", err)
 	}
