@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/btcsuite/btcd/wire"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -185,14 +186,8 @@ func TestBitcoinMinesByTheClockAndReportsItsDeath(t *testing.T) {
 
 func await(t *testing.T, ctx context.Context, what string, happened func() bool) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !happened() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: did not happen", what)
-		case <-tick.C:
-		}
+	if !host.Until(ctx, 20*time.Millisecond, happened) {
+		t.Fatalf("%s: did not happen", what)
 	}
 }
 

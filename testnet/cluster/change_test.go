@@ -78,11 +78,7 @@ func depositedBy(t *testing.T, program string, start func(ctx context.Context, d
 	ctx := inTime(t)
 	c := &change{t: t, ctx: ctx, program: program, own: map[int]*coffer{}, dir: filepath.Join(t.TempDir(), "net"), began: time.Now()}
 	start(ctx, c.dir)
-	apis, err := testnet.APIs(c.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, a := range apis {
+	for _, a := range apisOf(t, c.dir) {
 		c.add(a)
 	}
 	t.Cleanup(func() {

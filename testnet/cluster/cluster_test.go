@@ -344,10 +344,7 @@ func losesLog(t *testing.T, ctx context.Context, dir string) {
 // for her liquidation, which comes when that price is no longer suspect.
 func byHand(t *testing.T, ctx context.Context, dir string) (liquidated func()) {
 	t.Helper()
-	apis, err := testnet.APIs(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	apis := apisOf(t, dir)
 	env := func(c *coffer, api int, wallet string) *coffer {
 		c.Env = append(os.Environ(), "COFFER_API="+apis[api], "COFFER_WALLET="+filepath.Join(dir, wallet))
 		return c
@@ -594,9 +591,7 @@ func TestWrongPassphrase(t *testing.T) {
 	dir := t.TempDir()
 	right, wrong := filepath.Join(dir, "right"), filepath.Join(dir, "wrong")
 	for name, text := range map[string]string{right: "correct horse", wrong: "battery staple"} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, name, text)
 	}
 	home := filepath.Join(dir, "n1")
 	if c := command(t.Context(), "node", "init", "--dir", home, "--passphrase-file", right); c.Run() != nil {
@@ -680,4 +675,30 @@ func logs(dir string) string {
 		fmt.Fprintf(&b, "\n== %s\n%s", filepath.Base(f), text[max(0, len(text)-4000):])
 	}
 	return b.String()
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// apisOf returns the URLs of the nodes of the testnet in dir.
+func apisOf(t *testing.T, dir string) []string {
+	t.Helper()
+	apis, err := testnet.APIs(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return apis
 }

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"filippo.io/age"
-
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
@@ -259,9 +258,7 @@ func (c *change) drill(epoch, shares uint64, nodes ...int) <-chan []byte {
 		c.t.Fatal(err)
 	}
 	opens := filepath.Join(c.dir, "backups.age")
-	if err := os.WriteFile(opens, []byte(id.String()+"\n"), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
+	writeFile(c.t, opens, id.String()+"\n")
 	file := func(i int) string { return filepath.Join(c.dir, fmt.Sprintf("node-%d.backup", i+1)) }
 	var others []string // all who drill, as --peer takes them
 	for _, i := range nodes {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
 )
 
 // floatNet drives a local network through the commands of one wallet.
@@ -100,11 +99,8 @@ func feesRefillTheFloat(t *testing.T, _ func()) {
 	defer cancel()
 	dir := filepath.Join(t.TempDir(), "net")
 	defer interrupt(t, up(t, ctx, binary, dir, "--chains", "btc,eth"), dir)
-	apis, err := testnet.APIs(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := &floatNet{t: t, ctx: ctx, dir: dir, api: apis[0]}
+	n := &floatNet{t: t, ctx: ctx, dir: dir, api: apisOf(t, dir)[0]}
+	var err error
 	if n.Client, err = client.New(n.api, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"crypto/ed25519"
 	"encoding/hex"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,11 +16,7 @@ import (
 // smallGenesis is a genesis of four members, of whom the node in dir is one.
 func smallGenesis(t *testing.T, dir string) ledger.Genesis {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, "identity.pub"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	own, err := hex.DecodeString(strings.TrimSpace(string(text)))
+	own, err := hex.DecodeString(strings.TrimSpace(readFile(t, filepath.Join(dir, "identity.pub"))))
 	if err != nil {
 		t.Fatal(err)
 	}

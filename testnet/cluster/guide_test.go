@@ -17,9 +17,7 @@ func (c *change) guide() {
 		return
 	}
 	folder := c.t.TempDir()
-	if err := os.WriteFile(filepath.Join(folder, "loan.mjs"), []byte(guideProgram(c.t)), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
+	writeFile(c.t, filepath.Join(folder, "loan.mjs"), guideProgram(c.t))
 	install := exec.CommandContext(c.ctx, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--silent", "ethers@6")
 	install.Dir = folder
 	if out, err := install.CombinedOutput(); err != nil {
@@ -53,11 +51,7 @@ func (c *change) guide() {
 // guideProgram returns the first program in docs/api.md.
 func guideProgram(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/api.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(page), "```js\n")
+	_, rest, _ := strings.Cut(readFile(t, "../../docs/api.md"), "```js\n")
 	program, _, ok := strings.Cut(rest, "```\n")
 	if !ok || !strings.Contains(program, "loan.outflow") {
 		t.Fatal("docs/api.md begins with another program")

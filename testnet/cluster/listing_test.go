@@ -24,26 +24,16 @@ func (c *change) takesICP() (lent func()) {
 		t.Fatal(err)
 	}
 
-	port, err := testnet.PickPort(testnet.PortWish{Purpose: "Internet Computer"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	icp, err := testnet.StartICP(t.TempDir(), port)
+	icp, err := testnet.StartICP(t.TempDir(), freePort(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = icp.Stop(context.WithoutCancel(c.ctx)) })
-	manual, err := os.ReadFile("../../docs/committee.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, form, _ := strings.Cut(string(manual), "```toml\n")
+	_, form, _ := strings.Cut(readFile(t, "../../docs/committee.md"), "```toml\n")
 	form, _, _ = strings.Cut(form, "```")
 	form = strings.NewReplacer("icp:mainnet", "icp:test", "Start = 38_000_000", fmt.Sprintf("RootKey = '%s'\nStart = 0", hex.EncodeToString(icp.RootKey()))).Replace(form)
 	file := filepath.Join(t.TempDir(), "icp.toml")
-	if err := os.WriteFile(file, []byte(form), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, form)
 
 	early := commandOf(c.ctx, binary, "vote", "chain", file, "--text", "too early", "--dir", c.home(1))
 	if err := early.Run(); err == nil || !strings.Contains(early.err.String(), "no endpoint for chain icp") {

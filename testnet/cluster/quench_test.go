@@ -25,7 +25,6 @@ import (
 	"github.com/btcsuite/btcd/chaincfg"
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
-
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
@@ -48,9 +47,7 @@ func (c *change) quench() {
 		t.Fatal(err)
 	}
 	opens := filepath.Join(c.dir, "quench.age")
-	if err := os.WriteFile(opens, []byte(id.String()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, opens, id.String()+"\n")
 	backup := func(i int) string { return filepath.Join(c.dir, fmt.Sprint("node-", i, ".quench.backup")) }
 	members := map[int]string{}
 	for i := 1; i <= 4; i++ {

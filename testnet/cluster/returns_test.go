@@ -13,7 +13,6 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
-	"github.com/coffer-network/coffer/testnet"
 )
 
 var runningTestnet = flag.String("testnet", "", "directory of a running coffer testnet for TestLoansReturn")
@@ -66,13 +65,11 @@ type borrower struct {
 }
 
 func newBorrower(t *testing.T, ctx context.Context, dir string) *borrower {
-	apis, err := testnet.APIs(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	apis := apisOf(t, dir)
 	b := &borrower{change: &change{t: t, ctx: ctx, dir: dir, program: binary, began: time.Now()}, file: filepath.Join(t.TempDir(), "wallet.json")}
 	b.add(apis[0])
 	b.types("wallet", "new")
+	var err error
 	if b.wallet, err = client.LoadWallet(b.file); err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-
 	"github.com/coffer-network/coffer/testnet"
+	"github.com/ethereum/go-ethereum/common"
 )
 
 // manualLeadsToTheFirstLoan runs the commands of docs/start.md in four directories that represent four machines, up to
@@ -204,12 +203,8 @@ type manual struct {
 
 func readManual(t *testing.T) *manual {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/start.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	m := &manual{typed: map[string]bool{}, change: &change{t: t, ctx: inTime(t), dir: t.TempDir(), began: time.Now()}}
-	m.lines = pageCommands(string(text))
+	m.lines = pageCommands(readFile(t, "../../docs/start.md"))
 	for i := range m.env {
 		if err := os.Mkdir(m.at(i, ""), 0o700); err != nil {
 			t.Fatal(err)
@@ -371,20 +366,14 @@ func (m *manual) needsOnly(what string) {
 // edit changes a file as its operator would. changes holds pairs of old and new text.
 func (m *manual) edit(machine int, file string, changes ...string) {
 	m.t.Helper()
-	b, err := os.ReadFile(m.at(machine, file))
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	text := string(b)
+	text := readFile(m.t, m.at(machine, file))
 	for i := 0; i < len(changes); i += 2 {
 		if strings.Count(text, changes[i]) != 1 {
 			m.t.Fatalf("%s has %q not once:\n%s", file, changes[i], text)
 		}
 		text = strings.Replace(text, changes[i], changes[i+1], 1)
 	}
-	if err := os.WriteFile(m.at(machine, file), []byte(text), 0o600); err != nil {
-		m.t.Fatal(err)
-	}
+	writeFile(m.t, m.at(machine, file), text)
 }
 
 // addressIn returns the address in the output of coffer deposit-address.

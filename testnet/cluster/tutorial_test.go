@@ -2,15 +2,12 @@ package cluster
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/coffer-network/coffer/testnet"
 )
 
 // tutorialStep is a block of commands in docs/tutorial.md, with the sample output that follows it.
@@ -18,12 +15,9 @@ type tutorialStep struct{ commands, sample string }
 
 func readTutorial(t *testing.T) (steps []tutorialStep) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/tutorial.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readFile(t, "../../docs/tutorial.md")
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
-	for _, block := range blocks.FindAllStringSubmatch(string(page), -1) {
+	for _, block := range blocks.FindAllStringSubmatch(page, -1) {
 		switch kind, text := block[1], block[2]; {
 		case kind == "sh":
 			steps = append(steps, tutorialStep{commands: text})
@@ -33,7 +27,7 @@ func readTutorial(t *testing.T) (steps []tutorialStep) {
 			t.Fatalf("the tutorial has a block that is neither commands nor their output:\n%s", block[0])
 		}
 	}
-	if prose := blocks.ReplaceAllString(string(page), ""); strings.Contains(prose, "\n    ") || len(steps) < 3 {
+	if prose := blocks.ReplaceAllString(page, ""); strings.Contains(prose, "\n    ") || len(steps) < 3 {
 		t.Fatal("the tutorial must have all its commands in blocks marked sh")
 	}
 	return steps
@@ -72,10 +66,7 @@ func tutorial(t *testing.T, _ func()) {
 	network := up(t, ctx, filepath.Join(dir, "coffer"), net, strings.Fields(strings.ReplaceAll(flags, "7001", "0"))...)
 	defer interrupt(t, network, net)
 
-	apis, err := testnet.APIs(net)
-	if err != nil {
-		t.Fatal(err)
-	}
+	apis := apisOf(t, net)
 	environment := strings.ReplaceAll(steps[1].commands, "http://127.0.0.1:7001", apis[0])
 	for _, step := range steps[2:] {
 		// The reader is told to repeat this one command until it shows the result.

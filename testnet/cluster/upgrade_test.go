@@ -16,7 +16,6 @@ import (
 	"testing"
 
 	"filippo.io/age"
-
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -295,11 +294,8 @@ var alarm = regexp.MustCompile(`level=ERROR|msg="?(refused|signature refused|cas
 func (u *upgrade) calm() {
 	u.t.Helper()
 	for i := range u.at {
-		b, err := os.ReadFile(filepath.Join(u.dir, "logs", fmt.Sprintf("node-%d.log", i+1)))
-		if err != nil {
-			u.t.Fatal(err)
-		}
-		for line := range strings.Lines(string(b)) {
+		log := readFile(u.t, filepath.Join(u.dir, "logs", fmt.Sprintf("node-%d.log", i+1)))
+		for line := range strings.Lines(log) {
 			if alarm.MatchString(line) {
 				u.t.Errorf("node-%d: %s", i+1, line)
 			}
@@ -315,9 +311,7 @@ func (u *upgrade) backup(i int) string {
 		u.t.Fatal(err)
 	}
 	u.key = filepath.Join(u.dir, "backups.age")
-	if err := os.WriteFile(u.key, []byte(id.String()+"\n"), 0o600); err != nil {
-		u.t.Fatal(err)
-	}
+	writeFile(u.t, u.key, id.String()+"\n")
 	file := filepath.Join(u.dir, "release.backup")
 	u.cli(i%4, "node", "backup", "--dir", u.home(i), "--out", file, "--passphrase-file", filepath.Join(u.dir, "passphrase"), "--recipient", id.Recipient().String())
 	return file

@@ -211,6 +211,19 @@ func (b *borrower) serveExcept(problem func(path string) (code string)) *client.
 	}).URL, nil))
 }
 
+// serveOlder starts a node that cannot list a wallet's loans. Once pruned is set, it has forgotten the given loans.
+func (b *borrower) serveOlder(loans []string, pruned *atomic.Bool) *client.Client {
+	return b.serveExcept(func(path string) string {
+		switch {
+		case strings.HasPrefix(path, "/v1/wallets/"):
+			return "UNKNOWN_PATH"
+		case pruned.Load() && slices.Contains(loans, strings.TrimPrefix(path, "/v1/accounts/")):
+			return "UNKNOWN_ACCOUNT"
+		}
+		return ""
+	})
+}
+
 // notifier returns a notifier for the wallet that has a single node, "a", and is not running.
 func (b *borrower) notifier() *notifier {
 	return &notifier{
@@ -252,15 +265,7 @@ func TestAWatchedLoanWithDebtIsNotDropped(t *testing.T) {
 	defer cancel()
 	var pruned atomic.Bool
 	n := b.notifier()
-	n.followLoans(ctx, "a", b.serveExcept(func(path string) string {
-		switch {
-		case strings.HasPrefix(path, "/v1/wallets/"):
-			return "UNKNOWN_PATH"
-		case pruned.Load() && slices.Contains(earlier, strings.TrimPrefix(path, "/v1/accounts/")):
-			return "UNKNOWN_ACCOUNT"
-		}
-		return ""
-	}), func() {
+	n.followLoans(ctx, "a", b.serveOlder(earlier, &pruned), func() {
 		if pruned.Swap(true) {
 			cancel()
 		}
@@ -278,15 +283,7 @@ func TestAWaitingLoanIsNotDropped(t *testing.T) {
 	}
 	id := b.open(35_000)
 	var pruned atomic.Bool
-	node := b.serveExcept(func(path string) string {
-		switch {
-		case strings.HasPrefix(path, "/v1/wallets/"):
-			return "UNKNOWN_PATH"
-		case pruned.Load() && slices.Contains(earlier, strings.TrimPrefix(path, "/v1/accounts/")):
-			return "UNKNOWN_ACCOUNT"
-		}
-		return ""
-	})
+	node := b.serveOlder(earlier, &pruned)
 	n := b.notifier()
 	var watched []string
 	lookUp := func() {

@@ -24,24 +24,18 @@ func TestStatusAges(t *testing.T) {
 			{Name: "eth", Reached: &stood, Local: &client.LocalChain{Height: 7, Read: now.Add(-time.Second)}},
 		},
 	}
-	var out bytes.Buffer
-	p := cli.NewPrinter(&out)
-	statusRows(p, st, nil)
-	if err := p.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	text := strings.Join(strings.Fields(out.String()), " ")
+	text := statusText(t, st)
 	for _, want := range []string{
 		"member node-1 active, last seen 0s ago", "member node-2 OFFLINE, last seen 1m30s ago", "member node-3 OFFLINE, last seen never",
 		"chain btc height 0, reached 1m30s ago; not read by this node", "this node read block 7 1s ago", "1m30s behind this node's clock",
 		"signing needs 1 more online member",
 	} {
 		if !strings.Contains(text, want) {
-			t.Errorf("want %q in\n%s", want, out.String())
+			t.Errorf("want %q in\n%s", want, text)
 		}
 	}
 	if strings.Contains(text, " -") || strings.Contains(text, "2562047h") {
-		t.Errorf("an age that is none:\n%s", out.String())
+		t.Errorf("an age that is none:\n%s", text)
 	}
 }
 
@@ -63,16 +57,10 @@ func TestActivitiesShowWhatIsFinished(t *testing.T) {
 // coffer status shows what needs the operator's attention, and how long the disk space will last.
 func TestStatusSaysWhatToSeeTo(t *testing.T) {
 	days := 34
-	var out bytes.Buffer
-	p := cli.NewPrinter(&out)
-	statusRows(p, &client.Status{Local: client.LocalStatus{Care: []string{"backup: none"}, DiskDays: &days}}, nil)
-	if err := p.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	text := strings.Join(strings.Fields(out.String()), " ")
+	text := statusText(t, &client.Status{Local: client.LocalStatus{Care: []string{"backup: none"}, DiskDays: &days}})
 	for _, want := range []string{"disk enough space for 34 days", "needs attention backup: none"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("want %q in\n%s", want, out.String())
+			t.Errorf("want %q in\n%s", want, text)
 		}
 	}
 }
@@ -92,4 +80,16 @@ func TestLastDrill(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+}
+
+// statusText returns the rows of a status, with every run of white space as one space.
+func statusText(t *testing.T, st *client.Status) string {
+	t.Helper()
+	var out bytes.Buffer
+	p := cli.NewPrinter(&out)
+	statusRows(p, st, nil)
+	if err := p.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(strings.Fields(out.String()), " ")
 }
