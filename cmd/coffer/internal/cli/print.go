@@ -42,6 +42,13 @@ func (p *Printer) Row(cells ...any) {
 	p.lines = append(p.lines, printed{cells: parts})
 }
 
+// Optional adds a row with a label and a text, unless the text is empty.
+func (p *Printer) Optional(label, text string) {
+	if text != "" {
+		p.Row(label, text)
+	}
+}
+
 // Gap ends a block of aligned rows. It prints an empty line only between two rows.
 func (p *Printer) Gap() { p.apart = len(p.lines) > 0 }
 
@@ -198,7 +205,7 @@ func Bps(n uint64) string {
 }
 
 // Counting formats a number with its noun, which takes an s in the plural.
-func Counting[N int | uint64](n N, noun string) string {
+func Counting[N int | uint64 | float64](n N, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

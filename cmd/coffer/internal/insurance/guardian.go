@@ -130,15 +130,9 @@ func printLook(p *cli.Printer, r guardian.Report) {
 	if r.NewestHeight > 0 {
 		p.Row("newest root", fmt.Sprintf("%s at height %d is waiting: %s", r.NewestRoot, r.NewestHeight, r.Waiting))
 	}
-	if r.Warning != "" {
-		p.Row("warning", r.Warning)
-	}
-	if r.KeyFingerprint != "" {
-		p.Row("key fingerprint", r.KeyFingerprint)
-	}
-	if r.Alarm != "" {
-		p.Row("ALARM", r.Alarm)
-	}
+	p.Optional("warning", r.Warning)
+	p.Optional("key fingerprint", r.KeyFingerprint)
+	p.Optional("ALARM", r.Alarm)
 }
 
 func newGuardianJudgeCmd() *cobra.Command {

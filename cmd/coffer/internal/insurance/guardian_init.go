@@ -74,9 +74,7 @@ To add or change a setting, run the command again with only that flag, and resta
 		}
 		return s.Show(map[string]string{"key": key}, func(p *cli.Printer) {
 			p.Row("directory", o.dir)
-			if key != "" {
-				p.Row("public key", key)
-			}
+			p.Optional("public key", key)
 		})
 	}
 	return cmd

@@ -36,11 +36,7 @@ the same fraction of their claim, regardless of when they submit it.`,
 	f.BoolVar(&yes, "yes", false, "sign without asking for confirmation")
 	f.BoolVar(&s.JSON, "json", false, "print one JSON document")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		name, err := s.WalletFile()
-		if err != nil {
-			return err
-		}
-		w, err := client.LoadWallet(name)
+		_, w, err := s.LoadWallet()
 		if err != nil {
 			return err
 		}

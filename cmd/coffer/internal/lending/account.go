@@ -94,9 +94,7 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 		p.Row("next nonce", a.NextNonce)
 		for _, x := range a.Addresses {
 			p.Row(x.Purpose+" address on "+x.Chain, x.Pay())
-			if x.ICRC1 != "" {
-				p.Row("", x.ICRC1)
-			}
+			p.Optional("", x.ICRC1)
 		}
 		if l := a.PayoutList; l != nil {
 			rule := "not required"

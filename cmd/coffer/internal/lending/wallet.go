@@ -79,11 +79,7 @@ func walletNew(ctx context.Context, s *session.Session, c *client.Client, _ []st
 }
 
 func walletShow(_ context.Context, s *session.Session, _ []string) error {
-	file, err := s.WalletFile()
-	if err != nil {
-		return err
-	}
-	w, err := client.LoadWallet(file)
+	file, w, err := s.LoadWallet()
 	if err != nil {
 		return err
 	}
@@ -107,12 +103,8 @@ func showWallet(s *session.Session, file string, w *client.Wallet) error {
 		p.Row("btc", r.BTC)
 		p.Row("p2tr", r.P2TR)
 		p.Row("eth", r.ETH)
-		if r.SOL != "" {
-			p.Row("sol", r.SOL)
-		}
-		if r.ICP != "" {
-			p.Row("icp", r.ICP)
-		}
+		p.Optional("sol", r.SOL)
+		p.Optional("icp", r.ICP)
 		p.Row("account", r.Account)
 		pinRows(p, pin)
 	})

@@ -162,9 +162,7 @@ func requestWhy(ctx context.Context, s *session.Session, c *client.Client, id, a
 		if w.Limit != "" || w.Found != "" {
 			p.Row("raw figures", fmt.Sprintf("limit %s, actual %s", cli.OrDash(w.Limit), cli.OrDash(w.Found)))
 		}
-		if w.Accepted != "" {
-			p.Row("hint", w.Accepted)
-		}
+		p.Optional("hint", w.Accepted)
 		if w.MostNow != "" {
 			p.Row("maximum now", cli.Human(w.MostNow, w.Decimals, w.Symbol))
 		}

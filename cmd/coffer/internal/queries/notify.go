@@ -209,10 +209,7 @@ func notifyTargets(ctx context.Context, s *session.Session, config *notify.Confi
 
 // walletAddresses returns the name of the wallet file and the addresses of all its keys.
 func walletAddresses(s *session.Session) (name string, addresses []string, err error) {
-	if name, err = s.WalletFile(); err != nil {
-		return "", nil, err
-	}
-	wallet, err := client.LoadWallet(name)
+	name, wallet, err := s.LoadWallet()
 	if err != nil {
 		return "", nil, err
 	}

@@ -323,9 +323,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 			text += ", last fully backed " + cli.Ago(x.Good, now)
 		}
 		p.Row("custody "+x.Asset, text)
-		if x.Halted != "" {
-			p.Row("halted "+x.Asset, x.Halted)
-		}
+		p.Optional("halted "+x.Asset, x.Halted)
 	}
 	p.Row("this node", fmt.Sprintf("%s running, %s, key shares: %s", cli.Counting(st.Local.Sessions, "signing session"),
 		cli.Counting(st.Local.PreParams, "pre-parameter set"), cli.OrDash(strings.Join(st.Local.Keys, ", "))))
@@ -353,11 +351,8 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	if st.CatchingUp {
 		p.Row("catching up", "requests are delayed until the ledger's clock is current")
 	}
-	for _, halt := range []string{st.Halted, st.Local.Halted} {
-		if halt != "" {
-			p.Row("halted", halt)
-		}
-	}
+	p.Optional("halted", st.Halted)
+	p.Optional("halted", st.Local.Halted)
 }
 
 // ledgerTime says so when it stands still.
@@ -400,9 +395,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 		if len(c.For) > 0 {
 			why += ": " + strings.Join(c.For, ", ")
 		}
-		if why != "" {
-			p.Row("  delayed", why)
-		}
+		p.Optional("  delayed", why)
 	}
 	if n := st.Next; n != nil {
 		text := fmt.Sprintf("%s; afterwards %s", epochKinds.Of(n.Kind), n.After)

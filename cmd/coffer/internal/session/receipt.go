@@ -88,9 +88,7 @@ func (s *Session) ShowSaid(r *client.Said, err error) error {
 		return err
 	}
 	return s.Show(r, func(p *cli.Printer) {
-		if r.Hash != "" {
-			p.Row("proposal", r.Hash)
-		}
+		p.Optional("proposal", r.Hash)
 		p.Row("recorded", fmt.Sprintf("at log entry %d", r.LogIndex))
 	})
 }

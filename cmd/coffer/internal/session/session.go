@@ -137,13 +137,17 @@ func (s *Session) WalletFile() (string, error) {
 	return filepath.Join(home, "coffer", "wallet.json"), nil
 }
 
+// LoadWallet returns the path of the selected wallet file and its wallet.
+func (s *Session) LoadWallet() (name string, w *client.Wallet, err error) {
+	if name, err = s.WalletFile(); err == nil {
+		w, err = client.LoadWallet(name)
+	}
+	return name, w, err
+}
+
 // Wallet loads the wallet, and returns it with a client that checks the node against its pin.
 func (s *Session) Wallet() (*client.Wallet, *client.Client, error) {
-	name, err := s.WalletFile()
-	if err != nil {
-		return nil, nil, err
-	}
-	w, err := client.LoadWallet(name)
+	name, w, err := s.LoadWallet()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
@@ -36,14 +37,7 @@ func span(minutes float64) string {
 	case minutes >= 120:
 		value, unit = math.Round(minutes/6)/10, "hour"
 	}
-	return counted(value, unit)
-}
-
-func counted(n float64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%g %s", n, noun)
+	return cli.Counting(value, unit)
 }
 
 // setup describes the inputs of the run.
@@ -56,7 +50,7 @@ func (r *Result) setup() []line {
 		{Label: "Market", Value: r.Market, Detail: fmt.Sprintf("The run covers %s. Deepest falls: %s.", span(r.Minutes), strings.Join(falls, ", "))},
 		{Label: "Genesis", Value: fmt.Sprintf("%s, protocol version %d", r.Genesis, r.ProtocolVersion)},
 		{
-			Label: "Book", Value: fmt.Sprintf("%s of %s worth %s USD, against %s", counted(float64(r.Loans), "loan"), r.Borrowed, grouped(r.DebtUSD), strings.Join(r.Collateral, ", ")),
+			Label: "Book", Value: fmt.Sprintf("%s of %s worth %s USD, against %s", cli.Counting(r.Loans, "loan"), r.Borrowed, grouped(r.DebtUSD), strings.Join(r.Collateral, ", ")),
 			Detail: fmt.Sprintf("Seed: %d. Loans with a standing offer: %d.", r.Seed, r.Offers),
 		},
 		{Label: "Liquidator", Value: fmt.Sprintf("Capital of %g%% of the debt (%s USD)", float64(r.CapitalBps)/100, grouped(r.DebtUSD*float64(r.CapitalBps)/1e4))},
