@@ -65,7 +65,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 			{Name: ledger.Bitcoin, CAIP2: bitcoinCAIP2, Taproot: true, Start: bitcoinHeight, Final: bitcoinFinal, MinRate: satPerKVBMin, MaxRate: satPerKVBMax, BlockSubsidy: bitcoinReward, Float: fixed.New(poolCoins * poolCoinSats)},
 			{Name: ledger.Ethereum, CAIP2: ethereumCAIP2, Start: ethereumHeight, Sweep: sweepDepth, MinRate: gwei, MaxRate: 20 * gwei, MinTip: gwei, Float: fixed.MustParse(floatWei)},
 		},
-		Wallets: genesisWallets(),
+		Wallets: []string{"icp:test", "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"}, // a test's Internet Computer, and Solana's devnet
 		Assets: []ledger.AssetParam{
 			{ID: "btc", Symbol: "BTC", Decimals: 8, Chain: ledger.Bitcoin},
 			{ID: "eth", Symbol: "ETH", Decimals: 18, Chain: ledger.Ethereum, Gas: 21_000},
@@ -84,11 +84,6 @@ func shortenDelays(p *ledger.Params) {
 	p.BoostSeconds, p.OutageGraceSeconds = 10, 20
 	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds = 5, 30, 90
 	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 5, 10, 20, 10, 10, 3_600
-}
-
-// genesisWallets: Solana's devnet, and Internet Computer identities of a test.
-func genesisWallets() []string {
-	return []string{"icp:test", "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"}
 }
 
 // pool has the curve and ratios of spec lending §13.

@@ -92,16 +92,12 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	}
 	run := &chaosRun{Trial: c, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
 	run.place = newChaosPlace(dir, chaosNodes, skipped)
-	var remove sync.Once
-	clean := func() (left []string) {
-		remove.Do(func() {
-			if run.net != nil {
-				run.net.Stop()
-			}
-			left = append(processesNaming(dir), run.place.remove()...)
-		})
-		return left
-	}
+	clean := sync.OnceValue(func() []string {
+		if run.net != nil {
+			run.net.Stop()
+		}
+		return append(processesNaming(dir), run.place.remove()...)
+	})
 	defer clean()
 	for _, k := range c.Faults {
 		if why := skipped[k]; why != "" {

@@ -144,48 +144,37 @@ func (n *Node) Ahead(by time.Duration) {
 	n.other.ahead = by
 }
 
-// Blocks returns the number of blocks in a ledger.
-func (n *Node) Blocks(ledger string) uint64 {
+// withLedger calls f with the node locked, if there is a ledger of this name.
+func (n *Node) withLedger(name string, f func(*book)) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	b, err := n.ledger(ledger)
-	if err != nil {
-		return 0
+	b, err := n.ledger(name)
+	if err == nil {
+		f(b)
 	}
-	return uint64(len(b.blocks))
+	return err
+}
+
+// Blocks returns the number of blocks in a ledger.
+func (n *Node) Blocks(ledger string) (count uint64) {
+	_ = n.withLedger(ledger, func(b *book) { count = uint64(len(b.blocks)) }) // An unknown ledger has none.
+	return count
 }
 
 // Moves returns the transfer in each block of a ledger.
-func (n *Node) Moves(ledger string) []Move {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	b, err := n.ledger(ledger)
-	if err != nil {
-		return nil
-	}
-	return slices.Clone(b.moves)
+func (n *Node) Moves(ledger string) (moves []Move) {
+	_ = n.withLedger(ledger, func(b *book) { moves = slices.Clone(b.moves) }) // An unknown ledger has none.
+	return moves
 }
 
 // SetFee changes what a transfer costs on a ledger.
 func (n *Node) SetFee(ledger string, units uint64) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	b, err := n.ledger(ledger)
-	if err == nil {
-		b.fee = new(big.Int).SetUint64(units)
-	}
-	return err
+	return n.withLedger(ledger, func(b *book) { b.fee = new(big.Int).SetUint64(units) })
 }
 
 // Archive moves all but the newest blocks of a ledger to its archive, from which clients must then fetch them.
 func (n *Node) Archive(ledger string, newest int) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	b, err := n.ledger(ledger)
-	if err == nil {
-		b.archived = max(len(b.blocks)-newest, 0)
-	}
-	return err
+	return n.withLedger(ledger, func(b *book) { b.archived = max(len(b.blocks)-newest, 0) })
 }
 
 // Slow(true) makes the node accept calls without executing them, as if its queue were full. Slow(false) executes the

@@ -174,7 +174,7 @@ func (b LimitBench) prepare(ctx context.Context, testnet Testnet, api string, g 
 	work.Go(func() (err error) {
 		g.account = accountHex(greedy.account)
 		for range historyRecords {
-			if err := o.request(workCtx, greedy); err != nil {
+			if err := greedy.submit(workCtx, o.rules, o.cluster); err != nil {
 				return fmt.Errorf("make a history: %w", err)
 			}
 		}
@@ -284,7 +284,7 @@ func (o *ordinaryClient) measure(ctx context.Context, d time.Duration) (l Latenc
 		return timed(func() error { return o.lender.api.Get(ctx, paths[n%len(paths)], nil, &struct{}{}) })
 	})
 	repeat(&l.Requests, time.Second, func(int) (time.Duration, error) {
-		return timed(func() error { return o.request(ctx, o.asker) })
+		return timed(func() error { return o.asker.submit(ctx, o.rules, o.cluster) })
 	})
 	repeat(&l.Payouts, 0, func(int) (time.Duration, error) { return o.payout(ctx) })
 	err = work.Wait()
@@ -299,14 +299,6 @@ func timed(f func() error) (time.Duration, error) {
 	began := time.Now()
 	err := f()
 	return time.Since(began), err
-}
-
-func (o *ordinaryClient) request(ctx context.Context, u *benchUser) error {
-	s, err := u.next(o.rules, o.cluster)
-	if err == nil {
-		_, err = u.api.SubmitText(ctx, s, accountHex(u.account))
-	}
-	return err
 }
 
 // payout withdraws 100 USDT, and returns the time from its acceptance until the chain has its signed transaction.

@@ -364,11 +364,7 @@ func (c *cofferSide) prepare(ctx context.Context, clients, last int) error {
 	}
 	for i := range c.net.Nodes { // the first users are at different nodes
 		u := c.users[i%len(c.users)]
-		s, err := u.one(c.rules, cluster)
-		if err == nil {
-			_, err = u.api.SubmitText(wake, s, accountHex(u.account))
-		}
-		if err != nil {
+		if err := u.submit(wake, c.rules, cluster); err != nil {
 			return fmt.Errorf("%s did not resume accepting requests: %w", c.net.Nodes[i].Name, err)
 		}
 	}
@@ -396,24 +392,21 @@ func (c *cofferSide) prepare(ctx context.Context, clients, last int) error {
 	return err
 }
 
-// one is the user's next request, signed before or now.
-func (u *benchUser) one(g *address.Grammar, cluster string) (client.Submission, error) {
+// submit posts the user's next request, signed before or now, and waits until it is applied.
+func (u *benchUser) submit(ctx context.Context, g *address.Grammar, cluster string) (err error) {
+	var s client.Submission
 	if len(u.ready) > 0 {
-		s := u.ready[0]
-		u.ready = u.ready[1:]
-		return s, nil
+		s, u.ready = u.ready[0], u.ready[1:]
+	} else if s, err = u.next(g, cluster); err != nil {
+		return err
 	}
-	return u.next(g, cluster)
+	_, err = u.api.SubmitText(ctx, s, accountHex(u.account))
+	return err
 }
 
 func (c *cofferSide) run(ctx context.Context, clients int, d time.Duration) (int64, error) {
 	return closedLoop(ctx, clients, d, func(ctx context.Context, i, _ int) error {
-		u := c.users[i]
-		s, err := u.one(c.rules, c.net.Genesis.ClusterName())
-		if err == nil {
-			_, err = u.api.SubmitText(ctx, s, accountHex(u.account))
-		}
-		return err
+		return c.users[i].submit(ctx, c.rules, c.net.Genesis.ClusterName())
 	})
 }
 

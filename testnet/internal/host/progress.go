@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -65,7 +66,8 @@ type progress struct {
 }
 
 func (p *progress) Begin(label string, size Size) Task {
-	t := &task{p: p, label: label, size: size, started: time.Now(), stop: make(chan struct{}), stopped: make(chan struct{})}
+	ctx, stop := context.WithCancel(context.Background())
+	t := &task{p: p, label: label, size: size, started: time.Now(), stop: stop}
 	p.mu.Lock()
 	if p.terminal && p.bar == nil {
 		p.bar = t
@@ -78,7 +80,7 @@ func (p *progress) Begin(label string, size Size) Task {
 		every = lineEvery
 		p.Say(label + t.outlook(0, 0))
 	}
-	go t.run(every)
+	t.showing.Go(func() { Every(ctx, every, func() { t.show(time.Since(t.started)) }) })
 	return t
 }
 
@@ -101,8 +103,8 @@ type task struct {
 	done atomic.Int64
 
 	once    sync.Once
-	stop    chan struct{}
-	stopped chan struct{}
+	stop    context.CancelFunc
+	showing sync.WaitGroup
 }
 
 func (t *task) newBar() *progressbar.ProgressBar {
@@ -126,20 +128,6 @@ func (t *task) newBar() *progressbar.ProgressBar {
 }
 
 func (t *task) Add(steps int64) { t.done.Add(steps) }
-
-func (t *task) run(every time.Duration) {
-	defer close(t.stopped)
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-t.stop:
-			return
-		case <-tick.C:
-			t.show(time.Since(t.started))
-		}
-	}
-}
 
 func (t *task) show(elapsed time.Duration) {
 	if t.draw == nil {
@@ -175,8 +163,8 @@ func (t *task) outlook(elapsed time.Duration, done int64) string {
 
 func (t *task) End(err error) {
 	t.once.Do(func() {
-		close(t.stop)
-		<-t.stopped
+		t.stop()
+		t.showing.Wait()
 		took := seconds(time.Since(t.started))
 		if t.draw != nil {
 			t.p.mu.Lock()
