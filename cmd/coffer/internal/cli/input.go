@@ -2,10 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -13,9 +17,10 @@ import (
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 )
 
-// This file converts typed input to its canonical form, before it is shown or sent.
+// This file reads typed input, and converts it to its canonical form before it is shown or sent.
 
 // NodeURL normalizes the URL of a node. For a loopback address, host:port is enough.
 func NodeURL(text string) string {
@@ -161,4 +166,39 @@ func Group(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	cmd.AddCommand(subcommands...)
 	return cmd
+}
+
+// AtPrompt calls read, which waits for input on the terminal. It gives up at Ctrl-C or SIGTERM, which a
+// blocked read would not notice.
+func AtPrompt[T any](read func() (T, error)) (T, error) {
+	fd := int(os.Stdin.Fd())
+	state, _ := term.GetState(fd) // An interrupted read would leave the echo off.
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(ended)
+	type answer struct {
+		value T
+		err   error
+	}
+	typed := make(chan answer, 1)
+	go func() {
+		v, err := read()
+		typed <- answer{v, err}
+	}()
+	select {
+	case a := <-typed:
+		return a.value, a.err
+	case <-ended:
+		if state != nil {
+			_ = term.Restore(fd, state)
+		}
+		fmt.Fprintln(os.Stderr)
+		var none T
+		return none, WithExitCode(ExitSignal, errors.New("interrupted before anything was changed"))
+	}
+}
+
+// ReadPassword reads a line from the terminal without echoing it.
+func ReadPassword() ([]byte, error) {
+	return AtPrompt(func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) })
 }
