@@ -69,7 +69,7 @@ type chaosRun struct {
 	breaches []string
 
 	bringers   []*bringer
-	faults     []chaosreport.Fault
+	faults     []chaosreport.FaultDone
 	misbehaved map[string]bool        // hostile kinds that the member really carried out
 	sick       int                    // node of the last fault; -1: none yet
 	expected   map[*testnet.Proc]bool // processes that a full disk may end
@@ -569,12 +569,12 @@ func (r *chaosRun) awaitRewind(ctx context.Context) {
 	})
 }
 
-func (r *chaosRun) beginFault(kind, target string, wasLeader bool) chaosreport.Fault {
+func (r *chaosRun) beginFault(kind, target string, wasLeader bool) chaosreport.FaultDone {
 	now := time.Now()
-	return chaosreport.Fault{Kind: kind, Target: target, WasLeader: wasLeader, Begun: now, Start: now.Sub(r.begun).Seconds(), Gap: -1}
+	return chaosreport.FaultDone{Kind: kind, Target: target, WasLeader: wasLeader, Begun: now, Start: now.Sub(r.begun).Seconds(), Gap: -1}
 }
 
-func (r *chaosRun) faulted(d chaosreport.Fault) {
+func (r *chaosRun) faulted(d chaosreport.FaultDone) {
 	d.End = time.Since(r.begun).Seconds()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -150,7 +150,7 @@ func permitted(kinds []string, missing map[string]string) []string {
 }
 
 // longestQuiet returns the longest time between the starts of two consecutive faults.
-func longestQuiet(fs []chaosreport.Fault) (most float64) {
+func longestQuiet(fs []chaosreport.FaultDone) (most float64) {
 	for i := 1; i < len(fs); i++ {
 		most = max(most, fs[i].Start-fs[i-1].Start)
 	}

@@ -40,7 +40,7 @@ type Detail struct {
 	Seconds      float64                `json:"seconds"`
 	RaftMillis   int                    `json:"raft_millis"`
 	Judged       bool                   `json:"times_judged"`
-	Faults       []Fault                `json:"faults"`
+	Faults       []FaultDone            `json:"faults"`
 	HandoverMS   Spread                 `json:"handover_ms"` // from a leader's SIGTERM to the next acknowledged request; 0: there was none
 	LongestQuiet float64                `json:"longest_without_fault_seconds"`
 	Skipped      map[string]string      `json:"skipped"`
@@ -67,8 +67,8 @@ type ProcessSize struct {
 	RSSMiB [2]float64 `json:"rss_mib"`
 }
 
-// Fault is the outcome of a fault in the report.
-type Fault struct {
+// FaultDone is the outcome of a fault in the report.
+type FaultDone struct {
 	Kind      string  `json:"kind"`
 	Target    string  `json:"target"`
 	WasLeader bool    `json:"was_leader"`
@@ -81,7 +81,7 @@ type Fault struct {
 	Begun time.Time `json:"-"`
 }
 
-func (f Fault) String() string {
+func (f FaultDone) String() string {
 	who := f.Target
 	if f.WasLeader {
 		who += " (leader)"
