@@ -95,10 +95,24 @@ func TestFeeOnTopIsPaidOnceAfterALostAnswer(t *testing.T) {
 func TestPaymentLinkIsPaidOnceAfterAnUpgrade(t *testing.T) {
 	b := newBorrower(t)
 	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
-	for amount, want := range map[string]string{"0.01": "executed once", "0.02": "Run this command again if you still want it"} {
+	for amount, want := range map[string]string{"0.01": "That request deducted the fee", "0.02": "Run this command again if you still want it"} {
 		b.interrupt("withdraw", "0.01", "btc", "--to", btcPayee)
 		if out, _ := runCoffer(t.Context(), "withdraw", amount, "btc", "--to", "bitcoin:"+btcPayee+"?amount="+amount); !strings.Contains(out, want) {
 			t.Errorf("a link for %s BTC: want %q in:\n%s", amount, want, out)
 		}
+	}
+}
+
+// The user interrupts a payment, and repeats it with --fee-on-top. The pending request deducts the fee from the
+// amount, so the second command must not succeed as if the payee received the amount in full.
+func TestFeeOnTopIsNotSatisfiedByARequestWithoutIt(t *testing.T) {
+	b := newBorrower(t)
+	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
+	line := strings.Fields("withdraw 0.01 btc --to " + btcPayee)
+	b.interrupt(line...)
+	out, code := runCoffer(t.Context(), append(line, "--fee-on-top")...)
+	b.Settle()
+	if o := newestPayout(b.Cluster); code == 0 && o.Net.Less(fixed.New(1_000_000)) {
+		t.Errorf("exit code 0, but the payee receives %s of 1000000 satoshis:\n%s", o.Net, out)
 	}
 }

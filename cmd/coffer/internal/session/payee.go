@@ -61,7 +61,7 @@ func (s *Session) NoteFeeOnTop(flag bool, to string, payee *string, units string
 	if units == typed.Max {
 		return cli.Usagef("--fee-on-top: %w", client.ErrFeeOnTop)
 	}
-	s.payeeAmount = units
+	s.payeeAmount, s.impliedByLink = units, !flag
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -207,7 +206,8 @@ func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next
 			return nil, err
 		}
 		// Earlier releases added no fee to a payment link's amount, and saved no PayeeAmount.
-		if x.TypedMax && s.typedMax || s.payeeAmount != "" && cmp.Or(x.PayeeAmount, old.Amount.Units) == s.payeeAmount {
+		withoutFee := s.impliedByLink && x.PayeeAmount == "" && old.Amount.Units == s.payeeAmount
+		if x.TypedMax && s.typedMax || x.PayeeAmount != "" && x.PayeeAmount == s.payeeAmount || withoutFee {
 			old.Amount = next.Amount
 		}
 		switch {
@@ -215,6 +215,9 @@ func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next
 			s.Note("The earlier request was rejected: %v\n", err)
 		case asksSame(*old, next):
 			s.Note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
+			if withoutFee {
+				s.Warn("That request deducted the fee from the amount, so the payee receives less than the link asks for.")
+			}
 			return r, nil
 		default:
 			return nil, fmt.Errorf("your earlier %s request (%s) was executed, so nothing new was signed. Run this command again if you still want it", old.Action, r.ID)

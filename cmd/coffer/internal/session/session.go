@@ -27,8 +27,9 @@ type Session struct {
 	JSON    bool          // --json
 	Timeout time.Duration // --timeout
 
-	typedMax    bool   // the user typed max, and the request may name a number for it
-	payeeAmount string // with the fee on top, the base units that the payee must receive
+	typedMax      bool   // the user typed max, and the request may name a number for it
+	payeeAmount   string // with the fee on top, the base units that the payee must receive
+	impliedByLink bool   // only a payment link puts the fee on top, not the flag
 }
 
 // ClientCommand gives cmd the flags of a client command, with --file if wallet is set, and makes it run do.
