@@ -677,30 +677,11 @@ func (a *auditor) atRest() error {
 func awaitingCap(st *ledger.State) (n int) {
 	for id := range st.Queue.All() {
 		o, _ := st.Outflows.Get(id)
-		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && (st.ExpectedAfterCaps(o) != 0 || allowanceUsedUp(st, o)) {
+		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && st.ExpectedAfterCaps(o) != 0 {
 			n++
 		}
 	}
 	return n
-}
-
-// allowanceUsedUp reports whether a small payout waits behind one that waits for a bucket, because others
-// have used up the hour's allowance for passing it. ExpectedAfterCaps does not count those others.
-func allowanceUsedUp(st *ledger.State, o ledger.Outflow) bool {
-	hour, day := st.Capacities(o.Asset)
-	allowance := must(fixed.DivFloor(hour.Min(must(fixed.DivFloor(day, fixed.New(24)))), fixed.New(4)))
-	for id := range st.Queue.All() {
-		if first, _ := st.Outflows.Get(id); id < o.ID && first.Asset == o.Asset && !st.CapsLet(first) {
-			passed := o.Gross
-			for _, other := range st.Outflows.All() {
-				if other.ID > id && other.Asset == o.Asset && other.Drew+3_600_000 > st.Millis {
-					passed = add(passed, other.Gross)
-				}
-			}
-			return allowance.Less(passed)
-		}
-	}
-	return false
 }
 
 // received is what the ledger calls PAID to a destination, and what the chains show.

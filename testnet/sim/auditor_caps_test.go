@@ -35,10 +35,6 @@ func TestAuditorDoesNotExcuseAPayoutThatNothingHoldsUp(t *testing.T) {
 	c.Tick(1000)
 	withdraw(bystander, "5000000")
 	queued, excused := c.State.Queue.Len(), awaitingCap(c.State)
-	for id := range c.State.Queue.All() {
-		o, _ := c.State.Outflows.Get(id)
-		t.Logf("payout %d: expected after caps %d, allowance used up %t", id, c.State.ExpectedAfterCaps(o), allowanceUsedUp(c.State, o))
-	}
 	c.Tick(1000)
 	if queued != 2 || c.State.Queue.Len() != 1 {
 		t.Fatalf("setup: %d payouts were queued, and %d after the next tick", queued, c.State.Queue.Len())
