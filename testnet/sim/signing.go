@@ -167,6 +167,10 @@ func (m *member) signJob(b ledger.Batch, a ledger.Attempt) {
 		m.pausedAt[k] = m.s.step + pauseSteps
 	case err != nil && m.s.cfg.mistakes.build == nil && m.state.Holds(b): // A coin may be undone with its block.
 		m.s.fail("member %d, batch %d attempt %d: %w", m.i, b.ID, a.K, err)
+	case exhausted && w.turns.Running() > 0: // Those sessions may still succeed.
+		if !slices.ContainsFunc(m.gaveUp, func(g ledger.GaveUp) bool { return g.Batch == b.ID && g.Attempt == a.K }) {
+			m.gaveUp = append(m.gaveUp, ledger.GaveUp{Batch: b.ID, Attempt: a.K})
+		}
 	case exhausted:
 		m.giveUp(k)
 	}
