@@ -608,8 +608,8 @@ func namedVersions(files []source) []violation {
 // files that may name them.
 var (
 	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP"}
-	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
-	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/config/chains.go"}
+	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/adapters", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
+	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go"}
 )
 
 // noChainNames: the ledger and the node ask what a chain is like, not which one it is.

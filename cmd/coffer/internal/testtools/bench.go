@@ -47,17 +47,17 @@ func newBenchSignCmd() *cobra.Command {
 			}
 			out := cmd.OutOrStdout()
 			fmt.Fprintf(out, "%d of %d members, %d cores, %d alternating rounds\n", f.M, f.N, f.Cores, f.Rounds)
-			fmt.Fprintf(out, "signature      cluster %.2f s CPU, library %.2f s CPU, ratio %.2f (goal 1.05)\n", mean(f.ClusterCPU), mean(f.LibraryCPU), f.CPURatio)
-			fmt.Fprintf(out, "               cluster %.2f s wall, library %.2f s wall, ratio %.2f (goal 1.5)\n", mean(f.ClusterWall), mean(f.LibraryWall), f.WallRatio)
+			fmt.Fprintf(out, "signature      cluster %.2f s CPU, library %.2f s CPU, ratio %.2f\n", mean(f.ClusterCPU), mean(f.LibraryCPU), f.CPURatio)
+			fmt.Fprintf(out, "               cluster %.2f s wall, library %.2f s wall, ratio %.2f\n", mean(f.ClusterWall), mean(f.LibraryWall), f.WallRatio)
 			fmt.Fprintf(out, "child process  without it %.2f s CPU (ratio %.2f) and %.2f s wall (ratio %.2f)\n", mean(f.InProcessCPU), f.ChildCPURatio, mean(f.InProcessWall), f.ChildWallRatio)
-			fmt.Fprintf(out, "FROST          BIP-340 %.1f ms CPU, %.4f of the library's ECDSA (goal 0.005)\n", 1000*mean(f.SchnorrCPU), f.SchnorrCPURatio)
-			fmt.Fprintf(out, "               Ed25519 %.1f ms CPU, %.4f of the library's %.0f ms (goal 0.02)\n", 1000*mean(f.Ed25519CPU), f.Ed25519CPURatio, 1000*mean(f.Ed25519LibraryCPU))
-			fmt.Fprintf(out, "100 inputs     %.2f s to build and sign the transaction on every member (goal 1 s)\n", f.HundredInputs)
+			fmt.Fprintf(out, "FROST          BIP-340 %.1f ms CPU, %.4f of the library's ECDSA\n", 1000*mean(f.SchnorrCPU), f.SchnorrCPURatio)
+			fmt.Fprintf(out, "               Ed25519 %.1f ms CPU, %.4f of the library's %.0f ms\n", 1000*mean(f.Ed25519CPU), f.Ed25519CPURatio, 1000*mean(f.Ed25519LibraryCPU))
+			fmt.Fprintf(out, "100 inputs     %.2f s to build and sign the transaction on every member\n", f.HundredInputs)
 			if len(f.MuteAdds) > 0 {
-				fmt.Fprintf(out, "failed member  adds %.2f s if it never joins, %.2f s if it is killed during the session (goal 2 s)\n", mean(f.MuteAdds), mean(f.KilledAdds))
+				fmt.Fprintf(out, "failed member  adds %.2f s if it never joins, %.2f s if it is killed during the session\n", mean(f.MuteAdds), mean(f.KilledAdds))
 			}
 			if b.Library > 0 {
-				fmt.Fprintf(out, "pre-parameters Coffer %.1f s CPU, library %.1f s CPU, ratio %.2f (goal 0.25)\n", mean(f.PreParams), mean(f.PreParamsOther), f.PreParamsRatio)
+				fmt.Fprintf(out, "pre-parameters Coffer %.1f s CPU, library %.1f s CPU, ratio %.2f\n", mean(f.PreParams), mean(f.PreParamsOther), f.PreParamsRatio)
 			}
 			return nil
 		},
