@@ -17,6 +17,7 @@ import (
 
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // journal is a log that is read while it is written.

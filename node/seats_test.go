@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // Who may connect, and as what, by where the ledger says that everybody stands.
