@@ -12,7 +12,7 @@ type Focus struct {
 	Recent bool
 }
 
-// Polling is what an adapter that polls balances reports about its own progress.
+// Polling is the progress report of an adapter that polls balances.
 type Polling struct {
 	Backlog     int           // histories that the next step would read at once
 	Unreachable bool          // the requests for some history have failed repeatedly

@@ -64,7 +64,7 @@ type held struct {
 	Turn uint64 `cbor:"14,keyasint,omitempty"` // the slot of the last step that read it and left it in the backlog
 }
 
-// effect is what one transaction did to a balance.
+// effect is the change that one transaction made to a balance.
 type effect struct {
 	ID     string `cbor:"1,keyasint"`
 	Change uint64 `cbor:"2,keyasint"` // wraps if the balance fell

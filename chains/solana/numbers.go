@@ -20,7 +20,7 @@ const life = 300
 // leastSlotMillis is the shortest slot time. It bounds how many blocks the chain adds in a period.
 const leastSlotMillis = 200
 
-// number is what has been read so far from the history of an open batch's marker account.
+// number holds the data read so far from the history of an open batch's marker account.
 type number struct {
 	Anchor string    `cbor:"1,keyasint"`
 	Slot   uint64    `cbor:"2,keyasint"` // the history was read up to this slot
@@ -34,8 +34,8 @@ type number struct {
 
 	Stirred uint64 `cbor:"9,keyasint,omitempty"` // height at which the marker's state last put the owner into the backlog
 
-	// Forged says that somebody else has used the payer's retired key on the marker. They can
-	// create and remove it, so only its history tells whether the number was paid.
+	// Forged is true if somebody else has used the payer's retired key on the marker. They can create and
+	// remove it, so only its history tells whether the number was paid.
 	Forged bool `cbor:"10,keyasint,omitempty"`
 	// Late is the height above which a transaction of that key was disregarded, or 0 if none was.
 	Late uint64 `cbor:"11,keyasint,omitempty"`

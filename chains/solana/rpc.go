@@ -19,24 +19,24 @@ import (
 
 const (
 	callTimeout = 20 * time.Second
-	// maxAnswer: a thousand signatures of a history have 300 KB.
+	// maxAnswer limits the size of a response. A history page of 1,000 signatures takes 300 KB.
 	maxAnswer = 4 << 20
-	// accountsAtOnce is what nodes answer in one question.
+	// accountsAtOnce is the most accounts that a node returns for one request.
 	accountsAtOnce = 100
-	// historyAtOnce is likewise the most.
+	// historyAtOnce is the most history entries that a node returns for one request.
 	historyAtOnce = 1000
 )
 
-// client speaks JSON-RPC to a node. Why not solana-go's: it has no limit on what it reads.
+// client is a JSON-RPC client for a node. Unlike solana-go's client, it limits the size of responses.
 type client struct {
 	*endpoint.Endpoint
 
 	accountLimit, historyLimit pageLimit
 }
 
-// What nodes answer instead of a result.
+// These are the JSON-RPC error codes that nodes return.
 const (
-	codeNoBlock     = -32004 // its state is there before the block can be asked for
+	codeNoBlock     = -32004 // a slot's state is available before its block is
 	codeNoBlockYet  = -32014
 	codeUnhealthy   = -32005 // behind the cluster
 	codeContextSlot = -32016 // minContextSlot is not reached
@@ -116,7 +116,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 	return nil
 }
 
-// asRPC reports whether the node answered the question with a refusal, as against not now.
+// asRPC reports whether the node rejected the request, as opposed to failing temporarily.
 func asRPC(err error) bool {
 	var e *endpoint.RPCError
 	return errors.As(err, &e) && !errors.Is(err, chains.ErrBehind) && !errors.Is(err, chains.ErrTransport)
@@ -128,7 +128,7 @@ func refusedWith(err error, codes ...int) bool {
 	return errors.As(err, &e) && slices.Contains(codes, e.Code)
 }
 
-// patiently asks again what a node may have some hundred milliseconds later, until it is done.
+// patiently calls ask until it is done, at most six times, because a node may have the data a moment later.
 // The second try follows at once, because a load balancer sends it to another replica.
 func patiently(ctx context.Context, ask func() (done bool, err error)) error {
 	const tries, pause = 6, 200 * time.Millisecond
@@ -144,7 +144,7 @@ func patiently(ctx context.Context, ask func() (done bool, err error)) error {
 	}
 }
 
-// options are those of a question about finalized state at a slot or later.
+// options returns the options of a request for finalized state at the slot least or later.
 func options(least uint64, more map[string]any) map[string]any {
 	o := map[string]any{"commitment": "finalized"}
 	if least > 0 {
@@ -156,7 +156,7 @@ func options(least uint64, more map[string]any) map[string]any {
 	return o
 }
 
-// inContext is an answer with the slot whose state it is.
+// inContext is a result together with the slot at which it was read.
 type inContext[T any] struct {
 	Context struct {
 		Slot uint64 `json:"slot"`
@@ -164,15 +164,15 @@ type inContext[T any] struct {
 	Value T `json:"value"`
 }
 
-// account is one account's state, nil if there is none.
+// account is the state of one account. A nil pointer means that the account does not exist.
 type account struct {
 	Lamports uint64   `json:"lamports"`
 	Owner    string   `json:"owner"`
-	Data     []string `json:"data"` // what was asked for, and "base64"
+	Data     []string `json:"data"` // the requested bytes, followed by "base64"
 	Space    *uint64  `json:"space"`
 }
 
-// space is how many bytes an account has.
+// space returns the size of the account's data in bytes.
 func (a *account) space() uint64 {
 	if a == nil {
 		return 0
@@ -201,8 +201,8 @@ func (a *account) wellFormed(offset, length uint64) bool {
 		uint64(len(a.data())) == min(length, *a.Space-min(offset, *a.Space))
 }
 
-// accounts asks for their state, with length bytes of data from offset on. All is of the slot
-// that is returned, or later, which is not before least.
+// accounts returns the state of the accounts, with length bytes of data starting at offset. Every state is
+// from the returned slot or a later one, and that slot is not before least.
 func (c *client) accounts(ctx context.Context, keys []solana.PublicKey, offset, length int, least uint64) (out []*account, slot uint64, err error) {
 	out, slot, _, err = c.accountsBetween(ctx, keys, offset, length, least)
 	return out, slot, err
@@ -239,7 +239,7 @@ func (c *client) accountsBetween(ctx context.Context, keys []solana.PublicKey, o
 // spot is a finalized block.
 type spot struct {
 	Slot   uint64 `cbor:"1,keyasint"`
-	Height uint64 `cbor:"2,keyasint"` // in blocks: leaders miss slots
+	Height uint64 `cbor:"2,keyasint"` // counts blocks, not slots, which leaders can skip
 	Hash   string `cbor:"3,keyasint"`
 }
 
@@ -258,13 +258,13 @@ func (c *client) block(ctx context.Context, slot uint64) (spot, error) {
 	return spot{slot, *b.Height, b.Hash}, nil
 }
 
-// below finds the block of a height at or below one that is known, by counting.
+// below finds the block at a height by counting back from a known block at or above that height.
 func (c *client) below(ctx context.Context, known spot, height uint64) (spot, error) {
 	back := known.Height - height
 	if back == 0 {
 		return known, nil
 	}
-	const widest = 1 << 16 // slots, a fraction of what nodes answer
+	const widest = 1 << 16 // slots, well below the range that nodes allow
 	for span := min(2*back+16, widest); ; span = min(4*span, widest) {
 		from := known.Slot - min(known.Slot, span)
 		var slots []uint64
@@ -325,7 +325,7 @@ type mention struct {
 
 func (m mention) failed() bool { return len(m.Err) > 0 && string(m.Err) != "null" }
 
-// history is what names an account, newest first, from one transaction downwards. It returns
+// history lists the transactions that name an account, newest first, starting below before. It returns
 // historyAtOnce entries, in as many calls as that takes, or fewer if it reaches one at or below the
 // slot floor or the node has no more. Only an empty page shows that, since a provider may shorten pages.
 func (c *client) history(ctx context.Context, key solana.PublicKey, before string, floor, least uint64) ([]mention, error) {
@@ -353,10 +353,10 @@ func (c *client) history(ctx context.Context, key solana.PublicKey, before strin
 	return out, nil
 }
 
-// transaction is one in a block, with what it did to balances.
+// transaction is a transaction in a block, with its balance changes.
 type transaction struct {
 	Slot uint64   `json:"slot"`
-	Body []string `json:"transaction"` // and "base64"
+	Body []string `json:"transaction"` // the encoded bytes, followed by "base64"
 	Meta *struct {
 		Err    json.RawMessage `json:"err"`
 		Before []uint64        `json:"preBalances"`
@@ -385,7 +385,7 @@ type holding struct {
 
 func (t *transaction) failed() bool { return len(t.Meta.Err) > 0 && string(t.Meta.Err) != "null" }
 
-// transaction reads one that a history names.
+// transaction fetches a transaction that an account's history lists.
 func (c *client) transaction(ctx context.Context, id string) (*transaction, error) {
 	var t *transaction
 	// The method has no minContextSlot, and a lagging replica answers null. Another one may have it.
@@ -430,7 +430,7 @@ func (t *transaction) records(key, mint solana.PublicKey) bool {
 	}))
 }
 
-// change is what the transaction found at an account and what it left: lamports, or units of a token.
+// change returns an account's balance before and after the transaction, in lamports or units of a token.
 // Unless the transaction records the account, both are zero and only their difference is meaningful.
 func (t *transaction) change(key, mint solana.PublicKey) (before, after uint64) {
 	i := slices.Index(t.keys, key)

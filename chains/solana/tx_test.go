@@ -159,8 +159,8 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// Transactions that could pay twice, or that do more than one payment, are rejected whoever built them. Each
-// is a complete transaction that the chain would execute.
+// Transactions that could pay twice, or that do more than one payment, are rejected regardless of who
+// built them. Each is a complete transaction that the chain would execute.
 func TestReadsRefuses(t *testing.T) {
 	c := offline(t)
 	hot, alice := solana.MustPublicKeyFromBase58(addressOf("hot")), solana.MustPublicKeyFromBase58(addressOf("alice"))
