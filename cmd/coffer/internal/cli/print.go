@@ -24,7 +24,7 @@ type Printer struct {
 
 type printed struct {
 	cells []string
-	under bool // it says more of the line above
+	under bool // it continues the line above
 }
 
 // NewPrinter returns a printer that writes to w when it is flushed.
@@ -104,7 +104,7 @@ func (p *Printer) Flush() error {
 func align(out *strings.Builder, lines []printed) {
 	var widths []int
 	for _, l := range lines {
-		for i, c := range l.cells[:len(l.cells)-1] { // nothing stands behind the last
+		for i, c := range l.cells[:len(l.cells)-1] { // the last cell needs no padding
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// openedLoan is what a borrower needs from here on: where to send what.
+// openedLoan describes a new simple loan, with the addresses for its collateral and repayments.
 type openedLoan struct {
 	Account string         `json:"account"`
 	Supply  client.Address `json:"supply"`
@@ -170,7 +170,7 @@ func (f loanAddresses) read(t *client.LoanTerms, asset, collateral client.Asset)
 	return err
 }
 
-// showReturnTerms says before signing what will happen after the repayment.
+// showReturnTerms explains, before the user signs, what will happen after the repayment.
 func showReturnTerms(s *session.Session, t client.LoanTerms) {
 	if !t.AutoReturn {
 		s.PreviewLine("After repayment", "the collateral stays in the account until you withdraw it (see --return-to)")

@@ -181,7 +181,7 @@ func defaultMinPrice(ctx context.Context, c *client.Client, prepare func() (clie
 	return price.Quo(price.Mul(price, big.NewInt(oneTimePriceBps)), big.NewInt(10_000)).String(), nil
 }
 
-// quoteOffer says what an offer would do, before it is signed.
+// quoteOffer previews the effect of an offer before it is signed.
 func quoteOffer(ctx context.Context, s *session.Session, c *client.Client, a client.Action, debt, coll client.Asset) func() error {
 	return func() error {
 		p, err := c.Preview(ctx, a)

@@ -36,7 +36,7 @@ any node that reports different ones.`,
 	)
 }
 
-// walletReport is what is shown of a wallet.
+// walletReport holds the details of a wallet that commands print.
 type walletReport struct {
 	File    string      `json:"file"`
 	BTC     string      `json:"btc"`

@@ -73,7 +73,7 @@ type botEvent struct {
 	Warning     string            `json:"warning,omitempty"`
 }
 
-// botSupply is what one pool holds for the account, in base units.
+// botSupply is the account's supply in one pool, in base units.
 type botSupply struct {
 	Pool   string `json:"pool"`
 	Amount string `json:"amount"`
@@ -325,7 +325,7 @@ func (b *bot) readReserves(ctx context.Context) (map[string]*big.Int, error) {
 	return reserves, nil
 }
 
-// fund says where to supply what the account repays debt with.
+// fund tells the user where to supply the funds with which the account repays debt.
 func (b *bot) fund(ctx context.Context) error {
 	e := botEvent{Event: "fund", Account: b.Account}
 	for _, id := range slices.Sorted(maps.Keys(b.assets)) {

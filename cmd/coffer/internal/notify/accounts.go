@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// accountsPerWallet is what a wallet can control: the account it opened and one it was linked to.
+// accountsPerWallet is the number of accounts that a wallet can control: the one it opened and one it was linked to.
 const accountsPerWallet = 2
 
 // AccountsOf returns the accounts that any node attributes to any of the wallet addresses, so

@@ -14,9 +14,9 @@ import (
 
 // mailServer serves SMTP on loopback. It logs in with AUTH LOGIN only, as Microsoft 365 does.
 type mailServer struct {
-	encryption string                   // "ExplicitTLS" or "ImplicitTLS"; empty: it offers no TLS
+	encryption string                   // "ExplicitTLS" or "ImplicitTLS"; empty if it offers no TLS
 	verdict    func(body string) string // the reply to a message
-	atQuit     string                   // "hang up" or "silence"; empty: it replies
+	atQuit     string                   // "hang up" or "silence"; empty if it replies
 	password   string
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/display"
 )
 
-// Message is what the user receives. Of a node's answers it contains only numbers, asset
-// symbols and codes, so that a dishonest node cannot insert a link or an address to pay to.
+// Message is a notification for the user. Of a node's answers it contains only numbers, asset symbols and
+// codes, so that a dishonest node cannot insert a link or an address to pay to.
 type Message struct {
 	Kind    string `json:"kind"`
 	Account string `json:"account,omitempty"`

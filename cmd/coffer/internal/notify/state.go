@@ -14,13 +14,13 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// state is what survives a restart. It contains no secrets.
+// state is the data that survives a restart. It contains no secrets.
 type state struct {
 	Nodes    map[string]*nodeState    `json:"nodes"`
 	Accounts map[string]*accountState `json:"accounts"`
 	// Seen holds the hashes of the events that were reported, and when.
 	Seen map[string]time.Time `json:"seen"`
-	// Coverage is what the user was last told about the nodes.
+	// Coverage is the coverage of the nodes that was last reported to the user.
 	Coverage coverage `json:"coverage,omitempty"`
 	// Outbox holds the undelivered messages of each destination, oldest first.
 	Outbox map[string]outbox `json:"outbox"`
@@ -44,7 +44,7 @@ type nodeState struct {
 	readings                     map[string]reading // by account
 }
 
-// accountState is what the user was last told about an account.
+// accountState is the state of an account that was last reported to the user.
 type accountState struct {
 	Level   client.Level `json:"level,omitempty"`
 	Warned  time.Time    `json:"warned,omitzero"`

@@ -31,7 +31,7 @@ const (
 	recoveriesPerHour = 3
 )
 
-// coverage says how well one node, or all nodes together, can watch the accounts.
+// coverage describes how well one node, or all nodes together, can watch the accounts.
 type coverage string
 
 const (
@@ -42,7 +42,7 @@ const (
 	unreachable coverage = "not answering"
 )
 
-// reading is what one node last said about one account.
+// reading is one node's latest report on one account.
 type reading struct {
 	unknown      bool     // The node has no such account.
 	healthFactor *big.Int // WAD; nil without debt

@@ -238,8 +238,8 @@ func askWitness(ctx context.Context, url string, h node.BackupHeader) (node.Witn
 	}
 	w.Cluster, w.Epoch = s.Cluster, s.Epoch
 	for _, m := range s.Members {
-		// Where ledger time stands still, a member that was well then may be so now, on the
-		// other side of a broken line.
+		// While ledger time is stopped, a member that was healthy when it stopped may still be running on the
+		// other side of a network partition.
 		heard := m.LastHeard != nil && s.LedgerTime.Sub(*m.LastHeard) < witnessRecent
 		w.Live = w.Live || m.ID == h.Node.String() && (m.Present || heard)
 	}

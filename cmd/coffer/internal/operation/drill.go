@@ -20,7 +20,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// drillOutput is what coffer node drill --json prints and coffer record-drill reads.
+// drillOutput is the JSON that coffer node drill --json prints and coffer record-drill reads.
 type drillOutput struct {
 	OK    bool             `json:"ok"`
 	Drill node.DrillResult `json:"drill"`

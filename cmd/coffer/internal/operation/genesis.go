@@ -127,7 +127,7 @@ func CheckGenesis(g ledger.Genesis, dir, cluster string) error {
 	return nil
 }
 
-// describeAsset says which coin an asset is.
+// describeAsset describes which coin an asset is.
 func describeAsset(a ledger.AssetParam) string {
 	text := fmt.Sprintf("%s with %d decimals, ", a.Symbol, a.Decimals)
 	if a.Stable {
@@ -139,7 +139,7 @@ func describeAsset(a ledger.AssetParam) string {
 	return text + "a token on " + a.Chain + "\n         contract " + a.Token
 }
 
-// describeEpoch says in words who must sign and who may fail.
+// describeEpoch prints the setup of a genesis, starting with how many members must sign and how many may fail.
 func describeEpoch(out io.Writer, g ledger.Genesis) {
 	e := g.Epoch
 	fmt.Fprintf(out, "cluster  %s\n", g.ClusterName())
@@ -163,7 +163,7 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	for _, a := range g.Assets {
 		fmt.Fprintf(out, "asset    %s: %s\n", a.ID, describeAsset(a))
 	}
-	for _, p := range g.Pools { // in percent: whoever wrote 75 for 75 % sees it here
+	for _, p := range g.Pools { // in percent, so that a mistaken 75 for 75% is visible
 		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, cli.Bps(p.LTV), cli.Bps(p.LT))
 		describeCaps(out, g, p)
 	}
@@ -216,7 +216,7 @@ func span(seconds uint64) string {
 const noGuardiansWarning = `Warning: this genesis names no guardians, so deposits are not insured against theft by the operators.
 To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints.`
 
-// genesisCoverText says whether a genesis insures deposits against theft.
+// genesisCoverText describes whether a genesis insures deposits against theft.
 func genesisCoverText(g ledger.Genesis) string {
 	p := g.Params
 	switch {

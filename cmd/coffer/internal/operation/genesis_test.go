@@ -14,7 +14,7 @@ func TestMostThatCanLeaveInADay(t *testing.T) {
 	n := fixed.New
 	for name, tc := range map[string]struct {
 		pool ledger.PoolParam
-		want uint64 // With a custody of 10,000. 0: no limit.
+		want uint64 // With a custody of 10,000; 0 means no limit.
 	}{
 		"shares":                          {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000}, 4_000},
 		"a floor below the share":         {ledger.PoolParam{CapHourBps: 500, CapDayBps: 2_000, CapDayFloor: n(1_000)}, 4_000},

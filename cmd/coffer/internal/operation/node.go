@@ -176,7 +176,7 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 			return err
 		}
 	}
-	cfg = cfg.Shown() // the operator knows his passwords; a terminal and a journal need not
+	cfg = cfg.Shown() // keeps passwords out of the terminal and the journal
 	if asJSON {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "config": cfg, "genesis": g, "cluster": g.ClusterName(),
 			"notes": append([]string{}, notes...), "endpoints": reached})
@@ -230,8 +230,8 @@ func (f *nodeFlags) checkCommand(offline bool) error {
 	return keyError(node.CheckPassphrase(f.dir, passphrase))
 }
 
-// readNew returns a passphrase for a new keystore. One of a file may be short, with a
-// warning: scripts that a release ran go on.
+// readNew returns a passphrase for a new keystore. A short passphrase from a file causes only a warning,
+// so that scripts written for earlier releases keep working.
 func (f *nodeFlags) readNew() ([]byte, error) {
 	p, err := f.passphrase.read(true)
 	if f.passphrase.file == "" || err != nil || len(p) >= minPassphrase {
@@ -241,8 +241,8 @@ func (f *nodeFlags) readNew() ([]byte, error) {
 	return p, nil
 }
 
-// minPassphrase is in bytes. Keystore and backup are files alike: whoever gets a copy may
-// try at leisure.
+// minPassphrase is the minimum length in bytes. Anyone with a copy of a keystore or backup file can guess
+// its passphrase offline.
 const minPassphrase = 12
 
 // longEnough refuses a new passphrase that is too short. Those in use stay good, also for a

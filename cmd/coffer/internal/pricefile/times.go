@@ -38,7 +38,7 @@ var (
 
 var errNoTime = errors.New("is not a time: expected a Unix time, or a date such as 2024-08-05 13:30")
 
-// dateOrder says how to read a date such as 05/08/2024.
+// dateOrder specifies how to read a date such as 05/08/2024.
 type dateOrder bool
 
 const (

@@ -51,7 +51,7 @@ shows each step. It exits with code 1 if a figure differs from the record.`,
 	return cmd
 }
 
-// explainNamed says why what a name stands for is as it is.
+// explainNamed explains the current state of the object that name identifies.
 func explainNamed(ctx context.Context, s *session.Session, c *client.Client, name, account string) error {
 	var unknown error
 	if id, err := typed.Hex(name, sha256.Size); err == nil {

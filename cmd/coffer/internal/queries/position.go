@@ -159,8 +159,8 @@ func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, 
 	}
 }
 
-// depositProgress says what an account's collateral is waiting for, or "" if nothing is outstanding.
-// A deposit that will not be credited as things stand is not pending, because anybody can send one.
+// depositProgress describes what an account's collateral is waiting for, or "" if nothing is outstanding. A
+// deposit that will not be credited under current conditions is not pending, because anybody can send one.
 func depositProgress(h client.Health, deposits *client.Inflows) string {
 	seen := func(x client.Sighting) bool { return x.Ignored == "" && x.Shortfall == nil }
 	attested := func(x client.Inflow) bool { return x.State == "SWEEPING" || x.State == "WAITING" && x.Shortfall == nil }

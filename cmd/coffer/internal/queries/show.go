@@ -355,7 +355,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	p.Optional("halted", st.Local.Halted)
 }
 
-// ledgerTime says so when it stands still.
+// ledgerTime formats the ledger time, with a note if it is over a minute behind the node's clock.
 func ledgerTime(st *client.Status, now time.Time) string {
 	text := st.LedgerTime.Format(time.RFC3339)
 	if late := now.Sub(st.LedgerTime).Truncate(time.Second); late > time.Minute {
@@ -370,7 +370,7 @@ var (
 	epochEndings = view.Labels{"vote": "by vote", "deadline": "at its deadline", "tries": "after too many attempts", "rollback": "by a rollback"}
 )
 
-// committeeRows says how the committee is changing, and on whom that waits.
+// committeeRows prints the progress of a committee change and the members that it waits for.
 func committeeRows(p *cli.Printer, st *client.Status) {
 	for _, x := range st.Seats {
 		switch x.State {
@@ -445,7 +445,7 @@ func rotationProgress(r client.Rotation) string {
 	return text + "all funds had moved by " + r.Completed.Format(time.RFC3339)
 }
 
-// lastDrill says when backups were last proven to sign.
+// lastDrill describes when backups were last proven to sign.
 func lastDrill(st *client.Status) string {
 	text := "none with the current key shares"
 	if st.Drilled != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Ages remain meaningful while the ledger's time stands still, and before a chain has been read.
+// Ages remain meaningful while the ledger's time is stopped, and before a chain has been read.
 func TestStatusAges(t *testing.T) {
 	stood := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	now := stood.Add(90 * time.Second)

@@ -16,8 +16,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// found is what show prints: what the query stands for, and the one account
-// that all of it belongs to.
+// found is the output of show: the matches of the query, and the single account to which they all belong.
 type found struct {
 	Finds   []client.Find   `json:"finds"`
 	Account *client.Account `json:"account,omitempty"`
@@ -83,7 +82,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 	})
 }
 
-// unknownHint says how else something that was typed may be found.
+// unknownHint suggests other ways to look up a query that matched nothing.
 func unknownHint(q string) string {
 	if _, err := address.ParseICPAccount(q); err == nil {
 		return "; this address on the Internet Computer belongs to no account"

@@ -34,8 +34,8 @@ func networkName(a client.Asset) string {
 	return name + " (network " + a.CAIP2 + ")"
 }
 
-// WarnDeposit says which network and token an address accepts, before the user sends coins to it.
-// what names the address.
+// WarnDeposit prints which network and token an address accepts, before the user sends coins to it. what
+// names the address.
 func (s *Session) WarnDeposit(a client.Asset, what string) {
 	chain, token := depositChains[a.Chain], ""
 	if a.Token != "" {

@@ -97,8 +97,8 @@ func (o *Payout) Run(ctx context.Context, s *Session, amount, assetName string) 
 	return o.Ask(ctx, s, c, signer, action, asset, asset)
 }
 
-// settleOnly handles a borrow max for which nothing is left. The cause may be the same command,
-// whose answer was lost: then its result is shown. Otherwise the error stands.
+// settleOnly handles a borrow max for which nothing is left. The cause may be the same command, whose
+// answer was lost: then its result is shown. Otherwise the error is returned.
 func (o *Payout) settleOnly(ctx context.Context, s *Session, c *client.Client, signer client.Signer, account string, p client.Payout, cause error) error {
 	p.Amount, p.MaxFee = "1", "0" // Neither is compared, and nothing is signed.
 	action, err := c.PreparePayout(ctx, o.Action, signer.ID(), account, p)
@@ -195,8 +195,8 @@ func (s *Session) ShowPreview(p *client.Preview, a client.Asset) {
 	s.showPenalty(p)
 }
 
-// showTerms shows what an account that owes something would stand at: how near its limits, what ends the debt in the
-// action's pool, and at which prices its collateral is sold.
+// showTerms prints the position that an indebted account would have: how close it is to its limits, what
+// repays the debt in the action's pool, and the liquidation prices of its collateral.
 func (s *Session) showTerms(p *client.Preview) {
 	h := p.After
 	if h.LTV == nil || h.Debt == "0" {

@@ -129,7 +129,7 @@ func sentBeside(wallet string) sentFile { return sentFile(wallet + ".sent") }
 
 type sentRequest struct {
 	client.Submission
-	// TypedMax says that the amount was typed as max, which resolves to another number after the request.
+	// TypedMax is true if the amount was typed as max, which resolves to another number after the request.
 	TypedMax bool `json:"typedMax,omitempty"`
 	// PayeeAmount is the amount to which the fee was added. The sum changes with the fee quote.
 	PayeeAmount string `json:"payeeAmount,omitempty"`
@@ -242,7 +242,7 @@ func counted(ctx context.Context, c *client.Client, x client.Submission, account
 	return nil, err
 }
 
-// asksSame compares two requests, apart from the fields that are generated anew for each.
+// asksSame compares two requests, apart from the fields that are regenerated for each.
 func asksSame(a, b address.Command) bool {
 	if a.Action == address.ActionOpenLoan {
 		a.Account = b.Account // Each loan has a new account.

@@ -23,8 +23,8 @@ const (
 	// walletChain signs the users' requests if the genesis lists no Ethereum network.
 	walletChain = "eip155:1"
 
-	// modelSupplyCapUSD is what most supply caps of the model genesis are worth at the reference
-	// prices. It replaces a missing cap, and gives a price to an unknown token.
+	// modelSupplyCapUSD is the value of most supply caps of the model genesis at the reference prices. It
+	// replaces a missing cap, and gives a price to an unknown token.
 	modelSupplyCapUSD = 200_000
 )
 

@@ -26,7 +26,7 @@ type Result struct {
 	// DeepestFallBps is each asset's largest fall below its first price.
 	DeepestFallBps map[string]int `json:"deepest_fall_bps"`
 
-	// Bad debt is the losses that the ledger booked, whoever paid for them, plus the debt above
+	// Bad debt is the losses that the ledger booked, regardless of who paid for them, plus the debt above
 	// collateral at the end.
 	BadDebtBps     int     `json:"bad_debt_bps"`
 	BadDebtUSD     float64 `json:"bad_debt_usd"`

@@ -37,7 +37,7 @@ type Config struct {
 	Seed       uint64
 	CapitalBps uint64  // the liquidator's capital, as a share of the debt
 	Borrow     string  // the borrowed asset; "": a stablecoin
-	Debt       float64 // coins; 0: a share of the supply cap
+	Debt       float64 // coins; 0 means a share of the supply cap
 
 	// Progress, if it is not nil, is called after every simulated minute.
 	Progress func(elapsed, total time.Duration)

@@ -228,7 +228,7 @@ func newFaucetCmd() *cobra.Command {
 	})
 }
 
-// faucetRequest is what the faucet reads of what was typed.
+// faucetRequest parses the user's arguments into a faucet request.
 func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error) {
 	r.Asset, _, _ = strings.Cut(strings.ToUpper(typed.Clean(asset)), ".") // usdt.eth is the pool
 	const solana, icp = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", "icp:test"

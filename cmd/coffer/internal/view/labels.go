@@ -91,7 +91,7 @@ var CodeTexts = map[ledger.Code]string{
 	client.SkipUnprofitable: "the profit would be too small",
 }
 
-// Verdict says how the ledger decided a request.
+// Verdict describes how the ledger decided a request.
 func Verdict(code string) string {
 	if code == string(ledger.OK) {
 		return "accepted"

@@ -126,8 +126,8 @@ func AssetTable(p *cli.Printer, h client.Health, pools []client.Pool) {
 	p.Gap()
 }
 
-// withdrawable says how much of a supplied balance can be withdrawn now, and why the rest cannot.
-// An amount can be pasted into a command. The whole balance is "max", as commands name it.
+// withdrawable returns how much of a supplied balance can be withdrawn now, and why the rest cannot. An
+// amount can be pasted into a command. The whole balance is "max", as commands name it.
 func withdrawable(h client.Health, x client.Position, pool client.Pool) (amount, why string) {
 	const nothing = "Nothing can be withdrawn now"
 	switch code := blockedBy(pool, "withdraw"); {

@@ -74,7 +74,7 @@ func ReadTreasuries(ctx context.Context, c *client.Client) (*client.Treasuries, 
 // WeakCoverLimit explains why a cluster with enough bonds and a sufficient limit is still not insured.
 var WeakCoverLimit = fmt.Sprintf("not insured, because the cover limit is effective only from protocol version %d on", ledger.CoverLimit.Since())
 
-// TheftCoverText says whether a running cluster's deposits are insured against theft.
+// TheftCoverText describes whether a running cluster's deposits are insured against theft.
 func TheftCoverText(b *client.Bonds) string {
 	cover := cli.Bps(b.TheftCoverBps)
 	text := "not insured, because the cluster does not limit supply to what the bonds cover (now " + cover + ")"
