@@ -36,7 +36,7 @@ type frameLimit struct {
 	skip   uint64 // bytes left of a scalar
 	digits int    // bytes left of a length
 	length uint64
-	each   uint64 // values for each unit of that length; 0: it counts bytes
+	each   uint64 // values for each unit of that length; 0 if it counts bytes
 	extra  uint64 // bytes that follow beyond that length
 
 	installs bool        // this message is an InstallSnapshotRequest

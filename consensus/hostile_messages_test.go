@@ -18,8 +18,8 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// hostile makes up the messages of TestOneHostileMember. It sees the state of every other member,
-// so most of a message is what its receiver would accept, and a few fields are boundary values.
+// hostile makes up the messages of TestOneHostileMember. It sees the state of every other member, so most
+// of a message is acceptable to its receiver, and a few fields are boundary values.
 type hostile struct {
 	*siege
 	rand *rand.Rand

@@ -64,7 +64,7 @@ func (c *Consensus) positionOf(e appliedEntry, rules uint64) (position, error) {
 	return p, err
 }
 
-// location says how another member's position relates to this node's history.
+// location describes how another member's position relates to this node's history.
 type location uint8
 
 const (

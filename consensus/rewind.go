@@ -40,11 +40,11 @@ const (
 // Keys in raft's stable store.
 var (
 	keyRewindDue   = []byte("RewindDue")   // 1 until the rewind is done
-	keyRewindTo    = []byte("RewindTo")    // the last index to keep; 0: drop the unproven snapshots
+	keyRewindTo    = []byte("RewindTo")    // the last index to keep; 0 drops the unproven snapshots
 	keyRewindCount = []byte("RewindCount") // consecutive rewinds to that index
 )
 
-// doubts is what the fence and the approver share with the loop that watches the history.
+// doubts is the state that the fence and the approver share with the loop that watches the history.
 type doubts struct {
 	mu        sync.Mutex
 	refusal   [2]uint64     // raft's term and the applied index when the leader was last refused

@@ -28,7 +28,7 @@ import (
 // latest when it applies the decision.
 type bars struct {
 	mu     sync.Mutex    // held while such a command is stored, and while a bar is raised or removed
-	stored atomic.Uint64 // the version that a stored but unapplied entry decides on; 0: none
+	stored atomic.Uint64 // the version that a stored but unapplied entry decides on; 0 if none
 
 	// Only the goroutine that applies uses these.
 	rules   uint64 // the version that the previous state needed
@@ -66,7 +66,7 @@ type decisions struct {
 	cluster ledger.Hash
 	applied View
 	checks  int
-	newest  uint64 // the highest version that a valid decision names; 0: none
+	newest  uint64 // the highest version that a valid decision names; 0 if none
 }
 
 func mayDecide(l *raft.Log) bool { return l.Type == raft.LogCommand && ledger.MayDecideRules(l.Data) }

@@ -46,8 +46,8 @@ var (
 	errTermOver   = errors.New("this node follows no leader in that term")
 )
 
-// terms decides whose terms and claims to leadership raft gets to see. Raft itself follows
-// whoever names a term that is not lower than its own, elected or not.
+// terms decides whose terms and claims to leadership raft gets to see. Raft itself follows any peer that
+// names a term that is not lower than its own, elected or not.
 type terms struct {
 	c *Consensus
 
@@ -196,7 +196,7 @@ func (t *terms) leaderless(m ledger.MemberID, now time.Time) bool {
 		now.Sub(p.asked) <= t.elections(askElections) && p.asked.Sub(p.askingSince) >= t.elections(askElections)
 }
 
-// follows reports whether the peer's claim to the term still stands.
+// follows reports whether the peer's claim to the term is still valid.
 func (t *terms) follows(peer ledger.MemberID, term uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,7 +16,7 @@ type Rogue struct {
 	Liar
 	id      raft.ServerID
 	store   Store
-	forged  atomic.Pointer[func()] // called after each forged response; nil: responses are honest
+	forged  atomic.Pointer[func()] // called after each forged response; nil if responses are honest
 	answers atomic.Uint64
 
 	out  chan raft.RPC
