@@ -64,7 +64,7 @@ func (s *State) checkCertified(genesis Hash, c Certificate) error {
 	return nil
 }
 
-// Claim is what an account loses if all coins in custody are gone.
+// Claim is the amount that an account loses if all coins in custody are gone.
 type Claim struct {
 	Account AccountID
 	Sats    uint64

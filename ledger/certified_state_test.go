@@ -30,7 +30,7 @@ func TestBooksAreWhatMembersApproved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Tick(60_000) // the ledger goes on, and they stay
+	c.Tick(60_000) // the ledger advances, and the snapshot does not
 	c.Deposit(c.Open(ETHWallet(9)), "usdt.eth", PurposeSupply, "30000000000")
 	var b bytes.Buffer
 	if err := WriteBooks(&b, kept, all); err != nil {
@@ -88,8 +88,8 @@ func TestClaims(t *testing.T) {
 	sats := func(usd uint64) uint64 { return usd * 100_000_000 / (price / 100_000_000) }
 	want := map[AccountID]uint64{
 		AccountOf(c, insurer):  sats(1_000),
-		AccountOf(c, lender):   sats(100_000), // what is on its way to him with it
-		AccountOf(c, borrower): 100_000_000,   // what he borrowed is on its way, and owed
+		AccountOf(c, lender):   sats(100_000), // including the payout in transit
+		AccountOf(c, borrower): 100_000_000,   // the borrowed amount is both in transit and owed
 	}
 	for _, l := range list {
 		w := want[l.Account]

@@ -9,7 +9,7 @@ import (
 const KindConflict = core.KindConflict
 
 type (
-	// ConflictFact says that a final transaction has made the anchor of a batch impossible.
+	// ConflictFact attests that a final transaction has made the anchor of a batch impossible.
 	ConflictFact = payouts.ConflictFact
 	// ReversedAnchor is a deposit that anchors a batch and whose block has left the best chain.
 	ReversedAnchor = payouts.ReversedAnchor

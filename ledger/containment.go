@@ -240,9 +240,9 @@ func (s *State) FinalBreaks(f FinalFact) bool {
 // that size takes 13 kB.
 const shieldRefused = 256
 
-// Shield says why a node should keep a request out of the log although protocol version 1 or
-// 2 would apply it, and is empty otherwise. It is advice to the node, not a rule: the
-// ledger applies such a request if another node submits it.
+// Shield returns the reason why a node should keep a request out of the log although protocol version 1 or
+// 2 would apply it, and is empty otherwise. It is advice to the node, not a rule: the ledger applies such
+// a request if another node submits it.
 func (s *State) Shield(r Request) string {
 	if s.Version >= 3 || r.Command == nil {
 		return ""

@@ -10,8 +10,8 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// plantAccrualBug makes the next request that accrues interest break a pool's books, and returns
-// the function that removes the bug. The state itself passes its checks.
+// plantAccrualBug makes the next request that accrues interest break a pool's accounting, and returns the
+// function that removes the bug. The state itself passes its checks.
 func plantAccrualBug(c *Cluster) (repair func()) {
 	c.Tick(15_000 - c.State.Millis%15_000 + 1000) // no accrual task is due for a while
 	rate := At(&c.State.Pools, "usdt.eth").SupplyRate

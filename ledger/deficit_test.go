@@ -147,7 +147,7 @@ func inheritDeficit(c *Cluster, liquidator, borrower Wallet) {
 	c.State.Version = version
 }
 
-// lendersLoss is what the last entry has left for the lenders of USDT: as a Deficit, or by the supply index.
+// lendersLoss returns the last entry's loss for the lenders of USDT, as a Deficit or through the supply index.
 func lendersLoss(c *Cluster) fixed.Int {
 	if e, shared := c.Event(EventBadDebtShared); shared {
 		return Num(e.Amount)
@@ -155,7 +155,7 @@ func lendersLoss(c *Cluster) fixed.Int {
 	return At(&c.State.Pools, "usdt.eth").Deficit
 }
 
-// A loaded state rates every pool anew, so a running one must not skip a pool whose price has changed.
+// A loaded state reevaluates every pool, so a running one must not skip a pool whose price has changed.
 func TestSmallDeficitFreezesAPoolAsSoonAsItsPriceRises(t *testing.T) {
 	c := Running(t, UnderRules(NewestRules))
 	c.Deposit(c.Open(BTCWallet(2)), "btc", PurposeSupply, "2000000")

@@ -35,9 +35,9 @@ type Sighted struct {
 	Amount  fixed.Int
 }
 
-// DepositQuote says how much to send, in one transfer, for a stated result. It holds for a transfer
-// that is sent by Until, unless the cost of a sweep changes by more than feeHeadroom. What is not
-// needed is credited. Amounts are in base units.
+// DepositQuote states how much to send, in one transfer, for a stated result. It holds for a transfer that
+// is sent by Until, unless the cost of a sweep changes by more than feeHeadroom. What is not needed is
+// credited. Amounts are in base units.
 type DepositQuote struct {
 	// Send is zero if nothing is needed, or if Incoming suffices at the current fees.
 	Send     fixed.Int
@@ -51,7 +51,7 @@ type DepositQuote struct {
 	Code Code
 }
 
-// depositGoal is what deposits have to add up to.
+// depositGoal is the total that deposits must reach.
 type depositGoal struct {
 	net   fixed.Int // after fees
 	gross fixed.Int // before fees

@@ -29,7 +29,7 @@ type Quenching struct {
 	Epoch uint64 `cbor:"1,keyasint"` // the epoch that operators chose; its shares sign no payouts
 	// Requests signed by Void, in ledger time, ms, may be in the lost history. It is 0 until time has caught up.
 	Void    uint64        `cbor:"2,keyasint,omitempty"`
-	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // coins up to this block are spent back; 0: not known yet
+	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // coins up to this block are spent back; 0 if not known yet
 	Senders []SequenceEnd `cbor:"4,keyasint,omitempty"`
 	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time when payouts resumed, ms; 0 while they wait
 }

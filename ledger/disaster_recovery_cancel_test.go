@@ -37,7 +37,7 @@ func TestRotationEndsAfterAGasSpike(t *testing.T) {
 }
 
 // A sweep brings ether to a retired vault that lacks gas, and that ether pays the fee of an empty
-// transfer. The books must not depend on which of the two is attested as final first.
+// transfer. The ledger must not depend on which of the two is attested as final first.
 func TestFeePaidFromAnIncomingSweepIsBooked(t *testing.T) {
 	base, hot := lowFloatWorld(t, 0)
 	deposit := base.depositAddress()

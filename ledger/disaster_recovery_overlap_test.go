@@ -88,7 +88,7 @@ func TestTransfersOfAnAbandonedVaultAreChargedOnce(t *testing.T) {
 	}
 }
 
-// The books place more tokens at the vault than it has, so only a recount lets the rest move.
+// The ledger records more tokens at the vault than it has, so only a recount lets the rest move.
 func TestTokensDoNotWaitForAllEmptyTransfers(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)

@@ -262,8 +262,8 @@ func TestRecoveryResumesWhenARetiredVaultGetsItsGasBack(t *testing.T) {
 	}
 }
 
-// The lost history may have credited a deposit and signed a payout with it. If members attest the
-// deposit only after a rotation, it is not in the books, and just its move invalidates that payout.
+// The lost history may have credited a deposit and signed a payout with it. If members attest the deposit
+// only after a rotation, it is not in the ledger, and just its move invalidates that payout.
 func TestRecoveryWaitsForADepositAtARetiredAddress(t *testing.T) {
 	w := newBitcoinWorld(t)
 	w.dropGasFloats()

@@ -28,7 +28,7 @@ type AutoReturn struct {
 	RepaymentHeight uint64 `cbor:"4,keyasint,omitempty"` // of the newest deposit that may have paid debt
 	DepositHeight   uint64 `cbor:"5,keyasint,omitempty"` // of the newest deposit
 
-	Due   uint64 `cbor:"6,keyasint,omitempty"` // ledger time of the next attempt, ms; 0: none is scheduled
+	Due   uint64 `cbor:"6,keyasint,omitempty"` // ledger time of the next attempt, ms; 0 if none is scheduled
 	Since uint64 `cbor:"7,keyasint,omitempty"` // ledger time of the last write to the account, ms
 }
 
@@ -71,7 +71,7 @@ type returnTerms struct {
 	*ReturnLeg
 	pool   string
 	maxFee fixed.Int
-	after  uint64 // the payout that must have been paid before the next one; 0: none
+	after  uint64 // the payout that must have been paid before the next one; 0 if none
 }
 
 // returnLegs returns the legs that the loan has, which point into l.
@@ -231,7 +231,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 	return result
 }
 
-// heldForReturn is what an account holds of an asset, in base units.
+// heldForReturn returns an account's supplied and suspended amounts of an asset, in base units.
 func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fixed.Int) {
 	supplied = must(fixed.MulDivFloor(lendingOf(s).SupplyShares(id, pool), s.Pools.at(pool).SupplyIndex, fixed.Ray))
 	return supplied, s.Suspense.at(id + "/" + pool).Amount
@@ -272,7 +272,7 @@ func (s *State) returnableSupply(p payouts.Payment, supplied fixed.Int) (fixed.I
 
 func halfOf(n fixed.Int) fixed.Int { return must(fixed.MulDivFloor(n, fixed.New(1), fixed.New(2))) }
 
-// ReturnState says how far the automatic return of one asset has come.
+// ReturnState is the progress of the automatic return of one asset.
 type ReturnState string
 
 // The states of a return.
@@ -292,7 +292,7 @@ type ReturnView struct {
 	MaxFee  fixed.Int
 	State   ReturnState
 	Waits   Code   // why the last attempt paid nothing, in ReturnWaiting
-	Outflow uint64 // the newest payout; 0: none
+	Outflow uint64 // the newest payout; 0 if none
 }
 
 // Returns describes the automatic return of a loan: first the collateral, then the overpayment

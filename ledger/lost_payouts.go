@@ -35,7 +35,7 @@ const lostPayoutDays = 30
 type LostHistory struct {
 	Epoch       uint64 `cbor:"1,keyasint"`           // that the disaster recovery put in force
 	NextOutflow uint64 `cbor:"2,keyasint"`           // the lost history may have made any payout with a lower ID
-	Ended       uint64 `cbor:"3,keyasint,omitempty"` // ledger time when the recovery ended, ms; 0: it has not
+	Ended       uint64 `cbor:"3,keyasint,omitempty"` // ledger time when the recovery ended, ms; 0 until then
 
 	Loss       OpenLoss `cbor:"4,keyasint,omitzero"`
 	UsedNonces bool     `cbor:"5,keyasint,omitempty"` // it has made a transaction on Ethereum, so a vault may hold less than its record says

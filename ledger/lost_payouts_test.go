@@ -133,8 +133,8 @@ func (c *seats) endRecovery() {
 	}
 }
 
-// On the chains whose assets stay halted after the recovery, a queued payout waits for that halt to
-// be lifted. Recording it removes its amount from the books.
+// On the chains whose assets stay halted after the recovery, a queued payout waits for that halt to be
+// lifted. Recording it removes its amount from the ledger.
 func TestLostPayoutOnANumberedChain(t *testing.T) {
 	x := OnFourChains(t, Soon, func(g *Genesis) { g.Params.QueueSeconds = 3_600 })
 	c := &seats{x.Cluster, seated(t).known}

@@ -434,8 +434,8 @@ func TestFillsKeepTheOffersTerms(t *testing.T) {
 	}
 }
 
-// brokenOfferTerm compares the books before and after a fill, without the code that priced
-// it, and names a promise that the fill broke. Rounding may cost two base units of each asset.
+// brokenOfferTerm compares the ledger before and after a fill, without the code that priced it, and names
+// a promise that the fill broke. Rounding may cost two base units of each asset.
 func brokenOfferTerm(before, after *State, o Offer) string {
 	num := func(v fixed.Int) *big.Int { x, _ := new(big.Int).SetString(v.String(), 10); return x }
 	mul := func(factors ...*big.Int) *big.Int {

@@ -25,7 +25,7 @@ const (
 	// its asset to count. Otherwise dust of an unreliable asset would earn a grace period.
 	graceShareBps = 1_000
 
-	// graceMarginBps is what collateral must be worth during a grace period, relative to the debt plus
+	// graceMarginBps is the value that collateral must have during a grace period, relative to the debt plus
 	// its bonus. It leaves room for a jump of 6% and for the minute that confirms it, at 0.7% a round.
 	graceMarginBps = 11_000
 )
@@ -110,8 +110,8 @@ func (s *State) graceEnd(legs []lending.Leg, b lending.Backing) (until uint64) {
 	return until
 }
 
-// delayOfLoan says why an account cannot be liquidated although it is unhealthy, and until when at
-// the latest, in ledger time, ms. Pools must be synced.
+// delayOfLoan returns the reason why an account cannot be liquidated although it is unhealthy, and until
+// when at the latest, in ledger time, ms. Pools must be synced.
 func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why DelayReason, until uint64) {
 	used := s.usedMillis(s.Delays.at(a.ID))
 	if s.Version < 3 || used >= MaxDelayMillis {
@@ -155,8 +155,8 @@ func (s *State) affordsGrace(legs []lending.Leg, b lending.Backing) bool {
 	return !repayable.Less(c.MulDivCeil(b.Debt, fixed.New(graceMarginBps), fixed.Bps))
 }
 
-// LiquidationDelay says why an unhealthy account cannot be liquidated now, and until when at the
-// latest, in ledger time, ms. The reason is empty if nothing delays its liquidation.
+// LiquidationDelay returns the reason why an unhealthy account cannot be liquidated now, and until when at
+// the latest, in ledger time, ms. The reason is empty if nothing delays its liquidation.
 func (s *State) LiquidationDelay(id AccountID) (why DelayReason, until uint64) {
 	v := s.synced(id)
 	v.Suspense = s.Suspense

@@ -57,7 +57,7 @@ func (a *loanAudit) lossUSD(c *delayingCoins) (usd uint64) {
 	return usd
 }
 
-// auditedCommand is what one command did with the coins that are followed.
+// auditedCommand records what one command did with the coins that are followed.
 type auditedCommand struct {
 	paidUSD  uint64           // debt that was reinstated or recovered
 	released []*delayingCoins // they joined the positions, or can be claimed

@@ -23,7 +23,7 @@ type bitcoinWorld struct {
 	client  Wallet
 	account AccountID
 	rate    uint64     // sat/kvB
-	random  *rand.Rand // chooses what confirms; nil: the newest transactions do
+	random  *rand.Rand // chooses what confirms; if nil, the newest transactions do
 
 	unspent   blockchain
 	address   map[string]string // by outpoint
@@ -165,7 +165,7 @@ func (w *bitcoinWorld) block() {
 	w.plan(1000)
 }
 
-// attestFinal says of final transactions what plan.Attestations says.
+// attestFinal attests final transactions as plan.Attestations does.
 func (w *bitcoinWorld) attestFinal() {
 	w.T.Helper()
 	c, _ := w.State.Chain(Bitcoin)
@@ -215,7 +215,7 @@ func (w *bitcoinWorld) drain() {
 	}
 }
 
-// reconcile requires that custody is neither short nor counted above the books.
+// reconcile requires that custody is neither short nor counted above the ledger's amount.
 func (w *bitcoinWorld) reconcile() {
 	w.T.Helper()
 	if b := weighs(w.Cluster, w.unspent, w.Asked("btc")).Newest; !b.Missing().IsZero() || b.Books.Less(b.Amount) {
@@ -223,8 +223,8 @@ func (w *bitcoinWorld) reconcile() {
 	}
 }
 
-// evacuated requires that the rotation is complete, that only the given outputs remain under retired
-// keys, and that the books agree with the chain.
+// evacuated requires that the rotation is complete, that only the given outputs remain under retired keys,
+// and that the ledger agrees with the chain.
 func (w *bitcoinWorld) evacuated(dust ...string) {
 	w.T.Helper()
 	if left := w.retired(); !slices.Equal(left, dust) {

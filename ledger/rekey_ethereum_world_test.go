@@ -16,8 +16,8 @@ import (
 
 const evmToken = "usdt.eth"
 
-// evmWorld is a cluster and a model of Ethereum that knows nothing of the books. Members sign only
-// what VerifySpend allows, and attest only what the model has executed.
+// evmWorld is a cluster and a model of Ethereum that is independent of the ledger. Members sign only what
+// VerifySpend allows, and attest only what the model has executed.
 type evmWorld struct {
 	*Cluster
 	balances map[string]fixed.Int            // by "address/asset"
@@ -303,8 +303,8 @@ func (w *evmWorld) wantRetiredVaultsEmpty() {
 	}
 }
 
-// wantExactBooks fails unless the newest vaults hold exactly what the books place there, and no
-// solvency check has found a shortage or a surplus.
+// wantExactBooks fails unless the newest vaults hold exactly what the ledger records, and no solvency
+// check has found a shortage or a surplus.
 func (w *evmWorld) wantExactBooks() {
 	w.T.Helper()
 	w.steps(2)

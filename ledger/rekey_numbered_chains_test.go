@@ -235,7 +235,7 @@ func (c *numberedChains) rest() {
 	})
 }
 
-// wantBooks fails unless the newest vault holds exactly what the books have, apart from a loss.
+// wantBooks fails unless the newest vault holds exactly what the ledger records, apart from a loss.
 func (c *numberedChains) wantBooks(lost map[string]uint64) {
 	c.T.Helper()
 	asked := c.State.Millis

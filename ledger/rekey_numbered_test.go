@@ -187,7 +187,7 @@ func TestRekeyNumberedSurvivesACrashAtEveryStep(t *testing.T) {
 	c.wantBooks(nil)
 }
 
-// A reserve that is lower than the books say is never refilled, and then no sweep succeeds.
+// A reserve that is lower than the ledger records is never refilled, and then no sweep succeeds.
 func TestRekeyNumberedFeeReserveFollowsARisingFee(t *testing.T) {
 	c := newNumberedChains(t)
 	c.Rekey()

@@ -124,9 +124,9 @@ func (s *State) curable(a Account, legs []lending.Leg, queued *lending.QueuedPay
 	return ok && healthy(cured)
 }
 
-// softenedByRetiredDeposit reports whether an account's deposits at retired addresses are what would
-// spare it a liquidation of all its debt. Bitcoin or ether at its newest address would have counted
-// already, so a key rotation must not make the liquidation larger.
+// softenedByRetiredDeposit reports whether an account's deposits at retired addresses would spare it a
+// liquidation of all its debt that it otherwise faces. Bitcoin or ether at its newest address would have
+// counted already, so a key rotation must not make the liquidation larger.
 func (s *State) softenedByRetiredDeposit(a Account, legs []lending.Leg, queued *lending.QueuedPayouts) bool {
 	if s.KeyGeneration() < 2 {
 		return false

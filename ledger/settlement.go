@@ -26,7 +26,7 @@ const (
 )
 
 type (
-	// Settlement is what guardians paid to depositors with one order.
+	// Settlement records the payments that guardians made to depositors with one order.
 	Settlement = core.Settlement
 	// Compensation is a payment of the guardians for one account's claim.
 	Compensation = core.Compensation

@@ -33,13 +33,13 @@ func (s *State) ChecksAt(asset string, height uint64) ([]Check, bool) {
 	}
 }
 
-// Shortage returns how much of a pool's funds is missing at the block of a check, beyond what
-// transactions in flight can explain. amount is what the vaults and the check's deposit addresses
-// held, and waiting is the part of it at those deposit addresses. sent reports whether a transaction
-// of an unsettled batch may be in that block or an earlier one.
+// Shortage returns how much of a pool's funds is missing at the block of a check, beyond what transactions
+// in flight can explain. amount is the balance of the vaults and the check's deposit addresses, and
+// waiting is the part of it at those deposit addresses. sent reports whether a transaction of an unsettled
+// batch may be in that block or an earlier one.
 //
-// It differs from the ledger's own comparison in that the operators' floats and strangers' coins may
-// be gone, because no depositor owns them, and in that a move to new keys explains only its fee.
+// It differs from the ledger's own comparison in that the operators' floats and strangers' coins may be
+// gone, because no depositor owns them, and in that a move to new keys explains only its fee.
 func (s *State) Shortage(asset string, c Check, amount, waiting fixed.Int, sent func(Batch) bool) fixed.Int {
 	a, _ := s.Asset(asset)
 	p, ok := s.Pools.Get(asset)

@@ -35,7 +35,7 @@ func (s *State) Treasury(pool string) TreasuryView { return lendingOf(s).Treasur
 
 var errLoansUnpriced = errors.New("the pool's loans cannot be valued, because a price is stale or suspect")
 
-// TreasuryBlocked says why a pool's treasury can pay nothing now, or returns nil.
+// TreasuryBlocked returns the reason why a pool's treasury can pay nothing now, or nil.
 func (s *State) TreasuryBlocked(pool string) error {
 	p, ok := s.Pools.get(pool)
 	switch {
@@ -64,7 +64,7 @@ func (s *State) hotSender(chain string) Sender {
 	return s.Senders.at(vault.Address)
 }
 
-// MayPayFromTreasury says why a treasury cannot pay these grants now, or returns nil.
+// MayPayFromTreasury returns the reason why a treasury cannot pay these grants now, or nil.
 func (s *State) MayPayFromTreasury(pool string, grants []Grant) error {
 	return (&execution{s: s.View()}).payFromTreasury(pool, grants)
 }

@@ -74,7 +74,7 @@ func (s *State) leastObjection(list []Objection) Objection {
 	return slices.MinFunc(list, func(a, b Objection) int { return a.Value.Cmp(b.Value) })
 }
 
-// stake is what an account has in the pools beyond what it owes, USD · 10⁸.
+// stake returns the value of an account's supply less its debt, or zero if that is negative, USD · 10⁸.
 func (s *State) stake(id AccountID) (fixed.Int, Code) {
 	a := s.Accounts.at(id)
 	legs, code := lendingOf(s).Legs(a, lending.AsClosed)
@@ -124,7 +124,7 @@ func (x *execution) recordVetoBaselines() {
 	}
 }
 
-// depositorsTotal is what all depositors have beyond what they owe, USD · 10⁸.
+// depositorsTotal returns the value of all depositors' supply less their debt, USD · 10⁸.
 func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 	var has, owes fixed.Int
 	for id, p := range s.Pools.rw.Rows() {

@@ -210,7 +210,7 @@ func (w *wholeWorld) estimate() {
 	}
 }
 
-// costOf is what members' nodes estimate for a transaction; 0 means that it would fail.
+// costOf returns the cost that members' nodes estimate for a transaction; 0 means that it would fail.
 func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
 	chain, token, payee := ask.Chain, string(ask.Data), w.payees[ask.To]
 	if chain == "" {
@@ -278,7 +278,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 	}
 }
 
-// finalFact is what the chain makes of a planned transaction.
+// finalFact returns the chain's outcome for a planned transaction.
 func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 	w.heights[b.Chain]++
 	f := FinalFact{Batch: b.ID, Body: a.Body, Outcome: OutcomePaid, TxID: w.txID(), Height: w.heights[b.Chain], Block: w.block(b.Chain)}
@@ -322,8 +322,8 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 	return f
 }
 
-// reportBalance attests that custody holds what the books say, plus a surplus at the vault of
-// a role and minus a shortfall.
+// reportBalance attests that custody holds what the ledger records, plus a surplus at the vault of a role
+// and minus a shortfall.
 func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.Int) {
 	a, _ := w.s.Asset(asset)
 	w.say(w.member(), KindBalance, BalanceFact{Asset: asset})
@@ -362,7 +362,7 @@ func (w *wholeWorld) recountRetiredVaults() {
 	}
 }
 
-// The operations below are what chains and markets do out of the ordinary.
+// The operations below simulate unusual behavior of chains and markets.
 
 func (w *wholeWorld) chain() string {
 	a, _ := w.s.Asset(w.asset())
@@ -473,7 +473,7 @@ func (w *wholeWorld) unmine(b Batch) {
 	}
 }
 
-// leaveUnmined lets the chain go on without a payment, so that the ledger replaces it.
+// leaveUnmined lets the chain advance without a payment, so that the ledger replaces it.
 func (w *wholeWorld) leaveUnmined(b Batch) {
 	if b.Chain == Bitcoin {
 		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, payouts.MaxDescendantSats)})

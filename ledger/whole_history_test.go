@@ -14,10 +14,10 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 )
 
-// TestHistoryAddsUp records runs of the whole-ledger test as a node does, under the newest rules and
-// under version 2. The movements of every account must add up to its balances without the help of
-// an opening balance, and each must have a cause. It goes on until it has seen every asset and
-// every wanted kind of movement.
+// TestHistoryAddsUp records runs of the whole-ledger test as a node does, under the newest rules and under
+// version 2. The movements of every account must add up to its balances without the help of an opening
+// balance, and each must have a cause. It continues until it has seen every asset and every wanted kind of
+// movement.
 func TestHistoryAddsUp(t *testing.T) {
 	const mostRuns = 1_000
 	leastRuns := series.Of[uint64](4, 12)

@@ -33,8 +33,8 @@ const (
 	defectSweepBreaks  = "the final fact of a sweep breaks the ledger"
 )
 
-// violate reports a violation that only the repaired rules must be free of. Under earlier rules
-// the run goes on, and the cluster must recover once it has voted for the newest rules.
+// violate reports a violation that only the repaired rules must be free of. Under earlier rules the run
+// continues, and the cluster must recover once it has voted for the newest rules.
 func (w *wholeWorld) violate(version uint64, kind, format string, args ...any) {
 	if version >= repairedRules {
 		w.fail(kind, format, args...)

@@ -18,8 +18,8 @@ var (
 	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger, and shrink it if it fails")
 )
 
-// Both tests go on until they have reached their goals, so a change of the ledger that reshuffles
-// the runs changes only how long they take. The limits are many times what they usually need.
+// Both tests continue until they have reached their goals, so a change of the ledger that reshuffles the
+// runs changes only how long they take. The limits are many times what they usually need.
 const (
 	mostWholeRuns  = 1_000
 	mostDefectRuns = 5_000

@@ -197,8 +197,8 @@ func (w *wholeWorld) depositPlainly() {
 	w.supply(w.user().id, asset, w.worth(asset, pickOne[uint64](w, 100, 5_000, 50_000)))
 }
 
-// deposit sends a few awkward amounts to one of all addresses that the cluster watches,
-// whoever owns it.
+// deposit sends a few awkward amounts to one of all addresses that the cluster watches, regardless of its
+// owner.
 func (w *wholeWorld) deposit() {
 	asset := pickOne(w, w.asset(), pickOne(w, LendingOf(w.s).Pools.Keys()...))
 	if chain := At(&w.s.Pools, asset).Chain; w.target.Chain != chain || w.oneIn(2) {
@@ -260,7 +260,7 @@ func (w *wholeWorld) plainPayout(action, pool string, amount fixed.Int, behaviou
 }
 
 func (w *wholeWorld) borrow() {
-	may := func(u wholeUser) func(string) bool { // and the collateral is what limits the loan
+	may := func(u wholeUser) func(string) bool { // and the collateral limits the loan
 		return func(pool string) bool {
 			most := w.s.MaxBorrow(u.id, pool)
 			return w.worth(pool, 10).Less(most) && most.Less(At(&w.s.Pools, pool).Cash) && w.balance(u.id, pool).Less(most)

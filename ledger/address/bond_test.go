@@ -30,7 +30,7 @@ func bondOf(t *testing.T) (BondTerms, []*btcec.PrivateKey) {
 	return b, keys
 }
 
-// The operator alone takes his bond after 90 days and no block earlier; two guardians at any time, one never.
+// The operator alone can spend the bond after 90 days, not a block earlier. Two guardians always can; one never can.
 func TestBondScripts(t *testing.T) {
 	b, keys := bondOf(t)
 	at, err := b.Address(Regtest)

@@ -36,7 +36,7 @@ type Chain struct {
 
 	network func(reference string) (string, error)           // the network's name for Verify
 	check   func(network, address string) error              // checks a signer's canonical address
-	payee   func(network, address string) (bool, error)      // checks a payee, and if its coins are lost; nil: as check
+	payee   func(network, address string) (bool, error)      // checks a payee and reports lost coins; nil uses check
 	signer  func(network string, pub []byte) (string, error) // the signer's address for a key
 
 	control   func(network, address string) (c Control, valid bool) // see CAIP10.Control

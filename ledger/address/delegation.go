@@ -141,8 +141,8 @@ func parseDelegated(text string) (s delegatedSignature, err error) {
 	return s, nil
 }
 
-// message is what the previous key signs: the Internet Computer's hash of a map with two fields,
-// which are ordered by the hashes of their names.
+// message returns the bytes that the previous key signs: the Internet Computer's hash of a map with two
+// fields, which are ordered by the hashes of their names.
 func (d delegation) message() []byte {
 	var fields []byte
 	for _, part := range [][]byte{[]byte("expiration"), binary.AppendUvarint(nil, d.Expiration), []byte("pubkey"), d.Key} {

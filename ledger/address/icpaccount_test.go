@@ -87,7 +87,7 @@ func TestICPPayout(t *testing.T) {
 }
 
 func TestICPPrincipalOfKey(t *testing.T) {
-	// RFC 8032, test 1; the principal is what @icp-sdk/core shows for it.
+	// RFC 8032, test 1; the principal is the one that @icp-sdk/core shows for it.
 	pub := []byte("\xd7\x5a\x98\x01\x82\xb1\x0a\xb7\xd5\x4b\xfe\xd3\xc9\x64\x07\x3a\x0e\xe1\x72\xf3\xda\xa6\x23\x25\xaf\x02\x1a\x68\xf7\x07\x51\x1a")
 	p, err := ICPPrincipalOf(pub)
 	if err != nil || Principal(p) != "e73il-iz5tp-nkgt7-idxyw-ngkah-47bpv-qdase-pzde6-g6vwc-a3eql-jae" {

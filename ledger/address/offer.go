@@ -10,8 +10,8 @@ import (
 type OfferTerms struct {
 	DiscountBps uint64 // off the oracle price of the collateral
 	MinPrice    Amount // of one whole coin of the collateral after the discount, in the debt's asset
-	Trigger     uint64 // health factor in hundredths below which a standing offer sells; 0: not standing
-	Target      uint64 // health factor in hundredths that a standing offer restores; 0: not standing
+	Trigger     uint64 // health factor in hundredths below which a standing offer sells; 0 if one-time
+	Target      uint64 // health factor in hundredths that a standing offer restores; 0 if one-time
 	Until       int64  // Unix seconds
 }
 

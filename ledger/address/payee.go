@@ -10,7 +10,7 @@ import (
 	"filippo.io/edwards25519"
 )
 
-// Control is what an address itself reveals about who can spend the coins paid to it. The zero
+// Control describes what an address itself reveals about who can spend the coins paid to it. The zero
 // value means that nothing speaks against it. Both texts complete the sentence "The address is …".
 //
 // From protocol version 3 on, the ledger refuses an address that is Lost. What is Lost may therefore

@@ -35,9 +35,9 @@ func TestTaprootOutputs(t *testing.T) {
 	}
 }
 
-// TestDeriveTaproot: the address is the one that other code gives the key of the path, the one
-// tweak leads from the master key to the output, and whoever had the master's secret could
-// spend it. All parities occur.
+// TestDeriveTaproot checks that the address matches the one that other code derives for the path's key,
+// that a single tweak leads from the master key to the output key, and that the master secret can spend
+// the output. All parities occur.
 func TestDeriveTaproot(t *testing.T) {
 	met := map[[3]bool]bool{}
 	btc := ChainOf(ChainBTC).Taproot()

@@ -33,7 +33,7 @@ const stateEvery = 100
 // earlier one.
 type Log struct {
 	Name    string `cbor:"1,keyasint"`
-	Genesis []byte `cbor:"2,keyasint"` // CBOR; empty: that of the log that it continues
+	Genesis []byte `cbor:"2,keyasint"` // CBOR; if empty, that of the log that it continues
 	From    uint64 `cbor:"3,keyasint"` // index of that log
 	Shared  uint64 `cbor:"4,keyasint"` // the number of entries taken from that log; if 0, From is unused
 	Steps   []Step `cbor:"5,keyasint"`
@@ -47,11 +47,11 @@ type Step struct {
 	State   []byte `cbor:"4,keyasint,omitempty"` // SHA-256 of the snapshot after it: every stateEvery commands, and after the last
 }
 
-// Plan is what members are to sign for an attempt, as their nodes build it.
+// Plan is the data that members sign for an attempt, as their nodes build it.
 type Plan struct {
 	Batch   uint64   `cbor:"1,keyasint"`
 	Attempt uint64   `cbor:"2,keyasint"`
-	Bytes   []byte   `cbor:"3,keyasint"`           // the unsigned transaction; empty: a test signature, or none that can be built
+	Bytes   []byte   `cbor:"3,keyasint"`           // the unsigned transaction; empty for a test signature or if unbuildable
 	Digests [][]byte `cbor:"4,keyasint"`           // what each key signs: a digest, or the whole message on Solana and ICP
 	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend rejects it
 }

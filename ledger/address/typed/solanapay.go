@@ -13,8 +13,8 @@ const NoMemo = "Coffer cannot attach a memo or destination tag to a payout. If t
 
 const solDecimals = 9
 
-// isSolanaPay tells a Solana Pay link from a CAIP-10 address, which has the same scheme.
-// rest is what follows "solana:".
+// isSolanaPay tells a Solana Pay link from a CAIP-10 address, which has the same scheme. rest is the text
+// after "solana:".
 func isSolanaPay(rest string) bool {
 	target, _, _ := strings.Cut(rest, "?")
 	return !strings.Contains(target, ":") || isWebAddress(target)

@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// quotes are what editors, chats and spreadsheets put around a word.
+// quotes are the characters that editors, chats and spreadsheets put around a word.
 const quotes = "\"'`´“”„‟‘’‚‛«»‹›"
 
 // Clean trims what often surrounds copied text: spaces, line endings, quotes and invisible characters.

@@ -20,7 +20,7 @@ type Account struct {
 	Unfinal   []Unfinal      `cbor:"11,keyasint"` // supply that is not collateral yet, in order of arrival
 
 	Held       []Held `cbor:"20,keyasint"` // what it held when a pool became impaired, sorted by pool
-	Liquidated uint64 `cbor:"21,keyasint"` // ledger time when it last liquidated somebody, ms; 0: never
+	Liquidated uint64 `cbor:"21,keyasint"` // ledger time when it last liquidated somebody, ms; 0 if never
 }
 
 // Stored is the stored result of one request.
@@ -54,7 +54,7 @@ type Unfinal struct {
 	Height uint64    `cbor:"4,keyasint"` // of the inflow's block
 }
 
-// Held is what an account held in a pool when it became impaired.
+// Held records an account's supply in a pool at the time when the pool became impaired.
 type Held struct {
 	Pool      string    `cbor:"1,keyasint"`
 	Epoch     uint64    `cbor:"2,keyasint"` // identifies the impairment

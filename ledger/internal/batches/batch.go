@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// BatchKind says what a batch's sessions produce.
+// BatchKind specifies what a batch's sessions produce.
 type BatchKind uint8
 
 const (

@@ -46,11 +46,10 @@ func TestCommittees(t *testing.T) {
 	}
 }
 
-// At 7 of 10 whichever three are missing, from whichever turn, the next turn
-// without them is found within one round, it is the lowest, and sixteen such turns
-// one after the other stay within what peers believe. Seen failing with a look of 16
-// turns ahead ("without [0 1 2] from turn 0, joined 0: none") and with LastTurn 32
-// ("turn 119 is above the last, 32").
+// With 7 of 10, for any three missing members and any starting turn, the lowest next turn without them is
+// found within one round, and sixteen such turns in a row stay within the range that peers accept. Seen
+// failing with a lookahead of 16 turns ("without [0 1 2] from turn 0, joined 0: none") and with LastTurn
+// 32 ("turn 119 is above the last, 32").
 func TestNextTurnFindsTheOnlyCommitteeLeft(t *testing.T) {
 	a := Attempt{M: 7}
 	for i := range 10 {

@@ -89,7 +89,7 @@ func (x *Execution) queueRekey() {
 type Rotation struct {
 	Epoch  uint64 // the epoch that introduced the newest keys
 	Proven bool   // the newest keys have made their test signatures, so funds may move to them
-	Moved  uint64 // ledger time when the retired keys held nothing any more, ms; 0: not yet
+	Moved  uint64 // ledger time when the retired keys were emptied, ms; 0 until then
 }
 
 // Rotation returns the latest key rotation, or false if the cluster still has its first keys.

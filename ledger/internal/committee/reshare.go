@@ -12,7 +12,7 @@ import (
 // A cluster that has keys prepares its next epoch by resharing every key to the new members, in sessions
 // that the ledger plans. The public keys, and so all addresses, stay the same (spec: signing §7).
 
-// NextKind says how the next epoch gets its key shares.
+// NextKind specifies how the next epoch gets its key shares.
 type NextKind uint8
 
 const (
@@ -33,7 +33,7 @@ type EpochInfo struct {
 	Evicted bool         `cbor:"4,keyasint"`           // the epoch before lost a member by eviction
 	Keys    []Generation `cbor:"5,keyasint"`           // the key shares that it signs with, sorted by key
 	Tests   []uint64     `cbor:"6,keyasint"`           // batches of its test signatures that are not made yet
-	Proven  uint64       `cbor:"7,keyasint"`           // height at which all were made (PlanActiveTests); 0: not yet
+	Proven  uint64       `cbor:"7,keyasint"`           // height at which all were made (PlanActiveTests); 0 until then
 	Drills  []Drilled    `cbor:"8,keyasint"`           // recovery drills attested during it, oldest first
 	Moved   uint64       `cbor:"9,keyasint,omitempty"` // NextRekey: ledger time when the retired keys held nothing any more, ms
 

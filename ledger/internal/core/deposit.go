@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// Purpose says how deposits to a watched address are used.
+// Purpose specifies how deposits to a watched address are used.
 type Purpose uint8
 
 const (
@@ -34,7 +34,7 @@ type Inflow struct {
 	Millis  uint64      `cbor:"12,keyasint"` // ledger time when it reached its quorum
 	Reverts uint64      `cbor:"13,keyasint"` // failed sweeps that carried it
 
-	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is what was left
+	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is the remainder
 	Doubtful   bool      `cbor:"15,keyasint,omitempty"` // the estimate of its sweep failed, so it may not be there
 	MergedInto string    `cbor:"16,keyasint,omitempty"` // for InflowSmall: the deposit that its amount was added to
 }

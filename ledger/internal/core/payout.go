@@ -48,7 +48,7 @@ func (s OutflowState) String() string {
 	return [...]string{"", "QUEUED", "PLANNED", "MINED", "CANCELLING", "PAID", "UNPAID_PROVEN", "REFUNDED", "HOLD"}[s]
 }
 
-// OutflowKind says why an outflow exists.
+// OutflowKind is the reason for an outflow.
 type OutflowKind uint8
 
 const (

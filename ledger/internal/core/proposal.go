@@ -194,7 +194,7 @@ const (
 	ProposeAsset ProposalKind = 31 // with its pool
 )
 
-// Addition is what a proposal lists: a chain, or an asset with its pool.
+// Addition is the subject of a listing proposal: a chain, or an asset with its pool.
 type Addition struct {
 	Chain *ChainParam `cbor:"1,keyasint,omitempty"`
 	Asset *AssetParam `cbor:"2,keyasint,omitempty"`
@@ -337,7 +337,7 @@ func (p Proposal) wellFormedSeats() bool {
 	return false
 }
 
-// Terms are what a proposal needs before it takes effect.
+// Terms are the conditions that a proposal must meet before it takes effect.
 type Terms struct {
 	Quorum      int
 	DelayMillis uint64 // ledger time from the last required vote to the effect

@@ -16,7 +16,7 @@ const (
 	allSats             = 21_000_000 * 100_000_000
 )
 
-// Settlement is what guardians paid to depositors with one order.
+// Settlement records the payments that guardians made to depositors with one order.
 type Settlement struct {
 	TxID     string         `cbor:"1,keyasint"` // of the order's Bitcoin transaction, in lowercase hex
 	Payments []Compensation `cbor:"2,keyasint"` // ascending by account

@@ -13,15 +13,15 @@ import (
 type Solvency struct {
 	Open   *Check  `cbor:"1,keyasint"` // the check that is being attested, or nil
 	Newest Balance `cbor:"2,keyasint"` // the last balance that reached its quorum
-	Good   uint64  `cbor:"3,keyasint"` // ledger time of the newest passed check, ms; 0: none since the last halt
+	Good   uint64  `cbor:"3,keyasint"` // ledger time of the newest passed check, ms; 0 if none since the last halt
 	Short  uint64  `cbor:"4,keyasint"` // ledger time since when funds in transit may explain a shortage, ms, or 0
 	Halt   string  `cbor:"5,keyasint"` // why the asset's payouts are halted, or empty
 	Last   string  `cbor:"6,keyasint"` // the "address/asset" of Waiting after which the next check continues
 
-	// Unattributed is what reconciliations have found at the vaults beyond the liabilities, in base
-	// units: strangers' coins, and operators' coins that no vote has booked. It backs nothing. On
-	// Ethereum, where only amounts can be compared, it must not decrease (spec: lending I6). On Bitcoin,
-	// where coins are checked individually, it is the newest result and nothing depends on it.
+	// Unattributed is the amount that reconciliations have found at the vaults beyond the liabilities, in base
+	// units: strangers' coins, and operators' coins that no vote has booked. It backs nothing. On Ethereum,
+	// where only amounts can be compared, it must not decrease (spec: lending I6). On Bitcoin, where coins are
+	// checked individually, it is the newest result and nothing depends on it.
 	Unattributed fixed.Int `cbor:"7,keyasint"`
 	AtGas        fixed.Int `cbor:"8,keyasint"` // the part of Unattributed at Ethereum's gas vault
 }
@@ -98,7 +98,7 @@ type BalanceFact struct {
 	// Waiting is the part of Amount at the check's deposit addresses.
 	Waiting fixed.Int `cbor:"6,keyasint"`
 
-	// Strangers is what the Bitcoin vaults held besides Amount: coins that the ledger does not
+	// Strangers is the amount that the Bitcoin vaults held besides Amount: coins that the ledger does not
 	// record and that none of the cluster's transactions created.
 	Strangers fixed.Int `cbor:"7,keyasint"`
 

@@ -14,7 +14,7 @@ type Coin struct {
 	Outpoint string    `cbor:"1,keyasint"` // "txid:vout"
 	Sats     uint64    `cbor:"2,keyasint"`
 	Address  string    `cbor:"3,keyasint"`
-	Height   uint64    `cbor:"4,keyasint"` // of its block; 0: unconfirmed change
+	Height   uint64    `cbor:"4,keyasint"` // of its block; 0 for unconfirmed change
 	State    CoinState `cbor:"5,keyasint"`
 	Batch    uint64    `cbor:"6,keyasint"` // the batch that froze it
 	Frozen   uint64    `cbor:"7,keyasint"` // ledger time when it was frozen

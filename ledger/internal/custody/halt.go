@@ -91,7 +91,7 @@ type Panics struct {
 	Checked uint64 `cbor:"3,keyasint"` // ledger time when Check last ran after one, ms
 }
 
-// BrokenChain says why a panic has halted a chain, or returns "".
+// BrokenChain returns the reason why a panic has halted a chain, or "".
 func (s *State) BrokenChain(chain string) string {
 	for _, a := range s.Assets {
 		if a.Chain != chain {

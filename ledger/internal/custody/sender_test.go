@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever order the facts about a sender come in, what it holds less what it
-// owes is what the chain shows.
+// In whatever order the facts about a sender arrive, its holdings less its debt equal the balance on the
+// chain.
 func TestSenderBalanceInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var s Sender

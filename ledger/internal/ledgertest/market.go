@@ -196,7 +196,7 @@ func (m *Market) Until(limit int, done func() bool) bool {
 
 func (m *Market) EthereumHeight() uint64 { return 1_000 + uint64(m.Round) }
 
-// FinalHeight is what members report as Ethereum's height. Facts about later blocks are a round ahead of it.
+// FinalHeight returns the Ethereum height that members report. Facts about later blocks are a round ahead of it.
 func (m *Market) FinalHeight() uint64 {
 	return m.EthereumHeight() - uint64(marketDelays[ledger.Ethereum].mined+marketDelays[ledger.Ethereum].final) - 1
 }

@@ -125,7 +125,7 @@ func TestDeficitLimit(t *testing.T) {
 		t.Errorf("claims gained raised the limit to %s", got)
 	}
 
-	// Whoever runs, together they get no more than what is left.
+	// In a run on the pool, the lenders together receive no more than the remaining funds.
 	w = s.clone()
 	total := n("10000000000")
 	for _, who := range []string{"carol", "bob", "dave"} {
@@ -154,7 +154,7 @@ func TestDeficitLimit(t *testing.T) {
 		if p.Impaired.Open || !p.Frozen {
 			t.Errorf("%s: open %v, frozen %v", name, p.Impaired.Open, p.Frozen)
 		}
-		want(t, w, core.OK, func(s *fixture) core.Code { // all he has
+		want(t, w, core.OK, func(s *fixture) core.Code { // the whole balance
 			gross, code := s.state().Withdraw("dave", "usdt.eth", fixed.Int{}, true)
 			open(s, core.Outflow{Kind: core.OutflowWithdraw, Account: "dave", Asset: "usdt.eth", Gross: gross})
 			return code

@@ -15,7 +15,7 @@ type QueuedPayouts struct {
 // coins that cannot be applied yet delay a liquidation: deposits that wait for a sweep or for
 // finality, and coins that are set aside in a pool that is paused or has no reliable price.
 
-// DelayReason says why the liquidation of an unhealthy account has to wait.
+// DelayReason is the reason why the liquidation of an unhealthy account has to wait.
 type DelayReason string
 
 // The values of DelayReason.

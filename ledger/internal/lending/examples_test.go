@@ -7,8 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// The worked examples of spec lending §17 that TestWorkedExample does not walk
-// through; subaccounts and routes stand among the vectors.
+// The worked examples of spec lending §17 that TestWorkedExample does not walk through; subaccounts and
+// routes are covered by the test vectors.
 func TestWorkedExamples(t *testing.T) {
 	ray := func(percent string) fixed.Int { // of a decimal with four places
 		return must(fixed.Mul(n(percent), n("100000000000000000000000")))

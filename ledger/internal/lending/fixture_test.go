@@ -227,8 +227,8 @@ func price(s *fixture, asset, at string) {
 	s.Prices.Put(asset, core.Price{Low: n(at), High: n(at), Millis: s.Millis})
 }
 
-// want runs an operation as Apply does: kept only when it is accepted, and the
-// books must hold in either case.
+// want runs an operation as Apply does, and keeps its changes only if it is accepted. The accounting must
+// be consistent in either case.
 func want(t *testing.T, s *fixture, code core.Code, op func(*fixture) core.Code) {
 	t.Helper()
 	w := s.clone()

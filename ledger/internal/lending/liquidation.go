@@ -15,7 +15,7 @@ var (
 	minLeftover   = fixed.New(1_000 * 100_000_000)     // USD · 10⁸
 )
 
-// seizure is what one liquidation repays and takes, in base units.
+// seizure holds the amounts that one liquidation repays and takes, in base units.
 type seizure struct {
 	CloseFactor uint64    // bps
 	MaxDebt     fixed.Int // the most that may be repaid
@@ -191,7 +191,7 @@ type Liquidation struct {
 	WriteOffOnly bool // nothing was repaid or seized, and only BadDebt is filled
 }
 
-// BadDebt is what one pool lost by a liquidation, in base units.
+// BadDebt is one pool's loss from a liquidation, in base units.
 type BadDebt struct {
 	Pool    string    `json:"pool"`
 	Debt    fixed.Int `json:"debt"`

@@ -58,13 +58,13 @@ func TestLiquidationRefusals(t *testing.T) {
 	want(t, s, core.UnknownAccount, liquidates("bob", "nobody", "usdt.eth", "btc"))
 }
 
-// A liquidator who owes is held to his own gates: he gives up supply that may
-// be his collateral.
+// A liquidator with debt must pass their own risk checks, because they give up supply that may be their
+// collateral.
 func TestLiquidatorsOwnGates(t *testing.T) {
 	s := under(t)
 	supplied(t, s, "lender", "eth", "20000000000000000000")
-	// bob's 100 000 USDT carry a loan that they would not carry after the trade
-	// if its collateral were worth nothing to him
+	// Bob's 100 000 USDT back a loan. They no longer cover it after the trade, because the seized BTC has no
+	// collateral value.
 	want(t, s, core.OK, borrows("bob", "eth", "20000000000000000000"))
 	p := s.Pools.At("btc")
 	p.Param.LTV, p.Param.LT = 0, 1

@@ -94,9 +94,9 @@ func (s *State) SaleOf(a accounts.Account, o Offer) (z sale, code core.Code) {
 	return z, core.OK
 }
 
-// Tradable says why the supply of two pools cannot be exchanged now. A fill is a way out of
-// both pools, so what stops withdrawals from one of them stops it too. Prices must be as
-// fresh as for a loan, because a discount covers less of a price move than a bonus does.
+// Tradable returns the reason why the supply of two pools cannot be exchanged now, or OK. A fill is a way
+// out of both pools, so what stops withdrawals from one of them stops it too. Prices must be as fresh as
+// for a loan, because a discount covers less of a price move than a bonus does.
 func (s *State) Tradable(pools ...string) core.Code {
 	for _, id := range pools {
 		switch p := s.Pools.Row(id); {

@@ -14,12 +14,12 @@ const OffersScanned = 2_000
 type OfferView struct {
 	Offer
 	Code  core.Code  // why every fill would be rejected now; with OK and LOWERS_HEALTH, the fields from Repaid on are set
-	Price fixed.Int  // base units of the debt per whole coin of collateral, after the discount; 0: no reliable price
-	HF    *fixed.Int // WAD; nil: no reliable price
+	Price fixed.Int  // debt base units per whole coin of collateral, after the discount; 0 without a reliable price
+	HF    *fixed.Int // WAD; nil without a reliable price
 
 	Repaid, Sold           fixed.Int  // base units
 	RepaidValue, SoldValue fixed.Int  // USD · 10⁸
-	HFAfter                *fixed.Int // WAD; nil: no debt would be left
+	HFAfter                *fixed.Int // WAD; nil if no debt would be left
 }
 
 // viewOffer evaluates an offer of the account. s is synced.

@@ -102,8 +102,8 @@ func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, le
 	return why, core.OK
 }
 
-// ReturningSupply is what counts toward a pool's supply cap besides its supply: from protocol version 4
-// on, the open withdrawals, which become supply again if they are canceled or fail.
+// ReturningSupply returns the amount that counts toward a pool's supply cap besides its supply: from
+// protocol version 4 on, the open withdrawals, which become supply again if they are canceled or fail.
 func (s *State) ReturningSupply(pool string) fixed.Int {
 	if !s.Has(core.ReturningSupply) {
 		return fixed.Int{}

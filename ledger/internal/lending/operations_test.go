@@ -249,7 +249,7 @@ func TestPoolParamValidate(t *testing.T) {
 	}
 }
 
-// A pool whose index would not fit any more is frozen; time goes on.
+// A pool whose index would overflow is frozen, and ledger time still advances.
 func TestAccrualFreezesOnOverflow(t *testing.T) {
 	s := lendingState(t)
 	p := s.Pools.At("btc")

@@ -47,7 +47,7 @@ type Pool struct {
 	Treasury Treasury `cbor:"42,keyasint,omitzero"` // from protocol version 4 on
 }
 
-// Suspended is what an account may claim of one asset.
+// Suspended is the amount that an account may claim of one asset.
 type Suspended struct {
 	Amount fixed.Int `cbor:"1,keyasint"`
 	Reason string    `cbor:"2,keyasint"`

@@ -48,9 +48,8 @@ func (d *dice) roll(n uint64) uint64 {
 	return v % n
 }
 
-// scaleState holds count accounts: two collaterals and a debt, or one and two,
-// at health factors spread evenly from 1.004 to 3. A whale's supply is what
-// they borrow.
+// scaleState holds count accounts: two collaterals and a debt, or one and two, at health factors spread
+// evenly from 1.004 to 3. A whale's supply funds their loans.
 func scaleState(tb testing.TB, count int) (*fixture, []core.AccountID) {
 	tb.Helper()
 	s := &fixture{Millis: 1_700_000_000_000, Params: core.DefaultParams(), Version: 1, NextOutflow: 1}

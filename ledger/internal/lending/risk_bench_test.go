@@ -44,8 +44,8 @@ func scaleOf(tb testing.TB, count int) (*fixture, []core.AccountID) {
 	return filled[count], ids
 }
 
-// cpu is what this process has used, in ns: on a machine that others use too,
-// the clock says nothing.
+// cpu returns the processor time that this process has used, in ns. Wall-clock time is meaningless on a
+// shared machine.
 func cpu() int64 {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

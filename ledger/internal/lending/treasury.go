@@ -69,7 +69,7 @@ func excessOver(a, b fixed.Int) fixed.Int {
 	return rest
 }
 
-// TreasuryBalance is what a pool's TreasuryShares are worth.
+// TreasuryBalance returns the value of a pool's TreasuryShares.
 func (p Pool) TreasuryBalance() fixed.Int { return sharesWorth(p.TreasuryShares, &p) }
 
 // TreasuryView is a pool's treasury at ledger time, in base units.

@@ -27,8 +27,8 @@ type HealthView struct {
 	CollValue      fixed.Int
 	DebtValue      fixed.Int
 	Borrowable     fixed.Int  // USD · 10⁸ that remains under the LTV limit
-	HF             *fixed.Int // WAD; nil: no debt
-	LTV            *fixed.Int // bps, rounded up; nil: debt without collateral
+	HF             *fixed.Int // WAD; nil without debt
+	LTV            *fixed.Int // bps, rounded up; nil for debt without collateral
 	MaxLTV         fixed.Int  // bps, mean weighted by collateral
 	LiquidationLTV fixed.Int  // bps, likewise
 	Healthy        bool

@@ -15,9 +15,9 @@ import (
 // refund or requeue its payouts only after a quorum has attested a conflict: a final transaction that
 // makes the deposit impossible (spec: outflows §2.2).
 
-// ConflictFact says that a final transaction has made the anchor of a batch impossible. It either
-// spends an input of the deposit or of one of its ancestors, or replaces a coinbase among those
-// ancestors. If there are several, members name the first one in the chain.
+// ConflictFact attests that a final transaction has made the anchor of a batch impossible. It either
+// spends an input of the deposit or of one of its ancestors, or replaces a coinbase among those ancestors.
+// If there are several, members name the first one in the chain.
 type ConflictFact struct {
 	Batch  uint64 `cbor:"1,keyasint"`
 	TxID   string `cbor:"2,keyasint"`

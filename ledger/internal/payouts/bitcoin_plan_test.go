@@ -303,7 +303,7 @@ func TestForeignSpendHolds(t *testing.T) {
 	if code := c.Ask(w, c.Payout(address.ActionWithdraw, "btc", "1000000", PayeeBTC(2), "10000")); code != Halted {
 		t.Errorf("a withdrawal while halted: %s", code)
 	}
-	// Time and deposits go on; the held outflow does not move by itself.
+	// Time advances and deposits are credited, but the held outflow does not change state by itself.
 	c.Deposit(AccountOf(c, w), "btc", PurposeSupply, "5000000")
 	c.Tick(700_000)
 	for i := range c.Keys {

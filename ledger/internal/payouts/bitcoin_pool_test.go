@@ -180,9 +180,8 @@ func TestFault22_HundredAndOne(t *testing.T) {
 	c.Backed()
 }
 
-// Plants a bump of a batch of five: all five outputs stay as they were, whoever
-// would rather have his coins back (spec: outflows B3; §10, 4).
-// Seen failing with the last output dropped from a bump.
+// A fee bump of a batch of five keeps all five outputs, even if a recipient would prefer a refund (spec:
+// outflows B3; §10, 4). Seen failing with the last output dropped from a bump.
 func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	c, w := Tiers(t, 4)
 	var ids []uint64
@@ -239,8 +238,8 @@ func TestFault19_PoolWithoutCoins(t *testing.T) {
 	}
 }
 
-// One whose part of the fee is more than he signed waits, and the others do not
-// wait for him (spec: outflows W7). A refund takes back what accrued (W10).
+// A payout whose share of the fee exceeds its signed maximum waits, and does not delay the others (spec:
+// outflows W7). A refund takes back what accrued (W10).
 func TestBoostedFeeAndRefund(t *testing.T) {
 	c, w := Tiers(t, 4)
 	dear := c.Small(w, "20000", 1, "560") // enough for the quote, not for what the rate will be
@@ -262,10 +261,9 @@ func TestBoostedFeeAndRefund(t *testing.T) {
 	c.Backed()
 }
 
-// Plants the naive clean-up of a coin that is frozen for more than twelve hours:
-// what is no anchor may serve others, the anchor is only bound anew, and the old
-// transaction that confirms after all pays once (spec: outflows §3.7; §10, 1).
-// Seen failing with every frozen coin made available.
+// When a coin has been frozen for more than twelve hours, coins other than the anchor may serve other
+// batches, but the anchor is only bound again. If the old transaction confirms after all, it pays once
+// (spec: outflows §3.7; §10, 1). Seen failing with every frozen coin made available.
 func TestFault01_TwelveHourCleanup(t *testing.T) {
 	c, w := Tiers(t, 4)
 	big := c.Small(w, "250000000", 1, "10000") // of three coins of 1 BTC
@@ -309,9 +307,8 @@ func TestFault01_TwelveHourCleanup(t *testing.T) {
 	c.Backed()
 }
 
-// Plants a coin that serves another batch and is then spent by the old
-// transaction: the other is not unpaid by that, its anchor lives; it is planned
-// anew without the coin and paid once (spec: outflows §10, 53).
+// A coin serves another batch and is then spent by the old transaction. The other batch's anchor is still
+// unspent, so that batch is planned again without the coin and paid once (spec: outflows §10, 53).
 func TestFault53_AFurtherInputIsSpent(t *testing.T) {
 	c, w := Tiers(t, 4)
 	c.Deposit(c.Open(BTCWallet(9)), "btc", PurposeSupply, "40000000")
@@ -440,8 +437,8 @@ func TestFault27_ManySmallCoins(t *testing.T) {
 	}
 }
 
-// The float is what genesis promised, once; coins sent to the vaults by
-// strangers are nobody's.
+// The float is booked once, up to the genesis amount. Coins that strangers send to the vaults are
+// unattributed.
 func TestPoolFloat(t *testing.T) {
 	c, _ := Tiers(t, 2)
 	for _, role := range []string{address.RolePool, address.RoleMinter} {
@@ -482,9 +479,9 @@ func TestMappedAddresses(t *testing.T) {
 	}
 }
 
-// The clean-up after twelve hours plans a payment like every other plan: not while
-// its gates cannot be evaluated (spec: outflows R-12). Whoever orders the log
-// could otherwise hold a plan back for half a day and have it signed at an old price.
+// The clean-up after twelve hours plans a payment like every other plan: not while its gates cannot be
+// evaluated (spec: outflows R-12). The leader could otherwise hold a plan back for half a day and have it
+// signed at an old price.
 func TestCleanupAsksTheGates(t *testing.T) {
 	c, w := Tiers(t, 4)
 	c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "250000000", PayeeBTC(1), "10000"))

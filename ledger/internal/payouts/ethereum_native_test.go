@@ -27,7 +27,7 @@ func lands(e *Ethers, b Batch, how Outcome) {
 	e.All(KindFinal, f)
 }
 
-// exact: vaults hold what the books say, to the wei, and so does an address.
+// exact checks that the vaults and the given addresses hold exactly the wei that the ledger records.
 func exact(e *Ethers, addrs ...string) {
 	e.T.Helper()
 	vaults := fixed.Int{}
@@ -55,11 +55,10 @@ func floatAfter(e *Ethers, gwei uint64) fixed.Int {
 	return Must(fixed.Sub(TenEther, fixed.New(gwei*Gwei)))
 }
 
-// "Native ETH: on the cumulative received amount at a finalized height; credit the
-// increase. Liquidity counts after the sweep" (spec: outflows §8.4). Every wei is
-// where the books say, before and after; the float bears the sweep.
-// Seen failing without the increase (all that was ever received is credited again),
-// with the sweep's gas left to the pool, with unswept coin paid out, and with the
+// "Native ETH: on the cumulative received amount at a finalized height; credit the increase. Liquidity
+// counts after the sweep" (spec: outflows §8.4). Every wei is where the ledger records it, before and
+// after; the float bears the sweep. Seen failing without the increase (all that was ever received is
+// credited again), with the sweep's gas left to the pool, with unswept coin paid out, and with the
 // payout's gas taken from the float.
 func TestNativeDeposit(t *testing.T) {
 	e := NewEthers(t)
@@ -128,9 +127,8 @@ func TestNativeDeposit(t *testing.T) {
 	}
 }
 
-// Whoever supplied all ETH withdraws all of it: what sweeps left of their gas does not hold
-// it back, and the next sweep pays with that. Seen failing with the rest left to the pool
-// (the payout is never planned).
+// The only supplier of ETH can withdraw all of it. Gas left over from sweeps does not block the payout,
+// and pays for the next sweep. Seen failing with the rest left to the pool (the payout is never planned).
 func TestAllNativeCoinCanLeave(t *testing.T) {
 	e := NewEthers(t)
 	w := ETHWallet(5)
@@ -234,9 +232,9 @@ func TestNativeWaitsForMore(t *testing.T) {
 	}
 }
 
-// A payout that reverts takes gas and nothing else: the client gets the rest, and
-// the books stay those of the chain. A sweep that is dearer than what it left for
-// gas is sent more. Seen failing with the revert's gas booked as nobody's.
+// A payout that reverts takes gas and nothing else: the client gets the rest, and the ledger still matches
+// the chain. A sweep that costs more than it left for gas is sent more. Seen failing with the revert's gas
+// booked as unattributed.
 func TestNativeRevertAndBump(t *testing.T) {
 	e := NewEthers(t)
 	w := ETHWallet(5)

@@ -18,7 +18,7 @@ import (
 const TransferGas = 21_000
 
 // maxEthereumOpen bounds the transactions of a vault on Ethereum that are not final. Only
-// MaxSenderInFlight of them may be unmined, which is what nodes keep for one sender.
+// MaxSenderInFlight of them may be unmined, which is the number that nodes keep for one sender.
 const maxEthereumOpen = 256
 
 // erc20Transfer is the selector of transfer(address,uint256).

@@ -127,7 +127,7 @@ func (s *State) undecided(vault string) (held []batches.Batch) {
 	return held
 }
 
-// movableTokens is what a vault holds of a token beyond what its open batches may take. The move
+// movableTokens returns a vault's balance of a token beyond what its open batches may take. The move
 // therefore does not wait until their cancels are final.
 func (s *State) movableTokens(vault string, a core.AssetParam) fixed.Int {
 	amount := s.vaultBalance(vault, a)
@@ -181,7 +181,7 @@ func (s *State) hotVaultMoving(key string) bool {
 	})
 }
 
-// moveFee is what a move leaves behind of its amount to pay for gas.
+// moveFee returns the part of a move's amount that is left behind to pay for gas.
 func moveFee(o core.Outflow, a core.AssetParam, gas, feeCap uint64) (fixed.Int, core.Code) {
 	if a.Token != "" {
 		return fixed.Int{}, core.OK

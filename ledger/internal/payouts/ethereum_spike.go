@@ -86,7 +86,7 @@ func (s *State) floatCovers(b batches.Batch, wei fixed.Int) bool {
 	return !vault.Float.Less(plus(minus(committed, s.takesFromFloat(b)), wei))
 }
 
-// ownFunds is what pays for a vault's batch before the float does: the amount of a user's payout of ether.
+// ownFunds returns the funds that pay for a vault's batch before the float does: the amount of a user's ether payout.
 func (s *State) ownFunds(b batches.Batch) fixed.Int {
 	o := s.Outflows.Row(b.Outflows[0])
 	if a, _ := s.Asset(o.Asset); o.OwnCoin(a) {

@@ -150,8 +150,8 @@ func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Co
 	return least, core.OK
 }
 
-// NativeCharge is what a deposit of ether pays for its sweep. It stays at the address as gas.
-// Ether that joins an earlier deposit which is not swept yet pays nothing.
+// NativeCharge returns the amount that a deposit of ether pays for its sweep. It stays at the address as
+// gas. Ether that joins an earlier deposit which is not swept yet pays nothing.
 func (s *State) NativeCharge(from custody.Sender) fixed.Int {
 	cost, code := s.gasCost(core.Ethereum, TransferGas)
 	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() || !from.Uncredited.IsZero() {

@@ -9,8 +9,8 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// A chain fee beyond the client's, found when the pool's cash is reserved for
-// others: the books stay sound, the loss is seen, and nothing halts.
+// If the network fee exceeds the user's fee while the pool's cash is reserved for others, the accounting
+// stays consistent, the loss is recorded, and nothing halts.
 func TestFeeLossBeyondCash(t *testing.T) {
 	c := Running(t)
 	view := c.State.View()

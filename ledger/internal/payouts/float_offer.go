@@ -53,7 +53,7 @@ func (s *State) salePrice(c *fixed.Calc, token, coin core.AssetParam) (coins, to
 	return coins, tokens
 }
 
-// saleCost is what an amount of tokens costs. It returns false if a price is missing.
+// saleCost returns the cost of an amount of tokens. It returns false if a price is missing.
 func (s *State) saleCost(token, coin core.AssetParam, amount fixed.Int) (fixed.Int, bool) {
 	var c fixed.Calc
 	coins, tokens := s.salePrice(&c, token, coin)
@@ -195,7 +195,7 @@ func (x *Execution) RefillFloat(id core.AccountID, pool string, amount fixed.Int
 // from token transfers. It pays for the sweeps of its own coin too, and a buyer's deposit needs one.
 const reservedSweeps = 4
 
-// keptFromTokens is what the float of a numbered chain must hold beyond the cost of a token transfer.
+// keptFromTokens returns the amount that a numbered chain's float must hold beyond the cost of a token transfer.
 func (s *State) keptFromTokens(chain string) fixed.Int {
 	kept := reservedSweeps * address.ChainOf(chain).Most
 	for id := range s.Live.All() {

@@ -13,7 +13,7 @@ import (
 
 var floatTransfers = flag.Int("floats.transfers", 2_400, "deposits and payouts in TestFloatsNeedNoOperator; .ci/run makes 10,000")
 
-// floatsOf is what a chain's floats hold together, in coins.
+// floatsOf returns the total balance of a chain's floats, in coins.
 func floatsOf(m *Market, chain string) (sum float64) {
 	for _, role := range address.ChainOf(chain).Vaults {
 		sum += m.Coins(chain, m.Vault(chain, role).Float) - m.Coins(chain, m.Vault(chain, role).Due)

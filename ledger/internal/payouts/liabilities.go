@@ -11,9 +11,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Liabilities returns what custody must hold of an asset, as owed − less, because amounts are
-// unsigned. owed is the pool's cash, reserved and suspended amounts, plus the operators' floats.
-// less is what is missing or unswept, plus fees that the floats could not bear yet.
+// Liabilities returns what custody must hold of an asset, as owed − less, because amounts are unsigned.
+// owed is the pool's cash, reserved and suspended amounts, plus the operators' floats. less is the missing
+// and unswept amounts, plus fees that the floats could not bear yet.
 func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 	var c fixed.Calc
 	if p, ok := s.Pools.Get(a.ID); ok {

@@ -10,11 +10,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// Uncontrolled says why no user can spend coins that are paid to an address, as the end of the
-// sentence "The address is …". It is empty if nothing of the kind is known.
+// Uncontrolled returns the reason why no user can spend coins that are paid to an address, as the end of
+// the sentence "The address is …". It is empty if nothing of the kind is known.
 //
-// From protocol version 3 on, the ledger refuses such a payee. Under older rules the answer is
-// the same, and nodes use it to keep the request out of the log.
+// From protocol version 3 on, the ledger refuses such a payee. Under older rules the answer is the same,
+// and nodes use it to keep the request out of the log.
 func (s *State) Uncontrolled(to address.CAIP10) string {
 	if lost := to.Control().Lost; lost != "" {
 		return lost

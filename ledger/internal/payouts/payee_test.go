@@ -25,7 +25,7 @@ type payeeWorld struct {
 	victim           map[string]AccountID
 }
 
-// otherAsset is what is borrowed against an asset, or pledged for it.
+// otherAsset returns the asset that is borrowed against the given one, or pledged for it.
 func otherAsset(asset string) string {
 	if asset == "btc" {
 		return "usdt.eth"

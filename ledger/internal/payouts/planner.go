@@ -7,8 +7,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// planner is what differs between families of chains in planning, repeating and settling a
-// payout. Implementations have no state.
+// planner implements the steps that differ between families of chains in planning, repeating and settling
+// a payout. Implementations have no state.
 type planner interface {
 	mover
 
@@ -45,11 +45,11 @@ type sweeper interface {
 
 	// startSweep completes a sweep that is about to be queued and prepares its deposit address.
 	startSweep(x *Execution, o *core.Outflow, hot custody.Watch, cost sweepCost)
-	// settleSweep closes a sweep whose transaction is final. cost is what the chain took.
+	// settleSweep closes a sweep whose transaction is final. cost is the network fee.
 	settleSweep(x *Execution, o core.Outflow, f FinalFact, cost fixed.Int)
 
-	// planLegacySweep queues the sweep of the deposits ids under protocol versions 1 and 2. They
-	// and rest are what waits under key.
+	// planLegacySweep queues the sweep of the deposits ids under protocol versions 1 and 2. Together, ids and
+	// rest are the deposits that wait under key.
 	planLegacySweep(x *Execution, a core.AssetParam, key string, ids, rest []string) core.Code
 	// legacySweepLeast is State.SweepLeast under protocol versions 1 and 2. If known, members
 	// have agreed on the estimate.

@@ -86,7 +86,7 @@ func minus(a, b fixed.Int) fixed.Int { return storage.Must(fixed.Sub(a, a.Min(b)
 
 func plus(a, b fixed.Int) fixed.Int { return storage.Must(fixed.Add(a, b)) }
 
-// pooled is what the hot vaults of all generations hold for an asset's pool.
+// pooled returns the amount that the hot vaults of all generations hold for an asset's pool.
 func (s *State) pooled(a core.AssetParam) fixed.Int {
 	p := s.Pools.At(a.ID)
 	return minus(plus(plus(p.Cash, p.Reserved), p.Suspended), plus(p.Missing, p.Unswept))

@@ -76,7 +76,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	case o.Kind == core.OutflowMerge && b.Chain == core.Ethereum: // It only used up a nonce.
 		x.Move(o, core.Refunded)
 	case (o.Kind == core.OutflowMerge || o.Kind == core.OutflowMove) && !paid:
-		x.Move(o, core.Refunded) // It moved nothing, and the next one selects its coins anew.
+		x.Move(o, core.Refunded) // It moved nothing, and the next one selects coins again.
 		x.FreeHeir(o.ID)
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()

@@ -133,8 +133,8 @@ type sweepTurn struct {
 	committed      fixed.Int // what open outflows will still take from the float that pays for sweeps
 }
 
-// newSweepTurn begins a pass over the retired addresses or over the others. Each kind has its own
-// slots, because whoever holds a retired key can keep its sweeps open forever.
+// newSweepTurn begins a pass over the retired addresses or over the others. Each kind has its own slots,
+// because any holder of a retired key can keep its sweeps open forever.
 func (s *State) newSweepTurn(a core.AssetParam, retired bool) *sweepTurn {
 	t := &sweepTurn{asset: a, slots: s.estimateSlots(false)}
 	count := func(id uint64) {

@@ -16,7 +16,7 @@ import (
 // treasury, like the fee of a token payout. From protocol version 4 on, it is sold to refill the
 // float (float_offer.go).
 
-// sweepCost is what the sweep of an address costs at the present fee rate and prices.
+// sweepCost is the cost of sweeping an address at the current fee rate and prices.
 type sweepCost struct {
 	estimated bool // by members; otherwise the figures are the least that a sweep can cost
 
@@ -108,7 +108,7 @@ func (s *State) sweepMultiple() fixed.Int {
 	return fixed.New(s.Params.SweepMultiple)
 }
 
-// SweepFloat is what the float that pays for a chain's sweeps holds.
+// SweepFloat returns the balance of the float that pays for a chain's sweeps.
 func (s *State) SweepFloat(chain string) fixed.Int {
 	role := address.RoleHot
 	if chain == core.Ethereum {
@@ -136,7 +136,7 @@ func (s *State) SweepLacksFloat(at, asset string) (native string, have, need fix
 	return coin.ID, have, cost.float, code == core.OK && !a.IsNative() && have.Less(cost.float)
 }
 
-// takesFromSweepFloat is what an open outflow is expected to take from that float.
+// takesFromSweepFloat returns the amount that an open outflow is expected to take from the sweep float.
 func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int {
 	switch {
 	case o.RefillsGasVault():
@@ -151,8 +151,8 @@ func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int
 	return fixed.Int{}
 }
 
-// CollectCharge books the charge of a final sweep and returns it. kept is what the chain or
-// the token has taken from the amount already.
+// CollectCharge books the charge of a final sweep and returns it. kept is the part that the chain or the
+// token has taken from the amount already.
 func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {
 	s := x.State
 	charge := o.Charge.Min(storage.Must(fixed.Sub(o.Gross, kept)))
@@ -168,8 +168,8 @@ func (x *Execution) CollectCharge(o core.Outflow, kept fixed.Int) fixed.Int {
 	return charge
 }
 
-// DepositFee is what a deposit to an address is expected to lose on its way to the pool, in base
-// units of its asset. The address "" stands for a new one.
+// DepositFee returns the amount that a deposit to an address is expected to lose on its way to the pool,
+// in base units of its asset. The address "" means a new address.
 func (s *State) DepositFee(at, asset string) (fixed.Int, core.Code) {
 	a, _ := s.Asset(asset)
 	if _, swept := plannerOf(a.Chain).(sweeper); !swept {

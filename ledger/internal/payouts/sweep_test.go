@@ -287,7 +287,7 @@ func TestDepositIsSweptWhenFeesFall(t *testing.T) {
 	}
 }
 
-// Without gas in the float no sweep is queued, so none piles up; a refill lets them go on.
+// Without gas in the float no sweep is queued, so none piles up; a refill lets sweeps resume.
 func TestEmptyFloatQueuesNoSweep(t *testing.T) {
 	NeedsRules3(t)
 	c := Running(t)

@@ -11,11 +11,10 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
-// A batch leaves HOLD by a vote that names its outcome, and the books hold after
-// each (agreed compares every coin with what is owed). Paid: what the thief's
-// transaction paid is not owed any more. Refund: the client has it back. Requeue:
-// it is paid once, from another anchor. Planted: anchorGone without lose. Seen:
-// "frozen by batch 13, which is done". Planted: paid without bookFee. Seen: "custody
+// A batch leaves HOLD by a vote that names its outcome, and the accounting is consistent after each
+// (agreed compares every coin with what is owed). Paid: what the thief's transaction paid is not owed any
+// more. Refund: the client has it back. Requeue: it is paid once, from another anchor. Planted: anchorGone
+// without lose. Seen: "frozen by batch 13, which is done". Planted: paid without bookFee. Seen: "custody
 // holds 90000000 sats and owes 50000000".
 func TestLeaveHoldForeign(t *testing.T) {
 	for _, how := range []string{VotePaid, VoteRefund, VoteRequeue} {
@@ -63,9 +62,9 @@ func TestLeaveHoldForeign(t *testing.T) {
 	}
 }
 
-// What a cause does not allow is refused, whoever votes for it: nothing is given
-// back or paid anew while the old transaction may still confirm. Each was seen
-// accepted with its case removed from mayLeaveHold ("refund of fork: OK").
+// An outcome that the cause does not allow is refused despite the votes: nothing is refunded or paid again
+// while the old transaction may still confirm. Each was seen accepted with its case removed from
+// mayLeaveHold ("refund of fork: OK").
 func TestLeaveHoldRefusals(t *testing.T) {
 	holds := map[string]func(t *testing.T) (*Cluster, Batch){
 		"foreign": func(t *testing.T) (*Cluster, Batch) { c, _, _, b := ForeignHold(t); return c, b },
@@ -131,8 +130,8 @@ func TestLeaveHoldRefusals(t *testing.T) {
 	}
 }
 
-// A chain that forked beyond finality and healed: the batch goes on under its
-// anchor and pays once; or members saw it final after all.
+// After a chain has forked beyond finality and healed, the batch either continues with its anchor and pays
+// once, or members see it as final after all.
 func TestLeaveHoldFork(t *testing.T) {
 	for _, how := range []string{VoteResume, VotePaid} {
 		c, _, o, b := PlannedWithdrawal(t)
@@ -186,11 +185,10 @@ func TestLeaveHoldUnclear(t *testing.T) {
 	}
 }
 
-// What a vote about a HOLD books happened in the block that the HOLD is about: in a
-// balance of a block below it everything is still there, and belongs to nobody else.
-// Planted: books that change without a height. Seen: "its gas is said to be nobody's";
-// the next balance would have missed it and halted the chain. Found by seed 301 of
-// testnet/sim.
+// A vote on a HOLD books its changes at the block that the HOLD concerns. A balance at an earlier block
+// still contains all the funds, and none of them is unattributed. Planted: a booking without a height.
+// Seen: "its gas is said to be nobody's"; the next balance would have missed it and halted the chain.
+// Found by seed 301 of testnet/sim.
 func TestSolvencyAfterAHold(t *testing.T) {
 	c, _, _, b := Borrowed(t)
 	before := c.State.Books("eth").String()
@@ -261,10 +259,9 @@ func TestFault54_DeadCreator(t *testing.T) {
 	c.Backed()
 }
 
-// A vote has a batch's anchor spent back to us; what becomes of its payout is in
-// the vote, and a payment that is faster stands. Planted: batchGates without
-// Cancel. Seen: "attempt … retry". Planted: a payment that is final, given back all
-// the same. Seen: "BROKEN".
+// A vote spends a batch's anchor back to the cluster and decides the outcome of its payout. A payment that
+// confirms first remains valid. Planted: batchGates without Cancel. Seen: "attempt … retry". Planted: a
+// payment that is final, given back all the same. Seen: "BROKEN".
 func TestVoteCancel(t *testing.T) {
 	for _, how := range []string{VoteRefund, VoteRequeue, "paid first"} {
 		c, w, o, b := PlannedWithdrawal(t)
@@ -431,12 +428,11 @@ func TestVoteCoins(t *testing.T) {
 	}
 }
 
-// Wei that operators bring later is booked by a vote, once members saw it at the
-// vaults beyond the books and no more than that, each wei once; of an address that
-// is no vault of ours nothing is. A balance afterwards covers the books. Planted: a
-// vote that asks nobody, as it once was. Seen: "before it has arrived: OK", and then
-// the chain halted. Planted: one that leaves Unattributed as it is. Seen: "the same
-// wei twice: OK".
+// Wei that operators bring later is booked by a vote, once members have seen it as a surplus at the
+// vaults. The vote books at most that surplus, each wei once, and nothing at an address that is not a
+// vault. A later balance covers the liabilities. Planted: a vote that asks nobody, as it once was. Seen:
+// "before it has arrived: OK", and then the chain halted. Planted: one that leaves Unattributed as it is.
+// Seen: "the same wei twice: OK".
 func TestVoteGasFloat(t *testing.T) {
 	c := Running(t, Soon)
 	hot, _ := c.State.Vault(Ethereum, address.RoleHot)
@@ -470,10 +466,9 @@ func TestVoteGasFloat(t *testing.T) {
 	}
 }
 
-// Of what is nobody's on Ethereum members tell what lies at which vault, and a vote
-// books it there and nowhere else: the float of the vault that it names, a pool's at
-// the hot address, from where its payouts leave. Planted: arrived that looks at the sum
-// of both, as it once did. Seen: "wei at the gas address, booked at the hot one: OK"
+// Members report the unattributed balance of each Ethereum vault, and a vote books it only there: to the
+// float of the named vault, or to a pool at the hot address, which makes its payouts. Planted: arrived
+// that looks at the sum of both, as it once did. Seen: "wei at the gas address, booked at the hot one: OK"
 // and the same of the others.
 func TestVoteBooksWhereItLies(t *testing.T) {
 	c, _, _ := Lent(t, Soon)
