@@ -28,7 +28,7 @@ type KeygenTask = plan.KeygenTask
 // Deprecated: Use plan.Statement.
 type Statement = plan.Statement
 
-// World is what a member knows besides the ledger.
+// World holds a member's local knowledge besides the ledger.
 //
 // Deprecated: Use plan.World.
 type World = plan.World

@@ -31,7 +31,7 @@ type logArchive struct {
 	failing   bool
 }
 
-// certificates is what the archive needs of consensus.
+// certificates is the part of consensus that the archive needs.
 type certificates interface {
 	Certificate(minHeight uint64) (ledger.Certificate, bool)
 	StrongCertificate() (ledger.Certificate, bool)

@@ -29,7 +29,7 @@ type Saboteur interface {
 	Spoil(sig tss.Signature) tss.Signature
 }
 
-// Insider is what a Saboteur may use of its node. The functions work once Babble runs.
+// Insider gives a Saboteur access to its node. The functions work once Babble runs.
 type Insider struct {
 	Key           ed25519.PrivateKey
 	View          func() *ledger.State

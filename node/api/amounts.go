@@ -76,8 +76,8 @@ func (v view) resolveMax(c *address.Command, amount string) string {
 	return v.health(a).ResolveMax(c.Action, c.Pool)
 }
 
-// shortfall says what has to be sent because a deposit is too small to count. It is nil if the
-// deposit's size is not what holds it up.
+// shortfall returns the amount that has to be sent because a deposit is too small to count. It is nil
+// unless the deposit is held up by its size.
 func (v view) shortfall(f ledger.Inflow, seen ...Sighting) *client.Short {
 	switch {
 	case f.State == ledger.InflowWaiting && f.Chain != ledger.Bitcoin: // A further coin would not help this one.

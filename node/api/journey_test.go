@@ -89,7 +89,7 @@ func TestTheLeastDepositIsCredited(t *testing.T) {
 	}
 }
 
-// minusFee is what is left of a deposit after the fee that the API reports for it.
+// minusFee returns the remainder of a deposit after the fee that the API reports for it.
 func minusFee(units uint64, fee string) fixed.Int {
 	if fee == "" {
 		return fixed.New(units)

@@ -186,7 +186,7 @@ func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) 
 	return in, ledger.Request{ID: ledger.RequestID(in.Text)}, err
 }
 
-// badSignature says which of a request's signatures is invalid, and why if that can be determined.
+// badSignature describes which of a request's signatures is invalid, and why if that can be determined.
 func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 	uncertified := "" // the cause if no other is found, because verifying a certificate again costs too much
 	cause := func(by address.CAIP10, scheme, signature string, x address.Extras) string {

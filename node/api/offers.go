@@ -87,8 +87,8 @@ func isOfferAction(action string) bool {
 	return action == address.ActionRepayWithCollateral || action == address.ActionFillOffer
 }
 
-// acceptedOffer says what would have been accepted instead of a request about an offer. It
-// is empty where the words for other requests fit.
+// acceptedOffer describes what would have been accepted instead of a request about an offer. It is empty
+// where the text for other requests applies.
 func acceptedOffer(code ledger.Code, w *client.RequestWhy) string {
 	amount := func(units string) string {
 		return plainAmount(units, w.Decimals, w.Symbol)
@@ -118,7 +118,7 @@ func acceptedOffer(code ledger.Code, w *client.RequestWhy) string {
 	return ""
 }
 
-// previewedOffer is the offer that an accepted request would place, as it would stand.
+// previewedOffer returns the offer that a request would place if it were accepted.
 func (v view) previewedOffer(c *address.Command) *client.Offer {
 	if c.Action != address.ActionRepayWithCollateral {
 		return nil

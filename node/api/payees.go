@@ -25,8 +25,8 @@ func (v view) lostPayee(c *address.Command) string {
 	return ""
 }
 
-// preview is what a request would do if it were posted to this node. Rules versions 1 and 2 pay
-// some addresses that nobody controls, and the node refuses these itself.
+// preview returns the result that a request would have if it were posted to this node. Protocol versions 1
+// and 2 pay some addresses that nobody controls, and the node refuses these itself.
 func (v view) preview(q ledger.Request) (*ledger.State, ledger.RefusalRecord) {
 	if v.lostPayee(q.Command) != "" && !v.RefusesPayee(q) {
 		return v.State, ledger.RefusalRecord{Code: ledger.DestinationRefused}

@@ -234,7 +234,7 @@ func TestAPostWaitsAsLongAsItAsks(t *testing.T) {
 		if took := time.Since(began); took != 20*time.Second || !strings.HasPrefix(answer, "HTTP/1.1 202") {
 			t.Errorf("after %s: %s", took, answer)
 		}
-		time.Sleep(time.Minute) // The submission goes on without its caller.
+		time.Sleep(time.Minute) // The submission continues without its caller.
 	})
 }
 

@@ -57,7 +57,7 @@ func readSpec(t *testing.T, h http.Handler) *spec {
 	return d
 }
 
-// differs says where a value violates the schema, or returns "".
+// differs describes where a value violates the schema, or returns "".
 func (d *spec) differs(s jsonSchema, v any, at string) string {
 	if ref, ok := strings.CutPrefix(s.Ref, "#/components/schemas/"); ok {
 		return d.differs(d.Components.Schemas[ref], v, at)

@@ -117,7 +117,7 @@ func (v view) unfilledOffers(coin string) string {
 	return strings.Join(amounts, " and ")
 }
 
-// floatSource says where the coins that a gas float lacks can come from.
+// floatSource describes where the coins that a gas float lacks can come from.
 func (v view) floatSource(coin string) string {
 	if offered := v.unfilledOffers(coin); offered != "" {
 		return "from a buyer of the " + offered + " in unfilled float offers, or from the operators"

@@ -71,8 +71,8 @@ type coinSpend struct {
 	Height uint64 `json:"height"`
 }
 
-// bondRecord is what the guardian's own Bitcoin node showed of the bonds at the last look. The
-// ledger's list is not enough, because thieves decide which coins the ledger still counts.
+// bondRecord is the state of the bonds on the guardian's own Bitcoin node at the last look. The ledger's
+// list is not enough, because thieves decide which coins the ledger still counts.
 type bondRecord struct {
 	Addresses []bondAddress        `json:"addresses"` // only appended to, because the cursor numbers them
 	Cursor    chains.Cursor        `json:"cursor"`

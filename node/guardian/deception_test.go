@@ -360,8 +360,8 @@ func TestASolanaPayoutMustReachItsPayee(t *testing.T) {
 	}
 }
 
-// Whoever signs a Solana transaction chooses its priority fee, which goes to a validator. The ledger
-// books what the float cannot pay as the vault's debt, so no shortage appears.
+// The signer of a Solana transaction chooses its priority fee, which goes to a validator. The ledger books
+// what the float cannot pay as the vault's debt, so no shortage appears.
 func TestFeesBeyondTheFloatAreMissingFromCustody(t *testing.T) {
 	w := newVigil(t)
 	b := w.withdraw("usdc.sol", "4Nd1mBQtrMJVYVfKf2PJy9NZUZdTAsp7D4xWLs4gDB4T", 20_000_000)

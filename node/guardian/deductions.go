@@ -22,15 +22,15 @@ const (
 	lookSkewBlocks = 6
 )
 
-// deduction is what an account's payouts after the closing snapshot take off its claim, in satoshi.
+// deduction is the amount by which an account's payouts after the closing snapshot reduce its claim, in satoshi.
 type deduction struct {
 	paid    uint64 // payouts that arrived, less later deposits
 	current uint64 // the same, including the undecided payouts that are withheld
 	planned uint64 // all planned payouts, which is the most that any guardian can deduct
 }
 
-// payoutRecord is what the guardian's own chain nodes showed of the payouts that the snapshot has
-// not finished. The log cannot be trusted with their outcomes, because thieves attest them.
+// payoutRecord records what the guardian's own chain nodes showed of the payouts that the snapshot has not
+// finished. The log cannot be trusted with their outcomes, because thieves attest them.
 type payoutRecord struct {
 	Paid  map[string]bool      `json:"paid"`  // by batchKey, for anchors whose spend is final
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned

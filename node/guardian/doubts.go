@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
-// lookRecord is what a guardian remembers from one look to the next.
+// lookRecord is the state that a guardian keeps from one look to the next.
 type lookRecord struct {
 	// Time and BitcoinHeight describe the last look that read the guardian's Bitcoin node.
 	Time          time.Time `json:"time"`

@@ -73,7 +73,7 @@ func watchFact(s *ledger.State, command []byte) func() *fact {
 	}
 }
 
-// trace is what the ledger has under the ID of a deposit, and the suspended total of its pool.
+// trace holds the ledger's records under a deposit's ID, and the suspended total of its pool.
 type trace struct {
 	state      ledger.InflowState
 	coin, bond bool
@@ -145,7 +145,7 @@ func (a *audit) addFact(f fact, liquidated uint64) {
 	a.Facts[i] = f
 }
 
-// comparison is what a chain node says about a fact.
+// comparison is the result of checking a fact against a chain node.
 type comparison int
 
 const (
@@ -232,7 +232,7 @@ func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *
 	return confirmed
 }
 
-// asset is what a deposit or a payout is in. It is empty for a reversal, which only Bitcoin has.
+// asset returns the asset of a deposit or payout. It is empty for a reversal, which only Bitcoin has.
 func (f fact) asset(v *ledger.State) string {
 	if f.Deposit != nil {
 		return f.Deposit.Asset

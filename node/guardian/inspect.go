@@ -150,7 +150,7 @@ func join(surveys []*survey, record lookRecord, v *ledger.State, now time.Time) 
 	return in
 }
 
-// unproven says why a loss is not a theft yet, or returns the empty string if it is one.
+// unproven returns the reason why a loss is not yet a proven theft, or "" if it is one.
 func (g *Guardian) unproven(in inspection, l loss) string {
 	if why := cmp.Or(in.excuse, l.inconclusive); why != "" {
 		return why

@@ -16,7 +16,7 @@ import (
 // is one finality step behind the members' needs about a quarter of it.
 const disputeAfter = 30 * time.Minute
 
-// Report is what a guardian knows after a look.
+// Report is the result of a guardian's look.
 type Report struct {
 	Height uint64    `json:"height"` // LogIndex of the guardian's snapshot
 	Time   time.Time `json:"time"`   // ledger time of that snapshot
@@ -120,9 +120,9 @@ func (g *Guardian) compareWithChains(ctx context.Context, p progress) (finding, 
 	return found, g.recordPayouts()
 }
 
-// excuse says why the replayed state may lack honest payouts or cannot be relied on. Any loss is
-// then unproven. A log that is merely withheld from a running guardian is no excuse, or thieves would
-// switch their nodes off.
+// excuse returns the reason why the replayed state may lack honest payouts or cannot be relied on. Any
+// loss is then unproven. A log that is merely withheld from a running guardian is no excuse, or thieves
+// would switch their nodes off.
 func (g *Guardian) excuse(p progress) string {
 	a := &g.audit
 	if i := slices.IndexFunc(a.Disputes, func(d dispute) bool { return d.Fork }); i >= 0 {

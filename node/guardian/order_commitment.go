@@ -70,7 +70,7 @@ func closingPrices(books *ledger.State) map[string]fixed.Int {
 	return prices
 }
 
-// Settlement is what one slash order pays to depositors.
+// Settlement describes the payments that one slash order makes to depositors.
 type Settlement struct {
 	TxID     string
 	Price    fixed.Int            // of one bitcoin in the closing snapshot, in USD · 10⁸

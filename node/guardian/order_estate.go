@@ -21,11 +21,11 @@ const maxRootAge = 10 * time.Minute
 // orderBlocks is the time that an order has to be signed and confirmed: a day for each.
 const orderBlocks = 2 * dayBlocks
 
-// estate is what one set of guardians has for its next slash or return, and what it has paid.
+// estate holds the funds that one set of guardians has for its next slash or return, and its past payments.
 //
-// Every order computes the same totals from the whole history, and pays each account the difference
-// between its share and what it has received. An order that leaves out a claim or a recent bond, or
-// that pays too little, therefore reduces nobody's share: the next order pays the rest.
+// Every order computes the same totals from the whole history, and pays each account the difference between its
+// share and what it has received. An order that leaves out a claim or a recent bond, or that pays too little,
+// therefore reduces nobody's share: the next order pays the rest.
 type estate struct {
 	history *orderHistory
 	set     address.BondTerms

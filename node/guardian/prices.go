@@ -198,7 +198,7 @@ func (g *Guardian) checkLiquidations(v *ledger.State) {
 	})
 }
 
-// checkPrices says why the prices of a root are not confirmed, or returns "". Only the prices that
+// checkPrices returns the reason why the prices of a root are not confirmed, or "". Only the prices that
 // claims or the value of custody depend on count.
 func (g *Guardian) checkPrices(s *ledger.State) string {
 	for _, asset := range s.Assets {

@@ -40,7 +40,7 @@ func (g *Guardian) advance() (waiting string, err error) {
 	return waiting, err
 }
 
-// unsound says why a root cannot become the guardian's snapshot now, or returns "".
+// unsound returns the reason why a root cannot become the guardian's snapshot now, or "".
 func (g *Guardian) unsound(c snapshot) string {
 	s, a := c.state, &g.audit
 	for _, d := range a.Disputes {

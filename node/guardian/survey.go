@@ -41,11 +41,11 @@ type loss struct {
 	certain fixed.Int
 	// persists means that an established shortage is still there at a block that the log has reached.
 	persists bool
-	// inconclusive says why the loss cannot count as a theft on the present evidence. It is empty if it can.
+	// inconclusive is the reason why the loss cannot count as a theft on the present evidence. It is empty if it can.
 	inconclusive string
 }
 
-// survey is what one look learns from one chain.
+// survey holds the observations of one chain during one look.
 type survey struct {
 	chain      string
 	adapter    chains.Chain
@@ -114,12 +114,12 @@ func pause(ctx context.Context) bool {
 	}
 }
 
-// view is what the replayed state watches, widened by everything that the snapshot has not settled.
-// The ledger forgets a stolen coin once members attest the theft, and the guardian must not.
+// view returns the chain view of the replayed state, extended by everything that the snapshot has not
+// settled. The ledger forgets a stolen coin once members attest the theft, and the guardian must not.
 //
-// Adapters drop old events that the view no longer asks for, and thieves choose when they attest a
-// fact. The view therefore keeps every deposit that can still be reversed, and the spend of every
-// output that can still be counted.
+// Adapters drop old events that the view no longer asks for, and thieves choose when they attest a fact.
+// The view therefore keeps every deposit that can still be reversed, and the spend of every output that
+// can still be counted.
 func (s *survey) view() chains.View {
 	view := plan.ChainView(s.state, s.chain)
 	view.Gas, view.Floats, view.Anchors = nil, nil, nil

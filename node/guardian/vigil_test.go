@@ -63,7 +63,7 @@ type vigil struct {
 	excuse  string // passed to every look
 }
 
-// vigilDeposit is what each pool holds, in base units. The ether pool holds a billion times as much.
+// vigilDeposit is the amount in each pool, in base units. The ether pool holds a billion times as much.
 const vigilDeposit = 1_000_000_000
 
 func newVigil(t *testing.T) *vigil {

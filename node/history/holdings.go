@@ -9,14 +9,14 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Holding is what an account has in one asset. The fields are decimal numbers; empty means 0.
+// Holding is an account's position in one asset. The fields are decimal numbers; empty means 0.
 type Holding struct {
 	SupplyShares string `cbor:"1,keyasint,omitempty"`
 	DebtShares   string `cbor:"2,keyasint,omitempty"`
 	Suspense     string `cbor:"3,keyasint,omitempty"` // base units
 }
 
-// HoldingChange is what one command did to a holding.
+// HoldingChange is the change that one command made to a holding.
 type HoldingChange struct {
 	Account     ledger.AccountID `cbor:"1,keyasint"`
 	Asset       string           `cbor:"2,keyasint"`
@@ -37,7 +37,7 @@ type Recorder struct {
 	base    *ledger.State
 	millis  uint64
 	changed map[ledger.AccountID]map[string]Holding
-	bonds   map[ledger.AccountID]bool // every bond that has existed since base; nil: no command concerned one
+	bonds   map[ledger.AccountID]bool // every bond that has existed since base; nil if no command concerned one
 }
 
 // NewRecorder begins at a state that nobody writes to. Its memory grows with the accounts
@@ -172,8 +172,8 @@ func (t tally) of(asset string) *amounts {
 
 var ray = new(big.Int).Exp(big.NewInt(10), big.NewInt(27), nil)
 
-// value is what a holding is worth at the indices of c. As in the ledger, supply is rounded
-// down and debt up.
+// value returns the value of a holding at the indices of c. As in the ledger, supply is rounded down and
+// debt up.
 func (c HoldingChange) value(h Holding) *amounts {
 	v := new(amounts)
 	v[Supplied].Div(v[Supplied].Mul(number(h.SupplyShares), number(c.SupplyIndex)), ray)

@@ -18,7 +18,7 @@ type Movement struct {
 	Asset   string
 	Balance Balance
 	Amount  *big.Int // base units; positive if the account gains
-	Price   string   // USD · 10⁸ per whole token; empty: unknown
+	Price   string   // USD · 10⁸ per whole token; empty if unknown
 	Outflow uint64
 }
 

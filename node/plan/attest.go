@@ -14,7 +14,7 @@ type Statement struct {
 	Body any
 }
 
-// World is what a member knows besides the ledger when it decides what to attest.
+// World holds the local knowledge that a member uses, besides the ledger, to decide what to attest.
 type World struct {
 	Self           ledger.MemberID
 	Clock          uint64 // the member's clock in Unix ms; 0 if it must not be attested yet

@@ -9,8 +9,8 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
-// DepositQuote says how much to send to a deposit address for a stated result. Amounts are in
-// base units.
+// DepositQuote states how much to send to a deposit address for a stated result. Amounts are in base
+// units.
 type DepositQuote struct {
 	Asset      string    `json:"asset"`
 	Amount     string    `json:"amount" doc:"The amount to send in a single transfer, in base units. It covers fees and minimums, and any excess is credited. 0 means that the incoming transfers are enough at current fees."`

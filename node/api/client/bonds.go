@@ -38,7 +38,7 @@ type Bond struct {
 	Owes     []BondDebt `json:"owes,omitempty" doc:"Losses that the bond has taken over from other pools. They are repaid by the member's bond in that asset or by a liquidator. Until then, the bond covers losses in its own pool only with what these debts do not need as collateral, and before protocol version 4 not at all."`
 }
 
-// BondDebt is what a bond owes in a pool.
+// BondDebt is a bond's debt in one pool.
 type BondDebt struct {
 	Pool     string `json:"pool"`
 	Symbol   string `json:"symbol"`

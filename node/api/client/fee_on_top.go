@@ -27,13 +27,13 @@ func (e *LargeFeeError) Error() string {
 	return "a maximum fee of " + e.MaxFee + " base units would add more than 5% to the payment: to accept it, ask for the fee on top and set the maximum fee"
 }
 
-// AddFee returns the amount and the maximum fee of a request that pays at least units to a payee.
-// All amounts are in base units. The default maximum is derived from quote, which works like
-// Client.PayoutFee for the pool that pays.
+// AddFee returns the amount and the maximum fee of a request that pays at least units to a payee. All
+// amounts are in base units. The default maximum is derived from quote, which works like Client.PayoutFee
+// for the pool that pays.
 //
-// The payee can receive all that is added, so a maximum fee is added as it stands only if the caller
-// has chosen both it and the fee on top. Otherwise no more than the default is added, and no more
-// than 5% of the amount, because the default comes from a node.
+// The payee can receive all that is added, so a maximum fee is added unchanged only if the caller has
+// chosen both it and the fee on top. Otherwise no more than the default is added, and no more than 5% of
+// the amount, because the default comes from a node.
 func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool, quote func(to, units string) (FeeQuote, error)) (amount, fee string, err error) {
 	net, err := fixed.Parse(units)
 	if err != nil || action != address.ActionBorrow && action != address.ActionWithdraw && action != address.ActionOpenLoan {

@@ -108,8 +108,8 @@ func rotatedKeys(n address.KeyNotice) *RotatedKeys {
 	}}
 }
 
-// founders is what a client needs of the genesis epoch. The ledger's own type would make every
-// client depend on the whole ledger.
+// founders holds the fields of the genesis epoch that a client needs. The ledger's own type would make
+// every client depend on the whole ledger.
 type founders struct {
 	Members []struct {
 		ID [32]byte `cbor:"1,keyasint"`
@@ -117,8 +117,8 @@ type founders struct {
 	M int `cbor:"4,keyasint"`
 }
 
-// confirmed reports whether more than m genesis members, or all of them, have signed a notice.
-// Whoever stole m backups holds m identity keys too, so m signatures prove nothing.
+// confirmed reports whether more than m genesis members, or all of them, have signed a notice. A thief who
+// stole m backups holds m identity keys too, so m signatures prove nothing.
 func confirmed(n address.KeyNotice, signatures []KeySignature, genesis founders) bool {
 	signers := 0
 	for _, m := range genesis.Members {
@@ -232,9 +232,9 @@ func (c *Client) genesisEpoch(ctx context.Context, pin *Pin) (founders, error) {
 	return g.Epoch, nil
 }
 
-// Repin advances the pin to the keys with a fingerprint, whoever has signed them. The fingerprint
-// must come from the cluster's operators and guardians, not from the node. Repin never returns to
-// an older generation.
+// Repin advances the pin to the keys with a fingerprint, regardless of who has signed them. The
+// fingerprint must come from the cluster's operators and guardians, not from the node. Repin never returns
+// to an older generation.
 func (c *Client) Repin(ctx context.Context, fingerprint string) error {
 	pin := c.Pin()
 	if pin == nil {

@@ -21,8 +21,8 @@ type Filled struct {
 	LogIndex   uint64 `json:"logIndex"`
 }
 
-// fillLeftover is what a partial fill must leave of an offer, USD · 10⁸: the ledger's 10,
-// and a dollar for what moves meanwhile.
+// fillLeftover is the least that a partial fill must leave of an offer, USD · 10⁸: the ledger's minimum of
+// $10, plus $1 for changes in the meantime.
 var fillLeftover = big.NewInt(11 * 100_000_000)
 
 // fillUrgent fills the offers of borrowers who can be liquidated now. It reads them from their

@@ -35,7 +35,7 @@ func unhealthyLoan(t *testing.T, c *apitest.Cluster) *hunt {
 func TestLiquidatorValuesLiquidationsAtVenuePrices(t *testing.T) {
 	for name, tc := range map[string]struct {
 		prices map[string]int64
-		profit int64 // USD; 0: the borrower is skipped
+		profit int64 // USD; 0 if the borrower is skipped
 	}{
 		"lower collateral price":          {map[string]int64{"BTC": 40_000 * dollar, "USDT": dollar}, 854},
 		"collateral fell below the bonus": {map[string]int64{"BTC": 39_000 * dollar, "USDT": dollar}, 0},

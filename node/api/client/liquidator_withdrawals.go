@@ -31,12 +31,12 @@ type Withdrawn struct {
 	LogIndex  uint64 `json:"logIndex"`
 }
 
-// backlog separates the seized collateral in one pool from the operator's capital. Every decrease
-// of the supply counts against the seized collateral first, whoever caused it, and every increase
-// that the liquidator did not cause is capital. An error therefore leaves too much supplied.
+// backlog separates the seized collateral in one pool from the operator's capital. Every decrease of the
+// supply counts against the seized collateral first, regardless of its cause, and every increase that the
+// liquidator did not cause is capital. An error therefore leaves too much supplied.
 //
-// It is kept in memory only. A saved amount could not be trusted after a restart, because the
-// operator may have withdrawn the collateral and supplied capital in the meantime.
+// It is kept in memory only. A saved amount could not be trusted after a restart, because the operator may
+// have withdrawn the collateral and supplied capital in the meantime.
 type backlog struct {
 	seized   *big.Int // collateral that is still supplied
 	expected *big.Int // the supply at the last reading, with the liquidator's own changes since then

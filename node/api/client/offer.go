@@ -20,14 +20,14 @@ const (
 // offerRules is the rules version that introduced offers.
 const offerRules = 3
 
-// OfferTerms are what Repay with collateral asks for. Amounts are base units.
+// OfferTerms are the terms of an offer to repay with collateral. Amounts are base units.
 type OfferTerms struct {
 	Pool           string    // whose debt is repaid
 	CollateralPool string    // whose supply is sold
 	Amount         string    // most debt to repay in all fills together; "max" for no limit
 	DiscountBps    uint64    // off the oracle price, at most the collateral's liquidation bonus
 	MinPrice       string    // least debt that one whole coin of the collateral must repay; "": no limit
-	Trigger        uint64    // health factor in hundredths below which a standing offer sells; 0: a one-time offer
+	Trigger        uint64    // health factor in hundredths below which a standing offer sells; 0 if one-time
 	Target         uint64    // health factor in hundredths that a standing offer restores
 	Expires        time.Time // zero: after the default lifetime
 }

@@ -13,7 +13,7 @@ import (
 // nobody controls, and AllowDoubtfulPayee was not called for it.
 var ErrDoubtfulPayee = errors.New("the destination address needs your explicit confirmation")
 
-// PayeeWarnings is what a user should read about a request's payees before signing.
+// PayeeWarnings holds warnings about a request's payees that the user should read before signing.
 type PayeeWarnings struct {
 	PayeeDoubt  string `json:"payeeDoubt,omitempty" doc:"A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee."`
 	PayeeNotice string `json:"payeeNotice,omitempty" doc:"A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one."`

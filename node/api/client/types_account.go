@@ -22,7 +22,7 @@ type Health struct {
 	Delay *LiquidationDelay `json:"liquidationDelay,omitempty" doc:"Present while the health factor is below 1 but liquidation is delayed."`
 }
 
-// LiquidationDelay says why an unhealthy account cannot be liquidated yet.
+// LiquidationDelay explains why an unhealthy account cannot be liquidated yet.
 type LiquidationDelay struct {
 	Reason string    `json:"reason" enum:"deposit,outage" doc:"deposit: coins that Coffer already holds would make the loan healthy. outage: the grace period after an outage, a halt or a pause has not ended."`
 	Until  time.Time `json:"until" doc:"The latest time at which the delay ends. It ends earlier if prices fall too far."`
@@ -53,8 +53,8 @@ type Position struct {
 	TopUp              *TopUp        `json:"topUp,omitempty" doc:"What to send to the supply address to restore the health factor. Present if the health factor is below the target and the account has supplied this asset."`
 }
 
-// LiquidationSide says whether the account can be liquidated "below" or "above" LiquidationPrice.
-// It is empty if the asset is both collateral and debt.
+// LiquidationSide reports whether the account can be liquidated "below" or "above" LiquidationPrice. It is
+// empty if the asset is both collateral and debt.
 func (p Position) LiquidationSide() string {
 	switch {
 	case p.Owed == "0":
@@ -298,7 +298,7 @@ type Activity struct {
 	TxID          string    `json:"txid,omitempty"`
 }
 
-// AutoReturn is what a simple loan pays back without a further request once its debt is repaid.
+// AutoReturn describes the funds that a simple loan returns automatically once its debt is repaid.
 type AutoReturn struct {
 	Collateral  Return  `json:"collateral" doc:"The return of the collateral, including later top-ups."`
 	Overpayment *Return `json:"overpayment,omitempty" doc:"The return of any amount repaid beyond the debt. If it is absent, an overpayment stays in the account."`
@@ -332,7 +332,7 @@ type WalletAccounts struct {
 	Loans    []string `json:"loans" doc:"The account IDs of the simple loans that the wallet signed, in the order of their nonces. The search ends after 1,024 consecutive unused nonces, or at nonce 8,192."`
 }
 
-// SolanaBlockhash is what a wallet needs in order to build a Solana transaction.
+// SolanaBlockhash holds the blockhash that a wallet needs in order to build a Solana transaction.
 type SolanaBlockhash struct {
 	Meta
 	Blockhash string `json:"blockhash" doc:"The newest confirmed blockhash of this node's Solana endpoint, in Base58."`

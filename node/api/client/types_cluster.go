@@ -271,7 +271,7 @@ type CapLeft struct {
 	Left     string `json:"left"`
 }
 
-// LocalStatus is what only the node itself knows.
+// LocalStatus is the status that only the node itself knows.
 type LocalStatus struct {
 	Sessions  int       `json:"sessions" doc:"The number of active signing sessions in which this node takes part."`
 	Started   time.Time `json:"started"`

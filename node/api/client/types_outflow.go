@@ -140,7 +140,7 @@ type Waiting struct {
 	Need  string     `json:"need,omitempty"`
 }
 
-// Next is what happens automatically if the payout keeps waiting.
+// Next describes the automatic next step if the payout keeps waiting.
 type Next struct {
 	What string    `json:"what" doc:"What happens automatically if the payout is still waiting at the time in at."`
 	At   time.Time `json:"at" doc:"The ledger time at which it happens."`

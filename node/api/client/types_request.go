@@ -83,7 +83,7 @@ type PreviewRequest struct {
 	Text string `json:"text"`
 }
 
-// Preview is what a message would do now, regardless of its signature, nonce and expiry.
+// Preview is the result that a message would have now, regardless of its signature, nonce and expiry.
 type Preview struct {
 	Meta
 	PayeeWarnings

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// Rounding says what happens to the digits that are not shown.
+// Rounding specifies what happens to the digits that are not shown.
 type Rounding int
 
 const (

@@ -161,8 +161,8 @@ func (s steppingNode) Watch(ctx context.Context, v chains.View, c chains.Cursor)
 	return o, next, err
 }
 
-// While two endpoints differ, the cursor stands still, and so does the last block that a call reads.
-// The honest endpoint nevertheless has new blocks all the time.
+// While two endpoints differ, the cursor does not advance, and neither does the last block that a call
+// reads. The honest endpoint nevertheless has new blocks all the time.
 func TestLyingEndpointDoesNotOutlastOneThatGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		honest, liar := &rentedNode{chain: []string{"0"}}, &rentedNode{chain: []string{"0"}}

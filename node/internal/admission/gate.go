@@ -47,7 +47,7 @@ type Class struct {
 	WriteWait time.Duration
 }
 
-// Refusal says which limit a call has hit.
+// Refusal identifies the limit that a call has hit.
 type Refusal struct {
 	Limit string
 	Own   bool          // The caller's own share was exceeded, not a total.
@@ -76,7 +76,7 @@ type Gate struct {
 	places  map[*Class]chan struct{} // each holds an element for each call under way
 }
 
-// caller is what one address is using. The Gate's mutex guards all fields but turn.
+// caller tracks the resources that one address is using. The Gate's mutex guards all fields but turn.
 type caller struct {
 	name   string
 	turn   chan struct{} // holds an element while one of its calls computes

@@ -15,8 +15,8 @@ const (
 
 var errHead = errors.New("a response to HEAD has no body")
 
-// writer sends an answer without holding a turn, so that a slow reader delays nobody else.
-// In a class that computes while it writes, a failed write is what stops the handler.
+// writer sends an answer without holding a turn, so that a slow reader delays nobody else. In a class that
+// computes while it writes, a failed write stops the handler.
 type writer struct {
 	http.ResponseWriter
 	conn   *http.ResponseController
@@ -51,7 +51,7 @@ func (w *writer) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// FlushError is what http.ResponseController calls to flush.
+// FlushError implements flushing for http.ResponseController.
 func (w *writer) FlushError() error {
 	return w.send(func(wait time.Duration) error {
 		w.allow(wait)
@@ -63,7 +63,7 @@ func (w *writer) FlushError() error {
 // end the read by which the server watches the connection, and with it the call.
 func (w *writer) SetReadDeadline(time.Time) error { return nil }
 
-// streams reports whether the handler goes on computing after a write.
+// streams reports whether the handler continues to compute after a write.
 func (w *writer) streams() bool {
 	return w.call.class.WriteWait > 0 && w.status < http.StatusMultipleChoices
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/coffer-network/coffer/node/venues"
 )
 
-// Diagnosis is what Diagnose found out about one endpoint of a chain, or about the price venues.
+// Diagnosis holds the findings of Diagnose about one endpoint of a chain, or about the price venues.
 type Diagnosis struct {
 	Subject string        `json:"subject"`       // The name of a chain, or "prices".
 	URL     string        `json:"url,omitempty"` // Only the scheme, host and port.

@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Ledger is what a schedule needs to know of the ledger, for one chain.
+// Ledger provides the ledger data that a schedule needs for one chain.
 type Ledger interface {
 	Accounts() int
 	// Numbers is the number of watched addresses on all chains.
@@ -23,7 +23,7 @@ type Ledger interface {
 	Payments() Payments
 }
 
-// Account is what decides how often an account's addresses are queried.
+// Account holds the facts that determine how often an account's addresses are queried.
 type Account struct {
 	ID       ledger.AccountID
 	Indebted bool

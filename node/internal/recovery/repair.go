@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/datadir"
 )
 
-// Repairs is what Repair found and fixed. The zero value means that nothing was wrong.
+// Repairs lists the problems that Repair found and fixed. The zero value means that nothing was wrong.
 type Repairs struct {
 	Rules   uint64 // a protocol version that was never voted for, and that the node no longer requires
 	Term    uint64 // the highest impossible raft term, now replaced

@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// Config is what the tools need from a node's configuration and from package node.
+// Config holds the values that the tools need from a node's configuration and from package node.
 type Config struct {
 	Genesis     ledger.Genesis
 	Checkpoints []consensus.Checkpoint

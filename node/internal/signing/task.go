@@ -18,7 +18,7 @@ type input struct {
 	place int
 }
 
-// task is what one session signs: a single input, or several Taproot inputs.
+// task is the data that one session signs: a single input, or several Taproot inputs.
 type task []input
 
 // tasksOf splits a transaction's inputs into tasks for m signers, sorted by their first inputs. All members must

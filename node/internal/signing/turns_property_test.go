@@ -113,7 +113,7 @@ func signingShapes(t *testing.T) []*signingShape {
 	return []*signingShape{of(payingEthereum(t)), of(c, j.Batch), of(plantest.Paying(t, plantest.SevenOfTen))}
 }
 
-// signingScenario is what a seed decides about a run.
+// signingScenario holds the parameters of a run that a seed determines.
 type signingScenario struct {
 	class      string
 	faulty     []ledger.MemberID
@@ -122,8 +122,8 @@ type signingScenario struct {
 	doubts     map[[2]ledger.MemberID]time.Duration
 	repertoire []conduct
 	oneVictim  bool
-	pause      time.Duration // between a faulty member's messages; 0: it sends none of its own accord
-	calmAt     time.Duration // when the faulty members stop; 0: never
+	pause      time.Duration // between a faulty member's messages; 0 if it sends none of its own accord
+	calmAt     time.Duration // when the faulty members stop; 0 if never
 	bound      time.Duration // from calmAt
 }
 

@@ -28,7 +28,7 @@ const (
 	mockDeadline = 30 * time.Second
 )
 
-// conduct is what a faulty party does in one session.
+// conduct is the behavior of a faulty party in one session.
 type conduct int
 
 const (
@@ -64,7 +64,7 @@ type signingWorld struct {
 	trace      []string
 }
 
-// mockSession is what the honest parties of one session have done.
+// mockSession records what the honest parties of one session have done.
 type mockSession struct {
 	joined, left map[ledger.MemberID]time.Time
 	unanswered   map[[2]ledger.MemberID]int // Joins, by sender and receiver

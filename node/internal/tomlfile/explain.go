@@ -144,7 +144,7 @@ func typeAt(t reflect.Type, path []string) reflect.Type {
 	return nil
 }
 
-// describe says how a value of type t is written.
+// describe describes how a value of type t is written.
 func describe(t reflect.Type) string {
 	switch zero := reflect.Zero(t); {
 	case textFormats[t.Name()] != "":

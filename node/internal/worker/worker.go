@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 )
 
-// Member is what a worker may ask of the node that runs it. All methods are safe for concurrent use.
+// Member is a worker's interface to the node that runs it. All methods are safe for concurrent use.
 type Member interface {
 	Self() ledger.MemberID
 	Log() *slog.Logger
@@ -28,7 +28,7 @@ type Member interface {
 	Proof() Proof
 }
 
-// Proof is what consensus knows about this node's history. Package consensus documents the methods.
+// Proof gives access to the certificates and heads of this node's history. Package consensus documents the methods.
 type Proof interface {
 	WaitCertificate(ctx context.Context, minHeight uint64) (ledger.Certificate, error)
 	Vouched() bool
