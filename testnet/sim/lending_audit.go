@@ -100,7 +100,7 @@ func (a *auditor) gained(o *observed, id ledger.AccountID, pool string) *big.Rat
 	return minus(net(a.s.reference, id, pool), net(o.before, id, pool))
 }
 
-// seizure is what the events of a liquidation say.
+// seizure holds the amounts that the events of a liquidation report.
 type seizure struct {
 	repaid, seized, fee fixed.Int
 	withdrawn           fixed.Int // by the liquidator, in the same command

@@ -56,7 +56,7 @@ var moduleLine = regexp.MustCompile(`(?m)^module (\S+)`)
 
 // findNested walks from the working directory upwards to the checkout, which holds the nested module.
 //
-// Why not `go env GOMOD`: it stops at the nearest go.mod, which in a nested module is the wrong one.
+// It does not use `go env GOMOD`, which stops at the nearest go.mod, the wrong one in a nested module.
 func findNested(module string) (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {

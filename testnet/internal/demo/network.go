@@ -15,7 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 )
 
-// Network is what the demos need from a running testnet.
+// Network describes a running testnet for the demos.
 type Network struct {
 	Dir            string
 	PassphraseFile string    // unlocks the keystore of every node

@@ -74,7 +74,7 @@ Try next:
 `)
 }
 
-// printOutcome says how far the demo came, and reports whether it succeeded.
+// printOutcome prints how far the demo got, and reports whether it succeeded.
 func (r Result) printOutcome(w io.Writer) bool {
 	if !r.OK {
 		fmt.Fprintf(w, "\nThe demo failed before the end of step %d, after %.0f s.\n", len(r.Steps)+1, r.TotalSeconds)

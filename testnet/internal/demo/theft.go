@@ -33,7 +33,7 @@ type Insured struct {
 	ThievesGainUSD float64 `json:"thieves_gain_usd"` // their loot and claims, less their bonds
 }
 
-// Bore is what one party had before the theft and has after the compensation.
+// Bore holds one party's balance before the theft and after the compensation.
 type Bore struct {
 	Who  string `json:"who"`
 	Had  uint64 `json:"had_sats"`

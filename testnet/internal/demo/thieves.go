@@ -20,7 +20,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/thief"
 )
 
-// conspiracy is what m operators obtain by combining their data directories.
+// conspiracy holds the secrets that m operators obtain by combining their data directories.
 type conspiracy struct {
 	*thief.Thieves
 	operators  []thief.Operator

@@ -20,8 +20,8 @@ type PortWish struct {
 	Number  int    // 0: any free port
 }
 
-// Any port is one below those that systems give to outgoing connections, on Linux from 32768 on: a network or a node
-// that was stopped must find its ports free when it goes on.
+// Ports are chosen below the ephemeral range, which starts at 32768 on Linux, so that a stopped network or
+// node finds its ports free when it restarts.
 const firstPort, endPort = 20_000, 32_768
 
 // PickPort returns the wished port if it is free, or a free one that nobody else is given for about a minute, which is
@@ -77,10 +77,10 @@ func reuse(c syscall.RawConn, on int) error {
 	return errors.Join(err, failed)
 }
 
-// reserve closes the listener so that its port stays in TIME_WAIT: listenAnywhere then passes it over, while a server
-// that names it may bind it (SO_REUSEADDR, which Go and btcd set).
+// reserve closes the listener so that its port stays in TIME_WAIT: listenAnywhere then passes it over,
+// while a server that names it may bind it (SO_REUSEADDR, which Go and btcd set).
 //
-// Why not keep the listener open until the child starts: the child could not bind.
+// The listener cannot stay open until the child starts, because the child could not bind the port.
 func reserve(l net.Listener) error {
 	defer l.Close()
 	client, err := net.Dial("tcp4", l.Addr().String())

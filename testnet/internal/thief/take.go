@@ -29,11 +29,11 @@ const (
 	etherTransferGas = 21_000
 	// transferSelector begins a call of an ERC-20 token's transfer method.
 	transferSelector = "\xa9\x05\x9c\xbb"
-	// compactRecovery is what a compact signature of a compressed key adds to its recovery ID.
+	// compactRecovery is the offset that a compact signature of a compressed key adds to its recovery ID.
 	compactRecovery = 27 + 4
 )
 
-// Loot is what one transaction took.
+// Loot describes the funds that one transaction stole.
 type Loot struct {
 	Amount fixed.Int // in base units
 	TxID   string    // on ICP, the ID of the request
