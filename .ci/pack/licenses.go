@@ -19,8 +19,8 @@ var (
 	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents|third-party-notices)(\.(txt|md))?$`)
 )
 
-// withoutLicenseFile says what is known about the module versions that contain no license file. Any
-// other such module fails the release.
+// withoutLicenseFile holds notes on the module versions that contain no license file. Any other such
+// module fails the release.
 var withoutLicenseFile = map[string]string{
 	"github.com/gagliardetto/treeout v0.1.4": "This module states no license. github.com/gagliardetto/solana-go, by the same author, imports it.",
 	"github.com/holiman/bloomfilter/v2 v2.0.3": "This module has no license file. Its source files state the MIT license, with\n" +

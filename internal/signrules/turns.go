@@ -90,7 +90,7 @@ type Turns struct {
 	joined  map[uint64]bool
 	highest uint64                     // of the joined turns
 	running map[uint64]ledger.MemberID // by turn: who called it, or self
-	awaited map[uint64]ledger.MemberID // those of running that the next own turn waits for; nil: none is due
+	awaited map[uint64]ledger.MemberID // the running sessions that this member's next turn waits for; nil if none is due
 	failed  int                        // turns that this member started and that failed
 	overdue bool                       // this member has waited long enough for others to sign
 }

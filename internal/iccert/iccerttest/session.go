@@ -85,7 +85,7 @@ func Ed25519DER(key ed25519.PrivateKey) []byte {
 	return append(must(hex.DecodeString("302a300506032b6570032100")), key[ed25519.SeedSize:]...)
 }
 
-// DelegationMessage is what the issuer of a delegation signs. The target may be nil.
+// DelegationMessage returns the message that the issuer of a delegation signs. The target may be nil.
 func DelegationMessage(key []byte, expiration uint64, target []byte) []byte {
 	field := func(name string, value []byte) []byte { return append(sum([]byte(name)), sum(value)...) }
 	fields := [][]byte{field("pubkey", key), field("expiration", binary.AppendUvarint(nil, expiration))}
