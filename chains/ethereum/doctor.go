@@ -110,7 +110,7 @@ func (c *Chain) probeSync(ctx context.Context, head sample, now time.Time) chain
 		return f
 	case err != nil:
 		return probe.Warn(probe.Named("eth_syncing", transport(err)), probe.Replace, "the endpoint does not say whether it is syncing")
-	case syncing != false: // go-ethereum also says so while it only builds an index.
+	case syncing != false: // go-ethereum also reports that it is syncing while it only builds an index.
 		return probe.Warn(nil, probe.Sync, "the chain node has recent blocks, but says that it is still syncing")
 	}
 	return f

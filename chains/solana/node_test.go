@@ -19,8 +19,8 @@ import (
 	node "github.com/coffer-network/coffer/testnet/solana"
 )
 
-// url is the address of a node that runs Solana's real programs and mines only on request. If there is none,
-// missing says why. All tests share the node, each with its own keys.
+// url is the address of a node that runs Solana's real programs and mines only on request. If there is
+// none, missing reports why. All tests share the node, each with its own keys.
 var url, missing string
 
 func TestMain(m *testing.M) {

@@ -230,7 +230,7 @@ func (c *Chain) read(u chains.Unsigned) (o order, asset string, err error) {
 		switch {
 		case !bytes.Equal(in.Pub, signers[i][:]):
 			return o, "", fmt.Errorf("the signing key is not %s", signers[i])
-		case !bytes.Equal(in.Message, u.Bytes): // The message is what gets signed, so it must be these bytes.
+		case !bytes.Equal(in.Message, u.Bytes): // The message is the signed data, so it must be these bytes.
 			return o, "", errors.New("the message to sign does not match the transaction")
 		case in.Digest != [32]byte{} || in.Sats != 0:
 			return o, "", errors.New("unexpected digest in addition to the message")

@@ -119,7 +119,7 @@ func Named(method string, err error) error {
 	return fmt.Errorf("%s: %w", method, err)
 }
 
-// Broadcast judges the response to bytes that are not a transaction. rejected says whether the chain
+// Broadcast judges the response to bytes that are not a transaction. rejected indicates whether the chain
 // node itself refused to decode them, which shows that real transactions would reach it.
 func Broadcast(err error, rejected bool) chains.Finding {
 	switch {
