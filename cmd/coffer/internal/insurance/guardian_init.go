@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// guardianSettingFlags are the flags of "guardian init" that say what to watch.
+// guardianSettingFlags are the flags of "guardian init" that specify what to watch.
 var guardianSettingFlags = []string{"genesis", "node", "bitcoin", "cookie-file", "ethereum", "solana", "icp", "venues"}
 
 // guardianInit holds the flags of "guardian init".

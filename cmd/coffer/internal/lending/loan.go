@@ -145,8 +145,8 @@ until you withdraw them.` + session.FeeOnTopHelp,
 	return cmd
 }
 
-// loanAddresses are the flags that say where coins go back to. The automatic return has a flag
-// of its own, because scripts that pass --refund-to withdraw the collateral themselves.
+// loanAddresses are the flags that specify where coins go back to. The automatic return has a flag of its
+// own, because scripts that pass --refund-to withdraw the collateral themselves.
 type loanAddresses struct{ returnTo, overpaymentTo, refundTo string }
 
 // read fills in the terms, whose To is already known.

@@ -95,8 +95,8 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 	return cmd
 }
 
-// partialRepayment returns the amount that was typed, or the smallest transfer that is credited
-// if that is more. It also says what is deducted from it.
+// partialRepayment returns the amount that was typed, or the smallest transfer that is credited if that is
+// more. It also reports what is deducted from it.
 func partialRepayment(s *session.Session, units string, q *client.DepositQuote, asset client.Asset) string {
 	if q == nil {
 		return units

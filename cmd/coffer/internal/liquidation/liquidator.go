@@ -54,7 +54,7 @@ trying. It reports a skipped borrower once, and again if the reason changes.
 With --json, each line of standard output is one event: watching, fund, liquidated, filled,
 refilled, withdrawn, unwithdrawn, skipped, warning, error or stopped.`
 
-// botEvent is one line of the liquidator. Kind says which of the rest is there.
+// botEvent is one line of the liquidator's output. Kind determines which other fields are set.
 type botEvent struct {
 	Event string    `json:"event"`
 	Time  time.Time `json:"time"` // of this machine
@@ -99,7 +99,7 @@ type bot struct {
 
 	watching bool   // said so, and the last round was good
 	unfed    bool   // said where to supply
-	failed   string // error last said; "": the last round was good
+	failed   string // the last reported error; empty if the last round succeeded
 	lost     error  // of standard output
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// backupKeys is how a backup is opened.
+// backupKeys holds the flags that select the passphrase or identity file that decrypts a backup.
 type backupKeys struct {
 	passphrase passphraseSource
 	identity   string

@@ -257,9 +257,8 @@ func longEnough(p []byte, err error) ([]byte, error) {
 
 func fileExists(p string) bool { _, err := os.Stat(p); return err == nil }
 
-// readPassphraseFile takes a passphrase byte by byte. An editor's mark at its beginning
-// would count, and nobody could type it: so it makes no new keystore or backup, and old
-// ones are opened with it as ever.
+// readPassphraseFile reads a passphrase byte for byte. A leading byte-order mark would be part of it and
+// cannot be typed, so such a file cannot create a keystore or backup. It still opens existing ones.
 func readPassphraseFile(path string, new bool) ([]byte, error) {
 	b, err := secret.Read(path)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// What operators propose about payouts and coins (spec: committee §9).
+// This file has the operators' proposals about payouts and coins (spec: committee §9).
 
 func newVoteHoldCmd() *cobra.Command {
 	var p client.Proposal

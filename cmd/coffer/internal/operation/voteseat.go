@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// What operators propose about members (spec: committee §3 and §9).
+// This file has the operators' proposals about members (spec: committee §3 and §9).
 
 // seatCmd is a command that proposes a change of the committee. The flags of row
 // name another m, f or FactQuorum; what is not given stays as it is.

@@ -96,7 +96,7 @@ func paidByTransaction(query string, x client.Find) bool {
 	return err == nil && x.Kind == "address" && x.Chain != address.ChainICP
 }
 
-// onItsWay: a transaction paid an address of ours, and is not counted yet.
+// onItsWay explains a transaction that paid an address of the cluster and is not counted yet.
 func onItsWay(p *cli.Printer, x client.Find) {
 	p.Row("paid to", x.ID)
 	p.Row("state", "not credited yet: ETH is credited only after its block is final")
@@ -142,7 +142,7 @@ func requestWhy(ctx context.Context, s *session.Session, c *client.Client, id, a
 	}
 	return s.Show(w, func(p *cli.Printer) {
 		p.Row("request", w.Request)
-		if w.Code == "" { // Otherwise the result says it.
+		if w.Code == "" { // Otherwise the result includes it.
 			p.Row("state", w.State)
 		}
 		if w.Action != "" {

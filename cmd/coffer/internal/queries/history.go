@@ -108,7 +108,7 @@ func accountOrOwn(ctx context.Context, s *session.Session, of session.Who) (*cli
 			return nil, "", err
 		}
 		if id, err := s.AccountNamed(ctx, c, account); err == nil {
-			account = id // else the node says what is wrong
+			account = id // otherwise the node reports the error
 		} else if errors.Is(err, session.ErrOnlyLoans) {
 			return nil, "", err
 		}

@@ -47,8 +47,8 @@ func (w *Who) Look(ctx context.Context, s *Session) (*client.Client, string, err
 	return c, id, err
 }
 
-// Resolve returns the selected key and account. signs says that the command signs a request or directs
-// coins, for which the key's own account is preferred to one that it is linked to.
+// Resolve returns the selected key and account. signs indicates that the command signs a request or
+// directs coins, for which the key's own account is preferred to one that it is linked to.
 func (w *Who) Resolve(ctx context.Context, s *Session, wallet *client.Wallet, c *client.Client, signs bool) (client.Signer, string, error) {
 	signer, err := wallet.Signer(w.With)
 	if err != nil {

@@ -43,8 +43,8 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 	return line
 }
 
-// ShowNextStep prints the next step of an account's simple loan. It prints nothing for other
-// accounts, and nothing with --json. warned says that the collateral's network has been named already.
+// ShowNextStep prints the next step of an account's simple loan. It prints nothing for other accounts, and
+// nothing with --json. warned indicates that the collateral's network has been named already.
 func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
 	if a.Loan == nil || s.JSON {
 		return nil

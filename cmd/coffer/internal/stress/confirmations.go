@@ -12,7 +12,7 @@ import (
 
 // delays are a chain's confirmation times, in rounds from the broadcast of a transaction.
 type delays struct {
-	mined    int // 0: the chain reports only finality
+	mined    int // 0 if the chain reports only finality
 	credited int // An exchange credits a payout.
 	final    int
 	deposit  int // The members attest a deposit. Its sweep, if it needs one, follows.

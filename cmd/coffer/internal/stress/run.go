@@ -30,13 +30,13 @@ type Config struct {
 	Scenario string            // "": the price files alone, or the default scenario if there are none
 	Prices   []PriceHistory    // replace the scenario's prices
 	Gas      *pricefile.Series // gwei; replaces the scenario's gas prices
-	From     time.Time         // zero: the start of the files
-	Duration time.Duration     // 0: to the end of the files or of the scenario
+	From     time.Time         // zero means the start of the files
+	Duration time.Duration     // 0 runs to the end of the files or of the scenario
 
 	Loans      int
 	Seed       uint64
 	CapitalBps uint64  // the liquidator's capital, as a share of the debt
-	Borrow     string  // the borrowed asset; "": a stablecoin
+	Borrow     string  // the borrowed asset; empty for a stablecoin
 	Debt       float64 // coins; 0 means a share of the supply cap
 
 	// Progress, if it is not nil, is called after every simulated minute.

@@ -132,7 +132,7 @@ func newTraitorCmd() *cobra.Command {
 	cmd.Use, cmd.Short, cmd.Hidden = "traitor", "Run a Byzantine node on a test network", true
 	cmd.Long, cmd.Example = cmd.Short, "  coffer chaos traitor --dir ./n1 --of HASH"
 	cmd.Flags().StringVar(&of, "of", "", "genesis hash of the test network")
-	_ = cmd.MarkFlagRequired("of") // an error says that there is no such flag
+	_ = cmd.MarkFlagRequired("of") // an error means that there is no such flag
 	return cmd
 }
 
