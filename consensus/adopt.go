@@ -37,7 +37,7 @@ type Holding struct {
 	Height  uint64          `cbor:"8,keyasint"` // the height that the node had applied
 	Head    ledger.Hash     `cbor:"9,keyasint"`
 
-	Snapshot *heldSnapshot `cbor:"6,keyasint,omitempty"` // nil: the entries begin at 1
+	Snapshot *heldSnapshot `cbor:"6,keyasint,omitempty"` // nil if the entries begin at 1
 	About    []byte        `cbor:"7,keyasint,omitempty"` // defined by the caller
 }
 

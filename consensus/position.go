@@ -14,7 +14,7 @@ import (
 type position struct {
 	Height uint64      `cbor:"1,keyasint"`
 	Head   ledger.Hash `cbor:"2,keyasint"`
-	Index  uint64      `cbor:"3,keyasint,omitempty"` // 0: only the head is compared
+	Index  uint64      `cbor:"3,keyasint,omitempty"` // 0 if only the head is compared
 	Term   uint64      `cbor:"4,keyasint,omitempty"`
 }
 

@@ -189,8 +189,8 @@ func TestRepair_ImpossibleTermInOneSnapshot(t *testing.T) {
 	})
 }
 
-// One member was given an entry of an impossible term, and the others went on without it. Its
-// log then looks the newest, although it lacks what they committed.
+// One member was given an entry of an impossible term, and the others continued without it. Its log then
+// looks the newest, although it lacks what they committed.
 func TestRepair_ImpossibleTermOnAStaleMember(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		_, height := c.stoppedWithHistory()

@@ -97,7 +97,7 @@ func (c *Consensus) obstructed(at applied) bool {
 	return refused || c.unproven.Load() != 0 && leader == c.cfg.Self && !c.Leading()
 }
 
-// historyStanding is how this node's history compares with what the others say now.
+// historyStanding compares this node's history with the others' current positions.
 type historyStanding struct {
 	keep      appliedEntry // the last entry that is never dropped
 	conflicts int          // members whose history differs above it
