@@ -123,7 +123,7 @@ func TestOfferOfAnAccountThatAwaitsADebitCannotBeFilled(t *testing.T) {
 	}
 }
 
-// Coins are lost for good in a disaster. A small debit keeps the loss open after the recovery, and the
+// Coins are lost permanently in a disaster. A small debit keeps the loss open after the recovery, and the
 // insurer withdraws before it is asked to pay.
 func TestInsurerCannotLeaveAnOpenLoss(t *testing.T) {
 	left := map[bool]string{}

@@ -241,8 +241,8 @@ func (s *State) FinalBreaks(f FinalFact) bool {
 const shieldRefused = 256
 
 // Shield returns the reason why a node should keep a request out of the log although protocol version 1 or
-// 2 would apply it, and is empty otherwise. It is advice to the node, not a rule: the ledger applies such
-// a request if another node submits it.
+// 2 would apply it, or "". It is advice to the node, not a rule: the ledger applies such a request if
+// another node submits it.
 func (s *State) Shield(r Request) string {
 	if s.Version >= 3 || r.Command == nil {
 		return ""

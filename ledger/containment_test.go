@@ -245,7 +245,7 @@ func TestScopeOfAPanicInAnAttestation(t *testing.T) {
 	for name, tc := range map[string]struct {
 		kind  Kind
 		body  any
-		chain string // empty: all payouts
+		chain string // empty for all payouts
 	}{
 		"a deposit":                {KindInflow, InflowFact{Chain: Ethereum}, Ethereum},
 		"a spend":                  {KindSpent, SpentFact{Batch: b.ID}, Bitcoin},

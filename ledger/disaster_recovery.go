@@ -37,7 +37,7 @@ type Quenching struct {
 // SequenceEnd gives the nonce below which all nonces of an Ethereum vault must be used up.
 type SequenceEnd struct {
 	Address string `cbor:"1,keyasint"`
-	End     uint64 `cbor:"2,keyasint"` // 0: the recovery has finished with this retired vault
+	End     uint64 `cbor:"2,keyasint"` // 0 if the recovery has finished with this retired vault
 }
 
 // QuenchRules is the first protocol version that supports disaster recovery.

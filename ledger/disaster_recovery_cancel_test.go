@@ -134,7 +134,7 @@ func drainedBesideASweep(t *testing.T) (w *evmWorld, hot string) {
 	return w, hot
 }
 
-// The gas price is constant, so an empty transfer that lacks gas has no reason to become dearer.
+// The gas price is constant, so an empty transfer that lacks gas has no reason to become more expensive.
 func TestEmptyTransferIsNotBumpedWithMissingEther(t *testing.T) {
 	t.Parallel()
 	w, hot := drainedBesideASweep(t)

@@ -20,7 +20,7 @@ import (
 // not ask for one.
 type AutoReturn struct {
 	Collateral  ReturnLeg `cbor:"1,keyasint"`
-	Overpayment ReturnLeg `cbor:"2,keyasint,omitzero"`  // zero: it stays in the account
+	Overpayment ReturnLeg `cbor:"2,keyasint,omitzero"`  // zero if it stays in the account
 	Repaid      bool      `cbor:"3,keyasint,omitempty"` // the loan was granted, and the account owes nothing
 
 	// Bitcoin is the only chain whose deposits are credited before they are final. The first
@@ -37,7 +37,7 @@ type AutoReturn struct {
 type ReturnLeg struct {
 	To      string `cbor:"1,keyasint"`           // CAIP-10
 	Outflow uint64 `cbor:"2,keyasint,omitempty"` // its newest payout
-	Code    Code   `cbor:"3,keyasint,omitempty"` // result of the last attempt; "": the account has changed since
+	Code    Code   `cbor:"3,keyasint,omitempty"` // result of the last attempt; empty if the account has changed since
 }
 
 const (
@@ -66,7 +66,7 @@ func (r Request) autoReturn() AutoReturn {
 // AutoReturns reports whether the loan asked for an automatic return.
 func (l Loan) AutoReturns() bool { return l.Return.Collateral.To != "" }
 
-// returnTerms is a leg with what the loan's terms say about it.
+// returnTerms is a leg together with the loan's terms for it.
 type returnTerms struct {
 	*ReturnLeg
 	pool   string
@@ -237,10 +237,10 @@ func (s *State) heldForReturn(id AccountID, pool string) (supplied, suspended fi
 	return supplied, s.Suspense.at(id + "/" + pool).Amount
 }
 
-// returnableSupply is how much of the supplied amount can leave now, given finality, the pool's
-// cash, its deficit limit and its hourly cap. Each payout costs the borrower a fee, so a part
-// leaves only if it is at least half of the whole, or if the fee is at most loanRefundBps of
-// it. Otherwise the code names the tightest limit.
+// returnableSupply returns how much of the supplied amount can leave now, given finality, the pool's cash,
+// its deficit limit and its hourly cap. Each payout costs the borrower a fee, so a part leaves only if it
+// is at least half of the whole, or if the fee is at most loanRefundBps of it. Otherwise the code names
+// the tightest limit.
 func (s *State) returnableSupply(p payouts.Payment, supplied fixed.Int) (fixed.Int, Code) {
 	a, pool := s.Accounts.at(p.Account), s.Pools.at(p.Pool)
 	amount, why := supplied, OK

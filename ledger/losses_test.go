@@ -31,7 +31,7 @@ func usdtOwed(c *Cluster, w Wallet) int {
 	return wholeUSDT(LendingOf(c.State).OwedIn(AccountOf(c, w), "usdt.eth"))
 }
 
-// bookedUSDT is all that the pool has lost.
+// bookedUSDT returns the pool's total losses.
 func bookedUSDT(c *Cluster) int { return wholeUSDT(At(&c.State.Pools, "usdt.eth").Treasury.Losses) }
 
 func lenderOf(c *Cluster, i int, usdt uint64) Wallet {

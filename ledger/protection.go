@@ -30,8 +30,8 @@ const (
 	graceMarginBps = 11_000
 )
 
-// usedMillis is how much of its MaxDelayMillis a loan has used. Evaluations are 15 seconds
-// apart, so a gap beyond the life of a price is an outage, in which nobody could liquidate.
+// usedMillis returns how much of its MaxDelayMillis a loan has used. Evaluations are 15 seconds apart, so
+// a gap beyond the life of a price is an outage, in which nobody could liquidate.
 func (s *State) usedMillis(d Delay) uint64 {
 	if d.Since == 0 {
 		return d.UsedMillis

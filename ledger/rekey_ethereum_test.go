@@ -298,7 +298,7 @@ func evmGiftToRetiredVault(t *testing.T, w *evmWorld) {
 		t.Errorf("the halt is %q, and %v are unmoved", w.State.OutflowsHalt, w.State.Unmoved())
 	}
 
-	// What operators send to the new gas vault can be booked by a vote, as before.
+	// Ether that operators send to the new gas vault can be booked by a vote, as before.
 	w.add(w.vault(address.RoleGas), "eth", Num(OneEther))
 	w.steps(2)
 	if row := At(&w.State.Solvency, "eth"); row.AtGas != Num(OneEther) || row.Unattributed != Num(OneEther) {

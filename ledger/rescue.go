@@ -92,7 +92,7 @@ type arrival struct {
 // arriving groups uncredited deposits by their sweep, and leaves out those that the token refuses to move.
 func (s *State) arriving(c *fixed.Calc, incoming []Inflow) (all []arrival) {
 	type sweep struct {
-		outflow        uint64 // 0: not planned yet
+		outflow        uint64 // 0 if not planned yet
 		address, asset string
 	}
 	var sweeps []sweep

@@ -17,7 +17,7 @@ import (
 // This file is the whole-ledger test's model of time, markets and chains. It derives its facts
 // from what the ledger has planned and asks for.
 
-// wholePayee is how an address behaves when it is paid.
+// wholePayee describes how an address behaves when it is paid.
 type wholePayee uint8
 
 const (

@@ -15,7 +15,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// This file says what the runs of the whole-ledger test must reach together.
+// This file defines what the runs of the whole-ledger test must reach together.
 
 // wholeCoverage is the set of commands that succeeded, and of events and defects that occurred.
 type wholeCoverage map[string]bool

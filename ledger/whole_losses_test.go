@@ -17,7 +17,7 @@ import (
 // This file checks the laws of bad debt (docs/protocol/losses.md) in the whole-ledger test. The checks read the tables
 // themselves, and do not use the ledger's indexes of funds in transit.
 
-// What the runs must reach, so that no law holds only because its case never came up.
+// The runs must reach these goals, so that no law holds only because its case never came up.
 const (
 	reachedCoveredDebt = "a booking that leaves covered debt"
 	reachedLastSupply  = "the seizure of an account's last supply"

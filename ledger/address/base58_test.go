@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What is read in base58 has no other spelling.
+// A value has only one accepted base58 encoding.
 func TestBase58HasOneSpelling(t *testing.T) {
 	const letters = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 	rapid.Check(t, func(r *rapid.T) {

@@ -74,7 +74,7 @@ func TestBondScripts(t *testing.T) {
 		name   string
 		script []byte
 		blocks uint32
-		by     []int // the last guardian first; -1: no signature
+		by     []int // the last guardian first; -1 for no signature
 		ok     bool
 	}{
 		{"the operator after 90 days", b.Exit(), BondBlocks, []int{0}, true},

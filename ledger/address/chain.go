@@ -40,7 +40,7 @@ type Chain struct {
 	signer  func(network string, pub []byte) (string, error) // the signer's address for a key
 
 	control   func(network, address string) (c Control, valid bool) // see CAIP10.Control
-	sameOwner func(payee, other string) bool                        // nil: every address has its own owner
+	sameOwner func(payee, other string) bool                        // nil if every address has its own owner
 	memos     bool                                                  // exchanges may identify deposits by a memo
 
 	// account returns the address of a subaccount, on a chain where one key owns all accounts. It

@@ -77,8 +77,7 @@ func TestAddressOfOtherWallets(t *testing.T) {
 	}
 }
 
-// What could send coins to nobody, or to another than was meant, is refused, and
-// the refusal says which it is.
+// An address that could lose coins or pay the wrong recipient is rejected, and the error names the cause.
 func TestAddressIsRefusedWithItsCause(t *testing.T) {
 	wrong := strings.Replace(alice, "C7656E", "c7656E", 1)
 	key := "0x" + strings.Repeat("ab12", 16)
@@ -109,7 +108,7 @@ func TestAddressIsRefusedWithItsCause(t *testing.T) {
 		{"lnbcrt10u1pabc", "Lightning", []string{btc}},
 		{alice, "is an Ethereum address", []string{btc}},
 		{segw, "is a Bitcoin address", []string{eth}},
-		{alice, "eip155:1:" + alice, []string{"eip155:1", eth}}, // several: say which
+		{alice, "eip155:1:" + alice, []string{"eip155:1", eth}}, // several chains match, so the user must choose
 		{alice, "specify the chain", []string{}},
 
 		{"ethereum:" + alice + "/transfer?address=" + alice + "&uint256=1", "calls the token contract", nil},

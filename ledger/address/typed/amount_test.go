@@ -34,7 +34,7 @@ func TestAmountIsReadAsPeopleWriteIt(t *testing.T) {
 	}
 }
 
-// An amount that could be two is nobody's to guess.
+// An ambiguous amount is rejected, never guessed.
 func TestAmountIsRefusedWithItsCause(t *testing.T) {
 	for in, cause := range map[string]string{
 		"15,000": "could mean 15000 or 15.000,", "1,234": "could mean 1234 or 1.234,",

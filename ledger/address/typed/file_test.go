@@ -39,7 +39,7 @@ func TestFileAsEditorsSaveIt(t *testing.T) {
 	}
 }
 
-// What stands in quotes or comments is somebody's text.
+// Text in quotes or comments is left unchanged.
 func TestBlanksInQuotesStay(t *testing.T) {
 	for in, want := range map[string]string{
 		"a\u00a0= \"b\u00a0c\" # d\u00a0e\nf\u00a0= 1": "a = \"b\u00a0c\" # d\u00a0e\nf = 1",

@@ -7,7 +7,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/base58"
 )
 
-// What opens a wallet is refused where an address belongs, and is in no error.
+// A wallet secret is rejected in place of an address, and never appears in an error.
 func TestSecretsAreNotRepeated(t *testing.T) {
 	key := make([]byte, 33)
 	key[0], key[32] = 7, 1

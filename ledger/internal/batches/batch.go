@@ -87,7 +87,7 @@ type Attempt struct {
 	Numbered *NumberedTx     `cbor:"19,keyasint,omitempty"`
 }
 
-// HoldCause is why a batch was put on hold. It determines the outcomes that a vote may choose.
+// HoldCause is the reason why a batch was put on hold. It determines the outcomes that a vote may choose.
 type HoldCause uint8
 
 const (
@@ -162,7 +162,7 @@ func (a Attempt) Cancels() bool {
 	return false
 }
 
-// Bodies is how many distinct transactions were planned.
+// Bodies returns the number of distinct transactions that were planned.
 func (b Batch) Bodies() uint64 { return b.Newest().Body + 1 }
 
 // Full reports whether the batch has reached its limit of transactions, which is higher for a cancel.

@@ -68,7 +68,7 @@ type NumberedTx struct {
 	Payer  Signer    `cbor:"1,keyasint"` // owns the number: the hot vault under the owner's key
 	Number uint64    `cbor:"2,keyasint"`
 	Owner  Signer    `cbor:"3,keyasint"` // owns the coins: the payer, or the deposit address that is swept
-	Token  string    `cbor:"4,keyasint"` // empty: the chain's native coin
+	Token  string    `cbor:"4,keyasint"` // empty for the chain's native coin
 	To     string    `cbor:"5,keyasint"`
 	Amount fixed.Int `cbor:"6,keyasint"`
 	Fee    fixed.Int `cbor:"7,keyasint"` // in addition to Amount, if the chain charges it in the same asset

@@ -53,7 +53,7 @@ func (l *FeeLimits) Settings() []Param {
 	return all
 }
 
-// Change applies one change, or says why a vote cannot make it.
+// Change applies one change, or explains why a vote cannot make it.
 func (l *FeeLimits) Change(c Change) error {
 	v, ok := SettingNamed(l.Settings(), c.Name)
 	switch {

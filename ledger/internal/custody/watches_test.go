@@ -50,8 +50,8 @@ func someWatch(r *rapid.T) Watch {
 	return w
 }
 
-// What was registered is there under its name and its number, in every copy that
-// was taken later and in no other, and a table read back is the same.
+// A registered address is found by name and by number in every later copy, and in no earlier one. A table
+// that is read back is unchanged.
 func TestWatches(t *testing.T) {
 	usual, other := 0, 0
 	rapid.Check(t, func(r *rapid.T) {
@@ -115,8 +115,8 @@ func TestWatches(t *testing.T) {
 	}
 }
 
-// enough is how much a random test must have met: rapid makes a fifth of its runs
-// with -short.
+// enough scales the number of cases that a random test must reach, because rapid makes only a fifth of its
+// runs with -short.
 func enough(n int) int {
 	if testing.Short() {
 		return n / 8

@@ -123,7 +123,7 @@ func TestAccountsLikeAMap(t *testing.T) {
 	})
 }
 
-// What is written into a snapshot by a liar does not become an account.
+// A forged row in a snapshot does not become an account.
 func TestAccountsRefuse(t *testing.T) {
 	row := func(key string, a accounts.Account) storage.PackedRow {
 		return storage.PackedRow{Key: []byte(key), Packed: accounts.Pack(nil, a)}

@@ -184,8 +184,8 @@ func (s *fixture) Converted(core.AccountID) bool                      { return s
 
 func must[T any](v T, err error) T { return storage.Must(v, err) }
 
-// enough is how much a random test must have met: rapid makes a fifth of its runs
-// with -short.
+// enough scales the number of cases that a random test must reach, because rapid makes only a fifth of its
+// runs with -short.
 func enough(n int) int {
 	if testing.Short() {
 		return n / 8

@@ -19,7 +19,7 @@ type Offer struct {
 	Left           fixed.Int      `cbor:"5,keyasint"`  // debt that fills may still repay, base units; fixed.Max: no limit
 	DiscountBps    uint64         `cbor:"6,keyasint"`  // off the oracle price of the collateral
 	MinPrice       fixed.Int      `cbor:"7,keyasint"`  // base units of the debt per whole coin of collateral, after the discount
-	Trigger        uint64         `cbor:"8,keyasint"`  // health factor in hundredths below which it sells; 0 if one-time
+	Trigger        uint64         `cbor:"8,keyasint"`  // health factor in hundredths that triggers it; 0 if one-time
 	Target         uint64         `cbor:"9,keyasint"`  // health factor in hundredths that no fill exceeds; 0 if none
 	Until          uint64         `cbor:"10,keyasint"` // ledger time of its expiry, ms
 	Opens          uint64         `cbor:"11,keyasint"` // ledger time, ms, before which a payout list in force blocks fills

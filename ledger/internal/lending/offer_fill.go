@@ -55,8 +55,8 @@ type sale struct {
 	gives, takes fixed.Wide
 }
 
-// SaleOf prices an offer. The code says why it cannot be filled now, whatever the amount.
-// The sale has its prices with TIMELOCK, NOT_TRIGGERED and PRICE_LIMIT as well.
+// SaleOf prices an offer. The code is the reason why it cannot be filled now, whatever the amount. The
+// sale has its prices with TIMELOCK, NOT_TRIGGERED and PRICE_LIMIT as well.
 func (s *State) SaleOf(a accounts.Account, o Offer) (z sale, code core.Code) {
 	z = sale{s: s, offer: o, Borrower: a}
 	if code := s.Tradable(o.Pool, o.CollateralPool); code != core.OK {

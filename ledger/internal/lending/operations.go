@@ -77,7 +77,7 @@ func (s *State) CreditSupply(id core.AccountID, pool string, amount fixed.Int, l
 	return "", s.Store(&c, a, at, p)
 }
 
-// supplyRefusal is why an amount cannot be added to a position's supply, or empty if it can.
+// supplyRefusal returns the reason why an amount cannot be added to a position's supply, or empty if it can.
 func (s *State) supplyRefusal(at accounts.Position, p Pool, amount fixed.Int, left bool) (why, code core.Code) {
 	var c fixed.Calc
 	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
@@ -150,7 +150,7 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 }
 
 // Repay applies a deposit to the account's debt and supplies the excess, left (spec: lending §6.2).
-// Neither a pause nor a freeze blocks it. If the excess was suspended, reason says why.
+// Neither a pause nor a freeze blocks it. If the excess was suspended, reason indicates why.
 func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fixed.Int, reason string, code core.Code) {
 	s.Sync()
 	_, paid, code := s.payDebt(id, pool, amount)

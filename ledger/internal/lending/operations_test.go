@@ -148,7 +148,7 @@ func TestUnfinalSupplyIsNoCollateral(t *testing.T) {
 	}
 }
 
-// What an account cannot be given is claimable, never lost.
+// Funds that cannot be credited to an account can be claimed, and are never lost.
 func TestSuspenseAndClaim(t *testing.T) {
 	s := lendingState(t)
 	want(t, s, core.OK, func(s *fixture) core.Code {

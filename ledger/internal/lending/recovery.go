@@ -135,8 +135,8 @@ func (s *State) Recalls(o core.Outflow) bool {
 }
 
 // Recover updates the record of an account that may have changed, and collects what is due once the
-// account has no debt. It deletes the record when nothing more can be recovered. awaited says
-// whether some of the funds are still in transit.
+// account has no debt. It deletes the record when nothing more can be recovered. awaited indicates whether
+// some of the funds are still in transit.
 func (x *Execution) Recover(id core.AccountID, awaited bool) {
 	s := x.State
 	r, indebted := s.recoveryOf(id), s.Accounts.At(id).Indebted()

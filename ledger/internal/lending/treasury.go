@@ -130,7 +130,7 @@ func (x *Execution) PayFromTreasury(pool string, g core.Grant) core.Code {
 	return s.moveFromTreasury(p, g.Account, g.Amount)
 }
 
-// ForSale is how much of a synced pool's treasury is held for the float.
+// ForSale returns the part of a synced pool's treasury that is held for the float.
 func (p Pool) ForSale() fixed.Int { return p.Treasury.ForFloat.Min(p.TreasuryBalance()) }
 
 // SellForFloat gives an account at most ForSale of a pool as supply.

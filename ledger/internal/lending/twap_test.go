@@ -13,7 +13,7 @@ func TestTWAP(t *testing.T) {
 	for name, tc := range map[string]struct {
 		past []PastRound
 		now  uint64
-		want string // empty: none
+		want string // empty if none
 	}{
 		"no round":                       {nil, start, ""},
 		"no time under the first":        {[]PastRound{{start, n("5")}}, start, ""},
@@ -30,8 +30,8 @@ func TestTWAP(t *testing.T) {
 	}
 }
 
-// What is kept gives the same average as everything would, as long as rounds
-// are 15 s or longer, and never grows past its bound.
+// The retained samples give the same average as all samples would, as long as rounds are 15 s or longer,
+// and never exceed their bound.
 func TestTWAPForgetsNothingItNeeds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := uint64(1_700_000_000_000)

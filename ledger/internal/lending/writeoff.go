@@ -87,8 +87,7 @@ func (s *State) awaitsReturn(id core.AccountID, legs []Leg, b Backing) bool {
 	return !awaited.IsZero() && !c.Add(b.Supply, c.Add(awaited, awaited)).Less(b.Debt)
 }
 
-// excess is how many of the DebtShares in one pool are written off: the same fraction in
-// every pool.
+// excess returns how many of the DebtShares in one pool are written off: the same fraction in every pool.
 func (b Backing) excess(c *fixed.Calc, shares fixed.Int) fixed.Int {
 	if b.Supply.IsZero() {
 		return shares

@@ -208,9 +208,8 @@ func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	c.Backed()
 }
 
-// Plants a pool that is empty, and one whose only coin is frozen: boosted payouts
-// wait and nobody is failed; change is split so that it need not happen again
-// (spec: outflows W9, U5; §10, 19).
+// Boosted payouts wait and do not fail when the pool is empty or its only coin is frozen. Change is split
+// so that this need not happen again (spec: outflows W9, U5; §10, 19).
 func TestFault19_PoolWithoutCoins(t *testing.T) {
 	c, w := Tiers(t, 0)
 	id := c.Small(w, "20000", 1, "5000")

@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// passingAllowance is how much may pass, within an hour, the oldest payout that waits for a bucket.
+// passingAllowance returns how much may pass, within an hour, the oldest payout that waits for a bucket.
 // It is a quarter of what the slower bucket refills in that time, so that payout keeps the rest.
 func (s *State) passingAllowance(asset string) fixed.Int {
 	refill, day := s.Capacities(asset)

@@ -90,7 +90,7 @@ func TestNativeDeposit(t *testing.T) {
 		Must(fixed.Add(tx.Value, fixed.New(tx.Gas*tx.FeeCap))) != Num(OneEther) {
 		t.Fatalf("not the sweep: %+v", tx)
 	}
-	// What arrives meanwhile is not mistaken for anything.
+	// A deposit that arrives in the meantime is not mistaken for anything else.
 	e.Give(addr, "300000000000000000")
 	if late, word := e.Word(addr); word != NativeLater || e.Say(0, KindInflow, late) == OK {
 		t.Errorf("word %d while a sweep is under way", word)
@@ -221,7 +221,7 @@ func TestNativeWaitsForMore(t *testing.T) {
 	if f, word := e.Word(e.Hot().Address); word != NativeNothing || e.Say(0, KindInflow, f) == OK {
 		t.Error("a vault's balance counts as a deposit")
 	}
-	// Gas became dearer: the sweep waits, and nothing is lost.
+	// Gas became more expensive: the sweep waits, and nothing is lost.
 	e.FeeRate(Ethereum, 5*Gwei, Gwei)
 	if e.Tick(1000); len(e.Payments()) != 0 {
 		t.Error("a sweep is planned that costs more than a tenth")
@@ -273,8 +273,8 @@ func TestNativeRevertAndBump(t *testing.T) {
 	}
 }
 
-// Gas that was sent for a dearer sweep is no deposit, though the cheaper one was
-// final first. Seen failing without GasOpen in settled.
+// Gas that was sent for a more expensive sweep is not a deposit, though the cheaper one was final first.
+// Seen failing without GasOpen in settled.
 func TestNativeGasAfterTheSweep(t *testing.T) {
 	e := NewEthers(t)
 	addr := e.At(e.Open(ETHWallet(5)), PurposeSupply)

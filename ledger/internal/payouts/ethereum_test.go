@@ -304,7 +304,7 @@ func TestSweep(t *testing.T) {
 	if credited() {
 		t.Fatal("credited before the sweep is final")
 	}
-	// What arrives meanwhile waits for a sweep of its own.
+	// A deposit that arrives meanwhile waits for a sweep of its own.
 	later := c.InflowTo(id, "usdt.eth", PurposeSupply, "700000000")
 	c.All(KindInflow, later)
 	if c.Tick(10_000); len(c.Payments()) != 1 {

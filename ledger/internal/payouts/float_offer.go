@@ -61,7 +61,7 @@ func (s *State) saleCost(token, coin core.AssetParam, amount fixed.Int) (fixed.I
 	return cost, c.Err() == nil
 }
 
-// saleAmount is how many tokens an amount of coins buys, or fixed.Max if a price is missing.
+// saleAmount returns how many tokens an amount of coins buys, or fixed.Max if a price is missing.
 func (s *State) saleAmount(token, coin core.AssetParam, cost fixed.Int) fixed.Int {
 	var c fixed.Calc
 	coins, tokens := s.salePrice(&c, token, coin)
@@ -71,7 +71,7 @@ func (s *State) saleAmount(token, coin core.AssetParam, cost fixed.Int) fixed.In
 	return fixed.Max
 }
 
-// floatsLack is how many coins a chain's floats will still lack when all its offers are filled.
+// floatsLack returns how many coins a chain's floats will still lack when all its offers are filled.
 func (s *State) floatsLack(coin core.AssetParam) fixed.Int {
 	chain, _ := s.Chain(coin.Chain)
 	var want, have fixed.Int
@@ -140,7 +140,7 @@ func (s *State) floatOffer(pool string) FloatOffer {
 	return o
 }
 
-// coinsAtHotVault is how much of a pool's cash can become the hot vault's float.
+// coinsAtHotVault returns how much of a pool's cash can become the hot vault's float.
 func (s *State) coinsAtHotVault(coin core.AssetParam) fixed.Int {
 	cash := s.Pools.At(coin.ID).Cash
 	if coin.IsNative() {

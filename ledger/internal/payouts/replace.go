@@ -43,8 +43,8 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 	plannerOf(b.Chain).again(x, b, over)
 }
 
-// retryOrReplace plans the next attempt on a chain whose transactions stay valid until they are
-// replaced. due says that a bump is due. It reports whether the batch waits at its gates.
+// retryOrReplace plans the next attempt on a chain whose transactions stay valid until they are replaced.
+// due indicates that a bump is due. It reports whether the batch waits at its gates.
 func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool) {
 	reprice := x.State.absurd(b)
 	if !over && !due && !reprice && (b.Cancel == "" || b.Newest().Cancels()) {

@@ -99,8 +99,8 @@ func (s *State) SweepCostOf(a core.AssetParam, from custody.Sender, gas, funding
 	return cost, core.CodeOf(&c)
 }
 
-// sweepMultiple is how many times its cost an amount must be worth to be swept. From protocol
-// version 3 on it is at least two, so that something is left after the charge.
+// sweepMultiple returns how many times its cost an amount must be worth to be swept. From protocol version
+// 3 on it is at least two, so that something is left after the charge.
 func (s *State) sweepMultiple() fixed.Int {
 	if s.Version >= 3 {
 		return fixed.New(max(s.Params.SweepMultiple, 2))

@@ -34,7 +34,7 @@ func (s *State) WaitsForPlan(o core.Outflow) (w PlanWait) {
 	return plannerOf(a.Chain).shortage(s, o, a)
 }
 
-// CapWait is why a queued payout waits for a bucket.
+// CapWait explains why a queued payout waits for a bucket.
 type CapWait struct {
 	Window   string    // "hour" or "day"
 	Capacity fixed.Int // base units

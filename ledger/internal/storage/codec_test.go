@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestUnmarshalRefuses: two encodings of one value would be two hashes of one
-// fact, so there is only one.
+// TestUnmarshalRefuses checks that a value has only one encoding, because two would give one fact two
+// hashes.
 func TestUnmarshalRefuses(t *testing.T) {
 	type pair struct {
 		A uint64 `cbor:"1,keyasint"`
