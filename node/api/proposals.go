@@ -146,7 +146,7 @@ func recordsLostPayout(p ledger.Proposal) bool {
 	return p.Kind == ledger.ProposeDebit || p.RecordsPayout()
 }
 
-// lostPayout brings the transaction ID of such a proposal into its chain's spelling, or says why the
+// lostPayout brings the transaction ID of such a proposal into its chain's spelling, or explains why the
 // proposal cannot be made. No earlier protocol version's log may contain it.
 func (v view) lostPayout(p ledger.Proposal) (why string) {
 	a := p.Act
@@ -198,8 +198,8 @@ func settlementShown(o *ledger.Settlement) *client.Settlement {
 	return out
 }
 
-// settlement reads the settlement of a proposal, or says why it cannot be proposed. It returns nil
-// for the other kinds of proposals.
+// settlement reads the settlement of a proposal, or explains why it cannot be proposed. It returns nil for
+// the other kinds of proposals.
 func (v view) settlement(kind ledger.ProposalKind, o *client.Settlement) (_ *ledger.Settlement, why string) {
 	if (kind == ledger.ProposeSettle) != (o != nil) {
 		return nil, "the field settle is required for the kind settle, and not allowed for other kinds"

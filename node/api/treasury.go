@@ -36,8 +36,8 @@ func (s *server) treasuries(_ context.Context, v view, _ *ReadInput) (*client.Tr
 	return out, nil
 }
 
-// readGrants returns the grants of a proposal in the ledger's order, or says why they are invalid.
-// It returns nil for the other kinds of proposals.
+// readGrants returns the grants of a proposal in the ledger's order, or explains why they are invalid. It
+// returns nil for the other kinds of proposals.
 func readGrants(kind ledger.ProposalKind, given []client.Grant) (grants []ledger.Grant, why string) {
 	if (kind == ledger.ProposeTreasury) != (len(given) > 0) {
 		return nil, "the field grants is required for the kind treasury, and not allowed for other kinds"
@@ -125,7 +125,7 @@ func (v view) floatSource(coin string) string {
 	return "which the operators must provide"
 }
 
-// lowFloatDivisor: a float is low below a quarter of its target, where the FloatLow alert fires too.
+// lowFloatDivisor makes a float count as low below a quarter of its target, where the FloatLow alert fires too.
 const lowFloatDivisor = 4
 
 // needsBuyers lists the chains on which a float is low while offers that would refill it are unfilled.

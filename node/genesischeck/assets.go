@@ -17,7 +17,7 @@ const (
 	transferGas = 21_000 // The least that an Ethereum transaction uses.
 )
 
-// nativeDecimals are those of each chain's own coin, which is named like the chain.
+// nativeDecimals holds the decimals of each chain's own coin, which is named like the chain.
 var nativeDecimals = map[string]uint8{ledger.Bitcoin: 8, ledger.Ethereum: 18, ledger.Solana: 9, ledger.ICP: 8}
 
 // stablecoinDecimals are the same on every public network that Coffer supports.

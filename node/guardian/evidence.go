@@ -19,7 +19,7 @@ import (
 // An evidence file holds the Theft as one line of JSON, followed by the guardian's snapshot. For
 // anyone else it only says where to look, because its author chooses everything in it.
 
-// timeLayout is how messages show a deadline.
+// timeLayout is the format of deadlines in messages.
 const timeLayout = "2006-01-02 15:04 MST"
 
 // notice is the guardian's own record of when its notice period began. The time in the evidence
@@ -76,7 +76,7 @@ func (g *Guardian) withdrawEvidence() error {
 	return atomicfile.Rename(g.at(theftFile), g.at(withdrawnFile))
 }
 
-// sealEvidence keeps the evidence, and with it the closing snapshot, for good. It is called when the
+// sealEvidence keeps the evidence, and with it the closing snapshot, permanently. It is called when the
 // guardian signs a slash, because a signature cannot be taken back.
 func (g *Guardian) sealEvidence() error {
 	t, err := g.Theft()

@@ -27,11 +27,11 @@ type Report struct {
 
 	Root ledger.Hash `json:"root,omitzero"` // of the guardian's snapshot
 	// NewestHeight and NewestRoot name the newest replayed root while it is ahead of the guardian's snapshot,
-	// and Waiting says which check it has not passed.
+	// and Waiting reports which check it has not passed.
 	NewestHeight uint64      `json:"newestHeight,omitempty"`
 	NewestRoot   ledger.Hash `json:"newestRoot,omitzero"`
 	Waiting      string      `json:"waiting,omitempty"`
-	// Warning names the checks that this guardian cannot make, and says if the bonds fall short of the claims.
+	// Warning names the checks that this guardian cannot make, and reports if the bonds fall short of the claims.
 	Warning string `json:"warning,omitempty"`
 	// KeyFingerprint names the newest keys, after a key rotation.
 	KeyFingerprint string `json:"keyFingerprint,omitempty"`

@@ -54,8 +54,8 @@ type attribution struct {
 	out       []Movement
 }
 
-// movements are those of an account in one command, oldest first. A record that is not Tracked
-// has only those that its events state.
+// movements returns an account's movements in one command, oldest first. A record that is not Tracked has
+// only those that its events state.
 func (r Record) movements(account ledger.AccountID) []Movement {
 	a := &attribution{record: r, account: account, left: tally{}, explained: map[int]bool{}}
 	for _, h := range r.Holdings {

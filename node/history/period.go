@@ -15,7 +15,7 @@ type Period struct {
 	store      *Store
 	state      *ledger.State
 	account    ledger.AccountID
-	start, end *boundary // nil: the period is open on that side
+	start, end *boundary // nil if the period is open on that side
 }
 
 // Period prepares the statement of an account from a time up to, but not including, another. A

@@ -241,9 +241,9 @@ func (w *walk) lastChange(asset string, below uint64) (HoldingChange, uint64, er
 	return h, r.Height, err
 }
 
-// interest returns the interest that the holding before a change has earned and cost since its last change
-// below a LogIndex. The indexes of now include the losses through the LogIndex at. The interest is unknown
-// if records are missing in between.
+// interest returns the interest that the holding before a change has accrued since its last change below a
+// LogIndex. The indexes of now include the losses through the LogIndex at. The interest is unknown if
+// records are missing in between.
 func (w *walk) interest(kind string, now HoldingChange, at, below uint64) ([]Movement, error) {
 	last, since, err := w.lastChange(now.Asset, below)
 	if err != nil || last.Asset == "" || last.After != now.Before {

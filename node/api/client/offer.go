@@ -26,10 +26,10 @@ type OfferTerms struct {
 	CollateralPool string    // whose supply is sold
 	Amount         string    // most debt to repay in all fills together; "max" for no limit
 	DiscountBps    uint64    // off the oracle price, at most the collateral's liquidation bonus
-	MinPrice       string    // least debt that one whole coin of the collateral must repay; "": no limit
+	MinPrice       string    // least debt that one whole coin of the collateral must repay; "" for no limit
 	Trigger        uint64    // health factor in hundredths below which a standing offer sells; 0 if one-time
 	Target         uint64    // health factor in hundredths that a standing offer restores
-	Expires        time.Time // zero: after the default lifetime
+	Expires        time.Time // zero means the default lifetime
 }
 
 // Command is the request with these terms at a ledger time, without signer, account, nonce and expiry.

@@ -217,7 +217,7 @@ type Sighting struct {
 	Token         string `json:"token,omitempty" doc:"The token's contract, if the token is not listed."` // contract of an unlisted one
 	TxID          string `json:"txid"`
 	Amount        string `json:"amount"`
-	Height        uint64 `json:"height,omitempty"` // 0: unconfirmed
+	Height        uint64 `json:"height,omitempty"` // 0 if unconfirmed
 	Status        string `json:"status"`
 	Confirmations uint64 `json:"confirmations"`
 	Required      uint64 `json:"requiredConfirmations"`

@@ -78,9 +78,9 @@ func Price(value string, r Rounding) (string, bool) {
 	return dollars(value, max(centPlaces, priceDigits-wholeDigits), r)
 }
 
-// LiquidationPrice is a Price that is rounded so that no liquidation begins before it is reached.
-// side says whether the account can be liquidated "below" or "above" it. If that is not known,
-// the price is not rounded.
+// LiquidationPrice is a Price that is rounded so that no liquidation begins before it is reached. side
+// indicates whether the account can be liquidated "below" or "above" it. If that is not known, the price
+// is not rounded.
 func LiquidationPrice(value, side string) (string, bool) {
 	switch side {
 	case "below":

@@ -44,7 +44,7 @@ func (c *certifiedView) obsolete(v *ledger.State) func(ledger.InflowFact) bool {
 	return func(f ledger.InflowFact) bool { return last != nil && plan.Obsolete(last, f) && plan.Obsolete(v, f) }
 }
 
-// uncertifiedAddresses is how many addresses v has registered beyond the certified state.
+// uncertifiedAddresses returns how many addresses v has registered beyond the certified state.
 func (c *certifiedView) uncertifiedAddresses(v *ledger.State) uint64 {
 	n := v.Watched.Len()
 	if c.last != nil {

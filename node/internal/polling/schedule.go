@@ -48,7 +48,7 @@ const (
 	surveyPerAccount = 50 * time.Microsecond
 )
 
-// activePlaces is how many accounts are treated as active. It bounds what callers can make a node pay.
+// activePlaces returns how many accounts are treated as active. It bounds what callers can make a node pay.
 func activePlaces(accounts int) int { return 15 + accounts/200 }
 
 // Schedule plans the steps of one chain's follower. It belongs to one goroutine.

@@ -101,7 +101,7 @@ func TestRecoveryIDOfEveryScheme(t *testing.T) {
 	}
 }
 
-// What an earlier release stored unchecked is corrected on disk, or else gives way to a valid signature.
+// A signature that an earlier release stored unchecked is corrected on disk, or replaced by a valid one.
 func TestStoredBadSignatureIsReplaced(t *testing.T) {
 	c, b := payingEthereum(t)
 	m := workertest.New(c, 0)

@@ -371,7 +371,7 @@ func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 	return nil
 }
 
-// sessionResult is how the session of one turn ended.
+// sessionResult is the outcome of one turn's session.
 type sessionResult struct {
 	signrules.Call
 	req  tss.Request
