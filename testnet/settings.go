@@ -14,7 +14,7 @@ import (
 const (
 	// SettingsRelaxed have high outflow caps, large floats and low minimums, for benchmarks and scripts.
 	SettingsRelaxed = "relaxed"
-	// SettingsModel are those of the model genesis for main networks. See [Options.Model].
+	// SettingsModel selects the settings of the model genesis for main networks. See [Options.Model].
 	SettingsModel = "model"
 )
 

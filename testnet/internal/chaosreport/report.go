@@ -15,7 +15,7 @@ type Report struct {
 	DoublePayments       int            `json:"double_payments"` // unowed ones too
 	HeadDivergence       int            `json:"head_divergence"`
 	Solvent              bool           `json:"solvent"`
-	LeaderKillMS         Spread         `json:"leader_kill_ms"` // to the next acknowledged request; 0 without a leader kill
+	LeaderKillMS         Spread         `json:"leader_kill_ms"` // to the next acknowledged request; 0 if no kill
 	SignCompletedPercent float64        `json:"sign_completed_percent"`
 	Linearizable         bool           `json:"linearizable"`
 	Leaks                int            `json:"leaks"`
@@ -41,7 +41,7 @@ type Detail struct {
 	RaftMillis   int                    `json:"raft_millis"`
 	Judged       bool                   `json:"times_judged"`
 	Faults       []FaultDone            `json:"faults"`
-	HandoverMS   Spread                 `json:"handover_ms"` // from a leader's SIGTERM to the next acknowledged request, or 0
+	HandoverMS   Spread                 `json:"handover_ms"` // from a leader's SIGTERM to the next acknowledgment, or 0
 	LongestQuiet float64                `json:"longest_without_fault_seconds"`
 	Skipped      map[string]string      `json:"skipped"`
 	Sent         int                    `json:"sent"`

@@ -17,15 +17,15 @@ const LoopbackIP = "127.0.0.1"
 type PortWish struct {
 	Purpose string // for the error: "Bitcoin RPC"
 	Flag    string // the flag that chooses it: "--bitcoin-rpc-port"
-	Number  int    // 0: any free port
+	Number  int    // 0 for any free port
 }
 
 // Ports are chosen below the ephemeral range, which starts at 32768 on Linux, so that a stopped network or
 // node finds its ports free when it restarts.
 const firstPort, endPort = 20_000, 32_768
 
-// PickPort returns the wished port if it is free, or a free one that nobody else is given for about a minute, which is
-// time enough for a child to bind it.
+// PickPort returns the preferred port if it is free, or a free one that no other caller gets for about a
+// minute, which is time enough for a child to bind it.
 func PickPort(wish PortWish) (int, error) {
 	var l net.Listener
 	var err error
