@@ -24,7 +24,7 @@ func TestHostileMessagesAccuseOnlyTheirSender(t *testing.T) {
 		before, to int
 		name       string
 		round      uint8
-		payload    []byte // nil: the last frame of the session
+		payload    []byte // nil for the last frame of the session
 	}
 	var (
 		mu      sync.Mutex

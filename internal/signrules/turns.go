@@ -62,7 +62,7 @@ func (c Call) Valid(self ledger.MemberID, a ledger.Attempt) bool {
 	return slices.Contains(committee, c.From) && slices.Contains(committee, self)
 }
 
-// Standing is how a member treats a committee after its ECDSA sessions have failed in a late round.
+// Standing describes how a member treats a committee after its ECDSA sessions have failed in a late round.
 type Standing string
 
 // The standings of a committee, from best to worst.
@@ -90,7 +90,7 @@ type Turns struct {
 	joined  map[uint64]bool
 	highest uint64                     // of the joined turns
 	running map[uint64]ledger.MemberID // by turn: who called it, or self
-	awaited map[uint64]ledger.MemberID // the running sessions that this member's next turn waits for; nil if none is due
+	awaited map[uint64]ledger.MemberID // the running sessions that this member's next turn awaits; nil if none is due
 	failed  int                        // turns that this member started and that failed
 	overdue bool                       // this member has waited long enough for others to sign
 }
