@@ -180,8 +180,8 @@ func TestFault22_HundredAndOne(t *testing.T) {
 	c.Backed()
 }
 
-// A fee bump of a batch of five keeps all five outputs, even if a recipient would prefer a refund (spec:
-// outflows B3; §10, 4). Seen failing with the last output dropped from a bump.
+// A fee bump of a batch of five keeps all five outputs, even if a recipient would prefer a refund
+// (spec: outflows B3; §10, 4). Seen failing with the last output dropped from a bump.
 func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	c, w := Tiers(t, 4)
 	var ids []uint64
@@ -237,8 +237,8 @@ func TestFault19_PoolWithoutCoins(t *testing.T) {
 	}
 }
 
-// A payout whose share of the fee exceeds its signed maximum waits, and does not delay the others (spec:
-// outflows W7). A refund takes back what accrued (W10).
+// A payout whose share of the fee exceeds its signed maximum waits, and does not delay the others
+// (spec: outflows W7). A refund takes back what accrued (W10).
 func TestBoostedFeeAndRefund(t *testing.T) {
 	c, w := Tiers(t, 4)
 	dear := c.Small(w, "20000", 1, "560") // enough for the quote, not for what the rate will be
