@@ -677,11 +677,33 @@ func (a *auditor) atRest() error {
 func awaitingCap(st *ledger.State) (n int) {
 	for id := range st.Queue.All() {
 		o, _ := st.Outflows.Get(id)
-		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && st.ExpectedAfterCaps(o) != 0 {
+		if o.Account != "" && o.Binding > 0 && !st.CapsLet(o) || st.Has(ledger.CapFloors) && (st.ExpectedAfterCaps(o) != 0 || allowanceUsedUp(st, o)) {
 			n++
 		}
 	}
 	return n
+}
+
+// allowanceUsedUp reports whether a small payout cannot pass an older one that waits for a bucket, only
+// because other payouts have used up the hour's allowance for passing it. ExpectedAfterCaps ignores those.
+func allowanceUsedUp(st *ledger.State, o ledger.Outflow) bool {
+	hour, day := st.Capacities(o.Asset)
+	allowance := must(fixed.DivFloor(hour.Min(must(fixed.DivFloor(day, fixed.New(24)))), fixed.New(4)))
+	if o.Account == "" || allowance.Less(add(o.Gross, o.Gross)) {
+		return false
+	}
+	for id := range st.Queue.All() {
+		if first, _ := st.Outflows.Get(id); id < o.ID && first.Asset == o.Asset && !st.CapsLet(first) {
+			used := o.Gross
+			for _, other := range st.Outflows.All() {
+				if other.ID > id && other.Asset == o.Asset && other.Drew+3_600_000 > st.Millis {
+					used = add(used, other.Gross)
+				}
+			}
+			return allowance.Less(used)
+		}
+	}
+	return false
 }
 
 // received is what the ledger calls PAID to a destination, and what the chains show.

@@ -16,20 +16,6 @@ func (s *State) passingAllowance(asset string) fixed.Int {
 	return storage.Must(fixed.DivFloor(refill, fixed.New(capShare)))
 }
 
-// allowanceLeft returns the allowance less what has passed the waiting payout within the last hour.
-func (s *State) allowanceLeft(asset string, waiting uint64) fixed.Int {
-	left := s.passingAllowance(asset)
-	for key, d := range s.Draws.From(DrawKey(asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)) {
-		if key >= DrawKey(asset, s.Millis+1, 0) {
-			break
-		}
-		if d.Outflow > waiting {
-			left = minus(left, d.Gross)
-		}
-	}
-	return left
-}
-
 // passes reports whether a payout is small enough to pass the one that its asset waits for.
 func (t *capTurn) passes(s *State, o core.Outflow) bool {
 	wait := t.blocked[o.Asset]
@@ -37,7 +23,15 @@ func (t *capTurn) passes(s *State, o core.Outflow) bool {
 		return false
 	}
 	if !wait.counted {
-		wait.counted, wait.allowance = true, s.allowanceLeft(o.Asset, wait.outflow)
+		wait.counted, wait.allowance = true, s.passingAllowance(o.Asset)
+		for key, d := range s.Draws.From(DrawKey(o.Asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)) {
+			if key >= DrawKey(o.Asset, s.Millis+1, 0) {
+				break
+			}
+			if d.Outflow > wait.outflow {
+				wait.allowance = minus(wait.allowance, d.Gross)
+			}
+		}
 	}
 	return !wait.allowance.Less(o.Gross) && t.small(s, o) && s.CapsLet(o)
 }
@@ -101,7 +95,7 @@ func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
 func (s *State) aheadOf(o core.Outflow) fixed.Int {
 	var t capTurn
 	var older, inShare, small fixed.Int
-	allowance, blocked := s.passingAllowance(o.Asset), false
+	allowance := s.passingAllowance(o.Asset)
 	for id := range s.Queue.All() {
 		if id >= o.ID {
 			break
@@ -111,9 +105,6 @@ func (s *State) aheadOf(o core.Outflow) fixed.Int {
 			continue
 		}
 		if older = plus(older, other.Gross); t.share(s, *other) {
-			if !blocked && !s.CapsLet(*other) {
-				allowance, blocked = s.allowanceLeft(o.Asset, id), true
-			}
 			if inShare = plus(inShare, other.Gross); t.small(s, *other) {
 				small = plus(small, other.Gross)
 			}
