@@ -116,3 +116,16 @@ func TestFeeOnTopIsNotSatisfiedByARequestWithoutIt(t *testing.T) {
 		t.Errorf("exit code 0, but the payee receives %s of 1000000 satoshis:\n%s", o.Net, out)
 	}
 }
+
+// A script repeats the payment of a link, and finds a pending request that deducts the fee. It must learn
+// that the invoice is not paid in full.
+func TestScriptLearnsThatALinkWasPaidShort(t *testing.T) {
+	b := newBorrower(t)
+	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
+	b.interrupt("withdraw", "0.01", "btc", "--to", btcPayee)
+	out, code := runCoffer(t.Context(), "withdraw", "0.01", "btc", "--to", "bitcoin:"+btcPayee+"?amount=0.01", "--json")
+	b.Settle()
+	if o := newestPayout(b.Cluster); code == 0 && o.Net.Less(fixed.New(1_000_000)) && !strings.Contains(out, "deducted the fee") {
+		t.Errorf("exit code 0 and no warning, but the payee receives %s of 1000000 satoshis:\n%s", o.Net, out)
+	}
+}

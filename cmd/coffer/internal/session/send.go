@@ -215,8 +215,8 @@ func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next
 			s.Note("The earlier request was rejected: %v\n", err)
 		case asksSame(*old, next):
 			s.Note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
-			if withoutFee {
-				s.Warn("That request deducted the fee from the amount, so the payee receives less than the link asks for.")
+			if withoutFee { // Scripts get this warning too.
+				fmt.Fprintln(s.Cmd.ErrOrStderr(), "That request deducted the fee from the amount, so the payee receives less than the link asks for.")
 			}
 			return r, nil
 		default:
