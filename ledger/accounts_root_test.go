@@ -236,7 +236,7 @@ func TestSnapshotStream(t *testing.T) {
 	} {
 		var b bytes.Buffer
 		for _, f := range list {
-			WriteFrame(&b, f)
+			_ = WriteFrame(&b, f)
 		}
 		if _, err := ReadState(&b); err == nil {
 			t.Errorf("%s: read as a state", name)
@@ -245,8 +245,8 @@ func TestSnapshotStream(t *testing.T) {
 	poor := NewCluster(t).State.View() // whose accounts no sum would miss
 	LendingOf(poor).Accounts.Put(scaleID(0), Account{ID: scaleID(0), Nonce: 1})
 	b.Reset()
-	WriteFrame(&b, Marshal(poor))
-	WriteFrame(&b, nil)
+	_ = WriteFrame(&b, Marshal(poor))
+	_ = WriteFrame(&b, nil)
 	if _, err := ReadState(&b); err == nil {
 		t.Error("accounts in the first frame are passed over")
 	}

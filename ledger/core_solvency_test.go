@@ -100,10 +100,10 @@ func TestSolvencyBreachHaltsTheAsset(t *testing.T) {
 	c, lender, w := Lent(t)
 	id := AccountOf(c, w)
 	o := c.WithdrawBTC(w, "10000000")
-	row := c.Counts("btc", c.Asked("btc"), "100000000")
+	c.Counts("btc", c.Asked("btc"), "100000000")
 	c.Tick(1000)
 	b := c.Payment()
-	row = c.Counts("btc", c.Asked("btc"), Less("100000000", 10_000_001))
+	row := c.Counts("btc", c.Asked("btc"), Less("100000000", 10_000_001))
 	if row.Halt == "" {
 		t.Fatal("nothing is halted")
 	}

@@ -258,7 +258,7 @@ func TestHostileSnapshots(t *testing.T) {
 	stream := func(frames ...[]byte) []byte {
 		var b bytes.Buffer
 		for _, f := range frames {
-			WriteFrame(&b, f)
+			_ = WriteFrame(&b, f)
 		}
 		return b.Bytes()
 	}

@@ -328,10 +328,10 @@ func (c *Cluster) Keygen() {
 // FlipCertificate certifies the opened epoch with the given members.
 func (c *Cluster) FlipCertificate(signers ...ed25519.PrivateKey) ledger.Certificate {
 	c.T.Helper()
-	o := c.State.Opening
-	if o == nil {
+	if c.State.Opening == nil {
 		c.T.Fatal("no epoch is opened")
 	}
+	o := c.State.Opening
 	cert := ledger.Certificate{Approval: ledger.Approval{
 		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, Height: o.Height, Head: o.Head,
 		RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),

@@ -69,7 +69,7 @@ func (a *Accuser) heldCases() int {
 
 // betrayal has the first of the roster send one party of its session a bad message.
 // It returns both, what the session was, and the bad frame.
-func (x *signers) betrayal() (traitor, victim *party, err error, r tss.Request, bad []byte) {
+func (x *signers) betrayal() (traitor, victim *party, r tss.Request, bad []byte, err error) {
 	x.t.Helper()
 	parties := x.b.Newest().Committee(0)
 	traitor = x.node(x.b.Newest().Roster[0])
@@ -90,7 +90,7 @@ func (x *signers) betrayal() (traitor, victim *party, err error, r tss.Request, 
 	if witness != victim || bad == nil {
 		x.t.Fatalf("%s, of whom nothing was to be seen, ended first: %v", witness.ID, err)
 	}
-	return traitor, victim, err, r, bad
+	return traitor, victim, r, bad, err
 }
 
 // What one party of a session saw reaches the other members over libp2p: the bad
@@ -100,7 +100,7 @@ func (x *signers) betrayal() (traitor, victim *party, err error, r tss.Request, 
 // Accuser.Run sending nothing (the same).
 func TestCaseTravels(t *testing.T) {
 	x := connected(t)
-	traitor, victim, err, r, _ := x.betrayal()
+	traitor, victim, r, _, err := x.betrayal()
 	victim.accuser.NoteBlame(err, r)
 	ctx, stop := context.WithCancel(t.Context())
 	var turns atomic.Int64
@@ -150,7 +150,7 @@ func TestCaseTravels(t *testing.T) {
 // who show them ("the true one").
 func TestHostileCases(t *testing.T) {
 	x := connected(t)
-	traitor, victim, err, r, bad := x.betrayal()
+	traitor, victim, r, bad, err := x.betrayal()
 	var blame *tss.Blame
 	if !errors.As(err, &blame) {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func TestCrashC05_SignatureRecordIsKept(t *testing.T) {
 	ks := workertest.Keystore(c, 0)
 	w := NewSignatures(workertest.New(c, 0), ks, nil)
 	s := Signature{Batch: 7, Body: 0, Attempt: 0, Turn: 2, Parties: []ledger.MemberID{w.Self(), {9}}, Sig: tss.Signature{R: [32]byte{1}, S: [32]byte{2}}}
-	if err := ks.SaveSignature(s.Batch, s.Attempt, uint16(s.Input), []byte("the signing room's")); err != nil {
+	if err := ks.SaveSignatures(s.Batch, s.Attempt, map[uint16][]byte{uint16(s.Input): []byte("the signing room's")}); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.add(s); err != nil {
