@@ -769,8 +769,8 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 			r.breach("the hostile member never carried out %s, so the run shows nothing about it", k)
 		}
 	}
-	rep.LeaderKillMS = Spread{percentile(kills, 0.5), percentile(kills, 1)}
-	rep.Detail.HandoverMS = Spread{percentile(handovers, 0.5), percentile(handovers, 1)}
+	rep.LeaderKillMS = Spread{P50: percentile(kills, 0.5), Max: percentile(kills, 1)}
+	rep.Detail.HandoverMS = Spread{P50: percentile(handovers, 0.5), Max: percentile(handovers, 1)}
 	rep.Detail.Faults, rep.Detail.LongestQuiet = r.faults, longestQuiet(r.faults)
 }
 
