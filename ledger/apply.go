@@ -15,6 +15,8 @@ type Result struct {
 	Events  []Event
 	Request *Request // that the command is; nil: none. Not under the head
 	Panics  []string // the text of each panic, for the operator's log. Not under the head
+
+	Archived *Segment // the finished records that it removed from the state, or nil. State.Archive commits to them
 }
 
 // NewState is the state before the first command.
@@ -68,6 +70,8 @@ func (x *execution) close(raw []byte, code Code, opened, due bool) Result {
 	renewed := x.renew()
 	s.Accounts.rw.Fold()
 	s.Height++
+	archived := s.archived
+	s.archived = nil
 	res := sha256.New()
 	res.Write(Marshal([]any{code, x.events}))
 	h := Header{Height: s.Height, Prev: s.Head, Command: sha256.Sum256(raw)}
@@ -83,18 +87,23 @@ func (x *execution) close(raw []byte, code Code, opened, due bool) Result {
 	if opened {
 		s.Opening.Head, s.Opening.Root = s.Head, h.Root
 	}
-	return Result{Header: h, Code: code, Events: x.events, Request: x.request, Panics: x.panics}
+	return Result{Header: h, Code: code, Events: x.events, Request: x.request, Panics: x.panics, Archived: archived}
 }
 
 // root is S_i: the hash over all sections of the state, with Head still that
 // of the height before, since H_i covers S_i. RootHeight and Root are those of
 // the fold before. The accounts come in by a root of their own, which sums up what is
 // owed to them, beside what the pools say of it; the addresses of ours by their
-// running hash.
+// running hash. From protocol version 4 on, the large tables come in by their digests.
 func (s *State) root() Hash {
-	other := *s
-	other.Accounts, other.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
-	c := lendingOf(s).Commit(sha256.Sum256(Marshal(&other)))
+	rest := Marshal(bare(s))
+	if s.Has(core.TableDigests) {
+		for _, t := range largeTables(s) {
+			digest := t.Digest()
+			rest = append(rest, digest[:]...)
+		}
+	}
+	c := lendingOf(s).Commit(sha256.Sum256(rest))
 	c.State = s.Frozen()
 	s.Accounts.rw.Keep(c)
 	return c.Root
@@ -106,6 +115,7 @@ func (s *State) Apply(c Command) Code {
 	x := &execution{s: s, verdicts: computed{}}
 	code := x.apply(c)
 	s.Accounts.rw.Fold()
+	s.archived = nil
 	return code
 }
 

@@ -30,6 +30,9 @@ func (x *execution) attestation(a *Attestation) Code {
 	}
 	seat.Seq = a.Seq
 	s.Seats.put(id, seat)
+	if a.Kind == KindBundle {
+		return handle(a, x.bundle)
+	}
 	return x.try(func(x *execution) Code { return x.say(a) })
 }
 
@@ -101,6 +104,8 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.bondKey)
 	case KindKeyNotice:
 		return handle(a, x.committee().SignKeyNotice)
+	case KindScanned:
+		return handle(a, x.scanned)
 	}
 	return Malformed
 }

@@ -58,7 +58,7 @@ func (s *State) Check() error {
 	if err := s.checkIdle(); err != nil {
 		return err
 	}
-	if err := s.checkConversion(); err != nil {
+	if err := errors.Join(s.checkConversion(), s.checkArchive()); err != nil {
 		return err
 	}
 	if err := s.checkAdded(); err != nil {
@@ -98,6 +98,9 @@ func (s *State) Check() error {
 		}
 		if b.Kind != BatchPay {
 			continue
+		}
+		if i := slices.IndexFunc(b.Outflows, func(o uint64) bool { return !s.Outflows.rw.Has(o) }); i >= 0 {
+			return fmt.Errorf("batch %d: payout %d is missing", id, b.Outflows[i])
 		}
 		if other, ok := anchors[b.Anchor]; ok {
 			return fmt.Errorf("batches %d and %d share the anchor %s", other, id, b.Anchor)

@@ -238,7 +238,7 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 		s.Quenched = &q
 	}
 	until := s.Quenched.Bitcoin
-	for _, p := range s.Coins.keys() { // The lost history may have spent an heir on something else.
+	for _, p := range s.Coins.rw.Keys() { // The lost history may have spent an heir on something else.
 		if k := s.Coins.at(p); k.State == CoinHeir && k.Height <= until {
 			x.payouts().FreeHeir(k.Heir)
 		}

@@ -66,7 +66,7 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 			return OK
 		}
 		if s.Coins.at(f.ID).State == CoinSpent {
-			s.Coins.delete(f.ID) // it is back, and what spends it is final
+			s.Coins.rw.Delete(f.ID) // it is back, and what spends it is final
 		} else {
 			custodyOf(s).CoinIn(f, sats)
 		}
@@ -329,7 +329,7 @@ func (x *execution) repaySeen(m MemberID, f RepaySeenFact) Code {
 		return NotAllowed
 	}
 	key := lending.SeenKey(w.Account, f.ID)
-	if in, ok := s.Inflows.get(f.ID); ok && in.State != InflowWaiting && in.State != InflowSweeping || s.Seen.has(key) {
+	if in, ok := s.Inflows.get(f.ID); ok && in.State != InflowWaiting && in.State != InflowSweeping || s.Seen.has(key) || custodyOf(s).Archived(f.ID) {
 		return DuplicateInflow
 	}
 	if !x.committee().CountFact(m, KindRepaySeen, f, s.Epoch().FactQuorum) || s.Seen.len() >= lending.MaxSeen || len(lendingOf(s).SeenRepayments(w.Account)) >= lending.MaxSeenOfAccount {

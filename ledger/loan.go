@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -57,6 +59,24 @@ type Loan struct {
 	Part uint64 `cbor:"21,keyasint,omitempty"` // the newest payout of collateral that goes back in parts; 0: none
 
 	Return AutoReturn `cbor:"170,keyasint,omitzero"` // what goes back after repayment (loan_return.go)
+
+	ArchivedPaid [4]uint64 `cbor:"200,keyasint,omitzero"` // those of its payouts that were paid and have been archived
+}
+
+// payouts returns the IDs of the payouts that the loan refers to, with 0 for those that it lacks.
+func (l Loan) payouts() []uint64 {
+	return []uint64{l.Outflow, l.Part, l.Return.Collateral.Outflow, l.Return.Overpayment.Outflow}
+}
+
+// payoutState returns the state of a payout that a loan refers to, even if the payout has left the state.
+func (s *State) payoutState(l Loan, id uint64) OutflowState {
+	switch o := s.Outflows.rw.Row(id); {
+	case o != nil:
+		return o.State
+	case slices.Contains(l.ArchivedPaid[:], id):
+		return Paid
+	}
+	return Refunded
 }
 
 const (
@@ -284,8 +304,8 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 // claim. Once sent, it is not sent again if the payment fails: never an
 // automatic second payment (spec: lending §11.4).
 func (x *execution) returnLoan(id AccountID, l Loan) Code {
-	if last, kept := x.s.Outflows.get(l.Part); l.Part != 0 && last.State != Paid {
-		if kept && last.State != Refunded {
+	if last := x.s.payoutState(l, l.Part); l.Part != 0 && last != Paid {
+		if last != Refunded {
 			return OutflowCap // one part at a time
 		}
 		return x.endReturn(id, l)

@@ -165,7 +165,7 @@ func (x *execution) attemptReturn(id AccountID) {
 	l, due := s.Loans.at(id), uint64(0)
 	for _, leg := range l.returnLegs() {
 		switch {
-		case leg.after != 0 && s.Outflows.at(leg.after).State != Paid:
+		case leg.after != 0 && s.payoutState(l, leg.after) != Paid:
 			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
 		case s.bitcoinPending(l.Return.RepaymentHeight):
 			leg.Code = notFinal
@@ -305,11 +305,11 @@ func (s *State) Returns(id AccountID) []ReturnView {
 	var views []ReturnView
 	for _, leg := range l.returnLegs() {
 		v := ReturnView{Pool: leg.pool, To: leg.To, MaxFee: leg.maxFee, Outflow: leg.Outflow}
-		last, kept := s.Outflows.get(leg.after) // Only refunded payouts are ever forgotten.
+		last := s.payoutState(l, leg.after)
 		supplied, suspended := s.heldForReturn(id, leg.pool)
-		empty, open := supplied.IsZero() && suspended.IsZero(), kept && last.State != Paid
+		empty, open := supplied.IsZero() && suspended.IsZero(), leg.after != 0 && last != Paid
 		switch {
-		case leg.after != 0 && (!kept || last.State == Refunded):
+		case leg.after != 0 && last == Refunded:
 			if v.State = ReturnFailed; empty {
 				v.State = ReturnComplete
 			}

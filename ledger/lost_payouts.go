@@ -159,7 +159,7 @@ func (s *State) MayDebit(a OutflowAct) error {
 		return fmt.Errorf("account %s holds a bond, which makes no payouts", a.Account)
 	case pool.Credited.Less(a.Amount):
 		return errors.New("the amount is more than all deposits that the pool has received")
-	case s.Debited.has(key):
+	case s.Debited.has(key), s.Tombstones.rw.Has(payoutTombstone(key)):
 		return errors.New("the account has already been debited for this transaction")
 	}
 	if asset, _ := s.Asset(a.Asset); asset.Chain != Bitcoin {

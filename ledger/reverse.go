@@ -127,7 +127,7 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 // Counted reports whether the ledger has counted a deposit, and not taken it back.
 func (s *State) Counted(inflow string) bool {
 	in, ok := s.Inflows.get(inflow)
-	return ok && in.State != InflowUndone || s.External.has(inflow)
+	return ok && in.State != InflowUndone || s.External.has(inflow) || !ok && custodyOf(s).Archived(inflow)
 }
 
 // Unspent reports whether the ledger has a Bitcoin output as unspent: in custody, or as an

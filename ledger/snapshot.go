@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -16,6 +18,10 @@ import (
 // in a frame, then the accounts, each frame until they are chunkRows or
 // chunkBytes or all, and a length of 0 ends it. Equal states are equal bytes, and
 // neither side holds all accounts a second time.
+//
+// From protocol version 4 on, the first frame also lacks the large tables and the tombstones. Each of them
+// follows the accounts as a section: frames of encoded rows that end with the row that reaches chunkBytes,
+// and a length of 0.
 
 const (
 	chunkRows = 1024
@@ -37,9 +43,7 @@ var chunkMode = storage.NewDecoder(chunkRows)
 
 // Encode writes the state. s must not change meanwhile.
 func (s *State) Encode(w io.Writer) error {
-	rest := *s
-	rest.Accounts, rest.Watched = Accounts{}, Watches{s.Watched.rw.Bare()}
-	if err := writeFrame(w, Marshal(&rest)); err != nil {
+	if err := writeFrame(w, Marshal(bare(s))); err != nil {
 		return err
 	}
 	chunk, size := make([]storage.PackedRow, 0, chunkRows), 0
@@ -71,7 +75,70 @@ func (s *State) Encode(w io.Writer) error {
 			return err
 		}
 	}
+	if err := writeFrame(w, nil); err != nil || !s.Has(core.TableDigests) {
+		return err
+	}
+	for _, t := range largeTables(s) {
+		if err := writeSection(w, t.Encoded()); err != nil {
+			return err
+		}
+	}
+	return writeSection(w, s.Tombstones.rw.Encoded())
+}
+
+func writeSection(w io.Writer, rows iter.Seq[[]byte]) error {
+	var frame []byte
+	for row := range rows {
+		if frame = append(frame, row...); len(frame) >= chunkBytes {
+			if err := writeFrame(w, frame); err != nil {
+				return err
+			}
+			frame = frame[:0]
+		}
+	}
+	if len(frame) > 0 {
+		if err := writeFrame(w, frame); err != nil {
+			return err
+		}
+	}
 	return writeFrame(w, nil)
+}
+
+// readSection passes each row of a section to add, which returns what follows the row.
+func readSection(r io.Reader, add func([]byte) ([]byte, error)) error {
+	for last := false; ; {
+		frame, err := readFrame(r, maxUnconvertedChunk)
+		if err != nil || len(frame) == 0 {
+			return err
+		}
+		for rest := frame; len(rest) > 0; {
+			if last || len(frame)-len(rest) >= chunkBytes {
+				return fmt.Errorf("%w: a frame of rows ends too early or too late", ErrNotCanonical)
+			}
+			if rest, err = add(rest); err != nil {
+				return err
+			}
+		}
+		last = len(frame) < chunkBytes
+	}
+}
+
+// readSections reads what follows the accounts.
+func readSections(r io.Reader, s *State) error {
+	if !s.Has(core.TableDigests) {
+		return nil
+	}
+	for _, t := range largeTables(s) {
+		if t.Len() > 0 {
+			return errors.New("the first frame has rows of a large table")
+		}
+		if err := readSection(r, t.Append); err != nil {
+			return err
+		}
+	}
+	s.Inflows.rw.Reindex()
+	s.Outflows.rw.Reindex()
+	return s.Tombstones.rw.Fill(func(add func([]byte) ([]byte, error)) error { return readSection(r, add) })
 }
 
 // fullChunk says that a frame of so many accounts, packed in so many bytes, ends.
@@ -109,6 +176,9 @@ func readState(r io.Reader) (*State, error) {
 	if err := Unmarshal(b, s); err != nil {
 		return nil, err
 	}
+	if !KnowsRules(s.Needs()) { // A later version may lay out the rest differently.
+		return nil, &RulesError{Needs: s.Needs()}
+	}
 	if s.Accounts.Len() > 0 {
 		return nil, errors.New("accounts in the first frame")
 	}
@@ -130,7 +200,7 @@ func readState(r io.Reader) (*State, error) {
 		}
 		if len(b) == 0 {
 			l.Done()
-			return s, nil
+			return s, readSections(r, s)
 		}
 		var chunk []storage.PackedRow
 		if err := storage.UnmarshalWith(chunkMode, b, &chunk); err != nil {

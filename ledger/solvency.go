@@ -73,13 +73,19 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 	n.Words = slices.Insert(slices.Clone(c.Words), i, f.By(m))
 	row.Open = &n
 	s.Solvency.put(a.ID, row)
-	same := 0
+	var strangers []fixed.Int // of the members that agree
 	for _, w := range n.Words {
+		reported := w.Strangers
+		if s.Has(core.ScannedHeights) { // A member that began to read the chain late cannot know old gifts.
+			w.Strangers = f.Strangers
+		}
 		if w.As(f) && s.Epoch().Has(w.Member) {
-			same++
+			strangers = append(strangers, reported)
 		}
 	}
-	if same >= s.Epoch().Q() {
+	if len(strangers) >= s.Epoch().Q() {
+		slices.SortFunc(strangers, fixed.Int.Cmp)
+		f.Strangers = strangers[len(strangers)-1-s.Epoch().F] // An honest member has seen at least this much.
 		x.compare(a, n, f)
 	}
 	return OK

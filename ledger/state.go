@@ -39,7 +39,7 @@ type State struct {
 	Batches      batchByNumber `cbor:"21,keyasint"`
 	NextOutflow  uint64        `cbor:"22,keyasint"`
 	NextBatch    uint64        `cbor:"23,keyasint"`
-	Coins        coinByName    `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
+	Coins        Coins         `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
 	Senders      Senders       `cbor:"25,keyasint"` // Ethereum accounts of ours that sent or hold something, and the vaults, by address
 	OutflowsHalt string        `cbor:"26,keyasint"` // why nothing may be signed; empty: nothing halts it
 
@@ -83,7 +83,7 @@ type State struct {
 	IdleLoans textByName   `cbor:"45,keyasint"` // simple loans never credited, by the end of their window
 	Two       BitcoinPool  `cbor:"91,keyasint"` // the book of the second tier of Bitcoin payouts
 	Marks     numberByName `cbor:"92,keyasint"` // by task: the multiple of its interval at which it last ran
-	Mapped    numberByName `cbor:"94,keyasint"` // Bitcoin addresses ever paid, by their number from 1 (spec: outflows S4)
+	Mapped    numberByName `cbor:"94,keyasint"` // Bitcoin addresses paid before protocol version 4, by their number from 1 (spec: outflows S4)
 	MappedTo  textByNumber `cbor:"66,keyasint"` // the same the other way round
 	Recent    textByName   `cbor:"93,keyasint"` // "chain/height/id" of counted deposits whose block may still be undone, with its hash
 
@@ -151,6 +151,10 @@ type State struct {
 	LostHistory *LostHistory `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
 	Debited     numberByName `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
 
+	Archive    ArchiveHead `cbor:"200,keyasint,omitzero"`  // of the finished records that have left the state (archive.go)
+	ArchiveDue uint64      `cbor:"201,keyasint,omitempty"` // ledger time of the next archiving step, ms
+	Tombstones Tombstones  `cbor:"202,keyasint,omitzero"`  // of archived deposits and payouts
+
 	Listing `cbor:"-"` // in force, from these two (list)
 
 	frozen bool // readers share it; nobody writes to it
@@ -158,7 +162,8 @@ type State struct {
 	grammar *address.Grammar // of Grammar; nil: to be made anew. Never written to, only replaced
 
 	vaultKeys map[string][]string // "chain/role" → keys in Watched; never written to, only replaced
-	poolAt    []string            // where coins of Bitcoin's pool vault are; likewise
+
+	archived *Segment // what the current log entry has archived; nil between entries
 }
 
 // Time is ledger time in whole seconds, rounded down: the clock of lending.
@@ -202,7 +207,8 @@ func (s *State) share() {
 	s.Suspense.share()
 	s.Inflows.rw.Share()
 	s.Batches.share()
-	s.Coins.share()
+	s.Coins.rw.Share()
+	s.Tombstones.rw.Share()
 	s.Keys.share()
 	s.Ballots.share()
 	s.Pauses.share()

@@ -137,7 +137,7 @@ func custodyPartOf(s *State) custody.State {
 		Tips:         chainTipByNameRows(&s.Tips),
 		Inflows:      &s.Inflows.rw,
 		Watched:      &s.Watched.rw,
-		Coins:        coinByNameRows(&s.Coins),
+		Coins:        &s.Coins.rw,
 		Senders:      &s.Senders.rw,
 		OutflowsHalt: &s.OutflowsHalt,
 		Keys:         keyByNameRows(&s.Keys),
@@ -147,7 +147,7 @@ func custodyPartOf(s *State) custody.State {
 		CoinsIn:      &s.CoinsIn,
 		Panics:       &s.Panics,
 		VaultKeys:    &s.vaultKeys,
-		PoolAt:       &s.poolAt,
+		Tombstones:   &s.Tombstones.rw,
 	}
 }
 
@@ -175,7 +175,7 @@ func payoutsPartOf(s *State) payouts.State {
 		Batches:      batchByNumberRows(&s.Batches),
 		NextOutflow:  &s.NextOutflow,
 		NextBatch:    &s.NextBatch,
-		Coins:        coinByNameRows(&s.Coins),
+		Coins:        &s.Coins.rw,
 		Senders:      &s.Senders.rw,
 		OutflowsHalt: &s.OutflowsHalt,
 		Queue:        numberByNumberRows(&s.Queue),

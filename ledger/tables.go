@@ -3,9 +3,11 @@ package ledger
 import (
 	"iter"
 
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
+	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // The tables of a State wrap those of the packages below. The wrappers export only the methods that
@@ -103,3 +105,52 @@ func (t *Outflows) UnmarshalCBOR(b []byte) error             { return t.rw.Unmar
 
 func (t *Outflows) get(k uint64) (Outflow, bool) { return t.rw.Get(k) }
 func (t *Outflows) at(k uint64) Outflow          { return t.rw.At(k) }
+
+// Coins is the table of the Bitcoin outputs in custody.
+type Coins struct{ rw custody.Coins }
+
+func (t *Coins) Get(k string) (Coin, bool)             { return t.rw.Get(k) }
+func (t *Coins) All() iter.Seq2[string, Coin]          { return t.rw.All() }
+func (t *Coins) From(k string) iter.Seq2[string, Coin] { return t.rw.From(k) }
+func (t *Coins) Len() int                              { return t.rw.Len() }
+func (t Coins) IsZero() bool                           { return t.rw.IsZero() }
+func (t Coins) MarshalCBOR() ([]byte, error)           { return t.rw.MarshalCBOR() }
+func (t *Coins) UnmarshalCBOR(b []byte) error          { return t.rw.UnmarshalCBOR(b) }
+
+func (t *Coins) get(k string) (Coin, bool) { return t.rw.Get(k) }
+func (t *Coins) at(k string) Coin          { return t.rw.At(k) }
+
+// Tombstones is the set of the archived deposits and payouts that must not be counted again.
+type Tombstones struct{ rw storage.Tombstones }
+
+func (t *Tombstones) Len() int                     { return int(t.rw.Len()) }
+func (t Tombstones) IsZero() bool                  { return t.rw.IsZero() }
+func (t Tombstones) MarshalCBOR() ([]byte, error)  { return t.rw.MarshalCBOR() }
+func (t *Tombstones) UnmarshalCBOR(b []byte) error { return t.rw.UnmarshalCBOR(b) }
+
+// largeTables lists the plain tables that grow with the accounts or with recent work. From protocol
+// version 4 on, the state root has their digests, and a snapshot has their rows, in this order.
+func largeTables(s *State) []storage.Large {
+	return []storage.Large{
+		&s.Inflows.rw.Table, &s.Outflows.rw.Table, batchByNumberRows(&s.Batches), &s.Coins.rw.Table, &s.Senders.rw.Table,
+		suspendedByNameRows(&s.Suspense), textsByNameRows(&s.Waiting), textByNameRows(&s.SweepsDue), textByNameRows(&s.Recent),
+		numberByNameRows(&s.VaultCoins), numberByNumberRows(&s.Queue), numberByNumberRows(&s.FreeRefunds), drawByNameRows(&s.Draws),
+		numberByNameRows(&s.Mapped), textByNumberRows(&s.MappedTo), textByNameRows(&s.Linked), payoutsByAccountRows(&s.Payouts),
+		textByNameRows(&s.Idle), textByNameRows(&s.IdleLoans), loanByAccountRows(&s.Loans), numberByNameRows(&s.LoansReady),
+		textByNameRows(&s.LoansDeferred), textByNameRows(&s.LoanReturns), dipByAccountRows(&s.Dips), delayByAccountRows(&s.Delays),
+		numberByNameRows(&s.Pledges), amountByNameRows(&s.Ceilings), reinstatableByNameRows(&s.Reinstatable),
+		recoveryByAccountRows(&s.Recoveries), reversalDebtByNameRows(&s.ReversalDebts), offerByNameRows(&s.Offers),
+	}
+}
+
+// bare returns a copy of the state without the rows that the root and a snapshot represent separately.
+func bare(s *State) *State {
+	rest := *s
+	rest.Accounts, rest.Watched, rest.Tombstones = Accounts{}, Watches{s.Watched.rw.Bare()}, Tombstones{s.Tombstones.rw.Bare()}
+	if s.Has(core.TableDigests) {
+		for _, t := range largeTables(&rest) {
+			t.Clear()
+		}
+	}
+	return &rest
+}

@@ -165,30 +165,6 @@ func (t *chainTipByName) put(k string, v ChainTip)        { chainTipByNameRows(t
 func (t *chainTipByName) delete(k string)                 { t.rows.Delete(k) }
 func (t *chainTipByName) share()                          { t.rows.Share() }
 
-type coinByName struct{ rows storage.Untyped[string] }
-
-func coinByNameRows(t *coinByName) *storage.Table[string, Coin] {
-	return (*storage.Table[string, Coin])(&t.rows)
-}
-
-func (t *coinByName) Get(k string) (Coin, bool)             { return storage.Get[Coin](&t.rows, k) }
-func (t *coinByName) All() iter.Seq2[string, Coin]          { return storage.All[Coin](&t.rows) }
-func (t *coinByName) From(k string) iter.Seq2[string, Coin] { return storage.From[Coin](&t.rows, k) }
-func (t *coinByName) Len() int                              { return t.rows.Len() }
-func (t coinByName) IsZero() bool                           { return t.rows.IsZero() }
-func (t coinByName) MarshalCBOR() ([]byte, error)           { return t.rows.MarshalCBOR() }
-func (t *coinByName) UnmarshalCBOR(b []byte) error          { return coinByNameRows(t).UnmarshalCBOR(b) }
-func (t *coinByName) row(k string) *Coin                    { return coinByNameRows(t).Row(k) }
-func (t *coinByName) get(k string) (Coin, bool)             { return t.Get(k) }
-func (t *coinByName) at(k string) Coin                      { return coinByNameRows(t).At(k) }
-func (t *coinByName) has(k string) bool                     { return t.rows.Has(k) }
-func (t *coinByName) first() (string, Coin, bool)           { return coinByNameRows(t).First() }
-func (t *coinByName) keys() []string                        { return t.rows.Keys() }
-func (t *coinByName) len() int                              { return t.rows.Len() }
-func (t *coinByName) put(k string, v Coin)                  { coinByNameRows(t).Put(k, v) }
-func (t *coinByName) delete(k string)                       { t.rows.Delete(k) }
-func (t *coinByName) share()                                { t.rows.Share() }
-
 type culpritByName struct{ rows storage.Untyped[string] }
 
 func culpritByNameRows(t *culpritByName) *storage.Table[string, Culprit] {

@@ -33,6 +33,9 @@ func (x *execution) tick() {
 			x.payouts().RefillCaps()
 			x.payouts().ForgetWanted()
 			x.payouts().ForgetGas()
+			if x.s.Has(core.ExpiringTallies) && x.payouts().Every("tallies", core.HourMillis/1000) {
+				committeeOf(x.s).ExpireTallies()
+			}
 		})
 	}
 	if beat && x.s.Recoveries.len() > 0 {
@@ -100,6 +103,7 @@ func (x *execution) tick() {
 	if beat {
 		x.task("loans", (*execution).lookAtLoans)
 		x.task("prune", func(x *execution) { x.containedTask("prune", (*execution).pruneIdle) })
+		x.archiveIfDue()
 	}
 	if _, _, paused := x.s.PausedBy(); paused {
 		return

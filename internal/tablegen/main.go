@@ -19,7 +19,6 @@ var tables = []struct{ Name, Key, Value string }{
 	{"bondByAccount", "AccountID", "Bond"},
 	{"bucketsByName", "string", "Buckets"},
 	{"chainTipByName", "string", "ChainTip"},
-	{"coinByName", "string", "Coin"},
 	{"culpritByName", "string", "Culprit"},
 	{"delayByAccount", "AccountID", "Delay"},
 	{"descendantWordsByNumber", "uint64", "[]DescendantWord"},

@@ -2,6 +2,7 @@ package committee
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -14,6 +15,8 @@ type Tally struct {
 	First   core.MemberID   `cbor:"2,keyasint"`
 	Members []core.MemberID `cbor:"3,keyasint"` // sorted
 	Height  uint64          `cbor:"4,keyasint"` // LogIndex of its first attestation
+
+	Millis uint64 `cbor:"5,keyasint,omitempty"` // ledger time of its first attestation, from protocol version 4 on
 }
 
 // Facts.
@@ -26,7 +29,7 @@ func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum 
 	if !e.Has(m) {
 		return false
 	}
-	key := factKey(kind, body)
+	key := s.factKey(kind, body)
 	t, known := s.Tally.Get(key)
 	if !known {
 		seat := s.Seats.At(m.String())
@@ -37,6 +40,9 @@ func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum 
 		seat.Raised++
 		s.Seats.Put(m.String(), seat)
 		t = Tally{Kind: kind, First: m, Height: s.Height}
+		if s.Has(core.ExpiringTallies) {
+			t.Millis = s.Millis
+		}
 	}
 	t.Members = core.WithMember(t.Members, m)
 	n := 0
@@ -51,12 +57,49 @@ func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum 
 	}
 	s.Tally.Put(key, t)
 	s.DropTally(key)
+	if f, ok := body.(Superseding); ok {
+		s.dropSuperseded(f)
+	}
 	return true
 }
 
-func factKey(kind core.Kind, body any) string {
-	h := sha256.Sum256(storage.Marshal([]any{kind, body}))
-	return core.Hash(h).String()
+// Superseding is a fact of a series in which only the newest matters.
+type Superseding interface {
+	Position() (series string, n uint64)
+}
+
+func (s *State) factKey(kind core.Kind, body any) string {
+	key := core.Hash(sha256.Sum256(storage.Marshal([]any{kind, body}))).String()
+	if f, ok := body.(Superseding); ok && s.Has(core.ExpiringTallies) {
+		return positionKey(f.Position()) + key
+	}
+	return key
+}
+
+func positionKey(series string, n uint64) string { return fmt.Sprintf("%s/%016x/", series, n) }
+
+// dropSuperseded drops the tallies of a series up to the position of a fact that has reached its quorum.
+func (s *State) dropSuperseded(f Superseding) {
+	series, n := f.Position()
+	var keys []string
+	for key := range s.Tally.From(positionKey(series, 0)) {
+		if key >= positionKey(series, n+1) {
+			break
+		}
+		keys = append(keys, key)
+	}
+	for _, key := range keys {
+		s.DropTally(key)
+	}
+}
+
+// ExpireTallies drops the tallies that have been open for a day. Members attest again what still holds.
+func (s *State) ExpireTallies() {
+	for _, key := range s.Tally.Keys() {
+		if s.Tally.Row(key).Millis+core.DayMillis < s.Millis {
+			s.DropTally(key)
+		}
+	}
 }
 
 func (s *State) DropTally(key string) {
@@ -87,6 +130,6 @@ func (s *State) dropOldestTally(m core.MemberID) {
 
 // Heard reports whether an open tally includes m's attestation of a fact.
 func (s *State) Heard(m core.MemberID, kind core.Kind, body any) bool {
-	t, ok := s.Tally.Get(factKey(kind, body))
+	t, ok := s.Tally.Get(s.factKey(kind, body))
 	return ok && slices.Contains(t.Members, m)
 }

@@ -147,3 +147,9 @@ func (c SignatureCheck) Key() Hash {
 
 // KindConflict carries a ConflictFact, from protocol version 4 on. It needs Q members.
 const KindConflict Kind = 39
+
+// KindBundle carries several periodic attestations, from protocol version 4 on.
+const KindBundle Kind = 40
+
+// KindScanned carries the heights up to which a member has read its chains, from protocol version 4 on.
+const KindScanned Kind = 41

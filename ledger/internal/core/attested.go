@@ -11,6 +11,8 @@ type Seat struct {
 	Reports []PriceReport  `cbor:"5,keyasint"` // newest per asset, sorted by asset
 	Fees    []FeeReport    `cbor:"6,keyasint"` // newest per chain, sorted by chain
 	Heights []HeightReport `cbor:"7,keyasint"` // newest per chain, sorted by chain
+
+	Scanned []HeightReport `cbor:"8,keyasint,omitempty"` // how far it has read each chain, sorted by chain; from protocol version 4 on
 }
 
 // Price is a closed oracle round of one asset, USD · 10⁸ per whole token.

@@ -67,6 +67,18 @@ const (
 	UnfinalReversal Feature = 4
 	// SinglePayment requires an attested conflict before a vote pays a held payout again, and lets members record a lost history's payout.
 	SinglePayment Feature = 4
+	// Archiving moves finished records out of the state, and derives the number of a Bitcoin payee from its address.
+	Archiving Feature = 4
+	// TableDigests represents the large tables in the state root by their digests, and streams them in snapshots.
+	TableDigests Feature = 4
+	// ExpiringTallies drops the attestations of facts that are outdated, or have lacked a quorum for a day.
+	ExpiringTallies Feature = 4
+	// Bundles lets a member send its periodic attestations in one log entry.
+	Bundles Feature = 4
+	// ScannedHeights records how far members have read each chain, and lets their reconciliations differ in strangers' coins.
+	ScannedHeights Feature = 4
+	// BoundedPlanning samples the queued payouts that cannot be planned yet, and stops selecting coins at the input limit.
+	BoundedPlanning Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

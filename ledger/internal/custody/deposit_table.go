@@ -81,14 +81,24 @@ func (t *Inflows) Share() {
 // UnmarshalCBOR reads the rows and builds their indexes.
 func (t *Inflows) UnmarshalCBOR(b []byte) error {
 	*t = Inflows{}
-	if err := t.Table.UnmarshalCBOR(b); err != nil {
-		return err
-	}
+	err := t.Table.UnmarshalCBOR(b)
+	t.Reindex()
+	return err
+}
+
+// Reindex builds the indexes of rows that were loaded.
+func (t *Inflows) Reindex() {
+	*t = Inflows{Table: t.Table}
 	for id, in := range t.All() {
 		t.index(id, in)
 	}
-	return nil
 }
+
+// DepositTombstone returns the name under which State.Tombstones remembers an archived deposit.
+func DepositTombstone(id string) string { return "deposit/" + id }
+
+// Archived reports whether a deposit was counted and has left the state.
+func (s *State) Archived(id string) bool { return s.Tombstones.Has(DepositTombstone(id)) }
 
 // Incoming returns an account's deposits that are attested and not credited yet, because they
 // wait for their sweep or are in one. They are sorted by id.

@@ -13,7 +13,7 @@ type State struct {
 	Tips         *storage.Table[string, core.ChainTip]
 	Inflows      *Inflows
 	Watched      *Watches
-	Coins        *storage.Table[string, Coin]
+	Coins        *Coins
 	Senders      *Senders
 	OutflowsHalt *string
 	Keys         *storage.Table[string, committee.Key]
@@ -23,7 +23,7 @@ type State struct {
 	CoinsIn      *uint64
 	Panics       *Panics
 	VaultKeys    *map[string][]string
-	PoolAt       *[]string
+	Tombstones   *storage.Tombstones
 }
 
 // Execution is a log entry that is being applied to a State.

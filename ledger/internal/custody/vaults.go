@@ -23,7 +23,8 @@ func Vaults() (all []address.Path) {
 // FindVaults caches the addresses of the vaults, because deriving one takes longer than most log
 // entries. The cache is not part of a snapshot.
 func (s *State) FindVaults() {
-	*s.VaultKeys, *s.PoolAt = map[string][]string{}, nil
+	*s.VaultKeys = map[string][]string{}
+	var poolAt []string
 	for _, p := range Vaults() {
 		if _, ok := s.Chain(p.Chain); !ok || !s.Keys.Has(committee.KeyECDSA1) {
 			continue
@@ -35,14 +36,15 @@ func (s *State) FindVaults() {
 			}
 			(*s.VaultKeys)[of] = append((*s.VaultKeys)[of], p.Chain+"/"+w.Address)
 			if p.Chain == core.Bitcoin && p.Role == address.RolePool {
-				*s.PoolAt = append(*s.PoolAt, w.Address)
+				poolAt = append(poolAt, w.Address)
 			}
 		}
 	}
+	s.Coins.reindex(poolAt)
 }
 
 // OfPool reports whether an address belongs to Bitcoin's pool vault. Coins at all other addresses are the minter's.
-func (s *State) OfPool(addr string) bool { return slices.Contains(*s.PoolAt, addr) }
+func (s *State) OfPool(addr string) bool { return slices.Contains(s.Coins.poolAt, addr) }
 
 // IsVault reports whether an address belongs to the Bitcoin vault with the given role.
 func (s *State) IsVault(role, addr string) bool {

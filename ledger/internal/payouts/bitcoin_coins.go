@@ -2,6 +2,7 @@ package payouts
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/batches"
@@ -74,22 +75,55 @@ func (s *State) final(height uint64) bool {
 // SpareCoins returns a vault's confirmed coins that no batch reserves, largest first. They are all
 // under the key of the given address.
 func (s *State) SpareCoins(vault string) []custody.Coin {
-	return s.spareCoins(s.Custody.OfPool(vault), s.Custody.GenerationAt(vault))
+	return slices.Collect(s.largest(s.walletAt(vault)))
 }
 
-func (s *State) spareCoins(pool bool, generation uint64) []custody.Coin {
-	var coins []custody.Coin
-	for _, k := range s.Coins.All() {
-		if k.Generation() == generation && s.spare(k) && s.Custody.OfPool(k.Address) == pool {
-			coins = append(coins, k)
+// walletAt returns the coins that one transaction of a vault may spend.
+func (s *State) walletAt(vault string) custody.Wallet {
+	return custody.Wallet{Pool: s.Custody.OfPool(vault), Generation: s.Custody.GenerationAt(vault)}
+}
+
+// largest iterates over a wallet's spare coins, largest first.
+func (s *State) largest(w custody.Wallet) iter.Seq[custody.Coin] {
+	return only(s.Coins.Largest(w), s.spare)
+}
+
+// smallest iterates over a wallet's spare coins of at least some value, smallest first.
+func (s *State) smallest(w custody.Wallet, least uint64) iter.Seq[custody.Coin] {
+	return only(s.Coins.Smallest(w, least), s.spare)
+}
+
+// spareSats returns the value of a vault's spare coins.
+func (s *State) spareSats(vault string) (sats uint64) {
+	for k := range s.largest(s.walletAt(vault)) {
+		sats += k.Sats
+	}
+	return sats
+}
+
+// only iterates over the coins that keep accepts.
+func only(coins iter.Seq[custody.Coin], keep func(custody.Coin) bool) iter.Seq[custody.Coin] {
+	return func(yield func(custody.Coin) bool) {
+		for k := range coins {
+			if keep(k) && !yield(k) {
+				return
+			}
 		}
 	}
-	slices.SortFunc(coins, largestFirst)
-	return coins
+}
+
+// firstCoins returns the first n coins, or all if there are fewer. n must be positive.
+func firstCoins(coins iter.Seq[custody.Coin], n int) (first []custody.Coin) {
+	for k := range coins {
+		if first = append(first, k); len(first) == n {
+			break
+		}
+	}
+	return first
 }
 
 func (s *State) spare(k custody.Coin) bool {
-	return (k.State == custody.CoinAvailable || k.State == custody.CoinReusable) && k.Height > 0 && k.Height <= s.Tips.At(core.Bitcoin).Height
+	return k.Free() && k.Height <= s.Tips.At(core.Bitcoin).Height
 }
 
 func largestFirst(a, b custody.Coin) int {

@@ -17,11 +17,13 @@ func (x *Execution) Consolidate(role string, many int) {
 	if !ok || s.Custody.HaltOf(custody.BtcAsset) != "" {
 		return
 	}
-	coins := s.SpareCoins(vault.Address)
+	coins := firstCoins(s.smallest(s.walletAt(vault.Address), 0), max(many+1, MaxInputs))
 	if len(coins) <= many {
 		return
 	}
-	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[max(0, len(coins)-MaxInputs):]) })
+	coins = coins[:min(len(coins), MaxInputs)]
+	slices.Reverse(coins)
+	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins) })
 }
 
 // PlanMerge plans a transaction that spends a vault's coins back to the vault. One half is an

@@ -2,6 +2,7 @@ package payouts
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -64,47 +65,42 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		pick(s.Coins.At(heir))
 		anchored = true
 	}
-	spare := s.SpareCoins(vault.Address)
-	if s.Version >= 3 && heir == "" && vault.Path.Role == address.RoleMinter {
-		for i, k := range slices.Backward(spare) {
-			if k.Sats >= gross && anchors(k) {
-				spare = slices.Insert(slices.Delete(spare, i, i+1), 0, k)
-				break
-			}
+	wallet := s.walletAt(vault.Address)
+	if s.Has(core.BoundedPlanning) && sum+s.Coins.FreeSats(wallet) < gross {
+		return tx, nil, core.NoLiquidity
+	}
+	pickFirst := func(coins iter.Seq[custody.Coin]) {
+		for k := range coins {
+			pick(k)
+			break
 		}
 	}
-	for _, k := range spare {
+	if s.Version >= 3 && heir == "" && vault.Path.Role == address.RoleMinter && gross > 0 {
+		pickFirst(only(s.smallest(wallet, gross), anchors))
+	}
+	for k := range s.largest(wallet) {
 		if sum >= gross {
 			break
+		}
+		if len(picked) == MaxInputs && s.Has(core.BoundedPlanning) {
+			return tx, nil, core.OutflowCap // The coins must be consolidated first.
 		}
 		pick(k)
 	}
 	if !anchored { // Add the smallest coin that can be the anchor.
-		for _, k := range slices.Backward(spare[len(picked):]) {
-			if anchors(k) {
-				pick(k)
-				break
-			}
-		}
+		pickFirst(only(s.smallest(wallet, 0), anchors))
 	}
 	if sum < gross || !anchored {
 		return tx, nil, core.NoLiquidity
 	}
 	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
-	worthKeeping := func(change uint64) bool {
-		return change >= core.DustSats+kvb(spendVB(vault.Address)) || change > maxNoChange
-	}
+	leastChange := min(core.DustSats+kvb(spendVB(vault.Address)), maxNoChange+1) // that is worth keeping
 	// Change that goes to the miners is the pool's loss, and a client can choose it. From protocol
 	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
 	// because the payees pay for every input and a stranger can deposit many tiny coins.
 	unpicked := func(k custody.Coin) bool { return !slices.Contains(picked, k) }
-	if s.Version >= 3 && sum > gross && !worthKeeping(sum-gross) && len(picked) < MaxInputs {
-		for _, k := range slices.Backward(spare) {
-			if worthKeeping(sum-gross+k.Sats) && unpicked(k) {
-				pick(k)
-				break
-			}
-		}
+	if s.Version >= 3 && sum > gross && sum-gross < leastChange && len(picked) < MaxInputs {
+		pickFirst(only(s.smallest(wallet, leastChange-(sum-gross)), unpicked))
 	}
 	if len(picked) > MaxInputs {
 		return tx, nil, core.OutflowCap // The coins must be consolidated first.
@@ -119,11 +115,10 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 
 	change := sum - gross
 	parts := uint64(0)
-	if worthKeeping(change) {
-		parts = changeParts(vault, change, len(spare)-len(picked))
+	if change >= leastChange {
+		parts = changeParts(vault, change, len(firstCoins(s.largest(wallet), len(picked)+plentyCoins))-len(picked))
 		if waiting > 0 {
-			left := slices.DeleteFunc(slices.Clone(spare), func(k custody.Coin) bool { return !unpicked(k) })
-			parts = max(parts, contendedParts(change, left, waiting))
+			parts = max(parts, contendedParts(change, firstCoins(only(s.largest(wallet), unpicked), waiting), waiting))
 		}
 	}
 	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
@@ -292,12 +287,8 @@ func (s *State) returningChange() fixed.Int {
 }
 
 func (bitcoinPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) PlanWait {
-	w := PlanWait{Code: core.NoLiquidity, Asset: a.ID, Need: o.Gross}
 	vault, _ := s.bitcoinVault(o.Boosted)
-	for _, k := range s.SpareCoins(vault.Address) {
-		w.Have = storage.Must(fixed.Add(w.Have, fixed.New(k.Sats)))
-	}
-	return w
+	return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Need: o.Gross, Have: fixed.New(s.spareSats(vault.Address))}
 }
 
 func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {

@@ -2,6 +2,8 @@ package payouts
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -56,11 +58,18 @@ func (s *State) boosts(o core.Outflow) bool {
 	return o.Asset == custody.BtcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
 }
 
-// mapAddress returns the unique, permanent number of a Bitcoin address, and assigns one if needed
+// mapAddress returns the permanent number of a Bitcoin address, and assigns one if needed
 // (spec: outflows S4). The address must be in canonical form, so that it has only one spelling (S5).
+//
+// From protocol version 4 on, a new number is a hash with the highest bit set, because a table of all
+// payees would grow with every payout. The number is only shown, so a collision does no harm.
 func (s *State) mapAddress(to string) uint64 {
 	if n, ok := s.Mapped.Get(to); ok {
 		return n
+	}
+	if s.Has(core.Archiving) {
+		hash := sha256.Sum256([]byte(to))
+		return binary.BigEndian.Uint64(hash[:]) | 1<<63
 	}
 	n := uint64(s.MappedTo.Len()) + 1
 	s.Mapped.Put(to, n)
@@ -135,10 +144,7 @@ func (x *Execution) PlanBoosted() {
 	}
 	pending = x.boostedNow(pending)
 	for len(pending) > 0 {
-		var have, want uint64
-		for _, k := range x.State.SpareCoins(pool.Address) {
-			have += k.Sats
-		}
+		have, want := x.State.spareSats(pool.Address), uint64(0)
 		var batch, rest []core.Outflow
 		for _, o := range pending {
 			if gross := Sats(o.Gross); len(batch) < MaxBatchOutflows && want+gross <= have {

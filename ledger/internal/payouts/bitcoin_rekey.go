@@ -178,24 +178,28 @@ func (s *State) inputsOf(ids []uint64) map[string]bool {
 }
 
 // retiredCoins returns the eligible coins under retired keys that pay for their own input. Each group
-// has one key and one vault role. Groups and coins come largest first.
+// has one key and one vault role, and ends after enough free coins for several transactions. Groups and
+// coins come largest first.
 func (s *State) retiredCoins(rate uint64, eligible func(custody.Coin) bool) (groups [][]custody.Coin) {
-	var all []custody.Coin
-	for _, k := range s.Coins.All() {
-		if s.Custody.RetiredCoin(k) && eligible(k) && k.Sats*1000 > spendVB(k.Address)*rate {
-			all = append(all, k)
+	wanted := func(k custody.Coin) bool { return eligible(k) && k.Sats*1000 > spendVB(k.Address)*rate }
+	for generation := uint64(1); generation < s.Custody.KeyGeneration(); generation++ {
+		for _, w := range []custody.Wallet{{Generation: generation}, {Generation: generation, Pool: true}} {
+			var group []custody.Coin
+			for k := range s.Coins.Largest(w) {
+				if len(group) == 4*MaxInputs || k.Sats*1000 <= batches.TaprootWeight/4*rate { // The rest is dust of any type.
+					break
+				}
+				if wanted(k) {
+					group = append(group, k)
+				}
+			}
+			if group = slices.AppendSeq(group, only(s.Coins.Reserved(w), wanted)); len(group) > 0 {
+				slices.SortFunc(group, largestFirst)
+				groups = append(groups, group)
+			}
 		}
 	}
-	slices.SortFunc(all, largestFirst)
-	for _, k := range all {
-		i := slices.IndexFunc(groups, func(group []custody.Coin) bool {
-			return group[0].Generation() == k.Generation() && s.roleOf(group[0]) == s.roleOf(k)
-		})
-		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
-		}
-		groups[i] = append(groups[i], k)
-	}
+	slices.SortFunc(groups, func(a, b []custody.Coin) int { return largestFirst(a[0], b[0]) })
 	return groups
 }
 

@@ -108,9 +108,10 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 			return nil, core.NoLiquidity // The earlier transaction confirms when fees have fallen.
 		}
 	} else {
-		spare = slices.DeleteFunc(s.spareCoins(s.Custody.OfPool(vault.Address), committee.KeyGenerationOf(b.Key)), func(k custody.Coin) bool {
-			return retired && slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })
-		})
+		wallet := custody.Wallet{Pool: s.Custody.OfPool(vault.Address), Generation: committee.KeyGenerationOf(b.Key)}
+		spare = firstCoins(only(s.largest(wallet), func(k custody.Coin) bool {
+			return !retired || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })
+		}), MaxInputs+1)
 	}
 	for {
 		if code := s.outputs(&tx, b, kind, vault.Address, sum, rate, least); code != core.NoLiquidity {

@@ -40,7 +40,7 @@ func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
 
 // KnownCoin reports whether the ledger has, had or may yet receive a coin as its own output or as a deposit.
 func (s *State) KnownCoin(coin string) bool {
-	if s.Coins.Has(coin) || s.VaultCoins.Has(coin) || s.Inflows.Has(coin) {
+	if s.Coins.Has(coin) || s.VaultCoins.Has(coin) || s.Inflows.Has(coin) || s.Custody.Archived(coin) {
 		return true
 	}
 	_, open := s.OpenOutputs()[coin]

@@ -39,7 +39,10 @@ func (t *capTurn) block(asset string, outflow uint64) {
 }
 
 // hadOf is how much of an asset one account has drawn within the last hour and day.
-type hadOf struct{ hour, day fixed.Int }
+type hadOf struct {
+	hour, day fixed.Int
+	deferred  bool // one of its payouts is in capTurn.later
+}
 
 // count sums each account's draws of an asset, once per turn.
 func (t *capTurn) count(s *State, asset string) {
@@ -66,7 +69,7 @@ func (t *capTurn) took(asset string, account core.AccountID, gross fixed.Int, la
 		h.hour = c.Add(h.hour, gross)
 	}
 	if c.Err() != nil {
-		h = hadOf{fixed.Max, fixed.Max}
+		h.hour, h.day = fixed.Max, fixed.Max
 	}
 	t.had[asset+"/"+account] = h
 }
@@ -97,7 +100,7 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	if t.blocked[o.Asset] != nil && !t.passes(s, o) {
 		return false
 	}
-	if slices.ContainsFunc(t.later, func(l core.Outflow) bool { return l.Asset == o.Asset && l.Account == o.Account }) {
+	if t.had[o.Asset+"/"+o.Account].deferred {
 		t.later = append(t.later, o) // It stays behind its account's earlier payouts.
 		return false
 	}
@@ -109,7 +112,9 @@ func (t *capTurn) next(s *State, o core.Outflow, could func() bool) bool {
 	}
 	if !t.share(s, o) {
 		if could() {
-			t.later = append(t.later, o)
+			had := t.had[o.Asset+"/"+o.Account]
+			had.deferred = true
+			t.later, t.had[o.Asset+"/"+o.Account] = append(t.later, o), had
 		}
 		return false
 	}

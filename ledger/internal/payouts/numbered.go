@@ -16,6 +16,9 @@ type RecentFact struct {
 	Hash   string `cbor:"3,keyasint"`
 }
 
+// Position makes a block that has reached its quorum supersede the lower ones of its chain.
+func (f RecentFact) Position() (series string, n uint64) { return f.Chain, f.Height }
+
 // RecentEvery is the interval between attested blocks, which makes members attest the same ones.
 const RecentEvery = 25
 

@@ -26,6 +26,26 @@ type queueTurn struct {
 	slots    estimateSlots
 	failed   map[string]int // plans that failed, by asset
 	sample   uint64         // beyond maxFailedPlans, one payout in so many is tried
+	behind   map[string]int // payouts that wait behind another one, by asset
+	full     []string       // assets whose vault has no slot for a further payout
+}
+
+// sampled reports whether a payout belongs to the few of a backlog that this turn examines.
+func (t *queueTurn) sampled(s *State, o core.Outflow) bool {
+	return (binary.BigEndian.Uint64(s.Head[:])+o.ID)%t.sample == 0
+}
+
+// skips reports whether a user's payout is left alone in this turn. It cannot be planned, because an older
+// one waits or all slots are taken, so only its gates and its waiting time would be looked at.
+func (t *queueTurn) skips(s *State, o core.Outflow) bool {
+	if !s.Has(core.BoundedPlanning) || o.Account == "" {
+		return false
+	}
+	if !slices.Contains(t.full, o.Asset) && !slices.Contains(t.unsure, o.Asset) && (t.blocked[o.Asset] == nil || t.passes(s, o)) {
+		return false
+	}
+	t.behind[o.Asset]++
+	return t.behind[o.Asset] > maxFailedPlans && !t.sampled(s, o)
 }
 
 // keepPlace lets no younger payout of the asset pass a user's payout in this turn.
@@ -88,14 +108,15 @@ func (x *Execution) planQueued(ids []uint64) {
 	if len(ids) == 0 {
 		return
 	}
-	t := queueTurn{reversed: x.State.ReversedDepositors(), slots: x.State.estimateSlots(true), failed: map[string]int{}, sample: uint64(len(ids)/maxFailedPlans + 1)}
+	t := queueTurn{reversed: x.State.ReversedDepositors(), slots: x.State.estimateSlots(true), sample: uint64(len(ids)/maxFailedPlans + 1)}
+	t.failed, t.behind = map[string]int{}, map[string]int{}
 	for _, id := range x.State.inPlanOrder(ids) {
 		if o := x.State.Outflows.At(id); o.State == core.Queued || !x.State.Has(core.MarketFees) { // A sweep is withdrawn with its gas.
 			x.planInTurn(&t, o)
 		}
 	}
 	for _, o := range t.rest(x.State) {
-		if o = x.State.Outflows.At(o.ID); x.State.CapsLet(o) {
+		if o = x.State.Outflows.At(o.ID); x.State.CapsLet(o) && !slices.Contains(t.full, o.Asset) {
 			x.planOrRequest(&t, o, true)
 		}
 	}
@@ -112,9 +133,9 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 		return
 	case o.Boosted && o.Heir == "":
 		return // PlanBoosted pays these in batches.
-	case t.failed[o.Asset] >= maxFailedPlans && (binary.BigEndian.Uint64(s.Head[:])+o.ID)%t.sample != 0:
+	case t.failed[o.Asset] >= maxFailedPlans && !t.sampled(s, o), t.skips(s, o):
 		return
-	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account)):
+	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account) || slices.Contains(t.full, o.Asset)):
 		return
 	case ask.Fails:
 		s.stall(o.ID, core.StallTerms)
@@ -162,6 +183,8 @@ func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code
 			t.slots.request(s, GasKey(o.ID), a.ID, s.callOfOutflow(o))
 		}
 		t.keepPlace(o)
+	case code == core.OutflowCap && a.Chain != core.Bitcoin && o.Account != "" && s.Has(core.BoundedPlanning):
+		t.full = append(t.full, o.Asset)
 	case plannerOf(a.Chain).planFailed(x, t, o, code, keep):
 	case code == core.FeeTooHigh || code == core.BelowMin:
 		s.stall(o.ID, core.StallTerms)

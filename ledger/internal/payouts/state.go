@@ -34,7 +34,7 @@ type State struct {
 	Batches      *storage.Table[uint64, batches.Batch]
 	NextOutflow  *uint64
 	NextBatch    *uint64
-	Coins        *storage.Table[string, custody.Coin]
+	Coins        *custody.Coins
 	Senders      *custody.Senders
 	OutflowsHalt *string
 	Queue        *storage.Table[uint64, uint64]

@@ -96,12 +96,15 @@ func (t *Outflows) Share() {
 
 // UnmarshalCBOR reads the rows and adds up what they reserve.
 func (t *Outflows) UnmarshalCBOR(b []byte) error {
-	*t = Outflows{Own: true}
-	if err := t.Table.UnmarshalCBOR(b); err != nil {
-		return err
-	}
+	err := t.Table.UnmarshalCBOR(b)
+	t.Reindex()
+	return err
+}
+
+// Reindex adds up what the rows that were loaded reserve.
+func (t *Outflows) Reindex() {
+	*t = Outflows{Table: t.Table, Own: true}
 	for _, o := range t.All() {
 		t.count(o, fixed.Wide.Add)
 	}
-	return nil
 }

@@ -48,6 +48,8 @@ func From[V any, K cmp.Ordered](t *Untyped[K], k K) iter.Seq2[K, V] {
 type tree[K cmp.Ordered] struct {
 	m      *btree.Map[K, any] // values are *V; nil if empty
 	shared bool               // a copy may share the nodes, so they are copied before a write
+
+	changes *change[K] // since the last Digest; nil if there was none
 }
 
 func (t *Table[K, V]) Get(k K) (v V, ok bool) {
@@ -93,6 +95,13 @@ func (t *Table[K, V]) From(k K) iter.Seq2[K, V] {
 	}
 }
 
+// Down iterates in descending order, beginning at the last key ≤ k.
+func (t *Table[K, V]) Down(k K) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		t.descend(k, func(k K, p any) bool { return yield(k, *p.(*V)) })
+	}
+}
+
 // UnmarshalCBOR reads what MarshalCBOR wrote. Unmarshal then compares the encoding of the whole
 // value with its input, which detects unsorted and duplicate rows.
 func (t *Table[K, V]) UnmarshalCBOR(b []byte) error {
@@ -115,8 +124,8 @@ func (t *tree[K]) find(k K) any {
 }
 
 func (t *tree[K]) Has(k K) bool   { return t.find(k) != nil }
-func (t *tree[K]) set(k K, p any) { t.part(); t.m.Set(k, p) }
-func (t *tree[K]) Delete(k K)     { t.part(); t.m.Delete(k) }
+func (t *tree[K]) set(k K, p any) { t.part(); t.touch(k); t.m.Set(k, p) }
+func (t *tree[K]) Delete(k K)     { t.part(); t.touch(k); t.m.Delete(k) }
 
 // IsZero reports whether the table is empty, so that a field with omitzero is left out.
 func (t tree[K]) IsZero() bool { return t.Len() == 0 }
@@ -163,6 +172,12 @@ func (t *tree[K]) min() (k K, p any, ok bool) {
 func (t *tree[K]) ascend(k K, yield func(K, any) bool) {
 	if t.m != nil {
 		t.m.Ascend(k, yield)
+	}
+}
+
+func (t *tree[K]) descend(k K, yield func(K, any) bool) {
+	if t.m != nil {
+		t.m.Descend(k, yield)
 	}
 }
 
