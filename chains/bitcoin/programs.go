@@ -109,19 +109,18 @@ func filterBit(program head) (word uint32, bit uint64) {
 	return n / 64, 1 << (n % 64)
 }
 
-// spends reports whether an input may be of a P2WPKH coin of ours: such a one
+// spender returns the key hash of an input that may be of a P2WPKH coin: such a one
 // shows its key, and the block's witness commitment vouches for that. So it is known
 // before its coin is. What spends a P2TR coin shows no key.
-func (p *programs) spends(in *wire.TxIn) bool {
+func spender(in *wire.TxIn) (hash head, ok bool) {
 	if len(in.SignatureScript) != 0 || len(in.Witness) != 2 || len(in.Witness[1]) != 33 {
-		return false
+		return hash, false
 	}
 	sum := sha256.Sum256(in.Witness[1])
 	h := ripemd160.New()
 	h.Write(sum[:])
-	var hash head
 	h.Sum(hash[:0])
-	return p.has(hash)
+	return hash, true
 }
 
 // bech32 is its alphabet's values, as the text is decoded a million times when

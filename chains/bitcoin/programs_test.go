@@ -111,7 +111,8 @@ func TestProgramsSpends(t *testing.T) {
 		{wire.TxIn{Witness: wire.TxWitness{pub}}, false},
 		{wire.TxIn{}, false},
 	} {
-		if got := p.spends(&in.in); got != in.want {
+		key, shown := spender(&in.in)
+		if got := shown && p.has(key); got != in.want {
 			t.Errorf("%+v: %t", in.in, got)
 		}
 	}

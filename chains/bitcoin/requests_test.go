@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,7 +31,9 @@ type rented struct {
 	blocks map[chainhash.Hash]string
 	height map[chainhash.Hash]int
 
-	requests, bytes int
+	txs map[int]*wire.MsgTx // by height; if set, blocks are small
+
+	requests, bytes, downloads int
 }
 
 const (
@@ -50,12 +53,21 @@ func (w *rented) grow() {
 		}
 		tx := wire.NewMsgTx(2)
 		tx.AddTxIn(&wire.TxIn{PreviousOutPoint: wire.OutPoint{Index: wire.MaxPrevOutIndex}, SignatureScript: height})
-		tx.AddTxOut(&wire.TxOut{PkScript: append([]byte{txscript.OP_RETURN}, make([]byte, 900_000)...)})
+		txs := []*btcutil.Tx{btcutil.NewTx(tx)}
+		if w.txs == nil {
+			tx.AddTxOut(&wire.TxOut{PkScript: append([]byte{txscript.OP_RETURN}, make([]byte, 900_000)...)})
+		} else if other := w.txs[n]; other != nil {
+			txs = append(txs, btcutil.NewTx(other))
+			nonce, root := make([]byte, blockchain.CoinbaseWitnessDataLen), blockchain.CalcMerkleRoot(txs, true)
+			tx.TxIn[0].Witness = wire.TxWitness{nonce}
+			tx.AddTxOut(&wire.TxOut{PkScript: slices.Concat(blockchain.WitnessMagicBytes, chainhash.DoubleHashB(append(root[:], nonce...)))})
+			txs[0] = btcutil.NewTx(tx)
+		}
 		b := wire.NewMsgBlock(&wire.BlockHeader{
-			Version: 4, PrevBlock: w.hashes[n-1], MerkleRoot: tx.TxHash(), Bits: params.PowLimitBits, Timestamp: time.Unix(int64(1_700_000_000+600*n), 0),
+			Version: 4, PrevBlock: w.hashes[n-1], MerkleRoot: blockchain.CalcMerkleRoot(txs, false), Bits: params.PowLimitBits, Timestamp: time.Unix(int64(1_700_000_000+600*n), 0),
 		})
-		if err := b.AddTransaction(tx); err != nil {
-			panic(err)
+		for _, tx := range txs {
+			b.Transactions = append(b.Transactions, tx.MsgTx())
 		}
 		for blockchain.CheckProofOfWork(btcutil.NewBlock(b), params.PowLimit) != nil {
 			b.Header.Nonce++
@@ -97,6 +109,7 @@ func (w *rented) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		result = map[string]any{"height": w.height[hash], "hash": hash.String(), "previousblockhash": hash.String(), "time": 1, "bits": "207fffff"}
 	case "getblock":
 		result = w.blocks[hash]
+		w.downloads++
 	}
 	text, _ := json.Marshal(map[string]any{"id": 1, "result": result, "error": nil})
 	w.requests, w.bytes = w.requests+1, w.bytes+len(body)+len(text)

@@ -119,7 +119,7 @@ func TestTaprootThatBeginsLikeOurs(t *testing.T) {
 	if o, _, _ := program(other); o != h {
 		t.Error("the two begin alike")
 	}
-	if s := c.ours.spends(&wire.TxIn{Witness: wire.TxWitness{make([]byte, 64)}}); s {
+	if _, s := spender(&wire.TxIn{Witness: wire.TxWitness{make([]byte, 64)}}); s {
 		t.Error("a signature alone shows whose it is")
 	}
 }

@@ -59,6 +59,7 @@ type Chain struct {
 	poolAsked time.Time
 	pool      map[uint64]uint64 // of Observations.Descendants, never written to
 	ours      programs
+	index     *follow.Index
 
 	searches conflictSearches
 }
@@ -77,7 +78,11 @@ func New(cfg Config) (*Chain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bitcoin: %w", err)
 	}
-	return &Chain{name: cfg.Chain.Name, param: cfg.Chain, network: network, params: networks[network], rpc: rpc}, nil
+	index := follow.NewIndex(func(addr string) (p follow.Party) {
+		copy(p[:], programOf(network, addr))
+		return p
+	})
+	return &Chain{name: cfg.Chain.Name, param: cfg.Chain, network: network, params: networks[network], rpc: rpc, index: index}, nil
 }
 
 // networks are what a block must follow.
@@ -100,6 +105,15 @@ func testnet4() *chaincfg.Params {
 	return &p
 }
 
+// ShareIndex makes the adapter use the index of recent blocks of another endpoint's adapter for the same
+// chain. Adapters that take turns would otherwise download each other's blocks for a new account. It must
+// be called before Watch.
+func (c *Chain) ShareIndex(other chains.Chain) {
+	if o, ok := other.(*Chain); ok {
+		c.index = o.index
+	}
+}
+
 // Watch implements chains.Chain.
 func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	c.minRate.Store(v.MinRate)
@@ -120,7 +134,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	}
 	c.ours.update(c.network, v.Watched)
 	behind, err := s.Step(ctx, v, c, follow.Limits{
-		Start: c.param.Start, Steps: stepBlocks, Chunk: 1, Longest: true, Fits: c.fits, Final: c.param.Final,
+		Start: c.param.Start, Steps: stepBlocks, Chunk: 1, Longest: true, Fits: c.fits, Final: c.param.Final, Index: c.index,
 	})
 	if err != nil {
 		return chains.Observations{}, nil, err
@@ -407,7 +421,12 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 		if i > 0 {
 			for _, in := range tx.MsgTx().TxIn {
 				op := in.PreviousOutPoint
-				ours := c.ours.spends(in) || fresh[op] || w.Coin(op.Hash, op.Index)
+				f.Parties = append(f.Parties, follow.Spent(op.Hash, op.Index))
+				key, shown := spender(in)
+				if shown {
+					f.Parties = append(f.Parties, follow.Party(key))
+				}
+				ours := shown && c.ours.has(key) || fresh[op] || w.Coin(op.Hash, op.Index)
 				if ours {
 					f.Gone = append(f.Gone, follow.Gone{TxID: op.Hash, Output: op.Index})
 				}
@@ -424,7 +443,11 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 		}
 		for n, o := range tx.MsgTx().TxOut {
 			program, native, ok := program(o.PkScript)
-			if !ok || o.Value <= 0 || !c.ours.has(program) {
+			if !ok || o.Value <= 0 {
+				continue
+			}
+			f.Parties = append(f.Parties, follow.Party(program))
+			if !c.ours.has(program) {
 				continue
 			}
 			script := o.PkScript

@@ -3,9 +3,7 @@ package ethereum
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -21,9 +19,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
-
-// logAddresses bounds the recipients of one eth_getLogs (spec: outflows §8.4).
-const logAddresses = 500
 
 // Best implements follow.Source.
 func (c *Chain) Best(ctx context.Context) (uint64, error) {
@@ -126,6 +121,13 @@ func (c *Chain) scan(raw json.RawMessage, height uint64, w follow.Want) (_ follo
 		if err != nil {
 			return follow.Found{}, false, fmt.Errorf("%w: sender of %s: %w", chains.ErrEndpoint, tx.Hash(), err)
 		}
+		f.Parties = append(f.Parties, follow.Party(sender))
+		if to := tx.To(); to != nil && tx.Value().Sign() > 0 {
+			f.Parties = append(f.Parties, follow.Party(*to))
+			if addr := address.EthereumAddress(*to); w.Address(addr, height) {
+				c.payments.add(addr, height)
+			}
+		}
 		addr := address.EthereumAddress(sender)
 		if !w.Address(addr, height) {
 			continue
@@ -137,6 +139,9 @@ func (c *Chain) scan(raw json.RawMessage, height uint64, w follow.Want) (_ follo
 	}
 	return f, types.BloomLookup(header.Bloom, common.HexToHash(erc20.Transfer)), nil
 }
+
+// party is an address as the follower's index has it.
+func party(addr string) follow.Party { return follow.Party(common.HexToAddress(addr)) }
 
 // transfer is an ERC-20 Transfer event.
 type transfer struct {
@@ -157,78 +162,6 @@ func parseTransfer(l *types.Log) (t transfer, ok bool) {
 	return t, okFrom && okTo
 }
 
-// arrivals finds Transfer events to addresses of ours in the blocks found.
-//
-// They are asked for by the block's hash: an empty answer for a height may be of a node that
-// has no such block yet. Where a node refuses, listed tokens are asked for by contract, so that
-// nobody can drown them in events of a token he made up.
-func (c *Chain) arrivals(ctx context.Context, found []follow.Found, told []bool, w follow.Want) error {
-	var words []string
-	for _, a := range w.Addresses(found[len(found)-1].Height) {
-		word, err := erc20.AddressWord(a)
-		if err != nil {
-			return fmt.Errorf("watched address: %w", err)
-		}
-		words = append(words, word)
-	}
-	contracts := slices.Sorted(maps.Keys(c.tokens))
-	type part struct {
-		in         *follow.Found
-		recipients []string
-		logs       []types.Log
-	}
-	var parts []*part
-	var batch []rpc.BatchElem
-	for i := range found {
-		if !told[i] {
-			continue
-		}
-		for group := range slices.Chunk(words, logAddresses) {
-			p := &part{in: &found[i], recipients: group}
-			parts = append(parts, p)
-			batch = append(batch, rpc.BatchElem{Method: "eth_getLogs", Result: &p.logs, Args: []any{map[string]any{
-				"blockHash": found[i].Hash, "topics": []any{erc20.Transfer, nil, group},
-			}}})
-		}
-	}
-	if err := c.rpc.ask(ctx, &c.events, batch); err != nil {
-		return fmt.Errorf("logs: %w", err)
-	}
-	for i, p := range parts {
-		if (batch[i].Error != nil || p.logs == nil) && len(contracts) > 0 {
-			var err error
-			if p.logs, err = c.logs(ctx, contracts, p.in.Hash, p.recipients); err != nil {
-				return fmt.Errorf("logs of block %d: %w", p.in.Height, err)
-			}
-		}
-		if err := c.enter(ctx, p.logs, p.in, w); err != nil {
-			return fmt.Errorf("logs of block %d: %w", p.in.Height, err)
-		}
-	}
-	return nil
-}
-
-// logs asks for Transfer events of contracts to the recipients in one block; where a node
-// refuses, for half of them (spec: outflows §8.4).
-func (c *Chain) logs(ctx context.Context, contracts []string, block string, recipients []string) (logs []types.Log, err error) {
-	err = c.rpc.CallContext(ctx, &logs, "eth_getLogs", map[string]any{
-		"blockHash": block, "address": contracts, "topics": []any{erc20.Transfer, nil, recipients},
-	})
-	if err == nil && logs == nil { // A block without such events has an empty list.
-		return nil, fmt.Errorf("%w: it returned null instead of a list of logs", chains.ErrBehind)
-	}
-	if err == nil || !tooMuch(err) || len(recipients) == 1 {
-		return logs, transport(err)
-	}
-	half := len(recipients) / 2
-	first, err := c.logs(ctx, contracts, block, recipients[:half])
-	if err != nil {
-		return nil, err
-	}
-	second, err := c.logs(ctx, contracts, block, recipients[half:])
-	return append(first, second...), err
-}
-
 // ownCoin is where the chain itself tells of transfers of its coin, as if it were a token's
 // contract (EIP-7708).
 var ownCoin = common.HexToAddress("0xfffffffffffffffffffffffffffffffffffffffe")
@@ -243,8 +176,16 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 			return fmt.Errorf("%w: a log belongs to another block", chains.ErrEndpoint)
 		}
 		t, ok := parseTransfer(l)
-		if !ok || !w.Address(t.to, f.Height) || l.Address == ownCoin || t.fits && t.amount.IsZero() {
+		if !ok || t.fits && t.amount.IsZero() {
 			continue // anybody can make a token report a transfer of nothing
+		}
+		f.Parties = append(f.Parties, party(t.to))
+		if !w.Address(t.to, f.Height) {
+			continue
+		}
+		if l.Address == ownCoin {
+			c.payments.add(t.to, f.Height)
+			continue
 		}
 		ignore := func(reason string) {
 			f.Ignored = append(f.Ignored, follow.Ignored{Height: f.Height, TxID: l.TxHash.Hex(), Address: t.to, Reason: reason})
@@ -259,7 +200,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 			continue
 		}
 		r, err := c.receipt(ctx, l.TxHash.Hex(), f.Hash)
-		if (errors.Is(err, errNoReceipt) || asRPC(err) && !unknown(err)) && f.Height+follow.Window < c.best.Load() {
+		if c.receiptsPruned(err, f.Height) {
 			ignore("the chain node has no receipts for that block; rescan with a chain node that has them")
 			continue
 		}

@@ -126,26 +126,19 @@ func (c *Chain) probeReceipts(ctx context.Context, b sample) error {
 
 // probeLogs asks for transfers of any token and, where that is refused, of the listed ones.
 func (c *Chain) probeLogs(ctx context.Context, b sample) chains.Finding {
-	limit := func(filter map[string]any) chains.Finding {
-		return probe.Limit(logAddresses, "recipients in one filter", func(n int) error {
-			recipients := make([]common.Hash, n)
-			for i := range recipients {
-				recipients[i] = common.BytesToHash(stranger(i).Bytes())
-			}
-			filter["blockHash"], filter["topics"] = b.hash(), []any{erc20.Transfer, nil, recipients}
-			var logs []types.Log
-			err := transport(c.rpc.CallContext(ctx, &logs, "eth_getLogs", filter))
-			if err == nil && logs == nil {
-				err = errors.New("the result is null instead of a list")
-			}
-			return probe.Named("eth_getLogs", err)
-		})
+	query := func(contracts ...string) chains.Finding {
+		var logs []types.Log
+		err := transport(c.rpc.CallContext(ctx, &logs, "eth_getLogs", transferFilter(b.hash(), contracts...)))
+		if err == nil && logs == nil {
+			err = errors.New("the result is null instead of a list")
+		}
+		return probe.Result(probe.Named("eth_getLogs", err), "lists the token transfers of block %d", b.header.Number)
 	}
-	all := limit(map[string]any{})
+	all := query()
 	if all.Verdict != chains.Failed || len(c.tokens) == 0 {
 		return all
 	}
-	if listed := limit(map[string]any{"address": slices.Sorted(maps.Keys(c.tokens))}); listed.Verdict != chains.Passed {
+	if listed := query(slices.Sorted(maps.Keys(c.tokens))...); listed.Verdict != chains.Passed {
 		return listed
 	}
 	return probe.Warn(all.Err, "Allow filters without a contract address, so that the node can report transfers of unlisted tokens.",

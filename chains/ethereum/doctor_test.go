@@ -37,10 +37,8 @@ func TestDiagnose(t *testing.T) {
 
 	proxy.Refuse(-32600, "batch too large", func(body string) bool { return strings.Count(body, `"method"`) > 30 })
 	probetest.Expect(t, diagnose(), "batches", chains.Warning, "accepts 25 calls in one batch, but not 100")
-	proxy.Refuse(-32602, "exceed max topics", func(body string) bool {
-		return strings.Contains(body, "eth_getLogs") && strings.Count(body, "c0ffe4") > 200
-	})
-	probetest.Expect(t, diagnose(), "logs", chains.Warning, "accepts 125 recipients")
+	proxy.Refuse(-32005, "query returned more than 10000 results", probetest.Containing("eth_getLogs"))
+	probetest.Expect(t, diagnose(), "logs", chains.Failed, "")
 	proxy.Refuse(-32701, "specify an address", func(body string) bool {
 		return strings.Contains(body, "eth_getLogs") && !strings.Contains(body, `"address"`)
 	})

@@ -21,7 +21,8 @@ import (
 // What a contract sends leaves no log and is in no block's body; a balance shows it.
 // So all watched addresses are gone through once for each finalized height, a
 // bounded number in a step, and those that hold more than the ledger has counted are
-// asked about in every step until it has.
+// asked about in every step until it has. An address that a block shows as a recipient
+// is asked about as soon as that block is final, without waiting for its turn.
 const (
 	// nativeStep: at a step each six seconds a hundred thousand addresses take five
 	// minutes, in which finality moves once on the main network.
@@ -49,9 +50,13 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 		known = &rich{block: tip.Hash}
 	}
 	ask := slices.Clone(n.Rich)
-	for last := min(n.Next+nativeStep, v.Watched.Registered()); n.Next < last; n.Next++ {
-		if a, ok := v.Watched.Number(n.Next); ok {
-			ask = append(ask, a)
+	paid := c.payments.due(tip.Height, nativeStep)
+	for _, p := range paid {
+		ask = append(ask, p.to)
+	}
+	for left := nativeStep; left > 0 && n.Next < v.Watched.Registered(); n.Next++ {
+		if a, ok := v.Watched.Number(n.Next); ok { // Most numbers belong to other chains.
+			ask, left = append(ask, a), left-1
 		}
 	}
 	slices.Sort(ask)
@@ -74,15 +79,20 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 		wei[a] = balances[i]
 	}
 	var seen []chains.Seen
+	crowded := map[string]bool{} // found no place in Rich
 	small := map[string]chains.Seen{}
 	if before := c.small.Load(); before != nil {
 		maps.Copy(small, *before)
 	}
 	for _, a := range slices.Sorted(maps.Keys(wei)) {
 		total, word := v.Native(a, tip.Height, wei[a])
-		if word == ledger.NativeNothing || word == ledger.NativeSmall || len(n.Rich) == maxRich {
+		switch {
+		case word == ledger.NativeNothing || word == ledger.NativeSmall:
 			delete(wei, a)
-		} else {
+		case len(n.Rich) == maxRich:
+			delete(wei, a)
+			crowded[a] = true
+		default:
 			n.Rich = append(n.Rich, a)
 		}
 		delete(small, a)
@@ -97,6 +107,7 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 			small[a] = in
 		}
 	}
+	c.payments.remove(slices.DeleteFunc(paid, func(p payment) bool { return crowded[p.to] }))
 	c.small.Store(&small)
 	c.rich.Store(&rich{tip.Hash, wei})
 	s.Native = n

@@ -178,7 +178,7 @@ func TestRequestsADay(t *testing.T) {
 		t.Skip("checks the signatures of an hour's transactions")
 	}
 	const span = 16 * time.Minute
-	for accounts, most := range map[int]int{0: 75_000, 1000: 90_000} {
+	for accounts, most := range map[int]int{0: 50_000, 1000: 55_000} {
 		w := &rented{}
 		srv := newRented(t, w)
 		c, err := New(Config{URL: srv.URL, Chain: ledger.ChainParam{Name: "eth", CAIP2: "eip155:1", Start: before - 75}, Assets: []ledger.AssetParam{

@@ -1,7 +1,6 @@
 package ethereum
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -178,31 +176,9 @@ func TestNewRefuses(t *testing.T) {
 // oddNode answers what a test wants it to.
 type oddNode struct {
 	chainID uint64
-	names   int // refuses logs for more recipients
-	calls   int
 }
 
 func (n *oddNode) ChainId() hexutil.Uint64 { return hexutil.Uint64(n.chainID) }
-
-func (n *oddNode) GetLogs(_ context.Context, filter map[string]json.RawMessage) (out []types.Log, err error) {
-	n.calls++
-	var block common.Hash
-	var topics []json.RawMessage
-	var recipients []common.Hash
-	if err := errors.Join(json.Unmarshal(filter["topics"], &topics), json.Unmarshal(topics[2], &recipients)); err != nil {
-		return nil, err
-	}
-	if len(recipients) > n.names {
-		return nil, errors.New("query returned more than 10000 results")
-	}
-	if err := json.Unmarshal(filter["blockHash"], &block); err != nil {
-		return nil, err
-	}
-	for _, r := range recipients {
-		out = append(out, types.Log{BlockHash: block, Topics: []common.Hash{{}, {}, r}})
-	}
-	return out, nil
-}
 
 func serve(t *testing.T, n *oddNode) *rpc.Client {
 	t.Helper()
@@ -212,32 +188,6 @@ func serve(t *testing.T, n *oddNode) *rpc.Client {
 		t.Fatal(err)
 	}
 	return rpc.DialInProc(srv)
-}
-
-// What is too much for a node is asked for in halves, and nothing is lost; where even one
-// recipient is too much, that is an error.
-func TestLogsAreHalved(t *testing.T) {
-	n := &oddNode{names: 2}
-	c := offline(t)
-	c.rpc.Client = serve(t, n)
-	var words []string
-	for i := range 5 {
-		words = append(words, fmt.Sprintf("0x%064x", i))
-	}
-	block := common.HexToHash("0x12")
-	logs, err := c.logs(t.Context(), []string{testToken}, block.Hex(), words)
-	seen := map[common.Hash]bool{}
-	for _, l := range logs {
-		seen[l.Topics[2]] = l.BlockHash == block
-	}
-	if err != nil || len(logs) != 5 || len(seen) != 5 || !seen[common.HexToHash("0x3")] {
-		t.Errorf("%d logs, %d of them different, %v", len(logs), len(seen), err)
-	}
-	n.names = 0
-	n.calls = 0
-	if _, err := c.logs(t.Context(), []string{testToken}, block.Hex(), words); err == nil || n.calls > 10 {
-		t.Errorf("%v after %d calls", err, n.calls)
-	}
 }
 
 func TestWrongChainRefused(t *testing.T) {

@@ -31,7 +31,7 @@ const (
 	stepBlocks  = 64
 	chunkBlocks = 16
 	// stepRequests is the budget after which a step starts no further chunk. A chunk takes two
-	// requests with up to 500 watched addresses, and one more for each further 500.
+	// requests, and more for the receipts of blocks with deposits.
 	stepRequests = 100
 
 	// callTimeout is for a batch from a busy node on the same host.
@@ -68,6 +68,8 @@ type Chain struct {
 	vaults  atomic.Pointer[[]string] // of the latest view
 
 	progress follow.Progress
+	index    *follow.Index
+	payments payments
 
 	whole, events, state, pair lot // blocks, logs, balances, and the questions of word
 }
@@ -92,6 +94,7 @@ func New(cfg Config) (*Chain, error) {
 		name: cfg.Chain.Name, param: cfg.Chain, chainID: id, rpc: caller{client, at}, tokens: map[string]string{},
 		signer: types.LatestSignerForChainID(new(big.Int).SetUint64(id)),
 		whole:  lot{most: chunkBlocks, all: true}, events: lot{most: chunkBlocks}, state: lot{most: custodyBatch}, pair: lot{most: 2},
+		index: follow.NewIndex(party),
 	}
 	for _, a := range cfg.Assets {
 		if a.Chain != cfg.Chain.Name {
@@ -110,6 +113,15 @@ func New(cfg Config) (*Chain, error) {
 		c.tokens[a.Token] = a.ID
 	}
 	return c, nil
+}
+
+// ShareIndex makes the adapter use the index of recent blocks of another endpoint's adapter for the same
+// chain. Adapters that take turns would otherwise download each other's blocks for a new account. It must
+// be called before Watch.
+func (c *Chain) ShareIndex(other chains.Chain) {
+	if o, ok := other.(*Chain); ok {
+		c.index = o.index
+	}
 }
 
 // Watch implements chains.Chain.
@@ -144,7 +156,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	// A chunk is lost as a whole, so it shrinks with the requests that the endpoint accepts.
 	chunk := uint64(min(c.whole.size(), c.events.size()))
 	behind, err := s.Step(ctx, v, c, follow.Limits{
-		Start: c.param.Start, Steps: stepBlocks, Chunk: chunk, Exhausted: c.rpc.at.Budget(stepRequests),
+		Start: c.param.Start, Steps: stepBlocks, Chunk: chunk, Exhausted: c.rpc.at.Budget(stepRequests), Index: c.index,
 	})
 	if err != nil {
 		return o, nil, err

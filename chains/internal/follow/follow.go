@@ -5,7 +5,7 @@
 //   - The chain view is consistent after each step, across forks up to Window blocks deep.
 //   - The view never moves backward because a chain node has lost blocks.
 //   - An address that the ledger registers late is scanned from Window blocks before it became
-//     effective (spec: outflows §8.1).
+//     effective (spec: outflows §8.1). With an Index, only the blocks that concern it are downloaded.
 //
 // The adapter reads the blocks and interprets their contents.
 package follow
@@ -68,7 +68,7 @@ type State struct {
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
 	Rescan  *Rescan `cbor:"10,keyasint"`
-	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First and Early count
+	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early and Since count
 }
 
 // Rescan is a walk down the best chain through blocks that were read before
@@ -80,6 +80,9 @@ type Rescan struct {
 	Upto  uint64 `cbor:"2,keyasint"` // heights below are still to be read
 	Hash  string `cbor:"3,keyasint"` // of the block at Upto−1
 	Early bool   `cbor:"4,keyasint"` // an operator's: also what is more than Window older than its address
+
+	// Since is the lowest number of the addresses to look for. If it is 0, the Index is not consulted.
+	Since uint64 `cbor:"-"` // stored by packScopes
 }
 
 // Natives is a round through the watched addresses, each asked for its balance.
@@ -130,6 +133,9 @@ type Found struct {
 	Coins   []Coin // outputs at scripts of ours, and
 	Gone    []Gone // outputs of ours that were spent
 	Hidden  bool   // of Coins, some are known by their outpoints alone when they are spent
+
+	// Parties are for the Index: everything that the block pays or spends from, watched or not.
+	Parties []Party
 }
 
 // Source reads the best chain of the member's node.
@@ -146,6 +152,7 @@ type Want struct {
 	anchors map[string]bool
 	state   *State
 	early   bool
+	scope   *scope // nil: all addresses
 }
 
 // Want is what a view wants of a block.
@@ -159,26 +166,13 @@ func (s *State) Want(v chains.View) Want {
 
 // Address reports whether an inflow to the address at the height is looked for.
 func (w Want) Address(addr string, height uint64) bool {
-	if w.view.Watched == nil {
+	// A rescan that skips blocks must leave other addresses alone, or it could find one of their
+	// coins again without the spend.
+	if w.view.Watched == nil || w.scope != nil && !w.scope.addresses[addr] {
 		return false
 	}
 	from, ok := w.view.Watched.From(addr)
 	return ok && (w.early || height+Window >= from)
-}
-
-// Addresses are all that matter in a block up to the height, sorted.
-func (w Want) Addresses(height uint64) []string {
-	if w.view.Watched == nil {
-		return nil
-	}
-	var out []string
-	for n := range w.view.Watched.Registered() {
-		if a, ok := w.view.Watched.Number(n); ok && w.Address(a, height) {
-			out = append(out, a)
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
 }
 
 // Anchors are those of open batches.
@@ -214,6 +208,10 @@ type Limits struct {
 	// Fits says why a block cannot follow its parent, as far as headers tell;
 	// nil: not asked.
 	Fits func(parent, child Block) error
+
+	// Index lets a rescan for new addresses skip blocks; nil: it reads them all. The source must then
+	// fill Found.Parties.
+	Index *Index
 }
 
 // allows reports whether a step that may read left more blocks starts another chunk.
@@ -246,6 +244,9 @@ func Load(c chains.Cursor, chain string, start uint64) (*State, error) {
 	}
 	s.Coins = Coins{packed: s.CoinBytes}
 	s.InflowList, s.SpendList, s.CoinBytes = nil, nil, nil
+	if err := s.unpackScopes(); err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 
@@ -259,6 +260,7 @@ func (s *State) Cursor() chains.Cursor {
 		out.SpendList = append(out.SpendList, s.Spends[name])
 	}
 	out.CoinBytes = s.Coins.packed
+	out.packScopes()
 	return ledger.Marshal(out)
 }
 
@@ -307,7 +309,11 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 			return 0, err
 		}
 	}
-	s.admit(v, lim.Start)
+	if lim.Index != nil && len(s.Blocks) > 0 {
+		// A new address is effective from a height inside the window, and is looked for a Window below that.
+		lim.Index.trim(s.Blocks[0].Height-min(s.Blocks[0].Height, Window), maxParties)
+	}
+	s.admit(v, lim)
 	w, next := s.Want(v), s.Next
 	err = s.advance(ctx, w, src, best, lim)
 	if errors.Is(err, errMoved) && s.Next == next {
@@ -387,7 +393,7 @@ func (s *State) unwind(ctx context.Context, src Source, best uint64, lim Limits)
 // address. A ledger behind the one of the last step is believed: what it has
 // not heard of is not looked for, and is new again later. So are
 // uncertified addresses if a rewind has changed any of them.
-func (s *State) admit(v chains.View, start uint64) {
+func (s *State) admit(v chains.View, lim Limits) {
 	if v.Watched == nil {
 		s.Known, s.Uncertified, s.Fingerprint = 0, 0, nil
 		return
@@ -396,16 +402,19 @@ func (s *State) admit(v chains.View, start uint64) {
 	if all < s.Known || !slices.Equal(fingerprint(v.Watched, certified, s.Known), s.Fingerprint) {
 		s.Known = certified
 	}
-	first := ^uint64(0)
+	r := Rescan{First: none}
+	if lim.Index != nil {
+		r.Since = s.Known
+	}
 	for n := s.Known; n < all; n++ {
 		addr, ok := v.Watched.Number(n)
 		if from, watched := v.Watched.From(addr); ok && watched {
-			first = min(first, max(start, from-min(from, Window)))
+			r.First = min(r.First, max(lim.Start, from-min(from, Window)))
 		}
 	}
 	certified = max(min(certified, all), all-min(v.Uncertified, all))
 	s.Known, s.Uncertified, s.Fingerprint = all, all-certified, fingerprint(v.Watched, certified, all)
-	s.Look(first, false)
+	s.look(r)
 }
 
 // fingerprint identifies the addresses with the numbers from … to−1. It is nil for an empty range.
@@ -424,18 +433,21 @@ func fingerprint(w chains.Watched, from, to uint64) []byte {
 
 // Look asks for a rescan of what was read from the height first on; early: for
 // coins at any distance before their address was registered.
-func (s *State) Look(first uint64, early bool) {
+func (s *State) Look(first uint64, early bool) { s.look(Rescan{First: first, Early: early}) }
+
+// look starts a rescan with the First, Early and Since of r, or merges it into the waiting one.
+func (s *State) look(r Rescan) {
 	switch {
-	case first >= s.Next:
+	case r.First >= s.Next:
 	case s.Rescan == nil:
-		s.Rescan = &Rescan{First: first, Upto: s.Next, Early: early}
-		if head, ok := s.Head(); ok {
-			s.Rescan.Hash = head.Hash
-		}
+		head, _ := s.Head()
+		r.Upto, r.Hash = s.Next, head.Hash
+		s.Rescan = &r
 	case s.Waiting == nil:
-		s.Waiting = &Rescan{First: first, Early: early}
+		s.Waiting = &r
 	default:
-		s.Waiting = &Rescan{First: min(first, s.Waiting.First), Early: early || s.Waiting.Early}
+		w := s.Waiting
+		s.Waiting = &Rescan{First: min(r.First, w.First), Early: r.Early || w.Early, Since: min(r.Since, w.Since)}
 	}
 }
 
@@ -444,7 +456,7 @@ var errMoved = errors.New("the best chain changed while it was being read")
 func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, lim Limits) error {
 	for left := lim.Steps; lim.allows(left) && s.Next <= best; {
 		n := min(left, lim.Chunk, best+1-s.Next)
-		found, err := read(ctx, w, src, s.Next, s.Next+n-1)
+		found, err := read(ctx, w, src, lim.Index, s.Next, s.Next+n-1)
 		if err != nil {
 			return err
 		}
@@ -477,18 +489,27 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) erro
 			next := s.Waiting
 			s.Rescan, s.Waiting = nil, nil
 			if next != nil {
-				s.Look(next.First, next.Early)
+				s.look(*next)
 			}
+			w.scope = nil
 			continue
 		}
 		w.early = r.Early
-		n := min(left, lim.Chunk, r.Upto-r.First)
-		found, err := read(ctx, w, src, r.Upto-n, r.Upto-1)
-		if err != nil {
-			return err
+		if w.scope == nil {
+			w.scope = s.scope(w.view, lim.Index)
 		}
 		if ours := s.Hash(r.Upto - 1); ours != "" {
 			r.Hash = ours
+		}
+		if parent, ok := w.scope.skips(r.Upto-1, r.Hash); ok {
+			r.Upto, r.Hash = r.Upto-1, parent
+			s.Rescan = &r
+			continue
+		}
+		n := w.scope.chunk(r.Upto-1, min(left, lim.Chunk, r.Upto-r.First))
+		found, err := read(ctx, w, src, lim.Index, r.Upto-n, r.Upto-1)
+		if err != nil {
+			return err
 		}
 		for i := len(found) - 1; i >= 0; i-- {
 			if found[i].Hash != r.Hash {
@@ -503,7 +524,7 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) erro
 			// A walk down meets the spend of a coin first, and does not know it. So blocks above a
 			// coin that is new are read once more, now that it is known.
 			if f.Hidden && slices.ContainsFunc(f.Coins, func(k Coin) bool { return !s.Coins.has(k.TxID, k.Output) }) {
-				s.Look(f.Height, false)
+				s.look(Rescan{First: f.Height, Since: r.Since})
 			}
 			s.add(f)
 		}
@@ -537,7 +558,7 @@ func (s *State) low() uint64 {
 }
 
 // read fetches blocks and checks that they are as many as were asked for.
-func read(ctx context.Context, w Want, src Source, from, to uint64) ([]Found, error) {
+func read(ctx context.Context, w Want, src Source, x *Index, from, to uint64) ([]Found, error) {
 	found, err := src.Read(ctx, from, to, w)
 	if err != nil {
 		return nil, fmt.Errorf("read blocks %d to %d: %w", from, to, err)
@@ -548,6 +569,9 @@ func read(ctx context.Context, w Want, src Source, from, to uint64) ([]Found, er
 	for i, f := range found {
 		if f.Height != from+uint64(i) {
 			return nil, fmt.Errorf("%w: block %d for %d", chains.ErrEndpoint, f.Height, from+uint64(i))
+		}
+		if x != nil {
+			x.add(f)
 		}
 	}
 	return found, nil

@@ -1,0 +1,85 @@
+package follow
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/chains"
+)
+
+// scope is what a rescan for new addresses looks for.
+type scope struct {
+	index     *Index
+	addresses map[string]bool
+	keys      map[uint64]bool // of the addresses and of their coins, whose spends need not name an address
+}
+
+// scope returns the scope of the running rescan, or nil if it reads every block for every address.
+func (s *State) scope(v chains.View, x *Index) *scope {
+	if x == nil || v.Watched == nil || s.Rescan.Since == 0 {
+		return nil
+	}
+	sc := &scope{index: x, addresses: map[string]bool{}, keys: map[uint64]bool{}}
+	for n := s.Rescan.Since; n < s.Known; n++ {
+		if addr, ok := v.Watched.Number(n); ok {
+			sc.addresses[addr], sc.keys[x.key(x.party(addr))] = true, true
+		}
+	}
+	s.Coins.Unspent(s.Next, func(k Coin) {
+		if sc.keys[x.key(k.Program)] {
+			sc.keys[x.key(Spent(k.TxID, k.Output))] = true
+		}
+	})
+	return sc
+}
+
+// skips reports whether a block is known to have nothing in the scope, and if so returns its parent.
+func (sc *scope) skips(height uint64, hash string) (parent string, ok bool) {
+	if sc == nil {
+		return "", false
+	}
+	b, ok := sc.index.at(height)
+	if !ok || b.hash != hash || slices.ContainsFunc(b.parties, func(key uint64) bool { return sc.keys[key] }) {
+		return "", false
+	}
+	return b.parent, true
+}
+
+// chunk returns how many blocks to read from a height downward, at most limit. It ends above the next
+// indexed block, which may be one to skip.
+func (sc *scope) chunk(height, limit uint64) uint64 {
+	for n := uint64(1); sc != nil && n < limit; n++ {
+		if _, ok := sc.index.at(height - n); ok {
+			return n
+		}
+	}
+	return limit
+}
+
+// packScopes stores Since of both rescans in the waiting one's Hash, which has no other use. Earlier
+// releases reject a cursor with a new field, but they ignore this one and drop it whenever they change
+// a rescan, and they do nothing for a waiting rescan that begins at the height none.
+func (s *State) packScopes() {
+	waiting := Rescan{First: none}
+	if s.Waiting != nil {
+		waiting = *s.Waiting
+	}
+	if s.Rescan != nil && (s.Rescan.Since > 0 || waiting.Since > 0) {
+		waiting.Hash = fmt.Sprint(s.Rescan.Since, waiting.Since)
+		s.Waiting = &waiting
+	}
+}
+
+// unpackScopes reverses packScopes.
+func (s *State) unpackScopes() error {
+	if s.Rescan == nil || s.Waiting == nil || s.Waiting.Hash == "" {
+		return nil
+	}
+	if _, err := fmt.Sscan(s.Waiting.Hash, &s.Rescan.Since, &s.Waiting.Since); err != nil {
+		return fmt.Errorf("%w: scope of the rescan: %w", chains.ErrCursor, err)
+	}
+	if s.Waiting.Hash = ""; s.Waiting.First == none {
+		s.Waiting = nil
+	}
+	return nil
+}
