@@ -68,6 +68,14 @@ func (p *programs) update(network string, w chains.Watched) {
 	}
 }
 
+// recheck makes the next update enter the newest numbers again, because a rewind may give uncertified
+// numbers to other addresses.
+func (p *programs) recheck(uncertified uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.upto -= min(p.upto, uncertified)
+}
+
 // sameLedger: numbers never become another address's, so a view that has
 // another one at ours is of another ledger.
 func (p *programs) sameLedger(w chains.Watched, n uint64) bool {

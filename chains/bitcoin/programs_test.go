@@ -3,6 +3,7 @@ package bitcoin
 import (
 	"bytes"
 	"math/rand/v2"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/btcsuite/btcd/btcutil"
@@ -10,6 +11,7 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -115,5 +117,27 @@ func TestProgramsSpends(t *testing.T) {
 		if got := shown && p.has(key); got != in.want {
 			t.Errorf("%+v: %t", in.in, got)
 		}
+	}
+}
+
+// A rewind can give Bitcoin a number that another chain had.
+func TestDepositToAnUncertifiedNumberThatChangedChains(t *testing.T) {
+	script := keyHashScript(head{1})
+	addr, err := address.AddressOf(address.Regtest, script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	deposit := wire.NewMsgTx(2)
+	deposit.AddTxIn(&wire.TxIn{})
+	deposit.AddTxOut(wire.NewTxOut(50_000, script))
+	srv := httptest.NewServer(&rented{txs: map[int]*wire.MsgTx{before: deposit}})
+	t.Cleanup(srv.Close)
+	c, err := New(Config{URL: srv.URL, Chain: ledger.ChainParam{Name: "btc", CAIP2: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328", Start: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, cur := caughtUp(t, c, chains.View{Watched: chains.Watch(map[string]uint64{"0xother": 0}), Uncertified: 1}, nil)
+	if o, _ := caughtUp(t, c, chains.View{Watched: chains.Watch(map[string]uint64{addr: 0})}, cur); len(o.Inflows) != 1 {
+		t.Errorf("deposits: %+v", o.Inflows)
 	}
 }

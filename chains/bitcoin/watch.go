@@ -133,6 +133,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 		return chains.Observations{}, nil, err
 	}
 	c.ours.update(c.network, v.Watched)
+	c.ours.recheck(v.Uncertified)
 	behind, err := s.Step(ctx, v, c, follow.Limits{
 		Start: c.param.Start, Steps: stepBlocks, Chunk: 1, Longest: true, Fits: c.fits, Final: c.param.Final, Index: c.index,
 	})
