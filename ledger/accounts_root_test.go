@@ -115,7 +115,16 @@ func rootOf(t testing.TB, s *State) Hash {
 	accounts := accountsRoot(s)
 	other := s.View()
 	other.Accounts, other.Watched = Accounts{}, WrapWatches(CustodyOf(s).Watched.Bare())
-	rest, owed := sha256.Sum256(Marshal(other)), sha256.Sum256(Marshal(LendingOf(s).Liabilities()))
+	var digests []byte
+	if s.Has(core.TableDigests) {
+		*CustodyOf(other).Tombstones = CustodyOf(s).Tombstones.Bare()
+		for _, table := range LargeTables(other) {
+			digest := table.Digest()
+			digests = append(digests, digest[:]...)
+			table.Clear()
+		}
+	}
+	rest, owed := sha256.Sum256(append(Marshal(other), digests...)), sha256.Sum256(Marshal(LendingOf(s).Liabilities()))
 	return sha256.Sum256(slices.Concat([]byte("coffer/root/2"), accounts[:], owed[:], rest[:]))
 }
 

@@ -227,7 +227,7 @@ func (f *finished) findDeposits() {
 // checkArchive verifies that only the versions that archive have traces of it, and that no deposit is both
 // in the state and archived.
 func (s *State) checkArchive() error {
-	if !s.Has(core.Archiving) && (s.Archive != ArchiveHead{} || s.ArchiveDue != 0 || s.Tombstones.Len() > 0) {
+	if !s.Has(core.Archiving) && (s.Archive != ArchiveHead{} || s.Tombstones.Len() > 0) {
 		return fmt.Errorf("records have been archived under protocol version %d", s.Version)
 	}
 	for id := range s.Inflows.All() {

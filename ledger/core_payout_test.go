@@ -238,13 +238,13 @@ func TestRepayFromSupply(t *testing.T) {
 		}
 		return *h.HF
 	}
-	was, before := health(), At(&c.State.Accounts, id).Position("usdt.eth")
+	was, before, nextOutflow := health(), At(&c.State.Accounts, id).Position("usdt.eth"), c.State.NextOutflow
 	c.Accepts(borrower, request("1000000000"))
 	if q := At(&c.State.Pools, "usdt.eth"); q.Cash != p.Cash || q.Credited != p.Credited || q.Reserved != p.Reserved {
 		t.Errorf("cash %s, credited %s, reserved %s; before %s, %s, %s", q.Cash, q.Credited, q.Reserved, p.Cash, p.Credited, p.Reserved)
 	}
 	at := At(&c.State.Accounts, id).Position("usdt.eth")
-	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.State.Outflows.Len() != int(c.State.NextOutflow-1) {
+	if !at.Supply.Less(before.Supply) || !at.Debt.Less(before.Debt) || c.State.NextOutflow != nextOutflow {
 		t.Errorf("position %+v, before %+v", at, before)
 	}
 	if now := health(); !was.Less(now) {

@@ -45,6 +45,7 @@ const (
 	MaxUnconvertedChunk       = maxUnconvertedChunk
 	MaxWallets                = maxWallets
 	PruneMillis               = pruneMillis
+	SegmentRecords            = segmentRecords
 	ShieldRefused             = shieldRefused
 	ShortMillis               = shortMillis
 	StoredResults             = storedResults
@@ -57,6 +58,7 @@ var (
 	HalfOf      = halfOf
 	IdleKey     = idleKey
 	IsIdle      = isIdle
+	LargeTables = largeTables
 	LedgerClock = ledgerClock
 	QueuedOf    = queuedOf
 	ReadFrame   = readFrame

@@ -187,6 +187,9 @@ func (x *execution) repayOwnDebt(id AccountID, pool string, amount fixed.Int, al
 // cash could be held for nothing.
 func (x *execution) cancelOutflow(r Request) Code {
 	o, ok := x.s.Outflows.get(r.Outflow)
+	if !ok && x.s.Has(core.Archiving) && r.Outflow != 0 && r.Outflow < x.s.NextOutflow {
+		return NotAllowed // It has finished, and left the state.
+	}
 	if !ok || o.Account != r.account {
 		return UnknownOutflow
 	}

@@ -225,6 +225,7 @@ func TestLateTopUpReturns(t *testing.T) {
 
 func TestReturnInPartsWithoutLiquidity(t *testing.T) {
 	r := borrowReturning(t)
+	r.KeepRecords()
 	r.Accepts(r.bitcoiner, r.Payout(address.ActionWithdraw, "btc", "100000000", PayeeBTC(1), "10000"))
 	r.Accepts(r.lender, r.Payout(address.ActionBorrow, "btc", "70000000", PayeeBTC(1), "10000"))
 	r.Rounds(4)

@@ -74,7 +74,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "rules-called-off", EventBadDebtShared, EventLossRecovered, EventPayoutRecorded} {
 		wanted["event "+name] = "event " + name
 	}
-	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall} {
+	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall, reachedArchive, reachedRescanned} {
 		wanted[name] = name
 	}
 	return wanted

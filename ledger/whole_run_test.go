@@ -80,7 +80,10 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).recordLostPayout, (*wholeWorld).cancelOutflow,
 	},
 	{ // gaps in time
-		(*wholeWorld).waitForDeadline, (*wholeWorld).stall,
+		(*wholeWorld).waitForDeadline, (*wholeWorld).stall, (*wholeWorld).sendBundle, (*wholeWorld).reportScanned,
+	},
+	{ // an old cluster
+		(*wholeWorld).age, (*wholeWorld).age, (*wholeWorld).rescan, (*wholeWorld).openReturningLoan, (*wholeWorld).repay,
 	},
 }
 

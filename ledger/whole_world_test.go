@@ -52,6 +52,9 @@ type wholeWorld struct {
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
+
+	archive     Segment // all records that were archived
+	archiveHead ArchiveHead
 }
 
 // wholeUser is an account, or a simple loan, and the wallet that opened it.
@@ -207,12 +210,14 @@ func (w *wholeWorld) note(format string, args ...any) {
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
+	complete := w.unarchived()
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
 		w.observe(version, e)
 	}
 	w.checkResult(what, version, r)
+	w.checkArchiving(complete, raw, r)
 	if books {
 		w.checkLosses(pools, r)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
+	"math"
 	"slices"
 	"strconv"
 	"testing"
@@ -84,6 +85,13 @@ func (c *Cluster) Later(ms uint64) {
 	c.State.Millis += ms
 	c.State.Raw = c.State.Millis
 	c.Tick(15_000)
+}
+
+// KeepRecords stops archiving, for a test that looks at payouts or deposits more than a day after they finished.
+func (c *Cluster) KeepRecords() {
+	if c.State.Has(core.Archiving) {
+		c.State.ArchiveDue = math.MaxUint64
+	}
 }
 
 func (c *Cluster) Undo(f ledger.InflowFact) {

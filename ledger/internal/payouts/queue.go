@@ -127,13 +127,16 @@ func (x *Execution) planQueued(ids []uint64) {
 
 func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	s := x.State
+	if t.skips(s, o) {
+		return
+	}
 	ask, asked := s.Gas.Get(GasKey(o.ID))
 	switch first := s.Outflows.At(o.After); {
 	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && (first.State != core.Refunded || !s.Has(core.Rekey)):
 		return
 	case o.Boosted && o.Heir == "":
 		return // PlanBoosted pays these in batches.
-	case t.failed[o.Asset] >= maxFailedPlans && !t.sampled(s, o), t.skips(s, o):
+	case t.failed[o.Asset] >= maxFailedPlans && !t.sampled(s, o):
 		return
 	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account) || slices.Contains(t.full, o.Asset)):
 		return

@@ -97,6 +97,7 @@ func TestLargePayoutIsNotStarvedOfCoins(t *testing.T) {
 func TestInterestOfAnUnpaidBorrow(t *testing.T) {
 	NeedsRules3(t)
 	base, _, honest := Lent(t)
+	base.KeepRecords()
 	user := BTCWallet(3)
 	id := base.Open(user)
 	base.Deposit(id, "btc", PurposeSupply, "1000000000")
@@ -188,7 +189,7 @@ func TestCancelledPayoutsLeaveNoTrace(t *testing.T) {
 		t.Error("a cancelled payout has numbered its address")
 	}
 	paid := c.WithdrawBTC(w, "100000").ID
-	if c.Settle(); At(&c.State.Outflows, paid).Mapped != 1 {
+	if c.Settle(); At(&c.State.Outflows, paid).Mapped != 1 && !c.State.Has(core.Archiving) {
 		t.Errorf("a paid one has the number %d", At(&c.State.Outflows, paid).Mapped)
 	}
 	rows := c.State.Outflows.Len()

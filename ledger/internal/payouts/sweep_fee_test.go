@@ -200,6 +200,7 @@ func TestUnderfundedSmallSweepBlocksNoRepayment(t *testing.T) {
 	id := AccountOf(c, w)
 	c.Accepts(w, c.BorrowUSDT("30000000000"))
 	c.Settle()
+	c.KeepRecords()
 	gift := c.InflowTo(id, "usdt.eth", PurposeRepay, "9075000")
 	c.All(KindInflow, gift)
 	c.Tick(1000)
