@@ -5,6 +5,8 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 	"slices"
+
+	voi "github.com/oasisprotocol/curve25519-voi/primitives/ed25519"
 )
 
 // verifyEd25519 is dalek's verify_strict, which is Solana's: S below the order,
@@ -17,8 +19,11 @@ import (
 func verifyEd25519(key [32]byte, message, sig []byte) bool {
 	return len(sig) == ed25519.SignatureSize &&
 		strictPoint(key) && strictPoint([32]byte(sig[:32])) &&
-		ed25519.Verify(key[:], message, sig)
+		voi.VerifyWithOptions(key[:], message, sig, likeStandardLibrary)
 }
+
+// likeStandardLibrary makes curve25519-voi give the verdicts of crypto/ed25519, in less time (BenchmarkEd25519).
+var likeStandardLibrary = &voi.Options{Verify: voi.VerifyOptionsStdLib}
 
 // smallOrderY: the y-coordinates of the eight points of small order, in little
 // endian; the sign of x does not matter.
