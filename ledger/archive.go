@@ -87,6 +87,11 @@ func (s *State) archive() {
 	}
 	for _, b := range f.Batches {
 		s.Batches.delete(b.ID)
+		for _, a := range b.Attempts {
+			if a.Bitcoin != nil {
+				s.Tombstones.rw.Add(transactionTombstone(a.Bitcoin.TxID()))
+			}
+		}
 	}
 	for _, o := range f.Outflows {
 		s.Outflows.rw.Delete(o.ID)
@@ -115,6 +120,32 @@ func (s *State) keepPaid(o Outflow) {
 }
 
 func payoutTombstone(debitKey string) string { return "payout/" + debitKey }
+
+func transactionTombstone(txid string) string { return "transaction/" + txid }
+
+// ArchivedTransaction reports whether an archived batch planned a Bitcoin transaction. It lets a guardian
+// that has missed a part of the log tell a payout from a theft.
+func (s *State) ArchivedTransaction(txid string) bool {
+	return s.Tombstones.rw.Has(transactionTombstone(txid))
+}
+
+// WithArchived returns a frozen copy of s that also has the records of the segments. The copy is only for
+// reading: it does not pass Check, and must not execute commands.
+func (s *State) WithArchived(segments []*Segment) *State {
+	v := s.View()
+	for _, g := range segments {
+		for _, in := range g.Inflows {
+			v.Inflows.rw.Put(in.ID, in)
+		}
+		for _, o := range g.Outflows {
+			v.Outflows.rw.Put(o.ID, o)
+		}
+		for _, b := range g.Batches {
+			v.Batches.put(b.ID, b)
+		}
+	}
+	return v.Frozen()
+}
 
 // finished collects the records of a segment. It does not change the state.
 type finished struct {

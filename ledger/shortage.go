@@ -67,7 +67,8 @@ func (s *State) Shortage(asset string, c Check, amount, waiting fixed.Int, sent 
 }
 
 // PlannedSince returns the most that transactions which were planned after a log height can take of
-// an asset. It bounds the shortage that a copy of the ledger at that height wrongly sees.
+// an asset. It bounds the shortage that a copy of the ledger at that height wrongly sees. It does not
+// include archived batches, unless WithArchived has put them back.
 func (s *State) PlannedSince(asset string, logHeight uint64) fixed.Int {
 	a, _ := s.Asset(asset)
 	var most fixed.Int
