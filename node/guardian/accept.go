@@ -83,7 +83,7 @@ func (g *Guardian) findRoot(ctx context.Context, root ledger.Hash) (s snapshot, 
 // abandonReplay discards everything that the guardian has computed, and continues at s.
 func (g *Guardian) abandonReplay(s snapshot) error {
 	var err error
-	for _, name := range []string{replayedFile, logDir, closingLogDir, hourFile, previousHourFile, offeredFile} {
+	for _, name := range []string{replayedFile, logDir, closingLogDir, archiveDir, hourFile, previousHourFile, offeredFile} {
 		err = errors.Join(err, os.RemoveAll(g.at(name)))
 	}
 	if err != nil {

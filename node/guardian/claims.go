@@ -27,6 +27,7 @@ type claimTable struct {
 	of         map[ledger.AccountID]uint64
 	total      uint64
 	deductions map[ledger.AccountID]deduction
+	incomplete error // why the deductions cannot be relied on for an order, or nil
 }
 
 func (g *Guardian) claimsIn(closing *ledger.State) (claimTable, error) {
@@ -39,7 +40,12 @@ func (g *Guardian) claimsIn(closing *ledger.State) (claimTable, error) {
 		c.of[claim.Account] = claim.Sats
 		c.total += claim.Sats
 	}
-	c.deductions, err = g.deductions(closing)
+	latest, err := g.withArchived(closing, g.latest())
+	if err != nil {
+		return claimTable{}, err
+	}
+	c.incomplete = latest.checkDeductible(g.now())
+	c.deductions, err = g.deductions(closing, latest.State)
 	return c, err
 }
 

@@ -84,6 +84,10 @@ func (g *Guardian) recordPayouts() error {
 	if err != nil {
 		return err
 	}
+	latest, err := g.withArchived(g.books, g.latest())
+	if err != nil {
+		return err
+	}
 	observed := map[string]bool{}
 	for _, o := range g.observed {
 		for _, s := range o.Spends {
@@ -93,7 +97,7 @@ func (g *Guardian) recordPayouts() error {
 		}
 	}
 	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
-	for b := range payBatchesSince(g.books, g.latest()) {
+	for b := range payBatchesSince(g.books, latest.State) {
 		key := batchKey(b)
 		if paid, ok := observed[key]; ok {
 			r.Paid[key] = paid
@@ -114,7 +118,7 @@ func (g *Guardian) recordPayouts() error {
 	if err := writeJSON(g.at(payoutsFile), r); err != nil {
 		return err
 	}
-	return g.recordRises()
+	return g.recordRises(latest.State)
 }
 
 // payoutStatus is ordered, because a payout that was in several batches has the highest of their results.
@@ -143,12 +147,12 @@ func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, payout uint64)
 }
 
 // deductions returns the deductions of the accounts that have payouts after the closing snapshot.
-func (g *Guardian) deductions(closing *ledger.State) (map[ledger.AccountID]deduction, error) {
+// latest must have the records that were archived since then.
+func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.AccountID]deduction, error) {
 	record, err := g.knownPayouts()
 	if err != nil {
 		return nil, err
 	}
-	latest := g.latest()
 	statuses := map[uint64]payoutStatus{}
 	for b := range payBatchesSince(closing, latest) {
 		for _, id := range b.Outflows {
@@ -218,7 +222,7 @@ func offsets(closing, latest *ledger.State) map[ledger.AccountID]uint64 {
 }
 
 // recordRises notes which deductions have risen since the last look. It stores nothing before a theft.
-func (g *Guardian) recordRises() error {
+func (g *Guardian) recordRises(latest *ledger.State) error {
 	if _, err := os.Stat(g.at(theftFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -230,7 +234,7 @@ func (g *Guardian) recordRises() error {
 	if err != nil {
 		return err
 	}
-	now, err := g.deductions(g.books)
+	now, err := g.deductions(g.books, latest)
 	if err != nil {
 		return err
 	}

@@ -102,9 +102,10 @@ func statement(s *ledger.State, a *ledger.Attestation) (_ fact, holds func() boo
 	switch {
 	case a.Kind == ledger.KindInflow && ledger.Unmarshal(a.Body, &deposit) == nil:
 		return fact{Chain: deposit.Chain, Deposit: &deposit}, func() bool {
-			in, _ := s.Inflows.Get(deposit.ID)
+			in, kept := s.Inflows.Get(deposit.ID)
+			archived := !kept && s.Counted(deposit.ID)
 			credited := in.State == ledger.InflowCredited || in.State == ledger.InflowSuspense
-			return credited || s.Unspent(deposit.ID) || in.Chain == ledger.Bitcoin && in.Incoming()
+			return credited || archived || s.Unspent(deposit.ID) || in.Chain == ledger.Bitcoin && in.Incoming()
 		}
 	case a.Kind == ledger.KindReversed && ledger.Unmarshal(a.Body, &reversed) == nil:
 		in, _ := s.Inflows.Get(reversed.ID)

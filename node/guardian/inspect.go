@@ -36,6 +36,7 @@ type finding struct {
 
 // inspection joins the surveys of all chains.
 type inspection struct {
+	state    *ledger.State // the replayed state, with the records that were archived since the snapshot
 	excuse   string
 	losses   []loss
 	doubts   map[string]doubt // by Theft.key, including those that this look could not check
@@ -58,16 +59,20 @@ func (g *Guardian) inspect(ctx context.Context, v *ledger.State, excuse string) 
 	if err != nil {
 		return finding{}, err
 	}
+	full, err := g.withArchived(books, v)
+	if err != nil {
+		return finding{}, err
+	}
 	record, err := g.lastLook()
 	if err != nil {
 		return finding{}, err
 	}
 	evidence, _ := g.Theft() // reviewEvidence reports a file that cannot be read.
-	surveys, err := g.surveyChains(ctx, books, v, record.suspectedCoins(books, v, evidence), record.established())
+	surveys, err := g.surveyChains(ctx, books, full, record.suspectedCoins(books, v, evidence), record.established())
 	if err != nil {
 		return finding{}, err
 	}
-	in := join(surveys, record, v, began)
+	in := join(surveys, record, full, began)
 	in.complete = len(in.problems) == 0 && len(surveys) == len(v.Chains)
 	if in.excuse = excuse; excuse == "" && (recovering(books) || recovering(v)) {
 		in.excuse = "the cluster is in disaster recovery, and the abandoned history may have planned payouts"
@@ -96,18 +101,19 @@ func (g *Guardian) inspect(ctx context.Context, v *ledger.State, excuse string) 
 func recovering(s *ledger.State) bool { return s.Quenched != nil && s.Quenched.Over == 0 }
 
 // surveyChains reads all chains for which the guardian has a node, at the same time.
-func (g *Guardian) surveyChains(ctx context.Context, books, v *ledger.State, suspected, established map[string]bool) ([]*survey, error) {
+func (g *Guardian) surveyChains(ctx context.Context, books *ledger.State, v fullState, suspected, established map[string]bool) ([]*survey, error) {
 	var surveys []*survey
 	var running sync.WaitGroup
 	errs := make([]error, len(v.Chains))
 	for i, p := range v.Chains {
-		adapter, err := g.adapter(v, p.Name)
+		adapter, err := g.adapter(v.State, p.Name)
 		if errors.Is(err, errNoEndpoint) {
 			continue
 		}
 		s := &survey{
 			chain: p.Name, adapter: adapter, cursorFile: g.at(cursorFileOf(p.Name)),
-			books: books, state: v, suspected: suspected, established: established,
+			books: books, state: v.State, suspected: suspected, established: established,
+			lacksBatches: len(v.gaps) > 0, stale: staleSpends(g.observed[p.Name]),
 		}
 		surveys = append(surveys, s)
 		if err != nil {
@@ -129,8 +135,8 @@ func cursorFileOf(chain string) string {
 }
 
 // join collects the losses of all chains. A doubt ends only when a look has checked it again.
-func join(surveys []*survey, record lookRecord, v *ledger.State, now time.Time) inspection {
-	in := inspection{doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
+func join(surveys []*survey, record lookRecord, v fullState, now time.Time) inspection {
+	in := inspection{state: v.State, doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
 	maps.Copy(in.doubts, record.Doubts)
 	for _, s := range surveys {
 		in.checked[s.chain] = s.read

@@ -115,7 +115,7 @@ func (g *Guardian) compareWithChains(ctx context.Context, p progress) (finding, 
 	if err != nil {
 		return found, err
 	}
-	g.checkFacts(ctx, v)
+	g.checkFacts(ctx, g.inspected.state)
 	g.checkLiquidations(v)
 	return found, g.recordPayouts()
 }

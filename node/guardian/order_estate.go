@@ -73,6 +73,9 @@ func (g *Guardian) newEstate(h *orderHistory, set address.BondTerms, root ledger
 	if e.claims, err = g.claimsIn(e.books); err != nil {
 		return nil, err
 	}
+	if e.claims.incomplete != nil {
+		return nil, e.claims.incomplete
+	}
 	e.addPastPayments()
 	return e, nil
 }

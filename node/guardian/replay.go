@@ -120,9 +120,10 @@ func (g *Guardian) restartFrom(s snapshot) {
 
 // step is a verified page with the results of its replay.
 type step struct {
-	page  logarchive.Page
-	state *ledger.State
-	notes notes
+	page     logarchive.Page
+	state    *ledger.State
+	notes    notes
+	archived []*ledger.Segment
 }
 
 // before returns a private copy of the newest state, ready for the page that follows it.
@@ -146,17 +147,21 @@ func (g *Guardian) replay(p logarchive.Page) (step, error) {
 		return step{}, err
 	}
 	var found notes
+	var archived []*ledger.Segment
 	for _, e := range p.Entries {
 		counted := watchFact(s, e.Command)
 		r, err := e.Replay(s)
 		if err != nil {
 			return step{}, err
 		}
+		if r.Archived != nil {
+			archived = append(archived, r.Archived)
+		}
 		if s.Height > g.audit.Height {
 			found.add(s, r.Events, counted())
 		}
 	}
-	return step{page: p, state: s.Frozen(), notes: found}, nil
+	return step{page: p, state: s.Frozen(), notes: found, archived: archived}, nil
 }
 
 // commit makes a step's state the newest one.

@@ -148,6 +148,9 @@ func (g *Guardian) saveReplica() error {
 	if err := g.setAsideClosingLog(); err != nil {
 		return err
 	}
+	if err := g.pruneArchive(); err != nil {
+		return err
+	}
 	return g.log.Load().Prune(logarchive.DefaultMiB << 20)
 }
 

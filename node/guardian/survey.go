@@ -55,6 +55,9 @@ type survey struct {
 	suspected  map[string]bool // coins that count as in custody although neither state has them
 	// established are the assets with a shortage that no later part of the log can explain.
 	established map[string]bool
+	// lacksBatches means that batches which the snapshot had not finished were archived in a gap of the log.
+	lacksBatches bool
+	stale        map[string]bool // see staleSpends
 
 	read     bool // the chain was read to its tip, and seen is valid
 	seen     chains.Observations
@@ -156,9 +159,25 @@ func (s *survey) view() chains.View {
 	}
 	if followed := view.Coin; followed != nil {
 		inCustody := s.inCustody()
-		view.Coin = func(coin string) bool { return followed(coin) || inCustody(coin) || !s.books.Counted(coin) }
+		view.Coin = func(coin string) bool {
+			return followed(coin) || inCustody(coin) || !s.books.Counted(coin) && !s.stale[coin]
+		}
 	}
 	return view
+}
+
+// staleSpends returns the spent outputs whose arrival the adapter had already dropped at the last look. No
+// deposit can be confirmed for them any more. Otherwise the adapter would keep the spend of every payout's
+// change, which the ledger never counts.
+func staleSpends(last chains.Observations) map[string]bool {
+	stale := map[string]bool{}
+	for _, p := range last.Spends {
+		stale[p.Anchor] = true
+	}
+	for _, in := range last.Inflows {
+		delete(stale, in.Fact.ID)
+	}
+	return stale
 }
 
 // inCustody returns a test for the Bitcoin outputs that depositors own. These include the change of
@@ -325,21 +344,24 @@ func (s *survey) findSpends(view chains.View) {
 		inCustody := s.inCustody()
 		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool { return !inCustody(p.Anchor) })
 		planned := s.plannedSpenders(foreign)
-		isLoss = func(p chains.SeenSpend) bool { return !planned[p.TxID] }
+		isLoss = func(p chains.SeenSpend) bool { return !planned[p.TxID] && !s.state.ArchivedTransaction(p.TxID) }
 	}
 	for _, p := range foreign {
 		if !isLoss(p) {
 			continue
 		}
 		found := loss{Theft: Theft{Chain: s.chain, Coin: p.Anchor, TxID: p.TxID, Height: p.Height, Block: p.Block}}
-		if !p.Final {
+		switch sender, _, _ := strings.Cut(p.Anchor, ":"); {
+		case !p.Final:
 			found.inconclusive = "the transaction is not final"
+		case s.lacksBatches && s.state.RetiredAt(s.chain, sender): // The view asks for its nonces since the snapshot.
+			found.inconclusive = "its batch may have been archived during a gap in the log"
 		}
 		s.losses = append(s.losses, found)
 	}
 }
 
-// plannedSpenders returns the IDs of all Bitcoin transactions that the ledger ever planned with one
+// plannedSpenders returns the IDs of all Bitcoin transactions that the two states have planned with one
 // of these coins. The adapter knows only those of unsettled batches.
 func (s *survey) plannedSpenders(spends []chains.SeenSpend) map[string]bool {
 	if len(spends) == 0 {

@@ -1,0 +1,238 @@
+package guardian
+
+import (
+	"maps"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+// leap moves ledger time forward with few log entries.
+func (c *servedCluster) leap(d time.Duration) {
+	c.t.Helper()
+	for end := c.State.Millis + uint64(d.Milliseconds()); c.State.Millis < end; {
+		c.Some(len(c.Keys), ledger.KindClock, ledger.Clock{Millis: end})
+	}
+}
+
+// payOut completes a withdrawal of 0.1 BTC, and returns its batch's ID.
+func (c *servedCluster) payOut(w plantest.Wallet) uint64 {
+	c.t.Helper()
+	batch := c.State.NextBatch
+	c.withdraw(w)
+	for range 10 {
+		if c.minute(); c.State.BatchDone(batch) {
+			return batch
+		}
+	}
+	c.t.Fatal("the withdrawal was not paid")
+	return 0
+}
+
+// archiveBatch runs the cluster until it has archived a batch.
+func (c *servedCluster) archiveBatch(id uint64) {
+	c.t.Helper()
+	c.chains[ledger.Bitcoin].Mine(200) // Deposits stay while their blocks can be undone.
+	c.minute()
+	c.leap(26 * time.Hour)
+	c.minute()
+	c.leap(time.Hour)
+	c.minute()
+	if _, kept := c.State.Batches.Get(id); kept {
+		c.t.Fatalf("batch %d was not archived", id)
+	}
+}
+
+// withoutPrices suits a guardian that is absent, and so has no readings of that time.
+func withoutPrices(g *Guardian) *Guardian {
+	g.Venues = nil
+	return g
+}
+
+func (c *servedCluster) expectClaim(g *Guardian, account ledger.AccountID, sats uint64) {
+	c.t.Helper()
+	if claims, err := g.Claims(); err != nil || claims[account] != sats {
+		c.t.Errorf("the claim is %d sats, expected %d: %v", claims[account], sats, err)
+	}
+}
+
+// deductible returns why a guardian would neither create nor sign an order, or nil.
+func (c *servedCluster) deductible(g *Guardian) error {
+	c.t.Helper()
+	claims, err := g.claimsIn(g.books)
+	c.ok(err)
+	return claims.incomplete
+}
+
+func TestArchivedPayoutIsNoTheft(t *testing.T) {
+	for _, how := range []string{"replayed", "in a gap", "unconfirmed before a gap", "before the guardian's start"} {
+		t.Run(how, func(t *testing.T) {
+			c := newServedCluster(t)
+			g, w, account := c.funded()
+			batch := c.payOut(w)
+			if how == "unconfirmed before a gap" {
+				_, err := g.readLog(t.Context())
+				c.ok(err)
+			}
+			c.archiveBatch(batch)
+			c.set(func() { c.noLog = strings.HasSuffix(how, "gap") })
+			if how == "before the guardian's start" {
+				g = c.guardian()
+			}
+			c.advances(withoutPrices(g))
+			c.expectClaim(g, account, 90_000_000)
+			c.ok(c.deductible(g))
+
+			for coin := range c.State.Coins.All() {
+				c.chains[ledger.Bitcoin].Foreign(coin)
+			}
+			c.chains[ledger.Bitcoin].Mine(10)
+			if r := c.look(g); r.Theft == nil {
+				t.Errorf("a real theft is not found: %+v", r)
+			}
+		})
+	}
+}
+
+func TestArchivedRecordsStillChangeAClaim(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, account := c.funded()
+	absent := c.guardian()
+	c.advances(absent)
+	c.ok(g.Judge("a test"))
+	c.ok(absent.Judge("a test"))
+	batch := c.payOut(w)
+	deposit := c.deposit(account, "btc", "4000000")
+	c.minute()
+	c.minute()
+	c.look(g)
+	c.expectClaim(g, account, 94_000_000)
+	want, err := g.claimsIn(g.books)
+	c.ok(err)
+
+	c.archiveBatch(batch)
+	if _, kept := c.State.Inflows.Get(deposit); kept {
+		t.Fatal("the deposit was not archived")
+	}
+	unchanged := func(g *Guardian) {
+		t.Helper()
+		c.look(g)
+		if got, err := g.claimsIn(g.books); err != nil || got.incomplete != nil || !maps.Equal(got.deductions, want.deductions) {
+			t.Errorf("the deductions are %v, expected %v: %v, %v", got.deductions, want.deductions, err, got.incomplete)
+		}
+	}
+	unchanged(g)
+	unchanged(c.reopen(g))
+
+	// A guardian that has missed the payout waits for its record, and takes only the genuine one.
+	c.set(func() { c.noLog = true })
+	c.look(absent)
+	if c.deductible(absent) == nil {
+		t.Fatal("a guardian that lacks the payout would pay it again")
+	}
+	absent.clock = func() time.Time { return c.now().Add(withholdFor) }
+	c.ok(c.deductible(absent))
+	absent.clock = c.now
+
+	heights, err := g.archivedHeights(segmentSuffix, 0, c.State.Height)
+	c.ok(err)
+	copySegments := func(change func(*ledger.Segment)) {
+		for _, height := range heights {
+			s := &ledger.Segment{}
+			c.ok(g.readArchived(height, segmentSuffix, s))
+			change(s)
+			c.ok(absent.storeSegments([]*ledger.Segment{s}))
+		}
+	}
+	copySegments(func(s *ledger.Segment) { s.Outflows = nil })
+	if c.deductible(absent) == nil {
+		t.Fatal("a forged segment is accepted")
+	}
+	copySegments(func(*ledger.Segment) {})
+	c.ok(c.deductible(absent))
+	// Its chain node may no longer show the payout, which is then withheld.
+	if got, err := absent.claimsIn(absent.books); err != nil || got.deductions[account].current != want.deductions[account].current {
+		t.Errorf("the deductions are %v, expected %v: %v", got.deductions, want.deductions, err)
+	}
+}
+
+func TestNoOrderWhilePayoutsAreMissing(t *testing.T) {
+	c := newBondedCluster(t, wholeCoin)
+	who := c.supply(wholeCoin)
+	c.lose()
+	c.file(0, who)
+	o := c.newSlash(0)
+	b := c.withdraw(who, 4_000_000)
+	c.Settle()
+	c.Tick(26 * time.Hour)
+	if _, kept := c.View().Batches.Get(b.ID); kept {
+		t.Fatal("the batch was not archived")
+	}
+	for _, g := range c.guardians {
+		c.ok(g.storeGap(g.latest(), c.View()))
+		g.replayed = c.View()
+	}
+	_, _, err := c.guardians[0].NewSlash(t.Context())
+	c.failsWith(err, "lacks payouts")
+	c.refuses(1, o, "lacks payouts")
+}
+
+func TestSegmentsBelowTheSnapshotAreDeleted(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, _ := c.funded()
+	c.archiveBatch(c.payOut(w))
+	for _, kept := range []bool{true, false} {
+		c.advances(withoutPrices(g))
+		if files, err := os.ReadDir(g.at(archiveDir)); err != nil || len(files) > 0 != kept {
+			t.Fatalf("the archive has %d files: %v", len(files), err)
+		}
+		c.leap(baseInterval)
+		c.minute()
+	}
+}
+
+// Payouts that are missing may have explained the earlier shortage, so a later one is a new doubt.
+func TestMissingBatchesRestartADoubt(t *testing.T) {
+	w := newVigil(t)
+	w.rob("icp", fixed.New(1_000))
+	w.expect(verdictUnproven, "of icp are missing")
+	r, err := w.g.lastLook()
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, later := w.View(), time.Now().Add(time.Hour)
+	for gapEnd, restarts := range map[uint64]bool{v.Height: false, v.Height + 1: true} {
+		full := fullState{v, []archiveGap{{Known: ledger.Segment{Height: gapEnd}}}}
+		if d := r.doubtAbout(w.g.inspected.losses[0], full, later); d.Since.Equal(later) != restarts {
+			t.Errorf("with a gap up to height %d, the doubt at height %d is %+v", gapEnd, v.Height, d)
+		}
+	}
+}
+
+// The change of a payout is never counted, so only its age can end the interest in its spend.
+func TestSpendsOfOldChangeAreForgotten(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, _ := c.funded()
+	for range 3 {
+		c.payOut(w)
+		c.advances(g)
+	}
+	spends := func() []chains.SeenSpend { return g.observed[ledger.Bitcoin].Spends }
+	if len(spends()) == 0 {
+		t.Fatal("the guardian sees no spends")
+	}
+	c.chains[ledger.Bitcoin].Mine(ledger.WantedBlocks + 200)
+	for range 4 {
+		c.minute()
+		c.advances(g)
+	}
+	if len(spends()) > 0 {
+		t.Errorf("the guardian still follows %+v", spends())
+	}
+}
