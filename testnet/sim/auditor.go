@@ -39,6 +39,8 @@ type auditor struct {
 
 	loans      map[ledger.AccountID]*loan
 	writtenOff map[string]fixed.Int // by asset: bad debt
+
+	archived archived
 }
 
 type coinIn struct {
@@ -67,6 +69,7 @@ func newAuditor(s *sim) *auditor {
 		txs: map[string]map[string]*tx{}, deposits: map[string]map[string]ledger.Payment{}, ever: map[string]ledger.Payment{},
 		outflows: map[string][]uint64{}, credited: map[string]bool{}, left: map[string]fixed.Int{}, in: map[string]fixed.Int{}, out: map[string]fixed.Int{}, lost: map[string]fixed.Int{}, taken: map[string]fixed.Int{}, swept: map[string]fixed.Int{},
 		loans: map[ledger.AccountID]*loan{}, writtenOff: map[string]fixed.Int{},
+		archived: archived{inflows: map[string]ledger.Inflow{}, outflows: map[uint64]ledger.Outflow{}},
 	}
 }
 
@@ -205,7 +208,7 @@ func (a *auditor) judge(to string, amounts []fixed.Int) error {
 func (a *auditor) nets(to string) []fixed.Int {
 	var ns []fixed.Int
 	for _, id := range a.outflows[to] {
-		if o, _ := a.s.reference.Outflows.Get(id); o.State != ledger.Refunded {
+		if o, _ := a.outflowRecord(id); o.State != ledger.Refunded {
 			ns = append(ns, o.Net)
 		}
 	}
@@ -376,7 +379,7 @@ func (a *auditor) accepted(o ledger.Outflow) error {
 // sweep, which the pool keeps.
 func (a *auditor) credit(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
-	in, _ := a.s.reference.Inflows.Get(id)
+	in, _ := a.inflowRecord(id)
 	seen, ok := a.deposits[in.Chain][id]
 	if was, ever := a.ever[id]; !ok && ever && in.Chain == ledger.Bitcoin {
 		seen, ok = was, true // undone while the last word about it was on its way: taken back by the time of rest
@@ -417,7 +420,7 @@ func (a *auditor) reverse(e ledger.Event) error {
 
 // paid: the ledger says so only of what the chain shows.
 func (a *auditor) paid(id uint64) error {
-	o, _ := a.s.reference.Outflows.Get(id)
+	o, _ := a.outflowRecord(id)
 	asset, _ := a.s.listing.Asset(o.Asset)
 	t, ok := a.txs[asset.Chain][o.TxID]
 	if !ok || !slices.Contains(t.pays, ledger.Payment{Asset: o.Asset, To: a.account(asset.Chain, o.To), Amount: o.Net}) {
@@ -462,7 +465,7 @@ func (a *auditor) paid(id uint64) error {
 // unpaid: the ledger says so only while the chain shows a transaction that
 // consumed the anchor and does not pay. What it cost on Bitcoin is gone.
 func (a *auditor) unpaid(id, batch uint64) error {
-	o, _ := a.s.reference.Outflows.Get(id)
+	o, _ := a.outflowRecord(id)
 	asset, _ := a.s.listing.Asset(o.Asset)
 	t, ok := a.txs[asset.Chain][o.TxID]
 	if ok && slices.ContainsFunc(t.pays, func(p ledger.Payment) bool { return p.To == o.To }) {
@@ -509,7 +512,7 @@ func (a *auditor) sent(chain, to, asset string, height uint64) (sum fixed.Int) {
 // the height that the credit names, and no more.
 func (a *auditor) creditNative(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
-	in, _ := a.s.reference.Inflows.Get(id)
+	in, _ := a.inflowRecord(id)
 	from, _ := a.s.reference.Senders.Get(in.Address)
 	if sent := a.sent(ledger.Ethereum, in.Address, "eth", in.Height); sent != from.Received || a.credited[id] {
 		return fmt.Errorf("inflow %s: %s were sent to %s by %d, %s are counted", id, sent, in.Address, in.Height, from.Received)
@@ -709,7 +712,7 @@ func allowanceUsedUp(st *ledger.State, o ledger.Outflow) bool {
 // received is what the ledger calls PAID to a destination, and what the chains show.
 func (a *auditor) received(to string) (owed, got []fixed.Int) {
 	for _, id := range a.outflows[to] {
-		if o, _ := a.s.reference.Outflows.Get(id); o.State == ledger.Paid {
+		if o, _ := a.outflowRecord(id); o.State == ledger.Paid {
 			owed = append(owed, o.Net)
 		}
 	}
@@ -755,7 +758,7 @@ func (a *auditor) custody(chain, asset string) error {
 		want = add(want, must(fixed.Sub(a.gifts(asset), a.allTaken(asset))))
 	}
 	for id := range a.credited {
-		in, _ := a.s.reference.Inflows.Get(id)
+		in, _ := a.inflowRecord(id)
 		if in.Asset != asset {
 			continue
 		}
@@ -775,7 +778,7 @@ func (a *auditor) custody(chain, asset string) error {
 		if why, ours := a.own[chain+"/"+p.To]; !ours || p.Asset != asset || why == ledger.PurposeVault {
 			continue // floats are not owed to clients
 		}
-		in, _ := a.s.reference.Inflows.Get(id)
+		in, _ := a.inflowRecord(id)
 		if !a.s.reference.Counted(id) {
 			return fmt.Errorf("deposit %s of %s %s is not counted", id, p.Amount, p.Asset)
 		}
@@ -824,7 +827,7 @@ func (a *auditor) coins() error {
 		sum[c.Address] = add(sum[c.Address], fixed.New(c.Sats))
 	}
 	for id, p := range a.deposits[ledger.Bitcoin] { // what is worth less than its spending is no coin
-		if in, ok := a.s.reference.Inflows.Get(id); ok && in.State == ledger.InflowSmall {
+		if in, ok := a.inflowRecord(id); ok && in.State == ledger.InflowSmall {
 			sum[in.Address] = add(sum[in.Address], p.Amount)
 		}
 		if _, known := a.s.reference.VaultCoins.Get(id); a.own[ledger.Bitcoin+"/"+p.To] == ledger.PurposeVault && !known {

@@ -116,7 +116,7 @@ func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
 			return z, err
 		}
 		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee}
-		if o, ok := a.s.reference.Outflows.Get(e.Outflow); ok {
+		if o, ok := a.outflowRecord(e.Outflow); ok {
 			z.withdrawn = o.Gross
 		}
 	}
@@ -281,7 +281,7 @@ func (a *auditor) loanEvent(e ledger.Event) error {
 	switch e.Name {
 	case "credited":
 		id, _, _ := strings.Cut(e.Note, " ")
-		in, _ := a.s.reference.Inflows.Get(id)
+		in, _ := a.inflowRecord(id)
 		l.credited = add(l.credited, add(fixed.MustParse(e.Amount), in.Fee)) // The deposit fee counts as collateral.
 	case "loan-granted":
 		// The ledger forgives the rounding of each deposit, and counts interest earned meanwhile.

@@ -41,13 +41,13 @@ func (a *auditor) ownNumbered(p address.Path, why ledger.Purpose) {
 // arrived there.
 func (a *auditor) creditSwept(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
-	in, _ := a.s.reference.Inflows.Get(id)
+	in, _ := a.inflowRecord(id)
 	seen, ok := a.deposits[in.Chain][id]
 	credited := add(fixed.MustParse(e.Amount), a.left[id])
 	if in.Chain == ledger.Solana && e.Asset != "sol" { // The pool keeps the fee for the sweep of a token.
 		credited = add(credited, in.Fee)
 	}
-	o, _ := a.s.reference.Outflows.Get(in.Outflow)
+	o, _ := a.outflowRecord(in.Outflow)
 	sweep := a.txs[in.Chain][o.TxID]
 	switch {
 	case a.credited[id]:

@@ -119,6 +119,7 @@ func (s *sim) commit(raw []byte) {
 	s.log.entries = append(s.log.entries, raw)
 	request := s.auditor.observe(raw)
 	r := s.reference.ExecuteWith(raw, s.judged)
+	s.auditor.keepArchived(r.Archived)
 	s.log.headers = append(s.log.headers, r.Header)
 	if r.Header.Root != (ledger.Hash{}) {
 		s.log.roots = append(s.log.roots, r.Header.Height)

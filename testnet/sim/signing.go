@@ -110,7 +110,7 @@ func (m *member) tests() []ledger.TestSig {
 func (m *member) sign() {
 	m.gaveUp = slices.DeleteFunc(m.gaveUp, func(g ledger.GaveUp) bool {
 		b, ok := m.state.Batches.Get(g.Batch)
-		return ok && (b.Done || b.Newest().K != g.Attempt)
+		return m.state.BatchDone(g.Batch) || ok && b.Newest().K != g.Attempt
 	})
 	m.lostKeygens()
 	for _, j := range plan.Signing(m.state, m.id) {
@@ -473,7 +473,7 @@ func (m *member) tell(sig signature) {
 
 func (m *member) share() {
 	m.unshared = slices.DeleteFunc(m.unshared, func(sh *share) bool {
-		if b, ok := m.state.Batches.Get(sh.batch); ok && b.Done {
+		if m.state.BatchDone(sh.batch) {
 			return true
 		}
 		sh.todo = slices.DeleteFunc(sh.todo, func(o *member) bool {
@@ -491,7 +491,7 @@ func (m *member) takeSignature(sig signature) bool {
 	}
 	b, ok := m.state.Batches.Get(sig.batch)
 	if !ok {
-		return false
+		return m.state.BatchDone(sig.batch)
 	}
 	if b.Done || sig.variant != 0 {
 		return true

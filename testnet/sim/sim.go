@@ -228,6 +228,11 @@ func (s *sim) run() error {
 		s.turn()
 	}
 	s.calm()
+	return s.comeToRest()
+}
+
+// comeToRest runs until nothing is open, and makes the final checks.
+func (s *sim) comeToRest() error {
 	patience := cmp.Or(s.cfg.patience, restSteps)
 	for ; s.step < s.cfg.Steps+patience && s.err == nil; s.step++ {
 		s.turn()
