@@ -2,6 +2,7 @@ package tss
 
 import (
 	"bytes"
+	"container/heap"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -368,6 +369,25 @@ func TestOlderBatchesComputeFirst(t *testing.T) {
 	for _, want := range []uint64{4, 7, 9} {
 		if b := <-got; b != want {
 			t.Errorf("batch %d computes, want %d", b, want)
+		}
+	}
+}
+
+// A backlog of older batches on one chain does not keep another chain's sessions from the processors.
+func TestChainsTakeTurnsAtTheProcessors(t *testing.T) {
+	q := &cpuQueue{}
+	requests := []Request{
+		{Kind: Sign, Batch: 1, Chain: "btc"}, {Kind: Sign, Batch: 8, Chain: "eth"}, {Kind: Sign, Batch: 2, Chain: "btc"},
+		{Kind: Sign, Batch: 9, Chain: "eth"}, {Kind: Sign, Batch: 3, Chain: "btc"}, {Kind: Sign, Batch: 4, Chain: "btc"}, {Kind: Reshare},
+	}
+	var all []*waiter
+	for _, r := range requests {
+		all = append(all, &waiter{priority: priorityOf(r), ready: make(chan struct{})})
+		heap.Push(&q.waiting, all[len(all)-1])
+	}
+	for i, w := range all {
+		if q.release(); w.index >= 0 {
+			t.Fatalf("release %d did not serve batch %d", i, requests[i].Batch)
 		}
 	}
 }

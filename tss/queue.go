@@ -1,9 +1,11 @@
 package tss
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 )
@@ -11,6 +13,8 @@ import (
 // cpuQueue hands out processors, older batches first. Every node orders its
 // sessions alike, so under load the parties of one session compute at the same
 // time and the oldest outflow is finished before the next is begun in earnest.
+// Sessions of different chains take turns, or the backlog of one chain would
+// make the sessions of another miss their deadlines.
 //
 // Why not one slot per session for its whole life: two nodes whose slots are
 // taken by different sessions would wait for each other until both time out.
@@ -18,6 +22,7 @@ type cpuQueue struct {
 	mu      sync.Mutex
 	free    int
 	waiting waiters
+	served  string // the chain of the last waiter that got a processor
 }
 
 type waiter struct {
@@ -27,14 +32,19 @@ type waiter struct {
 }
 
 // priority: keygens after signatures, then by age of the plan.
-type priority [5]uint64
+type priority struct {
+	order [5]uint64 // the first element is the kind
+	chain string
+}
+
+func (p priority) before(o priority) bool { return slices.Compare(p.order[:], o.order[:]) < 0 }
 
 func priorityOf(r Request) priority {
 	kind := r.Kind
 	if kind.signs() {
 		kind = Sign
 	}
-	return priority{uint64(kind), r.Batch, r.Attempt, uint64(r.Input), uint64(r.Turn)}
+	return priority{[5]uint64{uint64(kind), r.Batch, r.Attempt, uint64(r.Input), uint64(r.Turn)}, r.Chain}
 }
 
 var errSessionOver = errors.New("session over")
@@ -80,20 +90,28 @@ func (q *cpuQueue) releaseLocked() {
 		q.free++
 		return
 	}
-	close(heap.Pop(&q.waiting).(*waiter).ready)
+	w := q.next()
+	heap.Remove(&q.waiting, w.index)
+	q.served = w.priority.chain
+	close(w.ready)
+}
+
+// next returns the first waiter of another chain than the one that was served last, or else the first of all.
+func (q *cpuQueue) next() *waiter {
+	first := q.waiting[0]
+	var other *waiter
+	for _, w := range q.waiting {
+		if p := w.priority; p.chain != q.served && p.order[0] == first.priority.order[0] && (other == nil || p.before(other.priority)) {
+			other = w
+		}
+	}
+	return cmp.Or(other, first)
 }
 
 type waiters []*waiter
 
-func (w waiters) Len() int { return len(w) }
-func (w waiters) Less(i, j int) bool {
-	for k := range w[i].priority {
-		if w[i].priority[k] != w[j].priority[k] {
-			return w[i].priority[k] < w[j].priority[k]
-		}
-	}
-	return false
-}
+func (w waiters) Len() int           { return len(w) }
+func (w waiters) Less(i, j int) bool { return w[i].priority.before(w[j].priority) }
 func (w waiters) Swap(i, j int) {
 	w[i], w[j] = w[j], w[i]
 	w[i].index, w[j].index = i, j

@@ -91,6 +91,14 @@ type Request struct {
 	// Deadline counts from the moment all joined, or of kind Frost from the beginning; 0 means the default of the
 	// kind and curve. Beside others a session of kind Sign has up to four times as long.
 	Deadline time.Duration
+
+	// The remaining fields are optional, concern only this node, and are not part of the session's name.
+
+	// PlannedMillis is the ledger time at which a payout's attempt was planned. It must be the same whenever
+	// this session is requested. It allows the keystore to forget the session (keystore.JoinDated).
+	PlannedMillis uint64
+	// Chain is the chain of a payout. Sessions of different chains take turns at the processors.
+	Chain string
 }
 
 // One is one signature of several.

@@ -19,8 +19,8 @@ const (
 
 // Sign joins the session and returns its signature, verified under the derived
 // key and stored in the keystore. Errors: ErrJoined, ErrBusy, ErrNoKeyShare,
-// ErrSetRefused, ErrClosed, *Blame, the context's; anything else is a mistake in the request
-// or the keystore failing.
+// ErrSetRefused, ErrClosed, keystore.ErrSessionExpired, *Blame, the context's; anything else is a
+// mistake in the request or the keystore failing.
 func (s *Signer) Sign(ctx context.Context, r Request) (Signature, error) {
 	if len(r.Each) > 1 {
 		return Signature{}, fmt.Errorf("sign: %d signatures are asked for", len(r.Each))

@@ -308,7 +308,7 @@ func (s *Signer) session(ctx context.Context, p *protocol, j *job) (any, *sessio
 	}
 	// Fresh nonces must never meet old messages of a session: this is on disk
 	// before the first message leaves.
-	if err := s.cfg.Keystore.Join(r.Session, r.uses(s.self)); err != nil {
+	if err := s.cfg.Keystore.JoinDated(r.Session, r.uses(s.self), r.PlannedMillis); err != nil {
 		s.release(r.Session, nil)
 		j.wipe()
 		return nil, nil, err

@@ -68,6 +68,8 @@ type Keystore struct {
 	shareMu sync.Mutex // one change of KeyShares at a time
 	poolMu  sync.Mutex // one taker of the pool at a time
 	once    sync.Once
+
+	watermarkMu sync.RWMutex // keeps the watermark from changing while a session is joined
 }
 
 const (

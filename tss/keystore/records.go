@@ -21,6 +21,8 @@ const (
 	prefixSignature byte = 'f'
 	prefixNamed     byte = 'n'
 	prefixRestored  byte = 'b'
+	prefixDated     byte = 't' // lists joined sessions by the time of their plans
+	prefixWatermark byte = 'w'
 )
 
 // Limits, so that a mistake of a caller is refused by name and never fills the
@@ -53,6 +55,7 @@ func (k recordKey) name() string {
 		prefixPromise: "promise", prefixRaftMark: "raft mark", prefixPreParams: "pre-parameters",
 		prefixSignature: "signature", prefixNamed: "value",
 		prefixRestored: "mark of a restored keystore",
+		prefixDated:    "date of a joined session", prefixWatermark: "watermark of forgotten sessions",
 	}
 	return fmt.Sprintf("%s %x", kinds[k[0]], []byte(k[1:]))
 }
@@ -83,14 +86,26 @@ func parseShareKey(k recordKey) (ShareID, ShareState, error) {
 // leave: afterwards, restart or not, the answer is ErrJoined. Fresh nonces must
 // never meet old messages of the same session (spec: signing §11). uses is the
 // KeyShare the session needs: with it the line is pruned, and not before.
-func (k *Keystore) Join(session [32]byte, uses ShareID) error {
-	key := append(recordKey{prefixJoined}, session[:]...)
+func (k *Keystore) Join(session [32]byte, uses ShareID) error { return k.JoinDated(session, uses, 0) }
+
+// JoinDated is like Join, for a session that ForgetSessions may forget. plannedMillis is the time of the session's
+// plan, and must be the same in every call for that session. If it is 0, the session has no date. JoinDated fails
+// with ErrSessionExpired if sessions of that time may have been forgotten.
+func (k *Keystore) JoinDated(session [32]byte, uses ShareID, plannedMillis uint64) error {
+	k.watermarkMu.RLock()
+	defer k.watermarkMu.RUnlock()
+	key := joinedKey(session[:])
 	// Of two callers at once, Badger lets one transaction win.
 	err := k.update(func(txn *badger.Txn) error {
 		if _, err := txn.Get(key); err == nil {
 			return ErrJoined
 		} else if !errors.Is(err, badger.ErrKeyNotFound) {
 			return err
+		}
+		if plannedMillis != 0 {
+			if err := k.date(txn, session, plannedMillis); err != nil {
+				return err
+			}
 		}
 		return k.insert(txn, key, k.fileKey, k.plainAD(key), encode(uses))
 	})

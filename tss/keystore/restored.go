@@ -16,13 +16,17 @@ type JoinedLine struct {
 }
 
 // JoinedLines returns the whole joined set, in order of sessions.
-func (k *Keystore) JoinedLines() ([]JoinedLine, error) {
+func (k *Keystore) JoinedLines() ([]JoinedLine, error) { return k.joinedExcept(nil) }
+
+func (k *Keystore) joinedExcept(omitted map[[32]byte]recordKey) ([]JoinedLine, error) {
 	var sessions [][32]byte
 	err := k.keys(prefixJoined, func(key recordKey) error {
 		if len(key) != 33 {
 			return &CorruptError{Record: key.name(), Err: errors.New("malformed name")}
 		}
-		sessions = append(sessions, [32]byte(key[1:]))
+		if session := [32]byte(key[1:]); omitted[session] == nil {
+			sessions = append(sessions, session)
+		}
 		return nil
 	})
 	if err != nil {

@@ -119,10 +119,17 @@ func (k *Keystore) destroy(ids []ShareID) error {
 	if err != nil {
 		return err
 	}
+	dated, err := k.datedSessions()
+	if err != nil {
+		return err
+	}
 	var keys []recordKey
 	for _, l := range lines {
 		if gone[l.Uses] {
 			keys = append(keys, append(recordKey{prefixJoined}, l.Session[:]...))
+			if date := dated[l.Session]; date != nil {
+				keys = append(keys, date)
+			}
 		}
 	}
 	for _, id := range ids {
@@ -130,21 +137,8 @@ func (k *Keystore) destroy(ids []ShareID) error {
 			keys = append(keys, shareKey(id, s))
 		}
 	}
-	const inOneTransaction = 500 // Badger bounds a transaction by its memtable
-	for len(keys) > 0 {
-		n := min(len(keys), inOneTransaction)
-		err := k.update(func(txn *badger.Txn) error {
-			for _, key := range keys[:n] {
-				if err := txn.Delete(key); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		keys = keys[n:]
+	if err := k.deleteAll(keys); err != nil {
+		return err
 	}
 	for {
 		if err := k.db.RunValueLogGC(0.5); err != nil {
