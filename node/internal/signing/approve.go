@@ -129,7 +129,7 @@ func (n *Approver) Refusals(v *ledger.State) (rs []ledger.Refusal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for k, r := range n.refusals {
-		if b, ok := v.Batches.Get(k.Batch); ok && b.Done {
+		if v.BatchDone(k.Batch) {
 			delete(n.refusals, k)
 			continue
 		}

@@ -3,9 +3,12 @@ package signing
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -19,81 +22,122 @@ import (
 // Sending twice is harmless, and the response to a broadcast changes no state (spec: outflows R-4).
 const rebroadcast = 5 * time.Second
 
+// broadcastLook is how often the Broadcaster looks for transactions to send.
+const broadcastLook = 200 * time.Millisecond
+
 // Broadcaster sends signed transactions to the chains.
 type Broadcaster struct {
 	worker.Member
 	sigs *Signatures
 
-	mu       sync.Mutex
-	tooCheap map[inputKey]bool                   // newest transactions that this node's chain node rejected as too cheap
-	taken    map[uint64][]client.SentTransaction // by batch: the transactions that it accepted
+	mu        sync.Mutex
+	tooCheap  map[inputKey]bool                   // newest transactions that this node's chain node rejected as too cheap
+	taken     map[uint64][]client.SentTransaction // by batch: the transactions that it accepted
+	assembled map[inputKey]chains.Raw
 }
 
 // NewBroadcaster returns a Broadcaster that takes its signatures from sigs.
 func NewBroadcaster(m worker.Member, sigs *Signatures) *Broadcaster {
-	return &Broadcaster{Member: m, sigs: sigs, tooCheap: map[inputKey]bool{}, taken: map[uint64][]client.SentTransaction{}}
+	return &Broadcaster{
+		Member: m, sigs: sigs, tooCheap: map[inputKey]bool{}, taken: map[uint64][]client.SentTransaction{}, assembled: map[inputKey]chains.Raw{},
+	}
 }
 
 // Run broadcasts every transaction for which this node holds all signatures, until ctx ends. All transactions of a
-// batch may be sent, because they consume the same anchor. Run calls advanced as worker.Supervise requires.
+// batch may be sent, because they consume the same anchor. Each chain has its own goroutine, so that a slow chain
+// node delays no other chain. Run calls advanced as worker.Supervise requires.
 func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	progress := map[string]*atomic.Bool{} // by chain: whether its goroutine has advanced
+	tick := time.NewTicker(broadcastLook)
+	defer tick.Stop()
+	for {
+		if !slices.ContainsFunc(slices.Collect(maps.Values(progress)), func(p *atomic.Bool) bool { return !p.Load() }) {
+			advanced()
+			for _, p := range progress {
+				p.Store(false)
+			}
+		}
+		v := w.View()
+		for _, b := range plan.Broadcasts(v) {
+			if progress[b.Chain] == nil {
+				p := new(atomic.Bool)
+				progress[b.Chain] = p
+				sending.Go(func() { w.runChain(ctx, b.Chain, func() { p.Store(true) }) })
+			}
+		}
+		w.forget(v)
+		if !worker.Wait(ctx, tick.C) {
+			return
+		}
+	}
+}
+
+// runChain broadcasts the transactions of one chain, oldest first, until ctx ends.
+func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func()) {
 	sent := map[inputKey]time.Time{}
-	tick := time.NewTicker(200 * time.Millisecond)
+	tick := time.NewTicker(broadcastLook)
 	defer tick.Stop()
 	for {
 		advanced()
-		v := w.View()
 		live := map[inputKey]bool{}
-		for _, b := range plan.Broadcasts(v) {
+		for _, b := range plan.Broadcasts(w.View()) {
+			if b.Chain != chain {
+				continue
+			}
 			for _, a := range b.Attempts {
 				k := inputKey{batch: b.ID, body: a.Body}
 				live[k] = true
 				advanced()
-				if time.Since(sent[k]) < rebroadcast {
-					continue
-				}
-				if w.send(ctx, b, a) {
+				if ctx.Err() == nil && time.Since(sent[k]) >= rebroadcast && w.send(ctx, b, a) {
 					sent[k] = time.Now()
 				}
 			}
 		}
-		for k := range sent {
-			if !live[k] {
-				delete(sent, k)
-			}
-		}
-		w.forget(v)
-		select {
-		case <-ctx.Done():
+		maps.DeleteFunc(sent, func(k inputKey, _ time.Time) bool { return !live[k] })
+		if !worker.Wait(ctx, tick.C) {
 			return
-		case <-tick.C:
 		}
 	}
 }
 
-// send assembles and broadcasts one transaction. It returns false if a signature or the chain's adapter is missing.
-func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt) bool {
-	chain, ok := w.Chain(b.Chain)
-	if !ok {
-		return false
+// assemble returns a transaction whose signatures this node holds. It builds and verifies each transaction once.
+func (w *Broadcaster) assemble(chain chains.Chain, batch uint64, a ledger.Attempt) (chains.Raw, error) {
+	k := inputKey{batch: batch, body: a.Body}
+	w.mu.Lock()
+	raw, ok := w.assembled[k]
+	w.mu.Unlock()
+	if ok {
+		return raw, nil
 	}
 	u, err := chain.Build(a)
 	if err != nil {
-		w.Log().Error("cannot build the transaction of a planned attempt", slog.Uint64("batch", b.ID), slog.Any("err", err))
-		return true
+		return raw, fmt.Errorf("build the transaction: %w", err)
 	}
-	sigs := make([]chains.Signature, 0, len(u.Inputs))
-	for i := range u.Inputs {
-		if s, ok := w.sigs.get(inputKey{b.ID, a.Body, i}); ok {
-			sigs = append(sigs, chains.Signature{R: s.Sig.R, S: s.Sig.S, RecID: s.Sig.RecID})
-		}
+	sigs := make([]chains.Signature, len(u.Inputs))
+	for i := range sigs {
+		s, _ := w.sigs.get(inputKey{batch, a.Body, i}) // Finish rejects a missing one.
+		sigs[i] = chains.Signature{R: s.Sig.R, S: s.Sig.S, RecID: s.Sig.RecID}
 	}
-	if len(sigs) < len(u.Inputs) {
+	if raw, err = chain.Finish(u, sigs); err != nil {
+		return raw, fmt.Errorf("add the signatures: %w", err)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.assembled[k] = raw
+	return raw, nil
+}
+
+// send broadcasts one transaction. It returns false if a signature or the chain's adapter is missing.
+func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt) bool {
+	chain, ok := w.Chain(b.Chain)
+	if !ok || w.sigs.count(b.ID, a) < a.Signatures() {
 		return false
 	}
-	raw, err := chain.Finish(u, sigs)
+	raw, err := w.assemble(chain, b.ID, a)
 	if err != nil {
-		w.Log().Error("cannot complete the transaction with its signatures", slog.Uint64("batch", b.ID), slog.Any("err", err))
+		w.Log().Error("cannot assemble a signed transaction", slog.Uint64("batch", b.ID), slog.Any("err", err))
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -158,11 +202,8 @@ func (w *Broadcaster) TooCheap() map[ledger.FeeAbsurd]bool {
 func (w *Broadcaster) forget(v *ledger.State) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for k := range w.tooCheap {
-		if b, ok := v.Batches.Get(k.batch); ok && b.Done {
-			delete(w.tooCheap, k)
-		}
-	}
+	maps.DeleteFunc(w.tooCheap, func(k inputKey, _ bool) bool { return v.BatchDone(k.batch) })
+	maps.DeleteFunc(w.assembled, func(k inputKey, _ chains.Raw) bool { return v.BatchDone(k.batch) })
 	for id := range w.taken {
 		if b, ok := v.Batches.Get(id); !ok || b.Done {
 			delete(w.taken, id)

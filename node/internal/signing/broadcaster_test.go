@@ -3,6 +3,8 @@ package signing
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -60,5 +62,41 @@ func TestBroadcast(t *testing.T) {
 	}
 	if took := w.Sent(b.ID); len(took) != 0 {
 		t.Errorf("of a settled batch: %+v", took)
+	}
+}
+
+// silentRelay is a chain whose node never answers a broadcast.
+type silentRelay struct{ chains.Chain }
+
+func (silentRelay) Broadcast(ctx context.Context, _ []byte) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestSilentChainNodeDelaysNoOtherChainsBroadcasts(t *testing.T) {
+	c, bitcoin := plantest.Paying(t)
+	c.FundFloats()
+	c.All(ledger.KindInflow, c.Inflow(c.Open(plantest.WalletOf(t, plantest.LenderSeed)), "usdt.eth", "100000000000", "block-1"))
+	c.Mine()
+	c.Tick(1000)
+	m := workertest.New(c, 0)
+	sigs := NewSignatures(m, workertest.Keystore(c, 0), nil)
+	if err := sigs.add(made(c, bitcoin, 0, 0), made(c, c.Payment(), 0, 0)); err != nil {
+		t.Fatal(err)
+	}
+	ethereum := &relay{Chain: m.Chains[ledger.Ethereum]}
+	m.Chains[ledger.Bitcoin], m.Chains[ledger.Ethereum] = silentRelay{m.Chains[ledger.Bitcoin]}, ethereum
+	for _, b := range c.Live() { // The keystore is read outside the bubble.
+		for _, a := range b.Attempts {
+			sigs.count(b.ID, a)
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), rebroadcast+time.Second)
+		defer stop()
+		NewBroadcaster(m, sigs).Run(ctx, func() {})
+	})
+	if ethereum.sent != 2 {
+		t.Errorf("the Ethereum transaction was sent %d times, want 2", ethereum.sent)
 	}
 }

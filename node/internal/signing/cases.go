@@ -99,6 +99,9 @@ func refuseCase(code byte, format string, a ...any) error {
 // judge makes a session's checks on a case, against this node's own ledger.
 func (a *Accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 	b, ok := v.Batches.Get(c.Named.Batch)
+	if !ok && v.BatchDone(c.Named.Batch) {
+		return ledger.Blame{}, refuseCase(caseUnknown, "batch %d has been archived", c.Named.Batch)
+	}
 	if !ok {
 		return ledger.Blame{}, refuseCase(caseUnknown, "batch %d is not known to this node yet", c.Named.Batch)
 	}

@@ -7,7 +7,7 @@
 // signAttempt and runTurns in signer.go.
 //
 //	Approver      judges the time of each plan, the custody balances and the operator's own rules
-//	Signer        runs the checks, including the Fence, and joins the sessions
+//	Signer        takes attempts in the order of its schedule, runs the checks, and joins the sessions
 //	Sessions      tracks running sessions, and passes other members' calls to the Signer
 //	Signatures    verifies, stores and shares finished signatures
 //	Broadcaster   sends signed transactions until their anchors are spent

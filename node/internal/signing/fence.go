@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -30,9 +31,8 @@ var ErrFence = errors.New("the chain has already spent a coin or nonce that this
 func freeResources(v *ledger.State, chain string) (names []string) {
 	switch chain {
 	case ledger.Bitcoin:
-		tip, _ := v.Tips.Get(chain)
 		for name, k := range v.Coins.All() {
-			if k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height && !v.RetiredAt(chain, k.Address) {
+			if freeCoin(v, k) {
 				names = append(names, name)
 			}
 		}
@@ -49,6 +49,11 @@ func freeResources(v *ledger.State, chain string) (names []string) {
 	return names
 }
 
+func freeCoin(v *ledger.State, k ledger.Coin) bool {
+	tip, _ := v.Tips.Get(ledger.Bitcoin)
+	return k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height && !v.RetiredAt(ledger.Bitcoin, k.Address)
+}
+
 // Fence compares a chain with the ledger before a payout is signed. It remembers the Bitcoin coins that it has seen
 // unspent, because the chain view reports their later spends. On other chains it queries every time. The zero value
 // is ready to use. A Fence is not safe for concurrent use.
@@ -57,24 +62,104 @@ type Fence struct{ seen map[string]bool }
 // Check fails with ErrFence if the chain has consumed one of spends, or a coin or nonce that the ledger considers
 // free. picture is the observer's view of the chain.
 func (f *Fence) Check(ctx context.Context, v *ledger.State, name string, c chains.Chain, spends []string, picture chains.Observations) error {
-	free := freeResources(v, name)
-	ask := append([]string(nil), spends...)
-	held := make(map[string]bool, len(free))
-	for _, r := range free {
-		held[r] = true
-		if !f.seen[r] || name != ledger.Bitcoin {
-			ask = append(ask, r)
-		}
+	if err := checkPicture(v, name, picture); err != nil {
+		return err
+	}
+	if name != ledger.Bitcoin {
+		return checkUnspent(ctx, name, c, slices.Concat(spends, freeResources(v, name)))
+	}
+	if err := checkUnspent(ctx, name, c, spends); err != nil {
+		return err
+	}
+	return f.checkCoins(ctx, v, c)
+}
+
+// checkPicture fails if the observer has seen a spend of a coin or nonce that the ledger considers free.
+func checkPicture(v *ledger.State, chain string, picture chains.Observations) error {
+	var free []string
+	if chain != ledger.Bitcoin { // Coins are too many to list, and are looked up instead.
+		free = freeResources(v, chain)
 	}
 	for _, s := range picture.Spends {
-		if held[s.Anchor] {
+		if k, ok := v.Coins.Get(s.Anchor); ok && chain == ledger.Bitcoin && freeCoin(v, k) || slices.Contains(free, s.Anchor) {
 			return fmt.Errorf("%w: %s, by %s at height %d", ErrFence, s.Anchor, s.TxID, s.Height)
 		}
 	}
-	if err := checkUnspent(ctx, name, c, ask); err != nil {
+	return nil
+}
+
+const (
+	// coinsPerQuery is how many coins the adapter is asked about at once. A failure loses only those answers.
+	coinsPerQuery = 250
+	// parallelQueries is the smallest default number of RPC threads among the releases of Bitcoin Core.
+	parallelQueries = 4
+)
+
+// checkCoins queries the free coins that the fence has not seen unspent. It remembers the answers even if it fails,
+// so an endpoint that limits requests still gets through all coins.
+func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain) error {
+	seen := make(map[string]bool, len(f.seen))
+	var unseen []string
+	for _, coin := range freeResources(v, ledger.Bitcoin) {
+		if f.seen[coin] {
+			seen[coin] = true
+		} else {
+			unseen = append(unseen, coin)
+		}
+	}
+	f.seen = seen
+	for round := range slices.Chunk(unseen, parallelQueries*coinsPerQuery) {
+		queries := slices.Collect(slices.Chunk(round, coinsPerQuery))
+		errs := make([]error, len(queries))
+		var asking sync.WaitGroup
+		for i, coins := range queries[1:] {
+			asking.Go(func() { errs[i+1] = checkUnspent(ctx, ledger.Bitcoin, c, coins) })
+		}
+		errs[0] = checkUnspent(ctx, ledger.Bitcoin, c, queries[0])
+		asking.Wait()
+		for i, coins := range queries {
+			if errs[i] != nil {
+				continue
+			}
+			for _, coin := range coins {
+				seen[coin] = true
+			}
+		}
+		if err := errors.Join(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// coinFence is the Fence that a Signer's Bitcoin jobs share. Jobs of other chains never wait for it.
+type coinFence struct {
+	lock   chan struct{} // a channel, so that a cancelled job stops waiting
+	fence  Fence
+	height uint64 // of the newest ledger whose free coins were all unspent
+}
+
+func newCoinFence() *coinFence { return &coinFence{lock: make(chan struct{}, 1)} }
+
+// cover fails unless all free coins of a ledger that contains the plan at height planned were unspent. It checks those
+// of v if no earlier call has shown that, so a backlog of attempts costs one pass over the coins.
+func (f *coinFence) cover(ctx context.Context, v *ledger.State, c chains.Chain, planned uint64) error {
+	select {
+	case f.lock <- struct{}{}:
+		defer func() { <-f.lock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if f.height >= planned {
+		return nil
+	}
+	if err := f.fence.checkCoins(ctx, v, c); err != nil {
+		if errors.Is(err, ErrFence) { // A missing coin stops the older attempts too.
+			f.height = 0
+		}
 		return err
 	}
-	f.seen = held
+	f.height = v.Height
 	return nil
 }
 

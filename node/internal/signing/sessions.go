@@ -24,11 +24,17 @@ type Sessions struct {
 	begun  map[tss.SessionID]api.Session
 	turns  map[turnKey]*calls
 	gaveUp map[plan.AttemptKey]ledger.GaveUp
+	called map[plan.AttemptKey]bool // attempts with a call for which no task was listening
+
+	newCall chan struct{} // signals an addition to called
 }
 
 // NewSessions returns an empty Sessions.
 func NewSessions(m worker.Member) *Sessions {
-	return &Sessions{Member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{}}
+	return &Sessions{
+		Member: m, begun: map[tss.SessionID]api.Session{}, turns: map[turnKey]*calls{}, gaveUp: map[plan.AttemptKey]ledger.GaveUp{},
+		called: map[plan.AttemptKey]bool{}, newCall: make(chan struct{}, 1),
+	}
 }
 
 // Note records that the session of r has begun with the given members.
@@ -68,7 +74,7 @@ func (w *Sessions) GivenUp(v *ledger.State) (out []ledger.GaveUp) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for k, g := range w.gaveUp {
-		if b, ok := v.Batches.Get(k.Batch); ok && b.Done {
+		if v.BatchDone(k.Batch) {
 			delete(w.gaveUp, k)
 			continue
 		}
@@ -144,20 +150,41 @@ type turnKey struct {
 	input          int
 }
 
-// takeJoin handles a session that a member has begun and this node has not. It counts as a call only if this node
-// is working on that task of the newest attempt, the turn is in range, and its committee contains both members.
+// takeJoin handles a session that a member has begun and this node has not. It counts as a call only if it concerns
+// the newest attempt, the turn is in range, and its committee contains both members. If this node is not working on
+// that task, the call makes the Signer begin the attempt, and the sender's next Join finds the task.
 func (w *Sessions) takeJoin(from ledger.MemberID, batch, attempt uint64, input int, turn uint64) {
+	b, ok := w.View().Batches.Get(batch)
+	if !ok || b.Done || b.Newest().K != attempt {
+		return
+	}
+	c := signrules.Call{From: from, Turn: turn}
 	w.mu.Lock()
 	q := w.turns[turnKey{batch, attempt, input}]
 	w.mu.Unlock()
-	if q == nil {
-		return
-	}
-	v := w.View()
-	if b, ok := v.Batches.Get(batch); !ok || b.Done || b.Newest().K != attempt {
-		return
-	}
-	if c := (signrules.Call{From: from, Turn: turn}); c.Valid(w.Self(), q.attempt) {
+	switch {
+	case q != nil && c.Valid(w.Self(), q.attempt):
 		q.put(c)
+	case q == nil && c.Valid(w.Self(), b.Newest()):
+		w.noteCalled(plan.AttemptKey{Batch: batch, Attempt: attempt})
 	}
+}
+
+func (w *Sessions) noteCalled(k plan.AttemptKey) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.called[k] = true
+	select {
+	case w.newCall <- struct{}{}:
+	default:
+	}
+}
+
+// takeCalled returns and forgets the attempts with a call for which no task was listening.
+func (w *Sessions) takeCalled() map[plan.AttemptKey]bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	called := w.called
+	w.called = map[plan.AttemptKey]bool{}
+	return called
 }

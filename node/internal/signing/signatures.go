@@ -38,9 +38,23 @@ const maxSignedInputs = 1000
 
 func (s Signature) key() inputKey { return inputKey{s.Batch, s.Body, int(s.Input)} }
 
+// recordPrefix begins the keystore name of every signature's record.
+const recordPrefix = "signed/"
+
 // name returns the keystore name of a signature's record. Package tss stores its own records, which lack the turn
 // and the parties, under other names.
-func (k inputKey) name() string { return fmt.Sprintf("signed/%d/%d/%d", k.batch, k.body, k.input) }
+func (k inputKey) name() string {
+	return fmt.Sprintf("%s%d/%d/%d", recordPrefix, k.batch, k.body, k.input)
+}
+
+// BatchOfRecord returns the batch of the signature with the given keystore name, or 0 if it names no signature.
+func BatchOfRecord(name string) uint64 {
+	var k inputKey
+	if _, err := fmt.Sscanf(name, recordPrefix+"%d/%d/%d", &k.batch, &k.body, &k.input); err != nil {
+		return 0
+	}
+	return k.batch
+}
 
 // Signatures verifies and stores finished signatures, and sends them to the other members. It is safe for
 // concurrent use.
@@ -51,7 +65,7 @@ type Signatures struct {
 
 	mu       sync.Mutex
 	sigs     map[inputKey]Signature
-	unusable map[inputKey]bool // stored records that do not sign what the ledger plans
+	absent   map[inputKey]bool // the keystore has no record, or one that does not sign what the ledger plans
 	unshared map[origin]*sharing
 }
 
@@ -81,7 +95,7 @@ type sharing struct {
 func NewSignatures(m worker.Member, keys Store, peers worker.Asker) *Signatures {
 	return &Signatures{
 		Member: m, keys: keys, peers: peers,
-		sigs: map[inputKey]Signature{}, unusable: map[inputKey]bool{}, unshared: map[origin]*sharing{},
+		sigs: map[inputKey]Signature{}, absent: map[inputKey]bool{}, unshared: map[origin]*sharing{},
 	}
 }
 
@@ -90,7 +104,7 @@ func (w *Signatures) forget(done func(batch uint64) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	maps.DeleteFunc(w.sigs, func(k inputKey, _ Signature) bool { return done(k.batch) })
-	maps.DeleteFunc(w.unusable, func(k inputKey, _ bool) bool { return done(k.batch) })
+	maps.DeleteFunc(w.absent, func(k inputKey, _ bool) bool { return done(k.batch) })
 }
 
 // Held returns the verified signature of one input of a batch's transaction.
@@ -98,27 +112,39 @@ func (w *Signatures) Held(batch, body uint64, input int) (Signature, bool) {
 	return w.get(inputKey{batch, body, input})
 }
 
+// count returns how many of an attempt's signatures this node holds.
+func (w *Signatures) count(batch uint64, a ledger.Attempt) (n int) {
+	for i := range a.Signatures() {
+		if _, ok := w.get(inputKey{batch, a.Body, i}); ok {
+			n++
+		}
+	}
+	return n
+}
+
 // get returns a verified signature.
 func (w *Signatures) get(k inputKey) (Signature, bool) {
 	w.mu.Lock()
 	s, ok := w.sigs[k]
-	unusable := w.unusable[k]
+	absent := w.absent[k]
 	w.mu.Unlock()
-	if ok || unusable {
+	if ok || absent {
 		return s, ok
 	}
 	b, err := w.keys.Get(k.name())
-	if err != nil || len(b) == 0 || ledger.Unmarshal(b, &s) != nil {
+	if err != nil {
 		return Signature{}, false
 	}
-	s, ok = w.recheck(s)
+	if len(b) > 0 && ledger.Unmarshal(b, &s) == nil {
+		s, ok = w.recheck(s)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if added, raced := w.sigs[k]; raced {
 		return added, true
 	}
 	if !ok {
-		w.unusable[k] = true
+		w.absent[k] = true
 		return Signature{}, false
 	}
 	w.sigs[k] = s
@@ -175,6 +201,7 @@ func (w *Signatures) add(ss ...Signature) error {
 	defer w.mu.Unlock()
 	for _, s := range ss {
 		w.sigs[s.key()] = s
+		delete(w.absent, s.key())
 	}
 	return nil
 }
@@ -257,10 +284,14 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 	defer sending.Wait()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
+	var resumed time.Time
 	for {
 		advanced()
 		v := w.View()
-		w.resume(v)
+		if time.Since(resumed) >= time.Second { // It visits every open batch. This node's own signatures do not wait for it.
+			w.resume(v)
+			resumed = time.Now()
+		}
 		type send struct {
 			of   *sharing
 			kind byte
@@ -270,7 +301,7 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 		var sends []send
 		w.mu.Lock()
 		for session, x := range w.unshared {
-			if b, ok := v.Batches.Get(session.batch); ok && b.Done {
+			if v.BatchDone(session.batch) {
 				delete(w.unshared, session)
 				continue
 			}
@@ -278,9 +309,9 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 				continue
 			}
 			x.sent = time.Now()
-			kind, body := x.message()
 			for m, missing := range x.todo {
 				if missing {
+					kind, body := x.message()
 					sends = append(sends, send{x, kind, body, m})
 				}
 			}
@@ -350,12 +381,12 @@ func (w *Signatures) takeAll(from p2p.ID, ss ...Signature) error {
 	if m := ledger.MemberID(from); !v.Epoch().Has(m) && !(v.Next != nil && v.Next.Epoch.Has(m)) {
 		return fmt.Errorf("%s is not a member", m)
 	}
+	if v.BatchDone(s.Batch) {
+		return nil
+	}
 	b, ok := v.Batches.Get(s.Batch)
 	if !ok {
 		return fmt.Errorf("batch %d is not known to this node yet", s.Batch)
-	}
-	if b.Done {
-		return nil
 	}
 	if last.Input >= maxSignedInputs {
 		return fmt.Errorf("input %d is out of range: a transaction has at most %d inputs", last.Input, maxSignedInputs)
@@ -363,6 +394,9 @@ func (w *Signatures) takeAll(from p2p.ID, ss ...Signature) error {
 	a, ok := b.Body(s.Body)
 	if !ok {
 		return fmt.Errorf("batch %d has no transaction %d in this node's ledger", s.Batch, s.Body)
+	}
+	if last.Input >= uint64(a.Signatures()) {
+		return fmt.Errorf("batch %d has no input %d", b.ID, last.Input)
 	}
 	// The turn and the parties are the sender's claims, and are kept only for display. The parties must be the
 	// committee that the ledger plans for that turn, which is no longer known once a retry has replaced the

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -16,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
 	"github.com/coffer-network/coffer/tss"
+	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // inputKey identifies one signature. Retries of the same transaction share it.
@@ -32,8 +34,7 @@ type Signer struct {
 	mu       sync.Mutex
 	failedAt map[plan.AttemptKey]time.Time
 
-	fenceMu sync.Mutex // held while Bitcoin is compared with the ledger
-	coins   Fence      // guarded by fenceMu
+	coins atomic.Pointer[coinFence]
 }
 
 // Needs are the dependencies of a Signer.
@@ -74,39 +75,46 @@ type accusing interface {
 
 // NewSigner returns a Signer that does nothing until it runs.
 func NewSigner(m worker.Member, needs Needs) *Signer {
-	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}}
+	w := &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}}
+	w.coins.Store(newCoinFence())
+	return w
 }
 
-// Run starts a goroutine for each attempt that this member should sign, and cancels those that the ledger no longer
+// Run starts a goroutine for each attempt that the schedule admits, and cancels those that the ledger no longer
 // plans. It returns when ctx ends, and calls advanced as worker.Supervise requires.
 func (w *Signer) Run(ctx context.Context, advanced func()) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	running := map[plan.AttemptKey]context.CancelFunc{}
-	defer func() {
-		for _, stop := range running {
-			stop()
-		}
-	}()
+	var order schedule
 	done := make(chan plan.AttemptKey, 64)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		advanced()
 		v, changed := w.Watch()
+		called := w.Sessions.takeCalled()
 		wanted := map[plan.AttemptKey]bool{}
+		var unsigned []candidate
 		for _, j := range plan.Signing(v, w.Self()) {
 			k := j.Key()
 			wanted[k] = true
-			if _, ok := running[k]; ok || w.hasAll(v, j) || w.tooOften(k) {
+			if w.hasAll(v, j) {
 				continue
 			}
+			if isRunning := running[k] != nil; isRunning || !w.tooOften(k) {
+				unsigned = append(unsigned, candidate{Job: j, running: isRunning, called: called[k], signatures: w.Sigs.count(j.Batch.ID, j.Attempt)})
+			}
+		}
+		for _, j := range order.admit(unsigned, wanted, v.Millis, time.Now()) {
 			jctx, stop := context.WithCancel(ctx)
-			running[k] = stop
+			running[j.Key()] = stop
 			jobs.Go(func() {
 				w.runJob(jctx, j)
 				select {
-				case done <- k:
+				case done <- j.Key():
 				case <-ctx.Done():
 				}
 			})
@@ -117,26 +125,42 @@ func (w *Signer) Run(ctx context.Context, advanced func()) {
 			}
 		}
 		w.forget(v)
+		if !worker.Sleep(ctx, min(time.Duration(v.Live.Len())*restPerBatch, maxRest)) {
+			return
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case k := <-done:
 			running[k]()
 			delete(running, k)
+		case <-w.Sessions.newCall:
 		case <-changed:
 		case <-tick.C:
+		}
+		for len(done) > 0 {
+			k := <-done
+			running[k]()
+			delete(running, k)
 		}
 	}
 }
 
-// forget drops what is held in memory for settled batches. Their signatures stay in the keystore.
+// A pass of Run takes a few microseconds for each open batch. Run rests in proportion after each pass, so that its
+// cost does not grow with the rate of log entries or calls. maxRest leaves a call most of its 700 ms.
+const (
+	restPerBatch = 100 * time.Microsecond
+	maxRest      = 50 * time.Millisecond
+)
+
+// forget drops what is held in memory for settled batches. Their signatures stay in the keystore until the
+// batches are archived.
 func (w *Signer) forget(v *ledger.State) {
-	done := func(id uint64) bool { b, ok := v.Batches.Get(id); return ok && b.Done }
-	w.Sigs.forget(done)
+	w.Sigs.forget(v.BatchDone)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for k := range w.failedAt {
-		if done(k.Batch) {
+		if v.BatchDone(k.Batch) {
 			delete(w.failedAt, k)
 		}
 	}
@@ -150,12 +174,7 @@ func (w *Signer) tooOften(k plan.AttemptKey) bool {
 }
 
 func (w *Signer) hasAll(v *ledger.State, j plan.Job) bool {
-	for i := range j.Attempt.Signatures() {
-		if _, ok := w.Sigs.get(inputKey{j.Batch.ID, j.Attempt.Body, i}); !ok {
-			return false
-		}
-	}
-	return true
+	return w.Sigs.count(j.Batch.ID, j.Attempt) == j.Attempt.Signatures()
 }
 
 // runJob signs one attempt, and records the failure if it cannot.
@@ -270,13 +289,7 @@ func (w *Signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 // checkFence compares a chain with the ledger.
 func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
 	chain := b.Chain
-	picture := w.Observer.Picture(chain)
-	f := new(Fence)
-	if chain == ledger.Bitcoin { // Only this fence has state, so a slow endpoint elsewhere delays no other job.
-		w.fenceMu.Lock()
-		defer w.fenceMu.Unlock()
-		f = &w.coins
-	}
+	coins := w.coins.Load() // before the adapter, so that a new fence never remembers the answers of an old endpoint
 	c, ok := w.Chain(chain)
 	if !ok {
 		return fmt.Errorf("this node does not follow chain %q", chain)
@@ -285,15 +298,22 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 		// A thief may have taken other funds already. A move pays no user, so it cannot pay one twice.
 		return checkUnspent(ctx, chain, c, spends)
 	}
-	return f.Check(ctx, v, chain, c, spends, picture)
+	if chain != ledger.Bitcoin {
+		return new(Fence).Check(ctx, v, chain, c, spends, w.Observer.Picture(chain))
+	}
+	if err := coins.cover(ctx, v, c, b.Newest().Height); err != nil {
+		return err
+	}
+	if err := checkUnspent(ctx, chain, c, spends); err != nil {
+		return err
+	}
+	return checkPicture(v, chain, w.Observer.Picture(chain))
 }
 
 // ForgetFence discards what the fence remembers of a chain. Call it when the chain's endpoints change.
 func (w *Signer) ForgetFence(chain string) {
 	if chain == ledger.Bitcoin {
-		w.fenceMu.Lock()
-		defer w.fenceMu.Unlock()
-		w.coins = Fence{}
+		w.coins.Store(newCoinFence())
 	}
 }
 
@@ -390,7 +410,7 @@ func (w *Signer) settle(j plan.Job, t task, ts *signrules.Turns, r sessionResult
 		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.Turn))
 	case errors.Is(r.err, tss.ErrBusy):
 		ts.Postpone(r.Turn)
-	case errors.Is(r.err, tss.ErrNoKeyShare):
+	case errors.Is(r.err, tss.ErrNoKeyShare), errors.Is(r.err, keystore.ErrSessionExpired):
 		return fmt.Errorf("%w: %w", errGiveUp, r.err)
 	default:
 		var blame *tss.Blame
@@ -418,6 +438,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 		r.Session = tss.SessionName(r)
 		return r, nil
 	}
+	r.PlannedMillis, r.Chain = j.Attempt.Millis, j.Batch.Chain
 	k, ok := v.Keys.Get(j.Batch.Key)
 	if !ok {
 		return r, fmt.Errorf("key %s is not active", j.Batch.Key)
