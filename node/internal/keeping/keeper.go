@@ -120,7 +120,7 @@ func (w *Keeper) Run(ctx context.Context) {
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
 	active, noted := map[keystore.ShareID]bool{}, datadir.ReadInForce(w.Keys).Epoch
-	wiper := w.newWiper()
+	wiper, pruner := w.newWiper(), &pruner{keys: w.Keys}
 	for {
 		v, changed, ok := worker.Proven(w)
 		if !ok { // nothing irreversible is done on an unverified state
@@ -170,6 +170,9 @@ func (w *Keeper) Run(ctx context.Context) {
 		w.noteInForce(v)
 		w.Restored.end(v)
 		w.wipeOld(wiper, v)
+		if err := pruner.pruneIfDue(v, time.Now()); err != nil {
+			w.Log().Error("cannot delete the keystore's records of finished payouts", slog.Any("err", err))
+		}
 		select {
 		case <-ctx.Done():
 			return

@@ -34,9 +34,13 @@ func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, confi
 	if err := c.take(ks, &h, now, states, all); err != nil {
 		return h, nil, err
 	}
-	if c.Joined, err = ks.JoinedLines(); err != nil {
+	// A restored key share never signs, so a backup needs no sessions of payouts. It keeps those of key generations
+	// and resharings, in which a restored node takes part.
+	joined, err := ks.UndatedLines()
+	if err != nil {
 		return h, nil, fmt.Errorf("backup: %w", err)
 	}
+	c.Joined = withoutBusyShares(joined)
 	if b, err := ks.Get("attestation-seq"); err != nil {
 		return h, nil, fmt.Errorf("backup: %w", err)
 	} else if len(b) == 8 {
@@ -54,6 +58,22 @@ func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, confi
 	read.wipe()
 	out, err = Pack(header, plain, to)
 	return h, out, err
+}
+
+// maxJoinedPerShare keeps a backup below MaxBytes. It holds at most two generations of 16 keys that have signed,
+// and a line takes about 55 bytes: 32 × 30,000 × 55 bytes are 50 MiB.
+const maxJoinedPerShare = 30_000
+
+// withoutBusyShares drops the lines of every key share that has more than maxJoinedPerShare. Earlier releases
+// recorded payouts without a date, so their sessions cannot be told from others. They would otherwise prevent the
+// backup that precedes the refresh which deletes them. For such a share, the backup is like one that was made before
+// its first session, and a restore must be safe with those too.
+func withoutBusyShares(lines []keystore.JoinedLine) []keystore.JoinedLine {
+	count := map[keystore.ShareID]int{}
+	for _, l := range lines {
+		count[l.Uses]++
+	}
+	return slices.DeleteFunc(lines, func(l keystore.JoinedLine) bool { return count[l.Uses] > maxJoinedPerShare })
 }
 
 // take reads the key shares that belong in the backup, and lists them in its header. From a restored keystore it takes

@@ -26,6 +26,9 @@ const (
 	screenTimeout = 5 * time.Second
 	// maxLetIn bounds the number of remembered verdicts.
 	maxLetIn = 100_000
+	// spareVerdicts is how many verdicts on deposits are kept beyond the number that is pending. AllowedInflows
+	// copies them for every round of attestations.
+	spareVerdicts = 1024
 )
 
 // Screening is a client of the operator's screening service. A nil screening allows everything.
@@ -132,8 +135,25 @@ func remember(m map[string]bool, key string) {
 	m[key] = true
 }
 
-// AskInflows asks about the deposits that the service has not allowed yet.
+// forgetCounted drops the verdicts on deposits that are no longer pending, once there are many.
+func (s *Screening) forgetCounted(pending []ledger.InflowFact) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.in) <= len(pending)+spareVerdicts {
+		return
+	}
+	kept := map[string]bool{}
+	for _, f := range pending {
+		if s.in[f.ID] {
+			kept[f.ID] = true
+		}
+	}
+	s.in = kept
+}
+
+// AskInflows asks about the pending deposits that the service has not allowed yet. It may forget all others.
 func (s *Screening) AskInflows(ctx context.Context, deposits []ledger.InflowFact) {
+	s.forgetCounted(deposits)
 	for _, f := range deposits {
 		q := screened{"in", f.Chain, f.Asset, f.Address, f.Amount.String(), f.ID}
 		s.mu.Lock()
