@@ -38,17 +38,12 @@ type World struct {
 	Returns        bool // restored from a backup, and ready to receive new key shares
 }
 
-const (
-	clockBusyMillis = 500
-	// ClockIdleMillis is the interval between a member's clock attestations in an idle cluster.
-	ClockIdleMillis = 5_000
-	clockLagMillis  = 2_000
-	// maxPerRound limits the attestations of one round. The rest follow in the next.
-	maxPerRound = 64
-)
+// maxPerRound limits the attestations of one round. The rest follow in the next.
+const maxPerRound = 64
 
 // Attestations returns the attestations of this member that the ledger still lacks. It is pure: the same
-// state and world give the same list.
+// state and world give the same list. In an idle cluster, periodic attestations wait for the member's next
+// clock, so that Bundle puts them into one log entry.
 func Attestations(v *ledger.State, w World) []Statement {
 	var out []Statement
 	say := func(kind ledger.Kind, body any) { out = append(out, Statement{kind, body}) }
@@ -57,12 +52,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 
 	// A new member's clock attestation signals that it is ready to join.
 	if w.Clock != 0 && (v.Epoch().Has(w.Self) || w.CaughtUp && w.Vouched) && v.MaySay(w.Self, ledger.KindClock) {
-		every := uint64(ClockIdleMillis)
-		if busy(v) || v.Next != nil || v.Epoch().Number == 0 || w.Clock > v.Millis+clockLagMillis {
-			every = clockBusyMillis
-		}
-		// A recorded clock in the future is replaced at once, or it would count until that time comes.
-		if w.Clock >= seat.Millis+every || seat.Millis > w.Clock+clockLagMillis {
+		if clockDue(v, seat.Millis, w.Clock) {
 			say(ledger.KindClock, ledger.Clock{Millis: w.Clock})
 		}
 	}
@@ -139,11 +129,11 @@ func Attestations(v *ledger.State, w World) []Statement {
 	for _, f := range largestByTurns(v, w.Self, deposits) {
 		say(ledger.KindInflow, f)
 	}
+	if awaitsClock(v, seat, w, out) {
+		return nil
+	}
 	return out[:min(len(out), maxPerRound)]
 }
-
-// busy reports whether the ledger's tick has work, so that time should advance in small steps.
-func busy(v *ledger.State) bool { return v.Live.Len()+v.Queue.Len() > 0 || v.SweepsPending() }
 
 // largestByTurns returns the deposits that a member attests in this round: the largest of each
 // asset first, then the second largest of each, and so on. Anybody can send any number of tiny

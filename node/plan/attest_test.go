@@ -49,7 +49,7 @@ func expect(t *testing.T, what string, got []Statement, want ...ledger.Kind) {
 // "Every member attests its clock each 500 ms while anything happens or its
 // clock is more than 2 s ahead of ledger time, else each 5 s."
 func TestPlanClock(t *testing.T) {
-	idle := running(t)
+	idle := running(t, beforeBundles) // periodic_test.go has the idle clocks of later versions
 	seat, _ := idle.State.Seats.Get(plantest.IDOf(idle.Keys[0]).String())
 	now := seat.Millis
 	for ms, says := range map[uint64]bool{0: false, 499: false, 501: false, 2_000: false, 2_001: true, 5_000: true} {

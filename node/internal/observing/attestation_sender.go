@@ -74,10 +74,12 @@ func (n *Sender) Send(ctx context.Context, s plan.Statement) (consensus.Receipt,
 			return consensus.Receipt{}, err
 		}
 	}
-	if rs, ok := s.Body.([]ledger.PriceReport); ok {
-		if err := n.keepSaid(rs); err != nil {
-			return consensus.Receipt{}, err
-		}
+	prices, err := pricesIn(s)
+	if err == nil && len(prices) > 0 {
+		err = n.keepSaid(prices)
+	}
+	if err != nil {
+		return consensus.Receipt{}, err
 	}
 	a := ledger.NewAttestation(n.key, v.Cluster, n.seq, s.Kind, s.Body)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -91,6 +93,26 @@ func (n *Sender) Send(ctx context.Context, s plan.Statement) (consensus.Receipt,
 		n.Log().Debug("the ledger rejected this node's attestation", slog.Int("kind", int(s.Kind)), slog.String("code", string(r.Code)))
 	}
 	return r, nil
+}
+
+// pricesIn returns the price reports that a signature of the statement covers.
+func pricesIn(s plan.Statement) (all []ledger.PriceReport, _ error) {
+	switch body := s.Body.(type) {
+	case []ledger.PriceReport:
+		return body, nil
+	case []ledger.BundlePart:
+		for _, part := range body {
+			if part.Kind != ledger.KindPrice {
+				continue
+			}
+			var rs []ledger.PriceReport
+			if err := ledger.Unmarshal(part.Body, &rs); err != nil {
+				return nil, fmt.Errorf("decode the price reports of a bundle: %w", err)
+			}
+			all = append(all, rs...)
+		}
+	}
+	return all, nil
 }
 
 // saidName is the keystore name of the newest signed price reports.

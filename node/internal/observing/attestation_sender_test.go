@@ -46,19 +46,26 @@ func TestSaidPricesOutliveTheProcess(t *testing.T) {
 	if len(n.said) != 2 || n.said["btc"] != r {
 		t.Errorf("read back %+v", n.said)
 	}
-	r.Round++
-	func() { // a crash after signing and before submitting
-		defer func() {
-			if recover() == nil {
-				t.Error("ordered without consensus: the test proves nothing")
-			}
+	clock := plan.Statement{Kind: ledger.KindClock, Body: ledger.Clock{Millis: 1}}
+	for kind, beside := range map[ledger.Kind][]plan.Statement{ledger.KindPrice: nil, ledger.KindBundle: {clock}} {
+		r.Round++
+		s := plan.Bundle(n.View(), append(beside, plan.Statement{Kind: ledger.KindPrice, Body: []ledger.PriceReport{r}}))[0]
+		if s.Kind != kind {
+			t.Fatalf("the attestation has kind %d, want %d", s.Kind, kind)
+		}
+		func() { // a crash after signing and before submitting
+			defer func() {
+				if recover() == nil {
+					t.Error("ordered without consensus: the test proves nothing")
+				}
+			}()
+			_, _ = n.Send(t.Context(), s)
 		}()
-		_, _ = n.Send(t.Context(), plan.Statement{Kind: ledger.KindPrice, Body: []ledger.PriceReport{r}})
-	}()
-	if err := n.keys.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if n = open(); n.said["btc"] != r {
-		t.Errorf("of the round that was being said: %+v", n.said)
+		if err := n.keys.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if n = open(); n.said["btc"] != r {
+			t.Errorf("of the round that was being said with kind %d: %+v", kind, n.said)
+		}
 	}
 }

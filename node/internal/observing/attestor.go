@@ -44,8 +44,8 @@ type standing interface {
 	Vouched() bool
 }
 
-// Run plans the missing attestations every 100 ms and submits them in order, one at a time. It returns when ctx
-// ends, and calls advanced as worker.Supervise requires.
+// Run plans the missing attestations every 100 ms and submits their log entries in order, one at a time. It returns
+// when ctx ends, and calls advanced as worker.Supervise requires.
 func (n *Attestor) Run(ctx context.Context, advanced func()) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -57,7 +57,7 @@ func (n *Attestor) Run(ctx context.Context, advanced func()) {
 		if n.sources.Traitor != nil {
 			said = n.sources.Traitor.Lies(said)
 		}
-		for _, s := range said {
+		for _, s := range plan.Bundle(v, said) {
 			advanced()
 			if _, err := n.sources.Sender.Send(ctx, s); err != nil {
 				if ctx.Err() == nil {
