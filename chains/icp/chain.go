@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coffer-network/coffer/chains/icp/wire"
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
@@ -37,6 +38,8 @@ type Chain struct {
 	root   []byte
 	now    func() time.Time
 	at     *endpoint.Endpoint
+
+	verifier *wire.Verifier
 
 	mu     sync.Mutex
 	dead   map[string]uint64 // anchors proven unpaid, with the expiry of their newest envelope
@@ -71,6 +74,7 @@ func New(cfg Config) (*Chain, error) {
 			return nil, fmt.Errorf("icp: root key: %w", err)
 		}
 	}
+	c.verifier = wire.NewVerifier(c.root)
 	for _, a := range cfg.Assets {
 		if a.Chain != cfg.Chain.Name {
 			continue

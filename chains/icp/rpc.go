@@ -165,7 +165,7 @@ func (c *Chain) call(ctx context.Context, canister []byte, id [32]byte, body []b
 
 // certificate verifies that a certificate comes from the canister's subnet and is recent.
 func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
-	cert, err := wire.Verify(b, c.root, canister)
+	cert, err := c.verifier.Verify(b, canister)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
 	}
