@@ -40,9 +40,6 @@ const (
 	// MaxEntry bounds an encoded entry, so that it stays below the threshold.
 	MaxEntry = valueThreshold - 1
 
-	// memTableSize: one transaction may hold 15 % of it.
-	memTableSize = 64 << 20
-
 	// deleteBatch keys are deleted in one transaction.
 	deleteBatch = 1000
 
@@ -75,7 +72,7 @@ var (
 
 // Open opens the store in dir, which is made if absent, and refuses a log with
 // a gap.
-func Open(dir string) (*Store, error) { return open(dir, memTableSize) }
+func Open(dir string) (*Store, error) { return open(dir, memTableFor(dir)) }
 
 func open(dir string, memTable int64) (*Store, error) {
 	threshold := min(valueThreshold, memTable*15/100) // smaller only in tests
