@@ -18,6 +18,9 @@ type (
 	LimitFigures   = bench.LimitFigures
 	Latencies      = bench.Latencies
 	Latency        = bench.Latency
+	IdleBench      bench.IdleBench // compares a node at rest with an earlier release
+	IdleFigures    = bench.IdleFigures
+	IdleNode       = bench.IdleNode
 )
 
 // Run starts a network and measures it and the other systems in turn.
@@ -28,6 +31,11 @@ func (b RequestBench) Run(ctx context.Context) (RequestFigures, error) {
 // Run fails if a call of the ordinary client is rejected, or if one of its payouts is not signed.
 func (b LimitBench) Run(ctx context.Context) (LimitFigures, error) {
 	return bench.LimitBench(b).Run(ctx, benchTestnet{Self: b.Self, Progress: b.Progress, Log: b.Log})
+}
+
+// Run starts a network of this program and one of the earlier release, and measures both at the same time.
+func (b IdleBench) Run(ctx context.Context) (IdleFigures, error) {
+	return bench.IdleBench(b).Run(ctx, benchTestnet{})
 }
 
 // benchTestnet implements [bench.Testnet].

@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // release is an earlier version of Coffer that this program must stay compatible with.
@@ -45,43 +44,11 @@ var (
 // cache directory. If the clone lacks that commit, the test is skipped, except in CI.
 func released(t *testing.T, r release) string {
 	t.Helper()
-	cache, err := os.UserCacheDir()
+	path, err := host.Release{Commit: r.commit, Quick: true}.Build(t.Context(), host.NoProgress)
+	if errors.Is(err, host.ErrNoCommit) && os.Getenv("CI") == "" {
+		t.Skip(err)
+	}
 	if err != nil {
-		t.Fatal(err)
-	}
-	version, _, _ := strings.Cut(runtime.Version(), " ")
-	path := filepath.Join(cache, "coffer", "coffer-"+r.commit[:7]+"-"+version, "coffer")
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	if out, err := exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").CombinedOutput(); err != nil {
-		const why = "release %s cannot be built from this clone, which needs its whole history (git fetch --unshallow): %v %s"
-		if os.Getenv("CI") != "" {
-			t.Fatalf(why, r.commit[:7], err, out)
-		}
-		t.Skipf(why, r.commit[:7], err, out)
-	}
-	source := t.TempDir()
-	run := func(dir, name string, args ...string) string {
-		t.Helper()
-		cmd := exec.Command(name, args...)
-		var wrong strings.Builder
-		cmd.Dir, cmd.Stderr = dir, &wrong
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%s %s: %v\n%s", name, args[0], err, wrong.String())
-		}
-		return string(out)
-	}
-	tar := filepath.Join(source, "source.tar")
-	run("../..", "git", "archive", "--output", tar, r.commit)
-	run(source, "tar", "-xf", tar)
-	// With the flags of this program's build, shared packages are compiled once. The packages missing from the cache
-	// belong only to the release, and compile twice as fast without inlining.
-	const lacks = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
-	flags := strings.FieldsFunc(run(source, "go", "list", "-deps", "-f", lacks, "./cmd/coffer"), func(r rune) bool { return r == '\n' })
-	run(source, "go", slices.Concat([]string{"build", "-o", filepath.Join(source, "coffer")}, flags, []string{"./cmd/coffer"})...)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), copyProgram(filepath.Join(source, "coffer"), path)); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -96,7 +63,7 @@ func copyProgram(from, to string) error {
 	// A child forked during the write would hold the file open, which prevents executing it.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	own := fmt.Sprint(to, ".", os.Getpid()) // two tests may build the release at once
+	own := fmt.Sprint(to, ".", os.Getpid())
 	return errors.Join(os.WriteFile(own, b, 0o755), os.Rename(own, to))
 }
 

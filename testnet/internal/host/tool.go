@@ -70,6 +70,9 @@ func (t Tool) Build(ctx context.Context, progress Progress) (path string, err er
 	return path, nil
 }
 
+// uncachedFlags is the template with which go list prints the flags of a quick build, one for each line.
+const uncachedFlags = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
+
 // quickFlags returns the flags that compile a chain node without inlining or debug information,
 // which takes about half as long. They name only the packages that are not in Go's build cache,
 // because other flags for the rest would compile those again.
@@ -77,8 +80,7 @@ func (t Tool) quickFlags(ctx context.Context, module string) []string {
 	if !t.Quick {
 		return nil
 	}
-	const uncached = `{{if and .Stale (not .Standard)}}-gcflags={{.ImportPath}}=-l -dwarf=false{{end}}`
-	list, _ := t.goCommand(ctx, module, "list", "-buildvcs=false", "-deps", "-f", uncached, t.Pkg).Output() // The build reports any error.
+	list, _ := t.goCommand(ctx, module, "list", "-buildvcs=false", "-deps", "-f", uncachedFlags, t.Pkg).Output() // The build reports any error.
 	return append(strings.FieldsFunc(string(list), func(r rune) bool { return r == '\n' }), "-ldflags=-s -w")
 }
 
