@@ -211,18 +211,22 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 	say := func(kind ledger.Kind, body any) { out = append(out, Statement{kind, body}) }
 
 	totals := map[string]uint64{} // by block, because one reorganization reverses all deposits in a block
-	for _, in := range o.Inflows {
-		if IsDeposit(v, in.Fact) {
+	// Looking up an address decodes it, so it is done once.
+	watches := make([]ledger.Watch, len(o.Inflows))
+	for i, in := range o.Inflows {
+		watches[i], _ = v.Watched.Get(in.Fact.Chain + "/" + in.Fact.Address)
+		if isDepositAt(v, watches[i], in.Fact) {
 			n, _ := in.Fact.Amount.Uint64()
 			totals[in.Fact.Block] += n
 		}
 	}
-	for _, in := range o.Inflows {
-		if (isFloat(v, in.Fact) || v.IsBond(in.Fact) && !v.Counted(in.Fact.ID)) && in.Depth >= max(c.Final, 1) {
+	for i, in := range o.Inflows {
+		bond := watches[i].Purpose == ledger.PurposeBond && v.IsBond(in.Fact)
+		if (isFloat(v, in.Fact) || bond && !v.Counted(in.Fact.ID)) && in.Depth >= max(c.Final, 1) {
 			say(ledger.KindInflow, in.Fact)
 			continue
 		}
-		if v.Counted(in.Fact.ID) || !IsDeposit(v, in.Fact) {
+		if v.Counted(in.Fact.ID) || !isDepositAt(v, watches[i], in.Fact) {
 			continue
 		}
 		if native, ok := v.Native(c.Name); ok && c.Name == ledger.Ethereum && in.Fact.Asset == native.ID && !w.CaughtUp {
@@ -361,9 +365,14 @@ func finalFact(v *ledger.State, b ledger.Batch, body uint64, s chains.SeenSpend)
 
 // IsDeposit reports whether a transfer brings a pool's asset to an address that belongs to an account.
 func IsDeposit(v *ledger.State, f ledger.InflowFact) bool {
-	w, ok := v.Watched.Get(f.Chain + "/" + f.Address)
+	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
+	return isDepositAt(v, w, f)
+}
+
+// isDepositAt is IsDeposit, given the record of the transfer's address. That is empty if it is not watched.
+func isDepositAt(v *ledger.State, w ledger.Watch, f ledger.InflowFact) bool {
 	_, pool := v.Pools.Get(f.Asset)
-	return ok && pool && w.Account != ""
+	return pool && w.Account != ""
 }
 
 // ours reports whether the ledger still relies on a resource that a foreign transaction has consumed. One
@@ -378,9 +387,11 @@ func ours(v *ledger.State, chain, resource string) bool {
 // isFloat reports whether a transfer is an uncounted coin at a vault that the ledger expects: the operators'
 // float from the genesis, or a coin that the ledger wants by its ID.
 func isFloat(v *ledger.State, f ledger.InflowFact) bool {
+	if _, counted := v.Coins.Get(f.ID); counted {
+		return false
+	}
 	w, ok := v.Watched.Get(f.Chain + "/" + f.Address)
-	_, counted := v.Coins.Get(f.ID)
-	return ok && !counted && (v.FloatWanted(w) || w.Purpose == ledger.PurposeVault && v.Wants(f.ID))
+	return ok && (v.FloatWanted(w) || w.Purpose == ledger.PurposeVault && v.Wants(f.ID))
 }
 
 func bodyOf(b ledger.Batch, k uint64) (uint64, bool) {
