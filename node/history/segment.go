@@ -47,6 +47,8 @@ const (
 	// sparse is how many offsets of record starts are skipped between two that
 	// are kept: a walk from a height reads at most this many records for nothing.
 	sparse = 64
+	// blockRows is how many rows of an index file are read at once. The first hash of each block stays in memory.
+	blockRows = 256
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -68,6 +70,7 @@ type segment struct {
 	rows   []row       // of a segment that is not full yet; unsorted
 	idx    *os.File    // of a full one
 	count  int64       // rows in idx
+	blocks []uint64    // the first hash of each block of idx
 	starts []row
 	n      int // records noted since it was opened
 }
@@ -227,6 +230,15 @@ func (s *segment) seal() {
 		return
 	}
 	s.idx, s.count, s.rows = f, int64(len(s.rows)), nil
+	s.noteBlocks(b)
+}
+
+// noteBlocks keeps the first hash of each block of an index file.
+func (s *segment) noteBlocks(index []byte) {
+	s.blocks = nil
+	for i := int64(0); i < s.count; i += blockRows {
+		s.blocks = append(s.blocks, binary.BigEndian.Uint64(index[i*rowBytes:]))
+	}
 }
 
 func (s *segment) indexPath() string { return strings.TrimSuffix(s.path, ".log") + ".idx" }
@@ -251,6 +263,7 @@ func (s *segment) loadIndex(size int64) bool {
 		return false
 	}
 	s.idx, s.count, s.last, s.size = f, n(0), uint64(n(2)), size
+	s.noteBlocks(body)
 	for at := body[n(0)*rowBytes:]; len(at) > 0; at = at[rowBytes:] {
 		s.starts = append(s.starts, row{binary.BigEndian.Uint64(at), binary.BigEndian.Uint32(at[8:])})
 	}
@@ -270,23 +283,21 @@ func (s *segment) offsets(k Key) ([]uint32, error) {
 		slices.Sort(out)
 		return out, nil
 	}
-	var failed error
-	read := func(i int64) row {
-		var b [rowBytes]byte
-		if _, err := s.idx.ReadAt(b[:], i*rowBytes); err != nil {
-			failed = err
+	first, _ := slices.BinarySearch(s.blocks, h) // The rows of h may begin in the block before.
+	var block [blockRows * rowBytes]byte
+	for i := max(first-1, 0); i < len(s.blocks) && s.blocks[i] <= h; i++ {
+		at := int64(i) * blockRows
+		rows := block[:min(blockRows, s.count-at)*rowBytes]
+		if _, err := s.idx.ReadAt(rows, at*rowBytes); err != nil {
+			return nil, err
 		}
-		return row{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint32(b[8:])}
-	}
-	i := int64(sort.Search(int(s.count), func(i int) bool { return read(int64(i)).hash >= h }))
-	for ; i < s.count && failed == nil; i++ {
-		r := read(i)
-		if r.hash != h {
-			break
+		for ; len(rows) > 0; rows = rows[rowBytes:] {
+			if binary.BigEndian.Uint64(rows) == h {
+				out = append(out, binary.BigEndian.Uint32(rows[8:]))
+			}
 		}
-		out = append(out, r.offset)
 	}
-	return out, failed
+	return out, nil
 }
 
 // walkFrom is an offset at or before the first record above a height.
