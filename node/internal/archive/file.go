@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -48,6 +49,8 @@ type file struct {
 	header
 	first uint32 // the place of its first record
 	image []byte // its contents, until they are on disk; guarded by Store.mu
+
+	served atomic.Bool // a peer has asked for it, so its body has been verified
 }
 
 // pathOf puts a thousand files into each directory, because replacing a file lists its directory.
@@ -130,6 +133,19 @@ func readRows(r io.ReaderAt) (header, []byte, error) {
 		return h, nil, errDamaged
 	}
 	return h, rows, nil
+}
+
+// readBody returns the body if it has the given digest.
+func readBody(r io.ReaderAt, digest ledger.Hash) ([]byte, error) {
+	h, _, err := readHeader(r)
+	if err != nil {
+		return nil, err
+	}
+	body, err := readAt(r, headerBytes, h.body)
+	if err == nil && sha256.Sum256(body) != digest {
+		err = errDamaged
+	}
+	return body, err
 }
 
 // readRecord returns the encoding of the record at a position in the table.

@@ -68,10 +68,15 @@ func (s *Store) answer(request []byte) ([]byte, error) {
 			return nil, nil
 		}
 		b, err := s.read(f, func(r io.ReaderAt) ([]byte, error) {
+			if !f.served.Swap(true) { // A peer would take a damaged body for a forgery, and stop asking.
+				if _, err := readBody(r, f.digest); err != nil {
+					return nil, err
+				}
+			}
 			return readAt(r, headerBytes+offset, min(f.body-offset, chunkBytes))
 		})
 		if err != nil {
-			return nil, ErrGap // The cause names a local path.
+			return nil, nil // The segment is now a gap here too, which read has reported.
 		}
 		return b, nil
 	}
@@ -188,14 +193,8 @@ func (s *Store) fetchLinks(ctx context.Context, p Peer) (bool, error) {
 // segment restores one segment, if anyone has it. It fails only if the segment cannot be stored.
 func (f *fetch) segment(ctx context.Context, number uint64, digest ledger.Hash) error {
 	// The body in this node's own file may be intact, if only its index is damaged or a read failed once.
-	body, err := f.store.readFile(number, func(r io.ReaderAt) ([]byte, error) {
-		h, _, err := readHeader(r)
-		if err != nil {
-			return nil, err
-		}
-		return readAt(r, headerBytes, h.body)
-	})
-	found := err == nil && sha256.Sum256(body) == digest || f.fromAny(func(p Peer) (bool, error) {
+	body, err := f.store.readFile(number, func(r io.ReaderAt) ([]byte, error) { return readBody(r, digest) })
+	found := err == nil || f.fromAny(func(p Peer) (bool, error) {
 		body, err = p.download(ctx, number, digest)
 		return body != nil, err
 	})

@@ -238,6 +238,19 @@ func TestSegmentThatEveryoneLost(t *testing.T) {
 	h.expect(t, restarted(joined, h.head()), 3)
 }
 
+func TestADamagedBodyIsNotServed(t *testing.T) {
+	h := newHistory(3, 2)
+	s := h.stored(t)
+	b, err := os.ReadFile(pathOf(s.dir, 2))
+	must(t, err)
+	b[headerBytes] ^= 1
+	must(t, os.WriteFile(pathOf(s.dir, 2), b, 0o600))
+	joined := restarted(open(t.TempDir()), h.head())
+	joined.Fetch(t.Context(), []Peer{peerOf(s)})
+	h.expect(t, joined, 2)
+	h.expect(t, s, 2)
+}
+
 func TestCutAcrossSegments(t *testing.T) {
 	discarded := newHistory(5, 2)
 	adopted := discarded.grown(2, 2, 2, "b")
