@@ -1,10 +1,8 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -127,7 +125,9 @@ func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 	switch {
 	case l.Phase == ledger.LoanGranted:
 		out.Status = active
-		if o, ok := v.Outflows.Get(l.Outflow); ok && o.Closed != 0 && !indebted(a) {
+		o, ok := v.Outflows.Get(l.Outflow)
+		archived := !ok && l.Outflow != 0 && v.Archive.Segments > 0 // Only closed payouts are.
+		if (archived || o.Closed != 0) && !indebted(a) {
 			out.Status = completed
 		}
 	case l.Phase != ledger.LoanWaiting || v.Millis > l.Until:
@@ -154,93 +154,6 @@ func waitingLoan(out *client.Loan, l ledger.Loan, q ledger.DepositQuote) {
 
 func indebted(a ledger.Account) bool {
 	return slices.ContainsFunc(a.Positions, func(p ledger.Position) bool { return !p.Debt.IsZero() })
-}
-
-// inflows walks all counted ones: they are pruned by finalised height, and an
-// index of them by account would be in every snapshot for this one question.
-func (s *server) inflows(ctx context.Context, _ view, in *pageInput) (*client.Inflows, error) {
-	v, seen := s.withSightings(in.ID)
-	if _, err := s.find(v, in.ID); err != nil {
-		return nil, err
-	}
-	var list []ledger.Inflow
-	err := scan(ctx, v.Inflows.All(), func(f ledger.Inflow) {
-		if f.Account == in.ID {
-			list = append(list, f)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(list, func(a, b ledger.Inflow) int {
-		return cmp.Or(cmp.Compare(b.Millis, a.Millis), cmp.Compare(a.ID, b.ID))
-	})
-	page, next, err := cut(s, list, in, inflowForm, func(f ledger.Inflow) string { return f.ID })
-	if err != nil {
-		return nil, err
-	}
-	out := &client.Inflows{Inflows: []client.Inflow{}, Next: next}
-	out.SetAsOf(v.Height)
-	for _, f := range page {
-		out.Inflows = append(out.Inflows, v.inflow(f, seen...))
-	}
-	if in.Cursor == "" {
-		for _, x := range seen {
-			out.Local = append(out.Local, sighting(x))
-		}
-	}
-	return out, nil
-}
-
-func (s *server) accountOutflows(ctx context.Context, v view, in *pageInput) (*client.Outflows, error) {
-	if _, err := s.find(v, in.ID); err != nil {
-		return nil, err
-	}
-	var list []ledger.Outflow
-	err := scan(ctx, v.Outflows.All(), func(o ledger.Outflow) {
-		if o.Account == in.ID {
-			list = append(list, o)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	slices.Reverse(list)
-	page, next, err := cut(s, list, in, numberForm, func(o ledger.Outflow) string { return strconv.FormatUint(o.ID, 10) })
-	if err != nil {
-		return nil, err
-	}
-	out := &client.Outflows{Outflows: []client.Outflow{}, Next: next}
-	for _, o := range page {
-		out.Outflows = append(out.Outflows, v.outflow(o))
-	}
-	return out, nil
-}
-
-// Forms of the ids by which lists go on.
-var (
-	numberForm   = regexp.MustCompile(`^[0-9]{1,20}$`)
-	inflowForm   = regexp.MustCompile(`^(0x)?[0-9a-f]{64}[:@][0-9]+$`)
-	activityForm = regexp.MustCompile(`^(inflow:(0x)?[0-9a-f]{64}[:@][0-9]+|[a-z-]+:[0-9a-f]+)$`)
-)
-
-// cut takes one page behind the cursor, which is the id of the last one shown.
-// One that was pruned meanwhile ends the list; what never was an id is refused.
-func cut[T any](s *server, list []T, in *pageInput, form *regexp.Regexp, id func(T) string) (page []T, next string, err error) {
-	if in.Cursor != "" {
-		i := slices.IndexFunc(list, func(x T) bool { return id(x) == in.Cursor })
-		if i < 0 && !form.MatchString(in.Cursor) {
-			return nil, "", s.badCursor()
-		}
-		if i < 0 {
-			return nil, "", nil
-		}
-		list = list[i+1:]
-	}
-	if n := min(max(in.Limit, 1), maxPage); len(list) > n {
-		return list[:n], id(list[n-1]), nil
-	}
-	return list, "", nil
 }
 
 var inflowStates = map[ledger.InflowState]struct{ name, status string }{

@@ -3,10 +3,12 @@ package api
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"iter"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -36,23 +38,16 @@ func (s *server) activities(ctx context.Context, _ view, in *pageInput) (*client
 	if err != nil {
 		return nil, err
 	}
-	list, err := v.keptActivities(ctx, a, seen)
+	told := &toldActivities{records: s.records(v), history: s.history, account: a.ID, since: s.history.Since()}
+	list, err := told.records.activitiesOf(ctx, a, seen, told.between)
 	if err != nil {
 		return nil, err
 	}
-	told, since, err := s.toldActivities(v, a.ID)
-	if err != nil && !errors.Is(err, history.ErrUnavailable) {
-		return nil, err
-	}
-	list = append(list, told...)
-	slices.SortFunc(list, func(a, b client.Activity) int {
-		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.LogIndex, a.LogIndex), cmp.Compare(b.ID, a.ID))
-	})
-	page, next, err := cut(s, list, in, activityForm, func(x client.Activity) string { return x.ID })
+	page, next, err := list.page(ctx, s, v, in)
 	if err != nil {
 		return nil, err
 	}
-	out := &client.Activities{Since: since, Activities: append([]client.Activity{}, page...), Next: next}
+	out := &client.Activities{Since: told.since, Activities: append([]client.Activity{}, page...), Next: next}
 	out.SetAsOf(v.Height)
 	if in.Cursor == "" {
 		for _, x := range seen {
@@ -62,25 +57,64 @@ func (s *server) activities(ctx context.Context, _ view, in *pageInput) (*client
 	return out, nil
 }
 
-// keptActivities are those that the ledger itself knows of.
-func (v view) keptActivities(ctx context.Context, a ledger.Account, seen []Sighting) (out []client.Activity, err error) {
-	err = scan(ctx, v.Inflows.All(), func(f ledger.Inflow) {
-		if f.Account == a.ID {
-			out = append(out, v.inflowActivity(f, seen))
-		}
-	})
+// activitiesOf merges an account's deposits, payouts and simple loan with the activities from its history.
+func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []Sighting, told source[client.Activity]) (listing[client.Activity], error) {
+	l := listing[client.Activity]{
+		local:  len(seen) > 0,
+		form:   activityForm,
+		id:     func(x client.Activity) string { return x.ID },
+		millis: func(x client.Activity) uint64 { return uint64(x.Time.UnixMilli()) },
+		compare: func(a, b client.Activity) int {
+			return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.LogIndex, a.LogIndex), cmp.Compare(b.ID, a.ID))
+		},
+	}
+	deposits, err := r.depositsOf(ctx, a.ID)
 	if err != nil {
-		return nil, err
+		return l, err
 	}
-	err = scan(ctx, v.Outflows.All(), func(o ledger.Outflow) {
-		if o.Account == a.ID {
-			out = append(out, v.outflowActivity(o))
+	payouts, err := r.payoutsOf(ctx, a.ID)
+	if err != nil {
+		return l, err
+	}
+	for _, in := range deposits.kept {
+		l.kept = append(l.kept, r.inflowActivity(in, seen))
+	}
+	for _, o := range payouts.kept {
+		x, err := r.outflowActivity(o)
+		if err != nil {
+			return l, err
 		}
-	})
-	if l := v.loan(a, seen...); l != nil {
-		out = append(out, v.loanActivity(a, l))
+		l.kept = append(l.kept, x)
 	}
-	return out, err
+	if loan := r.loan(a, seen...); loan != nil {
+		l.kept = append(l.kept, r.loanActivity(a, loan))
+	}
+	l.sources = []source[client.Activity]{ // The history comes last, so that the others limit how far back it is read.
+		converted(deposits.sources[0], func(in ledger.Inflow) (client.Activity, error) { return r.inflowActivity(in, seen), nil }),
+		converted(payouts.sources[0], r.outflowActivity),
+		told,
+	}
+	l.find = func(id string) (x client.Activity, ok bool, err error) {
+		switch kind, name, _ := strings.Cut(id, ":"); kind {
+		case "inflow":
+			if in, ok, err := deposits.find(name); ok || err != nil {
+				return r.inflowActivity(in, seen), ok, err
+			}
+		case "outflow":
+			o, ok, err := payouts.find(name)
+			if ok {
+				x, err = r.outflowActivity(o)
+			}
+			return x, ok, err
+		}
+		for x, err := range told(math.MaxUint64, 0) {
+			if err != nil || x.ID == id {
+				return x, err == nil, err
+			}
+		}
+		return x, false, nil
+	}
+	return l, nil
 }
 
 // named fills in the asset.
@@ -126,8 +160,8 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	return v.named(x)
 }
 
-func (v view) outflowActivity(o ledger.Outflow) client.Activity {
-	w := v.outflow(o)
+func (r records) outflowActivity(o ledger.Outflow) (client.Activity, error) {
+	w, err := r.shown(o)
 	x := client.Activity{
 		ID: "outflow:" + strconv.FormatUint(w.ID, 10), Kind: outflowKind(w.Kind), Status: w.Status, State: w.State, Time: w.Created, Pool: w.Asset,
 		Amount: w.Gross, Confirmations: w.Confirmations, Required: w.Required, Outflow: w.ID, TxID: w.TxID, Paid: w.Paid,
@@ -140,7 +174,7 @@ func (v view) outflowActivity(o ledger.Outflow) client.Activity {
 	case w.Paid && w.Confirmations < w.Required:
 		x.Confirmations = w.Required // it is final: the ledger has let go of where
 	}
-	return v.named(x)
+	return r.named(x), err
 }
 
 // outflowKind is a payout's kind in the words of activities.
@@ -155,12 +189,12 @@ func outflowKind(kind string) string {
 }
 
 func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
+	kept, _ := v.Loans.Get(a.ID)
 	x := client.Activity{
 		ID: "loan:" + a.ID, Kind: kindLoan, Status: l.Status, State: l.Phase, Time: at(a.Opened), Pool: l.Pool, Amount: l.Amount,
-		Reason: l.Waits, Outflow: l.Outflow, Paid: v.paid(l.Outflow),
+		Reason: l.Waits, Outflow: l.Outflow, Paid: v.paid(l.Outflow) || l.Outflow != 0 && slices.Contains(kept.ArchivedPaid[:], l.Outflow),
 	}
 	if l.Status == actionRequired {
-		kept, _ := v.Loans.Get(a.ID)
 		found := minus(kept.Collateral, v.LoanMissing(a.ID))
 		x.Shortfall = &client.Short{Minimum: l.Collateral, Found: found.String(), Missing: l.Missing, TopUp: true, ValidUntil: &l.Deposit.ValidUntil, Asset: l.CollateralPool}
 		x.Detail = fmt.Sprintf("send %s of collateral (pool %s) before %s", v.plainCoins(l.CollateralPool, fixed.MustParse(l.Missing)), l.CollateralPool, l.Deposit.ValidUntil.Format("2006-01-02T15:04:05Z"))
@@ -189,30 +223,61 @@ func (v view) seenActivity(x Sighting) client.Activity {
 	return v.named(out)
 }
 
-// toldActivities are those that only the records tell, and from which LogIndex
-// on none is missing.
-func (s *server) toldActivities(v view, id ledger.AccountID) (out []client.Activity, since uint64, err error) {
-	rs, err := s.history.Find(history.ByAccount(id), 0, maxScanned)
-	if err != nil {
-		return nil, 0, err
-	}
-	if since = s.history.Since(); len(rs) == maxScanned {
-		since = max(since, rs[len(rs)-1].Height)
-	}
-	for _, r := range rs {
-		first := len(out)
-		for i, e := range r.Entries {
-			if e.Event.Account == id {
-				if x, ok := v.toldActivity(r, e); ok {
-					if slices.ContainsFunc(out[first:], func(other client.Activity) bool { return other.ID == x.ID }) {
-						x.ID += "-" + strconv.Itoa(i) // One command can apply several assets to a loan, and ids are cursors.
-					}
-					out = append(out, x)
+// toldActivities reads the activities that only an account's history has.
+type toldActivities struct {
+	records records
+	history *history.Store
+	account ledger.AccountID
+	since   uint64 // the log index from which none of those read is missing; 0 if the history is unavailable
+}
+
+// historyBatch is how many records of the history are read at once. It divides maxScanned.
+const historyBatch = 32
+
+// between is a source. It reads from the account's newest record on, and at most maxScanned records.
+func (t *toldActivities) between(newest, oldest uint64) iter.Seq2[client.Activity, error] {
+	return func(yield func(client.Activity, error) bool) {
+		below := uint64(0)
+		for range maxScanned / historyBatch {
+			rs, err := t.history.Find(history.ByAccount(t.account), below, historyBatch)
+			if err != nil { // The ledger's own part of the list is still complete.
+				t.since = 0
+				return
+			}
+			for _, r := range rs {
+				if below = r.Height; r.Millis < oldest || r.Millis <= newest && !t.each(r, yield) {
+					return
 				}
 			}
+			if len(rs) < historyBatch {
+				return
+			}
+		}
+		t.since = max(t.since, below)
+	}
+}
+
+// each yields the activities of one record, and reports whether to go on.
+func (t *toldActivities) each(r history.Record, yield func(client.Activity, error) bool) bool {
+	var ids []string
+	for i, e := range r.Entries {
+		if e.Event.Account != t.account {
+			continue
+		}
+		x, ok := t.records.toldActivity(r, e)
+		if !ok {
+			continue
+		}
+		if slices.Contains(ids, x.ID) {
+			x.ID += "-" + strconv.Itoa(i) // One command can apply several assets to a loan, and ids are cursors.
+		}
+		ids = append(ids, x.ID)
+		o, ok, err := t.records.payout(x.Outflow)
+		if x.Paid = ok && t.records.final(o); !yield(x, err) {
+			return false
 		}
 	}
-	return out, since, nil
+	return true
 }
 
 // toldActivity is what an entry tells of that the ledger keeps nothing of.
@@ -227,7 +292,6 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		}
 	case ledger.EventLiquidates:
 		x.ID, x.Kind, x.Liquidation, x.Outflow = kindLiquidates+":"+height, kindLiquidates, r.Height, e.Event.Outflow
-		x.Paid = v.paid(x.Outflow)
 	case ledger.EventOfferFilled:
 		return v.fillActivity(x, e.Event)
 	case ledger.EventSuspenseApplied:
@@ -240,7 +304,7 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid
 	case "credited":
-		if _, kept := v.Inflows.Get(e.Inflow); kept {
+		if _, kept := v.Inflows.Get(e.Inflow); kept || v.Counted(e.Inflow) { // It is in the state or in the archive.
 			return x, false
 		}
 		in, _ := v.rememberedInflow([]history.Record{r}, e.Inflow) // pruned: final long ago

@@ -70,7 +70,7 @@ func (v view) final(o ledger.Outflow) bool {
 	return o.State == ledger.Paid || o.State == ledger.Mined && ledger.Numbered(a.Chain)
 }
 
-// paid: its transaction is final.
+// paid reports whether the transaction of a payout in the state is final.
 func (v view) paid(outflow uint64) bool {
 	o, ok := v.Outflows.Get(outflow)
 	return ok && v.final(o)
@@ -81,12 +81,13 @@ func (v view) owes(account ledger.AccountID, pool string) bool {
 	return slices.ContainsFunc(a.Positions, func(p ledger.Position) bool { return p.Pool == pool && !p.Debt.IsZero() })
 }
 
-func (v view) outflow(o ledger.Outflow) client.Outflow {
+// outflow shows a payout with its batch, which is zero if it has none.
+func (v view) outflow(o ledger.Outflow, b ledger.Batch) client.Outflow {
 	asset, _ := v.Asset(o.Asset)
 	chain, _ := v.Chain(asset.Chain)
 	out := client.Outflow{
 		ID: o.ID, Kind: o.Kind.String(), Account: o.Account, Asset: o.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals,
-		State: o.State.String(), Status: v.outflowStatus(o), Paid: v.paid(o.ID), Gross: o.Gross.String(), MaxFee: o.MaxFee.String(),
+		State: o.State.String(), Status: v.outflowStatus(o), Paid: v.final(o), Gross: o.Gross.String(), MaxFee: o.MaxFee.String(),
 		To: o.To, Chain: asset.Chain, Batch: o.Batch, Binding: o.Binding, TxID: o.TxID,
 		Required: max(chain.Final, 1), Created: at(o.Created), Closed: atOrNil(o.Closed),
 	}
@@ -99,11 +100,8 @@ func (v view) outflow(o ledger.Outflow) client.Outflow {
 	if o.Batch != 0 { // fee and net are fixed when it is planned
 		out.Fee, out.Net = o.Fee.String(), o.Net.String()
 	}
-	if b, ok := v.Batches.Get(o.Batch); ok {
-		out.Anchor = b.Anchor
-		if b.Spent != nil {
-			out.Confirmations = v.confirmations(b.Chain, b.Spent.Height)
-		}
+	if out.Anchor = b.Anchor; b.Spent != nil {
+		out.Confirmations = v.confirmations(b.Chain, b.Spent.Height)
 	}
 	return out
 }
@@ -154,17 +152,18 @@ func (s *server) openOutflows(_ context.Context, v view, in *listInput) (*client
 			out.Next = strconv.FormatUint(out.Outflows[n-1].ID, 10)
 			break
 		}
-		out.Outflows = append(out.Outflows, v.outflow(o))
+		b, _ := v.Batches.Get(o.Batch)
+		out.Outflows = append(out.Outflows, v.outflow(o, b))
 	}
 	return out, nil
 }
 
 func (s *server) findOutflow(v view, id uint64) (ledger.Outflow, error) {
-	o, ok := v.Outflows.Get(id)
-	if !ok {
-		return o, s.problem(ledger.UnknownOutflow, strconv.FormatUint(id, 10))
+	o, ok, err := s.records(v).payout(id)
+	if err == nil && !ok {
+		err = s.problem(ledger.UnknownOutflow, strconv.FormatUint(id, 10))
 	}
-	return o, nil
+	return o, err
 }
 
 var attemptKinds = map[ledger.AttemptKind]string{
@@ -177,11 +176,14 @@ func (s *server) outflowDetail(_ context.Context, v view, in *outflowInput) (*cl
 	if err != nil {
 		return nil, err
 	}
-	out := &client.OutflowDetail{Outflow: v.outflow(o), Attempts: []client.Attempt{}}
+	b, err := s.records(v).batchOf(o)
+	if err != nil {
+		return nil, err
+	}
+	out := &client.OutflowDetail{Outflow: v.outflow(o, b), Attempts: []client.Attempt{}}
 	out.Request, out.Steps = s.steps(o.ID)
 	out.Local = client.OutflowSessions{Signed: []client.SignedSession{}, Running: []client.Session{}, Sent: []client.SentTransaction{}}
-	b, ok := v.Batches.Get(o.Batch)
-	if !ok {
+	if b.ID == 0 {
 		return out, nil
 	}
 	for _, a := range b.Attempts {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"math"
@@ -19,6 +20,9 @@ import (
 // maxFinds bounds an answer, and what is read for it: every lookup below is by
 // key, or reads a small bounded list.
 const maxFinds = 16
+
+// maxDepositsRead bounds the archived deposits of one transaction from which a search picks its results.
+const maxDepositsRead = 256
 
 func (s *server) searches(api huma.API) {
 	route(s, api, "search", "/v1/search", "Search by address, transaction ID, request ID, account ID, payout number or member name", s.search)
@@ -43,8 +47,10 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 			add(client.Find{Kind: "account", ID: id, Account: id})
 		}
 	}
+	var unread error // why an empty answer would be unreliable; what was found stands without the archive and the history
 	if n, err := typed.Number(q, "outflow"); err == nil {
-		if o, ok := v.Outflows.Get(n); ok {
+		o, ok, err := s.records(v).payout(n)
+		if unread = err; ok {
 			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: o.Account})
 		}
 	}
@@ -62,14 +68,14 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 	}
 	v.findAddress(q, add)
 	for _, name := range v.spellings(q) {
-		if err := s.findHash(v, name, add); err != nil && len(out.Finds) == 0 { // what was found without the history stands
-			return out, err
-		}
+		unread = cmp.Or(unread, s.findHash(v, name, add))
 	}
 	if len(out.Finds) == 0 {
-		if f, ok := s.findEther(ctx, v, q); ok {
-			add(f)
+		f, ok, err := s.findEther(ctx, v, q)
+		if !ok {
+			return out, cmp.Or(unread, err)
 		}
+		add(f)
 	}
 	return out, nil
 }
@@ -123,7 +129,8 @@ func (v view) accountsOf(wallet address.CAIP10) (ids []ledger.AccountID) {
 
 // findHash: a request's text, or a deposit or payout by its transaction or its own id.
 func (s *server) findHash(v view, q string, add func(client.Find)) error {
-	if in, ok := v.Inflows.Get(q); ok {
+	in, ok, gap := s.records(v).deposit(q)
+	if ok {
 		add(client.Find{Kind: "inflow", ID: q, Account: in.Account, Chain: in.Chain})
 		return nil
 	}
@@ -138,10 +145,10 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 	case strings.ContainsAny(q, ":@/"): // a deposit that the ledger has forgotten
 		key = history.ByInflow(q)
 	case hash || block || typed.IsSolanaSignature(q):
-		v.findDeposits(q, add)
+		gap = cmp.Or(gap, s.records(v).findDeposits(q, add))
 		s.findSent(v, q, add)
 	default:
-		return nil
+		return gap
 	}
 	rs, err := s.history.Find(key, 0, maxFinds)
 	if err != nil {
@@ -159,7 +166,7 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 		}
 	}
 	s.findSighted(v, q, add)
-	return nil
+	return gap
 }
 
 func (s *server) findRequest(id ledger.Hash, add func(client.Find)) {
@@ -170,17 +177,31 @@ func (s *server) findRequest(id ledger.Hash, add func(client.Find)) {
 	}
 }
 
-// findDeposits finds the deposits of a transaction that the ledger still keeps.
-func (v view) findDeposits(txid string, add func(client.Find)) {
+// findDeposits finds the deposits of a transaction, in the order of their IDs.
+func (r records) findDeposits(txid string, add func(client.Find)) (gap error) {
+	var found []ledger.Inflow
 	for _, prefix := range []string{txid + ":", txid + "/"} {
 		n := 0
-		for id, in := range v.Inflows.From(prefix) {
+		for id, in := range r.Inflows.From(prefix) {
 			if n++; !strings.HasPrefix(id, prefix) || n > maxFinds {
 				break
 			}
-			add(client.Find{Kind: "inflow", ID: id, Account: in.Account, Chain: in.Chain})
+			found = append(found, in)
 		}
 	}
+	for in, err := range r.archived.DepositsIn(txid) {
+		if gap = err; err != nil || len(found) >= maxDepositsRead {
+			break
+		}
+		if strings.HasPrefix(in.ID, txid) { // A block's index is the transaction of a deposit of every token.
+			found = append(found, in)
+		}
+	}
+	slices.SortFunc(found, func(a, b ledger.Inflow) int { return cmp.Compare(a.ID, b.ID) })
+	for _, in := range found {
+		add(client.Find{Kind: "inflow", ID: in.ID, Account: in.Account, Chain: in.Chain})
+	}
+	return gap
 }
 
 // findSent finds payouts by a transaction that this node broadcast. A wallet shows it before it
@@ -215,19 +236,19 @@ func (s *server) findSighted(v view, q string, add func(client.Find)) {
 
 // findEther: a deposit of ether by its transaction. The ledger knows such deposits by the
 // balance that they left, so the chain says whom the transaction paid and when.
-func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find, ok bool) {
+func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find, ok bool, err error) {
 	txid := txID(ledger.Ethereum, q)
 	if raw, err := typed.Hex(txid, len(ledger.Hash{})); err != nil || txid != "0x"+hex.EncodeToString(raw) {
-		return f, false
+		return f, false, nil
 	}
 	to, height, err := s.b.PaidTo(ctx, txid)
 	if err != nil {
 		s.log.Debug("api: transaction lookup failed", "txid", txid, "err", err)
-		return f, false
+		return f, false, nil
 	}
 	w, ok := v.Watched.Get(ledger.Ethereum + "/" + to)
 	if !ok || w.Account == "" {
-		return f, false
+		return f, false, nil
 	}
 	f = client.Find{Kind: "address", ID: to, Account: w.Account, Chain: ledger.Ethereum, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)}
 	counted := uint64(math.MaxUint64) // the first balance that it is in
@@ -240,7 +261,16 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 			f = client.Find{Kind: "inflow", ID: id, Account: in.Account, Chain: in.Chain}
 		}
 	}
-	return f, true
+	for in, err := range s.records(v).archived.DepositsAt(to, height) {
+		if err != nil {
+			return f, false, err
+		}
+		if in.Height < counted {
+			f = client.Find{Kind: "inflow", ID: in.ID, Account: in.Account, Chain: in.Chain}
+		}
+		break
+	}
+	return f, true, nil
 }
 
 // The ID of a simple loan follows from its signer and nonce, and clients use the lowest free

@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/admission"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/sdk"
 	"github.com/danielgtaylor/huma/v2"
@@ -56,12 +57,15 @@ type Config struct {
 	Web map[string]http.Handler
 	// LogArchive is served to guardians. If it is nil, the route answers 404.
 	LogArchive LogArchive
+	// Archive holds the records that the ledger has archived. If it is nil, answers that need them are 503.
+	Archive *archive.Store
 }
 
 type server struct {
 	b       Backend
 	log     *slog.Logger
 	history *history.Store
+	archive *archive.Store
 	posted  *posted
 
 	addresses AddressObserver // nil: the backend is none
@@ -141,7 +145,7 @@ func build(b Backend, cfg Config, title string) (*server, *routeTable, huma.API)
 
 func newServer(b Backend, cfg Config) *server {
 	s := &server{
-		b: newMetered(b), log: cfg.Log, history: cfg.History, posted: newPosted(), closing: cfg.Closing,
+		b: newMetered(b), log: cfg.Log, history: cfg.History, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
@@ -409,6 +413,8 @@ func (s *server) answer(err error) error {
 		p.Limit = o.Limit
 		p.After = max(1, int(o.After/time.Second))
 		return p
+	case errors.Is(err, archive.ErrGap):
+		return s.problem(unavailable, "a part of its archive is missing")
 	case errors.Is(err, ErrNoLeader):
 		return s.problem(noLeader, "")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, ErrUnknown):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/danielgtaylor/huma/v2"
 )
 
@@ -60,7 +62,11 @@ func (s *server) requestWhy(ctx context.Context, v view, in *requestWhyInput) (*
 	if remembered && old.Height == r.LogIndex {
 		s.tell(v, old, out)
 	}
-	if o, ok := v.Outflows.Get(r.Outflow); ok && r.Outflow != 0 {
+	o, ok, err := s.records(v).payout(r.Outflow)
+	if err != nil {
+		return nil, err
+	}
+	if ok {
 		if out.Outflow, err = s.why(ctx, v, &outflowInput{ID: o.ID}); err != nil {
 			return nil, err
 		}
@@ -226,7 +232,7 @@ type inflowInput struct {
 type foundInflow struct {
 	client.InflowDetail
 	f        ledger.Inflow
-	attested bool // in the ledger
+	attested bool // in the ledger or its archive
 }
 
 // findInflow looks for a deposit by each id that may have been meant, its transaction's
@@ -236,8 +242,8 @@ func (s *server) findInflow(ctx context.Context, v view, in *inflowInput) (out f
 		named := *in
 		named.ID = id
 		f, why := s.inflowNamed(v, &named)
-		if why == nil {
-			return f, nil
+		if why == nil || errors.Is(why, archive.ErrGap) {
+			return f, why
 		}
 		if err == nil {
 			out, err = f, why
@@ -247,6 +253,9 @@ func (s *server) findInflow(ctx context.Context, v view, in *inflowInput) (out f
 		return out, err
 	}
 	finds, e := s.search(ctx, v, &searchInput{Q: in.ID})
+	if errors.Is(e, archive.ErrGap) {
+		return out, e
+	}
 	if e != nil {
 		return out, err
 	}
@@ -273,8 +282,11 @@ func (s *server) inflowNamed(v view, in *inflowInput) (out foundInflow, err erro
 			return out, s.problem(ledger.Malformed, err.Error())
 		}
 	}
+	if out.f, out.attested, err = s.records(v).deposit(in.ID); err != nil {
+		return out, err
+	}
 	rs, err := s.history.Find(history.ByInflow(in.ID), 0, maxFinds)
-	if out.f, out.attested = v.Inflows.Get(in.ID); out.attested {
+	if out.attested {
 		out.Inflow, out.Account = v.inflow(out.f, s.b.Sightings(out.f.Account)...), out.f.Account
 		out.Credits = credits(rs, in.ID) // unreadable: the ledger's own part is whole all the same
 		return out, nil

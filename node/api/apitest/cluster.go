@@ -61,6 +61,7 @@ type Cluster struct {
 	paid    map[string]payment // ether, by transaction
 
 	history  *history.Store
+	archived []Archiving
 	log      [][]byte   // commands since genesis
 	replicas []*Cluster // other nodes that apply them
 	leader   *Cluster   // of a replica; nil: this is it
@@ -329,7 +330,11 @@ func (c *Cluster) FoldRoot() {
 func (c *Cluster) execute(raw []byte) ledger.Result {
 	recorder := history.NewRecorder(c.state.Frozen())
 	r := c.state.Execute(raw)
+	before := c.view
 	c.view = c.state.Frozen()
+	if r.Archived != nil {
+		c.archived = append(c.archived, Archiving{before, c.view, r.Archived})
+	}
 	c.log = append(c.log, raw)
 	c.history.Applied(recorder.Record(c.state, r))
 	close(c.applied)
@@ -340,6 +345,26 @@ func (c *Cluster) execute(raw []byte) ledger.Result {
 		other.mu.Unlock()
 	}
 	return r
+}
+
+// Archiving is a log entry that archived records, with the states around it.
+type Archiving struct {
+	Before, After *ledger.State
+	Segment       *ledger.Segment
+}
+
+// Archived returns the log entries that have archived records, oldest first.
+func (c *Cluster) Archived() []Archiving {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.archived)
+}
+
+// Log returns the commands that have been applied since the genesis.
+func (c *Cluster) Log() [][]byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.log)
 }
 
 // History is what this node remembers.
