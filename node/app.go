@@ -9,6 +9,7 @@ import (
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
@@ -21,7 +22,8 @@ type app struct {
 	told    []history.Record // last
 	strikes []config.SignedStrike
 	trail   *trail
-	archive *logArchive // nil in offline tools
+	archive *logArchive    // nil in offline tools
+	records *archive.Store // what the ledger has archived; nil in offline tools
 	log     *slog.Logger
 
 	mu      sync.Mutex
@@ -89,6 +91,7 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		}
 		a.trail.begins(a.state.Height+1, tx)
 		var r ledger.Result
+		archived := a.state.Archive
 		epoch, strike := a.state.Epoch().Number, a.struck(tx)
 		if strike != nil {
 			r = a.state.Strike(tx)
@@ -98,6 +101,9 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		}
 		for _, text := range r.Panics {
 			a.log.Error("a log entry triggered a bug in the ledger and was rolled back", slog.Uint64("height", r.Header.Height), slog.String("panic", text))
+		}
+		if r.Archived != nil { // before the state is published, so that no reader misses a record
+			a.records.Add(archived, r.Archived)
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
 		a.archive.applied(a.state, logarchive.Entry{Header: r.Header, Command: tx, Strike: strike}, epoch)
@@ -138,11 +144,20 @@ func (a *app) View() consensus.View {
 	return v
 }
 
-func (a *app) Snapshot() (consensus.Snapshot, error) { return snapshot{a.state.Frozen()}, nil }
+func (a *app) Snapshot() (consensus.Snapshot, error) {
+	return snapshot{a.state.Frozen(), a.records}, nil
+}
 
-type snapshot struct{ s *ledger.State }
+type snapshot struct {
+	s       *ledger.State
+	records *archive.Store
+}
 
-func (s snapshot) Encode(w io.Writer) error { return s.s.Encode(w) }
+// Encode syncs the archive first, because no replay recreates a segment that precedes a snapshot.
+func (s snapshot) Encode(w io.Writer) error {
+	s.records.Sync()
+	return s.s.Encode(w)
+}
 
 func (a *app) Decode(r io.Reader) (consensus.Body, error) {
 	s, err := ledger.ReadState(r)
@@ -168,4 +183,9 @@ func (b body) Head() ledger.Hash { return b.s.Head }
 func (b body) Epochs() ([]ledger.Epoch, []ledger.Certificate) {
 	return b.s.Epochs, b.s.Flips
 }
-func (b body) Adopt() { b.a.state = b.s; b.a.publish() }
+
+func (b body) Adopt() {
+	b.a.state = b.s
+	b.a.records.Adopt(b.s.Archive)
+	b.a.publish()
+}

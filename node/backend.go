@@ -161,6 +161,9 @@ func (n *backend) Status() api.NodeStatus {
 		st.Operator["backup"] = why
 		st.Care = append(st.Care, "backup: "+why)
 	}
+	if missing := n.app.records.Missing(); missing > 0 {
+		st.Care = append(st.Care, fmt.Sprintf("archive: %d of %d segments are missing, and the node is asking the other members for them", missing, v.Archive.Segments))
+	}
 	n.alarms(&st, s)
 	if pp, err := n.keys.PreParams(); err == nil {
 		st.PreParams = pp
@@ -298,6 +301,9 @@ func (n *backend) silent(names []string) (out []string) {
 func (n *backend) Signed(batch uint64) []api.SignedSession {
 	v := n.View()
 	b, ok := v.Batches.Get(batch)
+	if !ok {
+		b, ok, _ = n.app.records.At(v.Archive).Batch(batch) // During a gap, the API has already failed to find the payout.
+	}
 	if !ok {
 		return nil
 	}

@@ -82,6 +82,7 @@ var (
 	descFree     = desc("coffer_disk_free_bytes", "Free disk space available to the data directory, in bytes.")
 	descDays     = desc("coffer_disk_days_left", "Days until this node rejects client requests for lack of disk space, at the last week's growth rate. Absent while disk usage is not growing.")
 	descSync     = desc("coffer_log_sync_seconds", "99th percentile of the time to sync the Raft log to disk, over ten seconds.")
+	descArchive  = desc("coffer_archive_missing_segments", "Segments of the archive of finished records that this node lacks. API calls that need them fail with status 503.")
 	descEquiv    = desc("coffer_equivocations_total", "Approvals that contradicted an earlier approval by the same member.")
 )
 
@@ -89,7 +90,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
 	} {
 		ch <- d
 	}
@@ -141,6 +142,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDays, days)
 	}
 	gauge(descSync, time.Duration(c.n.room.slow.Load()).Seconds())
+	gauge(descArchive, float64(c.n.app.records.Missing()))
 	gauge(descEquiv, float64(raft.Equivocated))
 	c.coverage(v, gauge)
 	for _, m := range v.Epoch().Members {

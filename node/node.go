@@ -21,6 +21,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keeping"
@@ -129,6 +130,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		Dir: filepath.Join(cfg.Dir, "history"), Cluster: n.app.state.Cluster, Log: n.log, Failed: n.metrics.HistoryFailed,
 	}.Keep(tuned.HistoryMiB))
 	n.app.history, n.app.log = n.history, n.log
+	n.app.records = archive.Open(filepath.Join(cfg.Dir, archiveDir), n.log, n.metrics.HistoryFailed)
 	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log}
 	if n.app.strikes, err = config.Strikes(cfg, n.app.state.Cluster); err != nil {
 		return nil, err
@@ -256,6 +258,7 @@ func (n *Node) answerPeers() {
 	signing.AnswerPeers(n.peers, n.sigs, n.accuser)
 	n.peers.HandleRequest(worker.RequestSeats, n.seats.tell)
 	n.peers.HandleRequest(worker.RequestStop, n.stops.hear)
+	serveArchive(n.peers, n.app.records)
 }
 
 func listen(addr string) (net.Listener, error) {
@@ -297,6 +300,8 @@ func (n *Node) Run(ctx context.Context) error {
 		},
 		func(ctx context.Context) { n.observer.Screen(ctx, n.settings.Screening) },
 		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
+		n.app.records.Run,
+		func(ctx context.Context) { fetchArchive(ctx, &n.member, n.peers) },
 		func(ctx context.Context) { n.observer.AnnounceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },
 		func(ctx context.Context) {
@@ -318,7 +323,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, LogArchive: n.app.archive}))}
+	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, LogArchive: n.app.archive, Archive: n.app.records}))}
 	if n.operator != nil {
 		token, err := operatorToken(n.cfg.Dir)
 		if err != nil {
@@ -402,6 +407,7 @@ func (n *Node) closeAllButKeys() error {
 		errs = append(errs, n.history.Close())
 	}
 	if n.app != nil {
+		n.app.records.Sync()
 		errs = append(errs, n.app.trail.close())
 	}
 	for _, l := range []net.Listener{n.public, n.operator, n.control} {

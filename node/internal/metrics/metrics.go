@@ -52,7 +52,7 @@ func New(r prometheus.Registerer, signerChecks ...string) *Counters {
 			Name: "coffer_broadcast_total", Help: "Broadcasts of signed transactions, by chain and by the chain node's response.",
 		}, []string{"chain", "answer"}),
 		history: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "coffer_history_failures_total", Help: "Failed reads and writes of this node's account history.",
+			Name: "coffer_history_failures_total", Help: "Failed reads and writes of this node's account history and archive.",
 		}),
 		venueFails: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "coffer_venue_failures_total", Help: "Requests to a price venue that returned no usable price, by venue.",

@@ -1,0 +1,88 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/apitest"
+	"github.com/coffer-network/coffer/node/internal/archive"
+	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// archiveAsker stands for peers that all have the same archive.
+type archiveAsker struct{ server *archive.Server }
+
+func (a archiveAsker) Request(_ context.Context, _ p2p.ID, _ byte, body []byte) ([]byte, error) {
+	return a.server.Answer(ledger.MemberID{}, body)
+}
+
+func TestArchiveSurvivesASnapshotAndReachesANewMember(t *testing.T) {
+	c := apitest.NewWithKeys(t)
+	c.Fill(1)
+	c.Settle()
+	c.Wait(26 * time.Hour)
+	if len(c.Archived()) == 0 {
+		t.Fatal("nothing was archived")
+	}
+	deposit := c.Archived()[0].Segment.Inflows[0].ID
+	start := func(dir string) *app {
+		a, err := newApp(c.View().Genesis, newVerifier(0, prometheus.NewRegistry()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.records = archive.Open(dir, slog.New(slog.DiscardHandler), func() { t.Error("the archive failed") })
+		return a
+	}
+	finds := func(a *app) bool {
+		v, _ := a.now()
+		_, ok, _ := a.records.At(v.Archive).Deposit(deposit)
+		return ok
+	}
+	dir := t.TempDir()
+	first := start(dir)
+	if _, err := first.Apply(c.Log()); err != nil || !finds(first) {
+		t.Fatalf("the deposit is not in the archive after the log was applied: %v", err)
+	}
+	var encoded bytes.Buffer
+	s, err := first.Snapshot()
+	if err == nil {
+		err = s.Encode(&encoded)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	restore := func(dir string) *app {
+		a := start(dir)
+		body, err := a.Decode(bytes.NewReader(encoded.Bytes()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body.Adopt()
+		return a
+	}
+	if !finds(restore(dir)) { // as after a crash, since the first store was never closed
+		t.Error("the segment was not on disk before the snapshot")
+	}
+
+	joined := restore(t.TempDir())
+	if finds(joined) || joined.records.Missing() == 0 {
+		t.Fatal("a new member has no gap")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && joined.records.Missing() > 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+	fetchArchive(ctx, &member{app: joined}, archiveAsker{&archive.Server{Store: first.records}})
+	if !finds(joined) {
+		t.Error("the new member has not fetched the segment")
+	}
+}
