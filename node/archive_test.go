@@ -25,6 +25,7 @@ func TestArchiveSurvivesASnapshotAndReachesANewMember(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	c.Fill(1)
 	c.Settle()
+	c.Mine("btc", 2000) // A deposit stays in the state while a reorganization could reverse it.
 	c.Wait(26 * time.Hour)
 	if len(c.Archived()) == 0 {
 		t.Fatal("nothing was archived")

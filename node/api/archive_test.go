@@ -117,6 +117,7 @@ func TestArchivingChangesNoResponse(t *testing.T) {
 		var requests []string
 		for range 5 {
 			requests = append(requests, w.transfer(random, account)...)
+			w.Mine("btc", 2000) // A deposit stays in the state while a reorganization could reverse it.
 			w.Wait(13 * time.Hour)
 		}
 		if len(w.Archived()) < 3 {
@@ -169,6 +170,7 @@ func TestAGapIsUnavailableAndOpenRecordsAreServed(t *testing.T) {
 	}
 	borrow()
 	w.Settle()
+	w.Mine("btc", 2000) // A deposit stays in the state while a reorganization could reverse it.
 	w.Wait(26 * time.Hour)
 	open := borrow()
 	gap, whole := callerAt(t, w.Cluster, w.View(), nil, nil), callerAt(t, w.Cluster, w.View(), nil, archiveOf(w))
