@@ -23,7 +23,7 @@ func (a archiveAsker) Request(_ context.Context, _ p2p.ID, _ byte, body []byte) 
 
 func TestArchiveSurvivesASnapshotAndReachesANewMember(t *testing.T) {
 	c := apitest.NewWithKeys(t)
-	c.Fill(1)
+	c.Fill(c.View().Live.Len() + 1) // Open batches count as well.
 	c.Settle()
 	c.Mine("btc", 2000) // A deposit stays in the state while a reorganization could reverse it.
 	c.Wait(26 * time.Hour)

@@ -59,7 +59,7 @@ func liveBytes() int64 {
 // Pages have four items, so that they are full at every size.
 func BenchmarkGrowthArchive(b *testing.B) {
 	c := apitest.NewWithKeys(b)
-	c.Fill(1)
+	c.Fill(c.View().Live.Len() + 1) // Open batches count as well.
 	var account string
 	for account = range c.View().Accounts.All() {
 		break

@@ -29,6 +29,9 @@ type pinned struct {
 
 func (p pinned) View() *ledger.State { return p.state }
 
+// Archive hides the cluster's archive, so that each test chooses its own.
+func (pinned) Archive() *archive.Store { return nil }
+
 // caller calls an API without a network, as a local caller.
 type caller struct {
 	t       testing.TB

@@ -57,7 +57,8 @@ type Config struct {
 	Web map[string]http.Handler
 	// LogArchive is served to guardians. If it is nil, the route answers 404.
 	LogArchive LogArchive
-	// Archive holds the records that the ledger has archived. If it is nil, answers that need them are 503.
+	// Archive holds the records that the ledger has archived. If it is nil, the backend's method
+	// Archive is used. Without either, answers that need those records are 503.
 	Archive *archive.Store
 }
 
@@ -150,6 +151,9 @@ func newServer(b Backend, cfg Config) *server {
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
 		flights: map[ledger.Hash]*flight{},
+	}
+	if own, ok := b.(interface{ Archive() *archive.Store }); ok && s.archive == nil {
+		s.archive = own.Archive()
 	}
 	s.addresses, _ = b.(AddressObserver)
 	s.solana, _ = b.(SolanaReader)

@@ -12,6 +12,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -23,6 +25,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
@@ -61,6 +64,7 @@ type Cluster struct {
 	paid    map[string]payment // ether, by transaction
 
 	history  *history.Store
+	archive  *archive.Store
 	archived []Archiving
 	log      [][]byte   // commands since genesis
 	replicas []*Cluster // other nodes that apply them
@@ -119,6 +123,7 @@ func of(t testing.TB, g ledger.Genesis) *Cluster {
 	}
 	c.state, c.view = s, s.Frozen()
 	c.history = history.Open(history.Config{Cluster: s.Cluster})
+	c.archive = archive.Open(os.DevNull, slog.New(slog.DiscardHandler), func() {}) // It is never synced, so it stays in memory.
 	return c
 }
 
@@ -333,6 +338,7 @@ func (c *Cluster) execute(raw []byte) ledger.Result {
 	before := c.view
 	c.view = c.state.Frozen()
 	if r.Archived != nil {
+		c.archive.Add(before.Archive, r.Archived)
 		c.archived = append(c.archived, Archiving{before, c.view, r.Archived})
 	}
 	c.log = append(c.log, raw)
@@ -346,6 +352,9 @@ func (c *Cluster) execute(raw []byte) ledger.Result {
 	}
 	return r
 }
+
+// Archive holds the records that the ledger has archived.
+func (c *Cluster) Archive() *archive.Store { return c.archive }
 
 // Archiving is a log entry that archived records, with the states around it.
 type Archiving struct {
