@@ -227,7 +227,7 @@ var DefaultSettings = Settings{
 	HeartbeatTimeout:   time.Second,
 	ElectionTimeout:    time.Second,
 	LeaderLeaseTimeout: time.Second,
-	CommitTimeout:      50 * time.Millisecond, // commits are told at once (teller)
+	CommitTimeout:      200 * time.Millisecond, // commits are told at once (teller)
 	SnapshotThreshold:  16384,
 	SnapshotInterval:   30 * time.Second,
 	TrailingLogs:       10240,

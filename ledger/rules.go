@@ -16,6 +16,7 @@ type Feature = core.Feature
 const (
 	Rekey        = core.Rekey        // key rotation
 	ICDelegation = core.ICDelegation // requests that are signed with a delegation of Internet Identity
+	Bundles      = core.Bundles      // periodic attestations that share a log entry
 	SettleVote   = core.SettleVote   // the vote that deducts what guardians have paid
 	CapFloors    = core.CapFloors    // floors of the outflow caps, and no refund for waiting for a cap
 	CoverLimit   = core.CoverLimit   // the theft cover limit bounds every claim

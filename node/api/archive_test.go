@@ -129,7 +129,7 @@ func TestArchivingChangesNoResponse(t *testing.T) {
 		store := archiveOf(w)
 		var paths []string
 		for _, id := range requests {
-			paths = append(paths, "/v1/requests/"+id+"/why")
+			paths = append(paths, "/v1/requests/"+id+"/why", "/v1/requests/"+id+"?wait=0")
 		}
 		for _, step := range w.Archived() {
 			paths = append(paths, pathsOf(step.Segment)...)

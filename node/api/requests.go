@@ -209,8 +209,18 @@ func (s *server) applied(v view, q ledger.Request, o Outcome) (*postReply, error
 		return nil, s.withID(p, q.ID)
 	}
 	r := &postReply{Status: http.StatusOK, Body: v.request(q.Command, q.ID, o)}
+	_ = s.records(v).addPayoutStatus(&r.Body) // A gap must not make an accepted request look failed.
 	r.Body.AsOf = v.Height
 	return r, nil
+}
+
+// addPayoutStatus sets the status of a request's payout, which may have been archived.
+func (r records) addPayoutStatus(request *client.Request) error {
+	o, ok, err := r.payout(request.Outflow)
+	if ok {
+		request.Status, request.Paid = r.outflowStatus(o), r.final(o)
+	}
+	return err
 }
 
 // logged is why the ledger refused a request, with the numbers of that moment. Where this
@@ -360,6 +370,9 @@ func (s *server) getRequest(ctx context.Context, in *getInput) (*reply[client.Re
 	for ; ; v = s.view() {
 		r, known := s.lookUp(v, id, in.Account)
 		if known && r.Phase == phaseApplied {
+			if err := s.records(v).addPayoutStatus(&r); err != nil {
+				return nil, s.withID(s.answer(err), id)
+			}
 			r.AsOf = v.Height
 			return &reply[client.Request]{r}, nil
 		}

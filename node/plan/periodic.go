@@ -6,9 +6,6 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// bundles is the ledger's feature that accepts ledger.KindBundle.
-const bundles ledger.Feature = 4
-
 const (
 	clockBusyMillis = 500
 	// ClockIdleMillis is the interval between a member's clock attestations in an idle cluster.
@@ -25,7 +22,7 @@ func busy(v *ledger.State) bool {
 	switch {
 	case v.Queue.Len() > 0 || v.SweepsPending():
 		return true
-	case !v.Has(bundles):
+	case !v.Has(ledger.Bundles):
 		return v.Live.Len() > 0
 	case v.Converting != nil || v.Added != nil && len(v.Added.Unaddressed) > 0:
 		return true // Each tick handles some of the accounts.
@@ -42,7 +39,7 @@ func busy(v *ledger.State) bool {
 // hurried reports whether a member with the given clock attests it at the busy interval.
 func hurried(v *ledger.State, clock uint64) bool {
 	lag := uint64(clockLagMillis)
-	if v.Has(bundles) {
+	if v.Has(ledger.Bundles) {
 		lag = idleLagMillis
 	}
 	return busy(v) || v.Next != nil || v.Epoch().Number == 0 || clock > v.Millis+lag
@@ -55,7 +52,7 @@ func clockDue(v *ledger.State, recorded, clock uint64) bool {
 		return true // A recorded clock in the future would count until that time comes.
 	case hurried(v, clock):
 		return clock >= recorded+clockBusyMillis
-	case v.Has(bundles):
+	case v.Has(ledger.Bundles):
 		// All members attest at the same moments, so that their entries share an approval and its sync.
 		return clock/ClockIdleMillis > recorded/ClockIdleMillis
 	}
@@ -70,7 +67,7 @@ func awaitsClock(v *ledger.State, seat ledger.Seat, w World, list []Statement) b
 		return !ledger.Periodic(s.Kind) || s.Kind == ledger.KindClock || s.Kind == ledger.KindPrice
 	}
 	// A member that attests no clock has nothing to wait for.
-	return v.Has(bundles) && w.Clock != 0 && !slices.ContainsFunc(list, needed) && !hurried(v, w.Clock) && !confirming(v, seat, w)
+	return v.Has(ledger.Bundles) && w.Clock != 0 && !slices.ContainsFunc(list, needed) && !hurried(v, w.Clock) && !confirming(v, seat, w)
 }
 
 // confirming reports whether the member sees a transfer that the heights it has attested do not make final.
@@ -103,7 +100,7 @@ func Bundle(v *ledger.State, list []Statement) []Statement {
 		parts = append(parts, ledger.BundlePart{Kind: s.Kind, Body: ledger.Marshal(s.Body)})
 	}
 	// A node that is not a member yet attests only its clock, and may not send a bundle.
-	if !v.Has(bundles) || len(parts) < 2 {
+	if !v.Has(ledger.Bundles) || len(parts) < 2 {
 		return list
 	}
 	return append([]Statement{{ledger.KindBundle, parts}}, others...)

@@ -281,7 +281,7 @@ func (m *member) attest() {
 		said = m.lie(said)
 	}
 	said = append(said, m.decide()...)
-	for _, st := range said {
+	for _, st := range plan.Bundle(m.state, said) {
 		m.disk.seq = max(m.disk.seq, seat.Seq) + 1
 		a := ledger.NewAttestation(m.key, m.state.Cluster, m.disk.seq, st.Kind, st.Body)
 		m.s.submit(ledger.Marshal(ledger.Command{Attestation: a}))

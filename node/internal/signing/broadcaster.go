@@ -50,8 +50,6 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	progress := map[string]*atomic.Bool{} // by chain: whether its goroutine has advanced
-	tick := time.NewTicker(broadcastLook)
-	defer tick.Stop()
 	for {
 		if !slices.ContainsFunc(slices.Collect(maps.Values(progress)), func(p *atomic.Bool) bool { return !p.Load() }) {
 			advanced()
@@ -68,7 +66,7 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 			}
 		}
 		w.forget(v)
-		if !worker.Wait(ctx, tick.C) {
+		if !rest(ctx, w.Member, broadcastLook) {
 			return
 		}
 	}
@@ -77,8 +75,6 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 // runChain broadcasts the transactions of one chain, oldest first, until ctx ends.
 func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func()) {
 	sent := map[inputKey]time.Time{}
-	tick := time.NewTicker(broadcastLook)
-	defer tick.Stop()
 	for {
 		advanced()
 		live := map[inputKey]bool{}
@@ -96,7 +92,7 @@ func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func(
 			}
 		}
 		maps.DeleteFunc(sent, func(k inputKey, _ time.Time) bool { return !live[k] })
-		if !worker.Wait(ctx, tick.C) {
+		if !rest(ctx, w.Member, broadcastLook) {
 			return
 		}
 	}

@@ -265,8 +265,6 @@ func (a *Accuser) Proven() (out []ledger.Blame) {
 func (a *Accuser) Run(ctx context.Context, advanced func()) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		advanced()
 		type send struct {
@@ -300,10 +298,8 @@ func (a *Accuser) Run(ctx context.Context, advanced func()) {
 				}
 			})
 		}
-		select {
-		case <-ctx.Done():
+		if !rest(ctx, a.Member, 100*time.Millisecond) {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -282,8 +282,6 @@ func (x *sharing) holds(ss []Signature) bool {
 func (w *Signatures) Share(ctx context.Context, advanced func()) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	var resumed time.Time
 	for {
 		advanced()
@@ -329,10 +327,8 @@ func (w *Signatures) Share(ctx context.Context, advanced func()) {
 				x.of.todo[x.to] = false
 			})
 		}
-		select {
-		case <-ctx.Done():
+		if !rest(ctx, w.Member, 100*time.Millisecond) {
 			return
-		case <-tick.C:
 		}
 	}
 }
