@@ -56,10 +56,17 @@ const (
 // ErrUnconfirmed means that no second endpoint confirms a chain view. Nothing is attested from such a view.
 var ErrUnconfirmed = errors.New("no second endpoint of the chain confirms the first endpoint's view")
 
+// indexSharer is an adapter that keeps an index of recent blocks. Endpoints take turns, so each would
+// download the others' blocks for a new account if it had an index of its own.
+type indexSharer interface{ ShareIndex(chains.Chain) }
+
 // Several combines the adapters of one chain.
 func Several(list []Adapter) chains.Chain {
 	e := &endpoints{Chain: list[0]}
 	for _, a := range list {
+		if s, ok := a.(indexSharer); ok {
+			s.ShareIndex(list[0])
+		}
 		e.all = append(e.all, &source{Adapter: a})
 	}
 	return e

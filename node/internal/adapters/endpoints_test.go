@@ -181,3 +181,25 @@ func TestLyingEndpointDoesNotOutlastOneThatGrows(t *testing.T) {
 		}
 	})
 }
+
+// indexedNode records whose index it uses.
+type indexedNode struct {
+	Adapter
+	shares chains.Chain
+}
+
+func (n *indexedNode) ShareIndex(other chains.Chain) { n.shares = other }
+
+func TestEndpointsShareOneIndex(t *testing.T) {
+	a, b, c := &indexedNode{}, &indexedNode{}, &indexedNode{}
+	Several([]Adapter{a, b, c})
+	if b.shares != a || c.shares != a {
+		t.Error("an endpoint keeps an index of its own")
+	}
+	for name, network := range map[string]string{ledger.Bitcoin: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328", ledger.Ethereum: "eip155:1"} {
+		adapter, err := Open(Endpoint{Name: name, URL: "http://127.0.0.1:1"}, ledger.ChainParam{Name: name, CAIP2: network}, nil)
+		if _, shares := adapter.(indexSharer); err != nil || !shares {
+			t.Errorf("the adapter of %s cannot share its index: %v", name, err)
+		}
+	}
+}
