@@ -3,6 +3,7 @@ package chains
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 
@@ -122,7 +123,7 @@ type Raw struct {
 }
 
 // Cursor is where a follower stands, to be stored by its caller and given back
-// unchanged. Empty: begin at the chain's first height. Its size is bounded by
+// unchanged. Empty: begin at View.First. Its size is bounded by
 // the fork window and what the ledger has not counted.
 type Cursor []byte
 
@@ -159,6 +160,15 @@ type View struct {
 	MinRate uint64
 	// Reversed are the anchors for which the adapter looks for a conflict (Bitcoin).
 	Reversed []ledger.ReversedAnchor
+	// First is the height at which a follower without a cursor begins, if that is above the chain's start.
+	// Adapters that poll balances ignore it.
+	First uint64
+	// Coins lists the outputs for which Coin is true, each with whether a certificate covers it (Bitcoin).
+	// A follower that began at First takes its older coins from here; nil: there are none.
+	Coins iter.Seq2[ledger.Coin, bool]
+	// Bond reports whether an arrival is an external bond, which is shown only while it is unspent (Bitcoin);
+	// nil: none is.
+	Bond func(ledger.InflowFact) bool
 }
 
 // IsRetired reports whether an address is under a retired key. Somebody else may hold that key,
@@ -228,7 +238,7 @@ type Anchor struct {
 // attests compares it with what the ledger has heard already.
 type Observations struct {
 	Behind uint64              // blocks that the node has and this picture lacks
-	Again  uint64              // blocks still to be looked at again, for addresses registered late or by Rescan
+	Again  uint64              // blocks still to be looked at again, for addresses registered late or by Rescan, and coins to be verified
 	Tip    ledger.HeightReport // to be attested: best block read; Ethereum: finalized
 	Head   ledger.HeightReport // best block read
 	Blocks map[uint64]string   // recent best chain, height → block hash
@@ -259,6 +269,12 @@ type Observations struct {
 	ConflictError error
 
 	Polling *Polling // nil: the adapter reads blocks, and ignores View.Focus
+
+	// Scanned is nil while the follower catches up, and if the adapter polls balances.
+	Scanned *Scan
+	// Missing are coins of View.Coins that the chain node does not have, and whose spends the follower is
+	// searching for in older blocks (Bitcoin).
+	Missing []string
 }
 
 // Left reports whether the block is known to be off the best chain. False for

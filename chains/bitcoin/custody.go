@@ -34,6 +34,9 @@ func (c *Chain) Custody(_ context.Context, v chains.View, cur chains.Cursor, ask
 	if err != nil {
 		return fail(err)
 	}
+	if err := c.checkSeeds(v, s, ask); err != nil {
+		return fail(err)
+	}
 	var sats, strangers uint64 // all there are fit
 	c.ours.update(c.network, v.Watched)
 	s.Coins.Unspent(ask.Height, func(k follow.Coin) {

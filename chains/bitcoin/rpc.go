@@ -91,6 +91,49 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	return nil
 }
 
+// batch calls a method once for each list of parameters, in one request. It fails unless every call succeeds.
+// Its errors may repeat the endpoint's text and must not be shown.
+func batch[T any](ctx context.Context, c *client, method string, params [][]any) ([]T, error) {
+	calls := make([]map[string]any, len(params))
+	for i, p := range params {
+		calls[i] = map[string]any{"jsonrpc": "1.0", "id": i, "method": method, "params": p}
+	}
+	body, err := json.Marshal(calls)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := c.Client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	var answers []struct {
+		ID *int `json:"id"`
+		endpoint.RPCResponse
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&answers); err != nil {
+		return nil, err
+	}
+	byID := map[int]json.RawMessage{} // Responses may come in any order.
+	for _, a := range answers {
+		if a.ID != nil && a.Error == nil {
+			byID[*a.ID] = a.Result
+		}
+	}
+	results := make([]T, len(params))
+	for i := range results {
+		if err := json.Unmarshal(byID[i], &results[i]); err != nil {
+			return nil, fmt.Errorf("call %d: %w", i, err)
+		}
+	}
+	return results, nil
+}
+
 // asRPC returns the node's refusal inside err.
 func asRPC(err error) (*endpoint.RPCError, bool) {
 	var e *endpoint.RPCError

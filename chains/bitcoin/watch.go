@@ -134,12 +134,27 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	}
 	c.ours.update(c.network, v.Watched)
 	c.ours.recheck(v.Uncertified)
+	if len(s.Blocks) == 0 {
+		s.Begin(v.First)
+		c.seed(v, s)
+	}
+	before := s.Next
 	behind, err := s.Step(ctx, v, c, follow.Limits{
 		Start: c.param.Start, Steps: stepBlocks, Chunk: 1, Longest: true, Fits: c.fits, Final: c.param.Final, Index: c.index,
 	})
 	if err != nil {
 		return chains.Observations{}, nil, err
 	}
+	if behind == 0 {
+		if s.Next != before {
+			c.seed(v, s)
+		}
+		if err := c.verify(ctx, v, s); err != nil {
+			return chains.Observations{}, nil, fmt.Errorf("verify the ledger's coins: %w", err)
+		}
+		c.searchMissing(v, s)
+	}
+	c.forgetSpentBonds(v, s)
 	anchors := map[string]bool{}
 	for _, a := range v.Anchors {
 		anchors[a.Name] = true
@@ -148,6 +163,8 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) })
 
 	o := s.Observe(c.name, behind)
+	reportSeeds(v, s, &o)
+	withholdBonds(v, s, &o)
 	o.Tip = o.Head
 	o.Fee = c.fee(s, behind)
 	if behind == 0 {

@@ -249,6 +249,7 @@ func (f *Fake) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o c
 	if err != nil {
 		return o, nil, err
 	}
+	s.Begin(v.First)
 	behind, err := s.Step(ctx, v, f, follow.Limits{Start: f.start, Steps: 64, Chunk: 1, Longest: !f.accounts})
 	if err != nil {
 		return o, nil, err

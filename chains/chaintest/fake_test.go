@@ -257,3 +257,8 @@ func TestFakeIsDeterministic(t *testing.T) {
 		t.Errorf("%+v %+v\nis not\n%+v %+v", o1, p1, o2, p2)
 	}
 }
+
+func TestFakeLateStart(t *testing.T) {
+	chaintest.RunLateStart(t, coinsWorld())
+	chaintest.RunLateStart(t, accountsWorld())
+}

@@ -335,6 +335,7 @@ func (w *world) Foreign(t *testing.T, b chaintest.Batch) {
 func TestSimulated(t *testing.T) {
 	w := newWorld(t)
 	chaintest.Run(t, w)
+	t.Run("LateStart", func(t *testing.T) { chaintest.RunLateStart(t, w) })
 	t.Run("Fault34_Outcomes", w.testOutcomes)
 	t.Run("Fault31_SecondSignature", w.testSecondSignature)
 	t.Run("Arrivals", w.testArrivals)

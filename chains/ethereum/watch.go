@@ -138,6 +138,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err != nil {
 		return o, nil, err
 	}
+	s.Begin(v.First)
 	anchors := map[string]bool{}
 	for _, a := range v.Anchors {
 		anchors[a.Name] = true

@@ -10,7 +10,7 @@ import (
 
 // Coins is every output at scripts of ours that the best chain has unspent, or
 // spent within the last Window blocks: what custody holds at any recent height,
-// from blocks alone. The ledger's list of coins is in none of it.
+// from blocks alone, except for the seeds of a follower that began late (see Doubt).
 //
 // Packed, since it is read and written with every step: a hundred thousand coins
 // are seven megabytes in one piece. Each record is
@@ -48,6 +48,8 @@ const (
 	atSats    = 44
 	atProgram = 52
 	unmet     = ^uint32(0)
+
+	doubtShift = 56 // the place of a Doubt in a record's value
 )
 
 // Len is how many are kept.
@@ -75,6 +77,14 @@ func (c *Coins) has(txid [32]byte, output uint32) bool {
 	}
 	_, i, ok := c.find(txid, output)
 	return ok && binary.BigEndian.Uint32(c.record(i)[atHeight:]) != unmet
+}
+
+// SpentAt returns the height at which an output was spent, or 0 if it is unspent or unknown.
+func (c *Coins) SpentAt(txid [32]byte, output uint32) uint64 {
+	if _, i, ok := c.find(txid, output); ok {
+		return uint64(binary.BigEndian.Uint32(c.record(i)[atSpent:]))
+	}
+	return 0
 }
 
 func (c *Coins) append(key outpoint) []byte {
@@ -161,14 +171,18 @@ const none = ^uint64(0)
 func (c *Coins) Unspent(height uint64, f func(Coin)) {
 	for i := range c.Len() {
 		r := c.record(i)
-		k := Coin{
-			TxID: [32]byte(r), Output: binary.BigEndian.Uint32(r[32:]), Height: uint64(binary.BigEndian.Uint32(r[atHeight:])),
-			Sats: binary.BigEndian.Uint64(r[atSats:]), Program: [20]byte(r[atProgram:]),
-		}
+		k := coinOf(r)
 		spent := uint64(binary.BigEndian.Uint32(r[atSpent:]))
-		if k.Height <= height && (spent == 0 || spent > height) {
+		if k.Height <= height && (spent == 0 && Doubt(r[atSats]) == Verified || spent > height) {
 			f(k)
 		}
+	}
+}
+
+func coinOf(r []byte) Coin {
+	return Coin{
+		TxID: [32]byte(r), Output: binary.BigEndian.Uint32(r[32:]), Height: uint64(binary.BigEndian.Uint32(r[atHeight:])),
+		Sats: binary.BigEndian.Uint64(r[atSats:]) & (1<<doubtShift - 1), Program: [20]byte(r[atProgram:]),
 	}
 }
 

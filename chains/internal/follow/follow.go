@@ -65,6 +65,11 @@ type State struct {
 
 	Forked uint64 `cbor:"15,keyasint,omitempty"` // Bitcoin: until the best chain has this height, it is told that it left what was final
 
+	// First is the height at which the follower began, if that was above the chain's start. Searched is
+	// how far down it has then looked for the spends of missing coins. Both are 0 before protocol version 4.
+	First    uint64 `cbor:"18,keyasint,omitempty"`
+	Searched uint64 `cbor:"19,keyasint,omitempty"`
+
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
 	Rescan  *Rescan `cbor:"10,keyasint"`
@@ -302,6 +307,9 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 	if err != nil {
 		return 0, fmt.Errorf("best block: %w", err)
 	}
+	if len(s.Blocks) == 0 && best < s.First {
+		return 0, fmt.Errorf("%w: its best block is %d, but this node begins at block %d", chains.ErrBehind, best, s.First)
+	}
 	// Where the node has more blocks, the next one names its parent; where it has as many, a
 	// fork shows with the block after it. So only a node that has less is asked at once.
 	if best+1 < s.Next {
@@ -409,7 +417,7 @@ func (s *State) admit(v chains.View, lim Limits) {
 	for n := s.Known; n < all; n++ {
 		addr, ok := v.Watched.Number(n)
 		if from, watched := v.Watched.From(addr); ok && watched {
-			r.First = min(r.First, max(lim.Start, from-min(from, Window)))
+			r.First = min(r.First, max(lim.Start, s.First, from-min(from, Window)))
 		}
 	}
 	certified = max(min(certified, all), all-min(v.Uncertified, all))
@@ -639,6 +647,9 @@ func (s *State) Observe(chain string, behind uint64) chains.Observations {
 	}
 	o.Head = ledger.HeightReport{Chain: chain, Height: head.Height, Hash: head.Hash}
 	o.Forked = head.Height < s.Forked
+	if behind == 0 {
+		o.Scanned = &chains.Scan{Height: min(head.Height, max(s.low(), 1)-1), Addresses: s.Known}
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.Inflows)) {
 		f := s.Inflows[id]
 		o.Inflows = append(o.Inflows, chains.Seen{Fact: f, Depth: head.Height - f.Height + 1})

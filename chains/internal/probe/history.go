@@ -19,6 +19,9 @@ func History(p ledger.ChainParam, cur chains.Cursor, best uint64, advice string,
 	start := min(p.Start, best)
 	needed := max(start, next-min(next, follow.Window))
 	if err := read(needed); err != nil {
+		if len(cur) == 0 {
+			advice += " From protocol version 4 on, a new node starts near the tip, so check again once it runs."
+		}
 		return Fail(err, advice, "too little history: block %d, which the node needs, cannot be read", needed)
 	}
 	if needed > start {

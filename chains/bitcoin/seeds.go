@@ -1,0 +1,195 @@
+package bitcoin
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/btcsuite/btcd/chaincfg/chainhash"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
+)
+
+// A follower that began above the chain's start has not read the blocks that created the older coins. It
+// seeds them from the certified ledger before it reads a block, so that it recognizes their spends. A seed
+// counts in a balance only once it is verified: by its spend, or by the chain node's unspent outputs.
+//
+// The ledger can gain an old coin later, when a rescan or screening admits a deposit. The follower
+// therefore compares its coins with the ledger's again after each new block.
+
+// A step verifies up to 1,000 coins, so 100,000 take a few minutes. Providers commonly accept batches of
+// 100 calls.
+const (
+	verifyAtOnce  = 100
+	verifyBatches = 10
+)
+
+// unseeded calls f with each coin of the ledger that a late follower should know and does not. Coins in
+// the fork window are left out, because they may be on another branch.
+func (c *Chain) unseeded(v chains.View, s *follow.State, f func(k follow.Coin, certified bool)) {
+	if s.First == 0 || v.Coins == nil {
+		return
+	}
+	below := max(s.First, s.Next-min(s.Next, follow.Window))
+	for held, certified := range v.Coins {
+		op, err := parseOutpoint(held.Outpoint)
+		if _, spent := s.Spends[held.Outpoint]; err != nil || spent || held.Height == 0 || held.Height >= below {
+			continue
+		}
+		if k := (follow.Coin{TxID: op.Hash, Output: op.Index, Height: held.Height, Sats: held.Sats}); !s.Coins.Has(k) {
+			copy(k.Program[:], programOf(c.network, held.Address))
+			f(k, certified)
+		}
+	}
+}
+
+// seed enters the certified coins that the follower lacks.
+func (c *Chain) seed(v chains.View, s *follow.State) {
+	c.unseeded(v, s, func(k follow.Coin, certified bool) {
+		if certified {
+			s.Coins.Seed(k, follow.Unverified)
+		}
+	})
+}
+
+// doubtful returns the seeds that do not count and that the ledger still follows.
+func doubtful(v chains.View, s *follow.State) map[follow.Doubt][]follow.Coin {
+	if s.First == 0 {
+		return nil
+	}
+	return s.Coins.Doubtful(func(k follow.Coin) bool { return v.Coin != nil && v.Coin(k.Name()) })
+}
+
+// verify asks the chain node about some unverified seeds. The follower must have read its best block.
+func (c *Chain) verify(ctx context.Context, v chains.View, s *follow.State) error {
+	seeds := doubtful(v, s)[follow.Unverified]
+	seeds = seeds[:min(len(seeds), verifyBatches*verifyAtOnce)]
+	var lacking []follow.Coin
+	progress := false
+	for group := range slices.Chunk(seeds, verifyAtOnce) {
+		outputs, batched, err := c.outputs(ctx, group)
+		if progress && follow.Transient(err) {
+			return nil // Under a rate limit, no step would end otherwise.
+		}
+		if err != nil {
+			return err
+		}
+		for i, k := range group {
+			if outputs[i].is(k) {
+				s.Coins.Seed(k, follow.Verified)
+				progress = true
+			} else {
+				lacking = append(lacking, k)
+			}
+		}
+		if !batched {
+			break
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	var best string
+	if err := c.rpc.call(ctx, &best, "getbestblockhash"); err != nil {
+		return err
+	}
+	if head, _ := s.Head(); head.Hash != best {
+		return nil // A block that has arrived meanwhile may spend them.
+	}
+	for _, k := range lacking {
+		s.Coins.Seed(k, follow.Missing)
+	}
+	s.Searched = 0
+	return nil
+}
+
+// searchMissing reads further back for the spends of missing seeds. Each pass goes twice as deep as the
+// last, because a pruned node has only recent blocks. A seed that is not found down to its own height is
+// absent, and the balance is then short by it, as it is for a follower that has read everything.
+func (c *Chain) searchMissing(v chains.View, s *follow.State) {
+	missing := doubtful(v, s)[follow.Missing]
+	if len(missing) == 0 || s.Rescanning(s.Next) {
+		return
+	}
+	lowest := s.Next
+	for _, k := range missing {
+		lowest = min(lowest, k.Height)
+	}
+	switch lowest = max(lowest, c.param.Start); {
+	case s.Searched == 0:
+		s.Searched = max(lowest, s.First)
+	case s.Searched > lowest:
+		s.Searched = max(lowest, s.Searched-min(s.Searched, s.Next-s.Searched))
+	default:
+		for _, k := range missing {
+			s.Coins.Seed(k, follow.Absent)
+		}
+		return
+	}
+	s.Look(s.Searched, false)
+}
+
+// reportSeeds adds the seeds that are still in doubt to a chain view.
+func reportSeeds(v chains.View, s *follow.State, o *chains.Observations) {
+	seeds := doubtful(v, s)
+	for _, k := range seeds[follow.Missing] {
+		o.Missing = append(o.Missing, k.Name())
+	}
+	if n := len(seeds[follow.Unverified]) + len(o.Missing); n > 0 {
+		o.Again, o.Scanned = o.Again+uint64(n), nil
+	}
+}
+
+// checkSeeds fails with chains.ErrNoBalance if the follower cannot tell whether a coin that counts exists.
+func (c *Chain) checkSeeds(v chains.View, s *follow.State, ask chains.Ask) error {
+	seeds := doubtful(v, s)
+	unknown := slices.Concat(seeds[follow.Unverified], seeds[follow.Missing])
+	c.unseeded(v, s, func(k follow.Coin, _ bool) { unknown = append(unknown, k) })
+	for _, k := range unknown {
+		if ask.Ours != nil && ask.Ours(k.Name()) {
+			return fmt.Errorf("%w: coin %s is not verified yet", chains.ErrNoBalance, k.Name())
+		}
+	}
+	return nil
+}
+
+// output is the chain node's description of an unspent output.
+type output struct {
+	Value  json.Number `json:"value"`
+	Script struct {
+		Hex string `json:"hex"`
+	} `json:"scriptPubKey"`
+}
+
+// is reports whether an output exists, and has a coin's value and address.
+func (o *output) is(k follow.Coin) bool {
+	if o == nil {
+		return false
+	}
+	sats, badValue := amount(o.Value)
+	script, badScript := hex.DecodeString(o.Script.Hex)
+	to, native, _ := program(script)
+	return badValue == nil && badScript == nil && native && to == k.Program && uint64(sats) == k.Sats
+}
+
+// outputs looks coins up among the best chain's unspent outputs, in one request if the endpoint allows it.
+func (c *Chain) outputs(ctx context.Context, coins []follow.Coin) (all []*output, batched bool, err error) {
+	params := make([][]any, len(coins))
+	for i, k := range coins {
+		params[i] = []any{chainhash.Hash(k.TxID).String(), k.Output, false}
+	}
+	if all, err = batch[*output](ctx, c.rpc, "gettxout", params); err == nil {
+		return all, true, nil
+	}
+	// Endpoints reject batches in many ways. Single calls either succeed or give the real error.
+	all = make([]*output, len(coins))
+	for i := range all {
+		if err := c.rpc.call(ctx, &all[i], "gettxout", params[i]...); err != nil {
+			return nil, false, err
+		}
+	}
+	return all, false, nil
+}
