@@ -44,6 +44,14 @@ func (c *certifiedView) obsolete(v *ledger.State) func(ledger.InflowFact) bool {
 	return func(f ledger.InflowFact) bool { return last != nil && plan.Obsolete(last, f) && plan.Obsolete(v, f) }
 }
 
+// firstBlock returns the height at which a follower without a cursor begins, or 0 for the chain's start.
+func (c *certifiedView) firstBlock(v *ledger.State, chain string) uint64 {
+	if c.last == nil {
+		return 0
+	}
+	return min(plan.FirstBlock(c.last, chain), plan.FirstBlock(v, chain))
+}
+
 // uncertifiedAddresses returns how many addresses v has registered beyond the certified state.
 func (c *certifiedView) uncertifiedAddresses(v *ledger.State) uint64 {
 	n := v.Watched.Len()

@@ -42,6 +42,8 @@ type Observer struct {
 	// Approved returns the height of this node's persisted approval. It may be nil, and must be set before Follow
 	// is called.
 	Approved func() uint64
+	// ReadIndex returns a ledger height that includes every committed entry. The same conditions apply.
+	ReadIndex func(context.Context) (uint64, error)
 
 	mu      sync.Mutex
 	seen    map[string]chains.Observations
@@ -108,7 +110,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	file := filepath.Join(n.dir, "cursor-"+name)
 	cursor, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		n.Log().Warn("cannot read the saved chain cursor, rescanning the chain", slog.String("chain", name), slog.Any("err", err))
+		n.Log().Warn("cannot read the saved chain cursor, starting without it", slog.String("chain", name), slog.Any("err", err))
 	}
 	if err := n.strays.open(filepath.Join(n.dir, straysFile)); err != nil {
 		n.Log().Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
@@ -123,6 +125,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	var asked uint64             // ledger time of the newest transaction that was estimated
 	var certified certifiedView
 	poll := poller{hints: &n.hints, ledger: polling.ChainLedger{Chain: name}}
+	var started bool   // the ledger was current enough to say where a follower without a cursor begins
 	var rescanned bool // a rescan waits for its first step
 	save := func() {
 		saved = time.Now()
@@ -140,19 +143,21 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	for {
 		v := n.View()
 		if v.Epoch().Number > 0 { // without keys, the cluster has no addresses
-			if height, ok := n.takeRescan(name); ok {
-				// Save the cursor at once, so that the request survives a crash.
-				if next, err := chain.Rescan(cursor, height); err == nil {
-					cursor, due, rescanned = next, time.Time{}, true
-					save()
-				} else {
-					n.Log().Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
+			if len(cursor) == 0 && !started {
+				if started = n.awaitStart(ctx, name, &certified); !started {
+					return
 				}
+				continue
+			}
+			if next, ok := n.beginRescan(name, chain, cursor); ok {
+				cursor, due, rescanned = next, time.Time{}, true
+				save() // at once, so that the request survives a crash
 			}
 			view := plan.ChainView(v, name)
 			certified.advance(n)
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
-			view.Obsolete = certified.obsolete(v)
+			view.Obsolete, view.Bond = certified.obsolete(v), v.IsBond
+			view.First, view.Coins = certified.firstBlock(v, name), plan.FollowedCoins(v, certified.last)
 			newest := newestAsk(view.Gas)
 			var wanted bool
 			view.Focus, wanted = poll.plan(v)
@@ -160,7 +165,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				asked, rescanned = newest, false
 				o, next, err := chain.Watch(poll.metered(ctx), view, cursor)
 				if errors.Is(err, chains.ErrCursor) {
-					cursor = nil
+					cursor, started = nil, false
 				}
 				if ctx.Err() != nil { // a cancellation is not a failure of the endpoint
 					return
@@ -244,6 +249,23 @@ func (n *Observer) Rescan(chain string, height uint64) error {
 	return nil
 }
 
+// beginRescan returns the cursor with the pending Rescan request, if there is one. A rescan goes down from the
+// blocks that were read, so the request waits for the follower's first step.
+func (n *Observer) beginRescan(name string, chain chains.Chain, cursor chains.Cursor) (chains.Cursor, bool) {
+	if len(cursor) == 0 {
+		return nil, false
+	}
+	height, ok := n.takeRescan(name)
+	if !ok {
+		return nil, false
+	}
+	next, err := chain.Rescan(cursor, height)
+	if err != nil {
+		n.Log().Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
+	}
+	return next, err == nil
+}
+
 // takeRescan returns and clears the pending Rescan request for a chain.
 func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
 	n.mu.Lock()
@@ -252,6 +274,9 @@ func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
 	delete(n.rescans, chain)
 	return height, ok
 }
+
+// coinsMissing is a chain's status while its follower searches for the spends of coins.
+const coinsMissing = "the chain node lacks coins that the ledger holds"
 
 func (n *Observer) noteChain(name string, height uint64, o chains.Observations, err error) {
 	n.mu.Lock()
@@ -273,12 +298,19 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	if unreachable && st.Failing == "" {
 		n.Log().Warn("cannot read the history of a deposit address", slog.String("chain", name), slog.Any("err", chains.ErrTransport))
 	}
-	if st.Failing != "" && !o.Forked && !unreachable {
+	if len(o.Missing) > 0 && st.Failing != coinsMissing {
+		n.Log().Error("the chain node lacks coins that the ledger holds, so older blocks are searched for their spends",
+			slog.String("chain", name), slog.Int("coins", len(o.Missing)), slog.String("first", o.Missing[0]))
+	}
+	if st.Failing != "" && !o.Forked && !unreachable && len(o.Missing) == 0 {
 		n.Log().Info("the chain is readable again", slog.String("chain", name))
 	}
 	st.Failing, st.Height, st.Final, st.Read = "", o.Head.Height, o.Tip.Height, time.Now()
 	if unreachable {
 		st.Failing = chains.ErrTransport.Error()
+	}
+	if len(o.Missing) > 0 {
+		st.Failing = coinsMissing
 	}
 	if o.Forked {
 		st.Failing = chains.ErrDeepFork.Error()
