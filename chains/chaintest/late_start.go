@@ -11,7 +11,9 @@ import (
 // older blocks until a rescan asks for them. Reading them again, by a rescan or after a lost cursor, must give
 // each deposit its earlier ID, and must not show a payout that the ledger has finished with.
 func RunLateStart(t *testing.T, w Numbered) {
-	b, old := w.Batch(t), w.Deposit(t)
+	old := w.Deposit(t)
+	w.Mine(t, 1)
+	b := w.Batch(t)
 	follower := func(v chains.View, addresses ...string) *eye {
 		e := &eye{chain: w.Adapter(t), view: v}
 		e.watch(b.Addresses)
@@ -29,6 +31,7 @@ func RunLateStart(t *testing.T, w Numbered) {
 	o := first.look(t, "the payout", seesSpend(b.Anchor.Name))
 	want, _ := inflow(o, old.ID)
 	recent := w.Deposit(t)
+	w.Mine(t, 3) // Even a lagging replica then has the late follower's first block.
 	w.Finalize(t)
 
 	finished := chains.View{
