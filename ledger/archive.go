@@ -20,7 +20,8 @@ import (
 // needed would collect at its front.
 
 const (
-	archiveAfterMillis = core.DayMillis
+	// ArchiveAfterMillis is how long the state keeps every finished record.
+	ArchiveAfterMillis = core.DayMillis
 	archiveEveryMillis = core.HourMillis
 	archiveAgainMillis = 60_000 // after a full segment
 
@@ -165,7 +166,7 @@ func (f *finished) count(record any) {
 	f.records, f.bytes = f.records+1, f.bytes+len(storage.Marshal(record))
 }
 
-func (f *finished) old(millis uint64) bool { return millis+archiveAfterMillis < f.state.Millis }
+func (f *finished) old(millis uint64) bool { return millis+ArchiveAfterMillis < f.state.Millis }
 
 func (f *finished) closed(o *Outflow) bool {
 	return (o.State == Paid || o.State == Refunded) && f.old(o.Closed)

@@ -58,11 +58,14 @@
 //	wallets.go            linked wallets
 //	refusal.go            the details of a rejection
 //	prune.go              limits on idle accounts
+//	archive.go            moving finished records out of the state
 //
 // Attestations, deposits and reconciliation:
 //
 //	attestation.go        the formats of log entries
 //	attest.go             dispatch by kind; time, prices, fee rates and heights
+//	bundle.go             periodic attestations that share a log entry
+//	scanned.go            how far members have read each chain
 //	inflow.go             crediting a deposit on any chain (inflow, then credit)
 //	reverse.go            reorganizations and unplanned spends
 //	deposit_quote.go      how much to deposit for a repayment, a top-up or a loan

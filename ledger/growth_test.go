@@ -48,7 +48,7 @@ func copyRecords(s *State, count int) {
 	}
 }
 
-// addArchived adds the tombstones of finished transfers. A transfer leaves one at most.
+// addArchived adds the tombstones of finished transfers. A transfer usually leaves one.
 func addArchived(s *State, count int) {
 	tombstones := CustodyOf(s).Tombstones
 	for i := range count {

@@ -142,7 +142,7 @@ func healthyNode() map[string]string {
 
 		`coffer_disk_free_bytes`: "4294967296", `coffer_disk_days_left`: "14", `coffer_log_sync_seconds`: "0.2",
 		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_preparams`: "1",
-		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1",
+		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1", `coffer_archive_missing_segments`: "0",
 	}
 	for _, chain := range alertedChains() {
 		series[`coffer_chain_read_age_seconds{chain="`+chain+`"}`] = "60"
@@ -228,6 +228,7 @@ func alertCases() []alertCase {
 		{"LoopRestarted", `coffer_loop_restarts_total{loop="sign"}`, "+0.02"},
 		{"NotReady", `coffer_ready`, "0"},
 		{"HistoryFails", `coffer_history_failures_total`, "+0.02"},
+		{"ArchiveIncomplete", `coffer_archive_missing_segments`, "1"},
 		{"Paused", `coffer_paused`, "1"},
 	}
 	for _, chain := range alertedChains() {

@@ -15,8 +15,6 @@ import (
 const (
 	// archiveDir holds the records that the ledger has archived, within the node's directory.
 	archiveDir = "archive"
-	// requestArchive is the kind of a peer's request for a part of the archive. It must differ from those in package worker.
-	requestArchive byte = 16
 	// fetchArchiveEvery is the time between two attempts to fill the archive's gaps.
 	fetchArchiveEvery = 10 * time.Second
 )
@@ -35,7 +33,7 @@ func WriteArchiveSegment(dir string, before ledger.ArchiveHead, g *ledger.Segmen
 // serveArchive answers the peers' requests for segments.
 func serveArchive(peers *p2p.Host, store *archive.Store) {
 	server := &archive.Server{Store: store}
-	peers.HandleRequest(requestArchive, func(_ context.Context, from p2p.ID, request []byte) ([]byte, error) {
+	peers.HandleRequest(worker.RequestArchive, func(_ context.Context, from p2p.ID, request []byte) ([]byte, error) {
 		return server.Answer(ledger.MemberID(from), request)
 	})
 }
@@ -49,7 +47,7 @@ func fetchArchive(ctx context.Context, m *member, asker worker.Asker) {
 		for _, other := range m.View().Epoch().Members {
 			if other.ID != m.self {
 				peers = append(peers, func(ctx context.Context, request []byte) ([]byte, error) {
-					return asker.Request(ctx, p2p.ID(other.ID), requestArchive, request)
+					return asker.Request(ctx, p2p.ID(other.ID), worker.RequestArchive, request)
 				})
 			}
 		}

@@ -223,6 +223,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	n.cons, n.proof = cons, cons
 	n.observer.Approved = func() uint64 { return cons.Promise().Height }
+	n.observer.ReadIndex = cons.ReadIndex
 	if n.voice, err = observing.NewSender(m, n.key, n.keys, cons); err != nil {
 		return nil, err
 	}

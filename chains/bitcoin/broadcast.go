@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/btcsuite/btcd/blockchain"
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/wire"
-
 	"github.com/coffer-network/coffer/chains"
 )
 
@@ -113,17 +113,25 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 	if err := c.checkNetwork(ctx); err != nil {
 		return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
 	}
-	for _, name := range resources {
-		op, err := parseOutpoint(name)
-		if err != nil {
-			return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
+	for names := range slices.Chunk(resources, verifyAtOnce) {
+		coins := make([]follow.Coin, len(names))
+		for i, name := range names {
+			op, err := parseOutpoint(name)
+			if err != nil {
+				return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
+			}
+			coins[i] = follow.Coin{TxID: op.Hash, Output: op.Index}
 		}
-		out, err := c.txOut(ctx, op.Hash.String(), op.Index)
+		outputs, _, err := c.outputs(ctx, coins)
 		if err != nil {
-			return nil, fmt.Errorf("look for %s on %s: %w", name, c.name, err)
+			return nil, fmt.Errorf("look for coins on %s: %w", c.name, err)
 		}
-		if out == nil {
-			gone = append(gone, name)
+		for i, out := range outputs {
+			if out == nil {
+				gone = append(gone, names[i])
+			} else if _, err := amount(out.Value); err != nil {
+				return nil, fmt.Errorf("look for %s on %s: %w", names[i], c.name, err)
+			}
 		}
 	}
 	return gone, nil

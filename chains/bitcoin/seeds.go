@@ -181,8 +181,10 @@ func (c *Chain) outputs(ctx context.Context, coins []follow.Coin) (all []*output
 	for i, k := range coins {
 		params[i] = []any{chainhash.Hash(k.TxID).String(), k.Output, false}
 	}
-	if all, err = batch[*output](ctx, c.rpc, "gettxout", params); err == nil {
-		return all, true, nil
+	if len(coins) > 1 {
+		if all, err = batch[*output](ctx, c.rpc, "gettxout", params); err == nil {
+			return all, true, nil
+		}
 	}
 	// Endpoints reject batches in many ways. Single calls either succeed or give the real error.
 	all = make([]*output, len(coins))

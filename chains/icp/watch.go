@@ -107,6 +107,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			o = more
 			continue
 		}
+		if more.Again > 0 {
+			o.Scanned = nil // A token's rescan has no height on the ICP ledger.
+		}
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
@@ -180,6 +183,9 @@ func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 	if s.state, err = follow.Load(r.State, c.param.CAIP2, s.start); err != nil {
 		return nil, err
 	}
+	if s.native {
+		s.state.Begin(v.First)
+	}
 	s.view.Anchors = nil
 	for _, a := range v.Anchors {
 		if p := newest(a).Numbered; p != nil && bytes.Equal(c.canister(p.Token), s.id) {
@@ -209,17 +215,22 @@ func (s *source) askTip(ctx context.Context) error {
 }
 
 // startOf returns the first block of a token that concerns the cluster. The token's height at the chain's
-// start is not recorded, so it is found from the time of the start block. Starting near the tip instead would
+// start is not recorded, so it is found from the time of the follower's first ICP block. Starting at the tip would
 // miss payments that a restored ledger has forgotten.
 //
 // The ICP ledger must have been read up to its tip, so that its start block is known to exist. If the token
 // has had no block since then, the follower starts with its last one.
 func (c *Chain) startOf(ctx context.Context, s *source) (uint64, error) {
-	first, err := c.book(c.canister("")).blocks(ctx, c.param.Start, 1)
+	late := s.icp.state.First
+	first, err := c.book(c.canister("")).blocks(ctx, max(c.param.Start, late), 1)
 	if err != nil {
 		return 0, err
 	}
-	return s.since(ctx, first[0].time, s.tip.length-1)
+	start, err := s.since(ctx, first[0].time, s.tip.length-1)
+	if late > 0 { // The search for a new address covers a window of the token's own blocks.
+		start -= min(start, follow.Window)
+	}
+	return start, err
 }
 
 // fromNow adapts the watched addresses to a token's ledger, which has its own heights. The follower searches

@@ -9,13 +9,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/coffer-network/coffer/node/internal/archive"
 )
 
 const (
 	// unarchivedFor is how long the ledger keeps every record. A list is complete that far back, whatever the archive lacks.
-	unarchivedFor = 24 * time.Hour
+	unarchivedFor = ledger.ArchiveAfterMillis * time.Millisecond
 	// cursorNewest continues a list from its beginning. It follows a first page that had only older records during a gap.
 	cursorNewest = "newest"
 )

@@ -101,6 +101,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	for _, f := range planBalances(v, w) {
 		say(ledger.KindBalance, f)
 	}
+	out = append(out, Scanned(v, w)...)
 	var deposits []ledger.InflowFact
 	for _, c := range v.Chains {
 		o, ok := w.Seen[c.Name]

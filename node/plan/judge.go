@@ -19,7 +19,7 @@ const (
 	// which the member signs it (spec: consensus R5a).
 	planTolerance = 60 * time.Second
 	// maxVerdicts limits the verdicts stored with each persisted approval.
-	maxVerdicts = 1024
+	maxVerdicts = 8192
 
 	// A member whose clock differs from ledger time by more than clockTolerance withholds its approval
 	// (spec: consensus §7). It includes the interval between the clock attestations of an idle cluster.

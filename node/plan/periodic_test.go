@@ -14,7 +14,7 @@ import (
 )
 
 // beforeBundles changes a genesis to the last protocol version without bundles.
-func beforeBundles(g *ledger.Genesis) { g.Version = bundles.Since() - 1 }
+func beforeBundles(g *ledger.Genesis) { g.Version = ledger.Bundles.Since() - 1 }
 
 // toBoundary advances ledger time to the next multiple of the idle interval.
 func (c cluster) toBoundary() { c.Tick(ClockIdleMillis - c.State.Millis%ClockIdleMillis) }

@@ -7,9 +7,6 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// scannedHeights is a feature of the protocol version that introduced ledger.KindScanned.
-const scannedHeights = ledger.SinglePayment
-
 const (
 	// searchedBlocks is how far below its first height a follower searches for a new address.
 	searchedBlocks = 144
@@ -20,7 +17,7 @@ const (
 
 // Scanned returns the attestation of this member's scanned heights, if any differs from its last report.
 func Scanned(v *ledger.State, w World) []Statement {
-	if !v.Has(scannedHeights) || !w.CaughtUp || !v.Epoch().Has(w.Self) {
+	if !v.Has(ledger.ScannedHeights) || !w.CaughtUp || !v.Epoch().Has(w.Self) {
 		return nil
 	}
 	var reports []ledger.HeightReport
@@ -90,7 +87,7 @@ func awaitsCount(v *ledger.State, f ledger.InflowFact, screened map[string]bool)
 // The ledger records the height of a batch's newest transaction only. An earlier one that confirmed is
 // covered too, because members report no height above the spend of an open batch.
 func FirstBlock(v *ledger.State, chain string) uint64 {
-	if !v.Has(scannedHeights) {
+	if !v.Has(ledger.ScannedHeights) {
 		return 0
 	}
 	height := v.Scanned(chain)

@@ -374,6 +374,13 @@ groups:
         annotations:
           summary: "This node could not read or write its history files."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#historyfails
+      - alert: ArchiveIncomplete
+        expr: coffer_archive_missing_segments > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "This node lacks finished deposits or payouts, so some API calls fail."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#archiveincomplete
       - alert: Paused
         expr: coffer_paused == 1
         labels: {severity: ticket}

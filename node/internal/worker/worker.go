@@ -107,7 +107,8 @@ const (
 	RequestSeats     byte = 4 // the current members
 	RequestStop      byte = 5 // whether the sender may stop
 
-	RequestSignatures byte = 6 // all signatures of one session
+	RequestSignatures byte = 6  // all signatures of one session
+	RequestArchive    byte = 16 // a part of the archive of finished records
 )
 
 // Asker sends a request to another member and returns its response.
