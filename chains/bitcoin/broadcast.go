@@ -13,6 +13,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/wire"
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 )
 
 // codeInChain is RPC_VERIFY_ALREADY_IN_CHAIN of both backends.
