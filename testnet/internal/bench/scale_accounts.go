@@ -157,7 +157,7 @@ func (n *scaleNet) addMember(ctx context.Context, program string, f *AccountFigu
 		return slices.Contains(s.Parties, seat.Name) || slices.Contains(s.Parties, seat.ID)
 	}
 	for signed := false; !signed; {
-		id, err := n.user(depositor, 0).withdraw(ctx, solanaCoin, solanaCoin.withdrawal)
+		id, err := n.user(depositor, 0).withdraw(ctx, etherCoin, etherCoin.withdrawal)
 		if err != nil {
 			return err
 		}

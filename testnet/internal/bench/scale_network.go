@@ -83,10 +83,7 @@ func (r *scaleRun) resume(ctx context.Context, dir string, c Committee) (*scaleN
 func (r *scaleRun) copyPrepared(ctx context.Context, dir string, c Committee) error {
 	prepared := filepath.Join(r.Dir, fmt.Sprintf("prepared-%d-of-%d", c.M, c.N))
 	if _, err := os.Stat(prepared); errors.Is(err, fs.ErrNotExist) {
-		unfinished := prepared + ".new"
-		if err := os.RemoveAll(unfinished); err != nil {
-			return err
-		}
+		unfinished := prepared + ".new" // An interrupted preparation continues with its keys, and deposits again.
 		if err := r.prepare(ctx, unfinished, c); err != nil {
 			return fmt.Errorf("prepare a network: %w", err)
 		}
@@ -109,8 +106,7 @@ func (r *scaleRun) prepare(ctx context.Context, dir string, c Committee) error {
 	return r.step("Depositing on every chain", func() error { return n.deposit(ctx, coinsOf(c)) })
 }
 
-// deposit opens the depositor's account and supplies each coin. It then withdraws a little of each, so that the vaults
-// are known to be funded when a measurement begins.
+// deposit opens the depositor's account, supplies each coin, and waits until the deposits are final and swept.
 func (n *scaleNet) deposit(ctx context.Context, coins []coin) error {
 	cluster, err := n.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
@@ -140,11 +136,6 @@ func (n *scaleNet) deposit(ctx context.Context, coins []coin) error {
 	})
 	if err != nil {
 		return fmt.Errorf("wait for the deposits: %w", err)
-	}
-	for _, c := range coins {
-		if _, err := u.withdraw(ctx, c, c.withdrawal); err != nil {
-			return err
-		}
 	}
 	return n.awaitAll(ctx, func(st *client.Status) bool {
 		for _, count := range st.Open {

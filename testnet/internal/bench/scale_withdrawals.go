@@ -41,11 +41,12 @@ type ChainPayouts struct {
 	SignatureCPU float64 `json:"signature_cpu_seconds"` // of one signature by all of its signers
 }
 
-// withdrawalMix assigns the withdrawals to chains in turn. Only one in ten is on Ethereum, whose ECDSA signatures take
-// seconds of processor time each. The other chains sign with FROST, in milliseconds.
-var withdrawalMix = []coin{
-	etherCoin, bitcoinCoin, solanaCoin, icpCoin, bitcoinCoin, solanaCoin, icpCoin, bitcoinCoin, solanaCoin, icpCoin,
-}
+// withdrawalMix assigns the withdrawals to chains in turn. It gives few to the two slow chains, so that 1,000 take
+// about four minutes. An ECDSA signature for Ethereum takes seconds of processor time. On Solana, 16 payouts can be
+// open at once, and each stays open for a minute, until its blockhash has expired.
+var withdrawalMix = slices.Concat(
+	[]coin{etherCoin, solanaCoin, etherCoin, icpCoin}, slices.Repeat([]coin{bitcoinCoin, icpCoin}, 8),
+)
 
 const (
 	// cpuRatioGoal is the most processor time that members should spend, relative to that of the signatures.
