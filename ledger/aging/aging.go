@@ -7,6 +7,7 @@ package aging
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -31,7 +32,7 @@ func AddAccounts(s *ledger.State, donor ledger.AccountID, wallets []address.CAIP
 		return err
 	}
 	from, _ := s.Accounts.Get(donor)
-	if len(from.Positions) == 0 || from.Indebted() || len(from.Unfinal) > 0 {
+	if len(from.Positions) == 0 || from.Indebted() || slices.ContainsFunc(from.Unfinal, testhook.Of(s).Lending().Pending) {
 		return fmt.Errorf("account %s must have final deposits and no debt", donor)
 	}
 	each, from, err := split(from, uint64(len(wallets)))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -50,8 +51,9 @@ func TestGeneratedAccountsLoadAndCanWithdraw(t *testing.T) {
 
 func TestAnExistingAccountIsNotOverwritten(t *testing.T) {
 	c, donor := funded(t)
-	if aging.AddAccounts(c.State, donor, []address.CAIP10{ledgertest.ETHWallet(1).ID}) == nil {
-		t.Error("the donor's wallet received a generated account")
+	err := aging.AddAccounts(c.State, donor, []address.CAIP10{ledgertest.ETHWallet(1).ID})
+	if err == nil || !strings.Contains(err.Error(), "already has an account") {
+		t.Errorf("a generated account for the donor's wallet: %v", err)
 	}
 }
 
