@@ -7,8 +7,10 @@ package aging
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -40,11 +42,11 @@ func AddAccounts(s *ledger.State, donor ledger.AccountID, wallets []address.CAIP
 		return err
 	}
 	table, cluster := testhook.Of(s).Lending().Accounts, s.ClusterName()
-	addresses := custody.Execution{State: &testhook.Of(s).Execution().State.Custody}
 	table.Put(donor, from)
+	var ids []ledger.AccountID
 	for _, w := range wallets {
 		id := core.Hex16(address.AccountID(cluster, w))
-		if addresses.WatchAccount(id) {
+		if ids = append(ids, id); table.Has(id) {
 			return fmt.Errorf("wallet %s already has an account", w)
 		}
 		table.Put(id, accounts.Account{
@@ -52,8 +54,37 @@ func AddAccounts(s *ledger.State, donor ledger.AccountID, wallets []address.CAIP
 		})
 		table.Fold()
 	}
+	watchAccounts(s, ids)
 	return s.Check()
 }
+
+// watchAccounts registers the accounts' addresses. Deriving them is most of the generator's work, so each core derives
+// a part in its own view of the state.
+func watchAccounts(s *ledger.State, ids []ledger.AccountID) {
+	var views []*ledger.State
+	var work sync.WaitGroup
+	for part := range slices.Chunk(ids, len(ids)/runtime.GOMAXPROCS(0)+1) {
+		view := s.View()
+		views = append(views, view)
+		work.Go(func() {
+			x := custody.Execution{State: custodyOf(view)}
+			for _, id := range part {
+				x.WatchAccount(id)
+			}
+		})
+	}
+	work.Wait()
+	before, into := s.Watched.Len(), custodyOf(s)
+	for _, view := range views {
+		for n := before; n < view.Watched.Len(); n++ {
+			key, _ := view.Watched.Number(uint64(n))
+			w, _ := view.Watched.Get(key)
+			into.Watch(w)
+		}
+	}
+}
+
+func custodyOf(s *ledger.State) *custody.State { return &testhook.Of(s).Execution().State.Custody }
 
 // split returns the positions of each of n new accounts, and the donor without them.
 func split(donor accounts.Account, n uint64) (each []accounts.Position, rest accounts.Account, err error) {
@@ -80,7 +111,7 @@ func AddArchived(s *ledger.State, n int) error {
 	if !s.Has(core.Archiving) {
 		return fmt.Errorf("protocol version %d does not archive transfers", s.Version)
 	}
-	tombstones := testhook.Of(s).Execution().State.Custody.Tombstones
+	tombstones := custodyOf(s).Tombstones
 	for range n {
 		tombstones.Add(custody.DepositTombstone("generated/" + strconv.FormatUint(tombstones.Len(), 10)))
 	}

@@ -41,8 +41,10 @@ func TestGeneratedAccountsLoadAndCanWithdraw(t *testing.T) {
 		t.Errorf("%d accounts and %d tombstones, want 4 and 42", loaded.Accounts.Len(), loaded.Tombstones.Len())
 	}
 	for _, chain := range loaded.Chains {
-		if _, ok := loaded.AddressOf(ledgertest.AccountOf(c, user), chain.Name, ledger.PurposeRepay); !ok {
-			t.Errorf("a generated account has no address on %s", chain.Name)
+		for id := range loaded.Accounts.All() {
+			if _, ok := loaded.AddressOf(id, chain.Name, ledger.PurposeRepay); !ok {
+				t.Errorf("account %s has no address on %s", id, chain.Name)
+			}
 		}
 	}
 	c.Refresh()
