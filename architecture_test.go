@@ -52,6 +52,7 @@ var rooms = []struct {
 	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
 	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
 	{"ledger/internal/testhook", below("core", "lending", "payouts"), "package ledger sets it, so it cannot import that package", nil},
+	{"ledger/aging", []string{"ledger", "ledger/fixed", "ledger/address", "ledger/internal/..."}, "it writes states that no log leads to", []string{"testnet/internal/bench"}},
 	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
 	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
 	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},

@@ -416,7 +416,10 @@ func (s *State) admit(v chains.View, lim Limits) {
 	}
 	for n := s.Known; n < all; n++ {
 		addr, ok := v.Watched.Number(n)
-		if from, watched := v.Watched.From(addr); ok && watched {
+		if !ok {
+			continue
+		}
+		if from, watched := v.Watched.From(addr); watched {
 			r.First = min(r.First, max(lim.Start, s.First, from-min(from, Window)))
 		}
 	}

@@ -17,7 +17,7 @@ func newBenchCmd() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "bench", Short: "Run benchmarks that compare Coffer with a baseline",
 		Example: "  coffer bench sign --json\n  coffer bench requests --json",
-	}, newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd(), newBenchIdleCmd())
+	}, newBenchSignCmd(), newBenchRequestsCmd(), newBenchLimitsCmd(), newBenchIdleCmd(), newBenchScaleCmd())
 }
 
 func newBenchSignCmd() *cobra.Command {
