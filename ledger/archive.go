@@ -88,10 +88,8 @@ func (s *State) archive() {
 	}
 	for _, b := range f.Batches {
 		s.Batches.delete(b.ID)
-		for _, a := range b.Attempts {
-			if a.Bitcoin != nil {
-				s.Tombstones.rw.Add(transactionTombstone(a.Bitcoin.TxID()))
-			}
+		for _, txid := range s.possiblyConfirmed(b) {
+			s.Tombstones.rw.Add(transactionTombstone(txid))
 		}
 	}
 	for _, o := range f.Outflows {
@@ -105,6 +103,22 @@ func (s *State) archive() {
 		s.Tombstones.rw.Add(custody.DepositTombstone(in.ID))
 	}
 	s.Archive, s.archived = s.Archive.Next(f.Digest()), f.Segment
+}
+
+// possiblyConfirmed returns the Bitcoin transaction of a batch that has confirmed, or all of its transactions if
+// its payouts no longer tell which.
+func (s *State) possiblyConfirmed(b Batch) (txids []string) {
+	for _, a := range b.Attempts {
+		if a.Bitcoin != nil {
+			txids = append(txids, a.Bitcoin.TxID())
+		}
+	}
+	for _, id := range b.Outflows {
+		if o := s.Outflows.rw.Row(id); o.Batch == b.ID && b.Held == 0 && slices.Contains(txids, o.TxID) {
+			return []string{o.TxID}
+		}
+	}
+	return txids
 }
 
 // keepPaid keeps what the ledger must remember of a user's paid payout: that a simple loan may go on after
@@ -124,7 +138,7 @@ func payoutTombstone(debitKey string) string { return "payout/" + debitKey }
 
 func transactionTombstone(txid string) string { return "transaction/" + txid }
 
-// ArchivedTransaction reports whether an archived batch planned a Bitcoin transaction. It lets a guardian
+// ArchivedTransaction reports whether a confirmed Bitcoin transaction is that of an archived batch. It lets a guardian
 // that has missed a part of the log tell a payout from a theft.
 func (s *State) ArchivedTransaction(txid string) bool {
 	return s.Tombstones.rw.Has(transactionTombstone(txid))
@@ -218,7 +232,8 @@ func (f *finished) findPayouts() {
 			return
 		}
 		ceremony := b.Kind != BatchPay && s.Next != nil // The next epoch refers to the batches that prepare it.
-		if !b.Done || ceremony || f.neededBatches[id] || !f.old(b.Newest().Millis) || slices.ContainsFunc(b.Outflows, needed) {
+		// Before protocol version 4, a disaster recovery could leave a batch 0, which has no attempts.
+		if id == 0 || !b.Done || ceremony || f.neededBatches[id] || !f.old(b.Newest().Millis) || slices.ContainsFunc(b.Outflows, needed) {
 			for _, payout := range b.Outflows {
 				f.neededPayouts[payout] = true
 			}

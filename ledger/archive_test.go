@@ -218,3 +218,41 @@ func TestTheRootCoversTheSections(t *testing.T) {
 		t.Error("no changed snapshot could be loaded")
 	}
 }
+
+// Under version 3, a disaster recovery that drops a rollback closes batch 0, which has no attempts (DroppedRollback).
+func TestArchivingPassesOverBatchZero(t *testing.T) {
+	c, _ := usedCluster(t, UnderRules(3))
+	CommitteeOf(c.State).CloseBatch(0)
+	c.Restart()
+	c.Broken = true
+	c.VoteRules(4)
+	archived(c)
+	c.Later(2 * core.HourMillis)
+	if c.State.Archive.Segments == 0 || c.State.Panics.Count > 0 {
+		t.Errorf("%d segments and %d panics, and %d records are left", c.State.Archive.Segments, c.State.Panics.Count, records(c.State))
+	}
+}
+
+func TestABumpedPayoutLeavesOneTombstone(t *testing.T) {
+	c, w := usedCluster(t, UnderRules(4))
+	archived(c)
+	c.Refresh()
+	before := c.State.Tombstones.Len()
+	o := c.WithdrawBTC(w, "1000000")
+	c.Tick(1_000)
+	for range 2 {
+		c.Mine(Bitcoin, 6)
+		c.RefreshFees()
+		c.Refresh()
+		c.Tick(1_000)
+	}
+	bodies := c.BatchOf(o.ID).Bodies()
+	if bodies < 2 {
+		t.Fatalf("no fee bump: %+v", c.BatchOf(o.ID))
+	}
+	c.Settle()
+	archived(c)
+	if left := c.State.Tombstones.Len() - before; Has(&c.State.Outflows, o.ID) || left > 1 {
+		t.Errorf("one payout with %d transactions leaves %d tombstones of 36 bytes", bodies, left)
+	}
+}

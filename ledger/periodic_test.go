@@ -112,3 +112,21 @@ func TestOutdatedTalliesExpire(t *testing.T) {
 		t.Errorf("%d tallies are left after a day", c.State.Tally.Len())
 	}
 }
+
+// Two members know an old gift and two do not. Which of them report first must not change the figure.
+func TestAnOldGiftIsAnnouncedOnce(t *testing.T) {
+	c, _, _ := Lent(t, UnderRules(4))
+	var figures []string
+	for _, members := range [][]int{{0, 1, 2}, {0, 2, 3}, {0, 1, 2}} {
+		k := c.Asked("btc")
+		for _, i := range members {
+			c.Say(i, KindBalance, BalanceFact{
+				Asset: "btc", Asked: k.Asked, Height: k.Height, Block: "b", Amount: Num("100000000"), Strangers: Num([]string{"5000", "5000", "0", "0"}[i]),
+			})
+		}
+		figures = append(figures, At(&c.State.Solvency, "btc").Unattributed.String())
+	}
+	if figures[0] != figures[1] && figures[1] != figures[2] {
+		t.Errorf("the unattributed amount is %v in turn, and each rise is an event", figures)
+	}
+}

@@ -85,7 +85,10 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 	}
 	if len(strangers) >= s.Epoch().Q() {
 		slices.SortFunc(strangers, fixed.Int.Cmp)
-		f.Strangers = strangers[len(strangers)-1-s.Epoch().F] // An honest member has seen at least this much.
+		// An honest member has seen the (f+1)-th highest. The last figure stays while any member still sees it,
+		// so that it does not depend on who reports first.
+		last := len(strangers) - 1
+		f.Strangers = strangers[last-s.Epoch().F].Max(row.Unattributed.Min(strangers[last]))
 		x.compare(a, n, f)
 	}
 	return OK

@@ -55,6 +55,9 @@ func (t *Watches) Get(key string) (Watch, bool) { return t.rw.Get(key) }
 // Number returns the "chain/address" with a number.
 func (t *Watches) Number(n uint64) (string, bool) { return t.rw.Number(n) }
 
+// NumberOn returns the address with a number, and whether it is on a chain.
+func (t *Watches) NumberOn(chain string, n uint64) (string, bool) { return t.rw.NumberOn(chain, n) }
+
 func (t *Watches) All() iter.Seq2[string, Watch] { return t.rw.All() }
 func (t *Watches) Len() int                      { return t.rw.Len() }
 func (t Watches) MarshalCBOR() ([]byte, error)   { return t.rw.MarshalCBOR() }

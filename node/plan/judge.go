@@ -32,7 +32,11 @@ const (
 // Before the cluster has keys, nothing can be paid and ledger time may be old, so any clock passes.
 func CheckClock(v *ledger.State, now time.Time) error {
 	d := now.Sub(time.UnixMilli(int64(v.Millis)))
-	if v.Epoch().Number == 0 || d.Abs() <= clockTolerance || v.Catching && d >= -clockCatchUp {
+	ahead := clockTolerance
+	if v.Has(ledger.Bundles) {
+		ahead += (idleLagMillis - clockLagMillis) * time.Millisecond // Ledger time then lags that much more at rest.
+	}
+	if v.Epoch().Number == 0 || d >= -clockTolerance && d <= ahead || v.Catching && d >= -clockCatchUp {
 		return nil
 	}
 	return fmt.Errorf("this node's clock differs from ledger time by %s", d.Round(time.Millisecond))

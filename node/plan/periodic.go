@@ -13,7 +13,7 @@ const (
 	// clockLagMillis is how far a clock may be set back before it is attested again. Without bundles, it is
 	// also how far ledger time may fall behind before the member attests at the busy interval.
 	clockLagMillis = 2_000
-	// idleLagMillis is the latter limit with bundles. It leaves 1.5 s of clockTolerance for the next entries.
+	// idleLagMillis is the latter limit with bundles.
 	idleLagMillis = ClockIdleMillis + clockBusyMillis
 )
 

@@ -100,11 +100,7 @@ type watched struct {
 func (w watched) Registered() uint64 { return uint64(w.v.Watched.Len()) }
 
 func (w watched) Number(n uint64) (string, bool) {
-	key, ok := w.v.Watched.Number(n)
-	if !ok {
-		return "", false
-	}
-	return strings.CutPrefix(key, w.prefix)
+	return w.v.Watched.NumberOn(strings.TrimSuffix(w.prefix, "/"), n)
 }
 
 func (w watched) From(address string) (uint64, bool) {

@@ -86,6 +86,21 @@ func (t *Watches) Number(n uint64) (string, bool) {
 	return WatchName(key), ok
 }
 
+// NumberOn returns the address with a number, if it is on a chain. It does not format the addresses of other
+// chains, which would take most of the time of a follower that walks all numbers.
+func (t *Watches) NumberOn(chain string, n uint64) (string, bool) {
+	key, ok := t.log.Get(string(binary.BigEndian.AppendUint32(nil, uint32(n))))
+	switch {
+	case !ok || n >= t.N:
+		return "", false
+	case key[0] == watchText:
+	case key[0] == watchEthereum && chain != core.Ethereum, key[0] != watchEthereum && chain != core.Bitcoin:
+		return "", false
+	}
+	on, addr, _ := strings.Cut(WatchName(key), "/")
+	return addr, on == chain
+}
+
 // All iterates in the order of registration.
 func (t *Watches) All() iter.Seq2[string, Watch] {
 	return func(yield func(string, Watch) bool) {
