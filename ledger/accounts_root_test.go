@@ -14,8 +14,8 @@ import (
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 	"pgregory.net/rapid"

@@ -39,7 +39,7 @@ type State struct {
 	Batches      batchByNumber `cbor:"21,keyasint"`
 	NextOutflow  uint64        `cbor:"22,keyasint"`
 	NextBatch    uint64        `cbor:"23,keyasint"`
-	Coins        Coins         `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
+	Coins        coinTable     `cbor:"24,keyasint"` // Bitcoin outputs of ours, by outpoint
 	Senders      Senders       `cbor:"25,keyasint"` // Ethereum accounts of ours that sent or hold something, and the vaults, by address
 	OutflowsHalt string        `cbor:"26,keyasint"` // why nothing may be signed; empty: nothing halts it
 

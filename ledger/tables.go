@@ -109,19 +109,19 @@ func (t *Outflows) UnmarshalCBOR(b []byte) error             { return t.rw.Unmar
 func (t *Outflows) get(k uint64) (Outflow, bool) { return t.rw.Get(k) }
 func (t *Outflows) at(k uint64) Outflow          { return t.rw.At(k) }
 
-// Coins is the table of the Bitcoin outputs in custody.
-type Coins struct{ rw custody.Coins }
+// coinTable is the table of the Bitcoin outputs in custody.
+type coinTable struct{ rw custody.Coins }
 
-func (t *Coins) Get(k string) (Coin, bool)             { return t.rw.Get(k) }
-func (t *Coins) All() iter.Seq2[string, Coin]          { return t.rw.All() }
-func (t *Coins) From(k string) iter.Seq2[string, Coin] { return t.rw.From(k) }
-func (t *Coins) Len() int                              { return t.rw.Len() }
-func (t Coins) IsZero() bool                           { return t.rw.IsZero() }
-func (t Coins) MarshalCBOR() ([]byte, error)           { return t.rw.MarshalCBOR() }
-func (t *Coins) UnmarshalCBOR(b []byte) error          { return t.rw.UnmarshalCBOR(b) }
+func (t *coinTable) Get(k string) (Coin, bool)             { return t.rw.Get(k) }
+func (t *coinTable) All() iter.Seq2[string, Coin]          { return t.rw.All() }
+func (t *coinTable) From(k string) iter.Seq2[string, Coin] { return t.rw.From(k) }
+func (t *coinTable) Len() int                              { return t.rw.Len() }
+func (t coinTable) IsZero() bool                           { return t.rw.IsZero() }
+func (t coinTable) MarshalCBOR() ([]byte, error)           { return t.rw.MarshalCBOR() }
+func (t *coinTable) UnmarshalCBOR(b []byte) error          { return t.rw.UnmarshalCBOR(b) }
 
-func (t *Coins) get(k string) (Coin, bool) { return t.rw.Get(k) }
-func (t *Coins) at(k string) Coin          { return t.rw.At(k) }
+func (t *coinTable) get(k string) (Coin, bool) { return t.rw.Get(k) }
+func (t *coinTable) at(k string) Coin          { return t.rw.At(k) }
 
 // Tombstones is the set of the archived deposits and payouts that must not be counted again.
 type Tombstones struct{ rw storage.Tombstones }

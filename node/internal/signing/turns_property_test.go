@@ -202,6 +202,9 @@ func (x *signingWorld) play(ctx context.Context) (time.Duration, error) {
 	}
 	stop()
 	x.tasks.Wait()
+	for _, m := range x.members {
+		m.Show(m.View()) // The next run reuses the member, so its channel must not outlive this bubble.
+	}
 	for id, h := range x.honest {
 		if err := x.completes(NewSignatures(h.Member, h, nil)); err != nil {
 			return took, fmt.Errorf("%s after %v and a restart: %w", tss.PartyID(id), took, err)
