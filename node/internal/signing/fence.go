@@ -134,33 +134,22 @@ func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain)
 
 // coinFence is the Fence that a Signer's Bitcoin jobs share. Jobs of other chains never wait for it.
 type coinFence struct {
-	lock   chan struct{} // a channel, so that a cancelled job stops waiting
-	fence  Fence
-	height uint64 // of the newest ledger whose free coins were all unspent
+	lock  chan struct{} // a channel, so that a cancelled job stops waiting
+	fence Fence
 }
 
 func newCoinFence() *coinFence { return &coinFence{lock: make(chan struct{}, 1)} }
 
-// cover fails unless all free coins of a ledger that contains the plan at height planned were unspent. It checks those
-// of v if no earlier call has shown that, so a backlog of attempts costs one pass over the coins.
-func (f *coinFence) cover(ctx context.Context, v *ledger.State, c chains.Chain, planned uint64) error {
+// cover fails unless all free coins of v were unspent, whenever the attempt was planned: an outdated ledger may learn
+// of the telling coin later. The chain is asked only about coins that are new to the fence.
+func (f *coinFence) cover(ctx context.Context, v *ledger.State, c chains.Chain, _ uint64) error {
 	select {
 	case f.lock <- struct{}{}:
 		defer func() { <-f.lock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if f.height >= planned {
-		return nil
-	}
-	if err := f.fence.checkCoins(ctx, v, c); err != nil {
-		if errors.Is(err, ErrFence) { // A missing coin stops the older attempts too.
-			f.height = 0
-		}
-		return err
-	}
-	f.height = v.Height
-	return nil
+	return f.fence.checkCoins(ctx, v, c)
 }
 
 // checkUnspent fails if the chain has consumed one of the resources.

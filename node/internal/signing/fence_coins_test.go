@@ -81,8 +81,7 @@ func TestManyCoinsAreCheckedInParallelAndOnce(t *testing.T) {
 	})
 }
 
-// One pass over the coins serves the attempts that were planned before it, until a later pass finds a coin missing.
-func TestLaterPlanNeedsAnotherPassOverTheCoins(t *testing.T) {
+func TestAMissingCoinStopsNewerAndOlderPlans(t *testing.T) {
 	c, older := plantest.Paying(t)
 	f := newCoinFence()
 	if err := f.cover(t.Context(), c.State, &consuming{}, older.Newest().Height); err != nil {
