@@ -117,6 +117,14 @@ test('an earlier partial withdrawal is not taken for the return of the collatera
   assert.equal(back('0'), 7)
 })
 
+test('a loan is shown as paid even if no node has its archived payout', () => {
+  const paid = (paid: boolean) =>
+    loanPage({ account: account({}, {}, {}), activities: [activity({ kind: 'loan', paid })], pools } as Parameters<typeof loanPage>[0])
+      ?.paid
+  assert.equal(paid(true), true)
+  assert.equal(paid(false), false)
+})
+
 test('a loan asks for no collateral after its deadline', () => {
   const missing = (status: string) =>
     loanPage({

@@ -47,7 +47,7 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     repaid,
     /** The terms hold, or will once the loan is granted. */
     runs: waits || (l.phase === 'GRANTED' && !repaid),
-    paid: v.payout?.paid ?? false,
+    paid: v.payout?.paid ?? v.activities.some(a => a.kind === 'loan' && a.paid),
     /** Collateral has been sent, whether or not it is enough. */
     sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
     /** What has yet to be sent, after the transfers that are on their way. */

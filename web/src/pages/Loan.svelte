@@ -31,7 +31,8 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   // The account is read last, so that its amounts to send allow for every transfer that the page lists.
   const a = await account(c, id)
   const outflow = a.loan?.outflow
-  if (outflow && !payout?.o.paid) payout = await readPayout(c, outflow)
+  // A node may lack an archived payout, and the loan must stay manageable without it.
+  if (outflow && !payout?.o.paid) payout = await readPayout(c, outflow).catch(() => payout)
   const all = [...(list.local ?? []), ...list.activities]
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
@@ -126,7 +127,7 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
             </section>
             <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} />
           {/if}
-          {#if view.paid}
+          {#if view.payout?.paid}
             <section class="part">
               <header>
                 <h2>Progress</h2>
