@@ -23,7 +23,7 @@ type app struct {
 	strikes []config.SignedStrike
 	trail   *trail
 	archive *logArchive    // nil in offline tools
-	records *archive.Store // what the ledger has archived; nil in offline tools
+	records *archive.Store // what the ledger has archived; nil in a replay whose result is discarded
 	log     *slog.Logger
 
 	mu      sync.Mutex
@@ -103,7 +103,7 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 			a.log.Error("a log entry triggered a bug in the ledger and was rolled back", slog.Uint64("height", r.Header.Height), slog.String("panic", text))
 		}
 		if r.Archived != nil { // before the state is published, so that no reader misses a record
-			a.records.Add(archived, r.Archived)
+			a.records.Add(archived, r.Archived, a.state.Millis)
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
 		a.archive.applied(a.state, logarchive.Entry{Header: r.Header, Command: tx, Strike: strike}, epoch)

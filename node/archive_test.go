@@ -3,7 +3,11 @@ package node
 import (
 	"bytes"
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -85,5 +89,26 @@ func TestArchiveSurvivesASnapshotAndReachesANewMember(t *testing.T) {
 	fetchArchive(ctx, &member{app: joined}, archiveAsker{&archive.Server{Store: first.records}})
 	if !finds(joined) {
 		t.Error("the new member has not fetched the segment")
+	}
+}
+
+func TestDisasterRecoveryStoresTheSegmentsThatItReplays(t *testing.T) {
+	r := newRuin(t)
+	later := ledger.Clock{Millis: r.State.Millis + 2*ledger.ArchiveAfterMillis}
+	for r.State.Millis < later.Millis { // Ledger time covers a part of the distance with each attestation.
+		r.All(ledger.KindClock, later)
+	}
+	r.Tick(30_000)
+	r.forks(0)
+	s := &step{files: r.files(0, 1, 2, 3)}
+	noError(t, r.sign(0, s), r.sign(1, s), r.sign(2, s))
+	dir := filepath.Join(r.dirs[1], archiveDir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the archive was changed before the history was adopted: %v", err)
+	}
+	head := r.begin(s, 1).Archive
+	store := archive.Open(dir, slog.New(slog.DiscardHandler), func() { t.Error("the archive failed") })
+	if store.Adopt(head); head.Segments == 0 || store.Missing() > 0 {
+		t.Errorf("%d of %d segments are missing", store.Missing(), head.Segments)
 	}
 }

@@ -302,9 +302,6 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 	v := n.View()
 	b, ok := v.Batches.Get(batch)
 	if !ok {
-		b, ok, _ = n.app.records.At(v.Archive).Batch(batch) // During a gap, the API has already failed to find the payout.
-	}
-	if !ok {
 		return nil
 	}
 	var out []api.SignedSession

@@ -1,7 +1,10 @@
 package node
 
 import (
+	"path/filepath"
+
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/prometheus/client_golang/prometheus"
@@ -80,7 +83,11 @@ func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
 			return recovery.Ledger{}, err
 		}
 		a.strikes, err = config.Strikes(cfg, a.state.Cluster)
-		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish}, err
+		openArchive := func() recovery.Archive {
+			a.records = archive.OpenForReplay(filepath.Join(dir, archiveDir))
+			return a.records
+		}
+		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish, OpenArchive: openArchive}, err
 	}
 	return recovery.Open(dir, passphrase, recovery.Config{
 		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: config.WithDefaults(cfg).HistoryMiB,

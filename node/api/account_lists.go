@@ -78,7 +78,6 @@ func (s *server) inflows(ctx context.Context, _ view, in *pageInput) (*client.In
 	if err != nil {
 		return nil, err
 	}
-	list.local = len(seen) > 0
 	page, next, err := list.page(ctx, s, v, in)
 	if err != nil {
 		return nil, err

@@ -60,7 +60,6 @@ func (s *server) activities(ctx context.Context, _ view, in *pageInput) (*client
 // activitiesOf merges an account's deposits, payouts and simple loan with the activities from its history.
 func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []Sighting, told source[client.Activity]) (listing[client.Activity], error) {
 	l := listing[client.Activity]{
-		local:  len(seen) > 0,
 		form:   activityForm,
 		id:     func(x client.Activity) string { return x.ID },
 		millis: func(x client.Activity) uint64 { return uint64(x.Time.UnixMilli()) },

@@ -78,13 +78,14 @@ func BenchmarkGrowthArchive(b *testing.B) {
 		took := time.Since(began)
 		b.Logf("%d transfers, %d records: opened in %v, %d bytes of memory per record", n, records, took, (liveBytes()-before)/int64(records))
 		api, base := callerAt(b, c, state, nil, store), "/v1/accounts/"+account
-		for _, read := range [][2]string{
-			{"account", base}, {"activities", base + "/activities?limit=4"}, {"payouts", base + "/outflows?limit=4&cursor=6000"},
-			{"payout", "/v1/outflows/2000"}, {"search", fmt.Sprintf("/v1/search?q=%064x", 1<<40+1000)},
+		for _, read := range [][3]string{ // a name, a path, and a part of the response
+			{"account", base, account}, {"activities", base + "/activities?limit=4&cursor=outflow:6000", "outflow:5000"},
+			{"payouts", base + "/outflows?limit=4&cursor=6000", account}, {"payout", "/v1/outflows/2000", account},
+			{"search", fmt.Sprintf("/v1/search?q=%064x", 1<<40+1000), account},
 		} {
 			b.Run(size+"/"+read[0], func(b *testing.B) {
 				for b.Loop() {
-					if w := api.call(read[1]); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), account) {
+					if w := api.call(read[1]); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), read[2]) {
 						b.Fatalf("%d %s", w.Code, w.Body)
 					}
 				}

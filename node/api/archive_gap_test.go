@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -35,7 +36,7 @@ func TestABorrowerCanOpenTheAccountDuringAGap(t *testing.T) {
 	w.archiveAll()
 	gap := callerAt(t, w.Cluster, w.View(), w.History(), nil)
 	for _, list := range []string{"activities", "inflows"} {
-		if status, body := gap.get("/v1/accounts/" + account + "/" + list); status != 200 {
+		if status, body := gap.get("/v1/accounts/" + account + "/" + list); status != 200 || body["next"] == nil {
 			t.Errorf("%s of an account with an open debt: %d %v", list, status, body["detail"])
 		}
 	}
@@ -50,7 +51,7 @@ func TestANewAccountNeedsNoOlderSegment(t *testing.T) {
 	account := check(w.client.Open(w.ctx, wallet.SignerBTC()))(t).ID
 	gap := callerAt(t, w.Cluster, w.View(), w.History(), nil)
 	for _, list := range []string{"activities", "inflows", "outflows"} {
-		if status, body := gap.get("/v1/accounts/" + account + "/" + list); status != 200 {
+		if status, body := gap.get("/v1/accounts/" + account + "/" + list); status != 200 || body["next"] != nil {
 			t.Errorf("%s of an account that was opened just now: %d %v", list, status, body["detail"])
 		}
 	}
@@ -64,8 +65,12 @@ func TestTheClientListsAnOpenPayoutDuringAGap(t *testing.T) {
 	open := w.borrowUSDT(account)
 	srv := httptest.NewServer(api.New(pinned{w.Cluster, w.View()}, api.Config{History: w.History()}))
 	defer srv.Close()
-	if _, err := check(client.New(srv.URL, nil))(t).Activities(w.ctx, account, "", 50); err != nil {
-		t.Errorf("payout %d is open, but the list fails: %v", open, err)
+	c := check(client.New(srv.URL, nil))(t)
+	if l := check(c.Activities(w.ctx, account, "", 50))(t); len(l.Activities) != 1 || l.Activities[0].Outflow != open || l.Next == "" {
+		t.Errorf("payout %d is open, but the list is %+v", open, l)
+	}
+	if _, err := c.Activities(w.ctx, account, "", 0); err == nil {
+		t.Error("a part of the list was returned as the whole")
 	}
 }
 
@@ -92,5 +97,50 @@ func TestARecentEtherDepositIsFoundDuringAGap(t *testing.T) {
 		if status, body := callerAt(t, w.Cluster, w.View(), w.History(), nil).get(path); status != 200 {
 			t.Errorf("%s: %d %v", path, status, body["detail"])
 		}
+	}
+	w.Settle()
+	w.Mine("eth", 2000)
+	w.archiveAll()
+	w.Wait(26 * time.Hour)
+	if status, body := callerAt(t, w.Cluster, w.View(), nil, nil).get("/v1/search?q=" + txid); status != 503 {
+		t.Errorf("once the deposit is in a missing segment: %d %v", status, body)
+	}
+}
+
+func TestAnOldGapDoesNotAffectALaterAccount(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	older := w.borrower()
+	w.archiveAll()
+	lost := len(w.Archived())
+	w.borrowUSDT(older)
+	w.archiveAll()
+	wallet := check(client.NewWallet(check(client.NewPin(check(w.client.Cluster(w.ctx))(t)))(t)))(t)
+	later := check(w.client.Open(w.ctx, wallet.SignerBTC()))(t).ID
+	w.Deposit(later, "btc", ledger.PurposeSupply, 1_000_000)
+	w.archiveAll()
+	store := emptyArchive(t.TempDir())
+	for _, step := range w.Archived()[lost:] {
+		store.Add(step.Before.Archive, step.Segment, step.After.Millis)
+	}
+	gap := callerAt(t, w.Cluster, w.View(), nil, store)
+	if _, page := gap.get("/v1/accounts/" + later + "/inflows"); len(page["inflows"].([]any)) != 1 || page["next"] != nil {
+		t.Errorf("the later account's deposits: %v", page)
+	}
+	if _, page := gap.get("/v1/accounts/" + older + "/inflows"); page["next"] == nil {
+		t.Errorf("the older account's deposits appear complete: %v", page)
+	}
+}
+
+func TestANewMemberFindsAnArchivedPayoutByItsTransaction(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	id := w.borrowUSDT(w.borrower())
+	w.archiveAll()
+	if _, kept := w.View().Outflows.Get(id); kept {
+		t.Fatal("the payout was not archived")
+	}
+	path := "/v1/search?q=" + check(w.client.Outflow(w.ctx, id))(t).TxID
+	_, body := callerAt(t, w.Cluster, w.View(), nil, archiveOf(w)).get(path)
+	if finds, _ := body["finds"].([]any); len(finds) != 1 || finds[0].(map[string]any)["id"] != fmt.Sprint(id) {
+		t.Errorf("%s: %v", path, body)
 	}
 }

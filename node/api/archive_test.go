@@ -69,7 +69,7 @@ func emptyArchive(dir string) *archive.Store {
 func archiveOf(w *world) *archive.Store {
 	a := emptyArchive(w.t.TempDir())
 	for _, step := range w.Archived() {
-		a.Add(step.Before.Archive, step.Segment)
+		a.Add(step.Before.Archive, step.Segment, step.After.Millis)
 	}
 	a.Sync()
 	return a
@@ -180,7 +180,7 @@ func TestAGapIsUnavailableAndOpenRecordsAreServed(t *testing.T) {
 	base := "/v1/accounts/" + account
 	want := map[string]int{
 		base: 200, "/v1/outflows": 200, fmt.Sprint("/v1/outflows/", open): 200, "/v1/search?q=" + account: 200,
-		fmt.Sprint("/v1/outflows/", open+100): 404, fmt.Sprintf("/v1/inflows/%064x:0", 1): 404, base + "/inflows": 503,
+		fmt.Sprint("/v1/outflows/", open+100): 404, fmt.Sprintf("/v1/inflows/%064x:0", 1): 404, base + "/inflows": 200, base + "/inflows?cursor=newest": 503,
 	}
 	for _, path := range pathsOf(w.Archived()[0].Segment) {
 		want[path] = 503

@@ -7,19 +7,14 @@ import (
 	"math"
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/coffer-network/coffer/node/internal/archive"
 )
 
-const (
-	// unarchivedFor is how long the ledger keeps every record. A list is complete that far back, whatever the archive lacks.
-	unarchivedFor = ledger.ArchiveAfterMillis * time.Millisecond
-	// cursorNewest continues a list from its beginning. It follows a first page that had only older records during a gap.
-	cursorNewest = "newest"
-)
+// cursorNewest continues a list from its beginning. It follows a first page that had nothing newer than a gap.
+const cursorNewest = "newest"
 
 // source yields the items of a list from the time newest back to the time oldest, in milliseconds.
 type source[T any] func(newest, oldest uint64) iter.Seq2[T, error]
@@ -29,7 +24,6 @@ type listing[T any] struct {
 	kept    []T         // the items in the ledger's state, in any order
 	sources []source[T] // the other items, which are read only as far as a page needs them
 	find    func(id string) (T, bool, error)
-	local   bool // the first page also shows this node's sightings
 
 	form    *regexp.Regexp // of an ID
 	id      func(T) string
@@ -39,9 +33,9 @@ type listing[T any] struct {
 
 // page returns the items after the cursor. An ID that has been pruned ends the list.
 //
-// If the archive has a gap, the list is complete only for the last day, and a page beyond that fails.
-// The first page still shows the older items in the state, which are the open ones. Its cursor
-// leads to the end of the complete part, so that no item is skipped once the gap is filled.
+// If the archive has a gap that is newer than the account, the list is complete only back to that gap, and
+// a page beyond it fails. The first page never fails, and also shows the older items in the state, which are
+// the open ones. Its cursor leads to the end of the complete part, so that no item is skipped once the gap is filled.
 func (l listing[T]) page(ctx context.Context, s *server, v view, in *pageInput) (page []T, next string, err error) {
 	follows, newest := func(T) bool { return true }, uint64(math.MaxUint64)
 	if in.Cursor != "" && in.Cursor != cursorNewest {
@@ -55,27 +49,28 @@ func (l listing[T]) page(ctx context.Context, s *server, v view, in *pageInput) 
 		follows, newest = func(x T) bool { return l.compare(last, x) < 0 }, l.millis(last)
 	}
 	limit := min(max(in.Limit, 1), maxPage)
-	items, gap, err := l.first(ctx, limit+1, newest, follows)
+	items, gapBefore, err := l.first(ctx, limit+1, newest, follows)
 	if err != nil {
 		return nil, "", err
 	}
 	if page = items[:min(limit, len(items))]; len(items) > limit {
 		next = l.id(page[limit-1])
 	}
-	if !gap {
+	gapBefore = min(gapBefore, v.Millis-min(v.Millis, ledger.ArchiveAfterMillis)) // The state has all newer records.
+	if a, _ := v.account(in.ID); gapBefore <= a.Opened || len(items) > limit && gapBefore <= l.millis(page[limit-1]) {
 		return page, next, nil
 	}
-	complete := slices.DeleteFunc(slices.Clone(page), func(x T) bool { return v.now().Sub(at(l.millis(x))) > unarchivedFor })
+	complete := slices.DeleteFunc(slices.Clone(page), func(x T) bool { return l.millis(x) < gapBefore })
 	if next = cursorNewest; len(complete) > 0 {
 		next = l.id(complete[len(complete)-1])
 	}
-	if in.Cursor != "" {
-		page = complete
+	if in.Cursor == "" {
+		return page, next, nil
 	}
-	if len(page) == 0 && (in.Cursor != "" || !l.local) {
+	if len(complete) == 0 {
 		return nil, "", archive.ErrGap
 	}
-	return page, next, nil
+	return complete, next, nil
 }
 
 func (l listing[T]) item(id string) (T, bool, error) {
@@ -85,8 +80,8 @@ func (l listing[T]) item(id string) (T, bool, error) {
 	return l.find(id)
 }
 
-// first returns the first n items that follow the cursor, and whether a source had a gap.
-func (l listing[T]) first(ctx context.Context, n int, newest uint64, follows func(T) bool) (items []T, gap bool, err error) {
+// first returns the first n items that follow the cursor, and a time that all missing items precede, or 0.
+func (l listing[T]) first(ctx context.Context, n int, newest uint64, follows func(T) bool) (items []T, gapBefore uint64, err error) {
 	oldest := uint64(0) // An older item cannot be among the first n.
 	add := func(x T) {
 		if !follows(x) {
@@ -103,14 +98,16 @@ func (l listing[T]) first(ctx context.Context, n int, newest uint64, follows fun
 	for _, more := range l.sources {
 		for x, err := range more(newest, oldest) {
 			if errors.Is(err, archive.ErrGap) {
-				gap = true
+				gap := archive.Gap{Before: math.MaxUint64} // A file that cannot be read may hold anything.
+				errors.As(err, &gap)
+				gapBefore = max(gapBefore, gap.Before)
 				break
 			}
 			if err == nil {
 				err = admission.Yield(ctx)
 			}
 			if err != nil {
-				return nil, false, err
+				return nil, 0, err
 			}
 			if l.millis(x) < oldest {
 				break
@@ -118,7 +115,7 @@ func (l listing[T]) first(ctx context.Context, n int, newest uint64, follows fun
 			add(x)
 		}
 	}
-	return items, gap, nil
+	return items, gapBefore, nil
 }
 
 // converted returns a source whose items are made from those of another.

@@ -154,10 +154,12 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 	if err != nil {
 		return s.noHistory(err)
 	}
+	var payouts []uint64
 	for _, r := range rs {
 		for _, e := range r.Entries {
 			switch {
 			case e.TxID == q && e.Event.Outflow != 0:
+				payouts = append(payouts, e.Event.Outflow)
 				add(client.Find{Kind: "outflow", ID: strconv.FormatUint(e.Event.Outflow, 10), Account: e.Event.Account})
 			case e.Inflow == q || ledger.DepositTransaction(e.Inflow) == q:
 				a, _ := v.Asset(e.Event.Asset)
@@ -165,8 +167,22 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 			}
 		}
 	}
+	if len(payouts) == 0 { // A member's history begins when it joined.
+		gap = cmp.Or(gap, s.records(v).findArchivedPayouts(q, add))
+	}
 	s.findSighted(v, q, add)
 	return gap
+}
+
+func (r records) findArchivedPayouts(txid string, add func(client.Find)) error {
+	n := 0
+	for o, err := range r.archived.PayoutsIn(txid) {
+		if n++; err != nil || n > maxFinds {
+			return err
+		}
+		add(client.Find{Kind: "outflow", ID: strconv.FormatUint(o.ID, 10), Account: o.Account})
+	}
+	return nil
 }
 
 func (s *server) findRequest(id ledger.Hash, add func(client.Find)) {
@@ -262,15 +278,30 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 		}
 	}
 	for in, err := range s.records(v).archived.DepositsAt(to, height) {
-		if err != nil {
+		if err != nil && v.mayHaveArchivedEther(to, height, counted) {
 			return f, false, err
 		}
-		if in.Height < counted {
+		if err == nil && in.Height < counted {
 			f = client.Find{Kind: "inflow", ID: in.ID, Account: in.Account, Chain: in.Chain}
 		}
 		break
 	}
 	return f, true, nil
+}
+
+// maxHeightsProbed bounds the tombstones that one search looks up. It is more than a day of Ethereum's blocks.
+const maxHeightsProbed = 8192
+
+// mayHaveArchivedEther reports whether a deposit that is not in the state may have been counted at an address,
+// from one height up to but not including another. Every archived deposit has a tombstone.
+func (v view) mayHaveArchivedEther(to string, from, below uint64) bool {
+	tip, _ := v.Tips.Get(ledger.Ethereum)
+	for height := from; height < below && height <= tip.Height; height++ {
+		if height-from == maxHeightsProbed || v.Counted(ledger.NativeID(to, height)) {
+			return true
+		}
+	}
+	return false
 }
 
 // The ID of a simple loan follows from its signer and nonce, and clients use the lowest free

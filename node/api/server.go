@@ -418,7 +418,9 @@ func (s *server) answer(err error) error {
 		p.After = max(1, int(o.After/time.Second))
 		return p
 	case errors.Is(err, archive.ErrGap):
-		return s.problem(unavailable, "a part of its archive is missing")
+		p := s.problem(unavailable, "")
+		p.Detail = "this node lacks a part of its archive of finished deposits and payouts: try another node. The ledger is not affected"
+		return p
 	case errors.Is(err, ErrNoLeader):
 		return s.problem(noLeader, "")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, ErrUnknown):

@@ -338,7 +338,7 @@ func (c *Cluster) execute(raw []byte) ledger.Result {
 	before := c.view
 	c.view = c.state.Frozen()
 	if r.Archived != nil {
-		c.archive.Add(before.Archive, r.Archived)
+		c.archive.Add(before.Archive, r.Archived, c.view.Millis)
 		c.archived = append(c.archived, Archiving{before, c.view, r.Archived})
 	}
 	c.log = append(c.log, raw)

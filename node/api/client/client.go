@@ -320,10 +320,16 @@ func (c *Client) AccountsOf(ctx context.Context, wallet address.CAIP10) ([]strin
 	return ids, nil
 }
 
-// Activities reads what an account did, as History does.
+// Activities reads what an account did, as History does. If a limit is given and the node lacks the older
+// part of the list, the result has fewer activities than the limit and yet a Next.
 func (c *Client) Activities(ctx context.Context, account, cursor string, limit int) (*Activities, error) {
 	all := new(Activities)
-	return all, pages(ctx, c, account, "activities", cursor, limit, func(l *Activities) (int, string) {
+	listed := map[string]bool{} // The open activities of an incomplete first page appear again later.
+	err := pages(ctx, c, account, "activities", cursor, limit, func(l *Activities) (int, string) {
+		l.Activities = slices.DeleteFunc(l.Activities, func(x Activity) bool { return listed[x.ID] })
+		for _, x := range l.Activities {
+			listed[x.ID] = true
+		}
 		if all.Activities == nil {
 			*all = *l
 		} else {
@@ -334,6 +340,10 @@ func (c *Client) Activities(ctx context.Context, account, cursor string, limit i
 		}
 		return len(all.Activities), all.Next
 	})
+	if p, ok := errors.AsType[*Problem](err); ok && p.Code == "UNAVAILABLE" && limit > 0 && all.Next != "" {
+		return all, nil
+	}
+	return all, err
 }
 
 // Outflows reads the newest payouts of an account.

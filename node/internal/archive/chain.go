@@ -11,8 +11,8 @@ import (
 )
 
 // link is one step of the hash chain: the hash of the head before a segment, and the segment's digest.
-// A link is found by the hash that it leads to, so a forged or damaged one is never used. Links are
-// stored apart from the segments, so that the loss of a segment does not cut off the older ones.
+// A link is found by the hash that it leads to, so a forged or damaged one is never used. Each link is
+// in its segment's file and also in a file of its own, so that the loss of either does not cut off older segments.
 type link struct{ previous, digest ledger.Hash }
 
 const (

@@ -9,14 +9,14 @@ import (
 	"hash/crc32"
 	"io"
 	"path/filepath"
-	"sync/atomic"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
 )
 
 // The file of a segment has these parts. All integers are big-endian.
 //
-//	header  the segment's number (8) and digest (32), the body's length (4), and the counts of records and rows (4 each)
+//	header  the segment's number (8), link (64) and time (8), the body's length, and the counts of records and rows (4 each)
 //	body    the canonical encoding of the segment, whose SHA-256 is the digest
 //	table   for each record, its offset in the body, its length and its checksum (4 each)
 //	rows    for each key, its shard (2), its value (8) and the position of its record in the table (2)
@@ -24,7 +24,7 @@ import (
 //
 // The table and the rows follow from the body. A start reads only the header, the rows and the tail.
 const (
-	headerBytes = 8 + 32 + 3*4
+	headerBytes = 8 + linkBytes + 8 + 3*4
 	entryBytes  = 3 * 4
 	rowBytes    = 2 + 8 + 2
 
@@ -39,8 +39,9 @@ var (
 )
 
 type header struct {
+	link
 	number              uint64
-	digest              ledger.Hash
+	millis              uint64 // the ledger time of archiving; 0 for a fetched segment, because no digest covers it
 	body, records, rows uint32
 }
 
@@ -49,8 +50,6 @@ type file struct {
 	header
 	first uint32 // the place of its first record
 	image []byte // its contents, until they are on disk; guarded by Store.mu
-
-	served atomic.Bool // a peer has asked for it, so its body has been verified
 }
 
 // pathOf puts a thousand files into each directory, because replacing a file lists its directory.
@@ -64,9 +63,9 @@ func (h header) checksum(record []byte) uint32 {
 }
 
 // encode returns the contents of a segment's file, and the part of them that holds the rows.
-func encode(g *ledger.Segment) (h header, image, rows []byte) {
+func encode(previous ledger.Hash, g *ledger.Segment, millis uint64) (h header, image, rows []byte) {
 	body := ledger.Marshal(g)
-	h = header{number: g.Number, digest: sha256.Sum256(body), body: uint32(len(body))}
+	h = header{link: link{previous, sha256.Sum256(body)}, number: g.Number, millis: millis, body: uint32(len(body))}
 	var table []byte
 	offset := 0
 	add := func(record any, keys ...key) {
@@ -83,7 +82,11 @@ func encode(g *ledger.Segment) (h header, image, rows []byte) {
 	for _, in := range g.Inflows {
 		add(in, depositKey(in.ID), groupOf(depositsByAccount, in.Account).at(in.Millis))
 	}
+	transactions := map[uint64][]key{} // by batch, which takes one row for all of its payouts
 	for _, o := range g.Outflows {
+		if k := groupOf(batchesByTransaction, o.TxID); o.TxID != "" && !slices.Contains(transactions[o.Batch], k) {
+			transactions[o.Batch] = append(transactions[o.Batch], k)
+		}
 		if o.Account == "" {
 			add(o, numberKey(payoutsByID, o.ID))
 		} else {
@@ -91,9 +94,9 @@ func encode(g *ledger.Segment) (h header, image, rows []byte) {
 		}
 	}
 	for _, b := range g.Batches {
-		add(b, numberKey(batchesByID, b.ID))
+		add(b, append(transactions[b.ID], numberKey(batchesByID, b.ID))...)
 	}
-	head := append(be.AppendUint64(nil, h.number), h.digest[:]...)
+	head := be.AppendUint64(h.appendTo(be.AppendUint64(nil, h.number)), h.millis)
 	head = be.AppendUint32(be.AppendUint32(be.AppendUint32(head, h.body), h.records), h.rows)
 	tail := be.AppendUint32(nil, crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, rows))
 	return h, bytes.Join([][]byte{head, body, table, rows, tail}, nil), rows
@@ -111,8 +114,9 @@ func readHeader(r io.ReaderAt) (header, uint32, error) {
 	if err != nil {
 		return header{}, 0, err
 	}
-	h := header{be.Uint64(b), ledger.Hash(b[8:40]), be.Uint32(b[40:]), be.Uint32(b[44:]), be.Uint32(b[48:])}
-	if h.body > ledger.MaxSegmentBytes || h.records > maxRecords || h.rows > 2*h.records {
+	rest := b[8+linkBytes:]
+	h := header{parseLink(b[8:]), be.Uint64(b), be.Uint64(rest), be.Uint32(rest[8:]), be.Uint32(rest[12:]), be.Uint32(rest[16:])}
+	if h.body > ledger.MaxSegmentBytes || h.records > maxRecords || h.rows > 3*h.records {
 		return header{}, 0, errDamaged
 	}
 	return h, crc32.Checksum(b, castagnoli), nil

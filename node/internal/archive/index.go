@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -28,11 +27,12 @@ type key struct {
 
 // Kinds of groups. They are hashed into the keys on disk.
 const (
-	depositsByName    = 'd'
-	depositsByAccount = 'D'
-	payoutsByID       = 'p'
-	payoutsByAccount  = 'P'
-	batchesByID       = 'b'
+	depositsByName       = 'd'
+	depositsByAccount    = 'D'
+	payoutsByID          = 'p'
+	payoutsByAccount     = 'P'
+	batchesByID          = 'b'
+	batchesByTransaction = 'B'
 )
 
 func hashOf(text string) uint64 {
@@ -65,52 +65,74 @@ type row struct{ high, low, place uint32 }
 
 func (r row) value() uint64 { return uint64(r.high)<<32 | uint64(r.low) }
 
-// index holds the rows of all files, sorted within each shard. A record has at most two rows.
-type index [1 << shardBits][]row
+// index holds the rows of all files. A record has about two rows.
+type index [1 << shardBits]shard
 
-// firstRow returns the position of the first row whose value is at least the given one.
-func firstRow(rows []row, value uint64) int {
-	return sort.Search(len(rows), func(i int) bool { return rows[i].value() >= value })
+// shard holds sorted rows in blocks, none of which is empty. Adding a row moves only the rows of one
+// block, however many an account has.
+type shard [][]row
+
+const blockRows = 256
+
+// seek returns the position of the first row for which reached holds, or the position after the last row.
+func (s shard) seek(reached func(value uint64) bool) (block, at int) {
+	block = sort.Search(len(s)-1, func(i int) bool { return reached(s[i][len(s[i])-1].value()) })
+	return block, sort.Search(len(s[block]), func(i int) bool { return reached(s[block][i].value()) })
 }
 
-// add adds a row. Unless sorted is set, sort must be called before the next lookup.
-func (x *index) add(k key, place uint32, sorted bool) {
-	rows := x[k.shard]
+func (x *index) add(k key, place uint32) {
+	s, r := x[k.shard], row{uint32(k.value >> 32), uint32(k.value), place}
+	if len(s) == 0 {
+		x[k.shard] = shard{{r}}
+		return
+	}
+	block, at := s.seek(func(v uint64) bool { return v > k.value })
+	rows := s[block]
 	if n := len(rows); n == cap(rows) { // The growth of append would waste up to half of the memory.
 		rows = append(make([]row, 0, n+n/8+2), rows...)
 	}
-	at := len(rows)
-	if sorted {
-		at = firstRow(rows, k.value)
+	if rows = slices.Insert(rows, at, r); len(rows) <= blockRows {
+		s[block] = rows
+		return
 	}
-	x[k.shard] = slices.Insert(rows, at, row{uint32(k.value >> 32), uint32(k.value), place})
-}
-
-func (x *index) sort() {
-	for _, rows := range x {
-		slices.SortFunc(rows, func(a, b row) int { return cmp.Compare(a.value(), b.value()) })
-	}
+	x[k.shard] = slices.Replace(s, block, block+1, slices.Clone(rows[:blockRows/2]), slices.Clone(rows[blockRows/2:]))
 }
 
 // remove deletes the rows of count places.
 func (x *index) remove(first, count uint32) {
-	for i, rows := range x {
-		x[i] = slices.DeleteFunc(rows, func(r row) bool { return r.place >= first && r.place < first+count })
+	for i, s := range x {
+		for block, rows := range s {
+			s[block] = slices.DeleteFunc(rows, func(r row) bool { return r.place >= first && r.place < first+count })
+		}
+		x[i] = slices.DeleteFunc(s, func(rows []row) bool { return len(rows) == 0 })
 	}
 }
 
 // nearest returns the rows of the first order that a group has on the way from one order to another.
 // The way may lead up or down.
-func (x *index) nearest(group key, from, to uint64) []row {
-	rows := x[group.shard]
-	rows = rows[firstRow(rows, group.at(min(from, to)).value):]
-	last := group.at(max(from, to)).value
-	rows = rows[:sort.Search(len(rows), func(i int) bool { return rows[i].value() > last })]
-	if len(rows) == 0 {
+func (x *index) nearest(group key, from, to uint64) (found []row) {
+	s, start, end := x[group.shard], group.at(from).value, group.at(to).value
+	if len(s) == 0 {
 		return nil
 	}
-	if from > to {
-		return rows[firstRow(rows, rows[len(rows)-1].value()):]
+	step := 1
+	block, at := s.seek(func(v uint64) bool { return v > start || v == start && start <= end })
+	if start > end {
+		step, at = -1, at-1
 	}
-	return rows[:sort.Search(len(rows), func(i int) bool { return rows[i].value() > rows[0].value() })]
+	for ; ; at += step {
+		if at < 0 || at == len(s[block]) {
+			if block += step; block < 0 || block == len(s) {
+				return found
+			}
+			if at = 0; step < 0 {
+				at = len(s[block]) - 1
+			}
+		}
+		r := s[block][at]
+		if r.value() < min(start, end) || r.value() > max(start, end) || len(found) > 0 && r.value() != found[0].value() {
+			return found
+		}
+		found = append(found, r)
+	}
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -49,6 +50,8 @@ func (v *Server) Answer(from ledger.MemberID, request []byte) ([]byte, error) {
 	}
 	defer v.busy.Delete(from)
 	time.Sleep(servePause)
+	begin := time.Now()
+	defer func() { time.Sleep(min(4*time.Since(begin), time.Second)) }() // A request can make the node hash a whole segment.
 	return v.Store.answer(request)
 }
 
@@ -68,7 +71,7 @@ func (s *Store) answer(request []byte) ([]byte, error) {
 			return nil, nil
 		}
 		b, err := s.read(f, func(r io.ReaderAt) ([]byte, error) {
-			if !f.served.Swap(true) { // A peer would take a damaged body for a forgery, and stop asking.
+			if offset == 0 { // A peer would take a damaged body for a forgery, and stop asking.
 				if _, err := readBody(r, f.digest); err != nil {
 					return nil, err
 				}
@@ -102,20 +105,23 @@ func (p Peer) ask(ctx context.Context, subject byte, number uint64, offset int) 
 }
 
 // Fetch tries once to fill every gap, newest first. It takes only what the head commits to. The peers
-// are asked in turn, and one that fails or sends anything else is not asked again during the call.
+// get equal shares of the time, and one that fails or sends anything else is not asked again during the call.
 func (s *Store) Fetch(ctx context.Context, peers []Peer) {
 	if s.Missing() == 0 {
 		return
 	}
-	round := fetch{s, slices.Clone(peers)}
+	round := fetch{store: s}
+	for _, p := range peers {
+		round.peers = append(round.peers, &source{peer: p})
+	}
 	s.mu.RLock()
 	number := s.head.Segments
 	s.mu.RUnlock()
 	for ; number > 0 && ctx.Err() == nil; number-- {
-		digest, linked, held := s.wanted(number)
+		l, linked, held := s.wanted(number)
 		if !linked && round.fromAny(func(p Peer) (bool, error) { return s.fetchLinks(ctx, p) }) {
 			s.Sync()
-			digest, linked, held = s.wanted(number)
+			l, linked, held = s.wanted(number)
 		}
 		if !linked {
 			return
@@ -123,38 +129,47 @@ func (s *Store) Fetch(ctx context.Context, peers []Peer) {
 		if held {
 			continue
 		}
-		if err := round.segment(ctx, number, digest); err != nil {
+		if err := round.segment(ctx, number, l); err != nil {
 			s.report("cannot store a restored segment of the archive", err)
 			return
 		}
 	}
 }
 
-// wanted returns a segment's digest, whether the chain reaches it, and whether it is here.
-func (s *Store) wanted(number uint64) (digest ledger.Hash, linked, held bool) {
+// wanted returns a segment's link, whether the chain reaches it, and whether it is here.
+func (s *Store) wanted(number uint64) (l link, linked, held bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	l, linked := s.linkOf(number)
-	return l.digest, linked, s.holds(number)
+	l, linked = s.linkOf(number)
+	return l, linked, s.holds(number)
 }
 
 // fetch is one call of Fetch.
 type fetch struct {
 	store *Store
-	peers []Peer // in the order in which they are asked next
+	peers []*source
 }
 
-// fromAny asks peers until one has the answer.
+// source is a peer, with the time that its responses have taken.
+type source struct {
+	peer   Peer
+	spent  time.Duration
+	failed bool
+}
+
+// fromAny asks peers until one has the answer. It begins with the one that has taken the least time.
 func (f *fetch) fromAny(try func(Peer) (bool, error)) bool {
-	for range len(f.peers) {
-		p := f.peers[0]
-		f.peers = f.peers[1:]
-		ok, err := try(p)
-		if err != nil {
-			f.store.log.Debug("cannot fetch the archive from a peer", slog.Any("err", err))
+	slices.SortStableFunc(f.peers, func(a, b *source) int { return cmp.Compare(a.spent, b.spent) })
+	for _, p := range f.peers {
+		if p.failed {
 			continue
 		}
-		if f.peers = append(f.peers, p); ok {
+		begin := time.Now()
+		ok, err := try(p.peer)
+		p.spent += time.Since(begin)
+		if p.failed = err != nil; p.failed {
+			f.store.log.Debug("cannot fetch the archive from a peer", slog.Any("err", err))
+		} else if ok {
 			return true
 		}
 	}
@@ -191,17 +206,17 @@ func (s *Store) fetchLinks(ctx context.Context, p Peer) (bool, error) {
 }
 
 // segment restores one segment, if anyone has it. It fails only if the segment cannot be stored.
-func (f *fetch) segment(ctx context.Context, number uint64, digest ledger.Hash) error {
+func (f *fetch) segment(ctx context.Context, number uint64, l link) error {
 	// The body in this node's own file may be intact, if only its index is damaged or a read failed once.
-	body, err := f.store.readFile(number, func(r io.ReaderAt) ([]byte, error) { return readBody(r, digest) })
+	body, err := f.store.readFile(number, func(r io.ReaderAt) ([]byte, error) { return readBody(r, l.digest) })
 	found := err == nil || f.fromAny(func(p Peer) (bool, error) {
-		body, err = p.download(ctx, number, digest)
+		body, err = p.download(ctx, number, l.digest)
 		return body != nil, err
 	})
 	if !found {
 		return nil
 	}
-	return f.store.restore(number, body)
+	return f.store.restore(number, l.previous, body)
 }
 
 // download returns a segment's verified encoding, or nil if the peer lacks it.
@@ -224,7 +239,7 @@ func (p Peer) download(ctx context.Context, number uint64, digest ledger.Hash) (
 }
 
 // restore stores a verified encoding, unless the head has changed so that it is no longer needed.
-func (s *Store) restore(number uint64, body []byte) error {
+func (s *Store) restore(number uint64, previous ledger.Hash, body []byte) error {
 	var g ledger.Segment
 	if err := ledger.Unmarshal(body, &g); err != nil {
 		return err
@@ -232,10 +247,10 @@ func (s *Store) restore(number uint64, body []byte) error {
 	if g.Number != number || len(g.Inflows)+len(g.Outflows)+len(g.Batches) > maxRecords {
 		return errForged // No ledger makes such a segment, so the head is from a forged snapshot.
 	}
-	h, image, rows := encode(&g)
+	h, image, rows := encode(previous, &g, 0)
 	s.disk.Lock()
 	defer s.disk.Unlock()
-	if digest, _, held := s.wanted(number); held || digest != h.digest {
+	if l, _, held := s.wanted(number); held || l != h.link {
 		return nil
 	}
 	if err := s.write(number, image); err != nil {
@@ -244,7 +259,7 @@ func (s *Store) restore(number uint64, body []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.holds(number) {
-		s.install(&file{header: h}, rows, true)
+		s.install(&file{header: h}, rows)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"math"
 	"sort"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -12,11 +13,20 @@ import (
 // ErrGap means that the answer may be in a segment that this node lacks.
 var ErrGap = errors.New("the archive is incomplete")
 
+// Gap is an ErrGap that tells how old the missing records are.
+type Gap struct {
+	// Before is a time in milliseconds that all missing records precede. It is math.MaxUint64 if none is known.
+	Before uint64
+}
+
+func (Gap) Error() string { return ErrGap.Error() }
+func (Gap) Unwrap() error { return ErrGap }
+
 // Reader finds the records that had been archived at one head, which are exactly those that the
 // ledger's state with that head no longer has.
 //
-// A lookup by ID succeeds if the record is found, whatever else is missing. A list yields ErrGap
-// unless the archive is complete.
+// A lookup by ID succeeds if the record is found, whatever else is missing. A list ends with a Gap
+// at the first place where a missing record may belong.
 type Reader struct {
 	store *Store
 	head  ledger.ArchiveHead
@@ -32,16 +42,19 @@ type location struct {
 }
 
 // locate returns the records of the first order that a group has on the way from one order to another,
-// that order, and whether the archive is complete. If there is no such order, it returns to.
-func (r Reader) locate(group key, from, to uint64) (found []location, order uint64, complete bool) {
+// that order, and Gap.Before, which is 0 if the archive is complete. If there is no such order, it returns to.
+func (r Reader) locate(group key, from, to uint64) (found []location, order, gapBefore uint64) {
 	s := r.store
-	if r.head.Segments == 0 || s == nil {
-		return nil, to, r.head.Segments == 0
+	if r.head.Segments == 0 {
+		return nil, to, 0
+	}
+	if s == nil {
+		return nil, to, math.MaxUint64
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if !s.contains(r.head) {
-		return nil, to, false
+		return nil, to, math.MaxUint64
 	}
 	order = to
 	for _, x := range s.index.nearest(group, from, to) {
@@ -50,7 +63,7 @@ func (r Reader) locate(group key, from, to uint64) (found []location, order uint
 			found = append(found, location{f, x.place - f.first})
 		}
 	}
-	return found, order, s.held == s.head.Segments
+	return found, order, s.gapBefore
 }
 
 // decode reads a record. It returns false for a record of another type, which a colliding key leads to.
@@ -61,7 +74,7 @@ func decode[T any](s *Store, at location) (record T, ok bool, err error) {
 }
 
 func lookUp[T any](r Reader, k key, matches func(*T) bool) (none T, ok bool, err error) {
-	found, _, complete := r.locate(k, k.value&maxOrder, k.value&maxOrder)
+	found, _, gapBefore := r.locate(k, k.value&maxOrder, k.value&maxOrder)
 	for _, at := range found {
 		record, ok, err := decode[T](r.store, at)
 		if err != nil {
@@ -71,20 +84,21 @@ func lookUp[T any](r Reader, k key, matches func(*T) bool) (none T, ok bool, err
 			return record, true, nil
 		}
 	}
-	if !complete {
-		err = ErrGap
+	if gapBefore > 0 {
+		err = Gap{gapBefore}
 	}
 	return none, false, err
 }
 
-// walk yields the records of a group from one order to another, upwards or downwards.
-func walk[T any](r Reader, group key, from, to uint64, matches func(*T) bool) iter.Seq2[T, error] {
+// walk yields the records of a group from one order to another, upwards or downwards. It ends at a gap
+// if missing reports that a missing record may precede the next order.
+func walk[T any](r Reader, group key, from, to uint64, missing func(order, gapBefore uint64) bool, matches func(*T) bool) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		from, to := min(from, maxOrder), min(to, maxOrder)
 		for {
-			found, order, complete := r.locate(group, from, to)
-			if !complete {
-				yield(*new(T), ErrGap)
+			found, order, gapBefore := r.locate(group, from, to)
+			if gapBefore > 0 && missing(order, gapBefore) {
+				yield(*new(T), Gap{gapBefore})
 				return
 			}
 			for _, at := range found {
@@ -105,6 +119,10 @@ func walk[T any](r Reader, group key, from, to uint64, matches func(*T) bool) it
 	}
 }
 
+// A missing record can be anywhere in a list, unless the list is ordered by time.
+func anywhere(_, _ uint64) bool           { return true }
+func byTime(order, gapBefore uint64) bool { return order < gapBefore }
+
 // Deposit finds a deposit by its ID.
 func (r Reader) Deposit(id string) (ledger.Inflow, bool, error) {
 	return lookUp(r, depositKey(id), func(in *ledger.Inflow) bool { return in.ID == id })
@@ -123,20 +141,43 @@ func (r Reader) Batch(id uint64) (ledger.Batch, bool, error) {
 // Deposits yields an account's deposits that were counted from the time newest back to the time oldest,
 // which must not be later. Times are in milliseconds, and deposits of the same time are in no particular order.
 func (r Reader) Deposits(account ledger.AccountID, newest, oldest uint64) iter.Seq2[ledger.Inflow, error] {
-	return walk(r, groupOf(depositsByAccount, account), newest, oldest, func(in *ledger.Inflow) bool { return in.Account == account })
+	return walk(r, groupOf(depositsByAccount, account), newest, oldest, byTime, func(in *ledger.Inflow) bool { return in.Account == account })
 }
 
 // Payouts is like Deposits, for an account's payouts by the time of their creation.
 func (r Reader) Payouts(account ledger.AccountID, newest, oldest uint64) iter.Seq2[ledger.Outflow, error] {
-	return walk(r, groupOf(payoutsByAccount, account), newest, oldest, func(o *ledger.Outflow) bool { return o.Account == account })
+	return walk(r, groupOf(payoutsByAccount, account), newest, oldest, byTime, func(o *ledger.Outflow) bool { return o.Account == account })
 }
 
 // DepositsIn yields the deposits of a transaction, in no particular order.
 func (r Reader) DepositsIn(txid string) iter.Seq2[ledger.Inflow, error] {
-	return walk(r, groupOf(depositsByName, txid), 0, maxOrder, func(in *ledger.Inflow) bool { return ledger.DepositTransaction(in.ID) == txid })
+	return walk(r, groupOf(depositsByName, txid), 0, maxOrder, anywhere, func(in *ledger.Inflow) bool { return ledger.DepositTransaction(in.ID) == txid })
 }
 
 // DepositsAt yields the deposits that were counted by the balance of an address, from a height upwards.
 func (r Reader) DepositsAt(address string, height uint64) iter.Seq2[ledger.Inflow, error] {
-	return walk(r, groupOf(depositsByName, address), height, maxOrder, func(in *ledger.Inflow) bool { return in.Address == address })
+	return walk(r, groupOf(depositsByName, address), height, maxOrder, anywhere, func(in *ledger.Inflow) bool { return in.Address == address })
+}
+
+// PayoutsIn yields the payouts that a transaction has paid, as far as their segments are here.
+func (r Reader) PayoutsIn(txid string) iter.Seq2[ledger.Outflow, error] {
+	return func(yield func(ledger.Outflow, error) bool) {
+		found, _, gapBefore := r.locate(groupOf(batchesByTransaction, txid), 0, 0)
+		for _, at := range found {
+			b, _, err := decode[ledger.Batch](r.store, at)
+			if err != nil {
+				yield(ledger.Outflow{}, err)
+				return
+			}
+			for _, id := range b.Outflows {
+				o, ok, err := r.Payout(id)
+				if (err != nil || ok && o.Batch == b.ID && o.TxID == txid) && !yield(o, err) {
+					return
+				}
+			}
+		}
+		if gapBefore > 0 {
+			yield(ledger.Outflow{}, Gap{gapBefore})
+		}
+	}
 }

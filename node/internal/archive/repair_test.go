@@ -2,16 +2,18 @@ package archive
 
 import (
 	"context"
+	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/coffer-network/coffer/node/internal/worker"
+	"github.com/coffer-network/coffer/ledger"
 )
 
-// The headers of intact segments hold all digests, so the chain follows from them.
 func TestIntactSegmentsSurviveTheLossOfTheLinks(t *testing.T) {
 	h := newHistory(3, 2)
 	s := h.stored(t)
@@ -22,7 +24,7 @@ func TestIntactSegmentsSurviveTheLossOfTheLinks(t *testing.T) {
 }
 
 // A body that rots after it was first served must not cut a peer off from all older segments.
-func TestDamageAfterTheFirstServing(t *testing.T) {
+func TestDamageIsNoticedAfterTheFirstServing(t *testing.T) {
 	h := newHistory(3, 2)
 	s := h.stored(t)
 	restarted(open(t.TempDir()), h.head()).Fetch(t.Context(), []Peer{peerOf(s)})
@@ -60,8 +62,8 @@ func TestOneSlowPeerDoesNotProlongAGap(t *testing.T) {
 		time.Sleep(servePause)
 		return source(ctx, request)
 	}
-	slow := func(ctx context.Context, _ []byte) ([]byte, error) {
-		worker.Sleep(ctx, responseTimeout-100*time.Millisecond)
+	slow := func(context.Context, []byte) ([]byte, error) {
+		time.Sleep(responseTimeout - 100*time.Millisecond)
 		return nil, nil
 	}
 	if alone, with := took(honest, honest), took(slow, honest, honest); with > alone+30*time.Second {
@@ -69,22 +71,76 @@ func TestOneSlowPeerDoesNotProlongAGap(t *testing.T) {
 	}
 }
 
-// Segments are restored newest first, so each row of an account moves all its newer rows. That happens under the
-// lock that Add takes while a log entry is applied.
-func TestRestoringASegmentDoesNotDependOnAnAccountsSize(t *testing.T) {
-	h := newHistory(1, 4096)
-	header, _, rows := encode(h.segments[0])
-	took := func(group key) time.Duration {
-		s := open(t.TempDir())
-		for i := range uint64(500_000) {
-			s.index.add(group.at(1_000_000+i), 0, false)
-		}
-		begin := time.Now()
-		s.install(&file{header: header}, rows, true)
-		return time.Since(begin)
+// Segments are restored newest first, under the lock that Add takes while a log entry is applied.
+func TestRestoringASegmentMovesFewOfAnAccountsRows(t *testing.T) {
+	const newer = 50_000
+	s, group := open(t.TempDir()), groupOf(depositsByAccount, "a")
+	for i := range uint64(newer) {
+		s.index.add(group.at(1_000_000+i), 0)
 	}
-	other, own := took(groupOf(depositsByAccount, "b")), took(groupOf(depositsByAccount, "a"))
-	if own > other+200*time.Millisecond && own > 3*other {
-		t.Errorf("the store is locked for %v if the account has 500,000 newer deposits, and for %v if another one has them", own, other)
+	before := map[*row]row{}
+	for _, rows := range s.index[group.shard] {
+		for i := range rows {
+			before[&rows[i]] = rows[i]
+		}
+	}
+	header, _, rows := encode(ledger.Hash{}, newHistory(1, 4096).segments[0], 0)
+	s.install(&file{header: header}, rows)
+	moved := newer
+	for _, rows := range s.index[group.shard] {
+		for i := range rows {
+			if before[&rows[i]] == rows[i] {
+				moved--
+			}
+		}
+	}
+	if moved > 1000 {
+		t.Errorf("%d of the account's %d newer rows were moved", moved, newer)
+	}
+}
+
+func TestIndexFindsTheNearestRowsAcrossBlocks(t *testing.T) {
+	random, group, x := rand.New(rand.NewPCG(1, 0)), groupOf(depositsByAccount, "a"), new(index)
+	counts := map[uint64]int{}
+	for place := range uint32(10 * blockRows) {
+		order := 1 + 3*random.Uint64N(20)
+		if x.add(group.at(order), place); place >= blockRows {
+			counts[order]++
+		}
+	}
+	x.remove(0, blockRows)
+	for from := range uint64(62) {
+		for to := range uint64(62) {
+			order := from
+			for counts[order] == 0 && order != to {
+				if order < to {
+					order++
+				} else {
+					order--
+				}
+			}
+			rows := x.nearest(group, from, to)
+			if len(rows) != counts[order] || len(rows) > 0 && rows[0].value() != group.at(order).value {
+				t.Fatalf("from %d to %d: %d rows, want %d of order %d", from, to, len(rows), counts[order], order)
+			}
+		}
+	}
+}
+
+func TestAListEndsOnlyWhereAMissingRecordMayBelong(t *testing.T) {
+	h := newHistory(5, 1)
+	s := h.stored(t)
+	must(t, os.Remove(pathOf(s.dir, 2)))
+	r := restarted(s, h.head()).At(h.head())
+	want := []uint64{50_000, 40_000} // Segment 3 took what was older than 40,000.
+	if got := payoutTimes(t, r, "a", 1<<63, 40_000); !slices.Equal(got, want) {
+		t.Errorf("times %v, want %v", got, want)
+	}
+	var last error
+	for _, last = range r.Payouts("a", 1<<63, 0) {
+		continue
+	}
+	if !errors.Is(last, Gap{Before: 40_000}) {
+		t.Errorf("the whole list ends with %#v", last)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,6 +43,7 @@ type Store struct {
 	nextPlace uint32
 	index     index
 	held      uint64 // the number of files that are on the chain
+	gapBefore uint64 // Gap.Before of the missing segments; 0 if there are none
 	newLinks  []byte // not on disk yet
 	unwritten []*file
 }
@@ -63,7 +65,14 @@ func Open(dir string, log *slog.Logger, failed func()) *Store {
 			s.report("cannot read "+name+" in the archive, so it will be restored", err)
 		}
 	}
-	s.index.sort()
+	return s
+}
+
+// OpenForReplay opens the archive in dir for a replay that may be discarded. The store keeps all added segments
+// in memory, and changes nothing on disk until it is synced.
+func OpenForReplay(dir string) *Store {
+	s := Open(dir, slog.New(slog.DiscardHandler), func() {})
+	s.maxUnwritten = math.MaxInt
 	return s
 }
 
@@ -80,7 +89,8 @@ func (s *Store) load(path string) error {
 	if path != pathOf(s.dir, h.number) {
 		return errDamaged
 	}
-	s.install(&file{header: h}, rows, false)
+	s.learn(h.link)
+	s.install(&file{header: h}, rows)
 	return nil
 }
 
@@ -96,15 +106,29 @@ func (s *Store) holds(number uint64) bool {
 }
 
 // install indexes a file in place of any other with its number. The caller holds mu.
-func (s *Store) install(f *file, rows []byte, sorted bool) {
+func (s *Store) install(f *file, rows []byte) {
 	s.forget(s.files[f.number])
 	f.first, s.nextPlace = s.nextPlace, s.nextPlace+f.records
 	s.files[f.number], s.byPlace = f, append(s.byPlace, f)
 	for ; len(rows) > 0; rows = rows[rowBytes:] {
-		s.index.add(key{be.Uint16(rows) % (1 << shardBits), be.Uint64(rows[2:])}, f.first+uint32(be.Uint16(rows[10:])), sorted)
+		s.index.add(key{be.Uint16(rows) % (1 << shardBits), be.Uint64(rows[2:])}, f.first+uint32(be.Uint16(rows[10:])))
 	}
 	if s.holds(f.number) {
 		s.held++
+	}
+	s.dateGap()
+}
+
+// dateGap sets gapBefore by the first dated segment after the newest missing one. The caller holds mu.
+func (s *Store) dateGap() {
+	if s.gapBefore = 0; s.held == s.head.Segments {
+		return
+	}
+	s.gapBefore = math.MaxUint64
+	for number := s.head.Segments; s.holds(number); number-- {
+		if millis := s.files[number].millis; millis > ledger.ArchiveAfterMillis {
+			s.gapBefore = millis - ledger.ArchiveAfterMillis
+		}
 	}
 }
 
@@ -120,6 +144,7 @@ func (s *Store) forget(f *file) {
 	same := func(other *file) bool { return other == f }
 	s.byPlace, s.unwritten = slices.DeleteFunc(s.byPlace, same), slices.DeleteFunc(s.unwritten, same)
 	s.index.remove(f.first, f.records)
+	s.dateGap()
 }
 
 // learn keeps a link. The caller holds mu.
@@ -138,6 +163,7 @@ func (s *Store) adopt(head ledger.ArchiveHead) {
 			s.held++
 		}
 	}
+	s.dateGap()
 }
 
 // Adopt sets the head after the ledger's state has been replaced. Segments that do not lead to it
@@ -151,26 +177,27 @@ func (s *Store) Adopt(head ledger.ArchiveHead) {
 	s.adopt(head)
 }
 
-// Add takes the segment that the ledger has archived after the head before. Its records can be read when
-// Add returns, so it must be called before a state without them is published. It does not wait for the disk.
-func (s *Store) Add(before ledger.ArchiveHead, g *ledger.Segment) {
+// Add takes the segment that the ledger has archived after the head before, at the ledger time millis. Its records
+// can be read when Add returns, so it must be called before a state without them is published. It does not wait for the disk.
+func (s *Store) Add(before ledger.ArchiveHead, g *ledger.Segment, millis uint64) {
 	if s == nil {
 		return
 	}
-	h, image, rows := encode(g)
+	h, image, rows := encode(before.Hash, g, millis)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.head != before {
 		s.adopt(before)
 	}
-	s.learn(link{before.Hash, h.digest})
+	s.learn(h.link)
 	s.head = before.Next(h.digest)
 	s.hashes = append(s.hashes, s.head.Hash)
 	if s.holds(h.number) { // The log is being replayed.
 		s.held++
+		s.dateGap()
 	} else {
 		f := &file{header: h, image: image}
-		s.install(f, rows, true)
+		s.install(f, rows)
 		s.unwritten = append(s.unwritten, f)
 		s.limitUnwritten()
 	}
@@ -205,12 +232,13 @@ func (s *Store) Sync() {
 	if s == nil {
 		return
 	}
-	if err := s.flush(); err != nil {
+	if err := s.Flush(); err != nil {
 		s.report("cannot write the archive; the ledger continues without it", err)
 	}
 }
 
-func (s *Store) flush() error {
+// Flush is Sync for a caller that handles the failure.
+func (s *Store) Flush() error {
 	s.disk.Lock()
 	defer s.disk.Unlock()
 	s.mu.RLock()
@@ -290,11 +318,11 @@ func Write(dir string, before ledger.ArchiveHead, g *ledger.Segment) (ledger.Arc
 	if g.Number != before.Segments+1 || len(g.Inflows)+len(g.Outflows)+len(g.Batches) > maxRecords {
 		return before, errors.New("the segment does not follow the head, or has too many records")
 	}
-	h, image, _ := encode(g)
+	h, image, _ := encode(before.Hash, g, 0)
 	if h.body > ledger.MaxSegmentBytes {
 		return before, errors.New("the segment is too large")
 	}
-	if err := appendLinks(dir, link{before.Hash, h.digest}.appendTo(nil)); err != nil {
+	if err := appendLinks(dir, h.appendTo(nil)); err != nil {
 		return before, err
 	}
 	s := Store{dir: dir, writeFile: atomicfile.Write}

@@ -50,7 +50,7 @@ func (h history) head() ledger.ArchiveHead { return h.heads[len(h.segments)] }
 // replay adds the segments after the first from.
 func (h history) replay(s *Store, from int) *Store {
 	for i := from; i < len(h.segments); i++ {
-		s.Add(h.heads[i], h.segments[i])
+		s.Add(h.heads[i], h.segments[i], ledger.ArchiveAfterMillis+uint64(i+2)*10_000)
 	}
 	return s
 }
@@ -181,7 +181,7 @@ func TestCrashAtEachWrite(t *testing.T) {
 func TestFullDisk(t *testing.T) {
 	h, failures := newHistory(3, 2), 0
 	s := Open(t.TempDir(), slog.New(slog.DiscardHandler), func() { failures++ })
-	_, image, _ := encode(h.segments[0])
+	_, image, _ := encode(ledger.Hash{}, h.segments[0], 0)
 	s.maxUnwritten, s.writeFile = 5*len(image)/2, func(string, []byte) error { return syscall.ENOSPC }
 	h.replay(s, 0).Sync()
 	peers := []Peer{peerOf(h.stored(t))}

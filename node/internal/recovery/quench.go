@@ -44,6 +44,7 @@ type Quench struct {
 	parted   uint64 // from this height on, this node's records may differ from the chosen history
 	node     *StoppedNode
 	app      Ledger
+	archive  Archive
 	log      *raftlog.Store
 	replayed *consensus.Replayed
 }
@@ -136,7 +137,7 @@ func (q *Quench) replay(of string) error {
 	if err != nil {
 		return err
 	}
-	q.app = a
+	q.app, q.archive = a, a.OpenArchive()
 	file, err := os.Open(q.Chosen.File)
 	if err != nil {
 		return err
@@ -268,9 +269,17 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 		return head, "", err
 	}
 	cert := ledger.Certificate{Approval: q.Approval, Signatures: sigs[:need]} // the same on every node
+	archived := q.app.State().Archive
 	res, err := q.app.State().Quench(cert, q.gone)
 	if err != nil {
 		return head, "", err
+	}
+	if res.Archived != nil {
+		q.archive.Add(archived, res.Archived, q.app.State().Millis)
+	}
+	// The new log begins with a snapshot, so no later replay recreates these segments.
+	if err := q.archive.Flush(); err != nil {
+		return head, "", fmt.Errorf("write the archive: %w", err)
 	}
 	q.app.Publish()
 	// The keystore is about to forget the old log. Until the note names the new log's term the node

@@ -23,6 +23,15 @@ type Ledger struct {
 	App     consensus.App
 	State   func() *ledger.State // returns the state that App works on
 	Publish func()               // tells App that the state was changed directly
+
+	// OpenArchive makes App add the records that it archives from then on to the node's archive.
+	OpenArchive func() Archive
+}
+
+// Archive is the node's archive of finished records. It changes nothing on disk before Flush.
+type Archive interface {
+	Add(before ledger.ArchiveHead, g *ledger.Segment, millis uint64)
+	Flush() error
 }
 
 // StoppedNode is the data directory of a node that is not running. Each tool that is given one

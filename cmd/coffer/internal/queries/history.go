@@ -250,6 +250,7 @@ expired. A credited deposit or repayment can remain active there.`,
 		if err != nil {
 			return err
 		}
+		warnIfIncomplete(s, len(l.Activities), limit, l.Next)
 		return s.Show(l, func(p *cli.Printer) {
 			p.Row("TIME", "TYPE", "AMOUNT", "STATUS", "CONFIRMED")
 			for _, x := range append(l.Local, l.Activities...) {
@@ -265,6 +266,13 @@ expired. A credited deposit or repayment can remain active there.`,
 }
 
 const cursorUsage = "continue from this cursor, which the previous page printed"
+
+// warnIfIncomplete reports a gap in the node's archive, which ends a page early although the list goes on.
+func warnIfIncomplete(s *session.Session, rows, limit int, next string) {
+	if next != "" && rows < limit {
+		s.Warn("This node lacks a part of its archive, so older deposits and payouts may be missing.")
+	}
+}
 
 // pageRows end a page of a list that begins at the log entry since.
 func pageRows(p *cli.Printer, next string, since uint64) {

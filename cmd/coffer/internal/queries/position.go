@@ -116,6 +116,9 @@ func checkCredited(ctx context.Context, c *client.Client, account, id string) er
 	return nil
 }
 
+// depositsPerPage is the API's default limit, which applies to Client.Inflows.
+const depositsPerPage = 50
+
 // awaitCollateral waits until the account has supply, all of it counts as collateral, and no deposit
 // is pending. If that is so from the start, it looks for a new deposit up to spare more times.
 func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, account string, spare int) error {
@@ -129,6 +132,9 @@ func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, 
 		a, err := c.Account(ctx, account)
 		if err != nil {
 			return err
+		}
+		if first {
+			warnIfIncomplete(s, len(deposits.Inflows), depositsPerPage, deposits.Next)
 		}
 		if len(deposits.Inflows) > 0 && deposits.Inflows[0].ID != newest {
 			if newest = deposits.Inflows[0].ID; !first {
