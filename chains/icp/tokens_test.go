@@ -3,11 +3,14 @@ package icp_test
 import (
 	"errors"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
@@ -111,5 +114,29 @@ func TestTokenBlockFromTheFutureDoesNotStopICP(t *testing.T) {
 	o, _, err := e.Watch(t.Context(), e.view, e.cursor)
 	if err != nil || o.Behind > 0 || o.Fee == nil {
 		t.Errorf("ten minutes later: behind %d, fee %v, unreadable %v, %v", o.Behind, o.Fee, o.Unreadable, err)
+	}
+}
+
+func TestRescanReachesTheStartOfATokenWithMoreBlocksThanICP(t *testing.T) {
+	w := newWorld(t)
+	w.fund(t, icpnode.ICP, payee, 1)
+	w.pass(time.Minute)
+	id := icpnode.Token + "/" + strconv.FormatUint(w.fund(t, icpnode.Token, vault, 7), 10)
+	for range 2*follow.Window + 20 {
+		w.fund(t, icpnode.Token, payee, 1)
+	}
+	w.pass(time.Minute)
+	e := w.eye(t)
+	e.view.First = w.fund(t, icpnode.ICP, payee, 1)
+	w.pass(5 * time.Second)
+	found := func() bool {
+		return slices.ContainsFunc(e.look(t).Inflows, func(in chains.Seen) bool { return in.Fact.ID == id })
+	}
+	if found() {
+		t.Fatal("the late follower has read the old block")
+	}
+	var err error
+	if e.cursor, err = e.Rescan(e.cursor, 0); err != nil || !found() {
+		t.Errorf("the rescan misses the deposit: %v", err)
 	}
 }

@@ -146,7 +146,8 @@ func (c *Chain) position(cur chains.Cursor) (p position, err error) {
 	return p, nil
 }
 
-// Rescan implements chains.Chain. It rereads as many blocks of each token as of the ICP ledger.
+// Rescan implements chains.Chain. It rereads as many blocks of each token as of the ICP ledger, or
+// from the token's own start if the height is not above the chain's.
 func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) {
 	p, err := c.position(cur)
 	if err != nil {
@@ -160,9 +161,12 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 			return cur, err
 		}
 		first := max(c.param.Start, height)
-		if i == 0 {
+		switch {
+		case i == 0:
 			blocks = s.Next - min(first, s.Next)
-		} else {
+		case height <= c.param.Start:
+			first = 0 // The next step raises this to the token's start, which takes requests to find.
+		default:
 			first = s.Next - min(blocks, s.Next)
 		}
 		if len(r.State) > 0 || i == 0 {
@@ -215,13 +219,12 @@ func (s *source) askTip(ctx context.Context) error {
 }
 
 // startOf returns the first block of a token that concerns the cluster. The token's height at the chain's
-// start is not recorded, so it is found from the time of the follower's first ICP block. Starting at the tip would
-// miss payments that a restored ledger has forgotten.
+// start is not recorded, so it is found from the time of the chain's start, or of the ICP block late if that is
+// higher. Starting at the tip would miss payments that a restored ledger has forgotten.
 //
 // The ICP ledger must have been read up to its tip, so that its start block is known to exist. If the token
 // has had no block since then, the follower starts with its last one.
-func (c *Chain) startOf(ctx context.Context, s *source) (uint64, error) {
-	late := s.icp.state.First
+func (c *Chain) startOf(ctx context.Context, s *source, late uint64) (uint64, error) {
 	first, err := c.book(c.canister("")).blocks(ctx, max(c.param.Start, late), 1)
 	if err != nil {
 		return 0, err
@@ -255,10 +258,15 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 	if !src.native {
 		page = tokenPage
 		if len(r.State) == 0 {
-			if src.start, err = c.startOf(ctx, src); err != nil {
+			if src.start, err = c.startOf(ctx, src, src.icp.state.First); err != nil {
 				return o, err
 			}
 			s.Next = src.start
+		}
+		if again := s.Rescan; again != nil && again.Early && again.First == 0 {
+			if again.First, err = c.startOf(ctx, src, 0); err != nil {
+				return o, err
+			}
 		}
 		if src.view.Watched != nil {
 			src.view.Watched = fromNow{src.view.Watched, s.Next}
