@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // settle runs steps, also after errors, until the follower has nothing left to read.
@@ -61,20 +60,26 @@ func TestOneWrongLookupDoesNotBlindALateFollower(t *testing.T) {
 	w.wantCoins(cur, lateTip, 1)
 }
 
-func TestOldCoinThatIsSpentInTheBlockAfterItsAdmission(t *testing.T) {
+func TestSearchInPrunedBlocksDoesNotStopTheFollower(t *testing.T) {
 	w := newSeeded(t)
-	coin := w.pay(30, 1, false)
-	w.spend(lateTip+1, coin)
-	_, old := caughtUp(t, w.chain, w.view(0), nil)
-	_, late := caughtUp(t, w.chain, w.view(lateFirst), nil)
-	w.book(coin, 30)
+	stolen := w.pay(30, 2, true)
+	w.spend(100, stolen)
+	deposit := w.pay(lateTip+1, 1, false)
+	w.pruned = 300
+	_, cur, _ := w.settle(w.chain, w.view(lateFirst), nil)
 	w.now += spacing
-	v := w.view(lateFirst)
-	v.Anchors = []chains.Anchor{{Name: coin.String(), Batch: 1}}
-	_, old = caughtUp(t, w.chain, v, old)
-	_, late = caughtUp(t, w.chain, v, late)
-	w.wantCoins(old, lateTip, 1)
-	if h, err := w.custody(late, lateTip); !errors.Is(err, chains.ErrNoBalance) && h.Amount != fixed.New(seedSats) {
-		t.Errorf("the late follower attests %s sat (%v), and the old one %d", h.Amount, err, seedSats)
+	o, cur, err := w.chain.Watch(t.Context(), w.view(lateFirst), cur)
+	if err != nil || len(o.Inflows) != 1 || o.Inflows[0].Fact.ID != deposit.String() {
+		t.Fatalf("deposits %+v, %v", o.Inflows, err)
+	}
+	if _, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) || len(o.Missing) != 1 || o.Scanned != nil || o.Again > 0 {
+		t.Errorf("balance: %v; missing %v, scanned %+v, pending %d", err, o.Missing, o.Scanned, o.Again)
+	}
+	w.pruned, w.downloads = 0, 0
+	o, cur = caughtUp(t, w.chain, w.view(lateFirst), cur)
+	wantTheft(t, o, stolen, 100)
+	w.wantCoins(cur, lateTip, 1)
+	if w.downloads != 300-100 {
+		t.Errorf("the search continued with %d downloads", w.downloads)
 	}
 }

@@ -18,7 +18,7 @@ import (
 // counts in a balance only once it is verified: by its spend, or by the chain node's unspent outputs.
 //
 // The ledger can gain an old coin later, when a rescan or screening admits a deposit. The follower
-// therefore compares its coins with the ledger's again after each new block.
+// therefore compares its coins with the ledger's again in each step that reads blocks, before it reads them.
 
 // A step verifies up to 1,000 coins, so 100,000 take a few minutes. Providers commonly accept batches of
 // 100 calls.
@@ -36,7 +36,11 @@ func (c *Chain) unseeded(v chains.View, s *follow.State, f func(k follow.Coin, c
 	below := max(s.First, s.Next-min(s.Next, follow.Window))
 	for held, certified := range v.Coins {
 		op, err := parseOutpoint(held.Outpoint)
-		if _, spent := s.Spends[held.Outpoint]; err != nil || spent || held.Height == 0 || held.Height >= below {
+		spend, spent := s.Spends[held.Outpoint]
+		if spent && spend.Height+follow.Window+1 < s.Next {
+			continue // It counts in no balance that can still be asked for.
+		}
+		if err != nil || held.Height == 0 || held.Height >= below {
 			continue
 		}
 		if k := (follow.Coin{TxID: op.Hash, Output: op.Index, Height: held.Height, Sats: held.Sats}); !s.Coins.Has(k) {
@@ -50,9 +54,22 @@ func (c *Chain) unseeded(v chains.View, s *follow.State, f func(k follow.Coin, c
 func (c *Chain) seed(v chains.View, s *follow.State) {
 	c.unseeded(v, s, func(k follow.Coin, certified bool) {
 		if certified {
-			s.Coins.Seed(k, follow.Unverified)
+			s.Adopt(k)
 		}
 	})
+}
+
+// seeding is the source of one step. It seeds before the first block is read, so that an idle step does
+// not go through the ledger's coins.
+type seeding struct {
+	*Chain
+	once func()
+}
+
+// Read implements follow.Source.
+func (s seeding) Read(ctx context.Context, from, to uint64, w follow.Want) ([]follow.Found, error) {
+	s.once()
+	return s.Chain.Read(ctx, from, to, w)
 }
 
 // doubtful returns the seeds that do not count and that the ledger still follows.
@@ -63,9 +80,8 @@ func doubtful(v chains.View, s *follow.State) map[follow.Doubt][]follow.Coin {
 	return s.Coins.Doubtful(func(k follow.Coin) bool { return v.Coin != nil && v.Coin(k.Name()) })
 }
 
-// verify asks the chain node about some unverified seeds. The follower must have read its best block.
-func (c *Chain) verify(ctx context.Context, v chains.View, s *follow.State) error {
-	seeds := doubtful(v, s)[follow.Unverified]
+// verify asks the chain node about some of the seeds. The follower must have read its best block.
+func (c *Chain) verify(ctx context.Context, s *follow.State, seeds []follow.Coin) error {
 	seeds = seeds[:min(len(seeds), verifyBatches*verifyAtOnce)]
 	var lacking []follow.Coin
 	progress := false
@@ -100,46 +116,39 @@ func (c *Chain) verify(ctx context.Context, v chains.View, s *follow.State) erro
 		return nil // A block that has arrived meanwhile may spend them.
 	}
 	for _, k := range lacking {
-		s.Coins.Seed(k, follow.Missing)
+		s.Lack(k)
 	}
-	s.Searched = 0
 	return nil
 }
 
-// searchMissing reads further back for the spends of missing seeds. Each pass goes twice as deep as the
-// last, because a pruned node has only recent blocks. A seed that is not found down to its own height is
-// absent, and the balance is then short by it, as it is for a follower that has read everything.
-func (c *Chain) searchMissing(v chains.View, s *follow.State) {
-	missing := doubtful(v, s)[follow.Missing]
-	if len(missing) == 0 || s.Rescanning(s.Next) {
-		return
+// settleSeeds verifies seeds and searches for those that are missing. Missing seeds are looked up again
+// in every step, because the earlier answer may have been wrong.
+//
+// A failure to resolve a missing seed only sets stuck. New blocks must still be followed, the seed is
+// reported anyway, and the next step tries again, possibly with another endpoint.
+func (c *Chain) settleSeeds(ctx context.Context, v chains.View, s *follow.State, lim follow.Limits) (stuck bool, err error) {
+	seeds := doubtful(v, s)
+	if err := c.verify(ctx, s, seeds[follow.Unverified]); err != nil {
+		return false, err
 	}
-	lowest := s.Next
-	for _, k := range missing {
-		lowest = min(lowest, k.Height)
-	}
-	switch lowest = max(lowest, c.param.Start); {
-	case s.Searched == 0:
-		s.Searched = max(lowest, s.First)
-	case s.Searched > lowest:
-		s.Searched = max(lowest, s.Searched-min(s.Searched, s.Next-s.Searched))
-	default:
-		for _, k := range missing {
-			s.Coins.Seed(k, follow.Absent)
-		}
-		return
-	}
-	s.Look(s.Searched, false)
+	lookup := c.verify(ctx, s, seeds[follow.Missing])
+	search := s.Seek(ctx, v, c, lim, doubtful(v, s)[follow.Missing])
+	return lookup != nil || search != nil, nil
 }
 
-// reportSeeds adds the seeds that are still in doubt to a chain view.
-func reportSeeds(v chains.View, s *follow.State, o *chains.Observations) {
+// reportSeeds adds the seeds that are still in doubt to a chain view. A search that is stuck is not
+// pending work, for which the caller would repeat the step sooner.
+func reportSeeds(v chains.View, s *follow.State, stuck bool, o *chains.Observations) {
 	seeds := doubtful(v, s)
 	for _, k := range seeds[follow.Missing] {
 		o.Missing = append(o.Missing, k.Name())
 	}
-	if n := len(seeds[follow.Unverified]) + len(o.Missing); n > 0 {
-		o.Again, o.Scanned = o.Again+uint64(n), nil
+	if len(seeds[follow.Unverified])+len(o.Missing) > 0 {
+		o.Scanned = nil
+	}
+	o.Again += uint64(len(seeds[follow.Unverified]))
+	if !stuck {
+		o.Again += uint64(len(o.Missing))
 	}
 }
 

@@ -356,3 +356,45 @@ func TestLateStart(t *testing.T) {
 		}
 	})
 }
+
+func TestOldCoinThatIsSpentInTheBlockAfterItsAdmission(t *testing.T) {
+	w := newSeeded(t)
+	coin := w.pay(30, 1, false)
+	w.spend(lateTip+1, coin)
+	_, old := caughtUp(t, w.chain, w.view(0), nil)
+	_, late := caughtUp(t, w.chain, w.view(lateFirst), nil)
+	w.book(coin, 30)
+	w.now += spacing
+	v := w.view(lateFirst)
+	v.Anchors = []chains.Anchor{{Name: coin.String(), Batch: 1}}
+	_, old = caughtUp(t, w.chain, v, old)
+	_, late = caughtUp(t, w.chain, v, late)
+	w.wantCoins(old, lateTip, 1)
+	w.wantCoins(late, lateTip, 1)
+}
+
+func TestOldCoinThatIsSpentBeforeItsAdmissionIsCertified(t *testing.T) {
+	for _, anchored := range []bool{true, false} {
+		w := newSeeded(t)
+		coin := w.pay(30, 1, false)
+		w.spend(lateTip+1, coin)
+		_, cur := caughtUp(t, w.chain, w.view(lateFirst), nil)
+		w.book(coin, 30)
+		v := w.view(lateFirst)
+		if anchored {
+			v.Anchors = []chains.Anchor{{Name: coin.String(), Batch: 1}}
+		}
+		w.certified, w.now = false, w.now+spacing
+		_, cur = caughtUp(t, w.chain, v, cur)
+		if h, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) {
+			t.Errorf("anchored %t: %s sat without the coin, %v", anchored, h.Amount, err)
+		}
+		w.certified, w.now = true, w.now+spacing
+		o, cur, err := w.chain.Watch(t.Context(), v, cur)
+		if err != nil || len(o.Missing) > 0 {
+			t.Fatalf("anchored %t: missing %v, %v", anchored, o.Missing, err)
+		}
+		w.wantCoins(cur, lateTip, 1)
+		w.wantCoins(cur, lateTip+1, 0)
+	}
+}

@@ -134,25 +134,19 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	}
 	c.ours.update(c.network, v.Watched)
 	c.ours.recheck(v.Uncertified)
-	if len(s.Blocks) == 0 {
-		s.Begin(v.First)
-		c.seed(v, s)
-	}
-	before := s.Next
-	behind, err := s.Step(ctx, v, c, follow.Limits{
+	s.Begin(v.First)
+	lim := follow.Limits{
 		Start: c.param.Start, Steps: stepBlocks, Chunk: 1, Longest: true, Fits: c.fits, Final: c.param.Final, Index: c.index,
-	})
+	}
+	behind, err := s.Step(ctx, v, seeding{c, sync.OnceFunc(func() { c.seed(v, s) })}, lim)
 	if err != nil {
 		return chains.Observations{}, nil, err
 	}
+	stuck := false
 	if behind == 0 {
-		if s.Next != before {
-			c.seed(v, s)
-		}
-		if err := c.verify(ctx, v, s); err != nil {
+		if stuck, err = c.settleSeeds(ctx, v, s, lim); err != nil {
 			return chains.Observations{}, nil, fmt.Errorf("verify the ledger's coins: %w", err)
 		}
-		c.searchMissing(v, s)
 	}
 	c.forgetSpentBonds(v, s)
 	anchors := map[string]bool{}
@@ -163,7 +157,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) })
 
 	o := s.Observe(c.name, behind)
-	reportSeeds(v, s, &o)
+	reportSeeds(v, s, stuck, &o)
 	withholdBonds(v, s, &o)
 	o.Tip = o.Head
 	o.Fee = c.fee(s, behind)

@@ -65,10 +65,10 @@ type State struct {
 
 	Forked uint64 `cbor:"15,keyasint,omitempty"` // Bitcoin: until the best chain has this height, it is told that it left what was final
 
-	// First is the height at which the follower began, if that was above the chain's start. Searched is
-	// how far down it has then looked for the spends of missing coins. Both are 0 before protocol version 4.
-	First    uint64 `cbor:"18,keyasint,omitempty"`
-	Searched uint64 `cbor:"19,keyasint,omitempty"`
+	// First is the height at which the follower began, if that was above the chain's start. Search is the
+	// position of its search for missing coins. Both are unset before protocol version 4.
+	First  uint64  `cbor:"18,keyasint,omitempty"`
+	Search *Search `cbor:"19,keyasint,omitempty"`
 
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
@@ -534,7 +534,7 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) erro
 		for _, f := range found {
 			// A walk down meets the spend of a coin first, and does not know it. So blocks above a
 			// coin that is new are read once more, now that it is known.
-			if f.Hidden && slices.ContainsFunc(f.Coins, func(k Coin) bool { return !s.Coins.has(k.TxID, k.Output) }) {
+			if f.Hidden && slices.ContainsFunc(f.Coins, func(k Coin) bool { return !s.Coins.is(k, Verified) }) {
 				s.look(Rescan{First: f.Height, Since: r.Since})
 			}
 			s.add(f)

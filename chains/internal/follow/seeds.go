@@ -27,6 +27,20 @@ func (s *State) Rescanning(height uint64) bool { return s.low() <= height }
 // Has reports whether a coin is known, be it doubtful or spent.
 func (c *Coins) Has(k Coin) bool { return c.has(k.TxID, k.Output) }
 
+// is reports whether a coin is known with the given doubt.
+func (c *Coins) is(k Coin, d Doubt) bool {
+	_, i, _ := c.find(k.TxID, k.Output)
+	return c.Has(k) && Doubt(c.record(i)[atSats]) == d
+}
+
+// Adopt enters a coin of the ledger as an unverified seed, with its spend if the follower has seen that.
+func (s *State) Adopt(k Coin) {
+	s.Coins.Seed(k, Unverified)
+	if p, ok := s.Spends[k.Name()]; ok {
+		s.Coins.spend(Gone{k.TxID, k.Output}, p.Height, false)
+	}
+}
+
 // Seed enters an unspent coin that was not read from a block, or changes the doubt about it.
 func (c *Coins) Seed(k Coin, d Doubt) {
 	k.Sats |= uint64(d) << doubtShift
