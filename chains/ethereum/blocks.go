@@ -28,6 +28,8 @@ func (c *Chain) Best(ctx context.Context) (uint64, error) {
 	return uint64(n), transport(err)
 }
 
+var errNoBlock = fmt.Errorf("%w: it has no block at a height that it reported", chains.ErrEndpoint)
+
 // HashAt implements follow.Source.
 func (c *Chain) HashAt(ctx context.Context, height uint64) (string, error) {
 	var b *struct {
@@ -37,7 +39,7 @@ func (c *Chain) HashAt(ctx context.Context, height uint64) (string, error) {
 		return "", transport(err)
 	}
 	if b == nil {
-		return "", fmt.Errorf("%w: it has no block at a height that it reported", chains.ErrEndpoint)
+		return "", errNoBlock
 	}
 	return b.Hash.Hex(), nil
 }

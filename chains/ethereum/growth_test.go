@@ -179,3 +179,23 @@ func TestEtherRecipientDoesNotWaitForItsTurn(t *testing.T) {
 		t.Errorf("after a restart, the round finds %+v", o.Inflows)
 	}
 }
+
+// A late follower begins at least 289 blocks below the finalized one, and a full node keeps 128 states.
+func TestFullNodeConfirmsTheFirstStepOfALateFollower(t *testing.T) {
+	w := newWorld(t)
+	w.Mine(t, 1)
+	v := chains.View{First: w.number(t, "latest")}
+	w.Mine(t, 200)
+	o, _, err := w.chain(t).Watch(t.Context(), v, nil)
+	if err != nil || o.Behind <= 128 {
+		t.Fatalf("%d blocks behind, %v", o.Behind, err)
+	}
+	second := w.chain(t)
+	atTip, _ := catchUp(t, w.chain(t), v, nil)
+	if has, err := second.Confirms(t.Context(), v, atTip); !has {
+		t.Fatalf("the newest block is not confirmed: %v", err)
+	}
+	if has, err := second.Confirms(t.Context(), v, o); !has {
+		t.Errorf("the node does not confirm block %d of its own chain, %d below its tip: %v", o.Head.Height, o.Behind, err)
+	}
+}

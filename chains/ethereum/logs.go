@@ -16,8 +16,9 @@ import (
 	"github.com/coffer-network/coffer/chains/internal/follow"
 )
 
-// roundCount divides the limits at which some providers cut a list of logs without reporting an error.
-const roundCount = 100
+// longList is the length from which a list of logs is never trusted to be complete. Several chain nodes
+// with different limits may serve one endpoint, and ordinary blocks have fewer transfers.
+const longList = 1000
 
 // transferFilter selects the Transfer events of a block: those of the contracts, or all if none is given.
 // It names the block by hash, because an empty answer for a height may come from a node that lacks the block.
@@ -43,6 +44,9 @@ func (c *Chain) arrivals(ctx context.Context, found []follow.Found, told []bool,
 	}
 	if err := c.rpc.ask(ctx, &c.events, batch); err != nil {
 		return fmt.Errorf("logs: %w", err)
+	}
+	for _, list := range logs {
+		c.noteLength(list)
 	}
 	for i, f := range blocks {
 		all, err := c.completeLogs(ctx, f, logs[i], batch[i].Error != nil || logs[i] == nil)
@@ -76,15 +80,35 @@ func (c *Chain) completeLogs(ctx context.Context, f *follow.Found, logs []types.
 		case logs == nil: // A block without such events has an empty list.
 			return nil, fmt.Errorf("%w: it returned null instead of a list of logs", chains.ErrBehind)
 		}
+		c.noteLength(logs)
 	}
-	if len(logs) == 0 || len(logs)%roundCount != 0 {
+	if !c.mayBeCut(logs) {
 		return logs, nil
 	}
 	all, err := c.receiptLogs(ctx, f.Hash)
 	if c.receiptsPruned(err, f.Height) {
+		f.Ignored = append(f.Ignored, follow.Ignored{
+			Height: f.Height, TxID: f.Hash,
+			Reason: "this block's list of transfers may be incomplete, and the chain node has no receipts for it; rescan with a chain node that has them",
+		})
 		return logs, nil
 	}
-	return all, err
+	return append(logs, all...), err // The list stays, so that a forged deposit in it exposes the endpoint.
+}
+
+// noteLength records the length of a list that the endpoint has returned. If concurrent calls lose an
+// update, the record is too low, which only costs receipts.
+func (c *Chain) noteLength(logs []types.Log) {
+	c.longest.Store(max(c.longest.Load(), int64(len(logs))))
+}
+
+// mayBeCut reports whether a list of logs may be incomplete. Some providers cut lists at a limit without
+// reporting an error. Whatever that limit is, no list exceeds it, so a list that is shorter than another
+// one was not cut. A chain node that has not indexed a block may return an empty list.
+//
+// The header cannot decide this, because nearly all bits of a busy block's Bloom filter are set.
+func (c *Chain) mayBeCut(logs []types.Log) bool {
+	return len(logs) == 0 || int64(len(logs)) >= min(c.longest.Load(), longList)
 }
 
 // receiptLogs returns all logs of a block from its verified receipts.

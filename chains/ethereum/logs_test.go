@@ -12,26 +12,6 @@ import (
 	"github.com/coffer-network/coffer/testnet/rpcproxy"
 )
 
-// A late follower begins at least 289 blocks below the finalized one, and a full node keeps 128 states.
-func TestFullNodeConfirmsTheFirstStepOfALateFollower(t *testing.T) {
-	w := newWorld(t)
-	w.Mine(t, 1)
-	v := chains.View{First: w.number(t, "latest")}
-	w.Mine(t, 200)
-	o, _, err := w.chain(t).Watch(t.Context(), v, nil)
-	if err != nil || o.Behind <= 128 {
-		t.Fatalf("%d blocks behind, %v", o.Behind, err)
-	}
-	second := w.chain(t)
-	atTip, _ := catchUp(t, w.chain(t), v, nil)
-	if has, err := second.Confirms(t.Context(), v, atTip); !has {
-		t.Fatalf("the newest block is not confirmed: %v", err)
-	}
-	if has, err := second.Confirms(t.Context(), v, o); !has {
-		t.Errorf("the node does not confirm block %d of its own chain, %d below its tip: %v", o.Head.Height, o.Behind, err)
-	}
-}
-
 func TestEmptyListOfLogsDoesNotMisleadAnotherEndpoint(t *testing.T) {
 	w := newWorld(t)
 	_, late := w.party(t)
@@ -70,5 +50,27 @@ func TestCutListWithoutReceiptsIsReported(t *testing.T) {
 	o, _, err := c.Watch(t.Context(), v, nil)
 	if err == nil && len(o.Inflows)+len(o.Ignored) == 0 {
 		t.Errorf("blocks up to %d count as read, and nothing reports the deposit or the cut list", o.Head.Height)
+	}
+}
+
+// In each case, the endpoint replaces the deposit with as many transfers of strangers as its limit allows.
+func TestListThatIsCutAtAnyLengthHidesNoDeposit(t *testing.T) {
+	w := newWorld(t)
+	in := w.Deposit(t)
+	w.Mine(t, 1)
+	for _, x := range []struct{ limit, longest int }{{0, 50}, {7, 0}, {256, 256}, {1024, 0}, {1024, 5000}} {
+		c, p := w.behind(t)
+		c.longest.Store(int64(x.longest))
+		p.Always("eth_getLogs", rpcproxy.Change(func(result json.RawMessage) json.RawMessage {
+			var logs []types.Log
+			if err := json.Unmarshal(result, &logs); err != nil || len(logs) == 0 {
+				return result
+			}
+			logs[0].Topics[2] = common.Hash{}
+			return marshal(t, slices.Repeat(logs[:1], x.limit))
+		}))
+		if !sees(t, c, in) {
+			t.Errorf("the deposit is missed at a limit of %d, after a list of %d", x.limit, x.longest)
+		}
 	}
 }

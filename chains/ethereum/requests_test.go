@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/trie"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/erc20"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -77,7 +78,8 @@ func (w *rented) header(height uint64) *types.Header {
 	for n := uint64(len(w.blocks)); n <= height; n++ {
 		h := &types.Header{
 			Number: new(big.Int).SetUint64(n), Difficulty: new(big.Int), GasLimit: 60_000_000, GasUsed: 30_000_000, Time: n * 12, BaseFee: big.NewInt(gwei),
-			UncleHash: types.EmptyUncleHash, TxHash: types.DeriveSha(w.txs, trie.NewStackTrie(nil)), ReceiptHash: common.Hash{1}, Extra: []byte{},
+			UncleHash: types.EmptyUncleHash, TxHash: types.DeriveSha(w.txs, trie.NewStackTrie(nil)), Extra: []byte{},
+			ReceiptHash: types.DeriveSha(w.receipts(n, common.Hash{}), trie.NewStackTrie(nil)),
 		}
 		for i := range h.Bloom { // On the main network, nearly all bits are set.
 			h.Bloom[i] = 0xff
@@ -90,6 +92,27 @@ func (w *rented) header(height uint64) *types.Header {
 	return w.blocks[height]
 }
 
+func (w *rented) heightOf(hash common.Hash) uint64 {
+	for height := len(w.blocks) - 1; height > 0; height-- {
+		if w.blocks[height].Hash() == hash {
+			return uint64(height)
+		}
+	}
+	return 0
+}
+
+// receipts returns those of a block. Earlier blocks have more transfers, as a follower that has run for a
+// while has seen a busier block than nearly every new one.
+func (w *rented) receipts(height uint64, block common.Hash) (all types.Receipts) {
+	for _, tx := range w.txs {
+		all = append(all, &types.Receipt{Type: tx.Type(), Status: types.ReceiptStatusSuccessful, Logs: []*types.Log{}})
+	}
+	for range 1 + before - min(height, before) {
+		all[0].Logs = append(all[0].Logs, &types.Log{Topics: []common.Hash{common.HexToHash(erc20.Transfer), {}, {}}, Data: make([]byte, 32), BlockHash: block})
+	}
+	return all
+}
+
 func (w *rented) answer(method string, params []json.RawMessage) any {
 	switch method {
 	case "eth_chainId":
@@ -97,7 +120,16 @@ func (w *rented) answer(method string, params []json.RawMessage) any {
 	case "eth_blockNumber":
 		return hexutil.EncodeUint64(w.head())
 	case "eth_getLogs":
-		return []any{}
+		var filter struct{ BlockHash common.Hash }
+		_ = json.Unmarshal(params[0], &filter)
+		return w.receipts(w.heightOf(filter.BlockHash), filter.BlockHash)[0].Logs
+	case "eth_getBlockReceipts", "eth_getBlockByHash":
+		var hash common.Hash
+		_ = json.Unmarshal(params[0], &hash)
+		if method == "eth_getBlockReceipts" {
+			return w.receipts(w.heightOf(hash), hash)
+		}
+		return w.answer("eth_getBlockByNumber", []json.RawMessage{fmt.Appendf(nil, `"%#x"`, w.heightOf(hash)), params[1]})
 	case "eth_getBalance":
 		return "0x0"
 	case "eth_maxPriorityFeePerGas":

@@ -1,7 +1,9 @@
 package ethereum
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/big"
@@ -70,6 +72,7 @@ type Chain struct {
 	progress follow.Progress
 	index    *follow.Index
 	payments payments
+	longest  atomic.Int64 // the length of the longest list of logs that the endpoint has returned
 
 	whole, events, state, pair lot // blocks, logs, balances, and the questions of word
 }
@@ -395,20 +398,13 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	if err := c.checkChain(ctx); err != nil {
 		return false, err
 	}
-	var wei hexutil.Big
-	err := c.rpc.CallContext(ctx, &wei, "eth_getBalance", common.Address{}, map[string]any{"blockHash": o.Head.Hash, "requireCanonical": true})
-	if asRPC(err) {
-		syncing := any(false)
-		if err := c.rpc.CallContext(ctx, &syncing, "eth_syncing"); err != nil && !asRPC(err) {
-			return false, transport(err)
-		}
-		if syncing != false {
-			return false, fmt.Errorf("%w: it is still syncing", chains.ErrBehind)
-		}
-		return false, nil
+	// The block is compared by its hash, because a full node has no state for a follower that is far behind.
+	hash, err := c.HashAt(ctx, o.Head.Height)
+	if err != nil && !asRPC(err) && !errors.Is(err, errNoBlock) {
+		return false, err
 	}
-	if err != nil {
-		return false, transport(err)
+	if err != nil || hash != o.Head.Hash {
+		return false, c.checkSynced(ctx)
 	}
 	var owners []string
 	var fits []func(fixed.Int) bool
@@ -426,6 +422,9 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 		fits = append(fits, func(wei fixed.Int) bool { return wei == f.Amount })
 	}
 	balances, err := c.balances(ctx, owners, o.Tip.Hash)
+	if asRPC(err) { // A node that is syncing has blocks before it has their state.
+		return false, cmp.Or(c.checkSynced(ctx), err)
+	}
 	if err != nil {
 		return false, transport(err)
 	}
@@ -435,6 +434,18 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 		}
 	}
 	return true, nil
+}
+
+// checkSynced fails with chains.ErrBehind if the chain node says that it is still syncing.
+func (c *Chain) checkSynced(ctx context.Context) error {
+	syncing := any(false)
+	if err := c.rpc.CallContext(ctx, &syncing, "eth_syncing"); err != nil && !asRPC(err) {
+		return transport(err)
+	}
+	if syncing != false {
+		return fmt.Errorf("%w: it is still syncing", chains.ErrBehind)
+	}
+	return nil
 }
 
 // checkChain asks once per process that the node is of our chain.

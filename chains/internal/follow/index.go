@@ -53,9 +53,13 @@ func (x *Index) add(f Found) {
 	for i, p := range f.Parties {
 		keys[i] = x.key(p)
 	}
-	slices.Sort(keys)
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	// A header does not prove that an endpoint has shown all parties, so none is ever taken back.
+	if known := x.blocks[f.Height]; known.hash == f.Hash {
+		keys = append(keys, known.parties...)
+	}
+	slices.Sort(keys)
 	x.blocks[f.Height] = indexed{f.Hash, f.Parent, slices.Clone(slices.Compact(keys))}
 }
 

@@ -144,6 +144,16 @@ func TestDiscardedStepLosesNoDeposit(t *testing.T) {
 	c.expect(2, "late@390")
 }
 
+func TestEndpointCannotRemoveAPartyFromTheIndex(t *testing.T) {
+	c := newIndexedChain(t, 400)
+	c.pays[390] = "late"
+	c.expect(400)
+	b, _ := c.index.at(390)
+	c.index.add(Found{Block: Block{Height: 390, Hash: b.hash}, Parent: b.parent})
+	c.list.Add("late", 400)
+	c.expect(2, "late@390")
+}
+
 func TestOperatorsRescanIgnoresTheIndex(t *testing.T) {
 	c := newIndexedChain(t, 400)
 	c.expect(400)

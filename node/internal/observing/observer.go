@@ -327,6 +327,10 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	for _, i := range o.Ignored {
 		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
+			if i.Address == "" { // It concerns a whole block.
+				n.Log().Warn("a deposit may have been missed", slog.String("chain", name), slog.String("block", i.TxID), slog.String("reason", i.Reason))
+				continue
+			}
 			n.Log().Info("a transfer arrived but is not credited", slog.String("chain", name), slog.String("tx", i.TxID), slog.String("reason", i.Reason))
 			n.Metrics().Ignored(name) // not by reason, which contains a token name that anyone can choose
 		}
