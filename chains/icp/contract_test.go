@@ -19,7 +19,11 @@ func TestContract(t *testing.T) {
 	w := newWorld(t)
 	w.Slow(true)
 	chaintest.RunAtOnce(t, &contract{world: w})
-	t.Run("LateStart", func(t *testing.T) { chaintest.RunLateStart(t, &contract{world: w}) })
+	t.Run("LateStart", func(t *testing.T) {
+		w := newWorld(t) // A request that is still pending would take the block that Deposit predicts.
+		w.Slow(true)
+		chaintest.RunLateStart(t, &contract{world: w})
+	})
 }
 
 // contract adapts world to the contract tests, in which nothing happens until a block is mined. Each block
