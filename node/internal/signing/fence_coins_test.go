@@ -81,18 +81,18 @@ func TestManyCoinsAreCheckedInParallelAndOnce(t *testing.T) {
 	})
 }
 
-func TestAMissingCoinStopsNewerAndOlderPlans(t *testing.T) {
-	c, older := plantest.Paying(t)
+func TestANewCoinThatIsMissingStopsEveryCheck(t *testing.T) {
+	c, _ := plantest.Paying(t)
 	f := newCoinFence()
-	if err := f.cover(t.Context(), c.State, &consuming{}, older.Newest().Height); err != nil {
+	if err := f.cover(t.Context(), c.State, &consuming{}); err != nil {
 		t.Fatal(err)
 	}
 	c.All(ledger.KindInflow, c.Inflow(c.Open(plantest.WalletOf(t, 7)), "btc", "1000000", "block-2"))
 	c.Mine()
 	chain := &consuming{gone: freeResources(c.State, ledger.Bitcoin)}
-	for _, planned := range []uint64{c.State.Height, older.Newest().Height} {
-		if err := f.cover(t.Context(), c.State, chain, planned); !errors.Is(err, ErrFence) {
-			t.Errorf("planned at height %d: %v", planned, err)
+	for check := range 2 {
+		if err := f.cover(t.Context(), c.State, chain); !errors.Is(err, ErrFence) {
+			t.Errorf("check %d: %v", check, err)
 		}
 	}
 }

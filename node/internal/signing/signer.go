@@ -301,7 +301,7 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 	if chain != ledger.Bitcoin {
 		return new(Fence).Check(ctx, v, chain, c, spends, w.Observer.Picture(chain))
 	}
-	if err := coins.cover(ctx, v, c, b.Newest().Height); err != nil {
+	if err := coins.cover(ctx, v, c); err != nil {
 		return err
 	}
 	if err := checkUnspent(ctx, chain, c, spends); err != nil {
