@@ -3,30 +3,19 @@ package guardian
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
-	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 // The ledger archives a record a day after it has finished, by a clock that the members control. A guardian
-// therefore stores the segments that its replay yields, and puts their records back before it compares two
-// states. Totals in the state could not replace the records, because the guardian's own chain nodes must
-// decide the outcome of each payout. Segments below the guardian's snapshot are deleted.
-
-// The files in archiveDir are named by a log height and one of these suffixes.
-const (
-	archiveDir    = "archive"
-	segmentSuffix = ".segment" // a ledger.Segment
-	gapSuffix     = ".gap"     // an archiveGap that ends at the height
-)
+// therefore stores the segments, and puts their records back before it compares two states. Totals in the
+// state could not replace the records, because the guardian's own chain nodes must decide the outcome of
+// each payout.
+//
+// The records between two states are complete if and only if the segments at hand lead from the archive's
+// head in one state to that in the other. The record of a gap only limits the wait for its segments.
 
 // archiveGap describes a gap in the log during which the ledger archived records.
 type archiveGap struct {
@@ -34,200 +23,141 @@ type archiveGap struct {
 	From    ledger.ArchiveHead `cbor:"2,keyasint"`
 	To      ledger.ArchiveHead `cbor:"3,keyasint"`
 	Crossed int64              `cbor:"4,keyasint"` // by the guardian's clock, in Unix seconds
-	// Known has the finished records that the guardian had before the gap. Its height is the gap's end.
+	// Known has the records whose outcome the guardian knew before the gap. Its height is the gap's end.
 	Known ledger.Segment `cbor:"5,keyasint"`
 }
 
 // fullState is a state with the records that were archived since an earlier one. It is only for reading.
 type fullState struct {
 	*ledger.State
-	// gaps are those whose segments the guardian lacks, oldest first. It is empty unless a batch is
-	// missing that the earlier state had not finished.
-	gaps []archiveGap
+	// missingUpTo is the highest log height at which a missing segment can lie, or 0 if none is missing.
+	missingUpTo uint64
+	// lost means that a segment is missing outside the gaps in the log, so the guardian once had it.
+	lost bool
+	// crossed is when the guardian crossed the first gap whose segments it lacks.
+	crossed time.Time
 }
+
+func (s fullState) complete() bool { return s.missingUpTo == 0 }
 
 // lacksBatchesAbove reports whether batches that were planned after a log height may be missing.
-func (s fullState) lacksBatchesAbove(height uint64) bool {
-	return slices.ContainsFunc(s.gaps, func(gap archiveGap) bool { return gap.Known.Height > height })
-}
+func (s fullState) lacksBatchesAbove(height uint64) bool { return s.missingUpTo > height }
 
-// checkDeductible fails while payouts may be missing, because their accounts would be paid twice. The wait
-// counts from the first gap and ends like that for an undecided payout, because thieves can cause gaps.
+// checkDeductible fails while records are missing, because an account could be paid twice or too little.
+// Thieves can cause a gap and withhold its segments, so that wait ends like the one for an undecided payout.
+// They cannot make a guardian lose a file, so the wait for a lost segment does not end.
 func (s fullState) checkDeductible(now time.Time) error {
-	if len(s.gaps) == 0 {
+	end := s.crossed.Add(withholdFor)
+	if s.complete() || !s.lost && !now.Before(end) {
 		return nil
 	}
-	first := s.gaps[0]
-	if end := time.Unix(first.Crossed, 0).Add(withholdFor); now.Before(end) {
-		return fmt.Errorf("this guardian lacks payouts that were archived between log heights %d and %d, so it cannot deduct them: "+
-			"copy the missing %s files from the %s directory of a guardian who has replayed that log, or wait until %s",
-			first.After+1, first.Known.Height, segmentSuffix, archiveDir, end.UTC().Format(timeLayout))
+	advice := "this guardian lacks payouts and deposits that the ledger has archived, so it cannot compute the deductions: " +
+		"add a node or a guardian that has them to its nodes, and run coffer guardian watch --once"
+	if s.lost {
+		return errors.New(advice)
 	}
-	return nil
-}
-
-func (g *Guardian) archiveFile(height uint64, suffix string) string {
-	return filepath.Join(g.at(archiveDir), fmt.Sprintf("%020d%s", height, suffix))
-}
-
-// archivedHeights lists the heights of the files with a suffix that lie above after and up to last, in ascending order.
-func (g *Guardian) archivedHeights(suffix string, after, last uint64) ([]uint64, error) {
-	files, err := os.ReadDir(g.at(archiveDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	var heights []uint64
-	for _, f := range files {
-		number, ok := strings.CutSuffix(f.Name(), suffix)
-		if height, err := strconv.ParseUint(number, 10, 64); ok && err == nil && after < height && height <= last {
-			heights = append(heights, height)
-		}
-	}
-	return heights, nil
-}
-
-func (g *Guardian) writeArchived(height uint64, suffix string, v any) error {
-	if err := os.MkdirAll(g.at(archiveDir), 0o700); err != nil {
-		return err
-	}
-	if err := atomicfile.SyncDir(g.dir); err != nil {
-		return err
-	}
-	return atomicfile.Write(g.archiveFile(height, suffix), ledger.Marshal(v))
-}
-
-func (g *Guardian) readArchived(height uint64, suffix string, v any) error {
-	file := g.archiveFile(height, suffix)
-	b, err := userfile.Read(file, userfile.MaxData)
-	if err != nil {
-		return err
-	}
-	if err := ledger.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	return nil
-}
-
-// storeSegments must be called before their log entries are stored, because a restart does not write them.
-func (g *Guardian) storeSegments(segments []*ledger.Segment) error {
-	for _, s := range segments {
-		if err := g.writeArchived(s.Height, segmentSuffix, s); err != nil {
-			return err
-		}
-	}
-	return nil
+	return fmt.Errorf("%s, or wait until %s", advice, end.UTC().Format(timeLayout))
 }
 
 // storeGap records that the replay continues at after without the log that leads there from before.
+//
+// It leaves out an open batch unless the guardian has seen it paid. That batch may have got another
+// transaction in the gap, which would look like a theft beside the old ones.
 func (g *Guardian) storeGap(before, after *ledger.State) error {
 	if before.Archive == after.Archive {
 		return nil
 	}
-	known := ledger.Segment{Height: after.Height}
+	seen, err := g.knownPayouts()
+	if err != nil {
+		return err
+	}
+	known, decided := ledger.Segment{Height: after.Height}, map[uint64]bool{}
+	for id, b := range before.Batches.All() {
+		_, held := before.OnHold.Get(id)
+		if _, kept := after.Batches.Get(id); !kept && (b.Done && !held || seen.Paid[batchKey(b)]) {
+			known.Batches = append(known.Batches, b)
+			for _, payout := range b.Outflows {
+				decided[payout] = true
+			}
+		}
+	}
+	for id, o := range before.Outflows.All() {
+		if _, kept := after.Outflows.Get(id); !kept && (decided[id] || o.State == ledger.Paid || o.State == ledger.Refunded) {
+			known.Outflows = append(known.Outflows, o)
+		}
+	}
 	for id, in := range before.Inflows.All() {
 		if _, kept := after.Inflows.Get(id); !kept && !in.Incoming() {
 			known.Inflows = append(known.Inflows, in)
 		}
 	}
-	for id, o := range before.Outflows.All() {
-		if _, kept := after.Outflows.Get(id); !kept && (o.State == ledger.Paid || o.State == ledger.Refunded) {
-			known.Outflows = append(known.Outflows, o)
-		}
-	}
-	for id, b := range before.Batches.All() {
-		_, held := before.OnHold.Get(id)
-		if _, kept := after.Batches.Get(id); !kept && b.Done && !held {
-			known.Batches = append(known.Batches, b)
-		}
-	}
-	return g.writeArchived(after.Height, gapSuffix, archiveGap{before.Height, before.Archive, after.Archive, g.now().Unix(), known})
+	gap := archiveGap{before.Height, before.Archive, after.Archive, g.now().Unix(), known}
+	return g.writeArchived(gapName(after.Height), ledger.Marshal(gap))
 }
 
 // withArchived returns the later of two states of the guardian's history, with the records that were
-// archived between them.
+// archived between them. It needs no network.
 func (g *Guardian) withArchived(earlier, later *ledger.State) (fullState, error) {
-	ends, err := g.archivedHeights(gapSuffix, earlier.Height, later.Height)
-	if err != nil {
-		return fullState{}, err
-	}
-	heights, err := g.archivedHeights(segmentSuffix, earlier.Height, later.Height)
-	if err != nil {
-		return fullState{}, err
-	}
-	full := fullState{State: later}
-	var segments []*ledger.Segment
-	replayed := slices.Clone(heights)
-	for _, end := range ends {
-		var gap archiveGap
-		if err := g.readArchived(end, gapSuffix, &gap); err != nil {
-			return fullState{}, err
-		}
-		first, _ := slices.BinarySearch(heights, gap.After+1)
-		beyond, _ := slices.BinarySearch(heights, end+1)
-		copied, complete := g.copiedSegments(gap, heights[first:beyond])
-		if !complete {
-			copied, full.gaps = []*ledger.Segment{&gap.Known}, append(full.gaps, gap)
-		}
-		segments = append(segments, copied...)
-		replayed = slices.DeleteFunc(replayed, func(height uint64) bool { return gap.After < height && height <= end })
-	}
-	for _, height := range replayed {
-		s := &ledger.Segment{}
-		if err := g.readArchived(height, segmentSuffix, s); err != nil {
-			return fullState{}, err
-		}
-		segments = append(segments, s)
-	}
+	full, segments, err := g.segmentsBetween(earlier, later, g.storedLink)
 	if len(segments) > 0 {
 		full.State = later.WithArchived(segments)
 	}
-	if len(full.gaps) > 0 && hasBatchesSince(earlier, full.State) {
-		full.gaps = nil
-	}
-	return full, nil
+	return full, err
 }
 
-// copiedSegments reads the segments within a gap. They come from somebody else, so they count only if
-// all of them together lead to the archive's head after the gap.
-func (g *Guardian) copiedSegments(gap archiveGap, heights []uint64) (segments []*ledger.Segment, complete bool) {
-	head := gap.From
-	for _, height := range heights {
-		s := &ledger.Segment{}
-		if g.readArchived(height, segmentSuffix, s) != nil {
-			return nil, false
+// linkSource returns the verified link that leads to a head, or nil if it has none.
+type linkSource func(ledger.ArchiveHead) *link
+
+// between follows the chain back from one head to an earlier one. It returns the segments that it has
+// found, newest first, and whether they connect the heads.
+func (source linkSource) between(earlier, head ledger.ArchiveHead) (segments []*ledger.Segment, connected bool) {
+	for head.Segments > earlier.Segments {
+		l := source(head)
+		if l == nil {
+			break
 		}
-		segments, head = append(segments, s), head.Next(s.Digest())
+		segments, head = append(segments, l.segment), l.previous
 	}
-	return segments, head == gap.To
+	return segments, head == earlier
 }
 
-// hasBatchesSince reports whether the later state has every batch that the earlier one had not finished.
-func hasBatchesSince(earlier, later *ledger.State) bool {
-	for id, b := range earlier.Batches.All() {
-		_, held := earlier.OnHold.Get(id)
-		if _, kept := later.Batches.Get(id); !kept && (!b.Done || held) {
-			return false
+// segmentsBetween returns the segments between two states, oldest first, and what is missing. If the chain
+// is broken, it continues at the heads that the guardian had at the ends of each gap.
+func (g *Guardian) segmentsBetween(earlier, later *ledger.State, source linkSource) (fullState, []*ledger.Segment, error) {
+	full := fullState{State: later}
+	segments, connected := source.between(earlier.Archive, later.Archive)
+	if connected {
+		slices.Reverse(segments)
+		return full, segments, nil
+	}
+	gaps, err := g.gaps()
+	if err != nil {
+		return fullState{}, nil, err
+	}
+	segments = nil
+	head, height := later.Archive, later.Height
+	backTo := func(olderHead ledger.ArchiveHead, olderHeight uint64) bool {
+		found, connected := source.between(olderHead, head)
+		if !connected {
+			full.missingUpTo = max(full.missingUpTo, height)
+		}
+		segments, head, height = append(segments, found...), olderHead, olderHeight
+		return connected
+	}
+	for _, gap := range slices.Backward(gaps) {
+		if gap.Known.Height > height || gap.After < earlier.Height {
+			continue
+		}
+		if !backTo(gap.To, gap.Known.Height) {
+			full.lost = true
+		}
+		if !backTo(gap.From, gap.After) {
+			segments, full.crossed = append(segments, &gap.Known), time.Unix(gap.Crossed, 0)
 		}
 	}
-	next := earlier.NextBatch
-	for range later.Batches.From(next) {
-		next++
+	if !backTo(earlier.Archive, earlier.Height) {
+		full.lost = true
 	}
-	return next >= later.NextBatch
-}
-
-// pruneArchive deletes the files below the oldest state that an order or Accept can still name.
-func (g *Guardian) pruneArchive() error {
-	for _, suffix := range []string{segmentSuffix, gapSuffix} {
-		heights, err := g.archivedHeights(suffix, 0, min(g.audit.BaseHeights[0], g.cert.Approval.RootHeight))
-		if err != nil {
-			return err
-		}
-		for _, height := range heights {
-			if err := os.Remove(g.archiveFile(height, suffix)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	slices.Reverse(segments)
+	return full, segments, nil
 }

@@ -2,6 +2,8 @@ package guardian
 
 import (
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -71,7 +73,7 @@ func (c *servedCluster) deductible(g *Guardian) error {
 }
 
 func TestArchivedPayoutIsNoTheft(t *testing.T) {
-	for _, how := range []string{"replayed", "in a gap", "unconfirmed before a gap", "before the guardian's start"} {
+	for _, how := range []string{"replayed", "in a gap", "unconfirmed before a gap", "withheld in a gap", "before the guardian's start"} {
 		t.Run(how, func(t *testing.T) {
 			c := newServedCluster(t)
 			g, w, account := c.funded()
@@ -81,13 +83,13 @@ func TestArchivedPayoutIsNoTheft(t *testing.T) {
 				c.ok(err)
 			}
 			c.archiveBatch(batch)
-			c.set(func() { c.noLog = strings.HasSuffix(how, "gap") })
+			c.set(func() { c.noLog, c.noLinks = strings.HasSuffix(how, "gap"), how != "in a gap" })
 			if how == "before the guardian's start" {
 				g = c.guardian()
 			}
 			c.advances(withoutPrices(g))
 			c.expectClaim(g, account, 90_000_000)
-			c.ok(c.deductible(g))
+			c.ok(c.deductible(g)) // The snapshot has passed whatever is missing.
 
 			for coin := range c.State.Coins.All() {
 				c.chains[ledger.Bitcoin].Foreign(coin)
@@ -131,7 +133,7 @@ func TestArchivedRecordsStillChangeAClaim(t *testing.T) {
 	unchanged(c.reopen(g))
 
 	// A guardian that has missed the payout waits for its record, and takes only the genuine one.
-	c.set(func() { c.noLog = true })
+	c.set(func() { c.noLog, c.noLinks = true, true })
 	c.look(absent)
 	if c.deductible(absent) == nil {
 		t.Fatal("a guardian that lacks the payout would pay it again")
@@ -140,21 +142,17 @@ func TestArchivedRecordsStillChangeAClaim(t *testing.T) {
 	c.ok(c.deductible(absent))
 	absent.clock = c.now
 
-	heights, err := g.archivedHeights(segmentSuffix, 0, c.State.Height)
-	c.ok(err)
-	copySegments := func(change func(*ledger.Segment)) {
-		for _, height := range heights {
-			s := &ledger.Segment{}
-			c.ok(g.readArchived(height, segmentSuffix, s))
-			change(s)
-			c.ok(absent.storeSegments([]*ledger.Segment{s}))
-		}
+	forger := c.serverWith(segmentPath, func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write(link{absent.books.Archive, &ledger.Segment{Number: absent.books.Archive.Segments + 1}}.encode())
+	})
+	absent.Nodes = []string{forger}
+	if r := c.look(absent); c.deductible(absent) == nil || !strings.Contains(r.Warning, "archived records") {
+		t.Fatalf("a forged segment is accepted: %+v", r)
 	}
-	copySegments(func(s *ledger.Segment) { s.Outflows = nil })
-	if c.deductible(absent) == nil {
-		t.Fatal("a forged segment is accepted")
-	}
-	copySegments(func(*ledger.Segment) {})
+	other := httptest.NewServer(g.handler())
+	defer other.Close()
+	absent.Nodes = []string{forger, other.URL}
+	c.look(absent)
 	c.ok(c.deductible(absent))
 	// Its chain node may no longer show the payout, which is then withheld.
 	if got, err := absent.claimsIn(absent.books); err != nil || got.deductions[account].current != want.deductions[account].current {
@@ -208,7 +206,7 @@ func TestMissingBatchesRestartADoubt(t *testing.T) {
 	}
 	v, later := w.View(), time.Now().Add(time.Hour)
 	for gapEnd, restarts := range map[uint64]bool{v.Height: false, v.Height + 1: true} {
-		full := fullState{v, []archiveGap{{Known: ledger.Segment{Height: gapEnd}}}}
+		full := fullState{State: v, missingUpTo: gapEnd}
 		if d := r.doubtAbout(w.g.inspected.losses[0], full, later); d.Since.Equal(later) != restarts {
 			t.Errorf("with a gap up to height %d, the doubt at height %d is %+v", gapEnd, v.Height, d)
 		}

@@ -97,6 +97,10 @@ func (g *Guardian) recordPayouts() error {
 		}
 	}
 	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
+	if !latest.complete() { // The chain nodes may no longer show an outcome when its batch has been restored.
+		maps.Copy(r.Paid, old.Paid)
+		maps.Copy(r.Since, old.Since)
+	}
 	for b := range payBatchesSince(g.books, latest.State) {
 		key := batchKey(b)
 		if paid, ok := observed[key]; ok {
@@ -115,7 +119,8 @@ func (g *Guardian) recordPayouts() error {
 	if len(r.Since) == 0 && len(old.Since) == 0 {
 		return nil
 	}
-	if err := writeJSON(g.at(payoutsFile), r); err != nil {
+	// A deduction that returns with a lost segment has not risen, and must not be waived.
+	if err := writeJSON(g.at(payoutsFile), r); err != nil || latest.lost {
 		return err
 	}
 	return g.recordRises(latest.State)

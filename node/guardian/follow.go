@@ -67,7 +67,7 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 			} else if a.err == nil {
 				var s step
 				if s, a.err = g.replay(a.page); a.err == nil {
-					if err := g.storeSegments(s.archived); err != nil {
+					if err := g.storeLinks(s.archived); err != nil {
 						return p, err
 					}
 					if err := g.log.Load().Append(s.page); err != nil {

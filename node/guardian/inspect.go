@@ -36,14 +36,15 @@ type finding struct {
 
 // inspection joins the surveys of all chains.
 type inspection struct {
-	state    *ledger.State // the replayed state, with the records that were archived since the snapshot
-	excuse   string
-	losses   []loss
-	doubts   map[string]doubt // by Theft.key, including those that this look could not check
-	checked  map[string]bool  // chains that were read to their tip
-	weighed  map[string]bool  // assets whose balance was compared
-	complete bool             // every listed chain was checked without a problem
-	problems []string
+	state        *ledger.State // the replayed state, with the records that were archived since the snapshot
+	lacksRecords bool          // some of those records are missing
+	excuse       string
+	losses       []loss
+	doubts       map[string]doubt // by Theft.key, including those that this look could not check
+	checked      map[string]bool  // chains that were read to their tip
+	weighed      map[string]bool  // assets whose balance was compared
+	complete     bool             // every listed chain was checked without a problem
+	problems     []string
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or
@@ -113,7 +114,7 @@ func (g *Guardian) surveyChains(ctx context.Context, books *ledger.State, v full
 		s := &survey{
 			chain: p.Name, adapter: adapter, cursorFile: g.at(cursorFileOf(p.Name)),
 			books: books, state: v.State, suspected: suspected, established: established,
-			lacksBatches: len(v.gaps) > 0, stale: staleSpends(g.observed[p.Name]),
+			lacksBatches: !v.complete(), stale: staleSpends(g.observed[p.Name]),
 		}
 		surveys = append(surveys, s)
 		if err != nil {
@@ -136,7 +137,7 @@ func cursorFileOf(chain string) string {
 
 // join collects the losses of all chains. A doubt ends only when a look has checked it again.
 func join(surveys []*survey, record lookRecord, v fullState, now time.Time) inspection {
-	in := inspection{state: v.State, doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
+	in := inspection{state: v.State, lacksRecords: !v.complete(), doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
 	maps.Copy(in.doubts, record.Doubts)
 	for _, s := range surveys {
 		in.checked[s.chain] = s.read

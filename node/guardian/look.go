@@ -95,6 +95,9 @@ func (g *Guardian) followAndInspect(ctx context.Context) (p progress, found find
 	if p, err = g.follow(ctx); err != nil || g.newestRoot().state == nil {
 		return p, found, err
 	}
+	if err := g.restoreArchive(ctx); err != nil {
+		return p, found, err
+	}
 	if err := g.readPrices(ctx, g.latest()); err != nil {
 		return p, found, err
 	}
@@ -174,6 +177,9 @@ func (g *Guardian) warning() string {
 	v := g.latest()
 	if v.Version < replayRules && g.log.Load().Status().Last < v.Height {
 		list = append(list, "the cluster serves no log, so its snapshots are taken without a replay")
+	}
+	if g.inspected.lacksRecords {
+		list = append(list, "no server has sent the archived records that this guardian lacks, which delays compensation")
 	}
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -48,6 +49,8 @@ type servedCluster struct {
 	market   map[string]uint64 // USD by symbol
 	time     time.Time
 	noLog    bool
+	links    [][]byte // the archive's segments, as a node serves them
+	noLinks  bool
 }
 
 func newServedCluster(t *testing.T, change ...func(*ledger.Genesis)) *servedCluster {
@@ -109,6 +112,8 @@ func (c *servedCluster) handler() http.Handler {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		symbol, isPrice := strings.CutPrefix(r.URL.Path, "/price/")
+		segment, isSegment := strings.CutPrefix(r.URL.Path, segmentPath)
+		number, _ := strconv.Atoi(segment)
 		switch {
 		case isPrice:
 			_ = json.NewEncoder(w).Encode(map[string]any{"asset": symbol, "price": fmt.Sprint(c.market[symbol]), "time": c.time})
@@ -118,6 +123,8 @@ func (c *servedCluster) handler() http.Handler {
 			_ = ledger.WriteBooks(w, c.snapshot.state, c.snapshot.cert)
 		case r.URL.Path == logarchive.Path && !c.noLog:
 			c.log.ServeHTTP(w, r)
+		case isSegment && !c.noLinks && 0 < number && number <= len(c.links):
+			_, _ = w.Write(c.links[number-1])
 		default:
 			http.NotFound(w, r)
 		}
@@ -149,7 +156,12 @@ func approvalOf(s *ledger.State) ledger.Approval {
 // collect turns the commands that the ledger has applied into entries.
 func (c *servedCluster) collect() {
 	for _, command := range c.Log {
-		c.pending = append(c.pending, logarchive.Entry{Header: c.archive.Execute(command).Header, Command: command})
+		previous := c.archive.Archive
+		r := c.archive.Execute(command)
+		c.pending = append(c.pending, logarchive.Entry{Header: r.Header, Command: command})
+		if r.Archived != nil {
+			c.set(func() { c.links = append(c.links, link{previous, r.Archived}.encode()) })
+		}
 	}
 	c.Log = nil
 }

@@ -123,7 +123,7 @@ type step struct {
 	page     logarchive.Page
 	state    *ledger.State
 	notes    notes
-	archived []*ledger.Segment
+	archived []link
 }
 
 // before returns a private copy of the newest state, ready for the page that follows it.
@@ -147,15 +147,15 @@ func (g *Guardian) replay(p logarchive.Page) (step, error) {
 		return step{}, err
 	}
 	var found notes
-	var archived []*ledger.Segment
+	var archived []link
 	for _, e := range p.Entries {
-		counted := watchFact(s, e.Command)
+		counted, previous := watchFact(s, e.Command), s.Archive
 		r, err := e.Replay(s)
 		if err != nil {
 			return step{}, err
 		}
 		if r.Archived != nil {
-			archived = append(archived, r.Archived)
+			archived = append(archived, link{previous, r.Archived})
 		}
 		if s.Height > g.audit.Height {
 			found.add(s, r.Events, counted())

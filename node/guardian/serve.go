@@ -27,7 +27,7 @@ import (
 
 // Watch calls Look until ctx ends, passes each result to tell, and pauses for the duration every between calls. Unless
 // l is nil, it also serves what depositors need once the cluster is gone: the guardian's snapshot, and a route that
-// accepts claims. It serves the log to other guardians too. No request waits for a look.
+// accepts claims. It serves the log and the archive to other guardians too. No request waits for a look.
 func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listener, tell func(Report, error)) error {
 	g.every = every
 	if l != nil {
@@ -104,6 +104,7 @@ func (g *Guardian) handler() http.Handler {
 	}
 	route("GET /v1/books", classBooks, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, g.at(booksFile)) })
 	route("GET "+logarchive.Path, logarchive.Class, func(w http.ResponseWriter, r *http.Request) { g.log.Load().ServeHTTP(w, r) })
+	route("GET "+segmentPath+"{number}", logarchive.Class, g.serveSegment)
 	route("GET /{$}", classPage, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'")

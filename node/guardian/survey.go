@@ -55,7 +55,7 @@ type survey struct {
 	suspected  map[string]bool // coins that count as in custody although neither state has them
 	// established are the assets with a shortage that no later part of the log can explain.
 	established map[string]bool
-	// lacksBatches means that batches which the snapshot had not finished were archived in a gap of the log.
+	// lacksBatches means that some of the segments since the snapshot are missing.
 	lacksBatches bool
 	stale        map[string]bool // see staleSpends
 
@@ -355,7 +355,7 @@ func (s *survey) findSpends(view chains.View) {
 		case !p.Final:
 			found.inconclusive = "the transaction is not final"
 		case s.lacksBatches && s.state.RetiredAt(s.chain, sender): // The view asks for its nonces since the snapshot.
-			found.inconclusive = "its batch may have been archived during a gap in the log"
+			found.inconclusive = "its batch may be in a part of the archive that this guardian lacks"
 		}
 		s.losses = append(s.losses, found)
 	}
