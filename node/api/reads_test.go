@@ -20,6 +20,7 @@ import (
 // LogIndex, and after says where to begin.
 var streams = map[string]bool{
 	"/v1/books": true, "/v1/log": true, "/v1/events": true, "/v1/accounts/{id}/events": true, "/v1/requests/{id}/events": true,
+	"/v1/archive/{number}":        true,
 	"/v1/accounts/{id}/statement": true, // a CSV file; TestStatementOfALiquidatedLoan checks its header X-As-Of
 }
 

@@ -105,6 +105,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/accounts/{id}/statement": classExport,
 	"GET /v1/books":                   classBooks,
 	"GET " + logarchive.Path:          logarchive.Class,
+	"GET " + pathSegment:              logarchive.Class,
 }
 
 // routeTable is a mux that serves each route within the limits of its class.

@@ -96,6 +96,7 @@ func New(b Backend, cfg Config) http.Handler {
 	s.bonds(api)
 	s.books(api)
 	s.logPages(api, cfg.LogArchive)
+	s.segments(api, s.archive.Linked)
 	s.cluster(api)
 	s.votes(api)
 	s.probes(api)
