@@ -250,9 +250,12 @@ func TestABumpedPayoutLeavesOneTombstone(t *testing.T) {
 	if bodies < 2 {
 		t.Fatalf("no fee bump: %+v", c.BatchOf(o.ID))
 	}
-	c.Settle()
+	final := c.FinalFact(c.BatchOf(o.ID), OutcomePaid)
+	final.TxID = c.BatchOf(o.ID).Newest().Bitcoin.TxID()
+	c.Mine(Bitcoin, 12)
+	c.All(KindFinal, final)
 	archived(c)
-	if left := c.State.Tombstones.Len() - before; Has(&c.State.Outflows, o.ID) || left > 1 {
+	if left := c.State.Tombstones.Len() - before; !c.State.ArchivedTransaction(final.TxID) || left > 1 {
 		t.Errorf("one payout with %d transactions leaves %d tombstones of 36 bytes", bodies, left)
 	}
 }

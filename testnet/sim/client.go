@@ -367,7 +367,7 @@ func (c *client) payout(s *sim, v *ledger.State, acc ledger.Account, action, poo
 	cmd := address.Command{Action: action, Pool: pool, To: s.payee(c, pool), Amount: g.Amount(pool, fmt.Sprint(amount))}
 	if last, ok := c.last[pool]; ok && s.chance(15) {
 		cmd.To.Address = last
-	} else if (pool == "eth" || pool == "usdt.eth") && s.chance(8) {
+	} else if (pool == "eth" || pool == "usdt.eth") && s.chance(8) && !s.plainPayees {
 		s.eth.Revert(cmd.To.Address)
 	} else if pool == "usdt.eth" && (s.trouble(max(6, s.cfg.votes)) || s.rep.Holds == 0 && s.trouble(95)) {
 		s.eth.Mute(cmd.To.Address, true)

@@ -46,7 +46,7 @@ func scenes(t *testing.T, on []string, test func(*scene)) {
 				cfg.Chains = 4
 			}
 			s := newRun(cfg)
-			s.rest = true
+			s.rest, s.plainPayees = true, true
 			sc := &scene{sim: s, t: t}
 			c := s.clients[i]
 			sc.until("keys and floats", 4000, func() bool { return s.world.funded && s.reference.Epoch().Number == 1 })

@@ -175,8 +175,11 @@ type sim struct {
 	step int
 	now  uint64 // true time, Unix ms
 	rest bool   // no more faults, no more clients
-	err  error  // the first thing that went wrong
-	rep  Report
+
+	plainPayees bool // no new payee refuses its payout, which a scripted scene could not wait for
+
+	err error // the first thing that went wrong
+	rep Report
 
 	genesis   ledger.Genesis
 	listing   ledger.Listing    // all chains and assets of the run, including those of additions

@@ -172,7 +172,7 @@ func (w *world) outgrow() {
 	w.sleep(2 * time.Minute)
 	w.padding.Store(largeSnapshot)
 	defer w.padding.Store(0)
-	for range 120 {
+	for range 300 { // An idle cluster needs a few minutes for the entries between two snapshots.
 		if !slices.ContainsFunc(w.healthy(), func(n *node) bool { return n.snapshotSize() < largeSnapshot }) {
 			return
 		}
