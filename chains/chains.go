@@ -275,6 +275,10 @@ type Observations struct {
 	// Missing are coins of View.Coins that the chain node does not have, and whose spends the follower is
 	// searching for in older blocks (Bitcoin).
 	Missing []string
+	// Stuck says why backward work cannot proceed with this endpoint: a rescan, or the verification of coins
+	// or the search for them. New blocks are still followed, but the view is incomplete and nothing may be
+	// signed on it. The work still counts in Again, so a caller that waits for Again to reach 0 must check Stuck.
+	Stuck error
 }
 
 // Left reports whether the block is known to be off the best chain. False for

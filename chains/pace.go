@@ -33,7 +33,7 @@ func (p *Pace) Next(now time.Time, o Observations, err error) time.Duration {
 	switch {
 	case o.Behind > 0:
 		return 0
-	case o.Again > 0:
+	case o.Again > 0 && o.Stuck == nil:
 		return soonest
 	}
 	return min(max(p.block/2, now.Sub(p.since)/2, soonest), latest)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/btcsuite/btcd/blockchain"
 	"github.com/btcsuite/btcd/btcutil"
@@ -123,7 +124,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 			}
 			coins[i] = follow.Coin{TxID: op.Hash, Output: op.Index}
 		}
-		outputs, _, err := c.outputs(ctx, coins)
+		outputs, err := c.allOutputs(ctx, coins)
 		if err != nil {
 			return nil, fmt.Errorf("look for coins on %s: %w", c.name, err)
 		}
@@ -136,6 +137,25 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		}
 	}
 	return gone, nil
+}
+
+// allOutputs returns an answer for every coin, or fails. Under a limit on calls, it pauses and continues
+// for as long as each try answers some.
+func (c *Chain) allOutputs(ctx context.Context, coins []follow.Coin) (all []*output, _ error) {
+	for {
+		some, _, err := c.outputs(ctx, coins[len(all):])
+		if all = append(all, some...); err == nil {
+			return all, nil
+		}
+		if len(some) == 0 || !follow.Transient(err) {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 type txOut struct{ value btcutil.Amount }

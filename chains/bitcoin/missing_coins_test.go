@@ -72,7 +72,7 @@ func TestSearchInPrunedBlocksDoesNotStopTheFollower(t *testing.T) {
 	if err != nil || len(o.Inflows) != 1 || o.Inflows[0].Fact.ID != deposit.String() {
 		t.Fatalf("deposits %+v, %v", o.Inflows, err)
 	}
-	if _, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) || len(o.Missing) != 1 || o.Scanned != nil || o.Again > 0 {
+	if _, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) || len(o.Missing) != 1 || o.Scanned != nil || o.Again != 1 || o.Stuck == nil {
 		t.Errorf("balance: %v; missing %v, scanned %+v, pending %d", err, o.Missing, o.Scanned, o.Again)
 	}
 	w.pruned, w.downloads = 0, 0

@@ -91,8 +91,8 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	return nil
 }
 
-// batch calls a method once for each list of parameters, in one request. It fails unless every call succeeds.
-// Its errors may repeat the endpoint's text and must not be shown.
+// batch calls a method once for each list of parameters, in one request. If a call fails, it returns the
+// results before it with an error. Its errors may repeat the endpoint's text and must not be shown.
 func batch[T any](ctx context.Context, c *client, method string, params [][]any) ([]T, error) {
 	calls := make([]map[string]any, len(params))
 	for i, p := range params {
@@ -128,7 +128,7 @@ func batch[T any](ctx context.Context, c *client, method string, params [][]any)
 	results := make([]T, len(params))
 	for i := range results {
 		if err := json.Unmarshal(byID[i], &results[i]); err != nil {
-			return nil, fmt.Errorf("call %d: %w", i, err)
+			return results[:i], fmt.Errorf("call %d: %w", i, err)
 		}
 	}
 	return results, nil

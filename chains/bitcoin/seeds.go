@@ -80,34 +80,38 @@ func doubtful(v chains.View, s *follow.State) map[follow.Doubt][]follow.Coin {
 	return s.Coins.Doubtful(func(k follow.Coin) bool { return v.Coin != nil && v.Coin(k.Name()) })
 }
 
-// verify asks the chain node about some of the seeds. The follower must have read its best block.
-func (c *Chain) verify(ctx context.Context, s *follow.State, seeds []follow.Coin) error {
+// verify asks the chain node about some of the seeds, and keeps the answers that it gets before an error.
+// The follower must have read its best block.
+func (c *Chain) verify(ctx context.Context, s *follow.State, seeds []follow.Coin) {
 	seeds = seeds[:min(len(seeds), verifyBatches*verifyAtOnce)]
 	var lacking []follow.Coin
 	progress := false
+	note := func(err error) {
+		if err != nil {
+			s.Setback(progress, fmt.Errorf("verify the ledger's coins: %w", err))
+		}
+	}
 	for group := range slices.Chunk(seeds, verifyAtOnce) {
 		outputs, batched, err := c.outputs(ctx, group)
-		if progress && follow.Transient(err) {
-			return nil // Under a rate limit, no step would end otherwise.
-		}
-		if err != nil {
-			return err
-		}
-		for i, k := range group {
-			if outputs[i].is(k) {
-				s.Coins.Seed(k, follow.Verified)
+		for i, out := range outputs {
+			if out.is(group[i]) {
+				s.Coins.Seed(group[i], follow.Verified)
 				progress = true
 			} else {
-				lacking = append(lacking, k)
+				lacking = append(lacking, group[i])
 			}
 		}
-		if !batched {
+		if note(err); !batched {
 			break
 		}
 	}
-	if len(lacking) == 0 {
-		return nil
+	if len(lacking) > 0 {
+		note(c.markMissing(ctx, s, lacking))
 	}
+}
+
+// markMissing marks seeds that the chain node lacks as missing, if its best block is still the follower's.
+func (c *Chain) markMissing(ctx context.Context, s *follow.State, lacking []follow.Coin) error {
 	var best string
 	if err := c.rpc.call(ctx, &best, "getbestblockhash"); err != nil {
 		return err
@@ -123,32 +127,24 @@ func (c *Chain) verify(ctx context.Context, s *follow.State, seeds []follow.Coin
 
 // settleSeeds verifies seeds and searches for those that are missing. Missing seeds are looked up again
 // in every step, because the earlier answer may have been wrong.
-//
-// A failure to resolve a missing seed only sets stuck. New blocks must still be followed, the seed is
-// reported anyway, and the next step tries again, possibly with another endpoint.
-func (c *Chain) settleSeeds(ctx context.Context, v chains.View, s *follow.State, lim follow.Limits) (stuck bool, err error) {
+func (c *Chain) settleSeeds(ctx context.Context, v chains.View, s *follow.State, lim follow.Limits) {
 	seeds := doubtful(v, s)
-	if err := c.verify(ctx, s, seeds[follow.Unverified]); err != nil {
-		return false, err
+	c.verify(ctx, s, seeds[follow.Unverified])
+	c.verify(ctx, s, seeds[follow.Missing])
+	from := s.Search
+	if err := s.Seek(ctx, v, c, lim, doubtful(v, s)[follow.Missing]); err != nil {
+		s.Setback(s.Search != from, fmt.Errorf("search for missing coins: %w", err))
 	}
-	lookup := c.verify(ctx, s, seeds[follow.Missing])
-	search := s.Seek(ctx, v, c, lim, doubtful(v, s)[follow.Missing])
-	return lookup != nil || search != nil, nil
 }
 
-// reportSeeds adds the seeds that are still in doubt to a chain view. A search that is stuck is not
-// pending work, for which the caller would repeat the step sooner.
-func reportSeeds(v chains.View, s *follow.State, stuck bool, o *chains.Observations) {
+// reportSeeds adds the seeds that are still in doubt to a chain view.
+func reportSeeds(v chains.View, s *follow.State, o *chains.Observations) {
 	seeds := doubtful(v, s)
 	for _, k := range seeds[follow.Missing] {
 		o.Missing = append(o.Missing, k.Name())
 	}
-	if len(seeds[follow.Unverified])+len(o.Missing) > 0 {
-		o.Scanned = nil
-	}
-	o.Again += uint64(len(seeds[follow.Unverified]))
-	if !stuck {
-		o.Again += uint64(len(o.Missing))
+	if pending := len(seeds[follow.Unverified]) + len(o.Missing); pending > 0 {
+		o.Scanned, o.Again = nil, o.Again+uint64(pending)
 	}
 }
 
@@ -185,6 +181,7 @@ func (o *output) is(k follow.Coin) bool {
 }
 
 // outputs looks coins up among the best chain's unspent outputs, in one request if the endpoint allows it.
+// With an error, it returns the answers for the coins before the one that failed.
 func (c *Chain) outputs(ctx context.Context, coins []follow.Coin) (all []*output, batched bool, err error) {
 	params := make([][]any, len(coins))
 	for i, k := range coins {
@@ -196,11 +193,12 @@ func (c *Chain) outputs(ctx context.Context, coins []follow.Coin) (all []*output
 		}
 	}
 	// Endpoints reject batches in many ways. Single calls either succeed or give the real error.
-	all = make([]*output, len(coins))
-	for i := range all {
-		if err := c.rpc.call(ctx, &all[i], "gettxout", params[i]...); err != nil {
-			return nil, false, err
+	for _, p := range params[len(all):] {
+		var out *output
+		if err := c.rpc.call(ctx, &out, "gettxout", p...); err != nil {
+			return all, false, err
 		}
+		all = append(all, out)
 	}
 	return all, false, nil
 }

@@ -34,6 +34,8 @@ const (
 	feeBlocks = 6
 	// retargetBlocks have one target.
 	retargetBlocks = 2016
+	// maxLead is how many blocks an endpoint may be ahead of a view that it confirms.
+	maxLead = 2
 )
 
 // Config is a member's own node.
@@ -142,11 +144,8 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	if err != nil {
 		return chains.Observations{}, nil, err
 	}
-	stuck := false
 	if behind == 0 {
-		if stuck, err = c.settleSeeds(ctx, v, s, lim); err != nil {
-			return chains.Observations{}, nil, fmt.Errorf("verify the ledger's coins: %w", err)
-		}
+		c.settleSeeds(ctx, v, s, lim)
 	}
 	c.forgetSpentBonds(v, s)
 	anchors := map[string]bool{}
@@ -157,7 +156,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) })
 
 	o := s.Observe(c.name, behind)
-	reportSeeds(v, s, stuck, &o)
+	reportSeeds(v, s, &o)
 	withholdBonds(v, s, &o)
 	o.Tip = o.Head
 	o.Fee = c.fee(s, behind)
@@ -241,14 +240,18 @@ func (c *Chain) fee(s *follow.State, behind uint64) *ledger.FeeReport {
 func (c *Chain) Reach(ctx context.Context) error { return c.checkNetwork(ctx) }
 
 // Confirms reports whether this node shows what a picture by another one rests on: its newest
-// block. ErrBehind: it says that it is still syncing.
+// block, and no chain that is much longer. ErrBehind: it says that it is still syncing.
 func (c *Chain) Confirms(ctx context.Context, _ chains.View, o chains.Observations) (bool, error) {
 	if err := c.checkNetwork(ctx); err != nil {
 		return false, err
 	}
 	hash, err := c.HashAt(ctx, o.Head.Height)
+	if err == nil && hash == o.Head.Hash {
+		best, err := c.Best(ctx)
+		return err == nil && best <= o.Head.Height+o.Behind+maxLead, err
+	}
 	if _, refused := asRPC(err); !refused {
-		return hash == o.Head.Hash, err
+		return false, err
 	}
 	var info struct {
 		Syncing bool `json:"initialblockdownload"`

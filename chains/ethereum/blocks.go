@@ -203,7 +203,8 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 		}
 		r, err := c.receipt(ctx, l.TxHash.Hex(), f.Hash)
 		if c.receiptsPruned(err, f.Height) {
-			ignore("the chain node has no receipts for that block; rescan with a chain node that has them")
+			f.Incomplete = true
+			ignore("the chain node has no receipts for that block")
 			continue
 		}
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -19,6 +20,9 @@ import (
 // longList is the length from which a list of logs is never trusted to be complete. Several chain nodes
 // with different limits may serve one endpoint, and ordinary blocks have fewer transfers.
 const longList = 1000
+
+// codePruned is the JSON-RPC error code for history that a chain node has dropped.
+const codePruned = 4444
 
 // transferFilter selects the Transfer events of a block: those of the contracts, or all if none is given.
 // It names the block by hash, because an empty answer for a height may come from a node that lacks the block.
@@ -87,10 +91,7 @@ func (c *Chain) completeLogs(ctx context.Context, f *follow.Found, logs []types.
 	}
 	all, err := c.receiptLogs(ctx, f.Hash)
 	if c.receiptsPruned(err, f.Height) {
-		f.Ignored = append(f.Ignored, follow.Ignored{
-			Height: f.Height, TxID: f.Hash,
-			Reason: "this block's list of transfers may be incomplete, and the chain node has no receipts for it; rescan with a chain node that has them",
-		})
+		f.Incomplete = true
 		return logs, nil
 	}
 	return append(logs, all...), err // The list stays, so that a forged deposit in it exposes the endpoint.
@@ -129,5 +130,7 @@ func (c *Chain) receiptLogs(ctx context.Context, block string) ([]types.Log, err
 
 // receiptsPruned reports whether an error means that the chain node no longer has an old block's receipts.
 func (c *Chain) receiptsPruned(err error, height uint64) bool {
-	return (errors.Is(err, errNoReceipt) || asRPC(err) && !unknown(err)) && height+follow.Window < c.best.Load()
+	var e rpc.Error
+	pruned := errors.As(err, &e) && (e.ErrorCode() == codePruned || strings.Contains(strings.ToLower(e.Error()), "pruned"))
+	return (pruned || errors.Is(err, errNoReceipt)) && height+follow.Window < c.best.Load()
 }

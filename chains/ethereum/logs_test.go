@@ -48,7 +48,7 @@ func TestCutListWithoutReceiptsIsReported(t *testing.T) {
 	p.Always("eth_getBlockReceipts", rpcproxy.Result(nil))
 	v := chains.View{Watched: chains.Watch(map[string]uint64{in.Address: 0})}
 	o, _, err := c.Watch(t.Context(), v, nil)
-	if err == nil && len(o.Inflows)+len(o.Ignored) == 0 {
+	if err == nil && len(o.Inflows) == 0 && o.Stuck == nil {
 		t.Errorf("blocks up to %d count as read, and nothing reports the deposit or the cut list", o.Head.Height)
 	}
 }

@@ -35,6 +35,8 @@ const (
 	// stepRequests is the budget after which a step starts no further chunk. A chunk takes two
 	// requests, and more for the receipts of blocks with deposits.
 	stepRequests = 100
+	// maxLead is how many blocks an endpoint may be ahead of a view that it confirms: about six minutes.
+	maxLead = 32
 
 	// callTimeout is for a batch from a busy node on the same host.
 	callTimeout = 30 * time.Second
@@ -405,6 +407,9 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	}
 	if err != nil || hash != o.Head.Hash {
 		return false, c.checkSynced(ctx)
+	}
+	if best, err := c.Best(ctx); err != nil || best > o.Head.Height+o.Behind+maxLead {
+		return false, err // A stalled endpoint's newest block is in the best chain too.
 	}
 	var owners []string
 	var fits []func(fixed.Int) bool

@@ -110,6 +110,10 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if more.Again > 0 {
 			o.Scanned = nil // A token's rescan has no height on the ICP ledger.
 		}
+		if c.concernsOnlyToken(ctx, s.id, more.Stuck) { // It stops the payouts of this token alone.
+			unreadable, more.Again, more.Stuck = append(unreadable, string(s.id)), 0, nil
+		}
+		o.Stuck = errors.Join(o.Stuck, more.Stuck)
 		o.Behind, o.Again = o.Behind+more.Behind, o.Again+more.Again
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
@@ -263,9 +267,11 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 			}
 			s.Next = src.start
 		}
-		if again := s.Rescan; again != nil && again.Early && again.First == 0 {
-			if again.First, err = c.startOf(ctx, src, 0); err != nil {
-				return o, err
+		for _, again := range []*follow.Rescan{s.Rescan, s.Parked} {
+			if again != nil && again.Early && again.First == 0 {
+				if again.First, err = c.startOf(ctx, src, 0); err != nil {
+					return o, err
+				}
 			}
 		}
 		if src.view.Watched != nil {

@@ -6,6 +6,7 @@
 //   - The view never moves backward because a chain node has lost blocks.
 //   - An address that the ledger registers late is scanned from Window blocks before it became
 //     effective (spec: outflows §8.1). With an Index, only the blocks that concern it are downloaded.
+//   - Backward work never fails a step and is never skipped (see Setback).
 //
 // The adapter reads the blocks and interprets their contents.
 package follow
@@ -74,6 +75,11 @@ type State struct {
 	// addresses cannot keep it from ending.
 	Rescan  *Rescan `cbor:"10,keyasint"`
 	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early and Since count
+
+	// Parked is a rescan that got stuck and has made way for later ones. Every step tries to continue it.
+	Parked *Rescan `cbor:"-"` // stored by packScopes
+
+	stuck error // why backward work could not proceed in this step
 }
 
 // Rescan is a walk down the best chain through blocks that were read before
@@ -138,6 +144,9 @@ type Found struct {
 	Coins   []Coin // outputs at scripts of ours, and
 	Gone    []Gone // outputs of ours that were spent
 	Hidden  bool   // of Coins, some are known by their outpoints alone when they are spent
+
+	// Incomplete means that the chain node lacks data of an old block, so deposits may be missing.
+	Incomplete bool
 
 	// Parties are for the Index: everything that the block pays or spends from, watched or not.
 	Parties []Party
@@ -320,6 +329,7 @@ func (s *State) Hash(height uint64) string {
 
 // Step follows the best chain. It returns how many blocks are still unread.
 func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits) (behind uint64, err error) {
+	s.stuck = nil
 	best, err := src.Best(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("best block: %w", err)
@@ -348,15 +358,16 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 		err = s.advance(ctx, w, src, best, lim)
 	}
 	// A node that is asked too much answers some of it: that is kept, or no step would ever end.
-	progress := s.Next > next
-	if err == nil {
-		left := s.again()
-		if err = s.rescan(ctx, w, src, lim); err != nil {
-			progress, err = progress || s.again() < left, fmt.Errorf("rescan: %w", err)
-		}
-	}
-	if err != nil && (!progress || !Transient(err) || ctx.Err() != nil) {
+	if err != nil && (s.Next <= next || !Transient(err) || ctx.Err() != nil) {
 		return 0, err
+	}
+	if err == nil {
+		s.rescan(ctx, w, src, lim)
+	} else if s.low() != none {
+		s.Setback(false, err) // The rescans did not get their turn.
+	}
+	if s.stuck != nil && ctx.Err() != nil {
+		return 0, s.stuck // A cancellation says nothing about the endpoint.
 	}
 	if n := max(len(s.Inflows)+len(s.Spends), s.Coins.Len()); n > maxEvents {
 		return 0, fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
@@ -406,6 +417,15 @@ func (s *State) unwind(ctx context.Context, src Source, best uint64, lim Limits)
 	}
 	s.Blocks = s.Blocks[:keep]
 	s.Next = fork
+	// A walk that is stuck can outlast the window, and must not keep a hash of the old branch.
+	for _, r := range []*Rescan{s.Rescan, s.Parked} {
+		if r != nil && r.Upto > fork {
+			r.Upto, r.Hash = fork, s.Hash(fork-1)
+		}
+	}
+	if s.Search != nil && s.Search.Upto > fork {
+		s.Search = nil
+	}
 	gone := func(height uint64) bool { return height >= s.Next }
 	maps.DeleteFunc(s.Inflows, func(_ string, f ledger.InflowFact) bool { return gone(f.Height) })
 	maps.DeleteFunc(s.Spends, func(_ string, p Spend) bool { return gone(p.Height) })
@@ -503,86 +523,13 @@ func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, li
 			s.Blocks = append(s.Blocks, f.Block)
 			s.Next++
 			s.add(f)
+			if f.Incomplete {
+				s.park(Rescan{First: f.Height, Upto: s.Next, Hash: f.Hash})
+			}
 		}
 		left -= n
 	}
 	return nil
-}
-
-func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) error {
-	for left := lim.Steps; lim.allows(left) && s.Rescan != nil && len(s.Blocks) > 0; {
-		r := *s.Rescan
-		r.Upto = min(r.Upto, s.Next) // what a fork took was read anew, with all addresses
-		if r.Upto <= r.First {
-			next := s.Waiting
-			s.Rescan, s.Waiting = nil, nil
-			if next != nil {
-				s.look(*next)
-			}
-			w.scope = nil
-			continue
-		}
-		w.early = r.Early
-		if w.scope == nil {
-			w.scope = s.scope(w.view, lim.Index)
-		}
-		if ours := s.Hash(r.Upto - 1); ours != "" {
-			r.Hash = ours
-		}
-		if parent, ok := w.scope.skips(r.Upto-1, r.Hash); ok {
-			r.Upto, r.Hash = r.Upto-1, parent
-			s.Rescan = &r
-			continue
-		}
-		n := w.scope.chunk(r.Upto-1, min(left, lim.Chunk, r.Upto-r.First))
-		found, err := read(ctx, w, src, lim.Index, r.Upto-n, r.Upto-1)
-		if err != nil {
-			return err
-		}
-		for i := len(found) - 1; i >= 0; i-- {
-			if found[i].Hash != r.Hash {
-				if found[i].Height >= s.Blocks[0].Height {
-					return fmt.Errorf("block %d: %w", found[i].Height, errMoved)
-				}
-				return fmt.Errorf("%w: block %d is %s, but this node has %s", chains.ErrEndpoint, found[i].Height, found[i].Hash, r.Hash)
-			}
-			r.Hash = found[i].Parent
-		}
-		for _, f := range found {
-			// A walk down meets the spend of a coin first, and does not know it. So blocks above a
-			// coin that is new are read once more, now that it is known.
-			if f.Hidden && slices.ContainsFunc(f.Coins, func(k Coin) bool { return !s.Coins.is(k, Verified) }) {
-				s.look(Rescan{First: f.Height, Since: r.Since})
-			}
-			s.add(f)
-		}
-		r.Upto -= n
-		s.Rescan = &r
-		left -= n
-	}
-	return nil
-}
-
-// again is how many blocks are still to be read again.
-func (s *State) again() (n uint64) {
-	if r := s.Rescan; r != nil && r.Upto > r.First {
-		n = r.Upto - r.First
-	}
-	if r := s.Waiting; r != nil && s.Next > r.First {
-		n += s.Next - r.First
-	}
-	return n
-}
-
-// low is the lowest height that is still to be read again.
-func (s *State) low() uint64 {
-	low := uint64(none)
-	for _, r := range []*Rescan{s.Rescan, s.Waiting} {
-		if r != nil {
-			low = min(low, r.First)
-		}
-	}
-	return low
 }
 
 // read fetches blocks and checks that they are as many as were asked for.
@@ -598,7 +545,7 @@ func read(ctx context.Context, w Want, src Source, x *Index, from, to uint64) ([
 		if f.Height != from+uint64(i) {
 			return nil, fmt.Errorf("%w: block %d for %d", chains.ErrEndpoint, f.Height, from+uint64(i))
 		}
-		if x != nil {
+		if x != nil && !f.Incomplete {
 			x.add(f)
 		}
 	}
@@ -657,7 +604,7 @@ func (s *State) Prune(v chains.View, keep uint64, open func(Spend) bool) {
 
 // Observe is the part of the picture that is alike on every chain.
 func (s *State) Observe(chain string, behind uint64) chains.Observations {
-	o := chains.Observations{Behind: behind, Again: s.again(), Blocks: make(map[uint64]string, len(s.Blocks))}
+	o := chains.Observations{Behind: behind, Again: s.again(), Stuck: s.stuck, Blocks: make(map[uint64]string, len(s.Blocks))}
 	for _, b := range s.Blocks {
 		o.Blocks[b.Height] = b.Hash
 	}

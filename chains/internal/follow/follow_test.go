@@ -380,8 +380,9 @@ func TestRescanTakesOnlyOurChain(t *testing.T) {
 	var err error
 	for range 20 {
 		if _, err = s.Step(t.Context(), v, src, limits); err != nil {
-			break
+			t.Fatal(err)
 		}
+		err = s.Observe("c", 0).Stuck
 		s.Prune(v, s.Next, func(Spend) bool { return false })
 	}
 	if !errors.Is(err, chains.ErrEndpoint) || len(ids(s)) != 0 {

@@ -3,6 +3,7 @@ package follow
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/chains"
 )
@@ -14,13 +15,13 @@ type scope struct {
 	keys      map[uint64]bool // of the addresses and of their coins, whose spends need not name an address
 }
 
-// scope returns the scope of the running rescan, or nil if it reads every block for every address.
-func (s *State) scope(v chains.View, x *Index) *scope {
-	if x == nil || v.Watched == nil || s.Rescan.Since == 0 {
+// scope returns the scope of a rescan, or nil if it reads every block for every address.
+func (s *State) scope(v chains.View, x *Index, since uint64) *scope {
+	if x == nil || v.Watched == nil || since == 0 {
 		return nil
 	}
 	sc := &scope{index: x, addresses: map[string]bool{}, keys: map[uint64]bool{}}
-	for n := s.Rescan.Since; n < s.Known; n++ {
+	for n := since; n < s.Known; n++ {
 		if addr, ok := v.Watched.Number(n); ok {
 			sc.addresses[addr], sc.keys[x.key(x.party(addr))] = true, true
 		}
@@ -59,27 +60,51 @@ func (sc *scope) chunk(height, limit uint64) uint64 {
 // packScopes stores Since of both rescans in the waiting one's Hash, which has no other use. Earlier
 // releases reject a cursor with a new field, but they ignore this one and drop it whenever they change
 // a rescan, and they do nothing for a waiting rescan that begins at the height none.
+//
+// The parked rescan is stored there too. For earlier releases, the waiting one is widened to cover it.
 func (s *State) packScopes() {
-	waiting := Rescan{First: none}
+	running, waiting := Rescan{First: none}, Rescan{First: none}
+	if s.Rescan != nil {
+		running = *s.Rescan
+	}
 	if s.Waiting != nil {
 		waiting = *s.Waiting
 	}
-	if s.Rescan != nil && (s.Rescan.Since > 0 || waiting.Since > 0) {
-		waiting.Hash = fmt.Sprint(s.Rescan.Since, waiting.Since)
-		s.Waiting = &waiting
+	if running.Since == 0 && waiting.Since == 0 && s.Parked == nil {
+		return
 	}
+	waiting.Hash = fmt.Sprint(running.Since, waiting.Since)
+	if p := s.Parked; p != nil {
+		waiting.Hash += ";" + fmt.Sprintf(parkedFormat, waiting.First, waiting.Early, p.First, p.Early, p.Since, p.Upto, p.Hash)
+		waiting.First, waiting.Early = min(waiting.First, p.First), waiting.Early || p.Early
+	}
+	s.Rescan, s.Waiting = &running, &waiting
 }
+
+const parkedFormat = "%d %t %d %t %d %d %q"
 
 // unpackScopes reverses packScopes.
 func (s *State) unpackScopes() error {
-	if s.Rescan == nil || s.Waiting == nil || s.Waiting.Hash == "" {
+	w := s.Waiting
+	if s.Rescan == nil || w == nil || w.Hash == "" {
 		return nil
 	}
-	if _, err := fmt.Sscan(s.Waiting.Hash, &s.Rescan.Since, &s.Waiting.Since); err != nil {
+	scopes, parked, isParked := strings.Cut(w.Hash, ";")
+	if _, err := fmt.Sscan(scopes, &s.Rescan.Since, &w.Since); err != nil {
 		return fmt.Errorf("%w: scope of the rescan: %w", chains.ErrCursor, err)
 	}
-	if s.Waiting.Hash = ""; s.Waiting.First == none {
+	if isParked {
+		p := new(Rescan)
+		if _, err := fmt.Sscanf(parked, parkedFormat, &w.First, &w.Early, &p.First, &p.Early, &p.Since, &p.Upto, &p.Hash); err != nil {
+			return fmt.Errorf("%w: parked rescan: %w", chains.ErrCursor, err)
+		}
+		s.Parked = p
+	}
+	if w.Hash = ""; w.First == none {
 		s.Waiting = nil
+	}
+	if s.Rescan.First == none && s.Waiting == nil {
+		s.Rescan = nil
 	}
 	return nil
 }

@@ -26,7 +26,8 @@ func History(p ledger.ChainParam, cur chains.Cursor, best uint64, advice string,
 	}
 	if needed > start {
 		if err := read(start); err != nil {
-			return Warn(err, "A rescan or a new data directory needs an endpoint that has all blocks since then.",
+			return Warn(err, "A rescan needs the blocks that it covers. A new data directory needs all blocks since then "+
+				"before protocol version 4, and only recent ones from version 4 on.",
 				"has block %d, but not block %d, where the node's history starts", needed, start)
 		}
 	}

@@ -106,14 +106,17 @@ func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
 	return x.counts()
 }
 
-// Watch implements chains.Chain.
+// Watch implements chains.Chain. If backward work is stuck at one endpoint, the next one continues from its
+// cursor. The last confirmed view is returned if none can do the work.
 func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	e.mu.Lock()
 	e.turn++
 	e.mu.Unlock()
 	var failed error
+	var stuck chains.Observations
+	reached := c
 	for _, x := range slices.Concat(e.order()) {
-		o, next, err := x.Watch(ctx, v, c)
+		o, next, err := x.Watch(ctx, v, reached)
 		if ctx.Err() != nil {
 			return chains.Observations{}, c, ctx.Err()
 		}
@@ -121,12 +124,19 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		// differ.
 		newest := o.Head.Height + o.Behind
 		if says := e.note(x, newest, err == nil, err); err == nil && says && e.agreed(ctx, x, v, o) {
-			return o, next, nil
+			if o.Stuck == nil {
+				return o, next, nil
+			}
+			stuck, reached = o, next
+			continue
 		}
 		if err == nil {
 			err = fmt.Errorf("%w: block %d is %s", ErrUnconfirmed, o.Head.Height, o.Head.Hash)
 		}
 		failed = errors.Join(failed, err)
+	}
+	if stuck.Stuck != nil {
+		return stuck, reached, nil
 	}
 	return chains.Observations{}, c, failed
 }

@@ -203,3 +203,24 @@ func TestEndpointsShareOneIndex(t *testing.T) {
 		}
 	}
 }
+
+// prunedNode follows new blocks, but cannot do backward work.
+type prunedNode struct{ rentedNode }
+
+func (p *prunedNode) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	o, next, err := p.rentedNode.Watch(ctx, v, c)
+	o.Stuck = errors.New("pruned")
+	return o, next, err
+}
+
+func TestStuckWorkMovesToAnotherEndpoint(t *testing.T) {
+	node := rentedNode{chain: []string{"0", "1"}}
+	for second, stuck := range map[Adapter]bool{&node: false, &prunedNode{node}: true} {
+		e := Several([]Adapter{&prunedNode{node}, second})
+		for range 2 { // Each is first in turn.
+			if o, cur, err := e.Watch(t.Context(), chains.View{}, nil); err != nil || string(cur) != "1" || (o.Stuck != nil) != stuck {
+				t.Errorf("with %T: cursor %q, stuck: %v, %v", second, cur, o.Stuck, err)
+			}
+		}
+	}
+}

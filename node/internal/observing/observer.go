@@ -189,7 +189,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				}
 			}
 			if seen {
-				if time.Since(untold) > untoldFor && !n.scales.Weigh(poll.metered(ctx), v, name, chain, view, last, cursor) {
+				if last.Stuck == nil && time.Since(untold) > untoldFor && !n.scales.Weigh(poll.metered(ctx), v, name, chain, view, last, cursor) {
 					untold = time.Now()
 				}
 				if last.Behind > 0 {
@@ -278,6 +278,9 @@ func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
 // coinsMissing is a chain's status while its follower searches for the spends of coins.
 const coinsMissing = "the chain node lacks coins that the ledger holds"
 
+// historyStuck is a chain's status while its follower cannot do its backward work.
+const historyStuck = "older blocks or coins cannot be read from the chain node"
+
 func (n *Observer) noteChain(name string, height uint64, o chains.Observations, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -298,19 +301,27 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	if unreachable && st.Failing == "" {
 		n.Log().Warn("cannot read the history of a deposit address", slog.String("chain", name), slog.Any("err", chains.ErrTransport))
 	}
-	if len(o.Missing) > 0 && st.Failing != coinsMissing {
+	if len(o.Missing) > 0 && len(n.seen[name].Missing) == 0 {
 		n.Log().Error("the chain node lacks coins that the ledger holds, so older blocks are searched for their spends",
 			slog.String("chain", name), slog.Int("coins", len(o.Missing)), slog.String("first", o.Missing[0]))
 	}
-	if st.Failing != "" && !o.Forked && !unreachable && len(o.Missing) == 0 {
+	if o.Stuck != nil && n.seen[name].Stuck == nil {
+		n.Log().Warn(historyStuck, slog.String("chain", name), slog.Any("err", o.Stuck))
+	}
+	if st.Failing != "" && !o.Forked && !unreachable && len(o.Missing) == 0 && o.Stuck == nil {
 		n.Log().Info("the chain is readable again", slog.String("chain", name))
 	}
-	st.Failing, st.Height, st.Final, st.Read = "", o.Head.Height, o.Tip.Height, time.Now()
+	st.Failing, st.Height, st.Final = "", o.Head.Height, o.Tip.Height
 	if unreachable {
 		st.Failing = chains.ErrTransport.Error()
 	}
 	if len(o.Missing) > 0 {
 		st.Failing = coinsMissing
+	}
+	if o.Stuck != nil {
+		st.Failing = historyStuck // An incomplete view does not count as read, so signing stops and the alert fires.
+	} else {
+		st.Read = time.Now()
 	}
 	if o.Forked {
 		st.Failing = chains.ErrDeepFork.Error()

@@ -93,3 +93,15 @@ func TestForkedPicture(t *testing.T) {
 		t.Errorf("afterwards blind for %q, forked: %v", n.Blind("btc"), n.Forked())
 	}
 }
+
+func TestStuckBackwardWorkStopsSigning(t *testing.T) {
+	n := NewObserver(workertest.At(nil), "", nil)
+	n.status["btc"] = api.ChainStatus{Read: time.Now().Add(-2 * blindAfter)}
+	n.noteChain("btc", 1, chains.Observations{Head: ledger.HeightReport{Height: 7}, Stuck: errors.New("pruned")}, nil)
+	if why := n.Blind("btc"); why != historyStuck || n.Picture("btc").Head.Height != 7 {
+		t.Errorf("blind: %q, at block %d", why, n.Picture("btc").Head.Height)
+	}
+	if n.noteChain("btc", 1, chains.Observations{}, nil); n.Blind("btc") != "" {
+		t.Errorf("afterwards: %q", n.Blind("btc"))
+	}
+}

@@ -2,14 +2,14 @@ package bitcoin
 
 import (
 	"bytes"
-	"encoding/hex"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // answering returns an adapter for an endpoint that replaces the responses for which answer is not empty.
@@ -68,28 +68,50 @@ func TestRescanIntoPrunedBlocksDoesNotStopTheFollower(t *testing.T) {
 	}
 	_, cur, _ = w.settle(w.chain, v, cur)
 	w.now += spacing
-	if o, _, err := w.settle(w.chain, v, cur); err != nil || len(o.Inflows) != 1 {
-		t.Errorf("the new deposit %s is not seen: %v", deposit, err)
+	o, cur, err := w.settle(w.chain, v, cur)
+	if err != nil || len(o.Inflows) != 1 {
+		t.Fatalf("the new deposit %s is not seen: %v", deposit, err)
+	}
+	if _, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) || o.Stuck == nil || o.Scanned.Height >= 380 {
+		t.Errorf("balance: %v; stuck: %v; scanned %+v", err, o.Stuck, o.Scanned)
+	}
+	w.pruned, w.downloads = 0, 0
+	if _, cur = caughtUp(t, w.chain, v, cur); w.downloads != 390-380 {
+		t.Errorf("the rescan continued with %d downloads", w.downloads)
+	}
+	w.wantCoins(cur, lateTip, 0)
+}
+
+func TestConsumedNeedsEveryAnswer(t *testing.T) {
+	w := newSeeded(t)
+	coin := w.pay(30, 3, true)
+	names := []string{coin.String(), coin.Hash.String() + ":1", coin.Hash.String() + ":9"}
+	for _, recovers := range []bool{false, true} {
+		calls := 0
+		c := w.answering(func(body []byte) string {
+			n := bytes.Count(body, []byte("gettxout"))
+			if n == 1 {
+				calls++
+			}
+			if n > 1 || n == 1 && (calls == 3 || calls > 3 && !recovers) {
+				return `{"error":{"code":-32005,"message":"limit exceeded"}}`
+			}
+			return ""
+		})
+		if gone, err := c.Consumed(t.Context(), names); (err == nil) != recovers || recovers && !slices.Equal(gone, names[2:]) {
+			t.Errorf("the endpoint recovers %t: %v, %v", recovers, gone, err)
+		}
 	}
 }
 
-func TestOneEndpointAloneDoesNotVerifyASeed(t *testing.T) {
+func TestStalledEndpointIsNotConfirmed(t *testing.T) {
 	w := newSeeded(t)
-	w.spend(320, w.pay(30, 1, true))
-	wrong := w.answering(func(body []byte) string {
-		if !bytes.Contains(body, []byte("gettxout")) {
-			return ""
-		}
-		return `{"result":{"value":0.0005,"scriptPubKey":{"hex":"` + hex.EncodeToString(w.script) + `"}}}`
-	})
 	v := w.view(lateFirst)
-	o, cur := caughtUp(t, wrong, v, nil)
-	if has, _ := w.chain.Confirms(t.Context(), v, o); !has {
-		return
-	}
-	w.now += spacing
-	o, cur = caughtUp(t, w.chain, v, cur)
-	if h, err := w.custody(cur, lateTip); err == nil && h.Amount == fixed.New(seedSats) {
-		t.Errorf("the sound endpoint confirms the view, and counts %s sat that were spent in block 320; spends %v", h.Amount, o.Spends)
+	o, _ := caughtUp(t, w.chain, v, nil)
+	for lead := range maxLead + 2 {
+		if has, err := w.chain.Confirms(t.Context(), v, o); err != nil || has != (lead <= maxLead) {
+			t.Errorf("%d blocks ahead: %t, %v", lead, has, err)
+		}
+		w.now += spacing
 	}
 }

@@ -1,0 +1,132 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/chains"
+)
+
+// Setback takes the result of backward work: a rescan, the verification of seeds or the search for missing
+// ones. Such work never fails a step and is never skipped. It keeps its progress and stays pending, and
+// Observe reports why it is stuck.
+//
+// Work that made progress before a transient error is only slow. Setback reports whether the work is stuck.
+func (s *State) Setback(progress bool, err error) bool {
+	if err == nil || progress && Transient(err) {
+		return false
+	}
+	s.stuck = errors.Join(s.stuck, err)
+	return true
+}
+
+// rescan continues the running rescan and then the parked one, each by up to lim.Steps blocks.
+func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
+	if len(s.Blocks) == 0 {
+		return
+	}
+	proceed := func(r *Rescan, left *uint64) (stuck bool) {
+		from := r.Upto
+		if err := s.walk(ctx, w, src, lim, r, left); err != nil {
+			return s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err))
+		}
+		return false
+	}
+	retry := s.Parked != nil
+	for left := lim.Steps; s.Rescan != nil; {
+		r := s.Rescan
+		// Joining a parked rescan costs progress, so it is avoided unless another one is waiting.
+		if proceed(r, &left) && (s.Parked == nil || s.Waiting != nil) {
+			s.park(*r)
+		} else if r.Upto > r.First {
+			break
+		}
+		next := s.Waiting
+		s.Rescan, s.Waiting = nil, nil
+		if next != nil {
+			s.look(*next)
+		}
+	}
+	if left := lim.Steps; retry {
+		if proceed(s.Parked, &left); s.Parked.Upto <= s.Parked.First {
+			s.Parked = nil
+		}
+	}
+}
+
+// park sets a rescan aside. If one is parked already, the two become one that covers both.
+func (s *State) park(r Rescan) {
+	if p := s.Parked; p != nil {
+		if p.Upto > r.Upto {
+			r.Upto, r.Hash = p.Upto, p.Hash
+		}
+		r.First, r.Early, r.Since = min(r.First, p.First), r.Early || p.Early, min(r.Since, p.Since)
+	}
+	s.Parked = &r
+}
+
+// walk moves a rescan down, and deducts the blocks that it reads from left. After an error, r is at the
+// first block that is still to be read.
+func (s *State) walk(ctx context.Context, w Want, src Source, lim Limits, r *Rescan, left *uint64) error {
+	r.Upto = min(r.Upto, s.Next) // What a fork took was read anew, with all addresses.
+	w.early, w.scope = r.Early, s.scope(w.view, lim.Index, r.Since)
+	for r.Upto > r.First && lim.allows(*left) {
+		if ours := s.Hash(r.Upto - 1); ours != "" {
+			r.Hash = ours
+		}
+		if parent, ok := w.scope.skips(r.Upto-1, r.Hash); ok {
+			r.Upto, r.Hash = r.Upto-1, parent
+			continue
+		}
+		n := w.scope.chunk(r.Upto-1, min(*left, lim.Chunk, r.Upto-r.First))
+		found, err := read(ctx, w, src, lim.Index, r.Upto-n, r.Upto-1)
+		if err != nil {
+			return err
+		}
+		*left -= n
+		for _, f := range slices.Backward(found) {
+			switch {
+			case f.Hash != r.Hash && f.Height >= s.Blocks[0].Height:
+				return fmt.Errorf("block %d: %w", f.Height, errMoved)
+			case f.Hash != r.Hash:
+				return fmt.Errorf("%w: block %d is %s, but this node has %s", chains.ErrEndpoint, f.Height, f.Hash, r.Hash)
+			case f.Incomplete:
+				return fmt.Errorf("the chain node has pruned the receipts of block %d, so a deposit may have been missed", f.Height)
+			}
+			// A walk down meets the spend of a coin first, and does not know it. So blocks above a
+			// coin that is new are read once more, now that it is known.
+			if f.Hidden && slices.ContainsFunc(f.Coins, func(k Coin) bool { return !s.Coins.is(k, Verified) }) {
+				s.look(Rescan{First: f.Height, Since: r.Since})
+			}
+			s.add(f)
+			r.Upto, r.Hash = f.Height, f.Parent
+		}
+	}
+	return nil
+}
+
+// again is how many blocks are still to be read again.
+func (s *State) again() (n uint64) {
+	for _, r := range []*Rescan{s.Rescan, s.Parked} {
+		if r != nil && r.Upto > r.First {
+			n += r.Upto - r.First
+		}
+	}
+	if r := s.Waiting; r != nil && s.Next > r.First {
+		n += s.Next - r.First
+	}
+	return n
+}
+
+// low is the lowest height that is still to be read again.
+func (s *State) low() uint64 {
+	low := uint64(none)
+	for _, r := range []*Rescan{s.Rescan, s.Waiting, s.Parked} {
+		if r != nil {
+			low = min(low, r.First)
+		}
+	}
+	return low
+}
