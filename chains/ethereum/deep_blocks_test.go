@@ -1,6 +1,9 @@
 package ethereum
 
 import (
+	"bytes"
+	"fmt"
+	"net/http"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -65,8 +68,13 @@ func TestDeepBlocksAreNotPassedInSilence(t *testing.T) {
 		v := v
 		v.First = mined
 		for code, passes := range map[int]bool{codePruned: true, -32603: false} {
-			c, p := w.behind(t)
-			p.Always("eth_getBlockReceipts", rpcproxy.Error(code, "unavailable"))
+			c := w.through(t, func(rw http.ResponseWriter, r *http.Request, body []byte, forward http.Handler) {
+				if !bytes.Contains(body, []byte("eth_getBlockReceipts")) {
+					forward.ServeHTTP(rw, r)
+					return
+				}
+				_, _ = fmt.Fprintf(rw, `{"jsonrpc":"2.0","id":1,"error":{"code":%d,"message":"unavailable"}}`, code)
+			})
 			if o, _, err := c.Watch(t.Context(), v, nil); (err == nil) != passes || passes && o.Stuck == nil {
 				t.Errorf("code %d: %v, stuck: %v", code, err, o.Stuck)
 			}
