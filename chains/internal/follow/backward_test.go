@@ -59,9 +59,12 @@ func TestStuckRescanSurvivesAFork(t *testing.T) {
 	s = step(t, s, v, pruning{src, 300})
 	src.fork(5, "b")
 	src.grow(2*Window, "b")
-	for range 10 {
-		s = step(t, s, v, pruning{src, 295})
+	src.most = 20 // New blocks use up the limit, so the rescan gets no turn until the fork has left the window.
+	for range 14 {
+		src.reads = 0
+		s = step(t, s, v, src)
 	}
+	src.most = 0
 	if s = step(t, s, v, src); s.low() != none {
 		t.Errorf("the rescan stays at %+v", s.Parked)
 	}
