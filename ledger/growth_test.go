@@ -154,6 +154,7 @@ func encoded(t testing.TB, s *State) []byte {
 func BenchmarkGrowthTransfers(b *testing.B) {
 	for _, count := range []int{10_000, 1_000_000} {
 		s, _ := scaleState(b, 1_000)
+		s.Version = NewestRules
 		youngFile, youngHeap := len(encoded(b, s)), heap()
 		addArchived(s, count)
 		memory, file := heap()-youngHeap, encoded(b, s)
@@ -164,9 +165,6 @@ func BenchmarkGrowthTransfers(b *testing.B) {
 			b.ReportMetric(float64(len(file)-youngFile)/float64(count), "snapshot-B/transfer")
 		})
 		b.Run(fmt.Sprint(count, "/tick"), func(b *testing.B) { measured(b, func(int) { tickOnce(s) }) })
-		b.Run(fmt.Sprint(count, "/load"), func(b *testing.B) {
-			measured(b, func(int) { Must(ReadState(bytes.NewReader(file))) })
-		})
 	}
 }
 
