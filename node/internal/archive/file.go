@@ -10,6 +10,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -50,6 +51,8 @@ type file struct {
 	header
 	first uint32 // the place of its first record
 	image []byte // its contents, until they are on disk; guarded by Store.mu
+
+	verified atomic.Bool // the body on disk has matched the digest
 }
 
 // pathOf puts a thousand files into each directory, because replacing a file lists its directory.

@@ -1,8 +1,10 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"hash/crc32"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -143,4 +145,27 @@ func TestAListEndsOnlyWhereAMissingRecordMayBelong(t *testing.T) {
 	if !errors.Is(last, Gap{Before: 40_000}) {
 		t.Errorf("the whole list ends with %#v", last)
 	}
+}
+
+// The runbook has operators copy a file from another member's backup, and says that the node verifies it before use.
+func TestACopiedFileIsVerifiedAgainstTheHead(t *testing.T) {
+	h := newHistory(1, 1)
+	s := h.stored(t)
+	image, err := os.ReadFile(pathOf(s.dir, 1))
+	must(t, err)
+	head, _, err := readRows(bytes.NewReader(image))
+	must(t, err)
+
+	// The batch is the last record. Its anchor changes, and its checksum is computed again.
+	want := h.segments[0].Batches[0]
+	entry := image[headerBytes+head.body+(head.records-1)*entryBytes:]
+	record := image[headerBytes+be.Uint32(entry):][:be.Uint32(entry[4:])]
+	record[bytes.Index(record, []byte("\x61"+want.Anchor))+1] = 'z'
+	be.PutUint32(entry[8:], crc32.Update(be.Uint32(head.digest[:]), castagnoli, record))
+	must(t, os.WriteFile(pathOf(s.dir, 1), image, 0o600))
+
+	s = restarted(s, h.head())
+	h.expect(t, s, 1)
+	s.Fetch(t.Context(), []Peer{peerOf(h.stored(t))})
+	h.expect(t, s)
 }

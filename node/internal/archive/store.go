@@ -285,7 +285,8 @@ func (s *Store) Run(ctx context.Context) {
 	}
 }
 
-// read calls use with the contents of a file. If that fails, the segment becomes a gap.
+// read calls use with the contents of a file. If that fails, the segment becomes a gap. The first read
+// from the disk verifies the body, because the file may be a copy from elsewhere, and anyone can compute checksums.
 func (s *Store) read(f *file, use func(io.ReaderAt) ([]byte, error)) ([]byte, error) {
 	s.mu.RLock()
 	image := f.image
@@ -293,7 +294,15 @@ func (s *Store) read(f *file, use func(io.ReaderAt) ([]byte, error)) ([]byte, er
 	if image != nil {
 		return use(bytes.NewReader(image))
 	}
-	b, err := s.readFile(f.number, use)
+	b, err := s.readFile(f.number, func(r io.ReaderAt) ([]byte, error) {
+		if !f.verified.Load() {
+			if _, err := readBody(r, f.digest); err != nil {
+				return nil, err
+			}
+			f.verified.Store(true)
+		}
+		return use(r)
+	})
 	if err != nil {
 		s.mu.Lock()
 		s.forget(f)
