@@ -80,10 +80,14 @@ func (g *Guardian) findRoot(ctx context.Context, root ledger.Hash) (s snapshot, 
 	return s, s.state != nil && g.recompute(root, s.state.Height, s.state.Height) != nil
 }
 
-// abandonReplay discards everything that the guardian has computed, and continues at s.
+// abandonReplay discards the log and the states that the guardian has computed, and continues at s.
 func (g *Guardian) abandonReplay(s snapshot) error {
 	var err error
-	for _, name := range []string{replayedFile, logDir, closingLogDir, archiveDir, hourFile, previousHourFile, offeredFile} {
+	// Verified segments stay, because nobody may serve them again. Those of another history must not fill a gap.
+	if slices.ContainsFunc(g.audit.Disputes, func(d dispute) bool { return d.Fork }) {
+		err = os.RemoveAll(g.at(archiveDir))
+	}
+	for _, name := range []string{replayedFile, logDir, closingLogDir, hourFile, previousHourFile, offeredFile} {
 		err = errors.Join(err, os.RemoveAll(g.at(name)))
 	}
 	if err != nil {

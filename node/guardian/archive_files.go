@@ -18,7 +18,6 @@ import (
 const (
 	archiveDir    = "archive"
 	segmentSuffix = ".segment" // a link, named by the head that it leads to, so no other history replaces it
-	gapSuffix     = ".gap"     // an archiveGap, named by the log height at which it ends
 
 	hashBytes    = len(ledger.Hash{})
 	maxLinkBytes = int64(hashBytes + ledger.MaxSegmentBytes)
@@ -53,18 +52,16 @@ func segmentName(head ledger.ArchiveHead) string {
 	return segmentPrefix(head.Segments) + head.Hash.String() + segmentSuffix
 }
 
-func gapName(end uint64) string { return fmt.Sprintf("%020d%s", end, gapSuffix) }
-
 func (g *Guardian) archiveFile(name string) string { return filepath.Join(g.at(archiveDir), name) }
 
-// archivedNames lists the files with a prefix and a suffix, oldest first.
-func (g *Guardian) archivedNames(prefix, suffix string) (names []string, err error) {
+// segmentNames lists the files with a prefix, oldest first.
+func (g *Guardian) segmentNames(prefix string) (names []string, err error) {
 	files, err := os.ReadDir(g.at(archiveDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	for _, f := range files {
-		if strings.HasPrefix(f.Name(), prefix) && strings.HasSuffix(f.Name(), suffix) {
+		if strings.HasPrefix(f.Name(), prefix) && strings.HasSuffix(f.Name(), segmentSuffix) {
 			names = append(names, f.Name())
 		}
 	}
@@ -104,26 +101,18 @@ func (g *Guardian) storeLinks(links []link) error {
 	return nil
 }
 
-// gaps returns the readable records of gaps, oldest first. The segments of any other count as lost.
-func (g *Guardian) gaps() (gaps []archiveGap, err error) {
-	names, err := g.archivedNames("", gapSuffix)
-	for _, name := range names {
-		var gap archiveGap
-		if ledger.Unmarshal(g.readArchived(name), &gap) == nil {
-			gaps = append(gaps, gap)
+// storedHeadBelow returns the head in the name of the newest file below a number, or the empty archive's head.
+func (g *Guardian) storedHeadBelow(number uint64) (ledger.ArchiveHead, error) {
+	names, err := g.segmentNames("")
+	below, _ := slices.BinarySearch(names, segmentPrefix(number))
+	for _, name := range slices.Backward(names[:below]) {
+		var segments uint64
+		var hash []byte
+		if _, err := fmt.Sscanf(name, "%d-%x", &segments, &hash); err == nil && segments < number && len(hash) == hashBytes {
+			return ledger.ArchiveHead{Segments: segments, Hash: ledger.Hash(hash)}, nil
 		}
 	}
-	return gaps, err
-}
-
-func (g *Guardian) deleteGaps(obsolete func(archiveGap) bool) error {
-	gaps, err := g.gaps()
-	for _, gap := range gaps {
-		if obsolete(gap) {
-			err = errors.Join(err, os.RemoveAll(g.archiveFile(gapName(gap.Known.Height))))
-		}
-	}
-	return err
+	return ledger.ArchiveHead{}, err
 }
 
 // pruneArchive deletes the files below the oldest state that an order or Accept can still name.
@@ -132,7 +121,7 @@ func (g *Guardian) pruneArchive() error {
 		return nil
 	}
 	oldest := min(g.audit.BaseHeights[0], g.books.Height)
-	names, err := g.archivedNames("", segmentSuffix)
+	names, err := g.segmentNames("")
 	if err != nil {
 		return err
 	}
@@ -151,5 +140,5 @@ func (g *Guardian) pruneArchive() error {
 			return err
 		}
 	}
-	return g.deleteGaps(func(gap archiveGap) bool { return gap.Known.Height <= oldest })
+	return nil
 }

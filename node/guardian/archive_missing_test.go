@@ -4,10 +4,13 @@ import (
 	"net/http"
 	"os"
 	"reflect"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -53,7 +56,7 @@ func TestALostSegmentIsNoticedAndRestored(t *testing.T) {
 	c.ok(err)
 	c.set(func() { c.noLinks = true })
 	c.look(g)
-	c.expectRefusal(g, 2*withholdFor)
+	c.expectRefusal(g, withholdFor-time.Hour)
 	if after, err := g.knownPayouts(); err != nil || len(before.Paid) == 0 || !reflect.DeepEqual(after, before) {
 		t.Errorf("the record of payouts has changed from %+v to %+v: %v", before, after, err)
 	}
@@ -93,7 +96,7 @@ func TestAPayoutInAGapIsDownloadedAndDeducted(t *testing.T) {
 	c.look(g)
 	c.expectDeduction(g, account, 10_000_000)
 
-	segments, err := g.archivedNames("", segmentSuffix)
+	segments, err := g.segmentNames("")
 	c.ok(err)
 	c.ok(os.Remove(g.archiveFile(segments[0])))
 	c.expectRefusal(g, 2*withholdFor)
@@ -112,11 +115,6 @@ func TestSegmentsBeforeAWithheldGapStayDeducted(t *testing.T) {
 	c.expectRefusal(g, withholdFor-time.Hour)
 	g.clock = func() time.Time { return c.now().Add(withholdFor) }
 	c.expectDeduction(g, account, 10_000_000)
-
-	segments, err := g.archivedNames("", segmentSuffix)
-	c.ok(err)
-	c.ok(os.Remove(g.archiveFile(segments[0])))
-	c.expectRefusal(g, 2*withholdFor)
 }
 
 // A later deposit offsets a payout. The guardian must not sign without one that was archived in a gap.
@@ -164,8 +162,88 @@ func TestAPayoutSeenBeforeAGapStaysDeducted(t *testing.T) {
 	c.minute()
 	c.archiveBatch(batch)
 	c.set(func() { c.noLog, c.noLinks = true, true })
+	if r := c.look(g); !strings.Contains(r.Warning, "archived records") {
+		t.Errorf("the guardian does not warn: %+v", r)
+	}
+	c.expectRefusal(g, withholdFor-time.Hour)
+	c.set(func() { c.noLinks = false })
 	c.look(g)
-	c.expectRefusal(g, 0)
-	g.clock = func() time.Time { return c.now().Add(withholdFor) }
 	c.expectDeduction(g, account, 10_000_000)
+}
+
+// archiveADeposit makes the cluster archive a deposit of a new account.
+func (c *servedCluster) archiveADeposit(seed int) {
+	c.t.Helper()
+	_, other := c.depositor(plantest.HolderSeed + seed)
+	c.deposit(other, "btc", "4000000")
+	c.minute()
+	c.minute()
+	c.archiveBatch(0)
+}
+
+// Thieves release the segments of each gap shortly before its wait ends, and withhold those of a new one.
+func TestThievesCannotRenewTheWaitForSegments(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	c.ok(withoutPrices(g).Judge("a test"))
+	c.set(func() { c.noLog = true })
+	var released atomic.Int64
+	g.Nodes = []string{c.serverWith(segmentPath, func(w http.ResponseWriter, r *http.Request) { c.serveUpTo(int(released.Load()), w, r) })}
+	began := c.now()
+	for round := range 3 {
+		released.Store(int64(c.State.Archive.Segments))
+		c.archiveADeposit(1 + round)
+		now := began.Add(time.Duration(round)*(withholdFor-24*time.Hour) + 48*time.Hour)
+		g.clock = func() time.Time { return now }
+		if c.look(g); g.latest().Archive != c.State.Archive {
+			t.Fatal("the guardian has not crossed the gap")
+		}
+		if err := c.deductible(g); round == 2 && err != nil {
+			t.Errorf("58 days after the first gap, the guardian still cannot sign: %v", err)
+		}
+	}
+}
+
+func TestOnlyANewerSnapshotClearsTheWaitForSegments(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, _ := c.funded()
+	c.ok(withoutPrices(g).Judge("a test"))
+	c.archiveBatch(c.payOut(w))
+	c.set(func() { c.noLog, c.noLinks = true, true })
+	r := c.look(g)
+	c.ok(g.Accept(t.Context(), r.Root))
+	if due := c.reopen(g).audit.SegmentsDue; !due.Equal(c.now().Add(withholdFor)) {
+		t.Errorf("at %v, the wait ends at %v", c.now(), due)
+	}
+	c.ok(g.Accept(t.Context(), r.NewestRoot))
+	if due := c.reopen(g).audit.SegmentsDue; !due.IsZero() {
+		t.Errorf("the new snapshot inherits a wait that ends at %v", due)
+	}
+}
+
+// Payouts in a missing segment may have explained a shortage, but not one that the attested block still has.
+func TestAMissingSegmentRestartsThePatienceOnlyForANewShortage(t *testing.T) {
+	for how, want := range map[string]verdict{"not attested": verdictTheft, "attested": verdictTheft, "new": verdictUnproven} {
+		t.Run(how, func(t *testing.T) {
+			w, amount := newVigil(t), fixed.New(1_000)
+			w.rob("icp", amount)
+			w.expect(verdictUnproven, "of icp are missing")
+			w.elapse()
+			if how == "new" {
+				w.chains[ledger.ICP].Deposit(w.hot(ledger.ICP), "icp", amount)
+				w.mine()
+			}
+			if how != "not attested" {
+				w.attestHeights()
+			}
+			if how == "new" {
+				w.rob("icp", amount)
+			}
+			w.Tick(26 * time.Hour)
+			w.deliverLog()
+			if w.expect(want, "of icp are missing"); !w.g.inspected.lacksRecords {
+				t.Error("no segment is missing")
+			}
+		})
+	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -173,7 +172,6 @@ func TestNoOrderWhilePayoutsAreMissing(t *testing.T) {
 		t.Fatal("the batch was not archived")
 	}
 	for _, g := range c.guardians {
-		c.ok(g.storeGap(g.latest(), c.View()))
 		g.replayed = c.View()
 	}
 	_, _, err := c.guardians[0].NewSlash(t.Context())
@@ -192,24 +190,6 @@ func TestSegmentsBelowTheSnapshotAreDeleted(t *testing.T) {
 		}
 		c.leap(baseInterval)
 		c.minute()
-	}
-}
-
-// Payouts that are missing may have explained the earlier shortage, so a later one is a new doubt.
-func TestMissingBatchesRestartADoubt(t *testing.T) {
-	w := newVigil(t)
-	w.rob("icp", fixed.New(1_000))
-	w.expect(verdictUnproven, "of icp are missing")
-	r, err := w.g.lastLook()
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, later := w.View(), time.Now().Add(time.Hour)
-	for gapEnd, restarts := range map[uint64]bool{v.Height: false, v.Height + 1: true} {
-		full := fullState{State: v, missingUpTo: gapEnd}
-		if d := r.doubtAbout(w.g.inspected.losses[0], full, later); d.Since.Equal(later) != restarts {
-			t.Errorf("with a gap up to height %d, the doubt at height %d is %+v", gapEnd, v.Height, d)
-		}
 	}
 }
 
@@ -233,4 +213,31 @@ func TestSpendsOfOldChangeAreForgotten(t *testing.T) {
 	if len(spends()) > 0 {
 		t.Errorf("the guardian still follows %+v", spends())
 	}
+}
+
+// Guardians must agree on a root. One that accepts an older root of its own history needs the segments above it.
+func TestAcceptingAnOlderRootKeepsVerifiedSegments(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, account := c.funded()
+	older := snapshot{g.books, g.cert}
+	for range 3 {
+		c.leap(baseInterval)
+		c.minute()
+		c.advances(withoutPrices(g))
+	}
+	c.ok(g.Judge("a test"))
+	batch := c.payOut(w)
+	c.look(g)
+	c.archiveBatch(batch)
+	c.look(g)
+	c.expectDeduction(g, account, 10_000_000)
+
+	c.set(func() { c.noLog, c.noLinks = true, true })
+	g.Nodes = append(g.Nodes, c.serverWith("/v1/books", func(w http.ResponseWriter, _ *http.Request) { _ = ledger.WriteBooks(w, older.state, older.cert) }))
+	c.ok(g.Accept(t.Context(), older.root()))
+	if c.look(g); g.latest().Archive != c.State.Archive || g.books.Height != older.state.Height {
+		t.Fatal("the guardian has not crossed the gap from the accepted root")
+	}
+	g.clock = func() time.Time { return c.now().Add(withholdFor) }
+	c.expectDeduction(g, account, 10_000_000)
 }

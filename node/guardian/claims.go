@@ -44,7 +44,7 @@ func (g *Guardian) claimsIn(closing *ledger.State) (claimTable, error) {
 	if err != nil {
 		return claimTable{}, err
 	}
-	c.incomplete = latest.checkDeductible(g.now())
+	c.incomplete = g.checkDeductible(latest)
 	c.deductions, err = g.deductions(closing, latest.State)
 	return c, err
 }

@@ -97,7 +97,7 @@ func (g *Guardian) recordPayouts() error {
 		}
 	}
 	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
-	if !latest.complete() { // The chain nodes may no longer show an outcome when its batch has been restored.
+	if !latest.complete { // The chain nodes may no longer show an outcome when its batch has been restored.
 		maps.Copy(r.Paid, old.Paid)
 		maps.Copy(r.Since, old.Since)
 	}
@@ -119,8 +119,8 @@ func (g *Guardian) recordPayouts() error {
 	if len(r.Since) == 0 && len(old.Since) == 0 {
 		return nil
 	}
-	// A deduction that returns with a lost segment has not risen, and must not be waived.
-	if err := writeJSON(g.at(payoutsFile), r); err != nil || latest.lost {
+	// A deduction that returns with a missing segment has not risen, and must not be waived.
+	if err := writeJSON(g.at(payoutsFile), r); err != nil || g.checkDeductible(latest) != nil {
 		return err
 	}
 	return g.recordRises(latest.State)

@@ -52,7 +52,7 @@ func (g *Guardian) lastLook() (lookRecord, error) {
 // each time because of other payouts. A shortage is therefore the same loss only while the payouts
 // that were planned since its measurement cannot explain it. Once the log has reached the measured
 // block, no further payout can, and the newest measurement takes its place.
-func (r lookRecord) doubtAbout(l loss, v fullState, now time.Time) doubt {
+func (r lookRecord) doubtAbout(l loss, v *ledger.State, now time.Time) doubt {
 	attested, _ := v.Tips.Get(l.Chain)
 	d := doubt{Chain: l.Chain, Coin: l.Coin, Asset: l.Asset, Since: now, Covered: attested.Height >= l.Height}
 	old, known := r.Doubts[l.key()]
@@ -66,9 +66,10 @@ func (r lookRecord) doubtAbout(l loss, v fullState, now time.Time) doubt {
 	switch {
 	case known && l.persists:
 		d.Since, d.Covered = old.Since, true
-	case !known || v.lacksBatchesAbove(old.LogHeight) || !v.PlannedSince(l.Asset, old.LogHeight).Less(old.Missing):
+	case !known || !v.PlannedSince(l.Asset, old.LogHeight).Less(old.Missing):
 	case attested.Height < old.ChainHeight:
 		return old
+	case l.recent: // Payouts in a missing segment may have explained the old shortage.
 	default:
 		d.Since, d.Covered = old.Since, true
 	}

@@ -250,10 +250,13 @@ func (f fact) asset(v *ledger.State) string {
 func compareOutcome(v *ledger.State, f fact, p *picture) comparison {
 	want := f.Outcome
 	seen, shown := p.spends[want.Batch]
+	b, kept := v.Batches.Get(want.Batch)
 	switch {
 	case want.Height > p.Head.Height: // No balance below that block would have to include its funds.
 		return undecided
 	case !shown && f.Missed && p.Polling != nil: // The node has pruned the history, so only the balance is checked.
+		return confirmed
+	case !kept && f.Missed: // The batch is in a missing segment, so the fact stays unchecked like those in the gap.
 		return confirmed
 	case !shown && want.Outcome == ledger.OutcomeExpired: // The guardian's node may not be as far yet.
 		return undecided
@@ -267,7 +270,6 @@ func compareOutcome(v *ledger.State, f fact, p *picture) comparison {
 		return contradicted
 	}
 	// The ledger books the change output of the transaction that Body names, whatever TxID says.
-	b, _ := v.Batches.Get(want.Batch)
 	if a, ok := b.Body(want.Body); ok && a.Bitcoin != nil && a.Bitcoin.TxID() != seen.TxID {
 		return contradicted
 	}

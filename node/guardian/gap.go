@@ -162,11 +162,6 @@ func (g *Guardian) offer(s snapshot, p *progress, reason string) error {
 
 // adopt continues the replay at a snapshot that the guardian has not computed itself.
 func (g *Guardian) adopt(s snapshot) error {
-	if g.books != nil { // Otherwise nothing before s is ever compared.
-		if err := g.storeGap(g.latest(), s.state); err != nil {
-			return err
-		}
-	}
 	g.candidates = nil
 	g.audit.Height, g.audit.Stalled = s.state.Height, ""
 	for i, f := range g.audit.Facts {

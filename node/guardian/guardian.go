@@ -69,6 +69,8 @@ type Guardian struct {
 	http *http.Client
 	wait time.Duration // for the other nodes once one has answered
 
+	segmentWait time.Duration // for the response to one request for a segment
+
 	books *ledger.State // the guardian's snapshot; nil until it has one
 	cert  ledger.Certificate
 	replica
@@ -120,7 +122,7 @@ func Exists(dir string) bool {
 
 // Open loads a guardian from its directory.
 func Open(dir string) (*Guardian, error) {
-	g := &Guardian{dir: dir, http: &http.Client{}, wait: othersWithin}
+	g := &Guardian{dir: dir, http: &http.Client{}, wait: othersWithin, segmentWait: segmentWithin}
 	if err := userfile.ReadJSON(g.at(settingsFile), userfile.MaxSettings, &g.Settings); err != nil {
 		return nil, fmt.Errorf("%s is not set up for watching (see coffer guardian init --help): %w", dir, err)
 	}

@@ -114,7 +114,7 @@ func (g *Guardian) surveyChains(ctx context.Context, books *ledger.State, v full
 		s := &survey{
 			chain: p.Name, adapter: adapter, cursorFile: g.at(cursorFileOf(p.Name)),
 			books: books, state: v.State, suspected: suspected, established: established,
-			lacksBatches: !v.complete(), stale: staleSpends(g.observed[p.Name]),
+			lacksBatches: !v.complete, stale: staleSpends(g.observed[p.Name]),
 		}
 		surveys = append(surveys, s)
 		if err != nil {
@@ -137,7 +137,7 @@ func cursorFileOf(chain string) string {
 
 // join collects the losses of all chains. A doubt ends only when a look has checked it again.
 func join(surveys []*survey, record lookRecord, v fullState, now time.Time) inspection {
-	in := inspection{state: v.State, lacksRecords: !v.complete(), doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
+	in := inspection{state: v.State, lacksRecords: !v.complete, doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
 	maps.Copy(in.doubts, record.Doubts)
 	for _, s := range surveys {
 		in.checked[s.chain] = s.read
@@ -150,7 +150,7 @@ func join(surveys []*survey, record lookRecord, v fullState, now time.Time) insp
 		})
 		for _, l := range s.losses {
 			if in.losses = append(in.losses, l); l.Asset == "" || !l.certain.IsZero() {
-				in.doubts[l.key()] = record.doubtAbout(l, v, now)
+				in.doubts[l.key()] = record.doubtAbout(l, v.State, now)
 			}
 		}
 	}

@@ -41,6 +41,9 @@ type loss struct {
 	certain fixed.Int
 	// persists means that an established shortage is still there at a block that the log has reached.
 	persists bool
+	// recent means that nothing was missing yet at the block that the log has reached. It is set only while
+	// segments are missing, because the planned payouts otherwise tell one shortage from the next.
+	recent bool
 	// inconclusive is the reason why the loss cannot count as a theft on the present evidence. It is empty if it can.
 	inconclusive string
 }
@@ -233,9 +236,10 @@ func (s *survey) findShortages(ctx context.Context, view chains.View, cursor cha
 		if s.weighed[a.ID] = true; found.missing.IsZero() {
 			continue
 		}
-		if attested, _ := s.state.Tips.Get(s.chain); s.established[a.ID] {
+		if attested, _ := s.state.Tips.Get(s.chain); s.established[a.ID] || s.lacksBatches {
 			earlier, err := s.weigh(ctx, view, cursor, a, attested.Height) // The node may have no balance that old.
-			found.persists = err == nil && !earlier.missing.IsZero()
+			found.persists = err == nil && s.established[a.ID] && !earlier.missing.IsZero()
+			found.recent = err == nil && s.lacksBatches && earlier.certain.IsZero()
 		}
 		s.losses = append(s.losses, found)
 	}
