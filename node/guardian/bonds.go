@@ -151,7 +151,9 @@ func (g *Guardian) followBonds(ctx context.Context) (*bondRecord, error) {
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("follow the bonds: %w", err), g.saveBonds(r))
 		}
-		r.Cursor = cursor
+		if r.Cursor = cursor; o.Stuck != nil {
+			return nil, errors.Join(fmt.Errorf("follow the bonds: %w", o.Stuck), g.saveBonds(r))
+		}
 		if o.Behind == 0 && o.Again == 0 {
 			r.observe(o)
 			return r, g.saveBonds(r)

@@ -209,7 +209,7 @@ func (s *survey) follow(ctx context.Context, view chains.View, cursor chains.Cur
 			stalls++
 		}
 		if time.Now().After(deadline) || stalled && (stalls > retries || !pause(ctx)) {
-			return cursor, fmt.Errorf("the chain %s has not been read to its tip yet (blocks left: %d)", s.chain, unread)
+			return cursor, errors.Join(fmt.Errorf("the chain %s has not been read to its tip yet (blocks left: %d)", s.chain, unread), seen.Stuck)
 		}
 	}
 }
