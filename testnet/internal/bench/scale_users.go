@@ -64,8 +64,8 @@ func newPayee(chain string) (string, error) {
 	case ledger.Solana:
 		return address.SolanaAddress(pub), nil
 	}
-	account, err := address.ICPAccountAt(pub, [32]byte{})
-	return account.String(), err
+	principal, err := address.ICPPrincipalOf(pub)
+	return address.ICPAccountOf(principal, [32]byte{}).String(), err
 }
 
 // signWithdrawal prepares and signs the user's next request, a withdrawal to a new address.
