@@ -8,7 +8,7 @@ import (
 
 // Code outside this package gets a State from Frozen or View, and must not be able to change its tables.
 func TestTablesExportOnlyReaders(t *testing.T) {
-	readers := []string{"Get", "All", "From", "Len", "Number", "IsZero", "MarshalCBOR", "UnmarshalCBOR"}
+	readers := []string{"Get", "All", "From", "Len", "Number", "NumberOn", "IsZero", "MarshalCBOR", "UnmarshalCBOR"}
 	tables := 0
 	for field := range reflect.TypeFor[State]().Fields() {
 		methods := reflect.PointerTo(field.Type)

@@ -14,7 +14,7 @@ type Coins struct {
 	storage.Table[string, Coin]
 	sorted storage.Table[string, string] // outpoints, by sortKey
 	totals storage.Table[string, uint64] // in satoshis, by Wallet.prefix
-	poolAt []string                      // the addresses of the pool vault; replaced, never written to
+	poolAt *[]string                     // the pool vault's addresses, never written to; a pointer keeps the table comparable
 }
 
 // Wallet names the coins that one transaction may spend together.
@@ -56,7 +56,7 @@ func (t *Coins) index(outpoint string, k *Coin, add bool) {
 	if k == nil {
 		return
 	}
-	prefix := Wallet{Pool: slices.Contains(t.poolAt, k.Address), Generation: k.Generation()}.prefix(k.Free())
+	prefix := Wallet{Pool: t.ofPool(k.Address), Generation: k.Generation()}.prefix(k.Free())
 	if key, total := sortKey(prefix, k.Sats, outpoint), t.totals.At(prefix); add {
 		t.sorted.Put(key, outpoint)
 		t.totals.Put(prefix, total+k.Sats)
@@ -66,9 +66,11 @@ func (t *Coins) index(outpoint string, k *Coin, add bool) {
 	}
 }
 
+func (t *Coins) ofPool(addr string) bool { return t.poolAt != nil && slices.Contains(*t.poolAt, addr) }
+
 // reindex builds the index for new addresses of the pool vault, or for rows that were loaded.
 func (t *Coins) reindex(poolAt []string) {
-	*t = Coins{Table: t.Table, poolAt: poolAt}
+	*t = Coins{Table: t.Table, poolAt: &poolAt}
 	for outpoint, k := range t.All() {
 		t.index(outpoint, &k, true)
 	}

@@ -44,7 +44,7 @@ func (s *State) FindVaults() {
 }
 
 // OfPool reports whether an address belongs to Bitcoin's pool vault. Coins at all other addresses are the minter's.
-func (s *State) OfPool(addr string) bool { return slices.Contains(s.Coins.poolAt, addr) }
+func (s *State) OfPool(addr string) bool { return s.Coins.ofPool(addr) }
 
 // IsVault reports whether an address belongs to the Bitcoin vault with the given role.
 func (s *State) IsVault(role, addr string) bool {
