@@ -211,3 +211,15 @@ func TestLiquidationCountsAgainstDeficitLimit(t *testing.T) {
 		t.Errorf("the liquidator may withdraw %s, want %s", got, want)
 	}
 }
+
+// The details of a rejection are under the head, so released versions keep the limit that their releases name.
+func TestRejectedBondNamesTheLimitOfItsVersion(t *testing.T) {
+	for version, wantZero := range map[uint64]bool{2: false, 3: false, 4: true} {
+		c, lender, _ := Lent(t, UnderRules(version), Soon)
+		loseCustody(c, "usdt.eth", "30000000000")
+		r := Must(c.State.Read(c.Text(lender, lockCommand(c, 0, "usdt.eth", "90000000000"))))
+		if limit := c.State.Refusal(r, DeficitLimit).Limit; (limit == "0") != wantZero {
+			t.Errorf("version %d names the limit %s", version, limit)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		}
 		return lendingOf(s).SuppliedIn(account, c.Pool).String(), amount.String()
 	case DeficitLimit:
-		if c.Action == address.ActionLockBond {
+		if c.Action == address.ActionLockBond && s.Has(core.FairDeficits) {
 			return "0", amount.String()
 		}
 		v := s.synced(account)
