@@ -121,7 +121,7 @@ func (s *State) possiblyConfirmed(b Batch) (txids []string) {
 	return txids
 }
 
-// keepPaid keeps what the ledger must remember of a user's paid payout: that a simple loan may go on after
+// keepPaid keeps what the ledger must remember of a user's paid payout: that a simple loan may continue after
 // it, and that its transaction is no reason for a debit (MayDebit).
 func (s *State) keepPaid(o Outflow) {
 	l := s.Loans.at(o.Account)

@@ -256,7 +256,7 @@ func (t *toldActivities) between(newest, oldest uint64) iter.Seq2[client.Activit
 	}
 }
 
-// each yields the activities of one record, and reports whether to go on.
+// each yields the activities of one record, and reports whether to continue.
 func (t *toldActivities) each(r history.Record, yield func(client.Activity, error) bool) bool {
 	var ids []string
 	for i, e := range r.Entries {

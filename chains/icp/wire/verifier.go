@@ -12,7 +12,7 @@ import (
 // Verifier verifies the certificates of one network. It remembers to which key the root has delegated each
 // canister, which saves one of the two BLS signatures in later certificates. It is safe for concurrent use.
 //
-// Remembering gives a forger nothing: Verify ignores the age of a delegation, so whoever can sign with a
+// The cache does not weaken the check: Verify ignores the age of a delegation, so whoever can sign with a
 // remembered key could also attach the delegation that was verified.
 type Verifier struct {
 	root []byte

@@ -70,7 +70,7 @@ func (s *State) park(r Rescan) {
 // walk moves a rescan down, and deducts the blocks that it reads from left. After an error, r is at the
 // first block that is still to be read.
 func (s *State) walk(ctx context.Context, w Want, src Source, lim Limits, r *Rescan, left *uint64) error {
-	r.Upto = min(r.Upto, s.Next) // What a fork took was read anew, with all addresses.
+	r.Upto = min(r.Upto, s.Next) // Blocks that a fork replaced were already read again for all addresses.
 	w.early, w.scope = r.Early, s.scope(w.view, lim.Index, r.Since)
 	for r.Upto > r.First && lim.allows(*left) {
 		if ours := s.Hash(r.Upto - 1); ours != "" {

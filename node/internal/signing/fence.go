@@ -141,7 +141,8 @@ type coinFence struct {
 func newCoinFence() *coinFence { return &coinFence{lock: make(chan struct{}, 1)} }
 
 // cover fails unless all free coins of v were unspent, whenever the attempt was planned: an outdated ledger may learn
-// of the telling coin later. The chain is asked only about coins that are new to the fence.
+// only later of the spent coin that reveals it as outdated.
+// The chain is asked only about coins that are new to the fence.
 func (f *coinFence) cover(ctx context.Context, v *ledger.State, c chains.Chain) error {
 	select {
 	case f.lock <- struct{}{}:

@@ -267,7 +267,7 @@ expired. A credited deposit or repayment can remain active there.`,
 
 const cursorUsage = "continue from this cursor, which the previous page printed"
 
-// warnIfIncomplete reports a gap in the node's archive, which ends a page early although the list goes on.
+// warnIfIncomplete reports a gap in the node's archive, which ends a page early although more records exist.
 func warnIfIncomplete(s *session.Session, rows, limit int, next string) {
 	if next != "" && rows < limit {
 		s.Warn("This node lacks a part of its archive, so older deposits and payouts may be missing.")
