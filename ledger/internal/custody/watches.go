@@ -139,10 +139,13 @@ func (t *Watches) Load(list []storage.PackedRow) error {
 		}
 		name := WatchName(key)
 		w, err := UnpackWatch(name, packed)
-		if err != nil || watchKey(name) != key || string(packWatch(w)) != packed || t.Has(name) {
+		// A binary key is the only one of its name, and parsing that name again would be a large part of a node's start.
+		if asText := name == key[1:]; err != nil || asText && watchKey(name) != key || string(packWatch(w)) != packed {
 			return fmt.Errorf("address %q: %w", name, errWatch)
 		}
-		t.add(key, packed)
+		if t.add(key, packed); uint64(t.Rows.Count) != t.N {
+			return fmt.Errorf("address %q: %w", name, errWatch)
+		}
 	}
 	return nil
 }
