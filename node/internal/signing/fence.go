@@ -132,27 +132,6 @@ func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain)
 	return nil
 }
 
-// coinFence is the Fence that a Signer's Bitcoin jobs share. Jobs of other chains never wait for it.
-type coinFence struct {
-	lock  chan struct{} // a channel, so that a cancelled job stops waiting
-	fence Fence
-}
-
-func newCoinFence() *coinFence { return &coinFence{lock: make(chan struct{}, 1)} }
-
-// cover fails unless all free coins of v were unspent, whenever the attempt was planned: an outdated ledger may learn
-// only later of the spent coin that reveals it as outdated.
-// The chain is asked only about coins that are new to the fence.
-func (f *coinFence) cover(ctx context.Context, v *ledger.State, c chains.Chain) error {
-	select {
-	case f.lock <- struct{}{}:
-		defer func() { <-f.lock }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	return f.fence.checkCoins(ctx, v, c)
-}
-
 // checkUnspent fails if the chain has consumed one of the resources.
 func checkUnspent(ctx context.Context, name string, c chains.Chain, resources []string) error {
 	gone, err := c.Consumed(ctx, resources)

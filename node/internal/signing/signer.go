@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -33,8 +32,7 @@ type Signer struct {
 
 	mu       sync.Mutex
 	failedAt map[plan.AttemptKey]time.Time
-
-	coins atomic.Pointer[coinFence]
+	fences   map[string]*sharedFence // by chain
 }
 
 // Needs are the dependencies of a Signer.
@@ -75,9 +73,7 @@ type accusing interface {
 
 // NewSigner returns a Signer that does nothing until it runs.
 func NewSigner(m worker.Member, needs Needs) *Signer {
-	w := &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}}
-	w.coins.Store(newCoinFence())
-	return w
+	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}, fences: map[string]*sharedFence{}}
 }
 
 // Run starts a goroutine for each attempt that the schedule admits, and cancels those that the ledger no longer
@@ -289,7 +285,7 @@ func (w *Signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 // checkFence compares a chain with the ledger.
 func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
 	chain := b.Chain
-	coins := w.coins.Load() // before the adapter, so that a new fence never remembers the answers of an old endpoint
+	fence := w.fenceOf(chain) // before the adapter, so that a new fence never remembers the answers of an old endpoint
 	c, ok := w.Chain(chain)
 	if !ok {
 		return fmt.Errorf("this node does not follow chain %q", chain)
@@ -299,9 +295,9 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 		return checkUnspent(ctx, chain, c, spends)
 	}
 	if chain != ledger.Bitcoin {
-		return new(Fence).Check(ctx, v, chain, c, spends, w.Observer.Picture(chain))
+		return new(Fence).Check(ctx, v, chain, sharedChain{c, fence}, spends, w.Observer.Picture(chain))
 	}
-	if err := coins.cover(ctx, v, c); err != nil {
+	if err := fence.checkCoins(ctx, v, c); err != nil {
 		return err
 	}
 	if err := checkUnspent(ctx, chain, c, spends); err != nil {
@@ -312,9 +308,18 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 
 // ForgetFence discards what the fence remembers of a chain. Call it when the chain's endpoints change.
 func (w *Signer) ForgetFence(chain string) {
-	if chain == ledger.Bitcoin {
-		w.coins.Store(newCoinFence())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.fences, chain)
+}
+
+func (w *Signer) fenceOf(chain string) *sharedFence {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.fences[chain] == nil {
+		w.fences[chain] = newSharedFence()
 	}
+	return w.fences[chain]
 }
 
 // signed reports whether this node holds all signatures of a task.
