@@ -61,8 +61,8 @@ const (
 	maxScaleAccounts    = 1_000_000
 	maxScaleWithdrawals = 5_000
 
-	// scaleTimeout ends a measurement that is stuck. The longest takes about a third of it on two cores.
-	scaleTimeout = 30 * time.Minute
+	// scaleTimeout ends a measurement that is stuck. The longest takes about half of it on two cores.
+	scaleTimeout = time.Hour
 )
 
 // Check returns an error if the sizes cannot be measured.

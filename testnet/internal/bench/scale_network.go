@@ -81,20 +81,26 @@ func (r *scaleRun) resume(ctx context.Context, dir string, c Committee) (*scaleN
 // copyPrepared fills dir with a stopped network that has keys and a depositor. Each committee's network is prepared
 // once, and every measurement works on a copy of it.
 func (r *scaleRun) copyPrepared(ctx context.Context, dir string, c Committee) error {
-	prepared := filepath.Join(r.Dir, fmt.Sprintf("prepared-%d-of-%d", c.M, c.N))
-	if _, err := os.Stat(prepared); errors.Is(err, fs.ErrNotExist) {
-		unfinished := prepared + ".new" // An interrupted preparation continues with its keys, and deposits again.
-		if err := r.prepare(ctx, unfinished, c); err != nil {
+	// An interrupted preparation continues with its keys, and deposits again.
+	return r.copyKept(fmt.Sprintf("prepared-%d-of-%d", c.M, c.N), dir, func(in string) error { return r.prepare(ctx, in, c) })
+}
+
+// copyKept fills dir with the stopped network of a name. Unless an earlier measurement has kept one, create makes it.
+func (r *scaleRun) copyKept(name, dir string, create func(in string) error) error {
+	kept := filepath.Join(r.Dir, name)
+	if _, err := os.Stat(kept); errors.Is(err, fs.ErrNotExist) {
+		unfinished := kept + ".new"
+		if err := create(unfinished); err != nil {
 			return fmt.Errorf("prepare a network: %w", err)
 		}
-		if err := os.Rename(unfinished, prepared); err != nil {
+		if err := os.Rename(unfinished, kept); err != nil {
 			return err
 		}
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	return copyPrivate(prepared, dir)
+	return copyPrivate(kept, dir)
 }
 
 func (r *scaleRun) prepare(ctx context.Context, dir string, c Committee) error {
@@ -169,10 +175,13 @@ func copyPrivate(from, to string) error {
 // startGenerated starts the usual committee in dir, with funded accounts for the users 1 to accounts. It returns once
 // the members have reconciled the generated state with the chains.
 func (r *scaleRun) startGenerated(ctx context.Context, dir string, accounts int) (*scaleNet, error) {
-	if err := r.copyPrepared(ctx, dir, usualCommittee); err != nil {
-		return nil, err
-	}
-	if err := r.step(fmt.Sprintf("Generating %d accounts", accounts), func() error { return r.generate(ctx, dir, accounts) }); err != nil {
+	err := r.copyKept(fmt.Sprintf("generated-%d-with-%d", accounts, r.Transfers), dir, func(in string) error {
+		if err := r.copyPrepared(ctx, in, usualCommittee); err != nil {
+			return err
+		}
+		return r.step(fmt.Sprintf("Generating %d accounts", accounts), func() error { return r.generate(ctx, in, accounts) })
+	})
+	if err != nil {
 		return nil, err
 	}
 	return r.startReconciled(ctx, dir, usualCommittee)

@@ -165,13 +165,13 @@ func (n *scaleNet) awaitChains(ctx context.Context, all []*withdrawal, began tim
 	for i, c := range coins {
 		work.Go(func() error {
 			own := slices.DeleteFunc(slices.Clone(all), func(w *withdrawal) bool { return w.coin != c })
-			transactions := map[string]bool{}
+			transactions := map[uint64]bool{} // by batch, because a Solana payout is final before it has a transaction ID
 			for _, w := range own {
 				d, err := n.awaitPayout(ctx, w.user.api, w.payout, isPaid)
 				if err != nil {
 					return err
 				}
-				transactions[d.TxID] = true
+				transactions[d.Batch] = true
 			}
 			seconds := time.Since(began).Seconds()
 			chains[i] = ChainPayouts{Chain: c.chain, Payouts: len(own), Transactions: len(transactions), Seconds: seconds, PerSecond: float64(len(own)) / seconds}

@@ -23,9 +23,13 @@ type NodeProc struct {
 // NodeName returns the name of node i and of its directory.
 func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
 
-// StartNode starts a process for the node and waits until its API answers. It sets Name and Ready of cfg.
+// nodeReadyTimeout lets several nodes on two cores load a snapshot with 100,000 accounts.
+const nodeReadyTimeout = 5 * time.Minute
+
+// StartNode starts a process for the node and waits until its API answers. It sets Name, Ready and
+// ReadyTimeout of cfg.
 func StartNode(ctx context.Context, np *NodeProc, cfg ProcConfig) error {
-	cfg.Name = np.Name
+	cfg.Name, cfg.ReadyTimeout = np.Name, nodeReadyTimeout
 	cfg.Ready = func(ctx context.Context) error {
 		_, err := np.Client.Status(ctx)
 		return err

@@ -65,7 +65,7 @@ a fork. A missed speed goal is reported, but is not a failure. It needs Linux an
 	f.StringSliceVar(&committees, "committees", []string{"3/4", "7/10"}, "committees, as threshold/members")
 	f.DurationVar(&b.Delay, "delay", 150*time.Millisecond, "delay between members, in each direction")
 	f.BoolVar(&quick, "quick", false, "use one small size for each part, as a check that it works")
-	f.StringVar(&b.Dir, "dir", "", "directory that keeps the keys for later runs (default: temporary)")
+	f.StringVar(&b.Dir, "dir", "", "directory that keeps keys and accounts for later runs (default: temporary)")
 	f.BoolVar(&asJSON, "json", false, "print one JSON document on the last line")
 	return cmd
 }
