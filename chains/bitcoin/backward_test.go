@@ -2,7 +2,6 @@ package bitcoin
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -72,8 +71,8 @@ func TestRescanIntoPrunedBlocksDoesNotStopTheFollower(t *testing.T) {
 	if err != nil || len(o.Inflows) != 1 {
 		t.Fatalf("the new deposit %s is not seen: %v", deposit, err)
 	}
-	if _, err := w.custody(cur, lateTip); !errors.Is(err, chains.ErrNoBalance) || o.Stuck == nil || o.Scanned.Height >= 380 {
-		t.Errorf("balance: %v; stuck: %v; scanned %+v", err, o.Stuck, o.Scanned)
+	if o.Stuck == nil || o.Scanned.Height >= 380 {
+		t.Errorf("stuck: %v; scanned %+v", o.Stuck, o.Scanned)
 	}
 	w.pruned, w.downloads = 0, 0
 	if _, cur = caughtUp(t, w.chain, v, cur); w.downloads != 390-380 {

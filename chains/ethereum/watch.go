@@ -177,7 +177,12 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		o.Tip = ledger.HeightReport{Chain: c.name, Height: s.Final, Hash: hash}
 	}
 	o.Spends, err = s.Match(v, c.payload, func(seen *chains.SeenSpend, p follow.Spend, by *ledger.Attempt) error {
-		return c.conclude(ctx, s, seen, p, by)
+		err := c.conclude(ctx, s, seen, p, by)
+		if c.receiptsPruned(err, p.Height) { // The spend stays undecided until an endpoint has the receipt.
+			seen.Final, o.Stuck = false, errors.Join(o.Stuck, fmt.Errorf("receipt of %s: %w", p.TxID, err))
+			return nil
+		}
+		return err
 	}, unplanned)
 	if err != nil {
 		return o, nil, err

@@ -267,7 +267,7 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 			}
 			s.Next = src.start
 		}
-		for _, again := range []*follow.Rescan{s.Rescan, s.Parked} {
+		for _, again := range []*follow.Rescan{s.Rescan, s.Waiting} {
 			if again != nil && again.Early && again.First == 0 {
 				if again.First, err = c.startOf(ctx, src, 0); err != nil {
 					return o, err

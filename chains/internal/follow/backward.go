@@ -22,26 +22,16 @@ func (s *State) Setback(progress bool, err error) bool {
 	return true
 }
 
-// rescan continues the running rescan and then the parked one, each by up to lim.Steps blocks.
+// rescan continues the running rescan and then the waiting one, by up to lim.Steps blocks in all. A rescan that is
+// stuck holds up the waiting one. Setting it aside would gain little, because the member signs nothing meanwhile.
 func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
-	if len(s.Blocks) == 0 {
-		return
-	}
-	proceed := func(r *Rescan, left *uint64) (stuck bool) {
-		from := r.Upto
-		if err := s.walk(ctx, w, src, lim, r, left); err != nil {
-			return s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err))
+	for left := lim.Steps; s.Rescan != nil && len(s.Blocks) > 0; {
+		r, from := s.Rescan, s.Rescan.Upto
+		if err := s.walk(ctx, w, src, lim, r, &left); err != nil {
+			s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err))
 		}
-		return false
-	}
-	retry := s.Parked != nil
-	for left := lim.Steps; s.Rescan != nil; {
-		r := s.Rescan
-		// Joining a parked rescan costs progress, so it is avoided unless another one is waiting.
-		if proceed(r, &left) && (s.Parked == nil || s.Waiting != nil) {
-			s.park(*r)
-		} else if r.Upto > r.First {
-			break
+		if r.Upto > r.First {
+			return
 		}
 		next := s.Waiting
 		s.Rescan, s.Waiting = nil, nil
@@ -49,22 +39,6 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
 			s.look(*next)
 		}
 	}
-	if left := lim.Steps; retry {
-		if proceed(s.Parked, &left); s.Parked.Upto <= s.Parked.First {
-			s.Parked = nil
-		}
-	}
-}
-
-// park sets a rescan aside. If one is parked already, the two become one that covers both.
-func (s *State) park(r Rescan) {
-	if p := s.Parked; p != nil {
-		if p.Upto > r.Upto {
-			r.Upto, r.Hash = p.Upto, p.Hash
-		}
-		r.First, r.Early, r.Since = min(r.First, p.First), r.Early || p.Early, min(r.Since, p.Since)
-	}
-	s.Parked = &r
 }
 
 // walk moves a rescan down, and deducts the blocks that it reads from left. After an error, r is at the
@@ -109,10 +83,8 @@ func (s *State) walk(ctx context.Context, w Want, src Source, lim Limits, r *Res
 
 // again is how many blocks are still to be read again.
 func (s *State) again() (n uint64) {
-	for _, r := range []*Rescan{s.Rescan, s.Parked} {
-		if r != nil && r.Upto > r.First {
-			n += r.Upto - r.First
-		}
+	if r := s.Rescan; r != nil && r.Upto > r.First {
+		n += r.Upto - r.First
 	}
 	if r := s.Waiting; r != nil && s.Next > r.First {
 		n += s.Next - r.First
@@ -123,7 +95,7 @@ func (s *State) again() (n uint64) {
 // low is the lowest height that is still to be read again.
 func (s *State) low() uint64 {
 	low := uint64(none)
-	for _, r := range []*Rescan{s.Rescan, s.Waiting, s.Parked} {
+	for _, r := range []*Rescan{s.Rescan, s.Waiting} {
 		if r != nil {
 			low = min(low, r.First)
 		}

@@ -3,7 +3,6 @@ package follow
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -23,7 +22,7 @@ func (p pruning) Read(ctx context.Context, from, to uint64, w Want) ([]Found, er
 	return p.source.Read(ctx, from, to, w)
 }
 
-func TestStuckRescanMakesWayAndKeepsItsPlace(t *testing.T) {
+func TestStuckRescanKeepsItsPlace(t *testing.T) {
 	src, v := newSource(600), watch("old", 500)
 	src.pays[100], src.pays[590] = "old", "new"
 	s, _ := Load(nil, "c", 0)
@@ -35,18 +34,18 @@ func TestStuckRescanMakesWayAndKeepsItsPlace(t *testing.T) {
 		}
 		s = step(t, s, v, pruning{src, 300})
 	}
-	if o := s.Observe("c", 0); !slices.Equal(ids(s), []string{"new@590"}) || o.Again != 300-60 || o.Scanned.Height != 59 {
+	if o := s.Observe("c", 0); len(ids(s)) > 0 || s.Rescan.Upto != 300 || s.Waiting == nil || o.Scanned.Height != 59 {
 		t.Fatalf("found %v, with %d blocks pending and scanned %+v", ids(s), o.Again, o.Scanned)
 	}
 	var released State // decoded without unpackScopes
-	if err := ledger.Unmarshal(s.Cursor(), &released); err != nil || released.Rescan == nil || released.low() != 60 || !released.Waiting.Early {
+	if err := ledger.Unmarshal(s.Cursor(), &released); err != nil || released.Rescan == nil || released.low() != 60 || !released.Rescan.Early {
 		t.Errorf("an earlier release reads %+v, %v", released, err)
 	}
 	src.reads = 0
-	for range 5 {
+	for range 8 {
 		s = step(t, s, v, src)
 	}
-	if len(ids(s)) != 2 || s.low() != none || src.reads != 300-60 {
+	if len(ids(s)) != 2 || s.low() != none || src.reads > 300-60+Window+1 {
 		t.Errorf("found %v in %d further blocks", ids(s), src.reads)
 	}
 }
@@ -66,6 +65,55 @@ func TestStuckRescanSurvivesAFork(t *testing.T) {
 	}
 	src.most = 0
 	if s = step(t, s, v, src); s.low() != none {
-		t.Errorf("the rescan stays at %+v", s.Parked)
+		t.Errorf("the rescan stays at %+v", s.Rescan)
+	}
+}
+
+// rescanning returns a follower that has begun to rescan 2,000 blocks.
+func rescanning(t *testing.T) (*State, chains.View, *source) {
+	src, v := newSource(2000), watch("old", 0)
+	s, _ := Load(nil, "c", 0)
+	s = follow(t, s, v, src)
+	s.Look(0, true)
+	return step(t, s, v, src), v, src
+}
+
+// rateLimited runs a step in which the endpoint refuses to send blocks.
+func rateLimited(t *testing.T, s *State, v chains.View, src *source) *State {
+	src.most = src.reads
+	defer func() { src.most = 0 }()
+	return step(t, s, v, src)
+}
+
+func TestARefusedRequestOfARescanStopsNoBalance(t *testing.T) {
+	s, v, src := rescanning(t)
+	if _, err := s.Asked(1999); err != nil {
+		t.Fatalf("a running rescan prevents balances: %v", err)
+	}
+	s = rateLimited(t, s, v, src)
+	for range 10 {
+		if _, err := s.Step(t.Context(), v, src, limits); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := s.Observe("c", 0)
+	if _, err := s.Asked(1999); err != nil {
+		t.Errorf("ten steps after one refused request, with %d blocks left and Stuck = %v: %v", o.Again, o.Stuck, err)
+	}
+}
+
+func TestABriefOutageKeepsTheProgressOfARescan(t *testing.T) {
+	s, v, src := rescanning(t)
+	s = rateLimited(t, s, v, src)
+	for range 35 {
+		s = step(t, s, v, src)
+	}
+	before := s.again()
+	for _, account := range []string{"first", "second"} {
+		v.Watched.(*chains.WatchList).Add(account, 2000)
+		s = rateLimited(t, s, v, src)
+	}
+	if after := s.again(); after > before+2*Window {
+		t.Errorf("two new accounts during two refused requests raised the blocks left from %d to %d", before, after)
 	}
 }

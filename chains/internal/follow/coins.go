@@ -202,8 +202,6 @@ func (s *State) Asked(height uint64) (hash string, err error) {
 	switch {
 	case !ok || height > head.Height:
 		return "", fmt.Errorf("%w: block %d has not been read yet", chains.ErrNoBalance, height)
-	case s.Parked != nil:
-		return "", fmt.Errorf("%w: a rescan has stopped at block %d", chains.ErrNoBalance, s.Parked.Upto-1)
 	case height+Window < head.Height, s.Hash(height) == "":
 		return "", fmt.Errorf("%w: block %d is too far below %d", chains.ErrNoBalance, height, head.Height)
 	}

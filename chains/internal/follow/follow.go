@@ -76,9 +76,6 @@ type State struct {
 	Rescan  *Rescan `cbor:"10,keyasint"`
 	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early and Since count
 
-	// Parked is a rescan that got stuck and has made way for later ones. Every step tries to continue it.
-	Parked *Rescan `cbor:"-"` // stored by packScopes
-
 	stuck error // why backward work could not proceed in this step
 }
 
@@ -418,10 +415,8 @@ func (s *State) unwind(ctx context.Context, src Source, best uint64, lim Limits)
 	s.Blocks = s.Blocks[:keep]
 	s.Next = fork
 	// A walk that is stuck can outlast the window, and must not keep a hash of the old branch.
-	for _, r := range []*Rescan{s.Rescan, s.Parked} {
-		if r != nil && r.Upto > fork {
-			r.Upto, r.Hash = fork, s.Hash(fork-1)
-		}
+	if r := s.Rescan; r != nil && r.Upto > fork {
+		r.Upto, r.Hash = fork, s.Hash(fork-1)
 	}
 	if s.Search != nil && s.Search.Upto > fork {
 		s.Search = nil
@@ -524,7 +519,7 @@ func (s *State) advance(ctx context.Context, w Want, src Source, best uint64, li
 			s.Next++
 			s.add(f)
 			if f.Incomplete {
-				s.park(Rescan{First: f.Height, Upto: s.Next, Hash: f.Hash})
+				s.look(Rescan{First: f.Height})
 			}
 		}
 		left -= n

@@ -3,7 +3,6 @@ package follow
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/coffer-network/coffer/chains"
 )
@@ -60,8 +59,6 @@ func (sc *scope) chunk(height, limit uint64) uint64 {
 // packScopes stores Since of both rescans in the waiting one's Hash, which has no other use. Earlier
 // releases reject a cursor with a new field, but they ignore this one and drop it whenever they change
 // a rescan, and they do nothing for a waiting rescan that begins at the height none.
-//
-// The parked rescan is stored there too. For earlier releases, the waiting one is widened to cover it.
 func (s *State) packScopes() {
 	running, waiting := Rescan{First: none}, Rescan{First: none}
 	if s.Rescan != nil {
@@ -70,18 +67,12 @@ func (s *State) packScopes() {
 	if s.Waiting != nil {
 		waiting = *s.Waiting
 	}
-	if running.Since == 0 && waiting.Since == 0 && s.Parked == nil {
+	if running.Since == 0 && waiting.Since == 0 {
 		return
 	}
 	waiting.Hash = fmt.Sprint(running.Since, waiting.Since)
-	if p := s.Parked; p != nil {
-		waiting.Hash += ";" + fmt.Sprintf(parkedFormat, waiting.First, waiting.Early, p.First, p.Early, p.Since, p.Upto, p.Hash)
-		waiting.First, waiting.Early = min(waiting.First, p.First), waiting.Early || p.Early
-	}
 	s.Rescan, s.Waiting = &running, &waiting
 }
-
-const parkedFormat = "%d %t %d %t %d %d %q"
 
 // unpackScopes reverses packScopes.
 func (s *State) unpackScopes() error {
@@ -89,16 +80,8 @@ func (s *State) unpackScopes() error {
 	if s.Rescan == nil || w == nil || w.Hash == "" {
 		return nil
 	}
-	scopes, parked, isParked := strings.Cut(w.Hash, ";")
-	if _, err := fmt.Sscan(scopes, &s.Rescan.Since, &w.Since); err != nil {
+	if _, err := fmt.Sscan(w.Hash, &s.Rescan.Since, &w.Since); err != nil {
 		return fmt.Errorf("%w: scope of the rescan: %w", chains.ErrCursor, err)
-	}
-	if isParked {
-		p := new(Rescan)
-		if _, err := fmt.Sscanf(parked, parkedFormat, &w.First, &w.Early, &p.First, &p.Early, &p.Since, &p.Upto, &p.Hash); err != nil {
-			return fmt.Errorf("%w: parked rescan: %w", chains.ErrCursor, err)
-		}
-		s.Parked = p
 	}
 	if w.Hash = ""; w.First == none {
 		s.Waiting = nil
