@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"net/http"
-	"os"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -20,9 +17,6 @@ const (
 	segmentPath = "/v1/archive/"
 	// segmentWithin is as long as for a page of the log, which has the size of a full segment.
 	segmentWithin = 2 * time.Minute
-	// rescanMargin is in blocks. Members may attest a height before the outcome of a payout just below it, and
-	// Ethereum's final height advances by 32 blocks at a time.
-	rescanMargin = 64
 )
 
 // restoreArchive downloads the missing segments above the guardian's snapshot. What it does not get is left
@@ -36,18 +30,12 @@ func (g *Guardian) restoreArchive(ctx context.Context) error {
 	defer stop()
 	var diskErr error
 	servers := g.Nodes
-	rescan := sync.OnceValues(func() (bool, error) { return g.rescanFrom(earlier) })
 	_, complete, err := g.segmentsBetween(earlier.Archive, g.latest().Archive, func(head ledger.ArchiveHead) (l *link) {
 		if l = g.storedLink(head); l != nil || diskErr != nil {
 			return l
 		}
 		var encoded []byte
 		if encoded, l, servers = g.downloadLink(ctx, servers, head); l == nil {
-			return nil
-		}
-		// The cursors come first, because nothing calls for a rescan once the segment is stored.
-		var begun bool
-		if begun, diskErr = rescan(); !begun {
 			return nil
 		}
 		diskErr = g.writeArchived(segmentName(head), encoded)
@@ -59,45 +47,19 @@ func (g *Guardian) restoreArchive(ctx context.Context) error {
 	return errors.Join(err, diskErr)
 }
 
-// rescanFrom makes the next survey read the chains again from the heights in a state, because an adapter drops
-// the spends of batches that it is not told about. It returns false if it fails. Only a failure of the
-// disk is an error, because the survey reports an unusable adapter or cursor.
-func (g *Guardian) rescanFrom(s *ledger.State) (bool, error) {
-	for _, p := range g.latest().Chains {
-		file := g.at(cursorFileOf(p.Name))
-		cursor, err := os.ReadFile(file)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-		adapter, err := g.adapter(g.latest(), p.Name)
-		if len(cursor) == 0 || errors.Is(err, errNoEndpoint) {
-			continue
-		}
-		if tip, _ := s.Tips.Get(p.Name); err == nil {
-			cursor, err = adapter.Rescan(cursor, less(tip.Height, rescanMargin))
-		}
-		if err != nil {
-			return false, nil
-		}
-		if err := atomicfile.Write(file, cursor); err != nil {
-			return false, err
-		}
-	}
-	return true, nil
-}
-
 // downloadLink asks all servers at once, so that a slow one delays nothing. It returns the first link that
 // leads to the head with its encoding, or nil if no server has sent one, and the servers that did not time out.
 func (g *Guardian) downloadLink(ctx context.Context, servers []string, head ledger.ArchiveHead) (encoded []byte, found *link, responsive []string) {
 	ctx, cancel := context.WithTimeout(ctx, g.segmentWait)
 	defer cancel()
+	path := segmentPath + strconv.FormatUint(head.Segments, 10) + "?head=" + head.Hash.String()
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for _, server := range servers {
 		all.Go(func() {
 			var b []byte
 			// A server that fails is like one that lacks the segment.
-			_ = g.get(ctx, server, segmentPath+strconv.FormatUint(head.Segments, 10), maxLinkBytes, func(r io.Reader) (err error) {
+			_ = g.get(ctx, server, path, maxLinkBytes, func(r io.Reader) (err error) {
 				b, err = io.ReadAll(r)
 				return err
 			})
@@ -118,12 +80,13 @@ func (g *Guardian) downloadLink(ctx context.Context, servers []string, head ledg
 	return encoded, found, responsive
 }
 
-// serveSegment passes a stored link on to another guardian, who verifies it.
+// serveSegment passes a stored link on to another guardian, who verifies it. The optional parameter head
+// tells it from the segment of an abandoned history that has the same number.
 func (g *Guardian) serveSegment(w http.ResponseWriter, r *http.Request) {
 	number, err := strconv.ParseUint(r.PathValue("number"), 10, 64)
 	var names []string
 	if err == nil {
-		names, err = g.segmentNames(segmentPrefix(number))
+		names, err = g.segmentNames(segmentPrefix(number) + r.URL.Query().Get("head"))
 	}
 	if err != nil || len(names) == 0 {
 		http.NotFound(w, r)

@@ -1,6 +1,7 @@
 package guardian
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -36,6 +38,7 @@ type payoutRecord struct {
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
 
 	Deductions map[ledger.AccountID]deductionHistory `json:"deductions,omitempty"`
+	Searches   map[string]outcomeSearch              `json:"searches,omitempty"` // by chain
 }
 
 // deductionHistory is an account's current deduction at the last look, and how it has recently risen.
@@ -76,7 +79,7 @@ func (g *Guardian) knownPayouts() (r payoutRecord, err error) {
 }
 
 // recordPayouts stores the outcomes that the last look observed, for offline signing.
-func (g *Guardian) recordPayouts() error {
+func (g *Guardian) recordPayouts(ctx context.Context) error {
 	if g.books == nil {
 		return nil
 	}
@@ -88,25 +91,24 @@ func (g *Guardian) recordPayouts() error {
 	if err != nil {
 		return err
 	}
-	observed := map[string]bool{}
+	outcomes := map[string]bool{}
+	maps.Copy(outcomes, old.Paid)
 	for _, o := range g.observed {
-		for _, s := range o.Spends {
-			if s.Final && s.Outcome != ledger.OutcomeUnclear {
-				observed[batchKey(ledger.Batch{ID: s.Batch, Anchor: s.Anchor})] = s.Outcome == ledger.OutcomePaid
-			}
-		}
+		addOutcomes(outcomes, o.Spends)
 	}
 	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
+	var found []chains.SeenSpend
+	if found, r.Searches, err = g.searchOutcomes(ctx, latest.State, old); err != nil {
+		return err
+	}
+	addOutcomes(outcomes, found)
 	if !latest.complete { // The chain nodes may no longer show an outcome when its batch has been restored.
 		maps.Copy(r.Paid, old.Paid)
 		maps.Copy(r.Since, old.Since)
 	}
 	for b := range payBatchesSince(g.books, latest.State) {
-		key := batchKey(b)
-		if paid, ok := observed[key]; ok {
-			r.Paid[key] = paid
-		} else if paid, ok := old.Paid[key]; ok {
-			r.Paid[key] = paid
+		if paid, ok := outcomes[batchKey(b)]; ok {
+			r.Paid[batchKey(b)] = paid
 		}
 		for _, id := range b.Outflows {
 			since, ok := old.Since[id]
@@ -124,6 +126,15 @@ func (g *Guardian) recordPayouts() error {
 		return err
 	}
 	return g.recordRises(latest.State)
+}
+
+// addOutcomes notes, by batchKey, whether each final spend has paid its batch.
+func addOutcomes(paid map[string]bool, spends []chains.SeenSpend) {
+	for _, s := range spends {
+		if s.Final && s.Outcome != ledger.OutcomeUnclear {
+			paid[batchKey(ledger.Batch{ID: s.Batch, Anchor: s.Anchor})] = s.Outcome == ledger.OutcomePaid
+		}
+	}
 }
 
 // payoutStatus is ordered, because a payout that was in several batches has the highest of their results.

@@ -77,7 +77,7 @@ type Guardian struct {
 	desk claimDesk
 
 	injected    map[string]chains.Chain        // adapters that tests supply, by chain
-	connections map[string]connection          // by chain
+	connections map[string]connection          // by name
 	observed    map[string]chains.Observations // of the last look; a chain that was not read to its tip is absent
 	inspected   inspection                     // of the last look
 }

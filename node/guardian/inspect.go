@@ -45,6 +45,8 @@ type inspection struct {
 	weighed      map[string]bool  // assets whose balance was compared
 	complete     bool             // every listed chain was checked without a problem
 	problems     []string
+
+	stuckSearches []string // chains whose search for outcomes made no progress
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or

@@ -120,7 +120,7 @@ func (g *Guardian) compareWithChains(ctx context.Context, p progress) (finding, 
 	}
 	g.checkFacts(ctx, g.inspected.state)
 	g.checkLiquidations(v)
-	return found, g.recordPayouts()
+	return found, g.recordPayouts(ctx)
 }
 
 // excuse returns the reason why the replayed state may lack honest payouts or cannot be relied on. Any
@@ -180,6 +180,9 @@ func (g *Guardian) warning() string {
 	}
 	if g.inspected.lacksRecords {
 		list = append(list, "no server has sent the archived records that this guardian lacks, which delays compensation")
+	}
+	if names := slices.Sorted(slices.Values(g.inspected.stuckSearches)); len(names) > 0 {
+		list = append(list, "the outcomes of some payouts are unknown, because older blocks of these chains cannot be read: "+strings.Join(names, ", "))
 	}
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))

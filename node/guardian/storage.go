@@ -157,14 +157,19 @@ func (g *Guardian) saveReplica() error {
 	return g.log.Load().Prune(logarchive.DefaultMiB << 20)
 }
 
+// snapshotHasStopped reports whether the guardian's snapshot, which must exist, may be the one from which claims are paid.
+func (g *Guardian) snapshotHasStopped() bool {
+	_, err := os.Stat(g.at(theftFile))
+	return err == nil || ledgerTime(g.latest()).Sub(ledgerTime(g.books)) >= closingLag
+}
+
 // setAsideClosingLog protects the log from being pruned below a snapshot that has stopped advancing. Orders
 // can name an ancestor of that snapshot for as long as claims are paid.
 func (g *Guardian) setAsideClosingLog() error {
 	if g.books == nil {
 		return nil
 	}
-	_, err := os.Stat(g.at(theftFile))
-	if err != nil && ledgerTime(g.latest()).Sub(ledgerTime(g.books)) < closingLag {
+	if !g.snapshotHasStopped() {
 		return os.RemoveAll(g.at(closingLogDir))
 	}
 	closing, err := logarchive.Open(g.at(closingLogDir))
