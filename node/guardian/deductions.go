@@ -102,13 +102,17 @@ func (g *Guardian) recordPayouts(ctx context.Context) error {
 		return err
 	}
 	addOutcomes(outcomes, found)
-	if !latest.complete { // The chain nodes may no longer show an outcome when its batch has been restored.
+	// The chain nodes may no longer show an outcome when its batch has been restored. Since is not kept, so that the
+	// search for an unknown one gets the full time. That happens only once, because the segment then stays.
+	if !latest.complete {
 		maps.Copy(r.Paid, old.Paid)
-		maps.Copy(r.Since, old.Since)
 	}
+	stopped := g.snapshotHasStopped()
 	for b := range payBatchesSince(g.books, latest.State) {
 		if paid, ok := outcomes[batchKey(b)]; ok {
 			r.Paid[batchKey(b)] = paid
+		} else if b.Done && stopped {
+			g.inspected.undecided = append(g.inspected.undecided, b.Chain)
 		}
 		for _, id := range b.Outflows {
 			since, ok := old.Since[id]

@@ -181,8 +181,8 @@ func (g *Guardian) warning() string {
 	if g.inspected.lacksRecords {
 		list = append(list, "no server has sent the archived records that this guardian lacks, which delays compensation")
 	}
-	if names := slices.Sorted(slices.Values(g.inspected.stuckSearches)); len(names) > 0 {
-		list = append(list, "the outcomes of some payouts are unknown, because older blocks of these chains cannot be read: "+strings.Join(names, ", "))
+	if names := slices.Compact(slices.Sorted(slices.Values(g.inspected.undecided))); len(names) > 0 {
+		list = append(list, "the outcomes of some payouts are unknown, because this guardian's nodes of these chains have not shown them: "+strings.Join(names, ", "))
 	}
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))

@@ -21,7 +21,7 @@ import (
 const (
 	// searchWithin limits what the search of one chain adds to a look.
 	searchWithin = time.Minute
-	// searchAgainAfter is how long after its last progress a search starts over, whether it is finished or stuck. It then
+	// searchAgainAfter is how long after its last progress a search starts over if it is finished or stuck. It then
 	// covers the batches that have become known since, long before withholdFor ends.
 	searchAgainAfter = 24 * time.Hour
 	// searchMargin is in blocks. Members may attest a height before the outcome of a payout just below it, and
@@ -31,11 +31,12 @@ const (
 
 // outcomeSearch is the position of one chain's search, apart from its cursor.
 type outcomeSearch struct {
-	Left       uint64    `json:"left"` // blocks
+	Left       uint64    `json:"left"`            // blocks
+	Stuck      bool      `json:"stuck,omitempty"` // the last try made no progress
 	Progressed time.Time `json:"progressed"`
 }
 
-// searchOutcomes continues the search of each chain that has a finished batch whose transaction is unknown, and returns
+// searchOutcomes continues the search of each chain that has a batch whose transaction is unknown, and returns
 // the spends that it has found and the new positions. A failure of a chain node is not an error.
 func (g *Guardian) searchOutcomes(ctx context.Context, latest *ledger.State, r payoutRecord) (found []chains.SeenSpend, searches map[string]outcomeSearch, err error) {
 	searches = map[string]outcomeSearch{}
@@ -61,7 +62,7 @@ func (g *Guardian) chainsToSearch(latest *ledger.State, r payoutRecord) map[stri
 		}
 	}
 	for b := range payBatchesSince(g.books, latest) {
-		if _, recorded := r.Paid[batchKey(b)]; b.Done && !recorded && !shown[b.ID] {
+		if _, recorded := r.Paid[batchKey(b)]; !recorded && !shown[b.ID] {
 			unknown[b.Chain] = true
 		}
 	}
@@ -71,15 +72,16 @@ func (g *Guardian) chainsToSearch(latest *ledger.State, r payoutRecord) map[stri
 // continueSearch reads a chain downward to the height in the guardian's snapshot. The heights in the log would
 // shorten the search, but thieves attest them.
 func (g *Guardian) continueSearch(ctx context.Context, latest *ledger.State, chain string, search *outcomeSearch) ([]chains.SeenSpend, error) {
-	_, read := g.observed[chain]
+	seen, read := g.observed[chain]
 	adapter, err := g.connect(latest, chain, chain+" search")
-	if !read || err != nil { // The survey has reported it.
+	// The survey has reported a failure. An adapter that polls looks each batch up, and needs no search.
+	if !read || err != nil || seen.Polling != nil {
 		return nil, nil
 	}
 	file := g.at(cursorFileOf(chain) + ".search")
 	cursor, err := os.ReadFile(file)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || g.now().Sub(search.Progressed) >= searchAgainAfter:
+	case errors.Is(err, fs.ErrNotExist) || (search.Left == 0 || search.Stuck) && g.now().Sub(search.Progressed) >= searchAgainAfter:
 		if cursor, err = os.ReadFile(g.at(cursorFileOf(chain))); err != nil {
 			return nil, err
 		}
@@ -96,11 +98,10 @@ func (g *Guardian) continueSearch(ctx context.Context, latest *ledger.State, cha
 	view.Native = nil // Deposits do not matter here.
 	ctx, cancel := context.WithTimeout(ctx, searchWithin)
 	defer cancel()
-	cursor, err = s.follow(ctx, view, cursor)
-	if left := s.seen.Behind + s.seen.Again; left < search.Left {
-		*search = outcomeSearch{Left: left, Progressed: g.now()}
-	} else if err != nil {
-		g.inspected.stuckSearches = append(g.inspected.stuckSearches, chain)
+	cursor, _ = s.follow(ctx, view, cursor) // The guardian warns for as long as an outcome is unknown, whatever the cause.
+	left := s.seen.Behind + s.seen.Again
+	if search.Left, search.Stuck = left, left >= search.Left; !search.Stuck {
+		search.Progressed = g.now()
 	}
 	return s.seen.Spends, atomicfile.Write(file, cursor)
 }

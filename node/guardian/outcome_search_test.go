@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -167,38 +165,21 @@ func TestAPayoutStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
 }
 
 func TestAStuckSearchWarnsAndStartsOverAfterADay(t *testing.T) {
-	c := newServedCluster(t)
-	g, w, account := c.funded()
-	c.deposit(account, "usdt.eth", "50000000000")
-	for range 5 {
-		c.minute()
-	}
-	c.advances(g)
+	c, g, w, account := tokenDepositor(t)
 	c.ok(g.Judge("a test"))
-	batch := c.payOutToken(w)
-	c.chains[ledger.Ethereum].Mine(200)
-	c.archiveBatch(batch)
-	c.set(func() { c.noLog = true })
-	var withheld atomic.Bool
-	withheld.Store(true)
-	cluster := c.handler()
-	g.Nodes = []string{c.serverWith(segmentPath, func(w http.ResponseWriter, r *http.Request) {
-		if !withheld.Load() {
-			cluster.ServeHTTP(w, r)
-		}
-	})}
-	c.look(g)
-	withheld.Store(false)
+	c.crossWithoutSegment(g, c.payOutToken(w))
 	node := &prunedNode{Chain: c.chains[ledger.Ethereum], below: g.observed[ledger.Ethereum].Head.Height}
 	g.injected[ledger.Ethereum] = node
 	c.look(g)
-	if r := c.look(g); !strings.Contains(r.Warning, "older blocks of these chains cannot be read: eth") || !g.inspected.checked[ledger.Ethereum] {
+	if r := c.look(g); !strings.Contains(r.Warning, "have not shown them: eth") || !g.inspected.checked[ledger.Ethereum] {
 		t.Errorf("the warning is %q, and the checked chains are %v", r.Warning, g.inspected.checked)
 	}
 
 	node.below = 0
 	g.clock = func() time.Time { return c.now().Add(searchAgainAfter) }
-	c.look(g)
+	if r := c.look(g); strings.Contains(r.Warning, "outcomes") {
+		t.Errorf("the warning is still %q", r.Warning)
+	}
 	got, err := g.claimsIn(g.books)
 	c.ok(errors.Join(err, got.incomplete))
 	if d := got.deductions[account]; d.planned == 0 || d.paid != d.planned {
