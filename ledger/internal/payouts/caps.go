@@ -2,6 +2,7 @@ package payouts
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -60,6 +61,23 @@ func (c Cap) lets(gross fixed.Int) bool {
 
 func DrawKey(asset string, millis, outflow uint64) string {
 	return fmt.Sprintf("%s/%016x/%016x", asset, millis, outflow)
+}
+
+// drawsIn iterates over an asset's draws from ledger time from up to, but not including, ledger time to.
+func (s *State) drawsIn(asset string, from, to uint64) iter.Seq2[string, Draw] {
+	return func(yield func(string, Draw) bool) {
+		end := DrawKey(asset, to, 0)
+		for key, d := range s.Draws.From(DrawKey(asset, from, 0)) {
+			if key >= end || !yield(key, d) {
+				return
+			}
+		}
+	}
+}
+
+// drawsUpTo iterates over an asset's draws in the span that ends with ledger time at.
+func (s *State) drawsUpTo(asset string, at, span uint64) iter.Seq2[string, Draw] {
+	return s.drawsIn(asset, at+1-min(span, at), at+1)
 }
 
 // CapDivisor returns the divisor of every capacity: 4 while a member of the current epoch is in
@@ -135,10 +153,7 @@ func (x *Execution) RefillCaps() {
 
 // oldDraws returns the keys of an asset's draws that are more than a day old.
 func (s *State) oldDraws(asset string) (keys []string) {
-	for key := range s.Draws.From(DrawKey(asset, 0, 0)) {
-		if key >= DrawKey(asset, s.Millis-min(core.DayMillis, s.Millis), 0) {
-			break
-		}
+	for key := range s.drawsIn(asset, 0, s.Millis-min(core.DayMillis, s.Millis)) {
 		keys = append(keys, key)
 	}
 	return keys
@@ -185,10 +200,7 @@ func (s *State) CapsLet(o core.Outflow) bool {
 // inclusive, in ms. An empty account selects all accounts. Only the last day's draws are complete.
 func (s *State) DrawnBetween(asset string, from, to uint64, account core.AccountID) (sum fixed.Int) {
 	var c fixed.Calc
-	for key, d := range s.Draws.From(DrawKey(asset, from, 0)) {
-		if key >= DrawKey(asset, to+1, 0) {
-			break
-		}
+	for _, d := range s.drawsIn(asset, from, to+1) {
 		if account == "" || d.Account == account {
 			sum = c.Add(sum, d.Gross)
 		}

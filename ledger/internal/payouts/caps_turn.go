@@ -54,10 +54,7 @@ func (t *capTurn) count(s *State, asset string) {
 	}
 	t.had[asset] = hadOf{}
 	hour := DrawKey(asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)
-	for key, d := range s.Draws.From(DrawKey(asset, s.Millis+1-min(core.DayMillis, s.Millis), 0)) {
-		if key >= DrawKey(asset, s.Millis+1, 0) {
-			break
-		}
+	for key, d := range s.drawsUpTo(asset, s.Millis, core.DayMillis) {
 		t.took(asset, d.Account, d.Gross, key >= hour)
 	}
 }

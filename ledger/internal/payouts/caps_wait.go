@@ -24,10 +24,7 @@ func (t *capTurn) passes(s *State, o core.Outflow) bool {
 	}
 	if !wait.counted {
 		wait.counted, wait.allowance = true, s.passingAllowance(o.Asset)
-		for key, d := range s.Draws.From(DrawKey(o.Asset, s.Millis+1-min(core.HourMillis, s.Millis), 0)) {
-			if key >= DrawKey(o.Asset, s.Millis+1, 0) {
-				break
-			}
+		for _, d := range s.drawsUpTo(o.Asset, s.Millis, core.HourMillis) {
 			if d.Outflow > wait.outflow {
 				wait.allowance = minus(wait.allowance, d.Gross)
 			}

@@ -100,6 +100,7 @@ func (s *State) CapsKept(batch uint64) error {
 	if !ok || b.Newest().Cancels() {
 		return nil // A cancel pays nobody.
 	}
+	var summed core.Outflow // The payouts of a batch are usually drawn together, and then have the same sums.
 	for _, id := range b.Outflows {
 		o := s.Outflows.At(id)
 		if o.Account == "" {
@@ -117,10 +118,14 @@ func (s *State) CapsKept(batch uint64) error {
 			if c := w.of(d); !c.lets(o.Gross) {
 				return fmt.Errorf("outflow cap: outflow %d of %s %s: %s of the %s's %s were drawn", id, o.Gross, o.Asset, c.Drawn, w.name, c.Capacity)
 			}
+			if o.Asset == summed.Asset && o.Drew == summed.Drew {
+				continue
+			}
 			if sum, most, capped := s.window(o.Asset, o.Drew, w.span, w.of); capped && most.Less(sum) {
 				return fmt.Errorf("outflow cap: %s %s were planned in the %s up to outflow %d, at most %s can be", sum, o.Asset, w.name, id, most)
 			}
 		}
+		summed = o
 	}
 	return nil
 }
@@ -131,10 +136,7 @@ func (s *State) CapsKept(batch uint64) error {
 func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, most fixed.Wide, capped bool) {
 	largest, beyond := fixed.Int{}, fixed.Int{}
 	capped = true
-	for key, d := range s.Draws.From(DrawKey(asset, at+1-min(span, at), 0)) {
-		if key >= DrawKey(asset, at+1, 0) {
-			break
-		}
+	for _, d := range s.drawsUpTo(asset, at, span) {
 		c := of(d)
 		capped = capped && !c.Capacity.IsZero()
 		largest = largest.Max(c.Peak)

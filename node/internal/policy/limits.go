@@ -25,6 +25,8 @@ const (
 // OverLimit returns which limit a batch's payouts exceed, or an empty string. The sums cover the hour or
 // day before each payout was planned, so the answer does not change with time.
 func OverLimit(v *ledger.State, b ledger.Batch, limits []Limit) string {
+	var summed ledger.Outflow // The payouts of a batch are usually drawn together, and then have the same sums.
+	var hour, day fixed.Int
 	for _, id := range b.Outflows {
 		o, _ := v.Outflows.Get(id)
 		if o.Account == "" {
@@ -35,10 +37,13 @@ func OverLimit(v *ledger.State, b ledger.Batch, limits []Limit) string {
 				continue
 			}
 			since := func(span uint64) fixed.Int { return v.DrawnBetween(o.Asset, o.Drew+1-min(span, o.Drew), o.Drew, "") }
+			if o.Asset != summed.Asset || o.Drew != summed.Drew {
+				summed, hour, day = o, since(hourMillis), since(dayMillis)
+			}
 			for _, x := range []struct {
 				name, most string
 				sum        fixed.Int
-			}{{"one payout", l.Single, o.Gross}, {"an hour", l.Hour, since(hourMillis)}, {"a day", l.Day, since(dayMillis)}} {
+			}{{"one payout", l.Single, o.Gross}, {"an hour", l.Hour, hour}, {"a day", l.Day, day}} {
 				if most, err := fixed.Parse(x.most); x.most != "" && (err != nil || most.Less(x.sum.Max(o.Gross))) {
 					return fmt.Sprintf("local limit: %s %s in %s, this node signs %s", x.sum.Max(o.Gross), o.Asset, x.name, x.most)
 				}
