@@ -212,22 +212,21 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 	say := func(kind ledger.Kind, body any) { out = append(out, Statement{kind, body}) }
 
 	totals := map[string]uint64{} // by block, because one reorganization reverses all deposits in a block
-	// Looking up an address decodes it, so it is done once.
-	watches := make([]ledger.Watch, len(o.Inflows))
-	for i, in := range o.Inflows {
-		watches[i], _ = v.Watched.Get(in.Fact.Chain + "/" + in.Fact.Address)
-		if isDepositAt(v, watches[i], in.Fact) {
+	watches := watchCache{}
+	for _, in := range o.Inflows {
+		if isDepositAt(v, watches.of(v, in.Fact), in.Fact) {
 			n, _ := in.Fact.Amount.Uint64()
 			totals[in.Fact.Block] += n
 		}
 	}
-	for i, in := range o.Inflows {
-		bond := watches[i].Purpose == ledger.PurposeBond && v.IsBond(in.Fact)
-		if (isFloat(v, in.Fact) || bond && !v.Counted(in.Fact.ID)) && in.Depth >= max(c.Final, 1) {
+	for _, in := range o.Inflows {
+		at := watches.of(v, in.Fact)
+		bond := at.Purpose == ledger.PurposeBond && v.IsBond(in.Fact)
+		if (isFloat(v, at, in.Fact) || bond && !v.Counted(in.Fact.ID)) && in.Depth >= max(c.Final, 1) {
 			say(ledger.KindInflow, in.Fact)
 			continue
 		}
-		if v.Counted(in.Fact.ID) || !isDepositAt(v, watches[i], in.Fact) {
+		if !isDepositAt(v, at, in.Fact) || v.Counted(in.Fact.ID) {
 			continue
 		}
 		if native, ok := v.Native(c.Name); ok && c.Name == ledger.Ethereum && in.Fact.Asset == native.ID && !w.CaughtUp {
@@ -370,7 +369,21 @@ func IsDeposit(v *ledger.State, f ledger.InflowFact) bool {
 	return isDepositAt(v, w, f)
 }
 
-// isDepositAt is IsDeposit, given the record of the transfer's address. That is empty if it is not watched.
+// watchCache holds the records of the addresses of one chain view. Looking one up decodes the address, and a
+// Bitcoin view has a week's change outputs, all at the few vaults.
+type watchCache map[string]ledger.Watch
+
+// of returns the record of a transfer's address, which is empty if the address is not watched.
+func (c watchCache) of(v *ledger.State, f ledger.InflowFact) ledger.Watch {
+	w, known := c[f.Address]
+	if !known {
+		w, _ = v.Watched.Get(f.Chain + "/" + f.Address)
+		c[f.Address] = w
+	}
+	return w
+}
+
+// isDepositAt is IsDeposit, given the record of the transfer's address.
 func isDepositAt(v *ledger.State, w ledger.Watch, f ledger.InflowFact) bool {
 	_, pool := v.Pools.Get(f.Asset)
 	return pool && w.Account != ""
@@ -387,12 +400,9 @@ func ours(v *ledger.State, chain, resource string) bool {
 
 // isFloat reports whether a transfer is an uncounted coin at a vault that the ledger expects: the operators'
 // float from the genesis, or a coin that the ledger wants by its ID.
-func isFloat(v *ledger.State, f ledger.InflowFact) bool {
-	if _, counted := v.Coins.Get(f.ID); counted {
-		return false
-	}
-	w, ok := v.Watched.Get(f.Chain + "/" + f.Address)
-	return ok && (v.FloatWanted(w) || w.Purpose == ledger.PurposeVault && v.Wants(f.ID))
+func isFloat(v *ledger.State, w ledger.Watch, f ledger.InflowFact) bool {
+	_, counted := v.Coins.Get(f.ID)
+	return !counted && (v.FloatWanted(w) || w.Purpose == ledger.PurposeVault && v.Wants(f.ID))
 }
 
 func bodyOf(b ledger.Batch, k uint64) (uint64, bool) {

@@ -53,8 +53,9 @@ func scannedHeight(v *ledger.State, chain string, o chains.Observations, screene
 			break
 		}
 	}
+	watches := watchCache{}
 	for _, in := range o.Inflows {
-		if f := in.Fact; f.Height <= height && awaitsCount(v, f, screened) {
+		if f := in.Fact; f.Height <= height && awaitsCount(v, watches.of(v, f), f, screened) {
 			height = lowerBy(f.Height, 1)
 		}
 	}
@@ -68,16 +69,16 @@ func scannedHeight(v *ledger.State, chain string, o chains.Observations, screene
 
 // awaitsCount reports whether this member attests an arrival that the ledger can count and has not. Coins
 // that a vote admits are left out, because FirstBlock leaves room for them.
-func awaitsCount(v *ledger.State, f ledger.InflowFact, screened map[string]bool) bool {
+func awaitsCount(v *ledger.State, w ledger.Watch, f ledger.InflowFact, screened map[string]bool) bool {
 	if f.Amount.IsZero() || v.Counted(f.ID) {
 		return false
 	}
-	if w, _ := v.Watched.Get(f.Chain + "/" + f.Address); v.FloatWanted(w) {
+	if v.FloatWanted(w) {
 		sats, _ := f.Amount.Uint64()
 		_, booked := v.VaultCoins.Get(f.ID)
-		return sats >= v.Params.MinCoin && !booked && isFloat(v, f)
+		return sats >= v.Params.MinCoin && !booked && isFloat(v, w, f)
 	}
-	return v.IsBond(f) || IsDeposit(v, f) && (screened == nil || screened[f.ID])
+	return w.Purpose == ledger.PurposeBond && v.IsBond(f) || isDepositAt(v, w, f) && (screened == nil || screened[f.ID])
 }
 
 // FirstBlock returns the height at which a member's follower without a cursor may begin, or 0 for the

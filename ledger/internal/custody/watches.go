@@ -254,7 +254,7 @@ func UnpackWatch(name, packed string) (w Watch, err error) {
 		return w, errWatch
 	}
 	if packed[0] == OtherWatch {
-		if err := storage.Unmarshal([]byte(packed[1:]), &w); err != nil || w.Chain != chain || w.Address != addr {
+		if err := storage.DecMode.Unmarshal([]byte(packed[1:]), &w); err != nil || w.Chain != chain || w.Address != addr {
 			return Watch{}, errWatch
 		}
 		return w, nil
