@@ -111,7 +111,7 @@ func (g *Guardian) recordPayouts(ctx context.Context) error {
 	for b := range payBatchesSince(g.books, latest.State) {
 		if paid, ok := outcomes[batchKey(b)]; ok {
 			r.Paid[batchKey(b)] = paid
-		} else if b.Done && stopped {
+		} else if stopped {
 			g.inspected.undecided = append(g.inspected.undecided, b.Chain)
 		}
 		for _, id := range b.Outflows {

@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/plan"
 )
 
 // An adapter drops the old transactions of batches that it is not told about. A guardian can therefore lack the
@@ -69,7 +70,7 @@ func (g *Guardian) chainsToSearch(latest *ledger.State, r payoutRecord) map[stri
 	return unknown
 }
 
-// continueSearch reads a chain downward to the height in the guardian's snapshot. The heights in the log would
+// continueSearch reads a chain downward to the heights in the guardian's snapshot. The heights in the log would
 // shorten the search, but thieves attest them.
 func (g *Guardian) continueSearch(ctx context.Context, latest *ledger.State, chain string, search *outcomeSearch) ([]chains.SeenSpend, error) {
 	seen, read := g.observed[chain]
@@ -86,7 +87,7 @@ func (g *Guardian) continueSearch(ctx context.Context, latest *ledger.State, cha
 			return nil, err
 		}
 		tip, _ := g.books.Tips.Get(chain)
-		if cursor, err = adapter.Rescan(cursor, less(tip.Height, searchMargin)); err != nil {
+		if cursor, err = adapter.Rescan(cursor, less(plan.BelowOpenBatches(g.books, chain, tip.Height), searchMargin)); err != nil {
 			return nil, err
 		}
 		*search = outcomeSearch{Left: math.MaxUint64, Progressed: g.now()}
@@ -99,7 +100,7 @@ func (g *Guardian) continueSearch(ctx context.Context, latest *ledger.State, cha
 	ctx, cancel := context.WithTimeout(ctx, searchWithin)
 	defer cancel()
 	cursor, _ = s.follow(ctx, view, cursor) // The guardian warns for as long as an outcome is unknown, whatever the cause.
-	left := s.seen.Behind + s.seen.Again
+	left := s.seen.Again
 	if search.Left, search.Stuck = left, left >= search.Left; !search.Stuck {
 		search.Progressed = g.now()
 	}
