@@ -85,7 +85,7 @@ func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 	if len(acc.Results) == storedResults {
 		acc.Results = acc.Results[1:]
 	}
-	acc.Results = append(slices.Clone(acc.Results), res)
+	acc.Results = slices.Concat(acc.Results, []Stored{res})
 	x.s.Accounts.put(acc.ID, acc)
 }
 
