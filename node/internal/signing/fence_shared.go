@@ -2,14 +2,12 @@ package signing
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/adapters"
 )
 
 // sharedFence is the fence that all of a Signer's jobs on one chain use. Jobs of other chains never wait for it.
@@ -68,9 +66,6 @@ func (c sharedChain) Consumed(ctx context.Context, resources []string) (gone []s
 		gone = slices.DeleteFunc(slices.Clone(q.gone), func(name string) bool { return !slices.Contains(resources, name) })
 		return q.err
 	})
-	if errors.Is(err, adapters.ErrUnconfirmed) { // The endpoints may disagree only about another job's resource.
-		return c.Chain.Consumed(ctx, resources)
-	}
 	return gone, err
 }
 
