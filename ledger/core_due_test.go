@@ -25,3 +25,18 @@ func TestKeygenDeadline(t *testing.T) {
 		t.Errorf("after the deadline: %+v", k)
 	}
 }
+
+func TestTrySecondsOnlyExtendTheFirstKeyGeneration(t *testing.T) {
+	for _, k := range []struct{ version, seconds, want uint64 }{{3, 3_600, 600}, {4, 3_600, 3_600}, {4, 45, 600}} {
+		c := NewCluster(t, func(g *Genesis) {
+			g.Version, g.Params.TrySeconds, g.Params.ReshareSeconds = k.version, k.seconds, 3*k.seconds
+		})
+		for c.State.Next == nil {
+			c.Tick(1000)
+		}
+		b, _ := c.State.Batches.Get(c.NextKey(KeyECDSA1).Batch)
+		if got := (b.Newest().Deadline - c.State.Millis) / 1000; got > k.want || got < k.want-1 {
+			t.Errorf("%+v: the try lasts %d s", k, got)
+		}
+	}
+}

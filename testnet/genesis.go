@@ -47,6 +47,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 		p.GuardianQuorum, p.TheftCoverBps = uint64(len(p.Guardians)/2+1), demo.TheftCoverBps
 	}
 	shortenDelays(&p)
+	extendTries(&p, e.N())
 	usdt := pool("usdt.eth", 200, 9200, 700, 30_000, 1000, 6500, 7400)
 	usdt.MinSupply, usdt.MinBorrow, usdt.MinWithdraw = fixed.New(1_000_000), fixed.New(1_000_000), fixed.New(1_000_000)
 	btc := pool("btc", 0, 4500, 400, 30_000, 2000, 7500, 8000)
@@ -84,6 +85,13 @@ func shortenDelays(p *ledger.Params) {
 	p.BoostSeconds, p.OutageGraceSeconds = 10, 20
 	p.AdmitSeconds, p.SeatSeconds, p.RollbackSeconds = 5, 30, 90
 	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 5, 10, 20, 10, 10, 3_600
+}
+
+// extendTries gives a large committee more time to make key shares. All members share one machine, and each
+// verifies the proofs of all others. The defaults suit four members.
+func extendTries(p *ledger.Params, members int) {
+	work := uint64(max(1, members*members/16))
+	p.TrySeconds, p.ReshareSeconds = p.TrySeconds*work, p.ReshareSeconds*work
 }
 
 // pool has the curve and ratios of spec lending §13.

@@ -88,6 +88,7 @@ func withModel(g, model ledger.Genesis) (ledger.Genesis, error) {
 	p.AllowNoFaultTolerance = g.Params.AllowNoFaultTolerance
 	p.Guardians, p.GuardianQuorum, p.TheftCoverBps = g.Params.Guardians, g.Params.GuardianQuorum, g.Params.TheftCoverBps
 	shortenDelays(&p)
+	extendTries(&p, g.Epoch.N())
 	g.Params = p
 	return g, nil
 }

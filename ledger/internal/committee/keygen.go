@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// KeygenMillis is the deadline of one keygen attempt: with three members
+// KeygenMillis is the shortest deadline of one keygen attempt: with three members
 // computing on one core each it takes about one minute.
 const KeygenMillis = 600_000
 
@@ -36,7 +36,11 @@ func (x *Execution) PlanFirstEpoch() {
 
 // planKeygen plans the next try of a key's generation by all members.
 func (x *Execution) planKeygen(i int) {
-	x.planTry(i, batches.BatchKeygen, batches.Attempt{Deadline: x.State.Millis + KeygenMillis})
+	s, millis := x.State, uint64(KeygenMillis)
+	if s.Has(core.LongKeygen) { // No vote can correct a time that is too short, so the minimum stays.
+		millis = max(millis, s.Params.TrySeconds*1000)
+	}
+	x.planTry(i, batches.BatchKeygen, batches.Attempt{Deadline: s.Millis + millis})
 }
 
 // nextTry plans another try of a key that is being made or reshared.

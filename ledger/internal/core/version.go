@@ -79,6 +79,8 @@ const (
 	ScannedHeights Feature = 4
 	// BoundedPlanning samples the queued payouts that cannot be planned yet, and stops selecting coins at the input limit.
 	BoundedPlanning Feature = 4
+	// LongKeygen lets TrySeconds extend the tries of the first key generation, whose work grows with the committee.
+	LongKeygen Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

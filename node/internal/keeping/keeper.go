@@ -115,7 +115,7 @@ func NewKeeper(m worker.Member, needs Needs) *Keeper {
 // Run generates, activates and wipes key shares as the ledger plans them, until ctx ends.
 func (w *Keeper) Run(ctx context.Context) {
 	defer w.work.Wait()
-	running := map[string]bool{}
+	running := map[string]context.CancelFunc{} // by tryName
 	done := make(chan string, 16)
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
@@ -133,14 +133,16 @@ func (w *Keeper) Run(ctx context.Context) {
 			}
 			continue
 		}
+		stopAbandonedTries(v, running)
 		for _, t := range planKeygens(v, w.Self()) {
-			name := fmt.Sprintf("%s/%d/%d", t.key.Key, t.attempt.Epoch, t.key.Try)
-			if running[name] {
+			name := tryName(t.key)
+			if running[name] != nil {
 				continue
 			}
-			running[name] = true
+			try, cancel := context.WithCancel(ctx)
+			running[name] = cancel
 			w.work.Go(func() {
-				w.runKeygen(ctx, t)
+				w.runKeygen(try, t)
 				select {
 				case done <- name:
 				case <-ctx.Done():
@@ -183,6 +185,18 @@ func (w *Keeper) Run(ctx context.Context) {
 	}
 }
 
+func tryName(k ledger.NextKey) string { return fmt.Sprintf("%s/%d/%d", k.Key, k.Epoch, k.Try) }
+
+// stopAbandonedTries ends the sessions whose result the ledger would no longer accept. They would otherwise take
+// processor time from the next try, and make it miss its deadline too.
+func stopAbandonedTries(v *ledger.State, running map[string]context.CancelFunc) {
+	for name, cancel := range running {
+		if v.Next == nil || !slices.ContainsFunc(v.Next.Keys, func(k ledger.NextKey) bool { return tryName(k) == name }) {
+			cancel()
+		}
+	}
+}
+
 // runKeygen takes part in one try of a key generation or resharing. A share that was staged before a restart is
 // reported again. A session that was joined before a restart but staged nothing is lost, and the node waits for the
 // next try.
@@ -220,9 +234,16 @@ func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
 		if err := w.makePreParams(ctx, preParamsWanted(v, w.Self())); err != nil { // an earlier try may have used the set
-			log.Error("cannot generate pre-parameters", slog.Any("err", err))
+			if ctx.Err() == nil {
+				log.Error("cannot generate pre-parameters", slog.Any("err", err))
+			}
 			return
 		}
+	}
+	if req.Key.Curve == tss.Secp256k1 {
+		// The session ends shortly before its try does, so that it can name the members that were late.
+		left := time.Duration(t.attempt.Deadline-min(t.attempt.Deadline, w.View().Millis)) * time.Millisecond
+		req.Deadline = left - left/20
 	}
 	run := w.TSS.Keygen
 	if t.from != nil {

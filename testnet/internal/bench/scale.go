@@ -156,6 +156,9 @@ func measureEach[Size any, Result column](ctx context.Context, r *scaleRun, part
 		dir := filepath.Join(r.Dir, fmt.Sprintf("%s-%d", part, i+1))
 		limited, cancel := context.WithTimeout(ctx, scaleTimeout)
 		result, err := measure(limited, dir, size)
+		if err != nil && errors.Is(limited.Err(), context.DeadlineExceeded) {
+			err = fmt.Errorf("the measurement did not finish within %s: choose a smaller size or a faster machine", scaleTimeout)
+		}
 		cancel()
 		if err == nil {
 			results = append(results, result)
