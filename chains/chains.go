@@ -169,6 +169,14 @@ type View struct {
 	// Bond reports whether an arrival is an external bond, which is shown only while it is unspent (Bitcoin);
 	// nil: none is.
 	Bond func(ledger.InflowFact) bool
+	// KeepSpendsFrom makes a follower remember the spends from this height on, even if nothing else in the view
+	// asks for them, so that a later view can name their anchors. With 0, it remembers only recent ones.
+	KeepSpendsFrom uint64
+}
+
+// KeepsSpendsAt reports whether KeepSpendsFrom covers a height.
+func (v View) KeepsSpendsAt(height uint64) bool {
+	return v.KeepSpendsFrom > 0 && height >= v.KeepSpendsFrom
 }
 
 // IsRetired reports whether an address is under a retired key. Somebody else may hold that key,

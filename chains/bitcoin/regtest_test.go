@@ -297,6 +297,7 @@ func testRegtest(t *testing.T, w *regtest) {
 	t.Run("PlannedBoostedBatches", w.testBoostedBatches)
 	t.Run("PlannedCancel", w.testCancel)
 	t.Run("Confirms", w.testConfirms)
+	t.Run("KeptSpends", func(t *testing.T) { chaintest.KeptSpends(t, w) })
 	t.Run("WrongNetwork", func(t *testing.T) {
 		main := w.param
 		main.CAIP2 = "bip122:000000000019d6689c085ae165831e93"

@@ -153,7 +153,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 		anchors[a.Name] = true
 	}
 	coin := func(p follow.Spend) bool { return v.Coin != nil && v.Coin(p.Resource) }
-	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) })
+	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) || v.KeepsSpendsAt(p.Height) })
 
 	o := s.Observe(c.name, behind)
 	reportSeeds(v, s, &o)

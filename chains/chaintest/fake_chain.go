@@ -277,7 +277,7 @@ func (f *Fake) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o c
 	if f.accounts {
 		keep = s.Final
 	}
-	s.Prune(v, keep, func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) })
+	s.Prune(v, keep, func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) || v.KeepsSpendsAt(p.Height) })
 	o = s.Observe(f.name, behind)
 	o.Tip = o.Head
 	if f.accounts {

@@ -332,6 +332,8 @@ func (w *world) Foreign(t *testing.T, b chaintest.Batch) {
 	w.send(t, b.Key, 0, &to, big.NewInt(1), nil)
 }
 
+func TestKeptSpends(t *testing.T) { chaintest.KeptSpends(t, newWorld(t)) }
+
 func TestSimulated(t *testing.T) {
 	w := newWorld(t)
 	chaintest.Run(t, w)

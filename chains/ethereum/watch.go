@@ -149,7 +149,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		anchors[a.Name] = true
 	}
 	unplanned := func(p follow.Spend) bool { return beyond(v.Sequence, p.Resource) }
-	open := func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) }
+	open := func(p follow.Spend) bool { return anchors[p.Resource] || unplanned(p) || v.KeepsSpendsAt(p.Height) }
 	defer func() {
 		if follow.Transient(err) {
 			s.Prune(v, s.Final, open)

@@ -19,6 +19,11 @@ func TestContract(t *testing.T) {
 	w := newWorld(t)
 	w.Slow(true)
 	chaintest.RunAtOnce(t, &contract{world: w})
+	t.Run("KeptSpends", func(t *testing.T) {
+		w := newWorld(t)
+		w.Slow(true)
+		chaintest.KeptSpends(t, &contract{world: w})
+	})
 	t.Run("LateStart", func(t *testing.T) {
 		w := newWorld(t) // A request that is still pending would take the block that Deposit predicts.
 		w.Slow(true)

@@ -339,7 +339,10 @@ func (c *Chain) observe(src *source, behind uint64) (o chains.Observations, err 
 	for _, a := range v.Anchors {
 		anchors[a.Name] = true
 	}
-	s.Prune(v, s.Final, func(p follow.Spend) bool { return anchors[p.Resource] || src.unplanned(p) })
+	s.Prune(v, s.Final, func(p follow.Spend) bool {
+		height, _ := src.told(p.Height, p.Block)
+		return anchors[p.Resource] || src.unplanned(p) || v.KeepsSpendsAt(height)
+	})
 	o = s.Observe(c.name, behind)
 	certified := func(height uint64) bool { return height <= s.Final && (behind == 0 || s.Final > 0) }
 	o.Inflows = slices.DeleteFunc(o.Inflows, func(in chains.Seen) bool { return !certified(in.Fact.Height) })

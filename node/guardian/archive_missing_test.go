@@ -58,7 +58,7 @@ func TestALostSegmentIsNoticedAndRestored(t *testing.T) {
 	c.look(g)
 	c.expectRefusal(g, withholdFor-time.Hour)
 	clear(before.Since) // A payout's time of withholding starts over when its segment is restored.
-	if after, err := g.knownPayouts(); err != nil || len(before.Paid) == 0 || !reflect.DeepEqual(after, before) {
+	if after, err := g.knownPayouts(); err != nil || len(before.Deductions) == 0 || !reflect.DeepEqual(after, before) {
 		t.Errorf("the record of payouts has changed from %+v to %+v: %v", before, after, err)
 	}
 

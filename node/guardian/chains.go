@@ -61,11 +61,6 @@ type connection struct {
 // adapter returns the adapter for the guardian's own node of a chain, or errNoEndpoint. Adapters
 // keep progress in memory, so one is reused until v lists the chain or its assets differently.
 func (g *Guardian) adapter(v *ledger.State, chain string) (chains.Chain, error) {
-	return g.connect(v, chain, chain)
-}
-
-// connect is adapter for the connection with a name.
-func (g *Guardian) connect(v *ledger.State, chain, name string) (chains.Chain, error) {
 	if c, ok := g.injected[chain]; ok {
 		return c, nil
 	}
@@ -78,7 +73,7 @@ func (g *Guardian) connect(v *ledger.State, chain, name string) (chains.Chain, e
 		return nil, fmt.Errorf("%w %s", errNoEndpoint, chain)
 	}
 	listed := append(ledger.Marshal(p), ledger.Marshal(v.Assets)...)
-	if c, ok := g.connections[name]; ok && slices.Equal(c.listed, listed) {
+	if c, ok := g.connections[chain]; ok && slices.Equal(c.listed, listed) {
 		return c.chain, nil
 	}
 	c, err := adapters.Open(e, p, v.Assets)
@@ -88,7 +83,7 @@ func (g *Guardian) connect(v *ledger.State, chain, name string) (chains.Chain, e
 	if g.connections == nil {
 		g.connections = map[string]connection{}
 	}
-	g.connections[name] = connection{c, listed}
+	g.connections[chain] = connection{c, listed}
 	return c, nil
 }
 

@@ -1,9 +1,7 @@
 package guardian
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"maps"
@@ -11,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -31,14 +28,11 @@ type deduction struct {
 	planned uint64 // all planned payouts, which is the most that any guardian can deduct
 }
 
-// payoutRecord records what the guardian's own chain nodes showed of the payouts that the snapshot has not
-// finished. The log cannot be trusted with their outcomes, because thieves attest them.
+// payoutRecord holds the guardian's own timing of the payouts that the snapshot has not finished.
 type payoutRecord struct {
-	Paid  map[string]bool      `json:"paid"`  // by batchKey, for anchors whose spend is final
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
 
 	Deductions map[ledger.AccountID]deductionHistory `json:"deductions,omitempty"`
-	Searches   map[string]outcomeSearch              `json:"searches,omitempty"` // by chain
 }
 
 // deductionHistory is an account's current deduction at the last look, and how it has recently risen.
@@ -46,8 +40,6 @@ type deductionHistory struct {
 	Sats  uint64            `json:"sats"`
 	Rises map[uint64]uint64 `json:"rises,omitempty"` // by Bitcoin height: the lowest value from which it rose
 }
-
-func batchKey(b ledger.Batch) string { return fmt.Sprintf("%d/%s", b.ID, b.Anchor) }
 
 // payBatchesSince lists the batches of the later state that were open or on hold in the earlier one,
 // or were planned after it.
@@ -79,7 +71,13 @@ func (g *Guardian) knownPayouts() (r payoutRecord, err error) {
 }
 
 // recordPayouts stores the outcomes that the last look observed, for offline signing.
-func (g *Guardian) recordPayouts(ctx context.Context) error {
+func (g *Guardian) recordPayouts() error {
+	outcomes := g.outcomes()
+	for _, o := range g.observed {
+		if err := outcomes.add(o.Spends); err != nil {
+			return err
+		}
+	}
 	if g.books == nil {
 		return nil
 	}
@@ -91,27 +89,13 @@ func (g *Guardian) recordPayouts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	outcomes := map[string]bool{}
-	maps.Copy(outcomes, old.Paid)
-	for _, o := range g.observed {
-		addOutcomes(outcomes, o.Spends)
-	}
-	r := payoutRecord{Paid: map[string]bool{}, Since: map[uint64]time.Time{}, Deductions: old.Deductions}
-	var found []chains.SeenSpend
-	if found, r.Searches, err = g.searchOutcomes(ctx, latest.State, old); err != nil {
-		return err
-	}
-	addOutcomes(outcomes, found)
-	// The chain nodes may no longer show an outcome when its batch has been restored. Since is not kept, so that the
-	// search for an unknown one gets the full time. That happens only once, because the segment then stays.
-	if !latest.complete {
-		maps.Copy(r.Paid, old.Paid)
-	}
-	stopped := g.snapshotHasStopped()
+	r := payoutRecord{Since: map[uint64]time.Time{}, Deductions: old.Deductions}
 	for b := range payBatchesSince(g.books, latest.State) {
-		if paid, ok := outcomes[batchKey(b)]; ok {
-			r.Paid[batchKey(b)] = paid
-		} else if stopped {
+		status, err := outcomes.status(b)
+		if err != nil {
+			return err
+		}
+		if status == payoutWithheld {
 			g.inspected.undecided = append(g.inspected.undecided, b.Chain)
 		}
 		for _, id := range b.Outflows {
@@ -132,15 +116,6 @@ func (g *Guardian) recordPayouts(ctx context.Context) error {
 	return g.recordRises(latest.State)
 }
 
-// addOutcomes notes, by batchKey, whether each final spend has paid its batch.
-func addOutcomes(paid map[string]bool, spends []chains.SeenSpend) {
-	for _, s := range spends {
-		if s.Final && s.Outcome != ledger.OutcomeUnclear {
-			paid[batchKey(ledger.Batch{ID: s.Batch, Anchor: s.Anchor})] = s.Outcome == ledger.OutcomePaid
-		}
-	}
-}
-
 // payoutStatus is ordered, because a payout that was in several batches has the highest of their results.
 type payoutStatus int
 
@@ -151,16 +126,15 @@ const (
 )
 
 // status returns what one batch did for one of its payouts. sound is the guardian's snapshot, whose
-// outcomes were compared with the chains before it was kept.
-func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, payout uint64) payoutStatus {
+// outcomes were compared with the chains before it was kept. shown is the batch's status in the outcomeStore.
+func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, shown payoutStatus, payout uint64) payoutStatus {
 	checkedPayout, _ := sound.Outflows.Get(payout)
 	checkedBatch, _ := sound.Batches.Get(b.ID)
-	paid, final := r.Paid[batchKey(b)]
 	since, seen := r.Since[payout]
 	switch {
-	case paid || checkedPayout.State == ledger.Paid:
+	case shown == payoutPaid || checkedPayout.State == ledger.Paid:
 		return payoutPaid
-	case final || checkedBatch.Done && checkedPayout.State != ledger.Hold || seen && time.Since(since) >= withholdFor:
+	case shown == payoutUnpaid || checkedBatch.Done && checkedPayout.State != ledger.Hold || seen && time.Since(since) >= withholdFor:
 		return payoutUnpaid
 	}
 	return payoutWithheld
@@ -173,10 +147,14 @@ func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.Account
 	if err != nil {
 		return nil, err
 	}
-	statuses := map[uint64]payoutStatus{}
+	statuses, outcomes := map[uint64]payoutStatus{}, g.outcomes()
 	for b := range payBatchesSince(closing, latest) {
+		shown, err := outcomes.status(b)
+		if err != nil {
+			return nil, err
+		}
 		for _, id := range b.Outflows {
-			statuses[id] = max(statuses[id], record.status(g.books, b, id))
+			statuses[id] = max(statuses[id], record.status(g.books, b, shown, id))
 		}
 	}
 	all := map[ledger.AccountID]deduction{}

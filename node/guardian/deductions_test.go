@@ -19,7 +19,7 @@ func (c *bondedCluster) replay(g *Guardian, b ledger.Batch, outcome ledger.Outco
 		spend := chains.SeenSpend{Anchor: b.Anchor, Batch: b.ID, Final: true, Outcome: outcome}
 		g.observed = map[string]chains.Observations{b.Chain: {Spends: []chains.SeenSpend{spend}}}
 	}
-	c.ok(g.recordPayouts(c.t.Context()))
+	c.ok(g.recordPayouts())
 }
 
 func (c *bondedCluster) replayAll(b ledger.Batch, outcome ledger.Outcome) {

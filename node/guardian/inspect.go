@@ -46,7 +46,7 @@ type inspection struct {
 	complete     bool             // every listed chain was checked without a problem
 	problems     []string
 
-	undecided []string // chains with a batch whose outcome is unknown, once the snapshot has stopped
+	undecided []string // chains with a batch whose outcome is unknown
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or

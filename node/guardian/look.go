@@ -120,7 +120,7 @@ func (g *Guardian) compareWithChains(ctx context.Context, p progress) (finding, 
 	}
 	g.checkFacts(ctx, g.inspected.state)
 	g.checkLiquidations(v)
-	return found, g.recordPayouts(ctx)
+	return found, g.recordPayouts()
 }
 
 // excuse returns the reason why the replayed state may lack honest payouts or cannot be relied on. Any
@@ -181,7 +181,7 @@ func (g *Guardian) warning() string {
 	if g.inspected.lacksRecords {
 		list = append(list, "no server has sent the archived records that this guardian lacks, which delays compensation")
 	}
-	if names := slices.Compact(slices.Sorted(slices.Values(g.inspected.undecided))); len(names) > 0 {
+	if names := slices.Compact(slices.Sorted(slices.Values(g.inspected.undecided))); len(names) > 0 && g.snapshotHasStopped() {
 		list = append(list, "the outcomes of some payouts are unknown, because this guardian's nodes of these chains have not shown them: "+strings.Join(names, ", "))
 	}
 	if names := g.unwatched(v); len(names) > 0 {

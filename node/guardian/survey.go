@@ -31,6 +31,8 @@ const (
 	// payoutOverdue is how long a payout may explain a shortage although the guardian's node shows no
 	// transaction for it. Otherwise thieves could take whatever depositors have asked to withdraw.
 	payoutOverdue = 30 * time.Minute
+	// keptSpendsMargin is in blocks. Members may attest a height before the outcome of a payout below it.
+	keptSpendsMargin = 144
 )
 
 // loss is something that one look found missing. It may be explained by a later part of the log.
@@ -129,6 +131,8 @@ func pause(ctx context.Context) bool {
 func (s *survey) view() chains.View {
 	view := plan.ChainView(s.state, s.chain)
 	view.Gas, view.Floats, view.Anchors = nil, nil, nil
+	attested, _ := s.books.Tips.Get(s.chain)
+	view.KeepSpendsFrom = max(1, less(attested.Height, keptSpendsMargin)) // Their batches may be in a missing segment.
 	reversible := map[string]bool{}
 	for _, in := range s.books.RecentInflows(s.chain) {
 		reversible[in.ID] = true

@@ -8,28 +8,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
-
-// slowSearch is an Ethereum node on which a search gets through a limited number of steps before searchWithin ends.
-type slowSearch struct {
-	chains.Chain
-	steps int
-}
-
-func (s *slowSearch) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
-	if v.Native == nil { // Only the search ignores deposits of ether.
-		if s.steps--; s.steps < 0 {
-			return chains.Observations{}, cur, fmt.Errorf("%w: %w", chains.ErrTransport, context.DeadlineExceeded)
-		}
-	}
-	return s.Chain.Watch(ctx, v, cur)
-}
 
 // withoutReceipts reports spends as the Ethereum adapter does when their receipts are pruned: they are
 // undecided and Stuck is set, but no block is left to read.
@@ -98,67 +82,14 @@ func (c *servedCluster) crossWithoutSegment(g *Guardian, batch uint64) {
 	withheld.Store(false)
 }
 
-// The guardian saw the payout planned 30 days ago. Its node has all blocks, and the search needs several looks.
-func TestNoPayoutIsReleasedWhileItsSearchIsRunning(t *testing.T) {
-	c, g, w, account := tokenDepositor(t)
-	c.ok(g.Judge("a test"))
-	batch := c.planTokenPayout(w)
-	c.look(g)
-	c.minute()
-	c.minute()
-	c.crossWithoutSegment(g, batch)
-	c.endWithholding(g)
-
-	node := &slowSearch{Chain: c.chains[ledger.Ethereum], steps: 2}
-	g.injected[ledger.Ethereum] = node
-	r := c.look(g)
-	record, err := g.knownPayouts()
-	c.ok(err)
-	got, err := g.claimsIn(g.books)
-	c.ok(err)
-	if d := got.deductions[account]; got.incomplete == nil && d.current != d.planned {
-		t.Errorf("with %d blocks left to search, the guardian would sign with the deduction %+v; its warning is %q",
-			record.Searches[ledger.Ethereum].Left, d, r.Warning)
-	}
-
-	node.steps = 100
-	c.look(g)
-	if got, err := g.claimsIn(g.books); err != nil || got.deductions[account].paid == 0 {
-		t.Fatalf("the finished search has not found the payout: %+v, %v", got.deductions, err)
-	}
-}
-
-func TestDailyLooksFinishASearch(t *testing.T) {
-	for _, every := range []time.Duration{23 * time.Hour, 24 * time.Hour} {
-		t.Run(every.String(), func(t *testing.T) {
-			c, g, w, account := tokenDepositor(t)
-			c.ok(g.Judge("a test"))
-			c.crossWithoutSegment(g, c.payOutToken(w))
-			node := &slowSearch{Chain: c.chains[ledger.Ethereum]}
-			g.injected[ledger.Ethereum] = node
-			var r Report
-			for day := range 10 {
-				node.steps, g.clock = 4, func() time.Time { return c.now().Add(time.Duration(day) * every) }
-				r = c.look(g)
-			}
-			c.endWithholding(g)
-			got, err := g.claimsIn(g.books)
-			c.ok(errors.Join(err, got.incomplete))
-			if d := got.deductions[account]; d.planned == 0 || d.current != d.planned {
-				t.Errorf("after ten looks of 256 blocks each, the deduction is %+v and the warning is %q", d, r.Warning)
-			}
-		})
-	}
-}
-
 func TestAPrunedReceiptOfAPayoutRaisesAWarning(t *testing.T) {
-	for _, finder := range []string{"search", "follower"} {
-		t.Run(finder, func(t *testing.T) {
+	for _, segment := range []string{"late", "in time"} {
+		t.Run(segment, func(t *testing.T) {
 			c, g, w, account := tokenDepositor(t)
 			c.ok(g.Judge("a test"))
 			batch := c.payOutToken(w)
 			g.injected[ledger.Ethereum] = withoutReceipts{c.chains[ledger.Ethereum]}
-			if finder == "search" {
+			if segment == "late" {
 				c.crossWithoutSegment(g, batch)
 			} else {
 				c.chains[ledger.Ethereum].Mine(200)
@@ -205,5 +136,97 @@ func TestAPayoutThatIsOpenInAnAcceptedRootStaysDeducted(t *testing.T) {
 	c.ok(errors.Join(err, got.incomplete))
 	if d := got.deductions[account]; d.planned == 0 || d.current != d.planned {
 		t.Errorf("the guardian would compensate a paid payout again: %+v; its warning is %q, and maySlash returns %v", d, r.Warning, g.maySlash())
+	}
+}
+
+// The adapter has dropped the spend of a payout that the former snapshot had settled.
+func TestAPayoutStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
+	c := newServedCluster(t)
+	g, w, account := c.funded()
+	c.deposit(account, "usdt.eth", "50000000000")
+	for range 5 {
+		c.minute()
+	}
+	older := c.advances(g).Root
+	c.payOutToken(w)
+	c.minute()
+	c.advances(g)
+	c.chains[ledger.Ethereum].Mine(200)
+	c.minute()
+	c.advances(g)
+
+	c.ok(g.Judge("a test"))
+	c.ok(g.Accept(t.Context(), older))
+	c.look(g)
+	c.endWithholding(g)
+	got, err := g.claimsIn(g.books)
+	c.ok(errors.Join(err, got.incomplete))
+	if d := got.deductions[account]; d.planned == 0 || d.current != d.planned {
+		t.Errorf("the guardian would compensate a paid payout again: %+v", d)
+	}
+}
+
+func (c *servedCluster) deductionAfterWithholding(g *Guardian, account ledger.AccountID) deduction {
+	c.t.Helper()
+	c.endWithholding(g)
+	got, err := g.claimsIn(g.books)
+	c.ok(errors.Join(err, got.incomplete))
+	if got.deductions[account].planned == 0 {
+		c.t.Fatal("the account has no payout")
+	}
+	return got.deductions[account]
+}
+
+// The first transaction of a batch is mined, but its spend has no quorum, so the ledger bumps its fee after three minutes.
+func TestABumpedBatchStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
+	for _, minutes := range []int{0, 4} {
+		t.Run(fmt.Sprint(minutes), func(t *testing.T) {
+			c, g, w, account := tokenDepositor(t)
+			batch := c.planTokenPayout(w)
+			c.distort = func(body any) any {
+				switch body.(type) {
+				case ledger.FinalFact:
+					return ledger.FinalFact{}
+				case ledger.SpentFact:
+					return ledger.SpentFact{}
+				}
+				return body
+			}
+			c.round()
+			c.chains[ledger.Ethereum].Mine(100)
+			for range 1 + minutes {
+				c.minute()
+			}
+			older := c.advances(withoutPrices(g)).Root
+			b, _ := g.books.Batches.Get(batch)
+			c.distort = nil
+			c.minute()
+			c.advances(g)
+			c.chains[ledger.Ethereum].Mine(200)
+			c.minute()
+			c.advances(g)
+
+			c.ok(g.Judge("a test"))
+			c.ok(g.Accept(t.Context(), older))
+			c.look(g)
+			r := c.look(g)
+			if d := c.deductionAfterWithholding(g, account); d.current != d.planned {
+				done, _ := c.State.Batches.Get(batch)
+				t.Errorf("the batch has the height %d and the spend %+v; the deduction is %+v, and the warning is %q", b.Tip, done.Spent, d, r.Warning)
+			}
+		})
+	}
+}
+
+// The guardian of a healthy cluster looks after a quarter of an hour, while a payout is not sent yet.
+func TestAnAdvancingSnapshotNeedsNoWarning(t *testing.T) {
+	c, g, w, _ := tokenDepositor(t)
+	for range 15 {
+		c.minute()
+	}
+	c.planTokenPayout(w)
+	r := c.advances(withoutPrices(g))
+	if strings.Contains(r.Warning, "outcomes") {
+		t.Errorf("the warning is %q", r.Warning)
 	}
 }

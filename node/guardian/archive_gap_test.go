@@ -137,53 +137,16 @@ func TestAnUnusableCursorOfAnotherChainRejectsNoSegment(t *testing.T) {
 	c.expectDeduction(g, account, 10_000_000)
 }
 
-// The adapter has dropped the spend of a payout that the former snapshot had settled.
-func TestAPayoutStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
-	c := newServedCluster(t)
-	g, w, account := c.funded()
-	c.deposit(account, "usdt.eth", "50000000000")
-	for range 5 {
-		c.minute()
-	}
-	older := c.advances(g).Root
-	c.payOutToken(w)
-	c.minute()
-	c.advances(g)
-	c.chains[ledger.Ethereum].Mine(200)
-	c.minute()
-	c.advances(g)
-
-	c.ok(g.Judge("a test"))
-	c.ok(g.Accept(t.Context(), older))
-	c.look(g)
-	c.endWithholding(g)
-	got, err := g.claimsIn(g.books)
-	c.ok(errors.Join(err, got.incomplete))
-	if d := got.deductions[account]; d.planned == 0 || d.current != d.planned {
-		t.Errorf("the guardian would compensate a paid payout again: %+v", d)
-	}
-}
-
-func TestAStuckSearchWarnsAndStartsOverAfterADay(t *testing.T) {
+func TestALateSegmentNeedsNoOldBlocks(t *testing.T) {
 	c, g, w, account := tokenDepositor(t)
 	c.ok(g.Judge("a test"))
 	c.crossWithoutSegment(g, c.payOutToken(w))
-	node := &prunedNode{Chain: c.chains[ledger.Ethereum], below: g.observed[ledger.Ethereum].Head.Height}
-	g.injected[ledger.Ethereum] = node
-	c.look(g)
-	if r := c.look(g); !strings.Contains(r.Warning, "have not shown them: eth") || !g.inspected.checked[ledger.Ethereum] {
-		t.Errorf("the warning is %q, and the checked chains are %v", r.Warning, g.inspected.checked)
-	}
-
-	node.below = 0
-	g.clock = func() time.Time { return c.now().Add(searchAgainAfter) }
+	g.injected[ledger.Ethereum] = &prunedNode{Chain: c.chains[ledger.Ethereum], below: g.observed[ledger.Ethereum].Head.Height}
 	if r := c.look(g); strings.Contains(r.Warning, "outcomes") {
-		t.Errorf("the warning is still %q", r.Warning)
+		t.Errorf("the warning is %q", r.Warning)
 	}
-	got, err := g.claimsIn(g.books)
-	c.ok(errors.Join(err, got.incomplete))
-	if d := got.deductions[account]; d.planned == 0 || d.paid != d.planned {
-		t.Errorf("the payout's outcome was not found: %+v", d)
+	if d := c.deductionAfterWithholding(g, account); d.paid != d.planned {
+		t.Errorf("the payout's outcome is unknown: %+v", d)
 	}
 }
 
