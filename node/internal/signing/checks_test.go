@@ -63,3 +63,37 @@ func TestNoSessionAfterAFailedCheck(t *testing.T) {
 		t.Run(string(failing), func(t *testing.T) { synctest.Test(t, attempt) })
 	}
 }
+
+// The chain shows a spend of a coin that is free in the member's ledger. Only a ledger that learns of it may sign.
+func TestAJobRepeatsTheFenceWithItsNewerLedger(t *testing.T) {
+	for _, learns := range []bool{true, false} {
+		c, b := plantest.Paying(t)
+		j, sig := plan.Job{Batch: b, Attempt: b.Newest()}, made(c, b, 0, 0).Sig
+		m := workertest.New(c, c.State.Epoch().Seat(j.Attempt.Committee(0)[0]))
+		m.Consensus = workertest.Vouching(func() bool { return true })
+		withoutCoin := c.State.Frozen()
+		deposit := c.Inflow(c.Open(plantest.WalletOf(t, 7)), "btc", "100000000", "block-2")
+		c.All(ledger.KindInflow, deposit)
+		c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 230, Hash: "c"}})
+		m.Show(c.State.Frozen())
+		m.Chains[b.Chain] = &consuming{Chain: m.Chains[b.Chain], gone: []string{deposit.ID}}
+		synctest.Test(t, func(t *testing.T) {
+			var joinedAfter time.Duration
+			began, joined := time.Now(), false
+			w := NewSigner(m, Needs{
+				Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{},
+				Observer: failingCheck("none"), Approver: failingCheck("none"),
+				TSS: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) {
+					joined, joinedAfter = true, time.Since(began)
+					return []tss.Signature{sig}, nil
+				}),
+			})
+			if learns {
+				time.AfterFunc(fencePause/2, func() { m.Show(withoutCoin) })
+			}
+			if w.runJob(t.Context(), j); joined != learns || joined && joinedAfter != fencePause {
+				t.Errorf("the ledger learns: %t, but the member joined: %t, after %s", learns, joined, joinedAfter)
+			}
+		})
+	}
+}

@@ -173,10 +173,21 @@ func (w *Signer) hasAll(v *ledger.State, j plan.Job) bool {
 	return w.Sigs.count(j.Batch.ID, j.Attempt) == j.Attempt.Signatures()
 }
 
+// fencePause precedes one early repetition of all checks after the fence has failed. In a backlog, other members
+// can plan and pay a free number while this member's query is under way. After the usual five seconds, the
+// attempt's session would already have failed.
+const fencePause = 200 * time.Millisecond
+
 // runJob signs one attempt, and records the failure if it cannot.
 func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 	log := w.Log().With(slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K))
 	err := w.signAttempt(ctx, j, log)
+	if errors.Is(err, ErrFence) && worker.Sleep(ctx, fencePause) {
+		if w.hasAll(w.View(), j) { // The other members have signed and sent this very attempt.
+			return
+		}
+		err = w.signAttempt(ctx, j, log)
+	}
 	if err == nil || ctx.Err() != nil {
 		return
 	}
