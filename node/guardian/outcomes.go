@@ -23,7 +23,7 @@ const (
 //
 // An outcome is never deleted. It matters again when the guardian accepts an older root, and its chain node may
 // have pruned the block by then. For the same reason, the followers keep all spends since the snapshot until their
-// batches are known. A guardian therefore never needs to read a block twice.
+// batches are known.
 type outcomeStore struct {
 	dir   string
 	pages map[uint64]outcomePage // those that have been read, by number
@@ -70,7 +70,8 @@ func (s outcomeStore) status(b ledger.Batch) (payoutStatus, error) {
 	return payoutWithheld, err
 }
 
-// add stores the outcomes of the final spends that belong to a batch.
+// add stores the outcomes of the final spends that belong to a batch. A payment is never revoked: it looks foreign
+// to a state that lacks its attempt, and on the Internet Computer another transfer can repeat its number.
 func (s outcomeStore) add(spends []chains.SeenSpend) error {
 	changed := map[uint64]outcomePage{}
 	for _, spend := range spends {
@@ -82,7 +83,7 @@ func (s outcomeStore) add(spends []chains.SeenSpend) error {
 		if err != nil {
 			return err
 		}
-		if before, ok := page[key]; !ok || before != paid {
+		if before, ok := page[key]; !ok || paid && !before {
 			page[key], changed[number] = paid, page
 		}
 	}
