@@ -72,12 +72,6 @@ func (g *Guardian) knownPayouts() (r payoutRecord, err error) {
 
 // recordPayouts stores the outcomes that the last look observed, for offline signing.
 func (g *Guardian) recordPayouts() error {
-	outcomes := g.outcomes()
-	for _, o := range g.observed {
-		if err := outcomes.add(o.Spends); err != nil {
-			return err
-		}
-	}
 	if g.books == nil {
 		return nil
 	}
@@ -87,6 +81,15 @@ func (g *Guardian) recordPayouts() error {
 	}
 	latest, err := g.withArchived(g.books, g.latest())
 	if err != nil {
+		return err
+	}
+	outcomes := g.outcomes(latest.State)
+	for _, o := range g.observed {
+		if err := outcomes.add(o.Spends); err != nil {
+			return err
+		}
+	}
+	if g.inspected.paidLater, err = outcomes.paidLater(); err != nil {
 		return err
 	}
 	r := payoutRecord{Since: map[uint64]time.Time{}, Deductions: old.Deductions}
@@ -147,7 +150,7 @@ func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.Account
 	if err != nil {
 		return nil, err
 	}
-	statuses, outcomes := map[uint64]payoutStatus{}, g.outcomes()
+	statuses, outcomes := map[uint64]payoutStatus{}, g.outcomes(latest)
 	for b := range payBatchesSince(closing, latest) {
 		shown, err := outcomes.status(b)
 		if err != nil {

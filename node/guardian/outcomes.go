@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -26,17 +28,25 @@ const (
 // batches are known.
 type outcomeStore struct {
 	dir   string
+	state *ledger.State
 	pages map[uint64]outcomePage // those that have been read, by number
 }
 
 // outcomePage records, by batchKey, whether the final spend of an anchor has paid its batch.
 type outcomePage map[string]bool
 
-func batchKey(id uint64, anchor string) string { return fmt.Sprintf("%d/%s", id, anchor) }
+// batchKey includes the batch's first payout, because a disaster recovery can give its number and anchor to others.
+func (s outcomeStore) batchKey(b ledger.Batch) string {
+	key := fmt.Sprintf("%d/%s", b.ID, b.Anchor)
+	if o, _ := s.state.Outflows.Get(b.Outflows[0]); o.Account != "" {
+		key += fmt.Sprintf("/%s/%d/%s", o.Account, o.Created, o.Gross)
+	}
+	return key
+}
 
-// outcomes returns a store for one task. It does not see later changes by another process.
-func (g *Guardian) outcomes() outcomeStore {
-	return outcomeStore{dir: g.at(outcomesDir), pages: map[uint64]outcomePage{}}
+// outcomes returns the store for the batches of a state. It does not see later changes by another process.
+func (g *Guardian) outcomes(state *ledger.State) outcomeStore {
+	return outcomeStore{dir: g.at(outcomesDir), state: state, pages: map[uint64]outcomePage{}}
 }
 
 func (s outcomeStore) file(page uint64) string {
@@ -61,7 +71,7 @@ func (s outcomeStore) page(number uint64) (outcomePage, error) {
 // status returns payoutWithheld for a batch whose outcome is unknown.
 func (s outcomeStore) status(b ledger.Batch) (payoutStatus, error) {
 	page, err := s.page(b.ID / batchesPerPage)
-	switch paid, final := page[batchKey(b.ID, b.Anchor)]; {
+	switch paid, final := page[s.batchKey(b)]; {
 	case paid:
 		return payoutPaid, nil
 	case final:
@@ -70,15 +80,33 @@ func (s outcomeStore) status(b ledger.Batch) (payoutStatus, error) {
 	return payoutWithheld, err
 }
 
+// paidLater reports whether one of the batches that follow the state has been seen paid.
+func (s outcomeStore) paidLater() (bool, error) {
+	for ahead := range uint64(2) {
+		page, err := s.page(s.state.NextBatch/batchesPerPage + ahead)
+		if err != nil {
+			return false, err
+		}
+		for key, paid := range page {
+			number, _, _ := strings.Cut(key, "/")
+			if id, err := strconv.ParseUint(number, 10, 64); paid && err == nil && id >= s.state.NextBatch {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
 // add stores the outcomes of the final spends that belong to a batch. A payment is never revoked: it looks foreign
 // to a state that lacks its attempt, and on the Internet Computer another transfer can repeat its number.
 func (s outcomeStore) add(spends []chains.SeenSpend) error {
 	changed := map[uint64]outcomePage{}
 	for _, spend := range spends {
-		if spend.Batch == 0 || !spend.Final || spend.Outcome == ledger.OutcomeUnclear {
+		b, _ := s.state.Batches.Get(spend.Batch)
+		if len(b.Outflows) == 0 || !spend.Final || spend.Outcome == ledger.OutcomeUnclear {
 			continue
 		}
-		number, key, paid := spend.Batch/batchesPerPage, batchKey(spend.Batch, spend.Anchor), spend.Outcome == ledger.OutcomePaid
+		number, key, paid := b.ID/batchesPerPage, s.batchKey(b), spend.Outcome == ledger.OutcomePaid
 		page, err := s.page(number)
 		if err != nil {
 			return err

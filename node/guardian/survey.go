@@ -132,7 +132,8 @@ func (s *survey) view() chains.View {
 	view := plan.ChainView(s.state, s.chain)
 	view.Gas, view.Floats, view.Anchors = nil, nil, nil
 	attested, _ := s.books.Tips.Get(s.chain)
-	view.KeepSpendsFrom = max(1, less(attested.Height, keptSpendsMargin)) // Their batches may be in a missing segment.
+	unsettled := plan.BelowOpenBatches(s.books, s.chain, attested.Height)
+	view.KeepSpendsFrom = max(1, less(unsettled, keptSpendsMargin)) // Their batches may be in a missing segment.
 	reversible := map[string]bool{}
 	for _, in := range s.books.RecentInflows(s.chain) {
 		reversible[in.ID] = true

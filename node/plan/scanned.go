@@ -91,15 +91,15 @@ func FirstBlock(v *ledger.State, chain string) uint64 {
 	if !v.Has(ledger.ScannedHeights) {
 		return 0
 	}
-	height := belowOpenBatches(v, chain, v.Scanned(chain))
+	height := BelowOpenBatches(v, chain, v.Scanned(chain))
 	if chain == ledger.Bitcoin {
 		return lowerBy(height, ledger.WantedBlocks)
 	}
 	return lowerBy(height, searchedBlocks)
 }
 
-// belowOpenBatches lowers a height to the lowest one that the ledger records for an open or held batch of a chain.
-func belowOpenBatches(v *ledger.State, chain string, height uint64) uint64 {
+// BelowOpenBatches lowers a height to the lowest one that the ledger records for an open or held batch of a chain.
+func BelowOpenBatches(v *ledger.State, chain string, height uint64) uint64 {
 	for _, open := range []iter.Seq2[uint64, uint64]{v.Live.All(), v.OnHold.All()} {
 		for id := range open {
 			b, _ := v.Batches.Get(id)
