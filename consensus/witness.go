@@ -99,7 +99,12 @@ type group struct {
 		entry ledger.Hash
 		sig   [ed25519.SignatureSize]byte
 	}
+	// agreed are the members whose tag of the full group has matched. Slots never change, so their tags are not
+	// computed again. A member that forgets its book also forgets this list, and then compares the group itself.
+	agreed []ledger.MemberID
 }
+
+const allSlots = 1<<slotsPerGroup - 1
 
 // at is what the book holds at an index.
 func (b *book) at(index uint64, cluster ledger.Hash) (s signedSlot, ok bool) {
@@ -181,16 +186,18 @@ func (d digest) valid() bool {
 
 // differs lists the groups of which the sender of d holds something else. Of a group
 // that this book lacks in part the other side will judge.
-func (b *book) differs(d digest) (groups []uint64) {
+func (b *book) differs(from ledger.MemberID, d digest) (groups []uint64) {
 	for i := range uint64(len(d.Tags) / tagSize) {
 		t := d.Tags[i*tagSize:]
 		which := binary.BigEndian.Uint16(t)
 		g := b.groups[d.Top-i]
-		if which == 0 || g == nil || g.held&which != which {
+		if which == 0 || g == nil || g.held&which != which || which == allSlots && slices.Contains(g.agreed, from) {
 			continue
 		}
 		if tag := g.tag(d.Salt, which); !bytes.Equal(tag[:], t[2:tagSize]) {
 			groups = append(groups, d.Top-i)
+		} else if which == allSlots {
+			g.agreed = append(g.agreed, from)
 		}
 	}
 	return groups
@@ -432,7 +439,7 @@ func (c *Consensus) HandleAccount(from ledger.MemberID, body []byte) error {
 			c.convict(*p)
 		}
 	}
-	c.witness.doubt(x.Digests, c.cfg.Cluster)
+	c.witness.doubt(from, x.Digests, c.cfg.Cluster)
 	return nil
 }
 
@@ -471,7 +478,7 @@ func (w *witness) compare(x shown, cluster ledger.Hash) *Proof {
 
 // doubt chooses what to show next: one of the groups in which a member holds something
 // else, at random, so that nobody who lies about that can keep the others from it.
-func (w *witness) doubt(ds []digest, cluster ledger.Hash) {
+func (w *witness) doubt(from ledger.MemberID, ds []digest, cluster ledger.Hash) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, d := range ds {
@@ -479,7 +486,7 @@ func (w *witness) doubt(ds []digest, cluster ledger.Hash) {
 		if b == nil {
 			continue
 		}
-		groups := b.differs(d)
+		groups := b.differs(from, d)
 		if len(groups) == 0 || w.answer != nil && mathrand.N(2) == 0 {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -291,7 +292,7 @@ func TestBordersProveNothing(t *testing.T) {
 		compare := func(a, b *witness) (p *Proof) { // b answers what a says, until it has nothing to
 			for range 40 {
 				x := a.account(nil, time.Now())
-				b.doubt(x.Digests, cluster)
+				b.doubt(ledger.MemberID{byte(slices.Index(ws, a))}, x.Digests, cluster)
 				if y := b.account(nil, time.Now()); y.Shown != nil {
 					if size := len(ledger.Marshal(y)); size > maxAccount {
 						t.Fatalf("an account of %d bytes", size)
@@ -585,4 +586,33 @@ func BenchmarkSlot(b *testing.B) {
 			w.account(nil, time.Now())
 		}
 	})
+}
+
+func TestOnlyAFullGroupThatHasMatchedIsSkipped(t *testing.T) {
+	bookOf := func(slots uint64, last byte) *book {
+		b := &book{groups: map[uint64]*group{}}
+		b.add(signedSlot{Slot: Slot{Index: slots - 1, Entry: ledger.Hash{last}}})
+		for i := range slots - 1 {
+			b.add(signedSlot{Slot: Slot{Index: i}})
+		}
+		return b
+	}
+	own := bookOf(slotsPerGroup, 0)
+	for _, step := range []struct {
+		name    string
+		member  byte
+		theirs  *book
+		differs int
+	}{
+		{"an equal part", 1, bookOf(5, 0), 0},
+		{"another member's equal group", 2, bookOf(slotsPerGroup, 0), 0},
+		{"the rest differs", 1, bookOf(slotsPerGroup, 1), 1},
+		{"it still differs", 1, bookOf(slotsPerGroup, 1), 1},
+		{"a different part after a restart", 2, bookOf(5, 1), 1},
+		{"a full group after a restart, which its holder compares", 2, bookOf(slotsPerGroup, 1), 0},
+	} {
+		if got := own.differs(ledger.MemberID{step.member}, step.theirs.digest()); len(got) != step.differs {
+			t.Errorf("%s: the groups %v differ", step.name, got)
+		}
+	}
 }
