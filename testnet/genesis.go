@@ -87,11 +87,14 @@ func shortenDelays(p *ledger.Params) {
 	p.LiftSeconds, p.SetSeconds, p.LowerSeconds, p.StepSeconds, p.SocialiseSeconds, p.ProposalSeconds = 5, 10, 20, 10, 10, 3_600
 }
 
-// extendTries gives a large committee more time to make key shares. All members share one machine, and each
-// verifies the proofs of all others. The defaults suit four members.
+// slowdown is the factor by which a committee's ECDSA sessions take longer than those of four members. All members
+// share one machine, and each verifies the proofs of all others.
+func slowdown(members int) int { return max(1, members*members/16) }
+
+// extendTries gives a large committee more time to make key shares.
 func extendTries(p *ledger.Params, members int) {
-	work := uint64(max(1, members*members/16))
-	p.TrySeconds, p.ReshareSeconds = p.TrySeconds*work, p.ReshareSeconds*work
+	p.TrySeconds *= uint64(slowdown(members))
+	p.ReshareSeconds *= uint64(slowdown(members))
 }
 
 // pool has the curve and ratios of spec lending §13.

@@ -15,6 +15,8 @@ import (
 const (
 	defaultECDSADeadline = 30 * time.Second
 	defaultEdDSADeadline = 10 * time.Second
+	// silencesPerDeadline lets one setting, SilenceMin, adapt ECDSA sessions to a slow machine.
+	silencesPerDeadline = 3
 )
 
 // Sign joins the session and returns its signature, verified under the derived
@@ -42,7 +44,7 @@ func (s *Signer) SignEach(ctx context.Context, r Request) ([]Signature, error) {
 	}
 	r = r.sorted()
 	if r.Deadline <= 0 {
-		r.Deadline = defaultECDSADeadline
+		r.Deadline = max(defaultECDSADeadline, silencesPerDeadline*s.cfg.SilenceMin)
 		if r.Key.Curve == Ed25519 || r.Kind == Frost {
 			r.Deadline = defaultEdDSADeadline
 		}

@@ -62,7 +62,7 @@ const (
 	maxScaleWithdrawals = 5_000
 
 	// scaleTimeout ends a measurement that is stuck. The longest takes about half of it on two cores.
-	scaleTimeout = time.Hour
+	scaleTimeout = 2 * time.Hour
 )
 
 // Check returns an error if the sizes cannot be measured.
