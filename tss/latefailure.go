@@ -73,7 +73,12 @@ func (x *session) skipsQueue() bool { return x.r.SignsECDSA() && x.round >= comm
 // that has sent its commitment gets SilenceMin more, so that mere load does not end it in round 8.
 func (x *session) withDeadline(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(parent)
-	timer := time.AfterFunc(x.s.deadline(x.r), func() {
+	first := x.s.deadline(x.r)
+	timer := time.AfterFunc(first, func() {
+		select { // The first sessions of a burst begin before the load that delays them.
+		case <-ctx.Done():
+		case <-time.After(x.s.deadline(x.r) - first):
+		}
 		x.mu.Lock()
 		committed := x.committedLocked()
 		x.mu.Unlock()
