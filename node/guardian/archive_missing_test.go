@@ -48,6 +48,8 @@ func (c *servedCluster) expectRefusal(g *Guardian, after time.Duration) {
 
 func TestALostSegmentIsNoticedAndRestored(t *testing.T) {
 	c, g, account := paidAfterATheft(t)
+	outcomes, err := g.outcomes(c.State).page(0)
+	c.ok(err)
 	c.ok(os.RemoveAll(g.at(archiveDir)))
 	g = c.reopen(g)
 	c.expectRefusal(g, 0)
@@ -57,6 +59,9 @@ func TestALostSegmentIsNoticedAndRestored(t *testing.T) {
 	c.set(func() { c.noLinks = true })
 	c.look(g)
 	c.expectRefusal(g, withholdFor-time.Hour)
+	if after, err := g.outcomes(c.State).page(0); err != nil || len(outcomes) == 0 || !reflect.DeepEqual(after, outcomes) {
+		t.Errorf("the outcomes have changed from %v to %v: %v", outcomes, after, err)
+	}
 	clear(before.Since) // A payout's time of withholding starts over when its segment is restored.
 	if after, err := g.knownPayouts(); err != nil || len(before.Deductions) == 0 || !reflect.DeepEqual(after, before) {
 		t.Errorf("the record of payouts has changed from %+v to %+v: %v", before, after, err)

@@ -24,8 +24,7 @@ const (
 // the outcomes, because thieves attest them.
 //
 // An outcome is never deleted. It matters again when the guardian accepts an older root, and its chain node may
-// have pruned the block by then. For the same reason, the followers keep all spends since the snapshot until their
-// batches are known.
+// have pruned the block by then. For the same reason, the followers keep all spends since the snapshot.
 type outcomeStore struct {
 	dir   string
 	state *ledger.State
@@ -38,6 +37,9 @@ type outcomePage map[string]bool
 // batchKey includes the batch's first payout, because a disaster recovery can give its number and anchor to others.
 func (s outcomeStore) batchKey(b ledger.Batch) string {
 	key := fmt.Sprintf("%d/%s", b.ID, b.Anchor)
+	if len(b.Outflows) == 0 { // A snapshot that members have forged can hold such a batch.
+		return key
+	}
 	if o, _ := s.state.Outflows.Get(b.Outflows[0]); o.Account != "" {
 		key += fmt.Sprintf("/%s/%d/%s", o.Account, o.Created, o.Gross)
 	}

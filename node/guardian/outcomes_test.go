@@ -230,3 +230,10 @@ func TestAnAdvancingSnapshotNeedsNoWarning(t *testing.T) {
 		t.Errorf("the warning is %q", r.Warning)
 	}
 }
+
+func TestABatchWithoutPayoutsHasNoOutcome(t *testing.T) {
+	g := &Guardian{dir: t.TempDir()}
+	if status, err := g.outcomes(plantest.Running(t).State).status(ledger.Batch{ID: 1, Kind: ledger.BatchPay}); err != nil || status != payoutWithheld {
+		t.Errorf("the status is %d: %v", status, err)
+	}
+}
