@@ -80,7 +80,7 @@ func New(cfg Config) (*Chain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bitcoin: %w", err)
 	}
-	index := follow.NewIndex(func(addr string) (p follow.Party) {
+	index := follow.NewIndex(cfg.Chain.CAIP2, func(addr string) (p follow.Party) {
 		copy(p[:], programOf(network, addr))
 		return p
 	})
@@ -115,6 +115,9 @@ func (c *Chain) ShareIndex(other chains.Chain) {
 		c.index = o.index
 	}
 }
+
+// BlockIndex implements chains.Indexer.
+func (c *Chain) BlockIndex() chains.BlockIndex { return c.index }
 
 // Watch implements chains.Chain.
 func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {

@@ -3,6 +3,7 @@ package ethereum
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -99,12 +100,21 @@ func TestDepositBeforeRegistration(t *testing.T) {
 	downloads = 0
 	second := w.through(t, count)
 	second.ShareIndex(c)
-	for name, c := range map[string]*Chain{"running": c, "second endpoint": second, "restarted": w.chain(t)} {
+	restarted := w.through(t, count)
+	saved, err := c.BlockIndex().MarshalBinary()
+	if err := errors.Join(err, restarted.BlockIndex().UnmarshalBinary(saved)); err != nil {
+		t.Fatal(err)
+	}
+	otherTokens, err := New(Config{Chain: c.param, URL: "http://127.0.0.1:1"})
+	if err != nil || otherTokens.BlockIndex().UnmarshalBinary(saved) == nil {
+		t.Errorf("an adapter with other listed tokens accepted the index: %v", err)
+	}
+	for name, c := range map[string]*Chain{"running": c, "second endpoint": second, "restarted": restarted, "crashed": w.chain(t)} {
 		if o, _ := catchUp(t, c, v, cur); len(o.Inflows) != 1 || len(o.Ignored) != 1 {
 			t.Errorf("%s: deposits %+v, unlisted %+v", name, o.Inflows, o.Ignored)
 		}
 	}
-	if downloads != 2*2 { // Two blocks pay the address, and two adapters count.
+	if downloads != 2*3 { // Two blocks pay the address, and three adapters count.
 		t.Errorf("%d blocks were downloaded again", downloads)
 	}
 }

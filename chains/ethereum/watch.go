@@ -99,7 +99,6 @@ func New(cfg Config) (*Chain, error) {
 		name: cfg.Chain.Name, param: cfg.Chain, chainID: id, rpc: caller{client, at}, tokens: map[string]string{},
 		signer: types.LatestSignerForChainID(new(big.Int).SetUint64(id)),
 		whole:  lot{most: chunkBlocks, all: true}, events: lot{most: chunkBlocks}, state: lot{most: custodyBatch}, pair: lot{most: 2},
-		index: follow.NewIndex(party),
 	}
 	for _, a := range cfg.Assets {
 		if a.Chain != cfg.Chain.Name {
@@ -117,6 +116,8 @@ func New(cfg Config) (*Chain, error) {
 		}
 		c.tokens[a.Token] = a.ID
 	}
+	// After the fallback to listed contracts, a block's parties are complete only for the tokens listed then.
+	c.index = follow.NewIndex(fmt.Sprint(cfg.Chain.CAIP2, slices.Sorted(maps.Keys(c.tokens))), party)
 	return c, nil
 }
 
@@ -128,6 +129,9 @@ func (c *Chain) ShareIndex(other chains.Chain) {
 		c.index = o.index
 	}
 }
+
+// BlockIndex implements chains.Indexer.
+func (c *Chain) BlockIndex() chains.BlockIndex { return c.index }
 
 // Watch implements chains.Chain.
 func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {

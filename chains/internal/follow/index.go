@@ -1,8 +1,11 @@
 package follow
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
-	"hash/maphash"
+	"encoding/gob"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -25,39 +28,43 @@ func Spent(txid [32]byte, output uint32) Party {
 // Index remembers the parties of recent blocks, so that a rescan for new addresses downloads only the
 // blocks that concern them. It is safe for concurrent use.
 //
-// It holds facts about blocks and nothing about a cursor or a ledger, so a discarded step or a rewind
-// cannot make it wrong. A block that it lacks, after a restart for example, is downloaded.
+// It holds facts about blocks and nothing about a cursor or a ledger, so neither a discarded step, a rewind
+// nor an outdated saved copy can make it wrong. A block that it lacks is downloaded.
 type Index struct {
-	party func(address string) Party
-	seed  maphash.Seed // random, so that nobody can construct a party that matches another
+	contents string
+	party    func(address string) Party
 
 	mu     sync.Mutex
 	blocks map[uint64]indexed // by height
 }
 
 type indexed struct {
-	hash, parent string
-	parties      []uint64 // hashed
+	Hash, Parent string
+	Parties      []uint64 // their keys, sorted
 }
 
 // NewIndex returns an empty index. The function party converts a watched address to the form that it
-// has in Found.Parties.
-func NewIndex(party func(address string) Party) *Index {
-	return &Index{party: party, seed: maphash.MakeSeed(), blocks: map[uint64]indexed{}}
+// has in Found.Parties. contents must change whenever the source would report other parties for the same block.
+func NewIndex(contents string, party func(address string) Party) *Index {
+	return &Index{contents: contents, party: party, blocks: map[uint64]indexed{}}
 }
 
-func (x *Index) key(p Party) uint64 { return maphash.Bytes(x.seed, p[:]) }
+// key shortens a party. Two parties with the same key only cause a needless download.
+func (p Party) key() uint64 {
+	sum := sha256.Sum256(p[:])
+	return binary.BigEndian.Uint64(sum[:])
+}
 
 func (x *Index) add(f Found) {
 	keys := make([]uint64, len(f.Parties))
 	for i, p := range f.Parties {
-		keys[i] = x.key(p)
+		keys[i] = p.key()
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	// A header does not prove that an endpoint has shown all parties, so none is ever taken back.
-	if known := x.blocks[f.Height]; known.hash == f.Hash {
-		keys = append(keys, known.parties...)
+	if known := x.blocks[f.Height]; known.Hash == f.Hash {
+		keys = append(keys, known.Parties...)
 	}
 	slices.Sort(keys)
 	x.blocks[f.Height] = indexed{f.Hash, f.Parent, slices.Clone(slices.Compact(keys))}
@@ -75,8 +82,45 @@ func (x *Index) trim(lowest uint64, limit int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, height := range slices.Backward(slices.Sorted(maps.Keys(x.blocks))) {
-		if limit -= len(x.blocks[height].parties); limit < 0 || height < lowest {
+		if limit -= len(x.blocks[height].Parties); limit < 0 || height < lowest {
 			delete(x.blocks, height)
 		}
 	}
+}
+
+// MarshalBinary encodes the index, after a checksum. A party that was lost unnoticed could hide a deposit.
+func (x *Index) MarshalBinary() ([]byte, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	out := bytes.NewBuffer(make([]byte, sha256.Size))
+	if err := gob.NewEncoder(out).Encode(x.blocks); err != nil {
+		return nil, err
+	}
+	copy(out.Bytes(), x.checksum(out.Bytes()[sha256.Size:]))
+	return out.Bytes(), nil
+}
+
+// UnmarshalBinary replaces the blocks with those that MarshalBinary encoded. After an error, they are unchanged.
+func (x *Index) UnmarshalBinary(data []byte) error {
+	if len(data) < sha256.Size || !bytes.Equal(data[:sha256.Size], x.checksum(data[sha256.Size:])) {
+		return errors.New("the index is damaged, or was saved for other assets or by another release")
+	}
+	blocks := map[uint64]indexed{}
+	if err := gob.NewDecoder(bytes.NewReader(data[sha256.Size:])).Decode(&blocks); err != nil {
+		return err
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.blocks = blocks
+	return nil
+}
+
+// indexFormat must change with the encoding, with Party.key and with an adapter's form of parties.
+const indexFormat = "coffer/block-index/1"
+
+func (x *Index) checksum(encoded []byte) []byte {
+	h := sha256.New()
+	h.Write([]byte(indexFormat + "\n" + x.contents + "\n"))
+	h.Write(encoded)
+	return h.Sum(nil)
 }

@@ -27,7 +27,7 @@ type indexedChain struct {
 }
 
 func newIndexedChain(t *testing.T, blocks int) *indexedChain {
-	c := &indexedChain{source: newSource(blocks), t: t, spends: map[uint64]uint64{}, list: chains.Watch(nil), index: NewIndex(named)}
+	c := &indexedChain{source: newSource(blocks), t: t, spends: map[uint64]uint64{}, list: chains.Watch(nil), index: NewIndex("c", named)}
 	c.list.Add("vault", 0)
 	return c
 }
@@ -98,11 +98,57 @@ func TestNewAddressDownloadsOnlyItsBlocks(t *testing.T) {
 	}
 }
 
-func TestRestartCostsOneWindowAndNoDeposit(t *testing.T) {
+func TestSavedIndexSparesTheDownloads(t *testing.T) {
 	c := newIndexedChain(t, 400)
 	c.pays[300] = "late"
 	c.expect(400)
-	c.index = NewIndex(named)
+	saved, err := c.index.MarshalBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	restart := func() {
+		c.index = NewIndex("c", named)
+		if err := c.index.UnmarshalBinary(saved); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart()
+	c.list.Add("unpaid", 400)
+	c.expect(0)
+	c.list.Add("late", 400)
+	c.expect(2, "late@300")
+
+	// After a crash, the saved index is older than the cursor.
+	c.pays[402] = "later"
+	c.grow(5, "a")
+	c.expect(5, "late@300")
+	restart()
+	c.list.Add("later", 405)
+	c.expect(5+1, "late@300", "later@402")
+}
+
+func TestDamagedIndexIsRejected(t *testing.T) {
+	c := newIndexedChain(t, 3)
+	c.expect(3)
+	saved, err := c.index.MarshalBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := NewIndex("c", named)
+	for i := range saved {
+		damaged := slices.Clone(saved)
+		damaged[i] ^= 1
+		if x.UnmarshalBinary(damaged) == nil || x.UnmarshalBinary(saved[:i]) == nil || len(x.blocks) > 0 {
+			t.Fatalf("an index that is damaged or cut at byte %d was accepted", i)
+		}
+	}
+}
+
+func TestCrashCostsOneWindowAndNoDeposit(t *testing.T) {
+	c := newIndexedChain(t, 400)
+	c.pays[300] = "late"
+	c.expect(400)
+	c.index = NewIndex("c", named)
 	for i := range 10 {
 		c.list.Add(fmt.Sprint(i), 400)
 		c.step()
@@ -110,12 +156,12 @@ func TestRestartCostsOneWindowAndNoDeposit(t *testing.T) {
 	c.expect(Window)
 
 	// This restart interrupts a rescan, and the address is registered behind that rescan's position.
-	c.index = NewIndex(named)
+	c.index = NewIndex("c", named)
 	c.list.Add("unpaid", 400)
 	c.step()
 	c.step()
 	c.list.Add("late", 400)
-	c.index, c.reads = NewIndex(named), 0
+	c.index, c.reads = NewIndex("c", named), 0
 	c.expect(Window+1, "late@300")
 }
 
@@ -124,7 +170,7 @@ func TestIndexOfAnotherBranchIsNotBelieved(t *testing.T) {
 	c := newIndexedChain(t, 400)
 	c.expect(400)
 	stale := c.index
-	c.index = NewIndex(named)
+	c.index = NewIndex("c", named)
 	c.fork(3, "b")
 	c.pays[398] = "late"
 	c.expect(5)
@@ -149,7 +195,7 @@ func TestEndpointCannotRemoveAPartyFromTheIndex(t *testing.T) {
 	c.pays[390] = "late"
 	c.expect(400)
 	b, _ := c.index.at(390)
-	c.index.add(Found{Block: Block{Height: 390, Hash: b.hash}, Parent: b.parent})
+	c.index.add(Found{Block: Block{Height: 390, Hash: b.Hash}, Parent: b.Parent})
 	c.list.Add("late", 400)
 	c.expect(2, "late@390")
 }

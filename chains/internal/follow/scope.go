@@ -22,12 +22,12 @@ func (s *State) scope(v chains.View, x *Index, since uint64) *scope {
 	sc := &scope{index: x, addresses: map[string]bool{}, keys: map[uint64]bool{}}
 	for n := since; n < s.Known; n++ {
 		if addr, ok := v.Watched.Number(n); ok {
-			sc.addresses[addr], sc.keys[x.key(x.party(addr))] = true, true
+			sc.addresses[addr], sc.keys[x.party(addr).key()] = true, true
 		}
 	}
 	s.Coins.Unspent(s.Next, func(k Coin) {
-		if sc.keys[x.key(k.Program)] {
-			sc.keys[x.key(Spent(k.TxID, k.Output))] = true
+		if sc.keys[Party(k.Program).key()] {
+			sc.keys[Spent(k.TxID, k.Output).key()] = true
 		}
 	})
 	return sc
@@ -39,10 +39,10 @@ func (sc *scope) skips(height uint64, hash string) (parent string, ok bool) {
 		return "", false
 	}
 	b, ok := sc.index.at(height)
-	if !ok || b.hash != hash || slices.ContainsFunc(b.parties, func(key uint64) bool { return sc.keys[key] }) {
+	if !ok || b.Hash != hash || slices.ContainsFunc(b.Parties, func(key uint64) bool { return sc.keys[key] }) {
 		return "", false
 	}
-	return b.parent, true
+	return b.Parent, true
 }
 
 // chunk returns how many blocks to read from a height downward, at most limit. It ends above the next

@@ -72,6 +72,9 @@ func Several(list []Adapter) chains.Chain {
 	return e
 }
 
+// BlockIndex implements chains.Indexer. The endpoints share the index of the first one.
+func (e *endpoints) BlockIndex() chains.BlockIndex { return chains.IndexOf(e.Chain) }
+
 // order returns the endpoints in the current rotation, with those that failed recently in bad.
 func (e *endpoints) order() (good, bad []*source) {
 	e.mu.Lock()

@@ -201,6 +201,9 @@ func TestEndpointsShareOneIndex(t *testing.T) {
 		if _, shares := adapter.(indexSharer); err != nil || !shares {
 			t.Errorf("the adapter of %s cannot share its index: %v", name, err)
 		}
+		if index := chains.IndexOf(adapter); index == nil || chains.IndexOf(Several([]Adapter{adapter, a})) != index {
+			t.Errorf("the shared index of %s cannot be saved", name)
+		}
 	}
 }
 

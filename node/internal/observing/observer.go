@@ -115,6 +115,10 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	if err := n.strays.open(filepath.Join(n.dir, straysFile)); err != nil {
 		n.Log().Warn("cannot read the record of unlisted tokens, starting with an empty one", slog.Any("err", err))
 	}
+	if index := chains.IndexOf(chain); index != nil {
+		n.loadIndex(name, index)
+		defer n.saveIndex(name, index)
+	}
 	var saved time.Time
 	var again bool       // a rescan is in progress
 	var untold time.Time // when a query for a custody balance last failed
