@@ -1,6 +1,7 @@
 package tss
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +24,64 @@ func TestLaterSessionsExtendADeadlineUpToItsLimit(t *testing.T) {
 			<-ctx.Done()
 			if took := time.Since(began); took != want {
 				t.Errorf("with %d later sessions, the session ended after %s", later, took)
+			}
+		})
+	}
+}
+
+func TestADeadlineCanIncludeTheJoin(t *testing.T) {
+	for includes, want := range map[bool]time.Duration{false: 11 * time.Minute, true: 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			x := &session{s: &Signer{}, r: Request{Kind: Reshare, Deadline: 10 * time.Minute, DeadlineIncludesJoin: includes}, begun: time.Now()}
+			time.Sleep(time.Minute)
+			ctx, cancel := x.withDeadline(t.Context())
+			defer cancel()
+			<-ctx.Done()
+			if took := time.Since(x.begun); took != want {
+				t.Errorf("the session ended after %s, want %s", took, want)
+			}
+		})
+	}
+}
+
+// The other sessions begin after this one, and end before its wait does.
+func TestLoadExtendsTheWaitForAParty(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind           Kind
+		others         byte
+		joinWait, want time.Duration
+	}{
+		"alone":                  {Frost, 0, time.Second, time.Second},
+		"beside one session":     {Sign, 1, time.Second, 2 * time.Second},
+		"beside many":            {Frost, 20, time.Second, 4 * time.Second},
+		"near the deadline":      {Frost, 20, 3 * time.Second, 7500 * time.Millisecond},
+		"a longer setting stays": {Sign, 20, time.Minute, time.Minute},
+		"a resharing":            {Reshare, 20, time.Second, 2 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &Signer{cfg: Config{JoinWait: c.joinWait, KeygenJoinWait: 2 * time.Minute}}
+			blocked := &outbox{ch: make(chan []byte, joinsWaiting)} // No Join is sent behind so many frames.
+			for range joinsWaiting {
+				blocked.put(nil)
+			}
+			x := &session{
+				s: s, r: Request{Kind: c.kind, Deadline: 10 * time.Second}, protocol: &protocol{},
+				parties: []PartyID{{1}, {2}}, joined: []bool{true, false}, out: []*outbox{nil, blocked},
+			}
+			load := func(others byte) {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.sessions = map[SessionID]*session{}
+				for i := range others + 1 {
+					s.sessions[SessionID{i}] = x
+				}
+			}
+			time.AfterFunc(250*time.Millisecond, func() { load(c.others) })
+			time.AfterFunc(750*time.Millisecond, func() { load(0) })
+			began := time.Now()
+			var blame *Blame
+			if err := x.join(t.Context()); !errors.As(err, &blame) || blame.Reason != NotJoined || time.Since(began) != c.want {
+				t.Errorf("%s: after %s, want %s: %v", name, time.Since(began), c.want, err)
 			}
 		})
 	}

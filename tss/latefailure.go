@@ -74,7 +74,11 @@ func (x *session) skipsQueue() bool { return x.r.SignsECDSA() && x.round >= comm
 func (x *session) withDeadline(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(parent)
 	first := x.s.deadline(x.r)
-	timer := time.AfterFunc(first, func() {
+	var used time.Duration
+	if x.r.DeadlineIncludesJoin {
+		used = time.Since(x.begun)
+	}
+	timer := time.AfterFunc(first-used, func() {
 		select { // The first sessions of a burst begin before the load that delays them.
 		case <-ctx.Done():
 		case <-time.After(x.s.deadline(x.r) - first):

@@ -99,6 +99,8 @@ type Request struct {
 	PlannedMillis uint64
 	// Chain is the chain of a payout. Sessions of different chains take turns at the processors.
 	Chain string
+	// DeadlineIncludesJoin makes Deadline count from the beginning of the session, whatever its kind.
+	DeadlineIncludesJoin bool
 }
 
 // One is one signature of several.

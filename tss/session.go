@@ -370,7 +370,8 @@ const (
 func (x *session) join(ctx context.Context) error {
 	resend := time.NewTicker(joinResend)
 	defer resend.Stop()
-	window := time.NewTimer(x.s.joinWait(x.r.Kind))
+	began, wait := time.Now(), x.s.joinWait(x.r)
+	window := time.NewTimer(wait)
 	defer window.Stop()
 	due := x.protocol.first == nil
 	for {
@@ -387,6 +388,10 @@ func (x *session) join(ctx context.Context) error {
 		case <-x.wake:
 		case <-resend.C:
 			due = true
+			if longer := x.s.joinWait(x.r); longer > wait { // The first sessions of a burst begin before its load.
+				wait = longer
+				window.Reset(wait - time.Since(began))
+			}
 		case <-x.failed:
 			return x.failure()
 		case <-ctx.Done():

@@ -406,11 +406,21 @@ func (s *Signer) cpu(r Request) *cpuQueue {
 	return s.ecdsaCPU
 }
 
-func (s *Signer) joinWait(k Kind) time.Duration {
-	if !k.signs() {
+// joinWait is how long a session waits for its parties under the present load. A party joins only after its own
+// checks, which query a chain node and take longer on a busy machine. The extension is limited like that of the
+// deadline, and leaves a FROST session, whose deadline includes the wait, a quarter of its time.
+func (s *Signer) joinWait(r Request) time.Duration {
+	if !r.Kind.signs() {
 		return s.cfg.KeygenJoinWait
 	}
-	return s.cfg.JoinWait
+	return max(s.cfg.JoinWait, min(s.cfg.JoinWait*s.load(), r.Deadline-r.Deadline/4))
+}
+
+// load is the factor by which the running sessions extend the timeouts of a signing session.
+func (s *Signer) load() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Duration(min(max(1, len(s.sessions)), deadlineFactor))
 }
 
 func (s *Signer) stepTook(d time.Duration) {
@@ -447,9 +457,7 @@ func (s *Signer) deadline(r Request) time.Duration {
 	if r.Kind != Sign {
 		return r.Deadline
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return r.Deadline * time.Duration(min(max(1, len(s.sessions)), deadlineFactor))
+	return r.Deadline * s.load()
 }
 
 func (s *Signer) tampered(o outgoing) []byte {

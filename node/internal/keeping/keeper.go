@@ -142,7 +142,7 @@ func (w *Keeper) Run(ctx context.Context) {
 			try, cancel := context.WithCancel(ctx)
 			running[name] = cancel
 			w.work.Go(func() {
-				w.runKeygen(try, t)
+				w.runKeygen(ctx, try, t)
 				select {
 				case done <- name:
 				case <-ctx.Done():
@@ -200,7 +200,10 @@ func stopAbandonedTries(v *ledger.State, running map[string]context.CancelFunc) 
 // runKeygen takes part in one try of a key generation or resharing. A share that was staged before a restart is
 // reported again. A session that was joined before a restart but staged nothing is lost, and the node waits for the
 // next try.
-func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
+//
+// ctx ends with the try. Pre-parameters are generated under the keeper's context instead, so that a member that is
+// too slow for one try has them for the next.
+func (w *Keeper) runKeygen(keeper, ctx context.Context, t keygenTask) {
 	log := w.Log().With(slog.String("key", t.key.Key), slog.Uint64("try", t.key.Try))
 	name := fmt.Sprintf("ready/%s/%d/%d", t.key.Key, t.attempt.Epoch, t.key.Try)
 	if b, err := w.Keys.Get(name); err == nil && len(b) > 0 {
@@ -233,17 +236,18 @@ func (w *Keeper) runKeygen(ctx context.Context, t keygenTask) {
 	defer w.Sessions.Drop(req.Session)
 	start := time.Now()
 	if req.Key.Curve == tss.Secp256k1 && receives {
-		if err := w.makePreParams(ctx, preParamsWanted(v, w.Self())); err != nil { // an earlier try may have used the set
-			if ctx.Err() == nil {
-				log.Error("cannot generate pre-parameters", slog.Any("err", err))
-			}
+		err := w.makePreParams(keeper, preParamsWanted(v, w.Self())) // an earlier try may have used the set
+		if err != nil && keeper.Err() == nil {
+			log.Error("cannot generate pre-parameters", slog.Any("err", err))
+		}
+		if err != nil || ctx.Err() != nil {
 			return
 		}
 	}
 	if req.Key.Curve == tss.Secp256k1 {
 		// The session ends shortly before its try does, so that it can name the members that were late.
 		left := time.Duration(t.attempt.Deadline-min(t.attempt.Deadline, w.View().Millis)) * time.Millisecond
-		req.Deadline = left - left/20
+		req.Deadline, req.DeadlineIncludesJoin = left-left/20, true
 	}
 	run := w.TSS.Keygen
 	if t.from != nil {
