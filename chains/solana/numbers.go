@@ -39,6 +39,8 @@ type number struct {
 	Forged bool `cbor:"10,keyasint,omitempty"`
 	// Late is the height above which a transaction of that key was disregarded, or 0 if none was.
 	Late uint64 `cbor:"11,keyasint,omitempty"`
+	// Payment describes the planned payment with which that key's transactions were compared.
+	Payment string `cbor:"12,keyasint,omitempty"`
 }
 
 // explains reports whether the history read so far agrees with the state of the marker.
@@ -69,6 +71,13 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 		n := &r.s.Numbers[at]
 		if n.Late != 0 && n.Late != dead { // That transaction may be an attempt which the view lacked then.
 			*n = number{Anchor: a.Name}
+		}
+		if p := newest.Numbered; r.retired(p.Payer.Address) {
+			payment := fmt.Sprintf("%s/%s/%s/%s", p.Owner.Address, p.To, p.Token, p.Amount)
+			if n.Payment != "" && n.Payment != payment { // Another history has given the number to another payout.
+				*n = number{Anchor: a.Name}
+			}
+			n.Payment = payment
 		}
 		// The coins have moved even if the marker's history cannot be read. The owner's history is
 		// read again at the end, because it may have lagged behind the state the first time.

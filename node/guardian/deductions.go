@@ -32,6 +32,9 @@ type deduction struct {
 type payoutRecord struct {
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
 
+	// NextBatch is above every batch of payouts that the guardian has seen, also in a log that it has discarded.
+	NextBatch uint64 `json:"next_batch,omitempty"`
+
 	Deductions map[ledger.AccountID]deductionHistory `json:"deductions,omitempty"`
 }
 
@@ -89,19 +92,18 @@ func (g *Guardian) recordPayouts() error {
 			return err
 		}
 	}
-	if g.inspected.paidLater, err = outcomes.paidLater(); err != nil {
-		return err
-	}
-	r := payoutRecord{Since: map[uint64]time.Time{}, Deductions: old.Deductions}
+	g.inspected.lacksPayouts = latest.NextBatch < old.NextBatch
+	r := payoutRecord{Since: map[uint64]time.Time{}, NextBatch: old.NextBatch, Deductions: old.Deductions}
 	for b := range payBatchesSince(g.books, latest.State) {
-		status, err := outcomes.status(b)
-		if err != nil {
-			return err
-		}
-		if status == payoutWithheld {
-			g.inspected.undecided = append(g.inspected.undecided, b.Chain)
-		}
 		for _, id := range b.Outflows {
+			status, err := outcomes.status(b, id)
+			if err != nil {
+				return err
+			}
+			if status == payoutWithheld {
+				g.inspected.undecided = append(g.inspected.undecided, b.Chain)
+			}
+			r.NextBatch = max(r.NextBatch, b.ID+1)
 			since, ok := old.Since[id]
 			if !ok {
 				since = time.Now().UTC()
@@ -129,7 +131,7 @@ const (
 )
 
 // status returns what one batch did for one of its payouts. sound is the guardian's snapshot, whose
-// outcomes were compared with the chains before it was kept. shown is the batch's status in the outcomeStore.
+// outcomes were compared with the chains before it was kept. shown is the payout's status in the outcomeStore.
 func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, shown payoutStatus, payout uint64) payoutStatus {
 	checkedPayout, _ := sound.Outflows.Get(payout)
 	checkedBatch, _ := sound.Batches.Get(b.ID)
@@ -152,11 +154,11 @@ func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.Account
 	}
 	statuses, outcomes := map[uint64]payoutStatus{}, g.outcomes(latest)
 	for b := range payBatchesSince(closing, latest) {
-		shown, err := outcomes.status(b)
-		if err != nil {
-			return nil, err
-		}
 		for _, id := range b.Outflows {
+			shown, err := outcomes.status(b, id)
+			if err != nil {
+				return nil, err
+			}
 			statuses[id] = max(statuses[id], record.status(g.books, b, shown, id))
 		}
 	}

@@ -46,8 +46,8 @@ type inspection struct {
 	complete     bool             // every listed chain was checked without a problem
 	problems     []string
 
-	undecided []string // chains with a batch whose outcome is unknown
-	paidLater bool     // the guardian has seen payouts that the replayed state has not planned yet
+	undecided    []string // chains with a batch whose outcome is unknown
+	lacksPayouts bool     // the guardian has seen payouts that the replayed state has not planned yet
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or

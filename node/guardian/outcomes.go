@@ -1,13 +1,12 @@
 package guardian
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -20,7 +19,7 @@ const (
 	batchesPerPage = 1024
 )
 
-// outcomeStore holds what the guardian's own chain nodes have shown of each batch. The log cannot be trusted with
+// outcomeStore holds what the guardian's own chain nodes have shown of each payout. The log cannot be trusted with
 // the outcomes, because thieves attest them.
 //
 // An outcome is never deleted. It matters again when the guardian accepts an older root, and its chain node may
@@ -31,19 +30,14 @@ type outcomeStore struct {
 	pages map[uint64]outcomePage // those that have been read, by number
 }
 
-// outcomePage records, by batchKey, whether the final spend of an anchor has paid its batch.
+// outcomePage records, by key, whether the final spend of a batch's anchor has paid one of its payouts.
 type outcomePage map[string]bool
 
-// batchKey includes the batch's first payout, because a disaster recovery can give its number and anchor to others.
-func (s outcomeStore) batchKey(b ledger.Batch) string {
-	key := fmt.Sprintf("%d/%s", b.ID, b.Anchor)
-	if len(b.Outflows) == 0 { // A snapshot that members have forged can hold such a batch.
-		return key
-	}
-	if o, _ := s.state.Outflows.Get(b.Outflows[0]); o.Account != "" {
-		key += fmt.Sprintf("/%s/%d/%s", o.Account, o.Created, o.Gross)
-	}
-	return key
+// key describes the payout, because a disaster recovery can give its batch's number and anchor to other payouts.
+func (s outcomeStore) key(b ledger.Batch, payout uint64) string {
+	o, _ := s.state.Outflows.Get(payout)
+	sum := sha256.Sum256(ledger.Marshal([]any{b.Anchor, payout, o.Account, o.Created, o.Asset, o.Gross, o.To}))
+	return fmt.Sprintf("%d/%d/%x", b.ID, payout, sum[:16])
 }
 
 // outcomes returns the store for the batches of a state. It does not see later changes by another process.
@@ -70,33 +64,16 @@ func (s outcomeStore) page(number uint64) (outcomePage, error) {
 	return page, nil
 }
 
-// status returns payoutWithheld for a batch whose outcome is unknown.
-func (s outcomeStore) status(b ledger.Batch) (payoutStatus, error) {
+// status returns what a batch did for one of its payouts, or payoutWithheld if that is unknown.
+func (s outcomeStore) status(b ledger.Batch, payout uint64) (payoutStatus, error) {
 	page, err := s.page(b.ID / batchesPerPage)
-	switch paid, final := page[s.batchKey(b)]; {
+	switch paid, final := page[s.key(b, payout)]; {
 	case paid:
 		return payoutPaid, nil
 	case final:
 		return payoutUnpaid, nil
 	}
 	return payoutWithheld, err
-}
-
-// paidLater reports whether one of the batches that follow the state has been seen paid.
-func (s outcomeStore) paidLater() (bool, error) {
-	for ahead := range uint64(2) {
-		page, err := s.page(s.state.NextBatch/batchesPerPage + ahead)
-		if err != nil {
-			return false, err
-		}
-		for key, paid := range page {
-			number, _, _ := strings.Cut(key, "/")
-			if id, err := strconv.ParseUint(number, 10, 64); paid && err == nil && id >= s.state.NextBatch {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
 }
 
 // add stores the outcomes of the final spends that belong to a batch. A payment is never revoked: it looks foreign
@@ -108,13 +85,16 @@ func (s outcomeStore) add(spends []chains.SeenSpend) error {
 		if len(b.Outflows) == 0 || !spend.Final || spend.Outcome == ledger.OutcomeUnclear {
 			continue
 		}
-		number, key, paid := b.ID/batchesPerPage, s.batchKey(b), spend.Outcome == ledger.OutcomePaid
+		number, paid := b.ID/batchesPerPage, spend.Outcome == ledger.OutcomePaid
 		page, err := s.page(number)
 		if err != nil {
 			return err
 		}
-		if before, ok := page[key]; !ok || paid && !before {
-			page[key], changed[number] = paid, page
+		for _, payout := range b.Outflows {
+			key := s.key(b, payout)
+			if before, ok := page[key]; !ok || paid && !before {
+				page[key], changed[number] = paid, page
+			}
 		}
 	}
 	for number, page := range changed {

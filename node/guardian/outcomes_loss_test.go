@@ -40,7 +40,7 @@ func TestAPayoutByALaterAttemptStaysDeductedInAnOlderRoot(t *testing.T) {
 	}
 	c.advances(g)
 	b, _ := c.State.Batches.Get(batch)
-	if status, _ := g.outcomes(c.State).status(b); status != payoutPaid || len(b.Attempts) < 2 {
+	if status, _ := g.outcomes(c.State).status(b, b.Outflows[0]); status != payoutPaid || len(b.Attempts) < 2 {
 		t.Fatalf("the batch has the status %d and %d attempts", status, len(b.Attempts))
 	}
 	for range 3 {

@@ -231,9 +231,9 @@ func TestAnAdvancingSnapshotNeedsNoWarning(t *testing.T) {
 	}
 }
 
-func TestABatchWithoutPayoutsHasNoOutcome(t *testing.T) {
+func TestAnUnknownPayoutHasNoOutcome(t *testing.T) {
 	g := &Guardian{dir: t.TempDir()}
-	if status, err := g.outcomes(plantest.Running(t).State).status(ledger.Batch{ID: 1, Kind: ledger.BatchPay}); err != nil || status != payoutWithheld {
+	if status, err := g.outcomes(plantest.Running(t).State).status(ledger.Batch{ID: 1, Kind: ledger.BatchPay}, 1); err != nil || status != payoutWithheld {
 		t.Errorf("the status is %d: %v", status, err)
 	}
 }
