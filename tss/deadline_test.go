@@ -60,14 +60,7 @@ func TestLoadExtendsTheWaitForAParty(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &Signer{cfg: Config{JoinWait: c.joinWait, KeygenJoinWait: 2 * time.Minute}}
-			blocked := &outbox{ch: make(chan []byte, joinsWaiting)} // No Join is sent behind so many frames.
-			for range joinsWaiting {
-				blocked.put(nil)
-			}
-			x := &session{
-				s: s, r: Request{Kind: c.kind, Deadline: 10 * time.Second}, protocol: &protocol{},
-				parties: []PartyID{{1}, {2}}, joined: []bool{true, false}, out: []*outbox{nil, blocked},
-			}
+			x := withAbsentParty(s, Request{Kind: c.kind, Deadline: 10 * time.Second})
 			load := func(others byte) {
 				s.mu.Lock()
 				defer s.mu.Unlock()
@@ -84,5 +77,29 @@ func TestLoadExtendsTheWaitForAParty(t *testing.T) {
 				t.Errorf("%s: after %s, want %s: %v", name, time.Since(began), c.want, err)
 			}
 		})
+	}
+}
+
+// A try has less time left than the wait for the parties, and one party never joins.
+func TestADeadlineThatIncludesTheJoinEndsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Signer{cfg: Config{KeygenJoinWait: 2 * time.Minute}}
+		x := withAbsentParty(s, Request{Kind: Reshare, Deadline: 95 * time.Second, DeadlineIncludesJoin: true})
+		var blame *Blame
+		if _, err := x.run(t.Context(), nil); !errors.As(err, &blame) || time.Since(x.begun) != x.r.Deadline {
+			t.Errorf("the session ended after %s: %v", time.Since(x.begun), err)
+		}
+	})
+}
+
+// withAbsentParty returns a session whose other party never joins.
+func withAbsentParty(s *Signer, r Request) *session {
+	blocked := &outbox{ch: make(chan []byte, joinsWaiting)} // No Join is sent behind so many frames.
+	for range joinsWaiting {
+		blocked.put(nil)
+	}
+	return &session{
+		s: s, r: r, protocol: &protocol{}, begun: time.Now(),
+		parties: []PartyID{{1}, {2}}, joined: []bool{true, false}, out: []*outbox{nil, blocked},
 	}
 }

@@ -410,10 +410,14 @@ func (s *Signer) cpu(r Request) *cpuQueue {
 // checks, which query a chain node and take longer on a busy machine. The extension is limited like that of the
 // deadline, and leaves a FROST session, whose deadline includes the wait, a quarter of its time.
 func (s *Signer) joinWait(r Request) time.Duration {
-	if !r.Kind.signs() {
-		return s.cfg.KeygenJoinWait
+	wait := s.cfg.KeygenJoinWait
+	if r.Kind.signs() {
+		wait = max(s.cfg.JoinWait, min(s.cfg.JoinWait*s.load(), r.Deadline-r.Deadline/4))
 	}
-	return max(s.cfg.JoinWait, min(s.cfg.JoinWait*s.load(), r.Deadline-r.Deadline/4))
+	if r.DeadlineIncludesJoin {
+		return min(wait, r.Deadline)
+	}
+	return wait
 }
 
 // load is the factor by which the running sessions extend the timeouts of a signing session.

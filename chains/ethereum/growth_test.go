@@ -3,7 +3,6 @@ package ethereum
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -98,16 +97,32 @@ func TestDepositBeforeRegistration(t *testing.T) {
 	o, cur := catchUp(t, c, v, nil)
 	list.Add(late, o.Head.Height)
 	downloads = 0
-	second := w.through(t, count)
-	second.ShareIndex(c)
-	restarted := w.through(t, count)
 	saved, err := c.BlockIndex().MarshalBinary()
-	if err := errors.Join(err, restarted.BlockIndex().UnmarshalBinary(saved)); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	otherTokens, err := New(Config{Chain: c.param, URL: "http://127.0.0.1:1"})
-	if err != nil || otherTokens.BlockIndex().UnmarshalBinary(saved) == nil {
-		t.Errorf("an adapter with other listed tokens accepted the index: %v", err)
+	reopen := func(assets ...ledger.AssetParam) *Chain {
+		again, err := New(Config{Chain: c.param, Assets: assets, URL: c.rpc.at.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return again
+	}
+	var listed []ledger.AssetParam
+	for token, id := range c.tokens {
+		listed = append(listed, ledger.AssetParam{ID: id, Chain: c.name, Token: token})
+	}
+	restarted := reopen(listed...)
+	if err := restarted.BlockIndex().UnmarshalBinary(saved); err != nil {
+		t.Fatal(err)
+	}
+	if reopen().BlockIndex().UnmarshalBinary(saved) == nil {
+		t.Error("an adapter with other listed tokens accepted the index")
+	}
+	second := w.through(t, count)
+	second.ShareIndex(c)
+	if c.BlockIndex().UnmarshalBinary(saved) == nil {
+		t.Error("adapters with other endpoints accepted the index")
 	}
 	for name, c := range map[string]*Chain{"running": c, "second endpoint": second, "restarted": restarted, "crashed": w.chain(t)} {
 		if o, _ := catchUp(t, c, v, cur); len(o.Inflows) != 1 || len(o.Ignored) != 1 {

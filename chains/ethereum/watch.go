@@ -118,6 +118,7 @@ func New(cfg Config) (*Chain, error) {
 	}
 	// After the fallback to listed contracts, a block's parties are complete only for the tokens listed then.
 	c.index = follow.NewIndex(fmt.Sprint(cfg.Chain.CAIP2, slices.Sorted(maps.Keys(c.tokens))), party)
+	c.index.AddSource(at.URL)
 	return c, nil
 }
 
@@ -127,6 +128,7 @@ func New(cfg Config) (*Chain, error) {
 func (c *Chain) ShareIndex(other chains.Chain) {
 	if o, ok := other.(*Chain); ok {
 		c.index = o.index
+		c.index.AddSource(c.rpc.at.URL)
 	}
 }
 

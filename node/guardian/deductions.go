@@ -32,7 +32,7 @@ type deduction struct {
 type payoutRecord struct {
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
 
-	// NextBatch is above every batch of payouts that the guardian has seen, also in a log that it has discarded.
+	// NextBatch is above every batch in the logs that the guardian has discarded.
 	NextBatch uint64 `json:"next_batch,omitempty"`
 
 	Deductions map[ledger.AccountID]deductionHistory `json:"deductions,omitempty"`
@@ -73,6 +73,16 @@ func (g *Guardian) knownPayouts() (r payoutRecord, err error) {
 	return r, err
 }
 
+// noteDiscardedBatches remembers how far the present log has planned, before that log is discarded.
+func (g *Guardian) noteDiscardedBatches() error {
+	r, err := g.knownPayouts()
+	if err != nil || g.latest() == nil {
+		return err
+	}
+	r.NextBatch = max(r.NextBatch, g.latest().NextBatch)
+	return writeJSON(g.at(payoutsFile), r)
+}
+
 // recordPayouts stores the outcomes that the last look observed, for offline signing.
 func (g *Guardian) recordPayouts() error {
 	if g.books == nil {
@@ -92,7 +102,7 @@ func (g *Guardian) recordPayouts() error {
 			return err
 		}
 	}
-	g.inspected.lacksPayouts = latest.NextBatch < old.NextBatch
+	g.inspected.lacksBatches = latest.NextBatch < old.NextBatch
 	r := payoutRecord{Since: map[uint64]time.Time{}, NextBatch: old.NextBatch, Deductions: old.Deductions}
 	for b := range payBatchesSince(g.books, latest.State) {
 		for _, id := range b.Outflows {
@@ -103,7 +113,6 @@ func (g *Guardian) recordPayouts() error {
 			if status == payoutWithheld {
 				g.inspected.undecided = append(g.inspected.undecided, b.Chain)
 			}
-			r.NextBatch = max(r.NextBatch, b.ID+1)
 			since, ok := old.Since[id]
 			if !ok {
 				since = time.Now().UTC()

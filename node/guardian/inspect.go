@@ -47,7 +47,7 @@ type inspection struct {
 	problems     []string
 
 	undecided    []string // chains with a batch whose outcome is unknown
-	lacksPayouts bool     // the guardian has seen payouts that the replayed state has not planned yet
+	lacksBatches bool     // the guardian has seen batches that the replayed state has not planned yet
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or

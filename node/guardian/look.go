@@ -184,8 +184,8 @@ func (g *Guardian) warning() string {
 	if names := slices.Compact(slices.Sorted(slices.Values(g.inspected.undecided))); len(names) > 0 && g.snapshotHasStopped() {
 		list = append(list, "the outcomes of some payouts are unknown, because this guardian's nodes of these chains have not shown them: "+strings.Join(names, ", "))
 	}
-	if g.inspected.lacksPayouts {
-		list = append(list, "this guardian has seen payouts that its present log lacks, and would compensate them again: add a server that has the later log")
+	if g.inspected.lacksBatches {
+		list = append(list, "this guardian has seen transactions that its present log lacks, and would compensate the payouts among them again: add a server that has the later log")
 	}
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))

@@ -12,7 +12,7 @@ import (
 
 // The guardian has checked the payout. It then accepts a root from before its batch, and the cluster is gone.
 func TestARootBeforeACheckedPayoutRaisesAWarning(t *testing.T) {
-	const warning = "would compensate them again"
+	const warning = "would compensate the payouts among them again"
 	c, g, w, _ := tokenDepositor(t)
 	older := snapshot{g.books, g.cert}
 	c.payOutToken(w)

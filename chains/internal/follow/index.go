@@ -49,6 +49,10 @@ func NewIndex(contents string, party func(address string) Party) *Index {
 	return &Index{contents: contents, party: party, blocks: map[uint64]indexed{}}
 }
 
+// AddSource ties the saved index to an endpoint that could omit parties unnoticed, so that the omissions do not
+// outlast its replacement. It must be called before the index is used.
+func (x *Index) AddSource(endpoint string) { x.contents += "\n" + endpoint }
+
 // key shortens a party. Two parties with the same key only cause a needless download.
 func (p Party) key() uint64 {
 	sum := sha256.Sum256(p[:])
@@ -103,7 +107,7 @@ func (x *Index) MarshalBinary() ([]byte, error) {
 // UnmarshalBinary replaces the blocks with those that MarshalBinary encoded. After an error, they are unchanged.
 func (x *Index) UnmarshalBinary(data []byte) error {
 	if len(data) < sha256.Size || !bytes.Equal(data[:sha256.Size], x.checksum(data[sha256.Size:])) {
-		return errors.New("the index is damaged, or was saved for other assets or by another release")
+		return errors.New("the index is damaged, or was saved for other assets or endpoints, or by another release")
 	}
 	blocks := map[uint64]indexed{}
 	if err := gob.NewDecoder(bytes.NewReader(data[sha256.Size:])).Decode(&blocks); err != nil {

@@ -88,18 +88,11 @@ func TestPreParamsOutliveAnAbandonedTry(t *testing.T) {
 	s := &timedSessions{preParamsSeconds: 180}
 	c, pass := refreshing(t, s)
 	workertest.Await(t, "the generation runs", func() bool { return s.generating.Load() == 1 })
-	for c.State.Next != nil && s.joined.Load() == 0 {
-		pass(120)
-		k := c.State.Next.Keys[0]
-		if ledger.CurveOf(k.Key) != ledger.CurveSecp256k1 {
-			t.Fatalf("the first key is %s", k.Key)
-		}
-		c.Some(2, ledger.KindGaveUp, ledger.GaveUp{Batch: k.Batch, Attempt: k.Try})
-	}
-	pass(300)
-	if sets, _ := s.keys.PreParams(); s.joined.Load() == 0 {
-		t.Errorf("the member joined no try; it began %d generations and has %d sets after %d s", s.generating.Load(), sets, s.seconds.Load())
-	}
+	pass(120)
+	k := c.State.Next.Keys[0]
+	c.Some(2, ledger.KindGaveUp, ledger.GaveUp{Batch: k.Batch, Attempt: k.Try})
+	pass(90)
+	workertest.Await(t, "the member joins the second try", func() bool { return s.joined.Load() == 2 })
 }
 
 // A member joins after one of the permitted two minutes, and is then silent. Only the session's deadline names it.
@@ -109,10 +102,8 @@ func TestASessionWithALateMemberReachesItsDeadline(t *testing.T) {
 			s := &timedSessions{joinSeconds: late}
 			_, pass := refreshing(t, s)
 			workertest.Await(t, "the first try runs", func() bool { return s.joined.Load() == 1 })
-			pass(720)
-			if !s.reachedDeadline.Load() {
-				t.Error("the session was cancelled before its deadline, so it named nobody")
-			}
+			pass(590) // The try lasts 600 s.
+			workertest.Await(t, "the session reaches its deadline", s.reachedDeadline.Load)
 		})
 	}
 }
