@@ -64,8 +64,13 @@ type Network struct {
 
 	control *Control
 	begin   sync.Mutex // held while a node is started that ended
-	unlock  func()
-	once    sync.Once
+
+	// replaced maps each process that Begin has replaced to its node's name. Wait polls, and would otherwise miss
+	// the death of a node that is restarted at once.
+	replaced sync.Map
+
+	unlock func()
+	once   sync.Once
 }
 
 // saved is what a resumed network must find as it was: addresses are in genesis and in the nodes' configurations.
@@ -447,6 +452,13 @@ func firstDeath(procs []*Proc) error {
 func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
 	told := map[*Proc]bool{}
 	host.Until(ctx, statusEvery, func() bool {
+		for p, name := range n.replaced.Range {
+			if p := p.(*Proc); p.Err() != nil && !told[p] {
+				told[p] = true
+				fmt.Fprintf(say, "%v\nThe other nodes kept running, and %s has been started again.\n", p.Err(), name)
+			}
+			n.replaced.Delete(p)
+		}
 		for _, np := range n.Nodes {
 			if p := np.Proc(); p.Err() != nil && !told[p] {
 				told[p] = true
@@ -497,6 +509,7 @@ func (n *Network) Begin(ctx context.Context, name string) error {
 	}
 	select {
 	case <-p.Done():
+		n.replaced.Store(p, name)
 		return n.StartNode(ctx, i)
 	default:
 		return fmt.Errorf("%s is already running", name)
