@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
+	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // attestation applies a member's word. A number is used up even if the body is
@@ -286,7 +287,7 @@ func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 		return Malformed
 	}
 	for _, r := range reports {
-		if _, ok := s.Chain(r.Chain); !ok || r.Millis != 0 || r.Rate > core.MaxClockMillis || r.Tip > core.MaxClockMillis {
+		if c, ok := s.Chain(r.Chain); !ok || r.Data != 0 && !c.IsRollup() || r.Millis != 0 || r.Rate > core.MaxClockMillis || r.Tip > core.MaxClockMillis {
 			return Malformed
 		}
 		r.Millis = s.Millis
@@ -302,11 +303,11 @@ func (x *execution) closeFee(chain string) {
 	s := x.s
 	p, _ := s.Chain(chain)
 	e := s.Epoch()
-	var rates, tips []uint64
+	var rates, tips, data []uint64
 	for _, m := range e.Members {
 		for _, r := range s.Seats.at(m.ID.String()).Fees {
 			if r.Chain == chain && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis {
-				rates, tips = append(rates, r.Rate), append(tips, r.Tip)
+				rates, tips, data = append(rates, r.Rate), append(tips, r.Tip), append(data, r.Data)
 			}
 		}
 	}
@@ -315,9 +316,11 @@ func (x *execution) closeFee(chain string) {
 	}
 	slices.Sort(rates)
 	slices.Sort(tips)
+	slices.Sort(data)
 	rate, tip := s.limitRates(p, rates[len(rates)/2], tips[len(tips)/2]) // even count: the upper middle
 	old, had := s.Rates.get(chain)
 	n := FeeRate{Rate: rate, Tip: tip, Millis: s.Millis, BaseRate: rate, BaseTip: tip, BaseMillis: s.Millis}
+	n.Data = min(data[len(data)/2], payouts.MostData(p))
 	if had {
 		n.BaseRate, n.BaseTip, n.BaseMillis = old.BaseRate, old.BaseTip, old.BaseMillis
 		n.Rate = min(max(rate, n.BaseRate/2, p.MinRate), 2*n.BaseRate)

@@ -165,7 +165,7 @@ func (s *State) checkAttempts(b Batch) error {
 			if first := b.Attempts[0].Ethereum; !a.Cancels() && (a.Ethereum.To != first.To || a.Ethereum.Value != first.Value || string(a.Ethereum.Data) != string(first.Data)) {
 				return fmt.Errorf("attempt %d does not pay what the first did", a.K)
 			}
-			if EthereumAnchor(a.Ethereum.From, a.Ethereum.Sequence) != b.Anchor {
+			if a.Ethereum.Anchor(b.Chain) != b.Anchor {
 				return fmt.Errorf("attempt %d does not consume %s", a.K, b.Anchor)
 			}
 		case a.Numbered != nil:

@@ -79,7 +79,7 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 	now.eachAlone = s.Version < 3 && !a.IsNative()
 	cost, code := payoutsOf(s).ExpectedSweepCost(a, at)
 	if code == OK { // An earlier sweep may use up the gas that the address holds.
-		cost, code = payoutsOf(s).SweepCostOf(a, Sender{Received: s.Senders.at(at).Received}, cost.Gas, cost.FundingGas)
+		cost, code = payoutsOf(s).SweepCostOf(a, Sender{Received: s.SenderOn(a.Chain, at).Received}, cost.Gas, cost.FundingGas)
 	}
 	if code == OK {
 		now.swept, code = s.SweepLeast(at, a.ID)
@@ -94,7 +94,7 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 	now.fee = c.Add(cost.Stays, cost.Charge)
 	worst = now
 	worst.fee, worst.swept = c.Mul(now.fee, headroom), c.Mul(now.swept.Max(cost.Least), headroom)
-	if a.Chain == Ethereum && a.Token != "" { // A rise of fees can make a second gas transfer necessary.
+	if IsEVM(a.Chain) && a.Token != "" { // A rise of fees can make a second gas transfer necessary.
 		worst.fee = c.Add(worst.fee, now.fee)
 	}
 	return now, worst, core.CodeOf(&c)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -175,14 +174,14 @@ func (x *execution) spendBack() {
 	x.payouts().RetryDue()
 	done := true
 	for _, c := range s.Chains {
-		switch c.Name {
-		case Bitcoin:
+		switch {
+		case c.Name == Bitcoin:
 			done = x.spendCoinsBack(c) && done
-		case Ethereum:
+		case IsEVM(c.Name):
 			if s.KeyGeneration() > 1 { // The newest vaults have no gas before the floats have moved.
-				x.payouts().PlanMoves(Ethereum)
+				x.payouts().PlanMoves(c.Name)
 			}
-			done = x.useSequencesUp() && done
+			done = x.useSequencesUp(c.Name) && done
 		}
 	}
 	if done {
@@ -204,8 +203,10 @@ func (x *execution) moveDuringRecovery() {
 	if r, _ := s.Rotation(); !r.Proven {
 		return
 	}
-	if custodyOf(s).BrokenChain(Ethereum) == "" {
-		x.chainTask(Ethereum, "quench", (*execution).useUpRetiredNonces)
+	for _, c := range s.Chains {
+		if IsEVM(c.Name) && custodyOf(x.s).BrokenChain(c.Name) == "" {
+			x.chainTask(c.Name, "quench", func(x *execution) { x.useUpRetiredNonces(c.Name) })
+		}
 	}
 	for _, c := range s.Chains {
 		if (Numbered(c.Name) || x.s.OutflowsHalt != "") && custodyOf(x.s).BrokenChain(c.Name) == "" {
@@ -217,7 +218,7 @@ func (x *execution) moveDuringRecovery() {
 // takeBack cancels a batch from before the recovery, because the lost history may have abandoned it and made its
 // payouts with another anchor. Gas transfers and sweeps on Ethereum pay the cluster's own addresses, so they continue.
 func (x *execution) takeBack(b Batch) {
-	if own := x.s.Outflows.at(b.Outflows[0]).Account == ""; b.Cancel == "" && !b.Newest().Cancels() && !(own && b.Chain == Ethereum) {
+	if own := x.s.Outflows.at(b.Outflows[0]).Account == ""; b.Cancel == "" && !b.Newest().Cancels() && !(own && IsEVM(b.Chain)) {
 		b.Cancel = VoteRequeue
 		x.s.Batches.put(b.ID, b)
 	}
@@ -281,13 +282,13 @@ const maxHidden = payouts.MaxSenderInFlight
 
 // useSequencesUp consumes the vaults' nonces for which the lost history may have signed, and
 // reports whether all are used.
-func (x *execution) useSequencesUp() bool {
+func (x *execution) useSequencesUp(chain string) bool {
 	x.noteSequenceEnds()
-	done := !x.s.busyOn(Ethereum) && x.s.AwaitedVaults() == nil
+	done := !x.s.busyOn(chain) && x.s.AwaitedVaults() == nil
 	for _, end := range x.s.Quenched.Senders {
-		vault := x.s.Watched.at(Ethereum + "/" + end.Address)
-		if x.s.Retired(vault.Key) {
-			continue // useUpRetiredNonces does this, also during a halt.
+		vault, here := x.s.Watched.get(chain + "/" + end.Address)
+		if !here || x.s.Retired(vault.Key) {
+			continue // useUpRetiredNonces handles the retired ones, also during a halt.
 		}
 		for x.s.Senders.at(end.Address).Next < end.End {
 			done = false
@@ -302,8 +303,8 @@ func (x *execution) useSequencesUp() bool {
 // useSequence plans an empty transfer with a vault's next nonce.
 func (x *execution) useSequence(vault Watch) Code {
 	s := x.s
-	c, _ := s.Chain(Ethereum)
-	rate, ok := payoutsOf(s).FreshRate(Ethereum)
+	c, _ := s.Chain(vault.Chain)
+	rate, ok := payoutsOf(s).FreshRate(vault.Chain)
 	if !ok {
 		return Halted
 	}
@@ -311,7 +312,7 @@ func (x *execution) useSequence(vault Watch) Code {
 	switch {
 	case feeCap > c.MaxRate:
 		return FeeTooHigh
-	case from.Float.Less(must(fixed.Mul(fixed.New(payouts.TransferGas), fixed.New(feeCap)))):
+	case from.Float.Less(payoutsOf(s).TransferCost(vault.Chain)):
 		return NoLiquidity
 	case from.Open >= payouts.MaxSenderInFlight:
 		return OutflowCap
@@ -322,7 +323,7 @@ func (x *execution) useSequence(vault Watch) Code {
 
 // hidden records that a foreign transaction used a batch's nonce, so maxHidden later ones may be signed too.
 func (x *execution) hidden(b Batch) {
-	if b.Chain == Ethereum {
+	if IsEVM(b.Chain) {
 		tx := b.Newest().Ethereum
 		x.hiddenAt(tx.From, tx.Sequence)
 		if x.s.LostHistory != nil {

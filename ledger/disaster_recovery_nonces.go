@@ -23,9 +23,11 @@ func (x *execution) noteSequenceEnds() {
 }
 
 func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
-	for _, role := range address.ChainOf(Ethereum).Vaults {
-		if v, ok := s.Vault(Ethereum, role); ok {
-			ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
+	for _, c := range s.Chains {
+		for _, role := range address.FamilyOf(c.Name).Vaults {
+			if v, ok := s.Vault(c.Name, role); ok && IsEVM(c.Name) {
+				ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
+			}
 		}
 	}
 	return ends
@@ -41,9 +43,11 @@ func (s *State) sequenceEndsWithRetired() []SequenceEnd {
 	}
 	exposed := s.Infos.at(committeeOf(s).ExposedEpochs()[0].Number).Keys
 	oldest := uint64(len(exposed) / 2) // A generation has one key for each curve.
-	for _, hot := range s.RetiredVaults(Ethereum, address.RoleHot) {
-		if KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {
-			ends = append(ends, SequenceEnd{hot.Address, s.Senders.at(hot.Address).Next + maxHidden})
+	for _, c := range s.Chains {
+		for _, hot := range s.RetiredVaults(c.Name, address.RoleHot) {
+			if IsEVM(c.Name) && KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {
+				ends = append(ends, SequenceEnd{hot.Address, s.Senders.at(hot.Address).Next + maxHidden})
+			}
 		}
 	}
 	if ends == nil {
@@ -58,7 +62,7 @@ func (s *State) AwaitedVaults() (ends []SequenceEnd) {
 		return nil
 	}
 	for _, end := range s.Quenched.Senders {
-		if s.sequenceEnd(end.Address) != 0 && s.RetiredAt(Ethereum, end.Address) {
+		if vault, _ := custodyOf(s).VaultAt(end.Address); s.sequenceEnd(end.Address) != 0 && s.Retired(vault.Key) {
 			ends = append(ends, end)
 		}
 	}
@@ -79,9 +83,9 @@ func (s *State) sequenceEnd(sender string) uint64 {
 
 // useUpRetiredNonces continues with the AwaitedVaults. Once a vault is finished, a thief's
 // transactions no longer extend its entry.
-func (x *execution) useUpRetiredNonces() {
+func (x *execution) useUpRetiredNonces(chain string) {
 	for _, end := range x.s.AwaitedVaults() {
-		if x.payouts().UseUpNonces(end.Address, end.End) {
+		if x.s.Watched.rw.Has(chain+"/"+end.Address) && x.payouts().UseUpNonces(end.Address, end.End) {
 			x.setSequenceEnd(end.Address, 0)
 		}
 	}
@@ -106,7 +110,7 @@ func (x *execution) hiddenAt(sender string, sequence uint64) {
 // evacuatesAtFreeNonce reports whether a batch on Ethereum only takes funds away from retired keys,
 // with a nonce that a disaster recovery does not have to use up.
 func (s *State) evacuatesAtFreeNonce(b Batch) bool {
-	if b.Chain != Ethereum || b.Held != 0 || !s.quenching() || !s.Evacuates(b) {
+	if !IsEVM(b.Chain) || b.Held != 0 || !s.quenching() || !s.Evacuates(b) {
 		return false
 	}
 	tx := b.Newest().Ethereum

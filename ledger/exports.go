@@ -684,7 +684,7 @@ func (s *State) DepositFee(at, asset string) (fixed.Int, Code) {
 	return payoutsOf(s).DepositFee(at, asset)
 }
 func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (fixed.Int, NativeWord) {
-	return payoutsOf(s).NativeReceived(addr, height, balance)
+	return payoutsOf(s).NativeReceived(Ethereum, addr, height, balance)
 }
 func (s *State) PausedBy() (by MemberID, until uint64, paused bool) { return payoutsOf(s).PausedBy() }
 func (s *State) Stopped() string                                    { return payoutsOf(s).Stopped() }

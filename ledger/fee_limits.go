@@ -79,7 +79,7 @@ func (s *State) setFeeLimits(l core.FeeLimits) {
 // limitRates brings a fee rate and a tip within a chain's limits.
 func (s *State) limitRates(c ChainParam, rate, tip uint64) (uint64, uint64) {
 	mostTip := c.MaxRate
-	if rent := address.ChainOf(c.Name).Rent; rent != 0 && s.Has(core.MarketFees) {
+	if rent := address.FamilyOf(c.Name).Rent; rent != 0 && s.Has(core.MarketFees) {
 		mostTip = rent // MaxRate is a price per compute unit, and says nothing about rent.
 	}
 	return min(max(rate, c.MinRate), c.MaxRate), min(max(tip, c.MinTip), mostTip)
@@ -89,7 +89,7 @@ func (s *State) limitRates(c ChainParam, rate, tip uint64) (uint64, uint64) {
 // fee can double in 72 seconds. A slower rate would leave transactions underpriced for an hour when
 // a spike begins at a fraction of a gwei.
 func (s *State) feeWindow(chain string) uint64 {
-	if chain == Ethereum && s.Has(core.MarketFees) {
+	if IsEVM(chain) && s.Has(core.MarketFees) {
 		return 60_000
 	}
 	return feeWindowMillis

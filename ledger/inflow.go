@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -20,6 +21,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	a, ok := s.Asset(f.Asset)
 	if !ok || a.Chain != f.Chain || !s.Pools.has(f.Asset) {
 		return UnknownPool
+	}
+	if !strings.HasPrefix(f.ID, address.OnNetwork(f.Chain, "")) {
+		return Malformed
 	}
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
 	if ok && f.Chain == Bitcoin && w.Purpose == PurposeVault && s.Wants(f.ID) {
@@ -81,6 +85,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 func (x *execution) awaitSweep(in Inflow) {
 	s := x.s
 	in.State = InflowWaiting
+	if returned := s.SenderOn(in.Chain, in.Address).Returned; returned != 0 && in.Height <= returned {
+		in.Doubtful = true
+	}
 	s.Inflows.put(in.ID, in)
 	if acc, ok := s.Accounts.get(in.Account); ok {
 		s.putActive(acc) // is not dropped while its coins are on their way
@@ -170,7 +177,7 @@ func (x *execution) float(m MemberID, f FloatFact) Code {
 	s := x.s
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
 	c, known := s.Chain(f.Chain)
-	if !ok || !known || w.Purpose != PurposeVault || !address.ChainOf(f.Chain).Float {
+	if !ok || !known || w.Purpose != PurposeVault || !address.FamilyOf(f.Chain).Float {
 		return NotAllowed
 	}
 	sender := s.Senders.at(f.Address)
@@ -264,9 +271,9 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 // BELOW_MIN: not worth a sweep yet. HALTED: transactions of ours are under way.
 func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	s := x.s
-	from := s.Senders.at(f.Address)
+	from := s.SenderOn(f.Chain, f.Address)
 	switch {
-	case f.ID != NativeID(f.Address, f.Height):
+	case f.ID != NativeIDOn(f.Chain, f.Address, f.Height):
 		return Malformed
 	case s.Counted(f.ID) || !from.Received.Less(f.Amount):
 		return DuplicateInflow
@@ -274,14 +281,14 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return Halted
 	}
 	more := must(fixed.Sub(f.Amount, from.Received))
-	if !payoutsOf(s).WorthSweep(more, from) {
+	if !payoutsOf(s).WorthSweep(f.Chain, more, from) {
 		return BelowMin
 	}
 	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		return OK
 	}
 	defer x.payouts().Moves(f.Chain, f.Height)()
-	charge := payoutsOf(s).NativeCharge(from)
+	charge := payoutsOf(s).NativeCharge(f.Chain, from)
 	more, from = must(fixed.Sub(more, charge)), from.Receive(charge)
 	in := Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
@@ -292,7 +299,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return OK
 	}
 	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
-	s.Senders.put(from.Address, from)
+	s.Senders.rw.Store(from)
 	p := s.Pools.at(f.Asset)
 	p.Unswept = must(fixed.Add(p.Unswept, more))
 	s.Pools.put(f.Asset, p)

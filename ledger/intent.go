@@ -62,6 +62,8 @@ func (x *execution) intent(in *Intent) Code {
 	}
 	if x.s.NextOutflow == first {
 		first = 0
+	} else if r.Action == address.ActionReturnToken {
+		first = x.s.NextOutflow - 1 // Its gas transfer precedes it.
 	}
 	x.storeResult(r, code, first)
 	return code
@@ -120,6 +122,8 @@ func (x *execution) operate(r Request) Code {
 		return x.fillOffer(r)
 	case address.ActionRefillFloat:
 		return x.refillFloat(r)
+	case address.ActionReturnToken:
+		return x.returnToken(r)
 	case address.ActionCoverDeficit:
 		return x.cover(r)
 	case address.ActionLockBond:

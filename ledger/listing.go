@@ -48,6 +48,9 @@ func (s *State) MayAdd(a Addition) error {
 	if a.Pool.HasFloors() && !s.Has(core.CapFloors) {
 		return fmt.Errorf("the floors of outflow caps need protocol version %d, but version %d is active", core.CapFloors.Since(), s.Version)
 	}
+	if a.OfNetworks() && !s.Has(core.EVMNetworks) {
+		return fmt.Errorf("PricedAs needs protocol version %d, but version %d is active", core.EVMNetworks.Since(), s.Version)
+	}
 	l := s.Listing
 	if _, ok := l.Chain(a.Asset.Chain); !ok {
 		l = l.With(s.proposedChains(), nil)
@@ -77,7 +80,7 @@ func (s *State) mayAddChain(c ChainParam) error {
 			return fmt.Errorf("chain %s (%s) is already listed", old.Name, old.CAIP2)
 		}
 	}
-	known := address.ChainOf(c.Name)
+	known := address.FamilyOf(c.Name)
 	id, err := address.SplitCAIP10(c.CAIP2 + ":x")
 	if err != nil || id.Namespace != known.Namespace || id.Network() == "" {
 		return fmt.Errorf("chain %s: %.60q is not a valid CAIP-2 id for this chain: it must begin with %s: and name a known network", c.Name, c.CAIP2, known.Namespace)

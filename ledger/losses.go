@@ -157,7 +157,7 @@ func (x *execution) recoverLoss(id AccountID) {
 // loss, a debit or a reversed deposit may have a claim on it. Payouts have checks of their own.
 func (s *State) mayMoveFunds(r Request) Code {
 	switch r.Action {
-	case address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionCoverDeficit, address.ActionLockBond:
+	case address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionReturnToken, address.ActionCoverDeficit, address.ActionLockBond:
 		if lendingOf(s).HoldsRecoverable(r.account) {
 			return HasDebt
 		}

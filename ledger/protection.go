@@ -86,10 +86,11 @@ func (s *State) stopped(pool string) bool {
 }
 
 // unobserved reports whether members have stopped observing a chain, and so its deposits. Fee rates
-// show that, because members report them at fixed intervals, which blocks do not have.
+// show that, because members report them at fixed intervals, which blocks do not have. A network that
+// has stalled counts too, because no deposit there can become final.
 func (s *State) unobserved(chain string) bool {
 	r, ok := s.Rates.get(chain)
-	return ok && s.Millis-r.Millis > max(s.Params.FeeMaxAgeMillis, s.Params.LiquidationAge*1000)
+	return ok && s.Millis-r.Millis > max(s.Params.FeeMaxAgeMillis, s.Params.LiquidationAge*1000) || s.Stalled(chain)
 }
 
 // graceEnd is the ledger time, in seconds, until which an account with these legs is in a grace

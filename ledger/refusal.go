@@ -34,6 +34,9 @@ func (s *State) Refusal(r Request, code Code) RefusalRecord {
 // what was found against it. s is not changed: a refusal left nothing but the
 // Intent nonce, so the state after it is the one it was judged on.
 func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
+	if limit, found, ok := s.returnNumbers(r, code); ok {
+		return limit, found
+	}
 	c, amount := r.Command, lendingOf(s).Asked(r.Command)
 	account, pool := core.Hex16(c.Account), s.Pools.at(c.Pool)
 	acc := s.Accounts.at(account)

@@ -9,16 +9,16 @@ import (
 // RetiredNonce reports whether a resource is a nonce of an Ethereum address under a retired key.
 // Members attest its foreign use even during a halt, because the moves must skip it.
 func (s *State) RetiredNonce(chain, resource string) bool {
-	_, _, retired := payoutsOf(s).RetiredNonce(resource)
-	return retired && chain == Ethereum
+	_, _, retired := payoutsOf(s).RetiredNonce(chain, resource)
+	return retired
 }
 
 // foreignNonce counts a foreign transaction of an Ethereum address under a retired key.
 func (x *execution) foreignNonce(m MemberID, f ForeignFact) Code {
 	s := x.s
-	sender, nonce, _ := payoutsOf(s).RetiredNonce(f.Resource)
-	if nonce >= s.Senders.at(sender).Next && x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
-		x.payouts().SkipNonce(sender, nonce, f.Height, custodyOf(s).Cause(CauseUnplanned, f.TxID, f.Resource))
+	sender, nonce, _ := payoutsOf(s).RetiredNonce(f.Chain, f.Resource)
+	if nonce >= s.SenderOn(f.Chain, sender).Next && x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
+		x.payouts().SkipNonce(f.Chain, sender, nonce, f.Height, custodyOf(s).Cause(CauseUnplanned, f.TxID, f.Resource))
 		x.hiddenAt(sender, nonce)
 	}
 	return OK
@@ -28,9 +28,9 @@ func (x *execution) foreignNonce(m MemberID, f ForeignFact) Code {
 // is credited only when its sweep is final. received is all that the address has ever received.
 func (x *execution) awaitEtherSweep(in Inflow, received fixed.Int) {
 	s := x.s
-	from := s.Senders.at(in.Address).Receive(in.Fee)
+	from := s.SenderOn(in.Chain, in.Address).Receive(in.Fee)
 	from.Received, from.Uncredited = received, must(fixed.Add(from.Uncredited, in.Amount))
-	s.Senders.put(in.Address, from)
+	s.Senders.rw.Store(from)
 	in.State = InflowWaiting
 	s.Inflows.put(in.ID, in)
 	if acc, ok := s.Accounts.get(in.Account); ok {

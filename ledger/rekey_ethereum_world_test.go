@@ -232,7 +232,7 @@ func (w *evmWorld) attestThefts() {
 		open := w.Payments()
 		if i := slices.IndexFunc(open, func(b Batch) bool { return b.Anchor == f.Resource }); i >= 0 {
 			w.Some(3, KindSpent, SpentFact{Batch: open[i].ID, Foreign: true, Height: f.Height, Block: f.Block})
-		} else if sender, nonce, retired := PayoutsOf(w.State).RetiredNonce(f.Resource); retired && nonce >= CustodyOf(w.State).Senders.At(sender).Next {
+		} else if sender, nonce, retired := PayoutsOf(w.State).RetiredNonce(Ethereum, f.Resource); retired && nonce >= CustodyOf(w.State).Senders.At(sender).Next {
 			w.Some(3, KindForeign, f)
 		}
 	}

@@ -10,13 +10,9 @@ import (
 )
 
 // hidesEther reports whether a halt or a member's pause has held up a sweep of one of the account's
-// addresses on Ethereum. Members cannot count ether there until it is final (NativeReceived), so the
+// addresses on an EVM network. Members cannot count ether there until it is final (NativeReceived), so the
 // ledger cannot know whether a top-up has arrived, and treats this as an outage for the account.
 func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
-	ether, listed := s.Native(Ethereum)
-	if !listed || !s.Pools.has(ether.ID) {
-		return false
-	}
 	if q.Unswept == nil {
 		q.Unswept = map[AccountID]bool{}
 		open, pausedUntil := s.Queue.keys(), uint64(0)
@@ -28,8 +24,12 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 		}
 		for _, outflow := range open {
 			o := s.Outflows.rw.Row(outflow)
-			if o.Kind == OutflowSweep && (o.Created < pausedUntil || s.OutflowsHalt != "" || s.HaltOf(o.Asset) != "") {
-				q.Unswept[s.Watched.at(Ethereum+"/"+o.From).Account] = true
+			if o.Kind != OutflowSweep || o.Created >= pausedUntil && !s.haltedFor(o.Asset) {
+				continue
+			}
+			asset, _ := s.Asset(o.Asset)
+			if ether, _ := s.Native(asset.Chain); ether.IsNative() && s.Pools.has(ether.ID) {
+				q.Unswept[s.Watched.at(asset.Chain+"/"+o.From).Account] = true
 			}
 		}
 	}

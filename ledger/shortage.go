@@ -21,7 +21,7 @@ func (s *State) ChecksAt(asset string, height uint64) ([]Check, bool) {
 	var checks []Check
 	for last := ""; ; {
 		c := Check{Height: height}
-		if a.Chain == Ethereum {
+		if IsEVM(a.Chain) {
 			last = s.waitingAt(a, &c, last)
 		}
 		if len(c.At) > 0 || last == "" && len(checks) == 0 {
@@ -55,7 +55,7 @@ func (s *State) Shortage(asset string, c Check, amount, waiting fixed.Int, sent 
 			continue
 		}
 		taken := payoutsOf(s).MostTaken(b, a)
-		if o := s.Outflows.at(b.Outflows[0]); a.Chain == Ethereum && o.Kind == core.OutflowMove && o.Asset == a.ID {
+		if o := s.Outflows.at(b.Outflows[0]); IsEVM(a.Chain) && o.Kind == core.OutflowMove && o.Asset == a.ID {
 			taken = excess(taken, o.Net) // It stays in custody. Other chains leave it out of MostTaken.
 		}
 		unsure = calc.Add(unsure, taken)

@@ -111,7 +111,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	}
 
 	row := s.Solvency.at(a.ID)
-	if a.Chain == Ethereum {
+	if IsEVM(a.Chain) {
 		b.Nobodys = row.Unattributed
 	}
 	row.Open, row.Newest = nil, b
@@ -172,7 +172,7 @@ func (s *State) shortage(b Balance) string {
 // Why it may be held to ever after: nothing of ours takes from a vault what the books
 // do not have, and whatever they come to have of it (a float, a vote) is taken out.
 func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixed.Int) {
-	if a.Chain != Ethereum && !payoutsOf(s).Refillable(a) {
+	if !IsEVM(a.Chain) && !payoutsOf(s).Refillable(a) {
 		return hot, gas
 	}
 	retired, known := payoutsOf(s).RetiredBalance(a, c.Height)
@@ -181,8 +181,8 @@ func (s *State) beyondBooks(a AssetParam, c Check, f BalanceFact) (hot, gas fixe
 	}
 	var float, due fixed.Int // at the gas address
 	if a.IsNative() {
-		for _, role := range address.ChainOf(Ethereum).Vaults {
-			v, ok := s.Vault(Ethereum, role)
+		for _, role := range address.FamilyOf(a.Chain).Vaults {
+			v, ok := s.Vault(a.Chain, role)
 			from := s.Senders.at(v.Address)
 			if !ok || !from.Booked {
 				return hot, gas // the genesis float arrives, or is there and not booked
@@ -273,6 +273,7 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 // already, and people decide what it came to: a second halt for the same coins
 // would say nothing, and would have to be lifted by a second vote.
 func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
+	var uncapped fixed.Int
 	for id := range s.Live.All() {
 		b := s.Batches.at(id)
 		if b.Kind != BatchPay || b.Chain != a.Chain {
@@ -286,8 +287,9 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 			continue
 		}
-		unsure = must(fixed.Add(unsure, payoutsOf(s).MostTaken(b, a)))
+		unsure, uncapped = must(fixed.Add(unsure, payoutsOf(s).MostTaken(b, a))), payoutsOf(s).UncappedFees(a)
 	}
+	unsure = must(fixed.Add(unsure, uncapped))
 	for id := range s.OnHold.All() {
 		if b := s.Batches.at(id); b.Chain == a.Chain {
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
@@ -330,7 +332,7 @@ func (x *execution) askBalance(a AssetParam) {
 	if a.Chain == Bitcoin {
 		c.Coins = s.CoinsIn
 	}
-	if a.Chain == Ethereum {
+	if IsEVM(a.Chain) {
 		row.Last = s.waitingAt(a, &c, row.Last)
 	}
 	row.Open = &c
@@ -357,8 +359,10 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 			continue
 		}
 		var there fixed.Int
-		if a.IsNative() {
-			there = s.Senders.at(addr).Unswept
+		if from := s.SenderOn(a.Chain, addr); a.IsNative() {
+			there = from.Unswept
+		} else if from.Returned != 0 {
+			continue // An unlisted token's code may take these tokens at any time.
 		}
 		for _, id := range ids {
 			in := s.Inflows.at(id)

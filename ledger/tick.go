@@ -254,7 +254,7 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 			agreed, a.Millis = true, s.Millis
 			if a.Fails = need == payouts.TooMuch; !a.Fails {
 				a.Gas = need // exact on numbered chains
-				if a.Chain == "" {
+				if !Numbered(a.Chain) {
 					a.Gas = payouts.WithRoom(need)
 				}
 			}

@@ -45,7 +45,7 @@ func (s *State) TreasuryBlocked(pool string) error {
 		return fmt.Errorf("there is no pool %.40q", pool)
 	case !p.Deficit.IsZero() || !p.Missing.IsZero():
 		return errors.New("the pool has a deficit")
-	case address.ChainOf(p.Chain).Float && !s.hotSender(p.Chain).Due.IsZero():
+	case address.FamilyOf(p.Chain).Float && !s.hotSender(p.Chain).Due.IsZero():
 		return errors.New("the chain's float has a deficit")
 	case s.OutflowsHalt != "" || s.HaltOf(pool) != "" || s.quenching() || p.Paused || p.WithdrawOff:
 		return errors.New("the pool's payouts are halted")

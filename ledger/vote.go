@@ -80,6 +80,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if p := v.Proposal; p != nil && (len(p.Grants) > 0 && !s.Has(core.TreasuryVote) || p.Add != nil && p.Add.Pool != nil && p.Add.Pool.HasFloors() && !s.Has(core.CapFloors)) {
 		return Malformed // Earlier releases cannot decode it.
 	}
+	if p := v.Proposal; p != nil && p.Add != nil && p.Add.OfNetworks() && !s.Has(core.EVMNetworks) {
+		return Malformed // Earlier releases cannot decode it.
+	}
 	if p := v.Proposal; p != nil && p.Act != nil && p.Act.Account != "" && !s.Has(core.SinglePayment) {
 		return Malformed // Earlier releases cannot decode it.
 	}

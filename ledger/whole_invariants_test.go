@@ -82,7 +82,7 @@ func (w *wholeWorld) checkInvariants() {
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}
-	for _, path := range custody.Vaults() {
+	for _, path := range CustodyOf(w.s).VaultPaths() {
 		vault, _ := w.s.Vault(path.Chain, path.Role)
 		if open := CustodyOf(w.s).Senders.At(vault.Address).Open; open > 0 && !w.s.Quenching() && !w.s.BusyOn(path.Chain) && w.s.Genesis.Version >= repairedRules {
 			w.fail("a vault has lost a slot", "%d transactions of the %s vault on %s count as open, and none is", open, path.Role, path.Chain)

@@ -49,7 +49,7 @@ func TestControl(t *testing.T) {
 
 // A new address field of a command is either a wallet that signs, or checked as a payee.
 func TestPayeesCoversEveryAddressField(t *testing.T) {
-	wallets := map[string]bool{"Signer": true, "NewWallet": true, "Wallet": true}
+	wallets := map[string]bool{"From": true, "Signer": true, "NewWallet": true, "Wallet": true}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Command]()) {
 		if f.Type != reflect.TypeFor[CAIP10]() {
 			continue

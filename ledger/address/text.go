@@ -94,6 +94,9 @@ type Command struct {
 	Proposal       [32]byte
 	Terms          OfferTerms
 	Offer          uint64
+	From           CAIP10 // Return token: the account's address that holds the token
+	Token          string
+	Units          string // Return token: base units, in decimal
 
 	Account [16]byte
 	Signer  CAIP10
@@ -126,6 +129,7 @@ const (
 	ActionCancelOffer         = "Cancel offer"
 	ActionFillOffer           = "Fill offer"
 	ActionRefillFloat         = "Refill float"
+	ActionReturnToken         = "Return token"
 	ActionCancel              = "Cancel"
 )
 
@@ -159,6 +163,8 @@ func actions() []action {
 	offer := numberField("Offer", func(c *Command) *uint64 { return &c.Offer })
 	newWallet := walletField("New wallet", func(c *Command) *CAIP10 { return &c.NewWallet })
 	wallet := walletField("Wallet", func(c *Command) *CAIP10 { return &c.Wallet })
+	from := walletField("From", func(c *Command) *CAIP10 { return &c.From })
+	feePool := poolField("Fee pool", func(c *Command) *string { return &c.Pool })
 
 	return []action{
 		{name: ActionOpenAccount, check: checkOpenAccount},
@@ -183,6 +189,7 @@ func actions() []action {
 		{name: ActionCancelOffer, fields: []field{offer}, since: 3},
 		{name: ActionFillOffer, fields: []field{amountOrMax, pool, collateralPool, borrower, offer}, since: 3},
 		{name: ActionRefillFloat, fields: []field{amountOrMax, pool}, since: 4},
+		{name: ActionReturnToken, fields: []field{from, tokenField(), unitsField(), to, feePool, maxFee}, since: 4},
 		{name: ActionCancel},
 	}
 }

@@ -49,6 +49,20 @@ type EthereumTx struct {
 	Gas      uint64       `cbor:"9,keyasint"`
 	FeeCap   uint64       `cbor:"10,keyasint"` // wei
 	Tip      uint64       `cbor:"11,keyasint"` // wei
+
+	// What is reserved for a rollup's data fee. Neither field adds anything to the transaction's bytes.
+	Extra   uint64 `cbor:"12,keyasint,omitempty"` // on the OP Stack: wei beside the gas
+	DataGas uint64 `cbor:"13,keyasint,omitempty"` // on Arbitrum: a part of Gas
+}
+
+// Reserved returns the wei that the plan reserves for the transaction's fees.
+func (tx EthereumTx) Reserved() fixed.Int {
+	return storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(tx.FeeCap))), fixed.New(tx.Extra)))
+}
+
+// Anchor names the nonce that the transaction consumes on an EVM network.
+func (tx EthereumTx) Anchor(chain string) string {
+	return address.OnNetwork(chain, EthereumAnchor(tx.From, tx.Sequence))
 }
 
 // Payment is a transfer that a chain adapter has decoded from a transaction's bytes.

@@ -41,6 +41,8 @@ type FeeRate struct {
 	BaseRate   uint64 `cbor:"4,keyasint"` // Rate when the window began; it may double or halve per window
 	BaseTip    uint64 `cbor:"5,keyasint"`
 	BaseMillis uint64 `cbor:"6,keyasint"`
+
+	Data uint64 `cbor:"7,keyasint,omitempty"` // the median of FeeReport.Data
 }
 
 // ChainTip is the largest height that a FactQuorum attested.
@@ -63,6 +65,10 @@ type FeeReport struct {
 	Rate   uint64 `cbor:"2,keyasint"`
 	Tip    uint64 `cbor:"3,keyasint"`
 	Millis uint64 `cbor:"4,keyasint"` // ledger time when it arrived; 0 in the attestation
+
+	// Data is what a rollup charges now for the largest transaction that the cluster sends, beyond the gas
+	// of its execution. It is wei on the OP Stack, including the operator fee, and gas on Arbitrum.
+	Data uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // HeightReport is a member's best block of a chain (Ethereum: finalized).

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -20,6 +21,7 @@ const (
 // Inflow is a deposit that a quorum attested.
 type Inflow struct {
 	// ID is "txid:vout" on Bitcoin. On Ethereum it is "txhash:logindex", or "address@height" for ether.
+	// On a further EVM network it begins with the network's name (address.OnNetwork).
 	ID      string      `cbor:"1,keyasint"`
 	Chain   string      `cbor:"2,keyasint"`
 	Asset   string      `cbor:"3,keyasint"`
@@ -57,6 +59,9 @@ const (
 // A deposit's id is TRANSACTION:POSITION, SIGNATURE/ACCOUNT or LEDGER/BLOCK. The id of an ether
 // deposit, ADDRESS@HEIGHT, names no transaction and is returned unchanged.
 func DepositTransaction(id string) string {
+	if !strings.Contains(id, "@") {
+		_, id = address.CutNetwork(id)
+	}
 	before, after, _ := strings.Cut(id, "/")
 	if _, err := strconv.ParseUint(after, 10, 64); err == nil {
 		return after

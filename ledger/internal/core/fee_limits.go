@@ -43,11 +43,11 @@ func (c ChainParam) WithFeeLimits(l FeeLimits) ChainParam {
 // Settings lists what votes can change. The Internet Computer has fixed fees. Bitcoin has no tip,
 // and its float is a set of coins that only its own votes add to.
 func (l *FeeLimits) Settings() []Param {
-	if address.ChainOf(l.Chain).FeeBounds == (address.FeeBounds{}) {
+	if address.FamilyOf(l.Chain).FeeBounds == (address.FeeBounds{}) {
 		return nil
 	}
 	all := []Param{{SettingMinRate, &l.MinRate}, {SettingMaxRate, &l.MaxRate}}
-	if address.ChainOf(l.Chain).Float {
+	if address.FamilyOf(l.Chain).Float {
 		all = append(all, Param{SettingMinTip, &l.MinTip}, Param{SettingFloat, &l.Float})
 	}
 	return all
@@ -64,7 +64,7 @@ func (l *FeeLimits) Change(c Change) error {
 	case !v.Set(c.Value):
 		return fmt.Errorf("%s of chain %s must be a whole number", c.Name, l.Chain)
 	}
-	all := address.ChainOf(l.Chain).FeeBounds
+	all := address.FamilyOf(l.Chain).FeeBounds
 	bounds := map[string][2]uint64{SettingMinRate: all.MinRate, SettingMinTip: all.MinTip, SettingMaxRate: all.MaxRate}[c.Name]
 	if rate, isRate := v.To.(*uint64); isRate && (*rate < bounds[0] || *rate > bounds[1]) {
 		return fmt.Errorf("%s of chain %s must be between %d and %d", c.Name, l.Chain, bounds[0], bounds[1])
@@ -81,7 +81,7 @@ var MaxFloat = fixed.MustParse("1000000000000000000000")
 // Check rejects limits under which nothing could be planned.
 func (l FeeLimits) Check() error {
 	least := l.MinRate
-	if l.Chain == Ethereum {
+	if IsEVM(l.Chain) {
 		least = 2*l.MinRate + l.MinTip
 	}
 	if l.MaxRate < least {

@@ -44,6 +44,15 @@ type ChainParam struct {
 	RootKey string `cbor:"14,keyasint,omitempty" toml:",omitempty"`
 	// Taproot: vaults and accounts have P2TR addresses beside the P2WPKH ones.
 	Taproot bool `cbor:"15,keyasint,omitempty" toml:",omitempty"`
+
+	// Kind is set for an EVM network other than Ethereum: evm, op or nitro. Like the two fields
+	// below, which only such a network has, it needs protocol version 4.
+	Kind string `cbor:"16,keyasint,omitempty" toml:",omitempty"`
+	// OutageSeconds is how long the finalized height may stand still. With 0, it is an hour.
+	OutageSeconds uint64 `cbor:"17,keyasint,omitempty" toml:",omitempty,omitzero"`
+	// NoReturns forbids the return of unlisted tokens. It must be set if the network's native coin
+	// has an ERC-20 interface, through which a return could move it.
+	NoReturns bool `cbor:"18,keyasint,omitempty" toml:",omitempty"`
 }
 
 // AssetParam describes one asset. Native assets have an empty Token.
@@ -55,6 +64,9 @@ type AssetParam struct {
 	Token    string `cbor:"5,keyasint"` // ERC-20 contract, EIP-55
 	Gas      uint64 `cbor:"6,keyasint"` // gas limit of a payout or sweep
 	Stable   bool   `cbor:"7,keyasint"` // as collateral worth at most 1 USD
+
+	// PricedAs is the symbol whose price the asset has, if that is not its own. It needs protocol version 4.
+	PricedAs string `cbor:"8,keyasint,omitempty" toml:",omitempty"`
 }
 
 // Params are the parameters that are not of one pool, chain or asset.

@@ -44,6 +44,9 @@ func (g Genesis) Validate() error {
 		if err := c.Validate(g.Version); err != nil {
 			return err
 		}
+		if c.Kind != "" && slices.ContainsFunc(g.Chains, func(o ChainParam) bool { return o.CAIP2 == c.CAIP2 && o.Name != c.Name }) {
+			return fmt.Errorf("chain %s: another chain also has the id %s", c.Name, c.CAIP2)
+		}
 	}
 	for i, id := range g.Wallets {
 		namespace, reference, _ := strings.Cut(id, ":")
@@ -60,7 +63,7 @@ func (g Genesis) Validate() error {
 		if _, ok := g.Listing().Chain(a.Chain); !ok {
 			return fmt.Errorf("asset %s: unknown chain %q", a.ID, a.Chain)
 		}
-		if err := a.validate(); err != nil {
+		if err := errors.Join(a.validate(), a.validatePricedAs(g.Version)); err != nil {
 			return err
 		}
 	}
@@ -92,7 +95,11 @@ func (g Genesis) Validate() error {
 
 // Validate returns an error if a chain's parameters are invalid under protocol version v.
 func (c ChainParam) Validate(v uint64) error {
-	if known := address.ChainOf(c.Name); known.Name == "" || v < known.Rules {
+	if c.OfNetworks() {
+		if err := c.validateNetwork(v); err != nil {
+			return fmt.Errorf("chain %.40s: %w", c.Name, err)
+		}
+	} else if known := address.ChainOf(c.Name); known.Name == "" || v < known.Rules {
 		return fmt.Errorf("chain %q is not known to this release", c.Name)
 	}
 	if c.MinRate == 0 || c.MaxRate < c.MinRate {
@@ -115,8 +122,8 @@ func (a AssetParam) validate() error {
 	if a.Decimals > 30 {
 		return fmt.Errorf("asset %s has %d decimals, but the limit is 30", a.ID, a.Decimals)
 	}
-	c := address.ChainOf(a.Chain)
-	if a.Gas == 0 && (a.Chain == Ethereum || c.Numbered && c.Cost == nil) {
+	c := address.FamilyOf(a.Chain)
+	if a.Gas == 0 && (IsEVM(a.Chain) || c.Numbered && c.Cost == nil) {
 		return fmt.Errorf("asset %s: Gas must be set to the gas limit, or to the fee of the token's ledger", a.ID)
 	}
 	if err := c.CheckToken(a.Token); a.Token != "" && err != nil {

@@ -73,8 +73,8 @@ func (l Listing) TokenAsset(chain, token string) (AssetParam, bool) {
 	return AssetParam{}, false
 }
 
-// IsNative reports whether an asset is ether. It is false for the native coins of other chains.
-func (a AssetParam) IsNative() bool { return a.Chain == Ethereum && a.Token == "" }
+// IsNative reports whether an asset is the native coin of an EVM network. It is false for the native coins of other chains.
+func (a AssetParam) IsNative() bool { return IsEVM(a.Chain) && a.Token == "" }
 
 func (a AssetParam) Numbered() bool { return Numbered(a.Chain) }
 
@@ -123,7 +123,7 @@ func (l Listing) MayAddAsset(a AssetParam, p PoolParam) error {
 	if len(l.Assets) >= MaxAssets {
 		return fmt.Errorf("the limit of %d listed assets has been reached", len(l.Assets))
 	}
-	if err := a.validate(); err != nil {
+	if err := errors.Join(a.validate(), a.validatePricedAs(NewestRules)); err != nil {
 		return err
 	}
 	// Check that requests can express the asset's amounts.

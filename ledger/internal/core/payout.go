@@ -60,10 +60,11 @@ const (
 	OutflowRecoup   OutflowKind = 6 // internal: the minter reimburses the pool vault
 	OutflowMerge    OutflowKind = 7 // internal: consolidation of a vault's small coins
 	OutflowMove     OutflowKind = 8 // internal: from a retired key to a vault of the newest keys
+	OutflowReturn   OutflowKind = 9 // internal: an unlisted token that an account sends back
 )
 
 func (k OutflowKind) String() string {
-	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge", "move"}[k]
+	return [...]string{"", "borrow", "withdraw", "refund", "sweep", "gas", "recoup", "merge", "move", "return"}[k]
 }
 
 // Outflow is a payout to a user, or an internal transfer between the cluster's addresses.
@@ -84,7 +85,7 @@ type Outflow struct {
 	Created uint64       `cbor:"14,keyasint"` // ledger time, ms
 	Closed  uint64       `cbor:"15,keyasint"` // ledger time of PAID or REFUNDED, ms
 	TxID    string       `cbor:"16,keyasint"` // of the final spend
-	From    string       `cbor:"17,keyasint"` // the source of a sweep, move or gas vault refill
+	From    string       `cbor:"17,keyasint"` // the source of a sweep, move, return or gas vault refill
 	After   uint64       `cbor:"18,keyasint"` // outflow that must be MINED before this is planned (gas before sweep)
 	Carries []string     `cbor:"19,keyasint"` // sweep: IDs of the deposits that it carries
 	Mapped  uint64       `cbor:"22,keyasint"` // Bitcoin: the number of its address; 0 if internal
@@ -100,6 +101,8 @@ type Outflow struct {
 	Waited uint64 `cbor:"27,keyasint,omitempty"` // ledger time when it was queued again, or last waited only for a cap, ms (payouts/caps_wait.go)
 
 	Netted fixed.Int `cbor:"28,keyasint,omitzero"` // borrow: the part of Gross that the account's own supply paid for
+
+	Return *TokenReturn `cbor:"29,keyasint,omitempty"` // for OutflowReturn; never changed in place
 
 	Recorded bool `cbor:"195,keyasint,omitempty"` // a vote has recorded that a lost history paid it, so it has no batch
 }

@@ -81,6 +81,10 @@ const (
 	BoundedPlanning Feature = 4
 	// LongKeygen lets TrySeconds extend the tries of the first key generation, whose work grows with the committee.
 	LongKeygen Feature = 4
+	// EVMNetworks lists further EVM networks by their kind, and prices an asset by another symbol.
+	EVMNetworks Feature = 4
+	// TokenReturns sends an unlisted ERC-20 token back at its account's request.
+	TokenReturns Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

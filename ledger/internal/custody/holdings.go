@@ -50,7 +50,7 @@ func (s *State) AllRetiredVaults(chain string) (all []Watch) {
 	if s.KeyGeneration() < 2 {
 		return nil
 	}
-	for _, role := range address.ChainOf(chain).Vaults {
+	for _, role := range address.FamilyOf(chain).Vaults {
 		all = append(all, s.RetiredVaults(chain, role)...)
 	}
 	return all

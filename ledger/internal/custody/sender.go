@@ -36,7 +36,26 @@ type Sender struct {
 	Raced      bool       `cbor:"202,keyasint,omitempty"` // of a vault: someone else has signed with its key
 	Uncredited fixed.Int  `cbor:"203,keyasint,omitzero"`  // of Received, the wei that are credited when their sweep is final
 	Abandoned  bool       `cbor:"204,keyasint,omitempty"` // of a vault: members have voted that a thief has its key
+
+	Network string `cbor:"14,keyasint,omitempty"` // of a deposit address on an EVM network other than Ethereum
+	// Returned is 0 unless the address has returned an unlisted token, whose code may take its listed ones. Solvency
+	// checks then expect none of them there, and deposits up to this height protect no loan before their sweep.
+	Returned uint64 `cbor:"15,keyasint,omitempty"`
 }
+
+// SenderOn returns the record of one of the cluster's addresses on a chain. A deposit address has a record
+// for each EVM network. A vault belongs to one network, so Senders.At finds it by its address alone.
+func (s *State) SenderOn(chain, addr string) Sender {
+	if !address.IsFurtherNetwork(chain) || s.Watched.At(chain+"/"+addr).Purpose == core.PurposeVault {
+		return s.Senders.At(addr)
+	}
+	from, _ := s.Senders.Get(address.OnNetwork(chain, addr))
+	from.Address, from.Network = addr, chain
+	return from
+}
+
+// Store writes a record that SenderOn or At has returned.
+func (t *Senders) Store(from Sender) { t.Put(address.OnNetwork(from.Network, from.Address), from) }
 
 // Senders is the table of senders. A deposit address gets a row only when it is first used, because
 // every account has two of them.
@@ -81,30 +100,31 @@ func (f Sender) IsSettled(height uint64) bool {
 	return f.Open == 0 && f.GasOpen == 0 && height >= f.Settled
 }
 
-// SenderOf returns the Ethereum address that sends an outflow. Payouts leave the hot vault, and gas for sweeps
-// leaves the gas vault, so that sweeps never delay users. Sweeps, moves and refills name their own source.
+// SenderOf returns the address on an EVM network that sends an outflow. Payouts leave the hot vault, and gas for sweeps
+// leaves the gas vault, so that sweeps never delay users. Other transfers name their own source.
 func (s *State) SenderOf(o core.Outflow) (Watch, bool) {
+	a, _ := s.Asset(o.Asset)
 	switch {
-	case o.Kind == core.OutflowSweep, o.Kind == core.OutflowMove, o.RefillsGasVault():
-		w, ok := s.Watched.Get(core.Ethereum + "/" + o.From)
+	case o.Kind == core.OutflowSweep, o.Kind == core.OutflowMove, o.Kind == core.OutflowReturn, o.RefillsGasVault():
+		w, ok := s.Watched.Get(a.Chain + "/" + o.From)
 		return w, ok
 	case o.Kind == core.OutflowGas:
-		return s.GasVaultFor(o.To)
+		return s.GasVaultFor(a.Chain, o.To)
 	}
-	return s.Vault(core.Ethereum, address.RoleHot)
+	return s.Vault(a.Chain, address.RoleHot)
 }
 
-// GasVaultFor returns the vault that sends gas to an Ethereum address. A retired gas vault serves
+// GasVaultFor returns the vault that sends gas to an address on an EVM network. A retired gas vault serves
 // the retired addresses until its own move begins, because its successor is empty until then.
-func (s *State) GasVaultFor(to string) (Watch, bool) {
-	if s.RetiredAt(core.Ethereum, to) {
-		for _, w := range s.RetiredVaults(core.Ethereum, address.RoleGas) {
+func (s *State) GasVaultFor(chain, to string) (Watch, bool) {
+	if s.RetiredAt(chain, to) {
+		for _, w := range s.RetiredVaults(chain, address.RoleGas) {
 			if from := s.Senders.At(w.Address); !from.Closed && !from.Raced && !from.Float.IsZero() {
 				return w, true
 			}
 		}
 	}
-	return s.Vault(core.Ethereum, address.RoleGas)
+	return s.Vault(chain, address.RoleGas)
 }
 
 // Spend debits the float. With Receive it keeps Float − Due exact in any order of facts, since a

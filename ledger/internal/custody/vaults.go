@@ -10,11 +10,23 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Vaults returns the derivation paths of the vaults of all chains (spec: signing §4).
-func Vaults() (all []address.Path) {
+// VaultPaths returns the derivation paths of the vaults of the listed chains (spec: signing §4).
+//
+// Each EVM network has its own vaults. Ether that an address pays to a rollup's contract on Ethereum uses up
+// a nonce of that address on the rollup, so with a shared vault any withdrawal could take one of its nonces.
+func (s *State) VaultPaths() (all []address.Path) {
+	var names []string
 	for _, c := range address.Chains() {
-		for _, role := range c.Vaults {
-			all = append(all, address.Path{Chain: c.Name, Role: role})
+		names = append(names, c.Name)
+	}
+	for _, c := range s.Chains {
+		if c.Kind != "" {
+			names = append(names, c.Name)
+		}
+	}
+	for _, name := range names {
+		for _, role := range address.FamilyOf(name).Vaults {
+			all = append(all, address.Path{Chain: name, Role: role})
 		}
 	}
 	return all
@@ -25,11 +37,11 @@ func Vaults() (all []address.Path) {
 func (s *State) FindVaults() {
 	*s.VaultKeys = map[string][]string{}
 	var poolAt []string
-	for _, p := range Vaults() {
+	for _, p := range s.VaultPaths() {
 		if _, ok := s.Chain(p.Chain); !ok || !s.Keys.Has(committee.KeyECDSA1) {
 			continue
 		}
-		for _, w := range s.derive(p) {
+		for _, w := range s.derive(p.Chain, p) {
 			of := p.Chain + "/" + p.Role
 			if s.Retired(w.Key) {
 				of += retiredSuffix
@@ -52,14 +64,24 @@ func (s *State) IsVault(role, addr string) bool {
 	return ok && w.Purpose == core.PurposeVault && w.Path.Role == role
 }
 
+// VaultAt returns the vault with an address, on whichever chain it is.
+func (s *State) VaultAt(addr string) (Watch, bool) {
+	for _, c := range s.Chains {
+		if w := s.Watched.At(c.Name + "/" + addr); w.Purpose == core.PurposeVault {
+			return w, true
+		}
+	}
+	return Watch{}, false
+}
+
 // WatchVaults registers the addresses of the vaults on the given chains.
 func (x *Execution) WatchVaults(on []core.ChainParam) {
 	x.State.FindVaults()
-	for _, p := range Vaults() {
+	for _, p := range x.State.VaultPaths() {
 		if !slices.ContainsFunc(on, func(c core.ChainParam) bool { return c.Name == p.Chain }) {
 			continue
 		}
-		for _, w := range x.State.derive(p) {
+		for _, w := range x.State.derive(p.Chain, p) {
 			if x.State.Retired(w.Key) && x.State.Watched.Has(p.Chain+"/"+w.Address) {
 				continue
 			}
@@ -94,7 +116,7 @@ func (x *Execution) WatchAccount(id core.AccountID) (before bool) {
 func (x *Execution) WatchAccountOn(id core.AccountID, chain string) (before bool) {
 	raw := storage.Must(core.HexBytes16(id))
 	for _, purpose := range []core.Purpose{core.PurposeSupply, core.PurposeRepay} {
-		for _, w := range x.State.derive(AccountPath(raw, chain, purpose)) {
+		for _, w := range x.State.derive(chain, AccountPath(raw, chain, purpose)) {
 			if x.State.Watched.Has(chain + "/" + w.Address) {
 				before = true
 				continue
@@ -108,32 +130,33 @@ func (x *Execution) WatchAccountOn(id core.AccountID, chain string) (before bool
 
 // derive returns the addresses at a path under every key generation, oldest first. Deposits to all of them are always
 // credited. A new account gets addresses under retired keys too, because a client with an old pin derives those.
-func (s *State) derive(p address.Path) (all []Watch) {
+func (s *State) derive(chain string, p address.Path) (all []Watch) {
 	for generation := uint64(1); generation <= max(s.KeyGeneration(), 1); generation++ {
-		all = append(all, s.deriveUnder(generation, p)...)
+		all = append(all, s.deriveUnder(generation, chain, p)...)
 	}
 	return all
 }
 
 // deriveUnder returns the address at a path under one key generation, followed by the P2TR one if
 // the chain has Taproot.
-func (s *State) deriveUnder(generation uint64, p address.Path) []Watch {
-	param, _ := s.Chain(p.Chain)
-	c := address.ChainOf(p.Chain)
-	all := []Watch{s.deriveAs(generation, c, param.CAIP2, p)}
+func (s *State) deriveUnder(generation uint64, chain string, p address.Path) []Watch {
+	param, _ := s.Chain(chain)
+	param.Name = chain // Callers may ask about a chain that is not listed.
+	c := address.FamilyOf(chain)
+	all := []Watch{s.deriveAs(generation, c, param, p)}
 	if param.Taproot {
-		all = append(all, s.deriveAs(generation, c.Taproot(), param.CAIP2, p))
+		all = append(all, s.deriveAs(generation, c.Taproot(), param, p))
 	}
 	return all
 }
 
-func (s *State) deriveAs(generation uint64, c address.Chain, caip2 string, p address.Path) Watch {
+func (s *State) deriveAs(generation uint64, c address.Chain, param core.ChainParam, p address.Path) Watch {
 	id := committee.KeyID(committee.CurveSecp256k1, generation)
 	if c.Key == address.KeyEd25519 {
 		id = committee.KeyID(committee.CurveEd25519, generation)
 	}
-	child, at, err := c.Derive(caip2, id, s.Keys.At(id).Pub, p)
-	return Watch{Chain: p.Chain, Address: storage.Must(at, err), Path: child.Path, Key: id, Pub: child.Pub}
+	child, at, err := c.Derive(param.CAIP2, id, s.Keys.At(id).Pub, p)
+	return Watch{Chain: param.Name, Address: storage.Must(at, err), Path: child.Path, Key: id, Pub: child.Pub}
 }
 
 func BitcoinNetwork(c core.ChainParam) (string, error) {
@@ -190,7 +213,7 @@ func (s *State) AddressesUnder(generation uint64, id core.AccountID, chain strin
 	if err != nil || generation == 0 || generation > s.KeyGeneration() {
 		return nil
 	}
-	for _, w := range s.deriveUnder(generation, AccountPath(raw, chain, purpose)) {
+	for _, w := range s.deriveUnder(generation, chain, AccountPath(raw, chain, purpose)) {
 		if w, ok := s.Watched.Get(chain + "/" + w.Address); ok {
 			all = append(all, w)
 		}

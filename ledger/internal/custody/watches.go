@@ -224,7 +224,8 @@ const (
 
 // AccountPath returns the derivation path of an account's address on a chain.
 func AccountPath(id [16]byte, chain string, purpose core.Purpose) address.Path {
-	p := address.Path{Chain: chain, Role: address.ChainOf(chain).Deposit, Subaccount: address.DepositSubaccount(id)}
+	family := address.FamilyOf(chain)
+	p := address.Path{Chain: family.Name, Role: family.Deposit, Subaccount: address.DepositSubaccount(id)}
 	if purpose == core.PurposeRepay {
 		p.Subaccount = address.RepaySubaccount(id)
 	}

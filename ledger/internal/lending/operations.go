@@ -238,6 +238,26 @@ func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max b
 	if code := Withdrawable(p, amount, max); code != core.OK {
 		return gross, code
 	}
+	return s.withdraw(a, p, pool, amount, max)
+}
+
+// PayFromSupply takes a fee out of an account's supply and out of the pool. It passes the checks of a
+// withdrawal, except for the minimum.
+func (s *State) PayFromSupply(id core.AccountID, pool string, fee fixed.Int) core.Code {
+	a, p, code := s.Book(id, pool)
+	switch {
+	case code != core.OK:
+		return code
+	case p.Paused:
+		return core.Paused
+	}
+	if _, code := s.withdraw(a, p, pool, fee, false); code != core.OK {
+		return code
+	}
+	return s.OutflowDone(pool, fee)
+}
+
+func (s *State) withdraw(a accounts.Account, p Pool, pool string, amount fixed.Int, max bool) (gross fixed.Int, code core.Code) {
 	if p.WithdrawOff {
 		return gross, core.Halted
 	}
@@ -278,10 +298,10 @@ func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max b
 	if code := s.Store(&c, a, at, p); code != core.OK {
 		return gross, code
 	}
-	if code := s.Gates(id); code != core.OK {
+	if code := s.Gates(a.ID); code != core.OK {
 		return gross, code
 	}
-	return amount, s.Host.BackedWithoutBrokenChains(id)
+	return amount, s.Host.BackedWithoutBrokenChains(a.ID)
 }
 
 // Withdrawable runs checks 2 and 3 of a withdrawal (spec: lending §6.4).

@@ -140,7 +140,7 @@ func (s *State) paysEnough(asset string, gross, maxFee fixed.Int) bool {
 		return false
 	}
 	a, _ := s.Asset(asset)
-	return a.Token != "" || !left.Less(fixed.New(address.ChainOf(a.Chain).Least))
+	return a.Token != "" || !left.Less(fixed.New(address.FamilyOf(a.Chain).Least))
 }
 
 // Limits on the payouts and transactions that are open at once (spec: consensus §9, outflows §4.7).

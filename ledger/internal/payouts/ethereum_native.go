@@ -1,6 +1,7 @@
 package payouts
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -13,13 +14,13 @@ import (
 
 // NativeReceived returns the total ether that a deposit address had received by a final height, given its
 // balance at that height. All members that have applied the facts up to that height compute the same result.
-func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (fixed.Int, custody.NativeWord) {
-	w := s.Watched.At(core.Ethereum + "/" + addr)
-	native, listed := s.Native(core.Ethereum)
+func (s *State) NativeReceived(chain, addr string, height uint64, balance fixed.Int) (fixed.Int, custody.NativeWord) {
+	w := s.Watched.At(chain + "/" + addr)
+	native, listed := s.Native(chain)
 	if !listed || !s.Pools.Has(native.ID) || w.Account == "" {
 		return fixed.Int{}, custody.NativeNothing
 	}
-	from := s.Senders.At(addr)
+	from := s.Custody.SenderOn(chain, addr)
 	if !from.IsSettled(height) {
 		return fixed.Int{}, custody.NativeLater
 	}
@@ -32,7 +33,7 @@ func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (f
 	if !from.Received.Less(total) {
 		return total, custody.NativeNothing
 	}
-	if !s.WorthSweep(storage.Must(fixed.Sub(total, from.Received)), from) {
+	if !s.WorthSweep(chain, storage.Must(fixed.Sub(total, from.Received)), from) {
 		return total, custody.NativeSmall
 	}
 	return total, custody.NativeMore
@@ -40,8 +41,8 @@ func (s *State) NativeReceived(addr string, height uint64, balance fixed.Int) (f
 
 // WorthSweep reports whether the ether at an address, plus more, is worth SweepMultiple times the
 // cost of a sweep. A smaller amount waits at the address until more arrives.
-func (s *State) WorthSweep(more fixed.Int, from custody.Sender) bool {
-	cost, code := s.gasCost(core.Ethereum, TransferGas)
+func (s *State) WorthSweep(chain string, more fixed.Int, from custody.Sender) bool {
+	cost, code := s.gasCost(chain, TransferGas)
 	if code != core.OK {
 		return false
 	}
@@ -55,7 +56,7 @@ func (s *State) WorthSweep(more fixed.Int, from custody.Sender) bool {
 func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	var c fixed.Calc
 	p, ok := s.Pools.Get(a.ID)
-	hot, has := s.Custody.Vault(core.Ethereum, address.RoleHot)
+	hot, has := s.Custody.Vault(a.Chain, address.RoleHot)
 	if !ok || !has {
 		return fixed.Int{}
 	}
@@ -78,8 +79,8 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 // unswept amount equals the sum over those addresses.
 func (s *State) CheckNative() error {
 	unswept := map[string]fixed.Int{}
-	native, _ := s.Native(core.Ethereum)
 	for addr, f := range s.Senders.All() {
+		native, _ := s.Native(cmp.Or(f.Network, core.Ethereum))
 		if f.Received.Less(f.Unswept) {
 			return fmt.Errorf("sender %s: %s not swept of %s received", addr, f.Unswept, f.Received)
 		}

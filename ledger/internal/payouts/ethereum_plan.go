@@ -26,26 +26,30 @@ var erc20Transfer = []byte{0xa9, 0x05, 0x9c, 0xbb}
 
 func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
 	s := x.State
-	rate, ok := s.FreshRate(core.Ethereum)
-	if !ok || a.Chain != core.Ethereum {
+	rate, ok := s.FreshRate(a.Chain)
+	if !ok || !core.IsEVM(a.Chain) {
 		return core.Halted
 	}
-	c, _ := s.Chain(core.Ethereum)
+	c, _ := s.Chain(a.Chain)
 	gas, known := s.gasOf(o, a)
-	feeCap := rate.Tip + 2*rate.Rate
-	if feeCap > c.MaxRate {
+	terms := s.termsAt(a.Chain, rate.Tip+2*rate.Rate)
+	if terms.feeCap > c.MaxRate {
 		return core.FeeTooHigh
 	}
 	from, ok := s.Custody.SenderOf(o)
 	if !ok {
 		return core.Halted
 	}
-	sender := s.Senders.At(from.Address)
+	sender := s.Custody.SenderOn(a.Chain, from.Address)
 	fee := fixed.Int{}
 	switch o.Kind {
+	case core.OutflowReturn:
+		return x.planReturn(o, from, rate)
 	case core.OutflowSweep:
 		if a.IsNative() { // The swept ether pays the fee.
-			fee = storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap)))
+			if fee = terms.cost(gas); terms.extra != 0 {
+				fee = plus(fee, sender.Due) // An earlier data fee has exceeded the address's gas.
+			}
 			if s.Version >= 2 { // Gas left over from earlier sweeps is used first.
 				fee = storage.Must(fixed.Sub(fee, core.Lesser(fee, sender.Float)))
 			}
@@ -55,8 +59,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			break
 		}
 		// The gas that was sent to the address limits the fee cap.
-		funded, _ := sender.Float.Uint64()
-		if feeCap = min(feeCap, funded/gas); feeCap < rate.Rate+1 {
+		if terms = terms.within(gas, sender.Float); terms.feeCap < rate.Rate+1 {
 			return core.FeeTooHigh
 		}
 	case core.OutflowGas:
@@ -65,12 +68,12 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			return core.GasUnknown // No gas is sent for a token that cannot move.
 		}
 		var code core.Code
-		if fee, code = moveFee(o, a, gas, feeCap); code != core.OK {
+		if fee, code = moveFee(o, a, terms.cost(gas)); code != core.OK {
 			return code
 		}
 	default:
 		var code core.Code
-		if fee, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(s.chargedGas(a, gas)), fixed.New(feeCap)))); code != core.OK {
+		if fee, code = s.FeeIn(a, terms.cost(s.chargedGas(a, gas))); code != core.OK {
 			return code
 		}
 		if o.MaxFee.Less(fee) || !fee.Less(o.Gross) {
@@ -78,19 +81,19 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		}
 	}
 	if o.Kind != core.OutflowSweep {
-		cost, have := storage.Must(fixed.Mul(fixed.New(gas), fixed.New(feeCap))), sender.Float
+		cost, have := terms.cost(gas), sender.Float
 		switch {
 		case o.OwnCoin(a):
 			cost, have = o.Gross, s.nativeFree(a) // The gross amount includes the gas.
 		case o.Kind == core.OutflowMove:
-			native, _ := s.Native(core.Ethereum)
+			native, _ := s.Native(a.Chain)
 			if have = s.vaultBalance(from.Address, native); a.Token == "" {
 				cost = o.Gross
 			}
 		case a.IsNative():
 			cost = storage.Must(fixed.Add(cost, o.Gross))
 		}
-		committed, free := s.ethereumSlot(sender)
+		committed, free := s.ethereumSlot(a.Chain, sender)
 		if !o.OwnCoin(a) {
 			cost = storage.Must(fixed.Add(cost, committed))
 		}
@@ -101,26 +104,41 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			return core.OutflowCap
 		}
 		sender.Open++
+		s.Senders.Store(sender)
 	}
 	if !known {
 		return core.GasUnknown
 	}
 	s.Gas.Delete(GasKey(o.ID))
-	chainID := storage.Must(ChainID(c))
 	net := storage.Must(fixed.Sub(o.Gross, fee))
-	tx := batches.EthereumTx{
-		ChainID: chainID, From: from.Address, Pub: from.Pub, Path: from.Path, Sequence: sender.Next,
-		To: o.To, Value: net, Gas: gas, FeeCap: feeCap, Tip: min(rate.Tip, feeCap),
-	}
+	tx := s.nextTransaction(from)
+	tx.To, tx.Value = o.To, net
+	terms.applyTo(&tx, gas, rate.Tip)
 	if a.Token != "" {
 		to := storage.Must(address.ParseEthereum(o.To))
 		tx.To, tx.Value, tx.Data = a.Token, fixed.Int{}, transferData(to, net)
 	}
-	sender.Next++
-	s.Senders.Put(sender.Address, sender)
-	b := x.NewBatch(core.Ethereum, batches.EthereumAnchor(from.Address, tx.Sequence), from, []core.Outflow{o}, []fixed.Int{fee})
-	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Ethereum: &tx})
+	x.openBatch(from, o, fee, batches.AttemptFirst, tx)
 	return core.OK
+}
+
+// nextTransaction takes the next nonce of an address, and returns a transaction with it.
+func (s *State) nextTransaction(from custody.Watch) batches.EthereumTx {
+	c, _ := s.Chain(from.Chain)
+	sender := s.Custody.SenderOn(from.Chain, from.Address)
+	tx := batches.EthereumTx{ChainID: storage.Must(ChainID(c)), From: from.Address, Pub: from.Pub, Path: from.Path, Sequence: sender.Next}
+	sender.Next++
+	s.Senders.Store(sender)
+	return tx
+}
+
+// openBatch creates the batch of an outflow, with its first transaction.
+func (x *Execution) openBatch(from custody.Watch, o core.Outflow, fee fixed.Int, kind batches.AttemptKind, tx batches.EthereumTx) {
+	b := x.NewBatch(from.Chain, tx.Anchor(from.Chain), from, []core.Outflow{o}, []fixed.Int{fee})
+	if kind == batches.AttemptCancel {
+		x.Move(x.State.Outflows.At(o.ID), core.Cancelling)
+	}
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: kind, Ethereum: &tx})
 }
 
 // chargedGas is the part of a payout's gas limit that its owner pays for. From protocol version 4 on, a
@@ -136,14 +154,14 @@ func (s *State) chargedGas(a core.AssetParam, limit uint64) uint64 {
 // ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
 // returns the most that its open transactions take from its float. From protocol version 3 on a
 // transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
-func (s *State) ethereumSlot(vault custody.Sender) (committed fixed.Int, free bool) {
+func (s *State) ethereumSlot(chain string, vault custody.Sender) (committed fixed.Int, free bool) {
 	if s.Version < 3 || vault.Open == 0 {
 		return committed, vault.Open < MaxSenderInFlight
 	}
 	unmined := 0
 	for id := range s.Live.All() {
 		b := s.Batches.Row(id)
-		if b.Chain != core.Ethereum || b.Newest().Ethereum.From != vault.Address {
+		if b.Chain != chain || b.Newest().Ethereum.From != vault.Address {
 			continue
 		}
 		if b.Spent == nil {
@@ -165,6 +183,9 @@ func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, co
 		return false
 	}
 	switch a, _ := x.State.Asset(o.Asset); {
+	case o.Kind == core.OutflowReturn:
+		x.expireReturn(o)
+		return true
 	case x.State.aboveMaxRate(a.Chain):
 		if x.State.Has(core.MarketFees) {
 			x.releaseAddress(o)
@@ -191,7 +212,7 @@ func (ethereumPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) Pla
 	native, _ := s.Native(a.Chain)
 	from, _ := s.Custody.SenderOf(o)
 	need, _ := s.gasCost(a.Chain, max(a.Gas, TransferGas)) // Without a fee rate, the plan would have failed earlier.
-	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(from.Address).Float, Need: need}
+	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Custody.SenderOn(a.Chain, from.Address).Float, Need: need}
 }
 
 // gasOf returns the gas limit for an outflow's plan. If members have yet to estimate it, gasOf
@@ -231,19 +252,6 @@ func ChainID(c core.ChainParam) (uint64, error) {
 	return id, err
 }
 
-// gasCost returns the cost of an amount of gas at the current fee cap, in wei.
-func (s *State) gasCost(chain string, gas uint64) (fixed.Int, core.Code) {
-	r, ok := s.FreshRate(chain)
-	if !ok {
-		return fixed.Int{}, core.Halted
-	}
-	v, err := fixed.Mul(fixed.New(gas), fixed.New(r.Tip+2*r.Rate))
-	if err != nil {
-		return fixed.Int{}, core.Arith
-	}
-	return v, core.OK
-}
-
 func (ethereumPlanner) quote(s *State, a core.AssetParam, _ string, _ fixed.Int) (fee, suggested fixed.Int, code core.Code) {
 	gas := uint64(TransferGas)
 	if a.Token != "" {
@@ -272,6 +280,6 @@ func (s *State) quoteGas(a core.AssetParam, gas uint64) (fee, suggested fixed.In
 	if rate, _ := s.FreshRate(a.Chain); quoteRoom*(rate.Tip+2*rate.Rate) < c.MaxRate {
 		return fee, storage.Must(fixed.Mul(fee, fixed.New(quoteRoom))), core.OK
 	}
-	suggested, code = s.FeeIn(a, storage.Must(fixed.Mul(fixed.New(gas), fixed.New(c.MaxRate))))
+	suggested, code = s.FeeIn(a, s.termsAt(a.Chain, c.MaxRate).cost(gas))
 	return fee, suggested, code
 }

@@ -1,6 +1,7 @@
 package payouts
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -8,7 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // After a key rotation, each retired hot vault moves its tokens and then the ether that paid for
@@ -45,7 +45,7 @@ func (ethereumPlanner) planMoves(x *Execution, chain string) {
 	x.planEvacuation(chain)
 	for _, w := range s.Custody.RetiredVaults(chain, address.RoleGas) {
 		// Deposits to retired addresses never end, so only the hot vault can delay the gas vault.
-		if gas := s.Senders.At(w.Address); !gas.Closed && (gas.Raced || !s.hotVaultMoving(w.Key)) {
+		if gas := s.Senders.At(w.Address); !gas.Closed && (gas.Raced || !s.hotVaultMoving(chain, w.Key)) {
 			gas.Closed = true
 			s.Senders.Put(w.Address, gas)
 		}
@@ -79,10 +79,10 @@ func (x *Execution) queueMoves(moves queuedMoves, w custody.Watch) {
 	}
 	var wei fixed.Int
 	if etherReady && !s.awaited(w.Address) && (w.Path.Role != address.RoleGas || vault.Closed) {
-		if wei = s.movableEther(w.Address); wei.IsZero() {
+		if wei = s.movableEther(w.Chain, w.Address); wei.IsZero() {
 			to, _ := s.Custody.Vault(w.Chain, w.Path.Role)
-			s.floatBuysEther(w.Address, to.Address)
-			s.writeOffFloat(w.Address)
+			s.floatBuysEther(w.Chain, w.Address, to.Address)
+			s.writeOffFloat(w.Chain, w.Address)
 		}
 	}
 	x.queueMove(moves, w, native, wei)
@@ -120,7 +120,7 @@ func (s *State) unmovable(o core.Outflow) bool {
 // undecided returns a vault's batches on hold whose own transaction may have been executed.
 func (s *State) undecided(vault string) (held []batches.Batch) {
 	for id := range s.OnHold.All() {
-		if b := s.Batches.At(id); b.Chain == core.Ethereum && b.Held != batches.HeldForeign && b.Newest().Ethereum.From == vault {
+		if b := s.Batches.At(id); core.IsEVM(b.Chain) && b.Held != batches.HeldForeign && b.Newest().Ethereum.From == vault {
 			held = append(held, b)
 		}
 	}
@@ -135,7 +135,7 @@ func (s *State) movableTokens(vault string, a core.AssetParam) fixed.Int {
 		return amount
 	}
 	for id := range s.Live.All() {
-		if b := s.Batches.At(id); b.Kind == batches.BatchPay && b.Chain == core.Ethereum && b.Newest().Ethereum.From == vault {
+		if b := s.Batches.At(id); b.Kind == batches.BatchPay && b.Chain == a.Chain && b.Newest().Ethereum.From == vault {
 			amount = minus(amount, s.MostTaken(b, a))
 		}
 	}
@@ -147,22 +147,22 @@ func (s *State) movableTokens(vault string, a core.AssetParam) fixed.Int {
 
 // movableEther is a vault's ether less the gas for the tokens that it still holds, or zero if
 // that is not worth a move. Without a fee rate, every amount is.
-func (s *State) movableEther(vault string) fixed.Int {
-	native, _ := s.Native(core.Ethereum)
+func (s *State) movableEther(chain, vault string) fixed.Int {
+	native, _ := s.Native(chain)
 	wei := s.vaultBalance(vault, native)
-	for _, a := range s.tokensAt(vault) {
-		gas, _ := s.gasCost(core.Ethereum, quoteRoom*max(a.Gas, unknownGas))
-		wei = minus(wei, gas)
+	for _, a := range s.tokensAt(chain, vault) {
+		gas, _ := s.gasCost(chain, max(a.Gas, unknownGas))
+		wei = minus(wei, times(quoteRoom, gas))
 	}
-	if fee, _ := s.gasCost(core.Ethereum, moveFeeRoom*unknownGas); !fee.Less(wei) {
+	if fee, _ := s.gasCost(chain, unknownGas); !times(moveFeeRoom, fee).Less(wei) {
 		return fixed.Int{}
 	}
 	return wei
 }
 
-func (s *State) tokensAt(vault string) (tokens []core.AssetParam) {
+func (s *State) tokensAt(chain, vault string) (tokens []core.AssetParam) {
 	for _, a := range s.Assets {
-		if a.Chain == core.Ethereum && a.Token != "" && !s.vaultBalance(vault, a).IsZero() {
+		if a.Chain == chain && a.Token != "" && !s.vaultBalance(vault, a).IsZero() {
 			tokens = append(tokens, a)
 		}
 	}
@@ -171,10 +171,10 @@ func (s *State) tokensAt(vault string) (tokens []core.AssetParam) {
 
 // hotVaultMoving reports whether the hot vault of a retired key has a transaction under way, or
 // waits for the estimate of one.
-func (s *State) hotVaultMoving(key string) bool {
-	vaults := s.Custody.RetiredVaults(core.Ethereum, address.RoleHot)
+func (s *State) hotVaultMoving(chain, key string) bool {
+	vaults := s.Custody.RetiredVaults(chain, address.RoleHot)
 	hot := vaults[slices.IndexFunc(vaults, func(w custody.Watch) bool { return w.Key == key })].Address
-	return s.vaultBusy(hot) || slices.ContainsFunc(s.Queued(core.Ethereum), func(id uint64) bool {
+	return s.vaultBusy(hot) || slices.ContainsFunc(s.Queued(chain), func(id uint64) bool {
 		o := s.Outflows.Row(id)
 		ask, asked := s.Gas.Get(GasKey(id))
 		return o.From == hot && asked && ask.awaited(s.Millis) || o.To == hot && (!asked || ask.awaited(s.Millis))
@@ -182,11 +182,11 @@ func (s *State) hotVaultMoving(key string) bool {
 }
 
 // moveFee returns the part of a move's amount that is left behind to pay for gas.
-func moveFee(o core.Outflow, a core.AssetParam, gas, feeCap uint64) (fixed.Int, core.Code) {
+func moveFee(o core.Outflow, a core.AssetParam, cost fixed.Int) (fixed.Int, core.Code) {
 	if a.Token != "" {
 		return fixed.Int{}, core.OK
 	}
-	fee := storage.Must(fixed.Mul(fixed.New(moveFeeRoom*gas), fixed.New(feeCap)))
+	fee := times(moveFeeRoom, cost)
 	if !fee.Less(o.Gross) {
 		return fee, core.FeeTooHigh
 	}
@@ -197,7 +197,8 @@ func moveFee(o core.Outflow, a core.AssetParam, gas, feeCap uint64) (fixed.Int, 
 func (x *Execution) fuelMove(o core.Outflow, a core.AssetParam) {
 	s := x.State
 	gas, _ := s.gasOf(o, a)
-	wei, code := s.gasCost(core.Ethereum, moveFeeRoom*gas)
+	wei, code := s.gasCost(a.Chain, gas)
+	wei = times(moveFeeRoom, wei)
 	vault := s.Senders.At(o.From)
 	if code != core.OK || a.Token == "" || vault.GasOpen > 0 || s.vaultBusy(o.From) {
 		return
@@ -213,7 +214,7 @@ func (x *Execution) fuelMove(o core.Outflow, a core.AssetParam) {
 			return
 		}
 	}
-	x.sendGas(o.From, wei, 0)
+	x.sendGas(a.Chain, o.From, wei, 0)
 }
 
 // abandonMove writes off the tokens of a queued move, at the cost of their pool's treasury.
@@ -229,7 +230,8 @@ func (x *Execution) abandonMove(o core.Outflow) {
 // settleMove books the arrival of a move. Its sender has been charged already.
 func (x *Execution) settleMove(o core.Outflow, f FinalFact) {
 	s := x.State
-	if a, _ := s.Asset(o.Asset); a.Token != "" {
+	a, _ := s.Asset(o.Asset)
+	if a.Token != "" {
 		arrived := o.Gross
 		if f.Kept != nil {
 			arrived = minus(arrived, *f.Kept)
@@ -238,22 +240,22 @@ func (x *Execution) settleMove(o core.Outflow, f FinalFact) {
 			s.Lending.RefreshRates()
 		}
 		s.addHolding(o.From, o.Asset, fixed.Int{}, o.Gross)
-		if s.Custody.RetiredAt(core.Ethereum, o.To) {
+		if s.Custody.RetiredAt(a.Chain, o.To) {
 			s.addHolding(o.To, o.Asset, arrived, fixed.Int{})
 		}
 		return
 	}
 	s.Senders.Put(o.To, s.Senders.At(o.To).Receive(o.Net))
-	s.floatBuysEther(o.From, o.To)
+	s.floatBuysEther(a.Chain, o.From, o.To)
 	if !o.Fee.Less(s.Senders.At(o.From).Float) {
-		s.writeOffFloat(o.From)
+		s.writeOffFloat(a.Chain, o.From)
 	}
 }
 
 // writeOffFloat writes off the last ether of a retired vault, unless a token there needs it as gas.
 // A thief could otherwise halt payouts with every nonce of that vault.
-func (s *State) writeOffFloat(vault string) {
-	if from := s.Senders.At(vault); !from.Float.IsZero() && len(s.tokensAt(vault)) == 0 {
+func (s *State) writeOffFloat(chain, vault string) {
+	if from := s.Senders.At(vault); !from.Float.IsZero() && len(s.tokensAt(chain, vault)) == 0 {
 		from.Float = fixed.Int{}
 		s.Senders.Put(vault, from)
 	}
@@ -261,8 +263,8 @@ func (s *State) writeOffFloat(vault string) {
 
 // floatBuysEther exchanges the pool's ether at a retired vault for as much of the float of a
 // later vault. The operators thus bear the fee of a move, and own whatever stays behind.
-func (s *State) floatBuysEther(from, to string) {
-	native, _ := s.Native(core.Ethereum)
+func (s *State) floatBuysEther(chain, from, to string) {
+	native, _ := s.Native(chain)
 	wei := s.Senders.At(from).Holding(native.ID).Amount
 	if wei.IsZero() {
 		return
@@ -270,29 +272,29 @@ func (s *State) floatBuysEther(from, to string) {
 	s.addHolding(from, native.ID, fixed.Int{}, wei)
 	s.Senders.Put(from, s.Senders.At(from).Receive(wei))
 	s.Senders.Put(to, s.Senders.At(to).Spend(wei))
-	if s.Custody.RetiredAt(core.Ethereum, to) {
+	if s.Custody.RetiredAt(chain, to) {
 		s.addHolding(to, native.ID, wei, fixed.Int{})
 	}
 }
 
 func (ethereumPlanner) unmoved(s *State, chain string) bool {
 	for _, w := range s.Custody.AllRetiredVaults(chain) {
-		if len(s.tokensAt(w.Address)) > 0 || !s.movableEther(w.Address).IsZero() || s.vaultBusy(w.Address) {
+		if len(s.tokensAt(chain, w.Address)) > 0 || !s.movableEther(chain, w.Address).IsZero() || s.vaultBusy(w.Address) {
 			return true
 		}
 	}
-	return s.creditedEtherUnswept()
+	return s.creditedEtherUnswept(chain)
 }
 
 // creditedEtherUnswept reports whether a retired deposit address holds ether that was credited
 // before the rotation and is worth its sweep.
-func (s *State) creditedEtherUnswept() bool {
-	native, _ := s.Native(core.Ethereum)
+func (s *State) creditedEtherUnswept(chain string) bool {
+	native, _ := s.Native(chain)
 	if s.Pools.At(native.ID).Unswept.IsZero() {
 		return false
 	}
 	sweeping := map[string]bool{}
-	open := s.Queued(core.Ethereum)
+	open := s.Queued(chain)
 	for id := range s.Live.All() {
 		open = append(open, s.Batches.Row(id).Outflows...)
 	}
@@ -301,12 +303,13 @@ func (s *State) creditedEtherUnswept() bool {
 			sweeping[o.From] = true
 		}
 	}
-	_, priced := s.FreshRate(core.Ethereum)
-	for at, from := range s.Senders.All() {
-		if from.Unswept.IsZero() || !s.Custody.RetiredAt(core.Ethereum, at) {
+	_, priced := s.FreshRate(chain)
+	for _, from := range s.Senders.All() {
+		at := from.Address
+		if from.Unswept.IsZero() || cmp.Or(from.Network, core.Ethereum) != chain || !s.Custody.RetiredAt(chain, at) {
 			continue
 		}
-		if sweeping[at] || s.Waiting.Has(at+"/"+native.ID) && (!priced || s.WorthSweep(fixed.Int{}, from) || s.sweepPrepaid(from)) {
+		if sweeping[at] || s.Waiting.Has(at+"/"+native.ID) && (!priced || s.WorthSweep(chain, fixed.Int{}, from) || s.sweepPrepaid(chain, from)) {
 			return true
 		}
 	}

@@ -16,6 +16,10 @@ const (
 
 func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s := x.State
+	if s.Outflows.Row(b.Outflows[0]).Return != nil && !b.Newest().Cancels() {
+		x.againReturn(b, over)
+		return
+	}
 	late := s.Millis >= b.Planned+BumpMillis
 	due := late && !b.Full(false)
 	if (due && s.holdsUpRecovery(b) || late && s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
@@ -36,8 +40,8 @@ func (ethereumPlanner) replace(x *Execution, b batches.Batch, next *batches.Atte
 // exceed those of every earlier attempt by at least 10%, as nodes require (spec: outflows §4.1).
 // The increase is not charged to the payee, whose amount never changes.
 func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next *batches.EthereumTx, short fixed.Int, code core.Code) {
-	c, _ := s.Chain(core.Ethereum)
-	today, ok := s.FreshRate(core.Ethereum)
+	c, _ := s.Chain(b.Chain)
+	today, ok := s.FreshRate(b.Chain)
 	if !ok {
 		return nil, short, core.Halted
 	}
@@ -67,11 +71,12 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 			return nil, short, core.FeeTooHigh
 		}
 	}
+	gas := tx.Gas - tx.DataGas
 	if kind == batches.AttemptCancel {
-		tx.To, tx.Value, tx.Data, tx.Gas = tx.From, fixed.Int{}, nil, TransferGas
+		tx.To, tx.Value, tx.Data, gas = tx.From, fixed.Int{}, nil, TransferGas
 	}
-	tx.FeeCap, tx.Tip = feeCap, tip
-	cost := storage.Must(fixed.Add(storage.Must(fixed.Mul(fixed.New(tx.Gas), fixed.New(feeCap))), tx.Value))
+	s.termsAt(b.Chain, feeCap).applyTo(&tx, gas, tip)
+	cost := plus(tx.Reserved(), tx.Value)
 	if kind != batches.AttemptCancel && feeCap > capMax && !s.mayBump(b, feeCap, cost) {
 		return nil, short, core.FeeTooHigh
 	}
@@ -93,15 +98,19 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 // has returns the wei that a sender may spend on a batch's transaction: its float, plus the pool's
 // ether if the batch moves that.
 func (s *State) has(b batches.Batch, from string) fixed.Int {
-	o, sender := s.Outflows.At(b.Outflows[0]), s.Senders.At(from)
+	o, sender := s.Outflows.At(b.Outflows[0]), s.Custody.SenderOn(b.Chain, from)
 	a, _ := s.Asset(o.Asset)
 	switch {
 	case o.OwnCoin(a):
 		return storage.Must(fixed.Add(sender.Float, storage.Must(fixed.Add(s.nativeFree(a), s.MostTaken(b, a)))))
 	case a.IsNative() && o.Kind == core.OutflowSweep:
-		return plus(plus(sender.Float, sender.Unswept), sender.Uncredited)
-	case s.fromVault(from) && s.Custody.RetiredAt(core.Ethereum, from):
-		native, _ := s.Native(core.Ethereum)
+		have := plus(plus(sender.Float, sender.Unswept), sender.Uncredited)
+		if b.Newest().Ethereum.Extra != 0 {
+			have = minus(have, sender.Due) // An earlier data fee has exceeded the address's gas.
+		}
+		return have
+	case s.fromVault(from) && s.Custody.RetiredAt(b.Chain, from):
+		native, _ := s.Native(b.Chain)
 		return s.vaultBalance(from, native)
 	}
 	return sender.Float
@@ -111,10 +120,10 @@ func (s *State) has(b batches.Batch, from string) fixed.Int {
 // the first attempt. Only one such transfer is open at a time, and the sweep waits for it.
 func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
 	o := x.State.Outflows.At(b.Outflows[0])
-	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(core.Ethereum, o.From) {
+	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(b.Chain, o.From) {
 		return
 	}
 	o, _ = x.State.chargeMoreGas(o, wei)
-	o.After = x.sendGas(o.From, wei, 0)
+	o.After = x.sendGas(b.Chain, o.From, wei, 0)
 	x.State.Outflows.Put(o.ID, o)
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -18,28 +19,28 @@ import (
 // Ether that was credited before the rotation is the exception: if it is taken from its deposit
 // address, its sweep waits until the operators have sent the missing amount there.
 
-// RetiredNonce splits the name of an Ethereum nonce. It returns false unless the sender is an
+// RetiredNonce splits the name of a nonce on an EVM network. It returns false unless the sender is an
 // address under a retired key.
-func (s *State) RetiredNonce(resource string) (sender string, nonce uint64, ok bool) {
+func (s *State) RetiredNonce(chain, resource string) (sender string, nonce uint64, ok bool) {
+	network, resource := address.CutNetwork(resource)
 	sender, digits, _ := strings.Cut(resource, ":")
 	nonce, err := strconv.ParseUint(digits, 10, 63)
-	return sender, nonce, err == nil && s.Custody.RetiredAt(core.Ethereum, sender)
+	return sender, nonce, err == nil && network == chain && s.Custody.RetiredAt(chain, sender)
 }
 
 // SkipNonce books a foreign transaction of a retired address at a nonce that no batch has.
-func (x *Execution) SkipNonce(sender string, nonce, height uint64, cause string) {
-	from := x.State.Senders.At(sender)
+func (x *Execution) SkipNonce(chain, sender string, nonce, height uint64, cause string) {
+	from := x.State.Custody.SenderOn(chain, sender)
 	from.Next = nonce + 1
-	x.State.Senders.Put(sender, from)
-	x.foreignSpendAt(sender, height, cause)
+	x.State.Senders.Store(from)
+	x.foreignSpendAt(chain, sender, height, cause)
 }
 
 // anchorTaken books a foreign transaction at the anchor of a batch.
 func (x *Execution) anchorTaken(b batches.Batch, height uint64) {
 	s := x.State
 	cause := s.Custody.Cause(core.CauseForeignSpend, b.Anchor)
-	sender, _, retired := s.RetiredNonce(b.Anchor)
-	retired = retired && b.Chain == core.Ethereum
+	sender, _, retired := s.RetiredNonce(b.Chain, b.Anchor)
 	if retired && s.Outflows.At(b.Outflows[0]).Account == "" {
 		// Nobody can be paid twice by a move, a sweep or a gas transfer, so no vote is needed.
 		s.Committee.CloseBatch(b.ID)
@@ -49,18 +50,18 @@ func (x *Execution) anchorTaken(b batches.Batch, height uint64) {
 		x.Hold(b, batches.HeldForeign, height, cause)
 	}
 	if retired {
-		x.foreignSpendAt(sender, height, cause)
+		x.foreignSpendAt(b.Chain, sender, height, cause)
 	}
 }
 
-func (x *Execution) foreignSpendAt(at string, height uint64, cause string) {
+func (x *Execution) foreignSpendAt(chain, at string, height uint64, cause string) {
 	s := x.State
-	s.markRaced(core.Ethereum)
-	x.dropQueuedFunding()
+	s.markRaced(chain)
+	x.dropQueuedFunding(chain)
 	matters := s.awaited(at) // It may be a payout of a lost history.
 	if s.fromVault(at) {
 		for _, a := range s.Assets {
-			if a.Chain != core.Ethereum {
+			if a.Chain != chain {
 				continue
 			}
 			held := !s.vaultBalance(at, a).IsZero()
@@ -70,12 +71,12 @@ func (x *Execution) foreignSpendAt(at string, height uint64, cause string) {
 			}
 		}
 	} else {
-		x.loseUncredited(at)
-		matters = !s.Senders.At(at).Unswept.IsZero()
+		x.loseUncredited(chain, at)
+		matters = !s.Custody.SenderOn(chain, at).Unswept.IsZero()
 	}
-	from := s.Senders.At(at)
+	from := s.Custody.SenderOn(chain, at)
 	from.Settled = max(from.Settled, height)
-	s.Senders.Put(at, from)
+	s.Senders.Store(from)
 	if matters && !from.Abandoned && *s.OutflowsHalt == "" {
 		x.Halt(cause)
 	}
@@ -85,17 +86,21 @@ func (x *Execution) foreignSpendAt(at string, height uint64, cause string) {
 // before that, the retired vaults wait for a recount. No estimate shows that ether is missing,
 // and a move that its vault cannot pay for would never be mined.
 func (s *State) RecountEarlierThefts() {
-	native, listed := s.Native(core.Ethereum)
-	if !listed {
-		return
+	for _, a := range s.Assets {
+		if a.IsNative() {
+			s.recountEarlierTheft(a)
+		}
 	}
+}
+
+func (s *State) recountEarlierTheft(native core.AssetParam) {
 	row := s.Solvency.At(native.ID)
 	missing := row.Newest.Missing()
 	short := row.Newest.Unsure.Less(missing) || row.Halt != "" && !missing.IsZero() // A halt can be a mere precaution.
-	for _, w := range s.Custody.AllRetiredVaults(core.Ethereum) {
+	for _, w := range s.Custody.AllRetiredVaults(native.Chain) {
 		vault, suspect := s.Senders.At(w.Address), short || s.Host.LostHistoryUsedNonces()
 		for id := range s.OnHold.All() {
-			if b := s.Batches.At(id); b.Chain == core.Ethereum && b.Held == batches.HeldForeign && b.Newest().Ethereum.From == w.Address {
+			if b := s.Batches.At(id); b.Chain == native.Chain && b.Held == batches.HeldForeign && b.Newest().Ethereum.From == w.Address {
 				vault.Settled, suspect = max(vault.Settled, b.HeldAt), true
 			}
 		}
@@ -107,10 +112,10 @@ func (s *State) RecountEarlierThefts() {
 }
 
 // dropQueuedFunding withdraws the gas transfers to retired deposit addresses that are not planned yet.
-func (x *Execution) dropQueuedFunding() {
+func (x *Execution) dropQueuedFunding(chain string) {
 	s := x.State
-	for _, id := range s.Queued(core.Ethereum) {
-		if o := s.Outflows.At(id); o.Kind == core.OutflowGas && !s.fromVault(o.To) && s.unfunded(core.Ethereum, o.To) {
+	for _, id := range s.Queued(chain) {
+		if o := s.Outflows.At(id); o.Kind == core.OutflowGas && !s.fromVault(o.To) && s.unfunded(chain, o.To) {
 			x.dropGas(o)
 		}
 	}
@@ -118,21 +123,21 @@ func (x *Execution) dropQueuedFunding() {
 
 // loseUncredited assumes that a foreign transaction has spent the gas and the uncredited ether of a
 // retired deposit address. Any ether that is still there then appears as a new deposit.
-func (x *Execution) loseUncredited(at string) {
+func (x *Execution) loseUncredited(chain, at string) {
 	s := x.State
-	for _, id := range s.Queued(core.Ethereum) {
+	for _, id := range s.Queued(chain) {
 		if o := s.Outflows.At(id); o.Kind == core.OutflowSweep && o.From == at {
 			x.withdrawSweep(o)
 		}
 	}
-	from := s.Senders.At(at)
+	from := s.Custody.SenderOn(chain, at)
 	if from.Open > 0 {
 		return // The sweep has an earlier nonce, and its outcome decides.
 	}
 	from.Spent = plus(from.Spent, plus(from.Float, from.Uncredited))
 	from.Float, from.Uncredited = fixed.Int{}, fixed.Int{}
-	s.Senders.Put(at, from)
-	native, _ := s.Native(core.Ethereum)
+	s.Senders.Store(from)
+	native, _ := s.Native(chain)
 	key := at + "/" + native.ID
 	credited := slices.DeleteFunc(slices.Clone(s.Waiting.At(key)), func(id string) bool {
 		in := s.Inflows.At(id)

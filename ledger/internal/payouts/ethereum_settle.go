@@ -17,11 +17,11 @@ func (ethereumPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, 
 	if len(a.Ethereum.Data) == 0 && f.Outcome == OutcomePaid {
 		value = a.Ethereum.Value
 	}
-	from := x.nativeSpent(s.Outflows.At(b.Outflows[0]), s.Senders.At(a.Ethereum.From), value, f.Fee, s.heightOf(f))
+	from := x.nativeSpent(s.Outflows.At(b.Outflows[0]), s.Custody.SenderOn(b.Chain, a.Ethereum.From), value, f.Fee, s.heightOf(b.Chain, f))
 	if from.Open > 0 && s.fromVault(from.Address) {
 		from.Open--
 	}
-	s.Senders.Put(from.Address, from)
+	s.Senders.Store(from)
 	if o := s.Outflows.At(b.Outflows[0]); o.Kind == core.OutflowMove && f.Outcome == OutcomePaid {
 		x.settleMove(o, f)
 	}
@@ -37,9 +37,9 @@ func (p ethereumPlanner) release(x *Execution, b batches.Batch, act core.Outflow
 }
 
 // heightOf returns the height of a final fact. A fact from a vote has none, so the attested height is used.
-func (s *State) heightOf(f FinalFact) uint64 {
+func (s *State) heightOf(chain string, f FinalFact) uint64 {
 	if f.Height == 0 {
-		return s.Tips.At(core.Ethereum).Height
+		return s.Tips.At(chain).Height
 	}
 	return f.Height
 }
@@ -50,24 +50,24 @@ func (x *Execution) gasArrived(o core.Outflow, arrived bool) {
 	if a, _ := x.State.Asset(o.Asset); o.Kind != core.OutflowGas || a.Numbered() || x.State.fromVault(o.To) {
 		return
 	}
-	to := x.State.Senders.At(o.To)
+	to := x.State.Custody.SenderOn(x.State.chainOf(o), o.To)
 	if arrived {
 		to = to.Receive(o.Net)
 	} else {
 		to = to.Spend(o.Net)
 	}
-	x.State.Senders.Put(o.To, to)
+	x.State.Senders.Store(to)
 }
 
 // gasFinal records that a gas transfer is final.
 func (x *Execution) gasFinal(o core.Outflow, height uint64) {
-	to := x.State.Senders.At(o.To)
+	to := x.State.Custody.SenderOn(x.State.chainOf(o), o.To)
 	if x.State.fromVault(o.To) { // A vault's float counts as custody, which changes only with final facts.
 		to = to.Receive(o.Net)
 	}
 	to.GasOpen--
 	to.Gas, to.Settled = storage.Must(fixed.Add(to.Gas, o.Net)), max(to.Settled, height)
-	x.State.Senders.Put(o.To, to)
+	x.State.Senders.Store(to)
 }
 
 // etherArriving returns the ether that mined batches have paid to a vault. It is booked once they are final.
@@ -89,15 +89,15 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 		if o.OwnCoin(a) {
 			return from // The pool's ether pays the gas, which Execution.settle books.
 		}
-		if s.Custody.RetiredAt(core.Ethereum, from.Address) {
-			native, _ := s.Native(core.Ethereum)
+		if s.Custody.RetiredAt(a.Chain, from.Address) {
+			native, _ := s.Native(a.Chain)
 			have := plus(s.vaultBalance(from.Address, native), s.etherArriving(from.Address))
 			used = used.Min(have) // Unrecorded ether has paid the rest.
 		}
 		return from.Spend(used)
 	}
 	from.Spent, from.Settled = storage.Must(fixed.Add(from.Spent, used)), max(from.Settled, height)
-	if !a.IsNative() {
+	if !a.IsNative() || o.Kind == core.OutflowReturn {
 		return from.Spend(used)
 	}
 	if !value.IsZero() && !from.Uncredited.IsZero() {
@@ -114,7 +114,7 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	float := s.Senders.At(o.To).Spend(storage.Must(fixed.Sub(took, value)))
 	// Unused gas is too little for a sweep of its own. While it belongs to the pool, a sole
 	// supplier could not withdraw everything, so the float buys it.
-	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(core.Ethereum, from.Address)) {
+	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(a.Chain, from.Address)) {
 		p = s.Pools.At(o.Asset)
 		p.Unswept = storage.Must(fixed.Sub(p.Unswept, left))
 		s.Pools.Put(o.Asset, p)

@@ -4,7 +4,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // A fee is fixed when its transaction is planned, and gas can rise before that is mined. From protocol
@@ -19,12 +18,8 @@ import (
 // ordinary busy hour. At this fee cap, 16 token payouts cost about 0.01 ETH.
 const leastCeiling = 15_000_000_000
 
-func gasAt(gas, price uint64) fixed.Int {
-	return storage.Must(fixed.Mul(fixed.New(gas), fixed.New(price)))
-}
-
 func (s *State) floatPaysRise(b batches.Batch) bool {
-	return s.Has(core.MarketFees) && b.Chain == core.Ethereum && !s.Custody.Retired(b.Key)
+	return s.Has(core.MarketFees) && core.IsEVM(b.Chain) && !s.Custody.Retired(b.Key)
 }
 
 // feeCeiling is the highest fee cap that the next attempt of a batch may have, apart from MaxRate.
@@ -39,10 +34,10 @@ func (s *State) feeCeiling(b batches.Batch, kind batches.AttemptKind, market uin
 	case market <= ceiling:
 	case o.Kind == core.OutflowSweep: // It holds up only its own address.
 		a, _ := s.Asset(o.Asset)
-		least, code := s.worthCarrying(a, b.Newest().Ethereum.Gas)
+		least, code := s.worthCarrying(a, b.Newest().Ethereum.Gas-b.Newest().Ethereum.DataGas)
 		follows = code == core.OK && !o.Gross.Less(least)
 	case kind == batches.AttemptCancel:
-		follows = s.floatCovers(b, gasAt(TransferGas, market))
+		follows = s.floatCovers(b, s.termsAt(b.Chain, market).cost(TransferGas))
 	default:
 		follows = fundsSweep(o)
 	}
@@ -59,7 +54,7 @@ func (s *State) mayBump(b batches.Batch, feeCap uint64, cost fixed.Int) bool {
 	case !s.floatPaysRise(b):
 		return true
 	case !s.fromVault(b.Newest().Ethereum.From):
-		return feeCap >= s.Rates.At(core.Ethereum).Rate
+		return feeCap >= s.Rates.At(b.Chain).Rate
 	}
 	return s.floatCovers(b, minus(cost, s.ownFunds(b)))
 }
@@ -68,7 +63,7 @@ func fundsSweep(o core.Outflow) bool { return o.Kind == core.OutflowGas && !o.Re
 
 // pricedOut reports whether a batch is to be canceled because only a cancel can get its nonce used.
 func (s *State) pricedOut(b batches.Batch) bool {
-	o, base := s.Outflows.At(b.Outflows[0]), s.Rates.At(core.Ethereum).Rate
+	o, base := s.Outflows.At(b.Outflows[0]), s.Rates.At(b.Chain).Rate
 	if !s.floatPaysRise(b) || o.Account == "" && !o.RefillsGasVault() || b.Newest().Cancels() || b.Newest().Ethereum.FeeCap >= base {
 		return false
 	}
@@ -76,13 +71,13 @@ func (s *State) pricedOut(b batches.Batch) bool {
 		return false
 	}
 	cancel, _, code := s.replaceEthereum(b, batches.AttemptCancel)
-	return code == core.OK && cancel.FeeCap >= base && s.floatCovers(b, gasAt(cancel.Gas, cancel.FeeCap))
+	return code == core.OK && cancel.FeeCap >= base && s.floatCovers(b, cancel.Reserved())
 }
 
 // floatCovers reports whether a vault's float can pay an amount for a batch beside its other open ones.
 func (s *State) floatCovers(b batches.Batch, wei fixed.Int) bool {
-	vault := s.Senders.At(b.Newest().Ethereum.From)
-	committed, _ := s.ethereumSlot(vault)
+	vault := s.Custody.SenderOn(b.Chain, b.Newest().Ethereum.From)
+	committed, _ := s.ethereumSlot(b.Chain, vault)
 	return !vault.Float.Less(plus(minus(committed, s.takesFromFloat(b)), wei))
 }
 
@@ -97,7 +92,7 @@ func (s *State) ownFunds(b batches.Batch) fixed.Int {
 
 // takesFromFloat is the most that a vault's open batch takes from its float.
 func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
-	ether, _ := s.Native(core.Ethereum)
+	ether, _ := s.Native(b.Chain)
 	own, tx := s.ownFunds(b), b.Newest().Ethereum
 	switch {
 	case own.IsZero():
@@ -105,7 +100,7 @@ func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
 	case !s.floatPaysRise(b):
 		return fixed.Int{}
 	case b.Newest().Cancels():
-		return gasAt(tx.Gas, tx.FeeCap)
+		return tx.Reserved()
 	}
 	return minus(s.MostTaken(b, ether), own)
 }
@@ -133,5 +128,5 @@ func (s *State) afterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cos
 // is proven unpaid. On Ethereum a gas spike may have requeued it, with a Max fee that will never be enough again.
 func (s *State) Refundable(o core.Outflow) bool {
 	a, _ := s.Asset(o.Asset)
-	return o.Binding == 0 || s.Has(core.MarketFees) && a.Chain == core.Ethereum && *s.OutflowsHalt == ""
+	return o.Binding == 0 || s.Has(core.MarketFees) && core.IsEVM(a.Chain) && *s.OutflowsHalt == ""
 }

@@ -9,24 +9,24 @@ import (
 )
 
 // startSweep occupies the deposit address and sends it the gas that it lacks.
-func (ethereumPlanner) startSweep(x *Execution, o *core.Outflow, _ custody.Watch, cost sweepCost) {
-	from := x.State.Senders.At(o.From)
+func (ethereumPlanner) startSweep(x *Execution, o *core.Outflow, hot custody.Watch, cost sweepCost) {
+	from := x.State.Custody.SenderOn(hot.Chain, o.From)
 	from.Open++
-	x.State.Senders.Put(o.From, from)
+	x.State.Senders.Store(from)
 	if !cost.funding.IsZero() {
-		o.After = x.sendGas(o.From, cost.funding, cost.FundingGas)
+		o.After = x.sendGas(hot.Chain, o.From, cost.funding, cost.FundingGas)
 	}
 }
 
 func (ethereumPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, _ fixed.Int) {
 	s, paid := x.State, f.Outcome == OutcomePaid
-	from := s.Senders.At(o.From)
+	from := s.Custody.SenderOn(s.chainOf(o), o.From)
 	from.Open--
-	s.Senders.Put(o.From, from)
+	s.Senders.Store(from)
 	if !paid {
 		x.Move(o, core.Refunded)
 	}
-	if f.Outcome == OutcomeSelf && s.Custody.RetiredAt(core.Ethereum, o.From) {
+	if f.Outcome == OutcomeSelf && s.Custody.RetiredAt(s.chainOf(o), o.From) {
 		s.Uncarry(o, false) // A key rotation has cancelled the sweep, which says nothing about its deposits.
 		return
 	}
@@ -41,14 +41,14 @@ func (ethereumPlanner) settleSweep(x *Execution, o core.Outflow, f FinalFact, _ 
 func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	s := x.State
 	first := s.Inflows.At(ids[0])
-	from := s.Senders.At(first.Address)
-	hot, ok := s.Custody.Vault(core.Ethereum, address.RoleHot)
+	from := s.Custody.SenderOn(first.Chain, first.Address)
+	hot, ok := s.Custody.Vault(first.Chain, address.RoleHot)
 	switch {
-	case s.Custody.HaltOf(first.Asset) != "" && !s.Custody.RetiredAt(core.Ethereum, first.Address) || !ok:
+	case s.Custody.HaltOf(first.Asset) != "" && !s.Custody.RetiredAt(first.Chain, first.Address) || !ok:
 		return core.Halted
 	case from.Open > 0 || from.GasOpen > 0:
 		return core.OutflowCap // An address has one sweep at a time.
-	case !s.WorthSweep(fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(from)):
+	case !s.WorthSweep(first.Chain, fixed.Int{}, from) && (s.Version < 3 || !s.sweepPrepaid(first.Chain, from)):
 		return core.BelowMin // The gas price has risen.
 	}
 	gross := from.Unswept
@@ -61,19 +61,19 @@ func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	s.markUncredited(ids, core.InflowSweeping, o.ID)
 	s.Waiting.Delete(key)
 	from.Open++
-	s.Senders.Put(from.Address, from)
+	s.Senders.Store(from)
 	return core.OK
 }
 
 // sendGas queues a transfer of gas to an address, and returns its outflow ID. If limit is 0,
 // members estimate the transfer first.
-func (x *Execution) sendGas(to string, wei fixed.Int, limit uint64) uint64 {
+func (x *Execution) sendGas(chain, to string, wei fixed.Int, limit uint64) uint64 {
 	s := x.State
-	native, _ := s.Native(core.Ethereum)
+	native, _ := s.Native(chain)
 	o := x.NewOutflow(core.Outflow{Kind: core.OutflowGas, Asset: native.ID, Gross: wei, To: to, Gas: limit})
-	from := s.Senders.At(to)
+	from := s.Custody.SenderOn(chain, to)
 	from.GasOpen++
-	s.Senders.Put(to, from)
+	s.Senders.Store(from)
 	return o.ID
 }
 
@@ -113,7 +113,7 @@ func (ethereumPlanner) planLegacySweep(x *Execution, a core.AssetParam, key stri
 	}
 	var after uint64
 	if sender.Float.Less(cost) {
-		after = x.sendGas(first.Address, storage.Must(fixed.Sub(cost, sender.Float)), 0)
+		after = x.sendGas(core.Ethereum, first.Address, storage.Must(fixed.Sub(cost, sender.Float)), 0)
 		sender = s.Senders.At(first.Address)
 	}
 	sweep := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: total, To: hot.Address, From: first.Address, After: after, Carries: ids}
@@ -136,7 +136,7 @@ func (ethereumPlanner) legacySweepLeast(s *State, a core.AssetParam, _ string, g
 
 // worthCarrying returns the smallest amount of a token that is swept.
 func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Code) {
-	cost, code := s.gasCost(core.Ethereum, gas)
+	cost, code := s.gasCost(a.Chain, gas)
 	if code != core.OK {
 		return fixed.Int{}, code
 	}
@@ -152,8 +152,8 @@ func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Co
 
 // NativeCharge returns the amount that a deposit of ether pays for its sweep. It stays at the address as
 // gas. Ether that joins an earlier deposit which is not swept yet pays nothing.
-func (s *State) NativeCharge(from custody.Sender) fixed.Int {
-	cost, code := s.gasCost(core.Ethereum, TransferGas)
+func (s *State) NativeCharge(chain string, from custody.Sender) fixed.Int {
+	cost, code := s.gasCost(chain, TransferGas)
 	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() || !from.Uncredited.IsZero() {
 		return fixed.Int{}
 	}
@@ -162,16 +162,16 @@ func (s *State) NativeCharge(from custody.Sender) fixed.Int {
 
 // sweepPrepaid reports whether an address holds at least half of the gas for a sweep of ether,
 // which is so unless fees have more than doubled since its deposit was charged.
-func (s *State) sweepPrepaid(from custody.Sender) bool {
-	cost, code := s.gasCost(core.Ethereum, TransferGas/2)
-	return code == core.OK && !from.Float.Less(cost)
+func (s *State) sweepPrepaid(chain string, from custody.Sender) bool {
+	cost, code := s.gasCost(chain, TransferGas)
+	return code == core.OK && !times(2, from.Float).Less(cost)
 }
 
 // chargeMoreGas adds a further gas transfer to what a token's sweep charges, up to half of the
 // amount that it carries. It reports whether the charge covers the whole transfer.
 func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool) {
 	a, _ := s.Asset(o.Asset)
-	fee, code := s.gasCost(core.Ethereum, TransferGas)
+	fee, code := s.gasCost(a.Chain, TransferGas)
 	if s.Version < 3 || code != core.OK || a.IsNative() {
 		return o, false
 	}
@@ -190,14 +190,14 @@ func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool
 func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 	s := x.State
 	gas, _ := s.gasOf(o, a)
-	cost, code := s.gasCost(core.Ethereum, gas)
-	from := s.Senders.At(o.From)
+	cost, code := s.gasCost(a.Chain, gas)
+	from := s.Custody.SenderOn(a.Chain, o.From)
 	if _, priced := s.FeeIn(a, cost); code != core.OK || priced != core.OK || from.GasOpen > 0 || !from.Float.Less(cost) {
 		return
 	}
 	wei := storage.Must(fixed.Sub(cost, from.Float))
-	if o, covered := s.chargeMoreGas(o, wei); covered && !s.unfunded(core.Ethereum, o.From) {
-		o.After = x.sendGas(o.From, wei, 0)
+	if o, covered := s.chargeMoreGas(o, wei); covered && !s.unfunded(a.Chain, o.From) {
+		o.After = x.sendGas(a.Chain, o.From, wei, 0)
 		s.Outflows.Put(o.ID, o)
 		return
 	}
@@ -218,7 +218,7 @@ func (x *Execution) releaseAddress(o core.Outflow) {
 	if o.Kind != core.OutflowGas || o.Gas == 0 { // Only a sweep's first transfer has a gas limit.
 		return
 	}
-	for _, id := range s.Queued(core.Ethereum) {
+	for _, id := range s.Queued(s.chainOf(o)) {
 		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
 			x.dropGas(o)
 			x.withdrawSweep(sweep)
@@ -229,9 +229,9 @@ func (x *Execution) releaseAddress(o core.Outflow) {
 // withdrawSweep takes a sweep out of the queue, and has its deposits wait again.
 func (x *Execution) withdrawSweep(o core.Outflow) {
 	s := x.State
-	from := s.Senders.At(o.From)
+	from := s.Custody.SenderOn(s.chainOf(o), o.From)
 	from.Open--
-	s.Senders.Put(o.From, from)
+	s.Senders.Store(from)
 	s.Uncarry(x.Move(o, core.Refunded), false)
 	s.sweepEnded(o)
 }

@@ -155,7 +155,7 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 	if !x.committee().CountFact(m, core.KindFinal, f, s.Committee.Epoch().Q()) {
 		return core.OK
 	}
-	if f.Outcome == OutcomeUnclear {
+	if f.Outcome == OutcomeUnclear && s.Outflows.Row(b.Outflows[0]).Return == nil {
 		x.Hold(b, batches.HeldUnclear, f.Height, s.Custody.Cause(core.CauseNoPayment, f.TxID))
 		return core.OK
 	}

@@ -8,10 +8,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// FreshRate returns a chain's agreed fee rate, and false if it is missing or stale.
+// FreshRate returns a chain's agreed fee rate, and false if it is missing or stale or the chain has stalled.
+// Nothing is planned without one.
 func (s *State) FreshRate(chain string) (core.FeeRate, bool) {
 	r, ok := s.Rates.Get(chain)
-	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis
+	return r, ok && s.Millis-r.Millis <= s.Params.FeeMaxAgeMillis && !s.Stalled(chain)
 }
 
 // FeeIn turns an amount of a chain's native asset into base units of a, at

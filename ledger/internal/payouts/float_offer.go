@@ -37,7 +37,7 @@ type FloatOffer struct {
 // could buy them.
 func (s *State) floatCoin(token core.AssetParam) (core.AssetParam, bool) {
 	coin, _ := s.Native(token.Chain)
-	return coin, s.Has(core.FloatRefills) && token.Token != "" && address.ChainOf(token.Chain).Float && s.Pools.Has(coin.ID)
+	return coin, s.Has(core.FloatRefills) && token.Token != "" && address.FamilyOf(token.Chain).Float && s.Pools.Has(coin.ID)
 }
 
 // withSurcharge adds twice the discount to a fee in tokens. One half pays for the discount, and the
@@ -197,7 +197,7 @@ const reservedSweeps = 4
 
 // keptFromTokens returns the amount that a numbered chain's float must hold beyond the cost of a token transfer.
 func (s *State) keptFromTokens(chain string) fixed.Int {
-	kept := reservedSweeps * address.ChainOf(chain).Most
+	kept := reservedSweeps * address.FamilyOf(chain).Most
 	for id := range s.Live.All() {
 		if b := s.Batches.Row(id); b.Chain == chain {
 			o := s.Outflows.Row(b.Outflows[0])

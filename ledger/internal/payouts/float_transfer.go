@@ -19,11 +19,11 @@ const newAccountGas = 300_000
 //
 // The transfer is planned at once or not at all. It never waits in the queue, where a key rotation
 // or a gas spike would make its addresses or its amount wrong.
-func (x *Execution) refillGasVault() {
+func (x *Execution) refillGasVault(network string) {
 	s := x.State
-	ether, listed := s.Native(core.Ethereum)
-	from, _ := s.Custody.Vault(core.Ethereum, address.RoleHot)
-	to, _ := s.Custody.Vault(core.Ethereum, address.RoleGas)
+	ether, listed := s.Native(network)
+	from, _ := s.Custody.Vault(network, address.RoleHot)
+	to, _ := s.Custody.Vault(network, address.RoleGas)
 	hot, gas := s.Senders.At(from.Address), s.Senders.At(to.Address)
 	if !listed || !gas.Booked || gas.GasOpen > 0 {
 		return
@@ -32,16 +32,16 @@ func (x *Execution) refillGasVault() {
 	if gas.Next == 0 {
 		limit = newAccountGas
 	}
-	hotCommitted, _ := s.ethereumSlot(hot)
-	gasCommitted, _ := s.ethereumSlot(gas)
+	hotCommitted, _ := s.ethereumSlot(network, hot)
+	gasCommitted, _ := s.ethereumSlot(network, gas)
 	spare, left := minus(hot.Float, hotCommitted), minus(gas.Float, gasCommitted)
-	for _, w := range s.Custody.RetiredVaults(core.Ethereum, address.RoleGas) {
+	for _, w := range s.Custody.RetiredVaults(network, address.RoleGas) {
 		left = plus(left, s.Senders.At(w.Address).Float) // It is about to move.
 	}
-	chain, _ := s.Chain(core.Ethereum)
+	chain, _ := s.Chain(network)
 	wei := storage.Must(fixed.DivFloor(minus(spare, left), fixed.New(2))).Min(minus(chain.Float, left))
-	least, code := s.gasCost(core.Ethereum, 2*limit)
-	if code != core.OK || wei.Less(least) || !plus(left, left).Less(spare) {
+	least, code := s.gasCost(network, limit)
+	if code != core.OK || wei.Less(times(2, least)) || !plus(left, left).Less(spare) {
 		return
 	}
 	x.try(func(x *Execution) core.Code {
@@ -54,8 +54,8 @@ func (x *Execution) refillGasVault() {
 // dropGas gives up a gas transfer that is queued or proven unpaid.
 func (x *Execution) dropGas(o core.Outflow) {
 	s := x.State
-	to := s.Senders.At(o.To)
+	to := s.Custody.SenderOn(s.chainOf(o), o.To)
 	to.GasOpen--
-	s.Senders.Put(o.To, to)
+	s.Senders.Store(to)
 	s.sweepEnded(x.Move(o, core.Refunded))
 }

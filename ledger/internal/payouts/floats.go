@@ -29,7 +29,7 @@ func (s *State) arrived(asset, vault string, amount fixed.Int) core.Code {
 func (s *State) FloatAsset(vault string) (core.AssetParam, bool) {
 	for _, c := range s.Chains {
 		w := s.Watched.At(c.Name + "/" + vault)
-		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && !s.Custody.Retired(w.Key) && (c.Name == core.Ethereum || s.Refillable(native)) {
+		if native, _ := s.Native(c.Name); w.Purpose == core.PurposeVault && !s.Custody.Retired(w.Key) && (core.IsEVM(c.Name) || s.Refillable(native)) {
 			return native, s.Senders.At(vault).Booked
 		}
 	}
@@ -44,8 +44,8 @@ func (s *State) Refillable(a core.AssetParam) bool {
 }
 
 func (s *State) isGas(vault string) bool {
-	gas, ok := s.Custody.Vault(core.Ethereum, address.RoleGas)
-	return ok && gas.Address == vault
+	w, _ := s.Custody.VaultAt(vault)
+	return w.Path.Role == address.RoleGas && !s.Custody.Retired(w.Key)
 }
 
 // takeUnattributed deducts a booked amount from a vault's unattributed balance.

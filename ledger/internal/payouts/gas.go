@@ -34,7 +34,7 @@ type GasAsk struct {
 	Gas    uint64    `cbor:"7,keyasint"` // the agreed limit, or 0 if there is none yet
 	Fails  bool      `cbor:"8,keyasint"` // members agree that it would fail
 
-	// Chain is empty for Ethereum. On a numbered chain, To is the payee, Data is the token's name,
+	// Chain is empty for Ethereum itself. On a numbered chain, To is the payee, Data is the token's name,
 	// and Gas is the whole cost of the payment.
 	Chain string `cbor:"9,keyasint,omitempty"`
 
@@ -58,10 +58,10 @@ type GasReport struct {
 
 // Most returns the upper limit of an estimate for the request.
 func (a GasAsk) Most() uint64 {
-	if a.Chain == "" {
+	if !core.Numbered(a.Chain) {
 		return MaxGas
 	}
-	return address.ChainOf(a.Chain).Most
+	return address.FamilyOf(a.Chain).Most
 }
 
 func (a GasAsk) Open() bool { return a.Gas == 0 && !a.Fails }
@@ -102,7 +102,7 @@ func (s *State) estimated(of string) (uint64, bool) {
 func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
 	a, ok := s.Asset(asset)
 	from, has := s.Custody.Vault(a.Chain, address.RoleHot)
-	if _, err := address.ParseEthereum(to); !ok || !has || a.Chain == core.Bitcoin || s.Version < 2 || a.Chain == core.Ethereum && err != nil {
+	if _, err := address.ParseEthereum(to); !ok || !has || a.Chain == core.Bitcoin || s.Version < 2 || core.IsEVM(a.Chain) && err != nil {
 		return GasAsk{}, false
 	}
 	return callOf(from.Address, to, a, gross.Max(fixed.New(1))), true // Zero would create no account or holder.
@@ -129,9 +129,17 @@ func callOf(from, to string, a core.AssetParam, amount fixed.Int) GasAsk {
 		return GasAsk{Chain: a.Chain, From: from, To: to, Value: amount, Data: []byte(a.Token)}
 	}
 	if a.Token == "" {
-		return GasAsk{From: from, To: to, Value: amount}
+		return GasAsk{Chain: askChain(a.Chain), From: from, To: to, Value: amount}
 	}
-	return GasAsk{From: from, To: a.Token, Data: transferData(storage.Must(address.ParseEthereum(to)), amount)}
+	return GasAsk{Chain: askChain(a.Chain), From: from, To: a.Token, Data: transferData(storage.Must(address.ParseEthereum(to)), amount)}
+}
+
+// askChain returns the GasAsk.Chain of a request on a chain.
+func askChain(chain string) string {
+	if chain == core.Ethereum {
+		return ""
+	}
+	return chain
 }
 
 // WithRoom returns the gas limit for an estimate. It adds a quarter, because the transaction may

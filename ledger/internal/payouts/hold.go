@@ -65,7 +65,7 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 	switch {
 	case len(ids) == 0:
 		return b, nil, core.UnknownOutflow
-	case b.Chain != core.Ethereum && !a.Fee.IsZero(), !ours && (a.Body != 0 || a.Height != 0):
+	case !core.IsEVM(b.Chain) && !a.Fee.IsZero(), !ours && (a.Body != 0 || a.Height != 0):
 		return b, nil, core.Malformed
 	case s.Contradiction(b, a) != nil:
 		return b, nil, core.NotAllowed

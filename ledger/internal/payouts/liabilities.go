@@ -1,8 +1,6 @@
 package payouts
 
 import (
-	"slices"
-
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
@@ -22,7 +20,7 @@ func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 	if a.ID == custody.BtcAsset {
 		owed = c.Add(owed, fixed.New(s.Two.Float))
 	}
-	if chain := address.ChainOf(a.Chain); chain.Float && a.Token == "" {
+	if chain := address.FamilyOf(a.Chain); chain.Float && a.Token == "" {
 		for _, w := range s.allVaults(a.Chain) {
 			from := s.Senders.At(w.Address)
 			owed, less = c.Add(owed, from.Float), c.Add(less, from.Due)
@@ -51,9 +49,9 @@ func (s *State) Taken(at batches.Attempt, a core.AssetParam) fixed.Int {
 			return fixed.Int{}
 		}
 		// A sweep of ether pays its gas from that ether. Other sweeps use gas that was sent for them.
-		return storage.Must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))
+		return at.Ethereum.Reserved()
 	case at.Ethereum != nil && a.Token == "":
-		return storage.Must(fixed.Add(at.Ethereum.Value, storage.Must(fixed.Mul(fixed.New(at.Ethereum.Gas), fixed.New(at.Ethereum.FeeCap)))))
+		return plus(at.Ethereum.Value, at.Ethereum.Reserved())
 	case at.Ethereum != nil && at.Ethereum.To == a.Token:
 		return transferred(at.Ethereum.Data)
 	case at.Numbered != nil:
@@ -73,9 +71,8 @@ func (s *State) MostTaken(b batches.Batch, a core.AssetParam) (most fixed.Int) {
 }
 
 func (s *State) fromVault(addr string) bool {
-	return slices.ContainsFunc(address.Chains(), func(c address.Chain) bool {
-		return s.Watched.At(c.Name+"/"+addr).Purpose == core.PurposeVault
-	})
+	_, is := s.Custody.VaultAt(addr)
+	return is
 }
 
 // Moves records how a fact about a block changes the liabilities of its chain's assets. Call it

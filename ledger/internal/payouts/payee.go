@@ -23,13 +23,18 @@ func (s *State) Uncontrolled(to address.CAIP10) string {
 		if c.CAIP2 != to.Chain() {
 			continue
 		}
-		chain := address.ChainOf(c.Name)
+		chain := address.FamilyOf(c.Name)
 		for _, a := range s.Assets {
 			if a.Chain == c.Name && chain.SameOwner(to.Address, a.Token) {
 				return "the contract of " + a.Symbol
 			}
 		}
 		w, own := s.Custody.WatchedAt(c.Name, to.Address)
+		for _, other := range s.Chains { // Older accounts get their addresses on a new network one after another.
+			if !own && c.Kind != "" && core.IsEVM(other.Name) {
+				w, own = s.Custody.WatchedAt(other.Name, to.Address)
+			}
+		}
 		if own && w.Account != "" {
 			return "a deposit address of this cluster"
 		}
@@ -47,7 +52,7 @@ func (s *State) TooSmallToClaim(id core.AccountID, asset string) bool {
 	held := s.Suspense.At(id + "/" + asset).Amount
 	a, _ := s.Asset(asset)
 	var fee fixed.Int
-	if vaults := address.ChainOf(a.Chain).Vaults; len(vaults) > 0 {
+	if vaults := address.FamilyOf(a.Chain).Vaults; len(vaults) > 0 {
 		vault, _ := s.Custody.Vault(a.Chain, vaults[0]) // The vault substitutes for the payee, who is not known yet.
 		if quoted, _, code := s.Quote(asset, vault.Address, held); code == core.OK {
 			fee = quoted

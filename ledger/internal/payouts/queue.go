@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -65,6 +66,12 @@ func (s *State) Queued(chain string) (ids []uint64) {
 	return ids
 }
 
+// chainOf returns the chain of an outflow.
+func (s *State) chainOf(o core.Outflow) string {
+	a, _ := s.Asset(o.Asset)
+	return a.Chain
+}
+
 // inPlanOrder sorts the queued outflows of a chain. They go oldest first, with three exceptions:
 //
 //   - Gas for sweeps goes in the order of what the sweeps are worth, largest first.
@@ -98,8 +105,8 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 
 // PlanPayouts plans the queued outflows of a chain.
 func (x *Execution) PlanPayouts(chain string) {
-	if chain == core.Ethereum && x.State.Has(core.FloatRefills) && x.Every("refill", refillSeconds) {
-		x.refillGasVault()
+	if core.IsEVM(chain) && x.State.Has(core.FloatRefills) && x.Every(address.OnNetwork(chain, "refill"), refillSeconds) {
+		x.refillGasVault(chain)
 	}
 	x.planQueued(x.State.Queued(chain))
 }

@@ -44,7 +44,7 @@ func (x *Execution) RetireVaults() {
 // closeGenesisFloats keeps moved coins from being booked as a genesis float. If that float never
 // arrived, the operators add one by a vote.
 func (s *State) closeGenesisFloats(chain string) {
-	if !address.ChainOf(chain).Float {
+	if !address.FamilyOf(chain).Float {
 		return
 	}
 	for _, w := range s.allVaults(chain) {
@@ -75,7 +75,7 @@ func (s *State) redirectQueued(chain string) {
 
 // allVaults returns a chain's vaults under every key generation, the newest ones first.
 func (s *State) allVaults(chain string) (all []custody.Watch) {
-	for _, role := range address.ChainOf(chain).Vaults {
+	for _, role := range address.FamilyOf(chain).Vaults {
 		all = append(all, s.Custody.VaultsOf(chain, role)...)
 	}
 	return append(all, s.Custody.AllRetiredVaults(chain)...)
@@ -129,7 +129,7 @@ func (s *State) retiredVaultsOf(b batches.Batch) (from, to string) {
 	}
 	o := s.Outflows.At(b.Outflows[0])
 	payee, _ := s.Custody.WatchedAt(b.Chain, o.To)
-	pays := o.Kind != core.OutflowSweep || address.ChainOf(b.Chain).Float // On ICP a deposit pays for its own sweep.
+	pays := o.Kind != core.OutflowSweep || address.FamilyOf(b.Chain).Float // On ICP a deposit pays for its own sweep.
 	for _, w := range s.Custody.AllRetiredVaults(b.Chain) {
 		if w.Address == sender || sender == "" && w.Key == b.Key && pays {
 			from = w.Address

@@ -57,6 +57,8 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		taken = s.afterFloat(b, o, f.Outcome, cost)
 	}
 	switch {
+	case o.Kind == core.OutflowReturn:
+		x.endReturn(o, f.Outcome)
 	case o.Kind == core.OutflowMove && b.Chain != core.Bitcoin, o.Kind == core.OutflowGas && core.Numbered(b.Chain):
 		if !paid { // The planner's settle has booked it, and planMoves makes the next one.
 			x.Move(o, core.Refunded)
@@ -65,7 +67,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		x.dropGas(o)
 	case o.Kind == core.OutflowGas:
 		if paid {
-			x.gasFinal(o, s.heightOf(f))
+			x.gasFinal(o, s.heightOf(b.Chain, f))
 		}
 		if paid != mined { // It became final before it was attested as mined, or was mined and failed.
 			x.gasArrived(o, paid)
@@ -73,7 +75,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if !paid {
 			x.Move(o, core.Queued)
 		}
-	case o.Kind == core.OutflowMerge && b.Chain == core.Ethereum: // It only used up a nonce.
+	case o.Kind == core.OutflowMerge && core.IsEVM(b.Chain): // It only used up a nonce.
 		x.Move(o, core.Refunded)
 	case (o.Kind == core.OutflowMerge || o.Kind == core.OutflowMove) && !paid:
 		x.Move(o, core.Refunded) // It moved nothing, and the next one selects coins again.

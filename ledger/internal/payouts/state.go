@@ -107,6 +107,8 @@ type Host interface {
 	AwaitsDebit(id core.AccountID) bool
 	// MayRecordPaid returns why a queued payout cannot be recorded as paid, or nil if it can.
 	MayRecordPaid(a core.OutflowAct) error
+	// TokenProposed reports whether a vote to list a token is open or waits for its delay.
+	TokenProposed(chain, token string) bool
 }
 
 // ExecutionHost carries out the consequences of a payout for other subjects.

@@ -217,10 +217,10 @@ func (x *Execution) planDueSweeps(a core.AssetParam, prefix string) {
 func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	s, a := x.State, t.asset
 	at, _, _ := strings.Cut(key, "/")
-	if from := s.Senders.At(at); !s.Waiting.Has(key) || from.Open > 0 || a.IsNative() && from.GasOpen > 0 {
+	if from := s.Custody.SenderOn(a.Chain, at); !s.Waiting.Has(key) || from.Open > 0 || a.IsNative() && from.GasOpen > 0 {
 		return true // an address on Ethereum has one sweep at a time, and is due again when that is final
 	}
-	if a.Chain == core.Ethereum && s.Has(core.MarketFees) && s.aboveMaxRate(a.Chain) {
+	if core.IsEVM(a.Chain) && s.Has(core.MarketFees) && s.aboveMaxRate(a.Chain) {
 		return false // A sweep that cannot be planned would keep ether at its address from being counted.
 	}
 	ask := s.Gas.At(key)
@@ -233,7 +233,7 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	if code != core.OK {
 		return false
 	}
-	if from := s.Senders.At(at); a.Chain == core.Ethereum && a.Token != "" {
+	if from := s.Custody.SenderOn(a.Chain, at); core.IsEVM(a.Chain) && a.Token != "" {
 		if cost.estimated && from.Gas.IsZero() && from.Received.IsZero() {
 			s.SweepGas.Put(a.ID, cost.Gas+cost.FundingGas)
 		}
@@ -285,10 +285,10 @@ func (x *Execution) requestSweepEstimates(t *sweepTurn, key string) bool {
 		return false
 	}
 	t.slots.request(s, key, a.ID, s.sweepCall(key, 0))
-	if a.Chain == core.Ethereum {
+	if core.IsEVM(a.Chain) {
 		at, _, _ := strings.Cut(key, "/")
-		gas, _ := s.Custody.GasVaultFor(at)
-		t.slots.request(s, key+fundingSuffix, a.ID, GasAsk{From: gas.Address, To: at, Value: fixed.New(1)})
+		gas, _ := s.Custody.GasVaultFor(a.Chain, at)
+		t.slots.request(s, key+fundingSuffix, a.ID, GasAsk{Chain: askChain(a.Chain), From: gas.Address, To: at, Value: fixed.New(1)})
 	}
 	return true
 }
@@ -327,9 +327,9 @@ func (s *State) sweepEnded(o core.Outflow) {
 	if o.Kind == core.OutflowGas {
 		at = o.To
 	}
-	if from, ok := s.Senders.Get(at); ok && s.Version >= 3 && !from.Spent.IsZero() { // on Ethereum only
+	if from := s.Custody.SenderOn(s.chainOf(o), at); s.Version >= 3 && !from.Spent.IsZero() { // on EVM networks only
 		from.Swept = s.Millis
-		s.Senders.Put(at, from)
+		s.Senders.Store(from)
 	}
 	for _, a := range s.Assets {
 		s.SweepDue(at + "/" + a.ID)

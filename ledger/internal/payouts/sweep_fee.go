@@ -47,7 +47,7 @@ func (s *State) sweepCostAt(a core.AssetParam, at string) (sweepCost, core.Code)
 		fundingGas, funded = s.estimated(key + fundingSuffix)
 		known = known && funded
 	}
-	cost, code := s.SweepCostOf(a, s.Senders.At(at), gas, fundingGas)
+	cost, code := s.SweepCostOf(a, s.Custody.SenderOn(a.Chain, at), gas, fundingGas)
 	cost.estimated = known
 	return cost, code
 }
@@ -66,13 +66,16 @@ func (s *State) SweepCostOf(a core.AssetParam, from custody.Sender, gas, funding
 	cost := sweepCost{Gas: gas, FundingGas: fundingGas}
 	var c fixed.Calc
 	whole := fixed.New(gas) // native base units for an address that holds no gas
-	switch chain := address.ChainOf(a.Chain); {
-	case a.Chain == core.Ethereum:
-		price, code := s.gasCost(core.Ethereum, 1)
+	switch chain := address.FamilyOf(a.Chain); {
+	case core.IsEVM(a.Chain):
+		sweep, code := s.gasCost(a.Chain, gas)
 		if code != core.OK {
 			return cost, code
 		}
-		sweep, transfer := c.Mul(price, fixed.New(gas)), c.Mul(price, fixed.New(fundingGas))
+		var transfer fixed.Int
+		if fundingGas != 0 {
+			transfer, _ = s.gasCost(a.Chain, fundingGas)
+		}
 		whole = c.Add(sweep, transfer)
 		if from.Float.Less(sweep) {
 			cost.funding = c.Sub(sweep, from.Float)
@@ -111,7 +114,7 @@ func (s *State) sweepMultiple() fixed.Int {
 // SweepFloat returns the balance of the float that pays for a chain's sweeps.
 func (s *State) SweepFloat(chain string) fixed.Int {
 	role := address.RoleHot
-	if chain == core.Ethereum {
+	if core.IsEVM(chain) {
 		role = address.RoleGas
 	}
 	vault, _ := s.Custody.Vault(chain, role)
@@ -120,7 +123,7 @@ func (s *State) SweepFloat(chain string) fixed.Int {
 
 // sweepFloatOf is SweepFloat for one address, which a retired gas vault may still serve.
 func (s *State) sweepFloatOf(chain, at string) fixed.Int {
-	if gas, ok := s.Custody.GasVaultFor(at); ok && chain == core.Ethereum {
+	if gas, ok := s.Custody.GasVaultFor(chain, at); ok && core.IsEVM(chain) {
 		return s.Senders.At(gas.Address).Float
 	}
 	return s.SweepFloat(chain)
@@ -143,7 +146,7 @@ func (s *State) takesFromSweepFloat(o core.Outflow, a core.AssetParam) fixed.Int
 	case o.Kind == core.OutflowGas && a.Numbered():
 		return o.Gross
 	case o.Kind == core.OutflowGas:
-		fee, _ := s.gasCost(core.Ethereum, max(o.Gas, TransferGas)) // without a fee rate nothing is swept anyway
+		fee, _ := s.gasCost(a.Chain, max(o.Gas, TransferGas)) // without a fee rate nothing is swept anyway
 		return storage.Must(fixed.Add(o.Gross, fee))
 	case o.Kind == core.OutflowSweep && a.Numbered() && byFloat(a, o):
 		return fixed.New(o.Gas)

@@ -62,10 +62,16 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 		if o.State == core.Cancelling {
 			continue // A cancel makes no payment, so its outputs are checked below as change.
 		}
-		if o.Net.IsZero() || o.Gross.Less(o.Net) {
+		owed := batches.Payment{Asset: o.Asset, To: o.To, Amount: o.Net}
+		if r := o.Return; r != nil {
+			if from := s.Watched.At(b.Chain + "/" + b.Newest().Ethereum.From); from.Account != r.Account {
+				return fmt.Errorf("batch %d: return %d is not sent from an address of its account", batch, id)
+			}
+			owed.Asset, owed.Amount = UnlistedAsset(r.Token), r.Units
+		} else if o.Net.IsZero() || o.Gross.Less(o.Net) {
 			return fmt.Errorf("batch %d: payout %d of %s has the invalid net amount %s", batch, id, o.Gross, o.Net)
 		}
-		i := slices.Index(left, batches.Payment{Asset: o.Asset, To: o.To, Amount: o.Net})
+		i := slices.Index(left, owed)
 		if i < 0 {
 			return fmt.Errorf("batch %d: the transaction does not include payout %d", batch, id)
 		}

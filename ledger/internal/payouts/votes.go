@@ -35,7 +35,7 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 		if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().Cancels() {
 			return core.BadParam
 		}
-		if b.Chain == core.Ethereum && s.Outflows.At(b.Outflows[0]).Account == "" {
+		if core.IsEVM(b.Chain) && s.Outflows.At(b.Outflows[0]).Account == "" {
 			return core.BadParam // Gas transfers and sweeps are funded exactly, and their payees never refuse them.
 		}
 		if a.Outcome == core.VoteRefund && slices.ContainsFunc(b.Outflows, func(id uint64) bool { return s.Outflows.At(id).Account == "" }) {
@@ -59,10 +59,11 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 		if a.Asset == "" {
 			break
 		}
-		if p, ok := s.Asset(a.Asset); !ok || p.Chain != core.Ethereum || !s.Pools.Has(a.Asset) {
+		p, ok := s.Asset(a.Asset)
+		if !ok || !core.IsEVM(p.Chain) || !s.Pools.Has(a.Asset) {
 			return core.UnknownPool
 		}
-		hot, _ := s.Custody.Vault(core.Ethereum, address.RoleHot) // A pool pays only from the hot vault.
+		hot, _ := s.Custody.Vault(p.Chain, address.RoleHot) // A pool pays only from the hot vault.
 		return s.arrived(a.Asset, hot.Address, a.Amount)
 	}
 	return s.mayWant(k, a)
@@ -99,7 +100,8 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 		x.Emit(core.Event{Name: "float", Amount: a.Amount.String(), Note: a.Address})
 	case core.ProposeBTCFloat, core.ProposeBook:
 		if a.Asset != "" {
-			hot, _ := x.State.Custody.Vault(core.Ethereum, address.RoleHot)
+			asset, _ := x.State.Asset(a.Asset)
+			hot, _ := x.State.Custody.Vault(asset.Chain, address.RoleHot)
 			x.State.takeUnattributed(a.Asset, hot.Address, a.Amount)
 			x.State.Lending.Sync()
 			x.bookWindfall(a.Asset, a.Amount)
