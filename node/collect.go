@@ -268,7 +268,7 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 // ofFloats reports every float, from the moment at which its vault has an address.
 func ofFloats(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
 	for _, c := range v.Chains {
-		for _, role := range address.ChainOf(c.Name).Vaults {
+		for _, role := range address.FamilyOf(c.Name).Vaults {
 			balance, ok := floatOf(v, c, role)
 			if !ok {
 				continue
@@ -288,7 +288,7 @@ func floatOf(v *ledger.State, c ledger.ChainParam, role string) (balance float64
 	switch {
 	case !exists:
 		return 0, false
-	case address.ChainOf(c.Name).Float:
+	case address.FamilyOf(c.Name).Float:
 		sender, _ := v.Senders.Get(vault.Address)
 		return units(sender.Float), true
 	case role != address.RolePool || c.Float.IsZero():

@@ -229,7 +229,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		if !isDepositAt(v, at, in.Fact) || v.Counted(in.Fact.ID) {
 			continue
 		}
-		if native, ok := v.Native(c.Name); ok && c.Name == ledger.Ethereum && in.Fact.Asset == native.ID && !w.CaughtUp {
+		if native, ok := v.Native(c.Name); ok && ledger.IsEVM(c.Name) && in.Fact.Asset == native.ID && !w.CaughtUp {
 			continue // Its amount depends on the cluster's own transactions, which this replica may lack.
 		}
 		if w.Screened != nil && !w.Screened[in.Fact.ID] {

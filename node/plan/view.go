@@ -8,6 +8,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // ChainView returns what the ledger needs a follower to watch on one chain.
@@ -27,7 +28,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	if listed, ok := v.Chain(chain); ok {
 		view.MinRate = listed.MinRate
 	}
-	c := address.ChainOf(chain)
+	c := address.FamilyOf(chain)
 	for _, role := range c.Vaults {
 		if w, ok := v.Vault(chain, role); ok {
 			view.Vaults = append(view.Vaults, w.PaidAt())
@@ -48,14 +49,20 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		view.Sequence = func(a string) (uint64, bool) { s, ok := vaults[a]; return s.Next, ok }
 		view.Emptied = func(a, asset string) bool { return v.RetiredAt(chain, a) && vaults[a].Holding(asset).Amount.IsZero() }
 	default:
-		view.Native = v.NativeReceived
+		view.Native = NativeReceived(v, chain)
 		view.Sequence = func(a string) (uint64, bool) {
-			s, _ := v.Senders.Get(a)
 			_, ours := v.Watched.Get(chain + "/" + a)
-			return s.Next, ours
+			return v.SenderOn(chain, a).Next, ours
 		}
 	}
 	return view
+}
+
+// NativeReceived returns chains.View.Native for one EVM network.
+func NativeReceived(v *ledger.State, chain string) func(string, uint64, fixed.Int) (fixed.Int, ledger.NativeWord) {
+	return func(a string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {
+		return v.NativeReceivedOn(chain, a, height, balance)
+	}
 }
 
 // Obsolete reports whether an arrival is at a vault and can never be counted. On Bitcoin, a vote or a
@@ -71,7 +78,7 @@ func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
 
 // retiredVaults returns the addresses of a chain's vaults under retired keys.
 func retiredVaults(v *ledger.State, chain string) (all []string) {
-	for _, role := range address.ChainOf(chain).Vaults {
+	for _, role := range address.FamilyOf(chain).Vaults {
 		for _, w := range v.RetiredVaults(chain, role) {
 			all = append(all, w.PaidAt())
 		}

@@ -42,7 +42,11 @@ func Open(e Endpoint, p ledger.ChainParam, assets []ledger.AssetParam) (Adapter,
 	if err != nil {
 		return nil, fmt.Errorf("chain %s: %w", e.Name, err)
 	}
-	switch e.Name {
+	family := e.Name
+	if p.Kind != "" { // a further EVM network
+		family = ledger.Ethereum
+	}
+	switch family {
 	case ledger.Bitcoin:
 		return bitcoin.New(bitcoin.Config{Chain: p, URL: at.URL, User: at.User, Password: at.Password, Cookie: at.Cookie})
 	case ledger.Ethereum:

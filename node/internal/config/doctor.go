@@ -79,7 +79,7 @@ func (c Config) diagnoseChain(ctx context.Context, x ChainConfig, l ledger.Listi
 func diagnosePrices(ctx context.Context, vs []Venue, assets []ledger.AssetParam) []chains.Finding {
 	var symbols []string
 	for _, a := range assets {
-		symbols = append(symbols, a.Symbol)
+		symbols = append(symbols, a.PriceSymbol())
 	}
 	symbols = slices.Compact(slices.Sorted(slices.Values(symbols)))
 	findings, quoted := make([]chains.Finding, len(vs)), make([][]string, len(vs))

@@ -46,10 +46,11 @@ func (c Config) listing(g ledger.Genesis) ledger.Listing {
 }
 
 // unlisted reports whether this release supports a chain that neither the genesis nor a vote has listed. Operators
-// configure its endpoint in advance, so that every member is ready for the vote.
+// configure its endpoint in advance, so that every member is ready for the vote. A vote can give a further EVM network
+// any name that is not reserved.
 func unlisted(l ledger.Listing, chain string) bool {
 	_, ok := l.Chain(chain)
-	return !ok && address.ChainOf(chain).Name != ""
+	return !ok && (address.ChainOf(chain).Name != "" || address.CheckNetworkName(chain) == nil)
 }
 
 // FollowListed calls follow once for each chain that is listed and has an endpoint, until ctx ends. This includes

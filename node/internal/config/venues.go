@@ -73,13 +73,13 @@ func (c Config) priced(a ledger.AssetParam) error {
 	}
 	n := 0
 	for _, v := range vs {
-		if v.Lists(a.Symbol) {
+		if v.Lists(a.PriceSymbol()) {
 			n++
 		}
 	}
 	if n < MinVenues {
 		return fmt.Errorf("asset %s: only %d of the configured price venues list %s, but at least %d are needed; public venues that list it: %s",
-			a.ID, n, a.Symbol, MinVenues, cmp.Or(strings.Join(venues.Listing(a.Symbol), ", "), "none"))
+			a.ID, n, a.PriceSymbol(), MinVenues, cmp.Or(strings.Join(venues.Listing(a.PriceSymbol()), ", "), "none"))
 	}
 	return nil
 }

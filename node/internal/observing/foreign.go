@@ -59,7 +59,7 @@ func leaning(chain string, o chains.Observations) (keys []string) {
 		}
 	}
 	for _, in := range o.Inflows {
-		if f := in.Fact; f.ID == ledger.NativeID(f.Address, f.Height) {
+		if f := in.Fact; f.ID == ledger.NativeIDOn(chain, f.Address, f.Height) {
 			keys = append(keys, chain+" "+f.Address+" "+f.Amount.String())
 		}
 	}

@@ -340,7 +340,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	n.seen[name], n.seenAt[name] = o, height
 	n.strays.note(name, o.Ignored, time.Now())
 	for _, i := range o.Ignored {
-		if key := i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
+		if key := name + i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
 			n.ignored[key] = true
 			if i.Address == "" { // It concerns a whole block.
 				n.Log().Warn("a deposit may have been missed", slog.String("chain", name), slog.String("block", i.TxID), slog.String("reason", i.Reason))
@@ -432,8 +432,8 @@ func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 func sighting(v *ledger.State, in chains.Seen) api.Sighting {
 	f := in.Fact
 	amount := f.Amount
-	if f.ID == ledger.NativeID(f.Address, f.Height) {
-		before, _ := v.Senders.Get(f.Address)
+	if f.ID == ledger.NativeIDOn(f.Chain, f.Address, f.Height) {
+		before := v.SenderOn(f.Chain, f.Address)
 		if more, err := fixed.Sub(amount, before.Received); err == nil {
 			amount = more
 		}
@@ -449,7 +449,7 @@ func sighting(v *ledger.State, in chains.Seen) api.Sighting {
 // is not known.
 func short(v *ledger.State, f ledger.InflowFact) *client.Short {
 	least, code := v.SweepLeast(f.Address, f.Asset)
-	before, _ := v.Senders.Get(f.Address)
+	before := v.SenderOn(f.Chain, f.Address)
 	var c fixed.Calc
 	more := c.Sub(f.Amount, before.Received)
 	found := c.Add(before.Unswept, more)

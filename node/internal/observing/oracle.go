@@ -73,7 +73,7 @@ func (n *Oracle) Run(ctx context.Context, cfg config.Config) {
 	var symbols []string
 	state := n.View()
 	for _, a := range state.Assets {
-		symbols = append(symbols, a.Symbol)
+		symbols = append(symbols, a.PriceSymbol())
 	}
 	for _, v := range vs {
 		n.Metrics().BeginVenue(v.Name())
@@ -86,13 +86,13 @@ func (n *Oracle) Run(ctx context.Context, cfg config.Config) {
 		round := time.Now()
 		asked := map[string]venues.Quote{} // one question for the same coin on several chains
 		for _, a := range v.Assets {
-			q, ok := asked[a.Symbol]
+			q, ok := asked[a.PriceSymbol()]
 			if !ok {
 				var err error
-				if q, err = f.median(ctx, a.Symbol, round); err != nil {
+				if q, err = f.median(ctx, a.PriceSymbol(), round); err != nil {
 					n.Log().Debug("cannot determine a price", slog.String("asset", a.ID), slog.Any("err", err))
 				}
-				asked[a.Symbol] = q // zero: tried
+				asked[a.PriceSymbol()] = q // zero: tried
 			}
 			if q.Price.IsZero() {
 				continue

@@ -108,10 +108,14 @@ func (s *Screening) AskPayouts(ctx context.Context, v *ledger.State, b ledger.Ba
 	for _, id := range b.Outflows {
 		o, _ := v.Outflows.Get(id)
 		key := fmt.Sprintf("%d/%d", id, o.Binding)
-		if o.Account == "" || s.letOut(key) {
+		if o.Account == "" && o.Return == nil || s.letOut(key) {
 			continue
 		}
-		if why := s.ask(ctx, screened{"out", b.Chain, o.Asset, o.To, o.Gross.String(), fmt.Sprint(id)}); why != "" {
+		q := screened{"out", b.Chain, o.Asset, o.To, o.Gross.String(), fmt.Sprint(id)}
+		if r := o.Return; r != nil { // It is internal, but its recipient is the account's choice.
+			q.Asset, q.Amount = ledger.UnlistedAsset(r.Token), r.Units.String()
+		}
+		if why := s.ask(ctx, q); why != "" {
 			return why
 		}
 		s.mu.Lock()

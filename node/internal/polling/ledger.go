@@ -136,7 +136,7 @@ func (l *ChainLedger) Payments() Payments {
 			return Sending
 		}
 	}
-	if hot, ok := v.Vault(l.Chain, address.RoleHot); ok && address.ChainOf(l.Chain).Float {
+	if hot, ok := v.Vault(l.Chain, address.RoleHot); ok && address.FamilyOf(l.Chain).Float {
 		if sender, _ := v.Senders.Get(hot.Address); !sender.Booked {
 			state = Settling
 		}

@@ -29,18 +29,18 @@ var ErrFence = errors.New("the chain has already spent a coin or nonce that this
 
 // freeResources are what the ledger would plan the next payments of a chain with.
 func freeResources(v *ledger.State, chain string) (names []string) {
-	switch chain {
-	case ledger.Bitcoin:
+	switch {
+	case chain == ledger.Bitcoin:
 		for name, k := range v.Coins.All() {
 			if freeCoin(v, k) {
 				names = append(names, name)
 			}
 		}
-	case ledger.Ethereum:
+	case ledger.IsEVM(chain):
 		for _, role := range []string{address.RoleHot, address.RoleGas} {
 			if w, ok := v.Vault(chain, role); ok {
 				s, _ := v.Senders.Get(w.Address)
-				names = append(names, ledger.EthereumAnchor(w.Address, s.Next))
+				names = append(names, ledger.NonceAnchor(chain, w.Address, s.Next))
 			}
 		}
 	default:
