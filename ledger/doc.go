@@ -54,6 +54,7 @@
 //	payout.go             borrows, withdrawals, their limits and payout lists
 //	liquidation.go        requests to liquidate and to cover a deficit
 //	offer.go              requests to place, cancel and fill offers
+//	token_return.go       requests to return an unlisted token
 //	bond.go               requests to lock and release bonds
 //	wallets.go            linked wallets
 //	refusal.go            the details of a rejection
@@ -83,6 +84,7 @@
 //	vote.go, veto.go      counting votes and depositors' vetoes
 //	proposal.go           the terms and effects of proposals
 //	listing.go            adding chains and assets
+//	networks.go           queries about further EVM networks
 //	epoch.go              epoch activation
 //	rekey.go              key rotation
 //	equivocation.go       fines for members who approved conflicting heads

@@ -10,8 +10,8 @@
 //   - Decisions by vote: votes.go, hold.go and floats.go.
 //   - Sweeps of deposits to a vault: sweep.go, sweep_deposits.go and sweep_fee.go.
 //
-// Each family of chains implements the interface in planner.go: Bitcoin in bitcoin_*.go, Ethereum
-// in ethereum_*.go, and Solana and ICP in numbered*.go.
+// Each family of chains implements the interface in planner.go: Bitcoin in bitcoin_*.go, all EVM
+// networks in ethereum_*.go, and Solana and ICP in numbered*.go.
 //
 // Invariants:
 //
