@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -34,7 +35,8 @@ type FakeConfig struct {
 type Fake struct {
 	name, caip2, native string
 	start, final, lag   uint64
-	accounts            bool
+	kind                string // of a further EVM network
+	accounts, noReturns bool
 	tokens              map[string]string // contract → asset
 	verify              func(chains.ToSign, chains.Signature) bool
 
@@ -43,6 +45,8 @@ type Fake struct {
 	waiting   []*transaction // in order of arrival
 	made      uint64         // blocks and transactions ever made by the fake itself: makes hashes differ
 	rate, tip uint64
+	data      uint64 // a rollup's data fee, as in ledger.FeeReport
+	outage    bool
 	floor     uint64 // what blocks demand of ours
 	reverts   map[string]bool
 	mute      map[string]bool
@@ -95,6 +99,7 @@ func NewFake(cfg FakeConfig) *Fake {
 	f := &Fake{
 		name: cfg.Chain.Name, caip2: cfg.Chain.CAIP2, start: cfg.Chain.Start, final: cfg.Chain.Final,
 		lag: cfg.Lag, accounts: cfg.Chain.Final == 0, native: cfg.Chain.Name, tokens: map[string]string{},
+		kind: cfg.Chain.Kind, noReturns: cfg.Chain.NoReturns,
 		verify: cfg.Verify, rate: cfg.Chain.MinRate, tip: cfg.Chain.MinTip, reverts: map[string]bool{}, mute: map[string]bool{},
 	}
 	for _, a := range cfg.Assets {
@@ -118,6 +123,9 @@ func NewFake(cfg FakeConfig) *Fake {
 func (f *Fake) Mine(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.outage {
+		return
+	}
 	for range n {
 		f.mine(true)
 	}
@@ -136,14 +144,15 @@ func (f *Fake) Reorg(depth int) {
 	}
 }
 
-// Deposit sends an amount from outside and returns the id its inflow will have.
+// Deposit sends an amount from outside and returns the id its inflow will have. The asset of a token that
+// is not listed is ledger.UnlistedAsset of its contract.
 func (f *Fake) Deposit(to, asset string, amount fixed.Int) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t := &transaction{body: body{Outputs: []output{{To: to, Asset: asset, Amount: amount}}}, foreign: true}
 	t.id = f.txid(f.unique("deposit"))
 	f.waiting = append(f.waiting, t)
-	return t.id + ":0"
+	return address.OnNetwork(f.name, t.id+":0")
 }
 
 // Foreign consumes a resource by a transaction that nobody planned, as a thief
@@ -296,9 +305,10 @@ func (f *Fake) mine(full bool) {
 	for progress := full; progress; {
 		progress = false
 		f.waiting = slices.DeleteFunc(f.waiting, func(t *transaction) bool {
-			if f.now.executable(t) != nil || !t.foreign && f.price(t) < f.floor {
+			if f.now.executable(t) != nil || !t.foreign && f.price(t) < f.floor || !f.coversData(t) {
 				return false
 			}
+			f.chargeData(t)
 			f.now.height = f.head() + 1
 			t.silent = slices.ContainsFunc(t.body.Outputs, func(o output) bool { return o.Asset != f.native && f.mute[o.To] })
 			f.now.execute(f, t)
@@ -360,6 +370,7 @@ func (s *books) executable(t *transaction) error {
 }
 
 func splitResource(name string) (string, uint64) {
+	_, name = address.CutNetwork(name)
 	holder, text, _ := strings.Cut(name, ":")
 	n, _ := strconv.ParseUint(text, 10, 64) // names are of our own making
 	return holder, n
@@ -459,6 +470,9 @@ func (f *Fake) accept(t *transaction) error {
 	}
 	if f.accounts && f.now.balances[t.body.From+"/"+f.native].Less(t.fee) {
 		return fmt.Errorf("%w: sender cannot pay the fee", chains.ErrRefused)
+	}
+	if !f.coversData(t) {
+		return fmt.Errorf("%w: it cannot pay the data fee", chains.ErrTooCheap)
 	}
 	if !f.accounts && !f.now.balanced(t) {
 		return fmt.Errorf("%w: it does not spend what its inputs hold", chains.ErrRefused)
@@ -560,10 +574,14 @@ func (f *Fake) scan(h uint64, w follow.Want) follow.Found {
 			if t.failed || t.silent || f.accounts && o.Asset == f.native || !w.Address(o.To, h) {
 				continue
 			}
-			id := t.id + ":" + strconv.Itoa(i)
+			id := address.OnNetwork(f.name, t.id+":"+strconv.Itoa(i))
 			fresh[id] = true
 			if f.accounts && !slices.Contains(slices.Collect(maps.Values(f.tokens)), o.Asset) {
-				found.Ignored = append(found.Ignored, follow.Ignored{Height: h, TxID: t.id, Address: o.To, Reason: "unlisted token"})
+				reason := "unlisted token"
+				if contract, ok := strings.CutPrefix(o.Asset, ledger.UnlistedAsset("")); ok {
+					reason = chains.UnlistedToken + contract
+				}
+				found.Ignored = append(found.Ignored, follow.Ignored{Height: h, TxID: t.id, Address: o.To, Reason: reason})
 				continue
 			}
 			found.Inflows = append(found.Inflows, ledger.InflowFact{

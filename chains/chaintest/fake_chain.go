@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/chains/internal/erc20"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -47,7 +48,7 @@ type rawTx struct {
 
 func (b body) spends() []string {
 	if b.From != "" {
-		return []string{fmt.Sprintf("%s:%d", b.From, b.Sequence)}
+		return []string{ledger.NonceAnchor(b.Chain, b.From, b.Sequence)}
 	}
 	return b.Inputs
 }
@@ -119,6 +120,9 @@ func (f *Fake) buildAccount(b *body, p *ledger.EthereumTx) ([]chains.ToSign, err
 	switch {
 	case len(p.Data) != 0:
 		token, listed := f.tokens[p.To]
+		if !listed && p.Path.Role == address.RoleDeposit && !f.noReturns {
+			token, listed = ledger.UnlistedAsset(p.To), true
+		}
 		to, amount, err := erc20.ParseCall(p.Data)
 		if err != nil || !listed || !p.Value.IsZero() {
 			return nil, fmt.Errorf("call of %s, listed %t: %w", p.To, listed, err)
@@ -295,14 +299,11 @@ func (f *Fake) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o c
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if behind == 0 && ok {
-		o.Fee = &ledger.FeeReport{Chain: f.name, Rate: f.rate, Tip: f.tip}
+	if behind == 0 && ok && !f.outage {
+		o.Fee = &ledger.FeeReport{Chain: f.name, Rate: f.rate, Tip: f.tip, Data: f.data}
 	}
 	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
-		need := uint64(21_000)
-		if len(v.Gas[of].Data) > 0 {
-			need = 65_000
-		}
+		need := executionGas(len(v.Gas[of].Data) > 0)
 		o.Gas = append(o.Gas, ledger.GasReport{Of: of, Gas: need})
 	}
 	if o.Tip.Hash != "" && f.accounts && o.Tip.Height <= f.head() {
@@ -313,6 +314,14 @@ func (f *Fake) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o c
 		o.Inflows = append(o.Inflows, f.natives(v, o.Head.Height, o.Tip, final)...)
 	}
 	return o, s.Cursor(), nil
+}
+
+// executionGas is what a transfer of a token or of the native coin needs.
+func executionGas(token bool) uint64 {
+	if token {
+		return 65_000
+	}
+	return 21_000
 }
 
 // Consumed implements chains.Chain.
@@ -402,7 +411,7 @@ func (f *Fake) natives(v chains.View, head uint64, tip ledger.HeightReport, fina
 		}
 		if total, word := v.Native(a, tip.Height, final.balances[a+"/"+f.native]); word == ledger.NativeMore {
 			seen = append(seen, chains.Seen{Depth: head - tip.Height + 1, Fact: ledger.InflowFact{
-				Chain: f.name, ID: ledger.NativeID(a, tip.Height), Address: a, Asset: f.native, Amount: total, Height: tip.Height, Block: tip.Hash,
+				Chain: f.name, ID: ledger.NativeIDOn(f.name, a, tip.Height), Address: a, Asset: f.native, Amount: total, Height: tip.Height, Block: tip.Hash,
 			}})
 		}
 	}

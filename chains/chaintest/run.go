@@ -265,7 +265,7 @@ func natives(t *testing.T, w World, g Giver) {
 	found := func(what string) (got []ledger.InflowFact) {
 		t.Helper()
 		for _, s := range e.look(t, what, always).Inflows {
-			if s.Fact.ID == ledger.NativeID(s.Fact.Address, s.Fact.Height) {
+			if s.Fact.ID == ledger.NativeIDOn(s.Fact.Chain, s.Fact.Address, s.Fact.Height) {
 				got = append(got, s.Fact)
 			}
 		}
@@ -512,16 +512,16 @@ func custody(t *testing.T, w World) {
 	}
 	ask.At = nil
 	alone := must[chains.Held](t, "vaults")(e.chain.Custody(ctx, e.view, e.cursor, ask))
-	if rest, err := fixed.Sub(full.Amount, in.Amount); err != nil || rest.Less(pays.Amount) || in.Chain == ledger.Ethereum && rest != alone.Amount {
+	if rest, err := fixed.Sub(full.Amount, in.Amount); err != nil || rest.Less(pays.Amount) || ledger.IsEVM(in.Chain) && rest != alone.Amount {
 		t.Errorf("holds %s with a deposit of %s, %s without, before it pays %s", full.Amount, in.Amount, alone.Amount, pays.Amount)
 	}
 	want := fixed.Int{}
-	if in.Chain == ledger.Ethereum {
+	if ledger.IsEVM(in.Chain) {
 		want = in.Amount
 	}
 	ask.Apart = e.view.Vaults[0]
 	apart := must[chains.Held](t, "apart")(e.chain.Custody(ctx, e.view, e.cursor, ask))
-	if ask.Apart = ""; in.Chain == ledger.Ethereum && (apart.Apart.IsZero() || apart.Amount.Less(apart.Apart)) || in.Chain == ledger.Bitcoin && !apart.Apart.IsZero() || apart.Amount != alone.Amount || !alone.Apart.IsZero() {
+	if ask.Apart = ""; ledger.IsEVM(in.Chain) && (apart.Apart.IsZero() || apart.Amount.Less(apart.Apart)) || in.Chain == ledger.Bitcoin && !apart.Apart.IsZero() || apart.Amount != alone.Amount || !alone.Apart.IsZero() {
 		t.Errorf("at one vault %+v, at all %+v", apart, alone)
 	}
 	if full.Waiting != want || !alone.Waiting.IsZero() {

@@ -135,7 +135,7 @@ func (c *Chain) scan(raw json.RawMessage, height uint64, w follow.Want) (_ follo
 			continue
 		}
 		f.Spends = append(f.Spends, follow.Spend{
-			Resource: resource(addr, tx.Nonce()), TxID: tx.Hash().Hex(), Payload: c.signer.Hash(tx).Hex(),
+			Resource: ledger.NonceAnchor(c.name, addr, tx.Nonce()), TxID: tx.Hash().Hex(), Payload: c.signer.Hash(tx).Hex(),
 			Height: height, Block: f.Hash,
 		})
 	}
@@ -218,7 +218,7 @@ func (c *Chain) enter(ctx context.Context, logs []types.Log, f *follow.Found, w 
 			return fmt.Errorf("%w: the receipt of %s has a different log", chains.ErrEndpoint, l.TxHash)
 		}
 		f.Inflows = append(f.Inflows, ledger.InflowFact{
-			Chain: c.name, ID: fmt.Sprintf("%s:%d", l.TxHash.Hex(), place), Address: t.to, Asset: token,
+			Chain: c.name, ID: address.OnNetwork(c.name, fmt.Sprintf("%s:%d", l.TxHash.Hex(), place)), Address: t.to, Asset: token,
 			Amount: t.amount, Height: f.Height, Block: f.Hash,
 		})
 	}

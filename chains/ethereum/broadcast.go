@@ -4,15 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strconv"
-	"strings"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/ledger"
 )
 
 // Broadcast implements chains.Chain. A refusal is classed by looking at the
@@ -45,9 +41,8 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	next := map[string]uint64{}
 	for _, name := range resources {
-		sender, number, _ := strings.Cut(name, ":")
-		sequence, err := strconv.ParseUint(number, 10, 64)
-		if err != nil || !common.IsHexAddress(sender) || ledger.EthereumAnchor(sender, sequence) != name {
+		chain, sender, sequence, ok := parseResource(name)
+		if !ok || chain != c.name {
 			return nil, fmt.Errorf("check nonces on %s: invalid resource %.80q", c.name, name)
 		}
 		used, asked := next[sender]

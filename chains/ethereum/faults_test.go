@@ -199,7 +199,7 @@ func TestFault07_AnswerLost(t *testing.T) {
 	for n, act := range []rpcproxy.Act{rpcproxy.Refuse(), rpcproxy.Status(503), rpcproxy.DropAfter(), rpcproxy.StatusAfter(504), rpcproxy.Truncate()} {
 		tx := *b.Anchor.Attempts[0].Ethereum
 		tx.Sequence = uint64(n)
-		a := chains.Anchor{Name: resource(tx.From, tx.Sequence), Batch: 5, Attempts: []ledger.Attempt{{Ethereum: &tx}}}
+		a := chains.Anchor{Name: ledger.EthereumAnchor(tx.From, tx.Sequence), Batch: 5, Attempts: []ledger.Attempt{{Ethereum: &tx}}}
 		v.Anchors = append(v.Anchors, a)
 		_, raw := chaintest.Signed(t, c, a.Attempts[0], b.Key)
 		p.Next("eth_sendRawTransaction", act)

@@ -97,7 +97,7 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 		}
 		delete(small, a)
 		in := chains.Seen{Depth: head.Height - tip.Height + 1, Fact: ledger.InflowFact{
-			Chain: c.name, ID: ledger.NativeID(a, tip.Height), Address: a, Asset: c.native,
+			Chain: c.name, ID: ledger.NativeIDOn(c.name, a, tip.Height), Address: a, Asset: c.native,
 			Amount: total, Height: tip.Height, Block: tip.Hash,
 		}}
 		switch {

@@ -351,7 +351,7 @@ func TestSimulated(t *testing.T) {
 func (w *world) finish(t *testing.T, b chaintest.Batch, tx ledger.EthereumTx) chains.Anchor {
 	t.Helper()
 	c := w.chain(t)
-	anchor := chains.Anchor{Name: resource(tx.From, tx.Sequence), Batch: 5, Attempts: []ledger.Attempt{{Ethereum: &tx}}}
+	anchor := chains.Anchor{Name: ledger.EthereumAnchor(tx.From, tx.Sequence), Batch: 5, Attempts: []ledger.Attempt{{Ethereum: &tx}}}
 	_, raw := chaintest.Signed(t, c, anchor.Attempts[0], b.Key)
 	if err := c.Broadcast(t.Context(), raw.Bytes); err != nil {
 		t.Fatal(err)

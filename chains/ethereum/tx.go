@@ -2,10 +2,12 @@ package ethereum
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
 	"strconv"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -20,12 +22,13 @@ import (
 )
 
 const (
-	asset = "eth"
-
 	// minGas is the intrinsic cost of any transaction, maxGas what one
 	// transaction may use since EIP-7825.
 	minGas = 21_000
 	maxGas = 1 << 24
+
+	// maxDataGasReserve is the most gas that the ledger adds for Arbitrum's data fee.
+	maxDataGasReserve = 8_000_000
 )
 
 // payload is what is signed, behind the type byte (EIP-1559).
@@ -109,11 +112,11 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", chains.ErrUnsigned, err)
 	}
-	pays, err = c.pays(u.From, p)
+	pays, err = c.pays(u, p)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", chains.ErrUnsigned, err)
 	}
-	return []string{resource(u.From, p.Sequence)}, pays, nil
+	return []string{ledger.NonceAnchor(c.name, u.From, p.Sequence)}, pays, nil
 }
 
 func (c *Chain) parse(u chains.Unsigned) (payload, error) {
@@ -160,10 +163,10 @@ func (c *Chain) parse(u chains.Unsigned) (payload, error) {
 	return p, nil
 }
 
-// pays says what the call moves: ether with no data, or a listed token with
+// pays says what the call moves: ether with no data, or a token with
 // exactly one transfer, or nothing to ourselves, which is a cancel.
-func (c *Chain) pays(from string, p payload) ([]ledger.Payment, error) {
-	to := address.EthereumAddress(p.To)
+func (c *Chain) pays(u chains.Unsigned, p payload) ([]ledger.Payment, error) {
+	from, to := u.From, address.EthereumAddress(p.To)
 	if len(p.Data) == 0 {
 		value, err := fixed.FromBytes(p.Value.Bytes())
 		if err != nil {
@@ -171,7 +174,7 @@ func (c *Chain) pays(from string, p payload) ([]ledger.Payment, error) {
 		}
 		switch {
 		case !value.IsZero():
-			return []ledger.Payment{{Asset: asset, To: to, Amount: value}}, nil
+			return []ledger.Payment{{Asset: cmp.Or(c.native, c.name), To: to, Amount: value}}, nil
 		case to == from:
 			return nil, nil
 		}
@@ -179,7 +182,10 @@ func (c *Chain) pays(from string, p payload) ([]ledger.Payment, error) {
 	}
 	token, ok := c.tokens[to]
 	if !ok {
-		return nil, fmt.Errorf("the transaction calls %s, which is not a listed token", to)
+		if err := c.checkReturn(u.Inputs[0].Path, p.Gas); err != nil {
+			return nil, fmt.Errorf("the transaction calls %s, which is not a listed token, and %w", to, err)
+		}
+		token = ledger.UnlistedAsset(to)
 	}
 	if p.Value.Sign() != 0 {
 		return nil, errors.New("the transaction sends ether to a token contract")
@@ -194,13 +200,31 @@ func (c *Chain) pays(from string, p payload) ([]ledger.Payment, error) {
 	return []ledger.Payment{{Asset: token, To: recipient, Amount: amount}}, nil
 }
 
+// checkReturn returns an error unless a key may call an unlisted token with a gas limit. Such a call runs a
+// stranger's code, so it must never come from a vault.
+func (c *Chain) checkReturn(key address.Path, gas uint64) error {
+	limit := uint64(ledger.ReturnGas)
+	if c.param.Kind == address.KindNitro {
+		limit += maxDataGasReserve
+	}
+	switch {
+	case c.param.NoReturns:
+		return errors.New("this network allows no returns")
+	case key.Role != address.RoleDeposit || key.Subaccount == [32]byte{}:
+		return errors.New("its sender is not an account's address")
+	case gas > limit:
+		return fmt.Errorf("its gas limit %d exceeds %d", gas, limit)
+	}
+	return nil
+}
+
 // Finish implements chains.Chain.
 func (c *Chain) Finish(u chains.Unsigned, sigs []chains.Signature) (chains.Raw, error) {
 	p, err := c.parse(u)
 	if err != nil {
 		return chains.Raw{}, fmt.Errorf("%w: %w", chains.ErrUnsigned, err)
 	}
-	if _, err := c.pays(u.From, p); err != nil {
+	if _, err := c.pays(u, p); err != nil {
 		return chains.Raw{}, fmt.Errorf("%w: %w", chains.ErrUnsigned, err)
 	}
 	if len(sigs) != 1 {
@@ -243,6 +267,10 @@ func verify(in chains.ToSign, sig chains.Signature) ([]byte, error) {
 	return b, nil
 }
 
-func resource(from string, sequence uint64) string {
-	return from + ":" + strconv.FormatUint(sequence, 10)
+// parseResource splits the name of a nonce on any EVM network. It reports whether the name is canonical.
+func parseResource(name string) (chain, sender string, nonce uint64, ok bool) {
+	chain, rest := address.CutNetwork(name)
+	sender, number, _ := strings.Cut(rest, ":")
+	nonce, err := strconv.ParseUint(number, 10, 64)
+	return chain, sender, nonce, err == nil && common.IsHexAddress(sender) && ledger.NonceAnchor(chain, sender, nonce) == name
 }

@@ -227,10 +227,9 @@ func beyond(next func(string) (uint64, bool), name string) bool {
 	if next == nil {
 		return false
 	}
-	from, n, _ := strings.Cut(name, ":")
+	_, from, sequence, ok := parseResource(name)
 	first, ours := next(from)
-	sequence, err := strconv.ParseUint(n, 10, 64)
-	return ours && err == nil && sequence >= first
+	return ours && ok && sequence >= first
 }
 
 // payload: what is signed. Two signatures of one payload give two transaction
@@ -354,6 +353,9 @@ func (c *Chain) outcome(r *types.Receipt, tx *ledger.EthereumTx) (_ ledger.Outco
 	if kept = sum.Sub(left, arrived); amount.Less(sum.Mul(kept, fixed.New(100))) || sum.Err() != nil {
 		return ledger.OutcomeUnclear, fixed.Int{}, nil // more than a hundredth is no fee
 	}
+	if _, listed := c.tokens[tx.To]; !listed {
+		kept = fixed.Int{} // No pool bears what a returned token keeps.
+	}
 	return ledger.OutcomePaid, kept, nil
 }
 
@@ -425,7 +427,7 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	var owners []string
 	var fits []func(fixed.Int) bool
 	for _, in := range o.Inflows {
-		if f := in.Fact; f.ID == ledger.NativeID(f.Address, f.Height) {
+		if f := in.Fact; f.ID == ledger.NativeIDOn(c.name, f.Address, f.Height) {
 			owners = append(owners, f.Address)
 			fits = append(fits, func(wei fixed.Int) bool {
 				total, word := v.Native(f.Address, f.Height, wei)
