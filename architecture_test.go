@@ -108,6 +108,7 @@ var rooms = []struct {
 	{"testnet/solana", []string{"testnet/internal/chainrpc"}, "a chain's node serves the tests of its adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
 	{"testnet/unit", nil, "what confines a process serves the tests of whoever runs processes, and knows none", []string{"testnet", "cmd", "node", "tss"}},
 	{"testnet/rpcproxy", nil, "a node that misbehaves serves the tests of every adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
+	{"testnet/rollup", nil, "a network that knew its adapter would prove it right", []string{"testnet", "cmd", "chains", "node"}},
 	{"cmd", []string{"cmd/...", "internal/mishap", "internal/userfile", "testnet/...", "node/...", "tss/...", "ledger/...", "web"}, "flags, config and exit codes, no logic", []string{"cmd"}},
 }
 
@@ -133,7 +134,7 @@ var libraries = []struct {
 	{"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen", []string{"tss", "tss/preparams", "tss/tsstest", "node", "testnet/internal/bench"}, nil, "pre-parameters pass from their maker to the keystore through the node, and through the benchmark"},
 	{"github.com/bnb-chain/tss-lib", []string{"tss", "tss/preparams", "tss/tsstest"}, nil, "nothing reaches the library around the guard"},
 	{"github.com/dgraph-io/badger", []string{"consensus/raftlog", "tss/keystore"}, []string{"consensus"}, "two stores with two promises about the disk"},
-	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode", "testnet/internal/bench", "testnet/internal/demo"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
+	{"github.com/ethereum/go-ethereum", []string{"chains/ethereum", "testnet", "testnet/chaos", "testnet/ethnode", "testnet/internal/bench", "testnet/internal/demo", "testnet/rollup"}, []string{"testnet/cluster"}, "its signature code differs with cgo, and it is slow to link: one adapter and the testnet's own node"},
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
 	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/config", "node/internal/keeping", "node/internal/keybackup", "cmd/coffer/internal/operation"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
