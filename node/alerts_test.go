@@ -150,6 +150,8 @@ func healthyNode() map[string]string {
 	}
 	series[`coffer_chain_height_age_seconds{chain="btc"}`] = "3600"
 	series[`coffer_chain_height_age_seconds{chain="eth"}`] = "1200"
+	series[`coffer_chain_height_age_seconds{chain="base"}`] = "1800"
+	series[`coffer_chain_outage_seconds{chain="base"}`] = "3600"
 	return series
 }
 
@@ -212,6 +214,8 @@ func alertCases() []alertCase {
 		{"TallyOld", `coffer_tally_age_seconds{kind="inflow"}`, "601"},
 		{"BitcoinStale", `coffer_chain_height_age_seconds{chain="btc"}`, "3601"},
 		{"EthereumStale", `coffer_chain_height_age_seconds{chain="eth"}`, "1201"},
+		{"NetworkStale", `coffer_chain_height_age_seconds{chain="base"}`, "1801"},
+		{"NetworkStalled", `coffer_chain_height_age_seconds{chain="base"}`, "3601"},
 		{"PriceStale", `coffer_price_age_seconds{asset="btc"}`, "121"},
 		{"FeeRateStale", `coffer_fee_rate_age_seconds{chain="btc"}`, "601"},
 		{"VenueFails", `coffer_venue_failures_total{venue="kraken"}`, "+3"},

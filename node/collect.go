@@ -70,6 +70,7 @@ var (
 	descTally    = desc("coffer_tally_age_seconds", "Seconds since this node first saw the oldest fact that a quorum has not attested yet.", "kind")
 	descRunning  = desc("coffer_sessions_running", "Signing sessions that this node has joined and not finished.")
 	descChainAge = desc("coffer_chain_height_age_seconds", "Seconds of ledger time since a quorum last attested a new block of the chain, or since the genesis if it has attested none.", "chain")
+	descOutage   = desc("coffer_chain_outage_seconds", "Age of the finalized height beyond which nothing is planned on a further EVM network. Absent for other chains.", "chain")
 	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet. Absent until the cluster has keys.", "chain")
 	descRateAge  = desc("coffer_fee_rate_age_seconds", "Seconds of ledger time since members last agreed on the chain's fee rate.", "chain")
 	descPriceAge = desc("coffer_price_age_seconds", "Seconds of ledger time since members last agreed on the asset's price.", "asset")
@@ -90,7 +91,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
 	} {
 		ch <- d
 	}
@@ -243,6 +244,9 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 		if v.Epoch().Number > 0 { // Members attest no heights before the cluster has keys.
 			tip, _ := v.Tips.Get(c.Name)
 			gauge(descChainAge, seconds(max(tip.Millis, v.Genesis.Millis)), c.Name)
+		}
+		if c.Kind != "" {
+			gauge(descOutage, float64(c.OutageMillis())/1000, c.Name)
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
 			gauge(descRateAge, seconds(r.Millis), c.Name)

@@ -3,11 +3,13 @@ package guardian
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/venues"
 )
@@ -27,13 +29,22 @@ func (s Settings) endpoint(chain string) adapters.Endpoint {
 		e.URL = s.Solana
 	case ledger.ICP:
 		e.URL = s.ICP
+	default:
+		e.URL = s.Networks[chain]
 	}
 	return e
 }
 
 // check reports a malformed address of a chain node or a price source, without quoting it.
 func (s Settings) check() error {
-	for _, chain := range []string{ledger.Ethereum, ledger.Solana, ledger.ICP} {
+	names := []string{ledger.Ethereum, ledger.Solana, ledger.ICP}
+	for _, name := range slices.Sorted(maps.Keys(s.Networks)) {
+		if address.CheckNetworkName(name) != nil { // Its error would quote the name, which may be a misplaced URL.
+			return errors.New("a further EVM network must have the name that the cluster gives it, such as base")
+		}
+		names = append(names, name)
+	}
+	for _, chain := range names {
 		if e := s.endpoint(chain); e.URL != "" {
 			if err := e.Check(); err != nil {
 				return fmt.Errorf("chain %s: %w", chain, err)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -110,14 +109,30 @@ func statement(s *ledger.State, a *ledger.Attestation) (_ fact, holds func() boo
 	case a.Kind == ledger.KindReversed && ledger.Unmarshal(a.Body, &reversed) == nil:
 		in, _ := s.Inflows.Get(reversed.ID)
 		return fact{Chain: in.Chain, Reversed: reversed.ID}, func() bool { return !s.Counted(reversed.ID) }
-	case a.Kind == ledger.KindFinal && ledger.Unmarshal(a.Body, &outcome) == nil && outcome.Outcome != ledger.OutcomeUnclear:
+	case a.Kind == ledger.KindFinal && ledger.Unmarshal(a.Body, &outcome) == nil:
 		b, _ := s.Batches.Get(outcome.Batch)
+		if !settles(s, b, outcome.Outcome) {
+			break
+		}
 		return fact{Chain: b.Chain, Outcome: &outcome}, func() bool {
 			b, _ := s.Batches.Get(outcome.Batch)
 			return b.Done
 		}
 	}
 	return fact{}, nil
+}
+
+// settles reports whether an outcome closes a batch. An unclear one puts it on hold instead, unless the batch
+// returns an unlisted token. The fee of such a return must be checked, because it counts towards the ether that
+// its address has received.
+func settles(s *ledger.State, b ledger.Batch, outcome ledger.Outcome) bool {
+	if outcome != ledger.OutcomeUnclear {
+		return true
+	}
+	return slices.ContainsFunc(b.Outflows, func(id uint64) bool {
+		o, _ := s.Outflows.Get(id)
+		return o.Return != nil
+	})
 }
 
 // addFact adds a fact. A deposit and its reversal replace each other, because a chain shows only the
@@ -279,7 +294,7 @@ func compareOutcome(v *ledger.State, f fact, p *picture) comparison {
 // compareTotal checks an ether deposit, whose amount is all that its address has ever received. The
 // address must hold that much, apart from what the cluster's own final transactions have moved.
 func (g *Guardian) compareTotal(ctx context.Context, v *ledger.State, f ledger.InflowFact, p *picture) comparison {
-	sender, _ := v.Senders.Get(f.Address)
+	sender := v.SenderOn(f.Chain, f.Address)
 	if p.Tip.Height < sender.Settled || p.Head.Height < f.Height { // No balance below its block would have to include it.
 		return undecided
 	}
@@ -298,7 +313,7 @@ func (g *Guardian) compareTotal(ctx context.Context, v *ledger.State, f ledger.I
 	var c fixed.Calc
 	enough := !c.Add(held.Amount, sender.Spent).Less(c.Add(f.Amount, sender.Gas))
 	sweeping := sender.Open > 0 && slices.ContainsFunc(p.Spends, func(s chains.SeenSpend) bool {
-		return !s.Foreign && strings.HasPrefix(s.Anchor, f.Address+":")
+		return !s.Foreign && senderOf(s.Anchor) == f.Address
 	})
 	switch {
 	case enough && c.Err() == nil:

@@ -25,6 +25,8 @@ type Settings struct {
 	Ethereum string `json:"ethereum,omitempty"`
 	Solana   string `json:"solana,omitempty"`
 	ICP      string `json:"icp,omitempty"`
+	// Networks are the same for further EVM networks, by their names in the cluster.
+	Networks map[string]string `json:"networks,omitempty"`
 	// Venues are the sources of the guardian's own prices. Each is the name of an exchange, or the
 	// URL template of a price server. Without any, prices are not checked.
 	Venues []string `json:"venues,omitempty"`

@@ -192,8 +192,8 @@ func (g *Guardian) warning() string {
 	}
 	var unquoted []string
 	for _, a := range v.Assets {
-		if !g.quotes(a.Symbol) && !slices.Contains(unquoted, a.Symbol) {
-			unquoted = append(unquoted, a.Symbol)
+		if !g.quotes(a.PriceSymbol()) && !slices.Contains(unquoted, a.PriceSymbol()) {
+			unquoted = append(unquoted, a.PriceSymbol())
 		}
 	}
 	if len(unquoted) > 0 {

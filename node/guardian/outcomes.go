@@ -82,7 +82,7 @@ func (s outcomeStore) add(spends []chains.SeenSpend) error {
 	changed := map[uint64]outcomePage{}
 	for _, spend := range spends {
 		b, _ := s.state.Batches.Get(spend.Batch)
-		if len(b.Outflows) == 0 || !spend.Final || spend.Outcome == ledger.OutcomeUnclear {
+		if len(b.Outflows) == 0 || !spend.Final || !settles(s.state, b, spend.Outcome) {
 			continue
 		}
 		number, paid := b.ID/batchesPerPage, spend.Outcome == ledger.OutcomePaid

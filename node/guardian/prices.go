@@ -50,7 +50,7 @@ type liquidation struct {
 func ledgerPrice(s *ledger.State, asset string) (priceRange, bool) {
 	a, _ := s.Asset(asset)
 	p, ok := s.Prices.Get(asset)
-	return priceRange{a.Symbol, p.Low, p.High}, ok
+	return priceRange{a.PriceSymbol(), p.Low, p.High}, ok
 }
 
 // addLiquidation notes the price of an event's asset. For the borrower it adds those of all other
@@ -120,7 +120,7 @@ func (g *Guardian) readPrices(ctx context.Context, v *ledger.State) error {
 	}
 	quoted := map[string][]fixed.Int{}
 	for _, asset := range v.Assets {
-		quoted[asset.Symbol] = nil
+		quoted[asset.PriceSymbol()] = nil
 	}
 	symbols := slices.Sorted(maps.Keys(quoted))
 	var (

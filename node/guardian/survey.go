@@ -16,6 +16,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan"
 )
@@ -140,12 +141,11 @@ func (s *survey) view() chains.View {
 	}
 	view.Counted = func(id string) bool { return s.books.Counted(id) && !reversible[id] }
 	view.Obsolete = plan.ChainView(s.books, s.chain).Obsolete // The replayed state may have counted what is not checked yet.
-	if next := view.Sequence; s.chain == ledger.Ethereum {
+	if next := view.Sequence; ledger.IsEVM(s.chain) {
 		view.Sequence = func(sender string) (uint64, bool) {
 			n, ours := next(sender)
 			if s.state.RetiredAt(s.chain, sender) { // The ledger skips a foreign nonce there.
-				before, _ := s.books.Senders.Get(sender)
-				n = min(n, before.Next)
+				n = min(n, s.books.SenderOn(s.chain, sender).Next)
 			}
 			return n, ours
 		}
@@ -154,7 +154,7 @@ func (s *survey) view() chains.View {
 		view.Retired = func(string) bool { return true }
 	}
 	if view.Native != nil {
-		view.Native = s.books.NativeReceived
+		view.Native = plan.NativeReceived(s.books, s.chain)
 	}
 	for id, b := range s.state.Batches.All() {
 		if b.Kind != ledger.BatchPay || b.Chain != s.chain {
@@ -296,14 +296,14 @@ func (s *survey) etherInSweeps(a ledger.AssetParam, height uint64) map[string]fi
 		if o.Kind != ledger.OutflowSweep || o.Asset != a.ID {
 			continue
 		}
-		if from, _ := s.state.Senders.Get(o.From); from.Open > 0 && !from.Unswept.IsZero() {
+		if from := s.state.SenderOn(s.chain, o.From); from.Open > 0 && !from.Unswept.IsZero() {
 			deposits[o.From] = append(deposits[o.From], o.Carries...)
 		}
 	}
 	var c fixed.Calc
 	owed := map[string]fixed.Int{}
 	for at, carried := range deposits {
-		from, _ := s.state.Senders.Get(at)
+		from := s.state.SenderOn(s.chain, at)
 		waiting, _ := s.state.Waiting.Get(at + "/" + a.ID)
 		owed[at] = from.Unswept
 		for _, id := range slices.Concat(carried, waiting) {
@@ -360,7 +360,7 @@ func (s *survey) findSpends(view chains.View) {
 			continue
 		}
 		found := loss{Theft: Theft{Chain: s.chain, Coin: p.Anchor, TxID: p.TxID, Height: p.Height, Block: p.Block}}
-		switch sender, _, _ := strings.Cut(p.Anchor, ":"); {
+		switch sender := senderOf(p.Anchor); {
 		case !p.Final:
 			found.inconclusive = "the transaction is not final"
 		case s.lacksBatches && s.state.RetiredAt(s.chain, sender): // The view asks for its nonces since the snapshot.
@@ -368,6 +368,13 @@ func (s *survey) findSpends(view chains.View) {
 		}
 		s.losses = append(s.losses, found)
 	}
+}
+
+// senderOf returns the address whose nonce or number an anchor names.
+func senderOf(anchor string) string {
+	_, anchor = address.CutNetwork(anchor)
+	sender, _, _ := strings.Cut(anchor, ":")
+	return sender
 }
 
 // plannedSpenders returns the IDs of all Bitcoin transactions that the two states have planned with one
@@ -406,7 +413,7 @@ func (s *survey) nonceIsLoss(view chains.View) func(chains.SeenSpend) bool {
 	short := len(s.losses) > 0
 	unmoved := short && slices.Contains(slices.Concat(s.books.Unmoved(), s.state.Unmoved()), s.chain)
 	return func(p chains.SeenSpend) bool {
-		sender, _, _ := strings.Cut(p.Anchor, ":")
+		sender := senderOf(p.Anchor)
 		robbed := unmoved || short && !s.books.RetiredAt(s.chain, sender)
 		// The adapter compares a transaction with only one batch of an anchor.
 		return batches[p.Anchor] < 2 && (robbed || !s.state.RetiredAt(s.chain, sender))

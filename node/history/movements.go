@@ -110,7 +110,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested:
 		a.spread(i, negated(amount), Supplied)
 	case ledger.EventTreasuryPaid, ledger.EventTokensBought:
 		a.spread(i, amount, Supplied)

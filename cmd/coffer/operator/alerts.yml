@@ -250,7 +250,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#chainunread
       # This rule covers every chain, including future ones, except those with a rule of their own.
       - alert: ChainStale
-        expr: coffer_chain_height_age_seconds{chain!~"btc|eth"} > 600
+        expr: coffer_chain_height_age_seconds{chain!~"btc|eth"} > 600 unless coffer_chain_outage_seconds
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -270,6 +270,19 @@ groups:
         annotations:
           summary: "The cluster has seen no new finalized Ethereum block for 20 minutes."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ethereumstale
+      - alert: NetworkStale
+        expr: coffer_chain_height_age_seconds > coffer_chain_outage_seconds / 2 <= coffer_chain_outage_seconds
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has seen no new finalized block on {{ $labels.chain }} for half of the time that counts as an outage."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#networkstale
+      - alert: NetworkStalled
+        expr: coffer_chain_height_age_seconds > coffer_chain_outage_seconds
+        labels: {severity: page}
+        annotations:
+          summary: "The network {{ $labels.chain }} has an outage, so no payouts are planned there."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#networkstalled
       - alert: PriceStale
         expr: coffer_price_age_seconds > 120
         labels: {severity: page}

@@ -90,9 +90,12 @@ func encode(previous ledger.Hash, g *ledger.Segment, millis uint64) (h header, i
 		if k := groupOf(batchesByTransaction, o.TxID); o.TxID != "" && !slices.Contains(transactions[o.Batch], k) {
 			transactions[o.Batch] = append(transactions[o.Batch], k)
 		}
-		if o.Account == "" {
+		switch {
+		case o.Return != nil:
+			add(o, numberKey(payoutsByID, o.ID), groupOf(returnsByAccount, o.Return.Account).at(o.Created))
+		case o.Account == "":
 			add(o, numberKey(payoutsByID, o.ID))
-		} else {
+		default:
 			add(o, numberKey(payoutsByID, o.ID), groupOf(payoutsByAccount, o.Account).at(o.Created))
 		}
 	}

@@ -31,6 +31,7 @@ const (
 	depositsByAccount    = 'D'
 	payoutsByID          = 'p'
 	payoutsByAccount     = 'P'
+	returnsByAccount     = 'R'
 	batchesByID          = 'b'
 	batchesByTransaction = 'B'
 )

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math"
 	"sort"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 )
@@ -149,14 +150,20 @@ func (r Reader) Payouts(account ledger.AccountID, newest, oldest uint64) iter.Se
 	return walk(r, groupOf(payoutsByAccount, account), newest, oldest, byTime, func(o *ledger.Outflow) bool { return o.Account == account })
 }
 
+// Returns is like Payouts, for an account's returns of unlisted tokens.
+func (r Reader) Returns(account ledger.AccountID, newest, oldest uint64) iter.Seq2[ledger.Outflow, error] {
+	return walk(r, groupOf(returnsByAccount, account), newest, oldest, byTime, func(o *ledger.Outflow) bool { return o.Return != nil && o.Return.Account == account })
+}
+
 // DepositsIn yields the deposits of a transaction, in no particular order.
 func (r Reader) DepositsIn(txid string) iter.Seq2[ledger.Inflow, error] {
 	return walk(r, groupOf(depositsByName, txid), 0, maxOrder, anywhere, func(in *ledger.Inflow) bool { return ledger.DepositTransaction(in.ID) == txid })
 }
 
-// DepositsAt yields the deposits that were counted by the balance of an address, from a height upwards.
+// DepositsAt yields the deposits that were counted by the balance of an address, from a height upwards. The
+// address must be in the form of address.OnNetwork, which selects the network.
 func (r Reader) DepositsAt(address string, height uint64) iter.Seq2[ledger.Inflow, error] {
-	return walk(r, groupOf(depositsByName, address), height, maxOrder, anywhere, func(in *ledger.Inflow) bool { return in.Address == address })
+	return walk(r, groupOf(depositsByName, address), height, maxOrder, anywhere, func(in *ledger.Inflow) bool { return strings.HasPrefix(in.ID, address+"@") })
 }
 
 // PayoutsIn yields the payouts that a transaction has paid, as far as their segments are here.

@@ -299,6 +299,11 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 		}
 		st.Failing = adapters.Describe(err)
 		n.status[name] = st
+		// The ledger takes fee reports as proof that a chain is observed, and protects borrowers once they stop.
+		if last := n.seen[name]; last.Fee != nil && time.Since(st.Read) > blindAfter {
+			last.Fee = nil
+			n.seen[name] = last
+		}
 		return
 	}
 	unreachable := o.Polling != nil && o.Polling.Unreachable

@@ -15,13 +15,14 @@ import (
 )
 
 // guardianSettingFlags are the flags of "guardian init" that specify what to watch.
-var guardianSettingFlags = []string{"genesis", "node", "bitcoin", "cookie-file", "ethereum", "solana", "icp", "venues"}
+var guardianSettingFlags = []string{"genesis", "node", "bitcoin", "cookie-file", "ethereum", "solana", "icp", "network", "venues"}
 
 // guardianInit holds the flags of "guardian init".
 type guardianInit struct {
 	changed          func(flag string) bool
 	dir, genesis     string
 	given            guardian.Settings
+	networks         []string // NAME=URL
 	patience, notice time.Duration
 	watchOnly        bool
 }
@@ -39,16 +40,17 @@ The operators list the guardians' public keys, in ascending order, in the genesi
 To use the directory with "coffer guardian watch", also pass --genesis, --node and --bitcoin. You
 can do that later, or in a separate directory with --watch-only, because watching needs no key.
 
-Pass --ethereum, --solana and --icp for every chain that the cluster uses, and --venues. Without
-them, the guardian does not check that chain or the prices. If a URL contains a password or an API
-key, put it into a file that only you can read and pass @FILE.
+Pass --ethereum, --solana, --icp or --network for every chain that the cluster uses, and --venues.
+Without them, the guardian does not check that chain or the prices. If a URL contains a password or
+an API key, put it into a file that only you can read and pass @FILE.
 
 To add or change a setting, run the command again with only that flag, and restart
 "coffer guardian watch". An empty value removes a chain node or the price sources.`,
 		Example: `  coffer guardian init --dir ./g1 --genesis 9f2c… \
     --node https://node-1.example.org --node https://node-2.example.org \
     --bitcoin http://127.0.0.1:8332 --cookie-file ~/.bitcoin/.cookie
-  coffer guardian init --dir ./g1 --ethereum http://127.0.0.1:8545 --venues kraken,coinbase`,
+  coffer guardian init --dir ./g1 --ethereum http://127.0.0.1:8545 --venues kraken,coinbase
+  coffer guardian init --dir ./g1 --network base=http://127.0.0.1:9545`,
 		Args: cli.Args(cobra.NoArgs),
 	}
 	s := &session.Session{Cmd: cmd}
@@ -62,6 +64,7 @@ To add or change a setting, run the command again with only that flag, and resta
 	f.StringVar(&o.given.Ethereum, "ethereum", "", "RPC address of your own Ethereum node, or @FILE")
 	f.StringVar(&o.given.Solana, "solana", "", "RPC address of your own Solana node, or @FILE")
 	f.StringVar(&o.given.ICP, "icp", "", "address of an Internet Computer API node, or @FILE")
+	f.StringArrayVar(&o.networks, "network", nil, "your own node of a further EVM network, as NAME=URL or NAME=@FILE (repeatable)")
 	f.StringSliceVar(&o.given.Venues, "venues", nil, "price sources: names of exchanges, URLs of price servers with {asset} for the symbol, or @FILE")
 	f.DurationVar(&o.patience, "patience", 24*time.Hour, "how long to wait for a new snapshot before raising an alarm, or before treating an unexplained loss as theft")
 	f.DurationVar(&o.notice, "notice", 72*time.Hour, "how long to wait after finding a theft before signing an order that slashes bonds")
@@ -158,6 +161,20 @@ func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) boo
 	set("ethereum", o.given.Ethereum, &s.Ethereum)
 	set("solana", o.given.Solana, &s.Solana)
 	set("icp", o.given.ICP, &s.ICP)
+	for _, text := range o.networks {
+		name, url, ok := strings.Cut(typed.Clean(text), "=")
+		if !ok {
+			return s, cli.Usagef("--network: expected NAME=URL, such as base=http://127.0.0.1:9545")
+		}
+		if s.Networks == nil {
+			s.Networks = map[string]string{}
+		}
+		name = strings.ToLower(name)
+		set("network", url, &url)
+		if s.Networks[name] = url; url == "" {
+			delete(s.Networks, name)
+		}
+	}
 	if selected("venues") {
 		s.Venues = make([]string, len(o.given.Venues))
 		for i, text := range o.given.Venues {
