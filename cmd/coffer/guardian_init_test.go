@@ -27,13 +27,21 @@ func TestGuardianDirectoryGainsSettings(t *testing.T) {
 	}
 	want := settings()
 	want.Ethereum, want.Solana, want.ICP, want.Venues = "http://127.0.0.1:3", "http://127.0.0.1:4/hunter2/v1", "http://127.0.0.1:5", []string{"kraken", "http://127.0.0.1:6/{asset}"}
+	want.Networks = map[string]string{"base": "http://127.0.0.1:7/?key=a,b", "op": want.Solana}
 	writeFile(t, file, want.Solana+"\n")
 	if text, code := initWith("--ethereum", "127.0.0.1:3", "--solana", "@"+file, "--icp", want.ICP, "--venues", "Kraken, "+want.Venues[1]); code != 0 {
 		t.Fatal(text)
 	}
+	for _, network := range []string{"Base=" + want.Networks["base"], "op=@" + file, "other=127.0.0.1:8", "other="} {
+		if text, code := initWith("--network", network); code != 0 {
+			t.Fatal(text)
+		}
+	}
 	for cause, flags := range map[string][]string{
 		"already a guardian":     {"--genesis", strings.Repeat("cd", 32)},
 		"url must have the form": {"--ethereum", "ws://user:hunter2@127.0.0.1:3"},
+		"expected NAME=URL":      {"--network", "http://127.0.0.1:7/hunter2"},
+		"must have the name":     {"--network", "http://127.0.0.1:7/hunter2?a=b"},
 		"unknown venue":          {"--venues", "nowhere"},
 		"both required":          {"--bitcoin", ""},
 	} {

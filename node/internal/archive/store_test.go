@@ -356,3 +356,33 @@ func TestNothingIsStoredOrSentWithoutSegments(t *testing.T) {
 		t.Errorf("the directory was created: %v", err)
 	}
 }
+
+func TestRecordsOfFurtherNetworks(t *testing.T) {
+	g := &ledger.Segment{
+		Number:   1,
+		Inflows:  []ledger.Inflow{{ID: ledger.NativeID("0xab", 5), Address: "0xab", Chain: "eth"}, {ID: ledger.NativeIDOn("base", "0xab", 5), Address: "0xab", Chain: "base"}},
+		Outflows: []ledger.Outflow{{ID: 1, Account: "a", Created: 10}, {ID: 2, Created: 20, Return: &ledger.TokenReturn{Account: "a"}}, {ID: 3, Created: 30, Return: &ledger.TokenReturn{Account: "b"}}},
+	}
+	dir := t.TempDir()
+	head, err := Write(dir, ledger.ArchiveHead{}, g)
+	must(t, err)
+	r := restarted(open(dir), head).At(head)
+	var found []string
+	for _, name := range []string{"base:0xab", "0xab"} {
+		for in, err := range r.DepositsAt(name, 0) {
+			must(t, err)
+			found = append(found, in.Chain)
+		}
+	}
+	if !slices.Equal(found, []string{"base", "eth"}) {
+		t.Errorf("the deposits are on %v", found)
+	}
+	var returns []uint64
+	for o, err := range r.Returns("a", 100, 0) {
+		must(t, err)
+		returns = append(returns, o.ID)
+	}
+	if payouts := payoutTimes(t, r, "a", 100, 0); !slices.Equal(returns, []uint64{2}) || !slices.Equal(payouts, []uint64{10}) {
+		t.Errorf("the account has the returns %v, and payouts at %v", returns, payouts)
+	}
+}

@@ -20,6 +20,13 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if _, err := OpenChains(c, g); err != nil {
 		return nil, c.redact(err)
 	}
+	listing := c.listing(g)
+	for _, x := range c.Chains { // Almost any name can be that of a further EVM network, including a misspelled one.
+		note := fmt.Sprintf("chain %s is not listed, so its endpoint is unused until a vote lists an EVM network with that name", x.Name)
+		if unlisted(listing, x.Name) && ledger.IsEVM(x.Name) && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
 	for member, addr := range c.Peers {
 		if _, ok := ParseMemberID(member); !ok || p2p.CheckAddr(addr) != nil {
 			notes = append(notes, "peers: an entry is ignored, because it is not a member ID with an address such as /ip4/10.0.0.2/tcp/7101")

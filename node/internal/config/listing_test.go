@@ -13,7 +13,9 @@ import (
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/policy"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
+	"github.com/coffer-network/coffer/node/venues"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 	"github.com/coffer-network/coffer/testnet/solana"
 )
@@ -38,8 +40,8 @@ func TestChainsThatVotesList(t *testing.T) {
 		t.Errorf("%v, %v", told, err)
 	}
 	bad := c
-	bad.Chains = append(slices.Clone(c.Chains), ChainConfig{Name: "near", URL: "http://127.0.0.1:2"})
-	if _, err := OpenChains(bad, g); err == nil || !strings.Contains(err.Error(), `"near" is not known`) {
+	bad.Chains = append(slices.Clone(c.Chains), ChainConfig{Name: "doge", URL: "http://127.0.0.1:2"})
+	if _, err := OpenChains(bad, g); err == nil || !strings.Contains(err.Error(), `"doge" is not known`) {
 		t.Errorf("a chain that nobody knows: %v", err)
 	}
 
@@ -203,5 +205,33 @@ func TestToken2022IsNotUsable(t *testing.T) {
 	}
 	if reason := adapters.Describe(chain.Reach(t.Context())); !strings.Contains(reason, "Token-2022") {
 		t.Errorf("the reason is %q", reason)
+	}
+}
+
+func TestANetworkIsConfiguredBeforeItsVote(t *testing.T) {
+	g, keys := plantest.Genesis(plantest.Start)
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+	c.Chains = append(c.Chains, ChainConfig{Name: plantest.Rollup, URL: "http://127.0.0.1:2"}, ChainConfig{Name: plantest.Rollup, URL: "http://127.0.0.1:3"})
+	notes, err := c.Check(g)
+	if err != nil || strings.Count(strings.Join(notes, "\n"), "chain base is not listed") != 1 {
+		t.Fatalf("%q, %v", notes, err)
+	}
+	n, err := NewLive(c, g, Users{Member: workertest.At(nil)})
+	if err != nil || n.Chains()[plantest.Rollup] != nil {
+		t.Fatalf("before the vote: %v", err)
+	}
+	v, voted := plantest.New(t).State, plantest.New(t, plantest.WithRollup).State
+	v.Added, v.Chains = &ledger.Added{}, voted.Chains
+	if err := n.list(v); err != nil || len(adapters.Each(n.Chains()[plantest.Rollup])) != 2 {
+		t.Fatalf("after the vote for the network: %v, %v", n.Chains(), err)
+	}
+	bare, ethereum := n.Chains()[plantest.Rollup], n.Chains()[ledger.Ethereum]
+	v.Assets = voted.Assets
+	if err := n.list(v); err != nil || n.Chains()[plantest.Rollup] == bare || n.Chains()[ledger.Ethereum] != ethereum {
+		t.Errorf("the votes for its assets must reopen only the network: %v", err)
+	}
+	token, _ := voted.Asset(plantest.RollupToken)
+	if err := (Config{Venues: venues.Names()}).priced(token); err != nil {
+		t.Errorf("an asset that is priced as another: %v", err)
 	}
 }

@@ -74,24 +74,34 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 
 // runChain broadcasts the transactions of one chain, oldest first, until ctx ends.
 func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func()) {
-	sent := map[inputKey]time.Time{}
+	sent := map[inputKey]sending{}
+	param, _ := w.View().Chain(chain)
+	rollup := param.IsRollup()
 	for {
 		advanced()
-		live := map[inputKey]bool{}
+		live, gaps := map[inputKey]bool{}, nonceGaps{}
 		for _, b := range plan.Broadcasts(w.View()) {
 			if b.Chain != chain {
 				continue
 			}
+			tx, filled := b.Newest().Ethereum, false
+			held := rollup && gaps.precedes(tx)
 			for _, a := range b.Attempts {
 				k := inputKey{batch: b.ID, body: a.Body}
 				live[k] = true
 				advanced()
-				if ctx.Err() == nil && time.Since(sent[k]) >= rebroadcast && w.send(ctx, b, a) {
-					sent[k] = time.Now()
+				if ctx.Err() == nil && !held && sent[k].due(time.Now()) {
+					if result := w.send(ctx, b, a); result != unsent {
+						sent[k] = sent[k].after(time.Now(), result, rollup)
+					}
 				}
+				filled = filled || sent[k].result == accepted
+			}
+			if rollup && !held && !filled {
+				gaps[tx.From] = tx.Sequence
 			}
 		}
-		maps.DeleteFunc(sent, func(k inputKey, _ time.Time) bool { return !live[k] })
+		maps.DeleteFunc(sent, func(k inputKey, _ sending) bool { return !live[k] })
 		if !rest(ctx, w.Member, broadcastLook) {
 			return
 		}
@@ -125,16 +135,16 @@ func (w *Broadcaster) assemble(chain chains.Chain, batch uint64, a ledger.Attemp
 	return raw, nil
 }
 
-// send broadcasts one transaction. It returns false if a signature or the chain's adapter is missing.
-func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt) bool {
+// send broadcasts one transaction.
+func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt) sendResult {
 	chain, ok := w.Chain(b.Chain)
 	if !ok || w.sigs.count(b.ID, a) < a.Signatures() {
-		return false
+		return unsent
 	}
 	raw, err := w.assemble(chain, b.ID, a)
 	if err != nil {
 		w.Log().Error("cannot assemble a signed transaction", slog.Uint64("batch", b.ID), slog.Any("err", err))
-		return true
+		return rejected
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -150,10 +160,11 @@ func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 	case err == nil, errors.Is(err, chains.ErrAnchorSpent):
 		// If the anchor is spent, another broadcast was faster, or the observer will report the spender.
 		w.Log().Debug("transaction broadcast", slog.Uint64("batch", b.ID), slog.String("tx", raw.TxID))
+		return accepted
 	default:
 		w.Log().Warn("transaction broadcast failed and will be retried", slog.Uint64("batch", b.ID), slog.Any("err", err))
+		return rejected
 	}
-	return true
 }
 
 // noteTaken records the first time that the chain node accepted a transaction.

@@ -33,7 +33,7 @@ func TestBroadcast(t *testing.T) {
 	chain := &relay{Chain: workertest.Of(sigs.Member).Chains[b.Chain]}
 	workertest.Of(sigs.Member).Chains[b.Chain] = chain
 	w := NewBroadcaster(sigs.Member, sigs)
-	if w.send(t.Context(), b, b.Newest()) || chain.sent != 0 {
+	if w.send(t.Context(), b, b.Newest()) != unsent || chain.sent != 0 {
 		t.Error("sent without its signature")
 	}
 	if err := sigs.add(made(c, b, 0, 0)); err != nil {
@@ -42,7 +42,7 @@ func TestBroadcast(t *testing.T) {
 	cheap := ledger.FeeAbsurd{Batch: b.ID, Body: b.Newest().Body}
 	for i, err := range []error{chains.ErrTooCheap, nil, chains.ErrTooCheap} {
 		chain.err = err
-		if !w.send(t.Context(), b, b.Newest()) || chain.sent != i+1 {
+		if w.send(t.Context(), b, b.Newest()) == unsent || chain.sent != i+1 {
 			t.Fatalf("answer %v: sent %d times, want %d", err, chain.sent, i+1)
 		}
 		if got := w.TooCheap(); got[cheap] != (err != nil) {

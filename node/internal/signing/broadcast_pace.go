@@ -1,0 +1,57 @@
+package signing
+
+import (
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// A rollup includes a transaction within seconds, but the ledger learns that only minutes later, and providers
+// charge for each call. The pause between two broadcasts therefore triples there. An accepted transaction is sent
+// five times in ten minutes, in case the sequencer drops its unpublished block.
+const (
+	longestPauseIfAccepted = 5 * time.Minute
+	longestPauseIfRejected = time.Minute
+)
+
+// sendResult is the result of trying to broadcast a transaction.
+type sendResult int
+
+const (
+	unsent   sendResult = iota // a signature or the chain's adapter is missing
+	rejected                   // the chain node did not take it
+	accepted                   // the chain node has it, or its anchor is spent
+)
+
+// sending is the last broadcast of a transaction.
+type sending struct {
+	at     time.Time
+	result sendResult
+	pause  time.Duration // until the next one
+}
+
+func (s sending) due(now time.Time) bool { return now.Sub(s.at) >= s.pause }
+
+// after returns the record of the broadcast that follows s.
+func (s sending) after(now time.Time, result sendResult, rollup bool) sending {
+	next := sending{at: now, result: result, pause: rebroadcast}
+	if result != s.result {
+		s.pause = 0
+	}
+	switch {
+	case rollup && result == accepted:
+		next.pause = min(3*max(s.pause, rebroadcast), longestPauseIfAccepted)
+	case rollup:
+		next.pause = min(max(3*s.pause, rebroadcast), longestPauseIfRejected)
+	}
+	return next
+}
+
+// nonceGaps holds, by sender, the lowest nonce for which a rollup has accepted no transaction. A rollup may have no
+// pool in which a later nonce could wait, so those are held back.
+type nonceGaps map[string]uint64
+
+func (g nonceGaps) precedes(tx *ledger.EthereumTx) bool {
+	gap, ok := g[tx.From]
+	return ok && gap < tx.Sequence
+}
