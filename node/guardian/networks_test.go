@@ -133,7 +133,7 @@ func TestSettingsNameANodeForEachNetwork(t *testing.T) {
 		t.Errorf("unwatched are %v", got)
 	}
 	g.Networks = map[string]string{plantest.Rollup: "http://127.0.0.1:3"}
-	if _, err := g.adapter(v, plantest.Rollup); err != nil || len(g.unwatched(v)) != 0 || g.check() != nil {
-		t.Errorf("with a node: %v, %v, %v", err, g.unwatched(v), g.check())
+	if _, err := g.adapter(v, plantest.Rollup); err != nil || len(g.unwatched(v)) != 0 || g.Settings.check() != nil {
+		t.Errorf("with a node: %v, %v, %v", err, g.unwatched(v), g.Settings.check())
 	}
 }
