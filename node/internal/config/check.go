@@ -21,10 +21,9 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 		return nil, c.redact(err)
 	}
 	listing := c.listing(g)
-	for _, x := range c.Chains { // Almost any name can be that of a further EVM network, including a misspelled one.
-		note := fmt.Sprintf("chain %s is not listed, so its endpoint is unused until a vote lists an EVM network with that name", x.Name)
-		if unlisted(listing, x.Name) && ledger.IsEVM(x.Name) && !slices.Contains(notes, note) {
-			notes = append(notes, note)
+	for i, x := range c.Chains { // Almost any name can be that of a further EVM network, including a misspelled one.
+		if unlisted(listing, x.Name) && ledger.IsEVM(x.Name) {
+			notes = append(notes, fmt.Sprintf("chain: entry %d has a name that the cluster does not list, so it is unused until a vote lists an EVM network with that name", i+1))
 		}
 	}
 	for member, addr := range c.Peers {

@@ -213,7 +213,7 @@ func TestANetworkIsConfiguredBeforeItsVote(t *testing.T) {
 	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
 	c.Chains = append(c.Chains, ChainConfig{Name: plantest.Rollup, URL: "http://127.0.0.1:2"}, ChainConfig{Name: plantest.Rollup, URL: "http://127.0.0.1:3"})
 	notes, err := c.Check(g)
-	if err != nil || strings.Count(strings.Join(notes, "\n"), "chain base is not listed") != 1 {
+	if err != nil || !strings.HasPrefix(strings.Join(notes, "\n"), "chain: entry 3 has a name that the cluster does not list") {
 		t.Fatalf("%q, %v", notes, err)
 	}
 	n, err := NewLive(c, g, Users{Member: workertest.At(nil)})
