@@ -66,7 +66,8 @@ type controlAddress struct {
 	Token string `json:"token"`
 }
 
-// FaucetRequest asks for coins: Asset is BTC, ETH or USDT, Amount a decimal number of whole coins.
+// FaucetRequest asks for coins: Asset is a symbol such as BTC, or a rollup's asset such as usdc.base. Amount is a
+// decimal number of whole coins.
 type FaucetRequest struct {
 	Asset   string `json:"asset"`
 	Address string `json:"address"`
@@ -102,6 +103,8 @@ func StartControl(cfg ControlConfig) (*Control, error) {
 	mux.HandleFunc("POST /faucet", action(c.faucet))
 	mux.HandleFunc("POST /price", action(c.price))
 	mux.HandleFunc("POST /mine", action(c.mine))
+	mux.HandleFunc("POST /outage", action(c.outage))
+	mux.HandleFunc("POST /stray", action(c.stray))
 	mux.HandleFunc("POST /stop", action(c.stop))
 	mux.HandleFunc("POST /start", action(c.start))
 	mux.HandleFunc("POST /wallet", c.atDesk(func(d *desk) http.HandlerFunc { return action(d.wallet.show) }))
@@ -172,6 +175,9 @@ func action[In, Out any](do func(context.Context, In) (Out, error)) http.Handler
 }
 
 func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetAnswer, err error) {
+	if strings.Contains(req.Asset, ".") {
+		return c.faucetRollup(ctx, req)
+	}
 	switch req.Asset {
 	case "BTC":
 		sats, err := parseAmount(req.Amount, bitcoinDecimals)

@@ -15,6 +15,9 @@ func (n *Network) Describe(w io.Writer) {
 	}
 	fmt.Fprintf(w, "  Bitcoin regtest  %s (user and password in %s/node-1/node.toml)\n  Ethereum dev     %s, test USDT %s\n",
 		n.Bitcoin.RPC().URL, n.Dir, n.Ethereum.URL(), n.Ethereum.Token().Hex())
+	for _, r := range n.Rollups {
+		fmt.Fprintf(w, "  %-16s %s, chain ID %d, test USDC %s\n", "Rollup "+r.Name, r.URL(), r.spec.chainID, r.Token().Hex())
+	}
 	if n.Solana != nil {
 		fmt.Fprintf(w, "  Solana runtime   %s, test USDC %s\n", n.Solana.URL, n.Solana.Mint)
 	}
@@ -37,8 +40,16 @@ To change a price, mine Bitcoin blocks or crash a node:
   coffer testnet mine 6 --dir %[2]s
   coffer testnet stop node-2 --kill --dir %[2]s
 
-Ctrl-C stops everything and keeps the data in %[2]s.
 `, n.Nodes[len(n.Nodes)-1].API, n.Dir)
+	if len(n.Rollups) > 0 {
+		fmt.Fprintf(w, `To get coins on a rollup, or to stop its sequencer:
+
+  coffer testnet faucet usdc.%[1]s $(coffer deposit-address usdc.%[1]s --file bob.json) 30000 --dir %[2]s
+  coffer testnet outage %[1]s on --dir %[2]s
+
+`, n.Rollups[0].Name, n.Dir)
+	}
+	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)
 }
 
 // describeRules says how a network of an older release comes to the rules of this one.

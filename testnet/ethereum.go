@@ -64,6 +64,7 @@ type EthereumConfig struct {
 // Ethereum is the running node, its faucet and the test token. Its methods may be called concurrently.
 type Ethereum struct {
 	*Proc
+	chain  evmChain
 	url    string
 	client *ethclient.Client
 	key    *ecdsa.PrivateKey
@@ -76,18 +77,29 @@ type Ethereum struct {
 	next uint64     // the faucet's next nonce
 }
 
+// evmChain is what distinguishes Ethereum's node from that of a rollup.
+type evmChain struct {
+	name      string // of the process, its log and its directory
+	id        uint64
+	tokenCode []byte // deploys the listed token
+}
+
 // StartEthereum starts the dev node on loopback, resuming Dir's chain, and deploys the test token if the chain
 // has none.
 func StartEthereum(ctx context.Context, cfg EthereumConfig) (*Ethereum, error) {
-	e, err := newEthereum(&cfg)
+	return startEVM(ctx, cfg, evmChain{name: "ethereum", id: EthChainID, tokenCode: common.FromHex(strings.TrimSpace(tokenCode))})
+}
+
+func startEVM(ctx context.Context, cfg EthereumConfig, chain evmChain) (*Ethereum, error) {
+	e, err := newEthereum(&cfg, chain)
 	if err != nil {
-		return nil, fmt.Errorf("start ethereum: %w", err)
+		return nil, fmt.Errorf("start %s: %w", chain.name, err)
 	}
 	e.Proc, err = StartProc(ctx, ProcConfig{
-		Name: "ethereum", Path: cfg.Program, Dir: cfg.Dir, Ready: e.ready,
+		Name: chain.name, Path: cfg.Program, Dir: cfg.Dir, Ready: e.ready,
 		Args: []string{
-			"--datadir", filepath.Join(cfg.Dir, "ethereum"), "--port", strconv.Itoa(cfg.Port),
-			"--chain-id", strconv.Itoa(EthChainID), "--block-every", cfg.Every.String(), "--fund", e.faucet.Hex(),
+			"--datadir", filepath.Join(cfg.Dir, chain.name), "--port", strconv.Itoa(cfg.Port),
+			"--chain-id", strconv.FormatUint(chain.id, 10), "--block-every", cfg.Every.String(), "--fund", e.faucet.Hex(),
 		},
 	})
 	if err != nil {
@@ -95,12 +107,12 @@ func StartEthereum(ctx context.Context, cfg EthereumConfig) (*Ethereum, error) {
 		return nil, err
 	}
 	if err := e.prepare(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("start ethereum: %w", err), e.Stop(context.WithoutCancel(ctx)))
+		return nil, errors.Join(fmt.Errorf("start %s: %w", chain.name, err), e.Stop(context.WithoutCancel(ctx)))
 	}
 	return e, nil
 }
 
-func newEthereum(cfg *EthereumConfig) (*Ethereum, error) {
+func newEthereum(cfg *EthereumConfig, chain evmChain) (*Ethereum, error) {
 	dir, err := filepath.Abs(cfg.Dir) // the node's working directory is not ours
 	if err != nil {
 		return nil, err
@@ -121,7 +133,7 @@ func newEthereum(cfg *EthereumConfig) (*Ethereum, error) {
 	}
 	e := &Ethereum{
 		url: "http://" + Loopback(cfg.Port), key: key, faucet: crypto.PubkeyToAddress(key.PublicKey),
-		abi: token, signer: types.LatestSignerForChainID(big.NewInt(EthChainID)),
+		chain: chain, abi: token, signer: types.LatestSignerForChainID(new(big.Int).SetUint64(chain.id)),
 	}
 	// The first transaction of the faucet deploys the token, so its address needs no record.
 	e.token = crypto.CreateAddress(e.faucet, 0)
@@ -134,7 +146,7 @@ func (e *Ethereum) ready(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if id.Uint64() != EthChainID {
+	if id.Uint64() != e.chain.id {
 		return fmt.Errorf("the node serves chain %s", id)
 	}
 	return nil
@@ -154,7 +166,7 @@ func (e *Ethereum) prepare(ctx context.Context) (err error) {
 	case e.next > 0:
 		return fmt.Errorf("no token at %s although the faucet has sent %d transactions: the chain data does not belong to this directory", e.token, e.next)
 	}
-	if _, err := e.transact(ctx, nil, new(big.Int), tokenDeployGas, common.FromHex(strings.TrimSpace(tokenCode))); err != nil {
+	if _, err := e.transact(ctx, nil, new(big.Int), tokenDeployGas, e.chain.tokenCode); err != nil {
 		return fmt.Errorf("deploy the test token: %w", err)
 	}
 	return nil
@@ -183,29 +195,39 @@ func (e *Ethereum) FundETH(ctx context.Context, to common.Address, wei *big.Int)
 
 // FundToken mints units (millionths) of the test USDT and waits until a block has them.
 func (e *Ethereum) FundToken(ctx context.Context, to common.Address, units *big.Int) (common.Hash, error) {
+	return e.Mint(ctx, e.token, to, units)
+}
+
+// Mint is FundToken for any token that the faucet has deployed.
+func (e *Ethereum) Mint(ctx context.Context, token, to common.Address, units *big.Int) (common.Hash, error) {
 	call, err := e.abi.Pack("mint", to, units)
 	if err != nil {
-		return common.Hash{}, fmt.Errorf("fund %s with %s USDT units: %w", to, units, err)
+		return common.Hash{}, fmt.Errorf("fund %s with %s token units: %w", to, units, err)
 	}
-	hash, err := e.transact(ctx, &e.token, new(big.Int), tokenTransferGas, call)
+	hash, err := e.transact(ctx, &token, new(big.Int), tokenTransferGas, call)
 	if err != nil {
-		return hash, fmt.Errorf("fund %s with %s USDT units: %w", to, units, err)
+		return hash, fmt.Errorf("fund %s with %s token units: %w", to, units, err)
 	}
 	return hash, nil
 }
 
 // TokenBalance reads an address's test USDT, in units, from the chain's head.
 func (e *Ethereum) TokenBalance(ctx context.Context, of common.Address) (*big.Int, error) {
+	return e.BalanceOf(ctx, e.token, of)
+}
+
+// BalanceOf is TokenBalance for any token.
+func (e *Ethereum) BalanceOf(ctx context.Context, token, of common.Address) (*big.Int, error) {
 	call, err := e.abi.Pack("balanceOf", of)
 	if err != nil {
-		return nil, fmt.Errorf("read the USDT of %s: %w", of, err)
+		return nil, fmt.Errorf("read the token balance of %s: %w", of, err)
 	}
-	answer, err := e.client.CallContract(ctx, ethereum.CallMsg{To: &e.token, Data: call}, nil)
+	answer, err := e.client.CallContract(ctx, ethereum.CallMsg{To: &token, Data: call}, nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the USDT of %s: %w", of, err)
+		return nil, fmt.Errorf("read the token balance of %s: %w", of, err)
 	}
 	if len(answer) != 32 {
-		return nil, fmt.Errorf("read the USDT of %s: answer of %d bytes", of, len(answer))
+		return nil, fmt.Errorf("read the token balance of %s: answer of %d bytes", of, len(answer))
 	}
 	return new(big.Int).SetBytes(answer), nil
 }
@@ -244,7 +266,7 @@ func (e *Ethereum) send(ctx context.Context, to *common.Address, wei *big.Int, g
 	// Twice the base fee lasts for six full blocks, and nothing fills this chain's blocks.
 	maxFee := new(big.Int).Add(tip, new(big.Int).Lsh(head.BaseFee, 1))
 	tx, err := types.SignNewTx(e.key, e.signer, &types.DynamicFeeTx{
-		ChainID: big.NewInt(EthChainID), Nonce: e.next, GasTipCap: tip, GasFeeCap: maxFee,
+		ChainID: e.signer.ChainID(), Nonce: e.next, GasTipCap: tip, GasFeeCap: maxFee,
 		Gas: gas, To: to, Value: wei, Data: data,
 	})
 	if err != nil {
@@ -281,7 +303,7 @@ func (e *Ethereum) waitReceipt(ctx context.Context, hash common.Hash) (*types.Re
 		}
 		select {
 		case <-e.Done():
-			return nil, fmt.Errorf("wait for %s: the ethereum node ended", hash)
+			return nil, fmt.Errorf("wait for %s: the %s node ended", hash, e.chain.name)
 		case <-waiting.Done():
 			return nil, fmt.Errorf("wait for %s: not in a block after %s: %w", hash, inclusionTimeout, err)
 		case <-tick.C:

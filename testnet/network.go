@@ -32,7 +32,7 @@ type Options struct {
 	Dir              string
 	N, M, F          int
 	NoFaultTolerance bool
-	Chains           []string // of a new directory, ledger.Bitcoin and so on; nil: all four, Solana where there is Node.js
+	Chains           []string // of a new directory, ledger.Bitcoin and so on; nil: all four, Solana where there is Node.js; may also name RollupNames
 	Self             string   // the coffer binary, from which nodes are started
 	APIPort          int      // first node's API; the others follow; 0: any
 	Guardians        []string // of a new directory: keys of who guards external bonds (MakeGuardians)
@@ -58,6 +58,7 @@ type Network struct {
 	Ethereum *Ethereum
 	Solana   *Solana // nil: not on this network
 	ICP      *ICP    // likewise
+	Rollups  []*Rollup
 	Prices   *Prices
 	Nodes    []*NodeProc
 	Built    time.Time // end of the build: what the demo's seconds count from
@@ -86,6 +87,8 @@ type saved struct {
 	Solana      int      `json:"solana,omitempty"`
 	ICP         int      `json:"icp,omitempty"`
 	Model       bool     `json:"model,omitempty"` // created with Options.Model
+
+	Rollups []RollupPorts `json:"rollups,omitempty"`
 }
 
 const (
@@ -158,6 +161,9 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	}
 	if n.Place.Forward != nil {
 		out := slices.DeleteFunc([]int{s.BitcoinRPC, s.Ethereum, s.Solana, s.ICP, s.Prices}, func(port int) bool { return port == 0 })
+		for _, r := range s.Rollups {
+			out = append(out, r.Proxy)
+		}
 		if err := n.Place.Forward(out, s.APIs); err != nil {
 			return nil, fmt.Errorf("join the nodes' networks: %w", err)
 		}
@@ -230,6 +236,12 @@ func (n *Network) pickPorts() (saved, error) {
 	if slices.Contains(n.Chains, ledger.ICP) {
 		errs = append(errs, pick(&s.ICP, PortWish{Purpose: "Internet Computer"}))
 	}
+	for _, name := range RollupNames() {
+		if r := (RollupPorts{Name: name}); slices.Contains(n.Chains, name) {
+			errs = append(errs, pick(&r.Node, PortWish{Purpose: "node of " + name}), pick(&r.Proxy, PortWish{Purpose: "RPC of " + name}))
+			s.Rollups = append(s.Rollups, r)
+		}
+	}
 	for i := range n.N {
 		wish := PortWish{Purpose: "API of " + NodeName(i), Flag: "--api-port"}
 		if n.APIPort != 0 {
@@ -245,6 +257,9 @@ func (n *Network) pickPorts() (saved, error) {
 // checkPorts: a resumed network must find its ports free, since genesis and configurations name them.
 func checkPorts(s saved) error {
 	optional := slices.DeleteFunc([]int{s.Solana, s.ICP}, func(port int) bool { return port == 0 })
+	for _, r := range s.Rollups {
+		optional = append(optional, r.Node, r.Proxy)
+	}
 	for _, p := range slices.Concat([]int{s.BitcoinRPC, s.BitcoinPeer, s.Ethereum, s.Prices}, s.Peers, optional, s.APIs, s.Operators) {
 		if _, err := PickPort(PortWish{Purpose: "used by this network before", Number: p, Flag: "a fresh --dir"}); err != nil {
 			return err
@@ -283,8 +298,12 @@ func (n *Network) startChains(ctx context.Context, with programs, s saved) error
 	if _, err := loadFaucetKeys(n.Dir); err != nil {
 		return err
 	}
-	var errs [4]error
+	errs := make([]error, 4+len(s.Rollups))
 	var wg sync.WaitGroup
+	n.Rollups = make([]*Rollup, len(s.Rollups))
+	for i, ports := range s.Rollups {
+		wg.Go(func() { n.Rollups[i], errs[4+i] = StartRollup(ctx, n.Dir, with.ethNode, ports) })
+	}
 	if s.Solana != 0 {
 		wg.Go(func() { n.Solana, errs[0] = StartSolana(ctx, n.Dir, s.Solana) })
 	}
@@ -300,7 +319,8 @@ func (n *Network) startChains(ctx context.Context, with programs, s saved) error
 		n.Ethereum, errs[3] = StartEthereum(ctx, EthereumConfig{Dir: n.Dir, Program: with.ethNode, Port: s.Ethereum})
 	})
 	wg.Wait()
-	return errors.Join(errs[:]...)
+	n.Rollups = slices.DeleteFunc(n.Rollups, func(r *Rollup) bool { return r == nil })
+	return errors.Join(errs...)
 }
 
 func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.MemberID) error {
@@ -330,6 +350,9 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 		}
 		if n.Solana != nil {
 			c.Chains = append(c.Chains, node.ChainConfig{Name: ledger.Solana, URL: n.Solana.URL})
+		}
+		for _, r := range n.Rollups {
+			c.Chains = append(c.Chains, node.ChainConfig{Name: r.Name, URL: r.URL()})
 		}
 		if n.RaftMillis != 0 {
 			c.RaftMillis = n.RaftMillis
@@ -536,17 +559,19 @@ func (n *Network) chainProcs() (ps []*Proc) {
 	if n.Solana != nil {
 		ps = append(ps, n.Solana.Proc)
 	}
+	for _, r := range n.Rollups {
+		ps = append(ps, r.Proc)
+	}
 	return ps
 }
 
-// fundFloats sends the operators' own coins, once: gas money to the two Ethereum
-// vaults, and the pool's float.
+// fundFloats sends the operators' own coins, once: gas money to the two vaults
+// of each EVM network, and the pool's float.
 func (n *Network) fundFloats(ctx context.Context) error {
 	cl, err := n.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
 		return err
 	}
-	want := new(big.Int).SetBytes(n.float(ledger.Ethereum).Bytes())
 	for _, c := range cl.Chains {
 		for _, v := range c.Vaults {
 			if c.Name == ledger.Bitcoin && v.Role == address.RolePool {
@@ -559,18 +584,19 @@ func (n *Network) fundFloats(ctx context.Context) error {
 					return err
 				}
 			}
-			if c.Name != ledger.Ethereum {
-				continue
+			evm, err := n.evmNamed(c.Name)
+			if err != nil {
+				continue // The testnet runs no EVM node for this chain.
 			}
 			to := common.HexToAddress(v.Address)
-			have, err := n.Ethereum.Client().BalanceAt(ctx, to, nil)
+			have, err := evm.Client().BalanceAt(ctx, to, nil)
 			if err != nil {
 				return fmt.Errorf("read balance of %s: %w", v.Role, err)
 			}
 			if have.Sign() > 0 {
 				continue // a resumed network
 			}
-			if _, err := n.Ethereum.FundETH(ctx, to, want); err != nil {
+			if _, err := evm.FundETH(ctx, to, new(big.Int).SetBytes(n.float(c.Name).Bytes())); err != nil {
 				return fmt.Errorf("fund %s: %w", v.Role, err)
 			}
 		}
@@ -607,7 +633,7 @@ func (n *Network) fundPool(ctx context.Context, to string) error {
 func (n *Network) floatsBooked(ctx context.Context) bool {
 	cl, err := n.Nodes[0].Client.Cluster(ctx)
 	return err == nil && !slices.ContainsFunc(cl.Chains, func(c client.Chain) bool {
-		return c.RateAge == nil || c.Name == ledger.Ethereum && len(c.Floats) < 2 || c.Name == ledger.Solana && len(c.Floats) < 1
+		return c.RateAge == nil || ledger.IsEVM(c.Name) && len(c.Floats) < 2 || c.Name == ledger.Solana && len(c.Floats) < 1
 	})
 }
 
@@ -634,6 +660,9 @@ func (n *Network) Stop() {
 		}
 		if n.Ethereum != nil {
 			n.note(n.Ethereum.Stop(ctx))
+		}
+		for _, r := range n.Rollups {
+			n.note(r.Stop(ctx))
 		}
 		if n.Solana != nil {
 			n.note(n.Solana.Stop(ctx))

@@ -27,7 +27,7 @@ const (
 	icpFee      = 10_000         // of the ledgers of ICP and ckUSDC, each in its own units
 )
 
-// Chains lists the chains that a testnet can have. Every testnet has Bitcoin and Ethereum.
+// Chains lists the chains that a testnet has by default. Every testnet has Bitcoin and Ethereum.
 func Chains() []string { return []string{ledger.Bitcoin, ledger.Ethereum, ledger.Solana, ledger.ICP} }
 
 // programs holds the paths of the chain nodes' executables.
@@ -39,9 +39,10 @@ const firstRunNotice = "This first run also builds the chain nodes, which adds o
 // unavailable, a new network starts without Solana, unless the user chose the chains.
 func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (with programs, err error) {
 	chosen := n.Chains != nil
+	supported := slices.Concat(Chains(), RollupNames())
 	for _, c := range n.Chains {
-		if !slices.Contains(Chains(), c) {
-			return with, fmt.Errorf("unknown chain %.20q: a testnet supports %s", c, strings.Join(Chains(), ", "))
+		if !slices.Contains(supported, c) {
+			return with, fmt.Errorf("unknown chain %.20q: a testnet supports %s", c, strings.Join(supported, ", "))
 		}
 	}
 	if !chosen {
@@ -103,6 +104,11 @@ func listFurther(g *ledger.Genesis, on LocalChains) {
 		p.MinSupply, p.MinBorrow, p.MinWithdraw = fixed.New(1_000_000), fixed.New(1_000_000), fixed.New(1_000_000)
 		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, p)
 	}
+	sortListing(g)
+}
+
+// sortListing orders the chains, assets and pools as a genesis must, and drops the wallets of listed chains.
+func sortListing(g *ledger.Genesis) {
 	slices.SortFunc(g.Chains, func(a, b ledger.ChainParam) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(g.Assets, func(a, b ledger.AssetParam) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
@@ -120,6 +126,13 @@ func (n *Network) localChains(ctx context.Context) (on LocalChains, err error) {
 	on.BitcoinHeight, on.USDT = uint64(btc), n.Ethereum.Token().Hex()
 	if on.EthereumHeight, err = n.Ethereum.Client().BlockNumber(ctx); err != nil {
 		return on, fmt.Errorf("read Ethereum's height: %w", err)
+	}
+	for _, r := range n.Rollups {
+		l, err := r.Listing(ctx)
+		if err != nil {
+			return on, err
+		}
+		on.Rollups = append(on.Rollups, l)
 	}
 	if n.ICP != nil {
 		on.ICPRootKey = n.ICP.RootKey()

@@ -40,16 +40,24 @@ type LocalChains struct {
 	USDT       string // contract on Ethereum
 	SolanaUSDC string // mint; empty if the network has no Solana
 	ICPRootKey []byte // nil if the network has no Internet Computer
+
+	Rollups []RollupListing
 }
 
 // NewGenesis returns the genesis that [Start] writes for a new network.
-func NewGenesis(o Options, members []ledger.Member, on LocalChains, now time.Time) (ledger.Genesis, error) {
-	g := genesisOf(o, members, on.BitcoinHeight, on.EthereumHeight, on.USDT, now)
+func NewGenesis(o Options, members []ledger.Member, on LocalChains, now time.Time) (g ledger.Genesis, err error) {
+	g = genesisOf(o, members, on.BitcoinHeight, on.EthereumHeight, on.USDT, now)
 	listFurther(&g, on)
-	if o.Model == nil {
-		return g, nil
+	if o.Model != nil {
+		if g, err = withModel(g, *o.Model); err != nil {
+			return g, err
+		}
 	}
-	return withModel(g, *o.Model)
+	for _, l := range on.Rollups {
+		l.addTo(&g)
+	}
+	sortListing(&g)
+	return g, nil
 }
 
 // withModel returns g with the settings of model. Each entry starts as a copy of the model's, so a

@@ -218,9 +218,13 @@ func (n *Network) newGuardian(dir string, others ...string) (*guardian.Guardian,
 	}
 	s := guardian.Settings{
 		Genesis: n.Genesis.Hash(), Bitcoin: rpc.URL, Cookie: cookie, Patience: guardian.Duration(patience),
-		Venues: n.Venues,
+		Venues: n.Venues, Networks: map[string]string{},
 	}
 	for _, chain := range others {
+		if address.IsFurtherNetwork(chain) {
+			s.Networks[chain] = n.ChainURLs[chain]
+			continue
+		}
 		*map[string]*string{ledger.Ethereum: &s.Ethereum, ledger.Solana: &s.Solana, ledger.ICP: &s.ICP}[chain] = n.ChainURLs[chain]
 	}
 	for _, np := range n.Nodes {

@@ -33,6 +33,9 @@ func newTestnetCmd() *cobra.Command {
 the Internet Computer (its ledgers). The testnet mines blocks, serves a price feed, and waits
 until the cluster is ready to lend.
 
+--chains can also name base and arbitrum. Each is a further Ethereum node behind a proxy that
+behaves like that rollup.
+
 Ctrl-C stops everything and keeps the data directory. Pass the same --dir to resume the network.
 While it runs, you can stop and restart single nodes with the "stop" and "start" subcommands.
 
@@ -48,6 +51,7 @@ moves all funds to new keys while a loan is running.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --demo --json
+  coffer testnet --chains btc,eth,base
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
 		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -129,12 +133,12 @@ moves all funds to new keys while a loan is running.`,
 	f.IntVar(&o.F, "traitors", 1, "number of Byzantine members to tolerate")
 	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold equal to the number of nodes")
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
-	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol and icp (default: all four, or all but sol without Node.js)")
+	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, and --demo=rekey a key rotation")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
-	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newEthNodeCmd())
+	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
 	return cmd
 }
 
@@ -205,7 +209,7 @@ func (c controlFlags) print(cmd *cobra.Command, text string, doc map[string]any)
 func newFaucetCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
 		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins to an address",
-		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net",
+		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net\n  coffer testnet faucet usdc.base 0x71C7… 50000 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(3)),
 	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
 		r, err := faucetRequest(a[0], a[1], a[2])
@@ -230,9 +234,10 @@ func newFaucetCmd() *cobra.Command {
 
 // faucetRequest parses the user's arguments into a faucet request.
 func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error) {
-	r.Asset, _, _ = strings.Cut(strings.ToUpper(typed.Clean(asset)), ".") // usdt.eth is the pool
+	symbol, network, _ := strings.Cut(strings.ToLower(typed.Clean(asset)), ".") // usdt.eth is the pool
+	r.Asset = strings.ToUpper(symbol)
 	const solana, icp = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1", "icp:test"
-	chains, decimals := []string{"eip155:1337"}, uint8(18)
+	chains, decimals := []string{testnetEthereum}, uint8(18)
 	switch r.Asset {
 	case "BTC":
 		chains, decimals = []string{"bip122:0f9188f13cb7b2c71f2a335e3a4fc328"}, 8 // regtest
@@ -248,12 +253,17 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	default:
 		return r, cli.Usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC and ICP if their chains are running", typed.Shown(asset))
 	}
+	if id := testnet.RollupCAIP2(network); id != "" {
+		chains, r.Asset = []string{id}, symbol+"."+network
+	} else if address.IsFurtherNetwork(network) {
+		return r, cli.Usagef("the faucet has no %s: a testnet's rollups are %s", typed.Shown(asset), strings.Join(testnet.RollupNames(), " and "))
+	}
 	a, err := typed.Address(to, chains...)
 	if err != nil {
 		return r, cli.UsageError(err)
 	}
 	r.Address = a.Address
-	r.Amount, err = plainAmount(amount, decimals, r.Asset)
+	r.Amount, err = plainAmount(amount, decimals, strings.ToUpper(symbol))
 	return r, err
 }
 
