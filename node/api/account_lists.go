@@ -14,8 +14,8 @@ import (
 // Forms of the IDs that serve as cursors.
 var (
 	numberForm   = regexp.MustCompile(`^[0-9]{1,20}$`)
-	inflowForm   = regexp.MustCompile(`^(0x)?[0-9a-f]{64}[:@][0-9]+$`)
-	activityForm = regexp.MustCompile(`^(inflow:(0x)?[0-9a-f]{64}[:@][0-9]+|[a-z-]+:[0-9a-f]+)$`)
+	inflowForm   = regexp.MustCompile(`^([a-z0-9-]+:)?(0x)?[0-9a-f]{64}[:@][0-9]+$`)
+	activityForm = regexp.MustCompile(`^(inflow:([a-z0-9-]+:)?(0x)?[0-9a-f]{64}[:@][0-9]+|[a-z-]+:[0-9a-f]+)$`)
 )
 
 // depositsOf lists an account's deposits. It scans those in the state, which are the open ones and
@@ -47,6 +47,8 @@ func (r records) payoutsOf(ctx context.Context, account ledger.AccountID) (listi
 	l := listing[ledger.Outflow]{
 		sources: []source[ledger.Outflow]{func(newest, oldest uint64) iter.Seq2[ledger.Outflow, error] {
 			return r.archived.Payouts(account, newest, oldest)
+		}, func(newest, oldest uint64) iter.Seq2[ledger.Outflow, error] {
+			return r.archived.Returns(account, newest, oldest)
 		}},
 		find: func(id string) (ledger.Outflow, bool, error) {
 			n, err := strconv.ParseUint(id, 10, 64)
@@ -54,7 +56,7 @@ func (r records) payoutsOf(ctx context.Context, account ledger.AccountID) (listi
 				return ledger.Outflow{}, false, nil
 			}
 			o, ok, err := r.payout(n)
-			return o, ok && o.Account == account, err
+			return o, ok && ownerOf(o) == account, err
 		},
 		form:    numberForm,
 		id:      func(o ledger.Outflow) string { return strconv.FormatUint(o.ID, 10) },
@@ -62,7 +64,7 @@ func (r records) payoutsOf(ctx context.Context, account ledger.AccountID) (listi
 		compare: func(a, b ledger.Outflow) int { return cmp.Compare(b.ID, a.ID) },
 	}
 	err := scan(ctx, r.Outflows.All(), func(o ledger.Outflow) {
-		if o.Account == account {
+		if ownerOf(o) == account {
 			l.kept = append(l.kept, o)
 		}
 	})

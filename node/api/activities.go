@@ -91,6 +91,7 @@ func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []Sigh
 	l.sources = []source[client.Activity]{ // The history comes last, so that the others limit how far back it is read.
 		converted(deposits.sources[0], func(in ledger.Inflow) (client.Activity, error) { return r.inflowActivity(in, seen), nil }),
 		converted(payouts.sources[0], r.outflowActivity),
+		converted(payouts.sources[1], r.outflowActivity),
 		told,
 	}
 	l.find = func(id string) (x client.Activity, ok bool, err error) {
@@ -132,7 +133,7 @@ const tooSmallToClaim = "the deposit is too small to claim at the current networ
 
 func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	in := v.inflow(f, seen...)
-	txid := ledger.DepositTransaction(in.ID)
+	txid := depositTxID(in.ID)
 	x := client.Activity{
 		ID: "inflow:" + in.ID, Kind: in.Purpose, Status: in.Status, State: in.State, Time: in.Counted, Pool: in.Asset, Amount: in.Amount,
 		Confirmations: in.Confirmations, Required: in.Required, Shortfall: in.Shortfall, Reason: in.Reason, Inflow: in.ID, Outflow: in.Sweep, TxID: txid,
@@ -164,6 +165,9 @@ func (r records) outflowActivity(o ledger.Outflow) (client.Activity, error) {
 	x := client.Activity{
 		ID: "outflow:" + strconv.FormatUint(w.ID, 10), Kind: outflowKind(w.Kind), Status: w.Status, State: w.State, Time: w.Created, Pool: w.Asset,
 		Amount: w.Gross, Confirmations: w.Confirmations, Required: w.Required, Outflow: w.ID, TxID: w.TxID, Paid: w.Paid,
+	}
+	if t := w.Return; t != nil {
+		x.Kind, x.Pool, x.Amount, x.Detail, x.Return = ledger.EventReturnRequested, t.FeePool, t.Fee, t.Detail, t
 	}
 	switch {
 	case o.State == ledger.Hold:
@@ -213,7 +217,7 @@ func (v view) seenActivity(x Sighting) client.Activity {
 	switch out.Shortfall = x.Shortfall; {
 	case x.Token != "":
 		out.ID, out.Time = out.ID+":"+x.Address+":"+x.Token, cmp.Or(x.FirstSeen, out.Time) // one transaction can bring several tokens
-		out.Status, out.Detail = failed, "the transfer will not be credited: "+x.Ignored+". Coffer cannot return unlisted tokens"
+		out.Status, out.Detail = failed, "the transfer will not be credited: "+x.Ignored+". "+v.unlistedAdvice(x.Chain)
 	case x.Ignored != "":
 		out.Detail = "the transfer will not be credited: " + x.Ignored
 	case x.Shortfall != nil:
@@ -307,10 +311,13 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 			return x, false
 		}
 		in, _ := v.rememberedInflow([]history.Record{r}, e.Inflow) // pruned: final long ago
-		txid := ledger.DepositTransaction(e.Inflow)
+		txid := depositTxID(e.Inflow)
 		x.ID, x.Kind, x.State, x.Reason, x.Inflow, x.TxID = "inflow:"+e.Inflow, in.Purpose, in.State, in.Reason, e.Inflow, txid
 	default:
 		return x, false
 	}
 	return v.named(x), true
 }
+
+// depositTxID returns the transaction of a deposit, or its own ID if it was counted by its address's balance.
+func depositTxID(id string) string { return cmp.Or(historyTxID(id), id) }

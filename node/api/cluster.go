@@ -100,7 +100,7 @@ func (s *server) memberList(_ context.Context, v view, _ *ReadInput) (*client.Me
 func floatTargets(c ledger.ChainParam, vaults []client.Address) map[string]string {
 	out := map[string]string{}
 	for _, a := range vaults {
-		hasFloat := address.ChainOf(c.Name).Float || c.Name == ledger.Bitcoin && a.Role == address.RolePool
+		hasFloat := address.FamilyOf(c.Name).Float || c.Name == ledger.Bitcoin && a.Role == address.RolePool
 		if hasFloat && !c.Float.IsZero() {
 			out[a.Role] = c.Float.String()
 		}
@@ -114,6 +114,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 		tip, _ := v.Tips.Get(c.Name)
 		x := client.Chain{
 			Name: c.Name, CAIP2: c.CAIP2, Height: tip.Height, Reached: atOrNil(tip.Millis), Final: c.Final, Vaults: v.vaults(c.Name), Taproot: c.Taproot,
+			Kind: c.Kind, Title: address.NetworkTitle(c.Name, c.CAIP2), Stalled: v.Stalled(c.Name), TokenReturns: v.returnsTokens(c),
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
 			x.Rate, x.Tip, x.RateAge = r.Rate, r.Tip, new(v.age(r.Millis))
@@ -127,7 +128,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 				}
 				x.Floats[a.Role] = f.Float.String()
 			}
-			if address.ChainOf(c.Name).Float && !f.Booked && !c.Float.IsZero() {
+			if address.FamilyOf(c.Name).Float && !f.Booked && !c.Float.IsZero() {
 				if x.Needs == nil {
 					x.Needs = map[string]string{}
 				}

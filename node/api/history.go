@@ -155,6 +155,7 @@ func (s *server) historyRows(ctx context.Context, v view, in *historyInput, yiel
 			height = 0
 		}
 		for i, x := range rows {
+			s.records(v).describeReturn(&x)
 			cursor := fmt.Sprintf("%d-%d", height, i+1)
 			if step.Current && i == len(rows)-1 {
 				cursor = fmt.Sprintf("%d-0", step.Height) // Newer records would not add up with these rows.

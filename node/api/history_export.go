@@ -122,6 +122,7 @@ func (s *server) periodLines(ctx context.Context, v view, account string, p clie
 		return period.Steps(ctx, func(step history.Step) bool {
 			var lines [][]string
 			for _, x := range v.rows(step, account) {
+				s.records(v).describeReturn(&x)
 				for _, line := range x.Statement() {
 					if step.Boundary {
 						line[len(line)-1] = boundaryNote(x.Kind, step.IndexDistance)

@@ -249,7 +249,7 @@ func (s *server) assets(_ context.Context, v view, _ *ReadInput) (*client.Assets
 		_, pool := v.Pools.Get(a.ID)
 		out.Assets = append(out.Assets, client.Asset{
 			ID: a.ID, Symbol: a.Symbol, Decimals: a.Decimals, Chain: a.Chain, CAIP2: c.CAIP2, Token: a.Token,
-			Pool: pool, Stable: a.Stable, Price: v.price(a.ID),
+			Pool: pool, Stable: a.Stable, Price: v.price(a.ID), PricedAs: a.PricedAs,
 		})
 	}
 	return out, nil

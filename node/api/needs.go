@@ -28,7 +28,7 @@ func (v view) needs() []client.Need {
 	add := func(kind, what string) { out = append(out, client.Need{Kind: kind, What: what}) }
 	for _, c := range v.Chains {
 		if r, _ := v.Rates.Get(c.Name); r.Millis == 0 || v.age(r.Millis)*1000 > v.Params.FeeMaxAgeMillis {
-			add("chain", fmt.Sprintf("a fee rate for %s. At least %d members must report one, and each needs a synchronized %s node", c.Name, 2*v.Epoch().F+1, address.NetworkName(c.CAIP2)))
+			add("chain", fmt.Sprintf("a fee rate for %s. At least %d members must report one, and each needs a synchronized %s node", c.Name, 2*v.Epoch().F+1, networkName(c)))
 		}
 	}
 	for _, a := range v.Assets {
@@ -93,7 +93,7 @@ func (v view) needsFloats() (out []client.Need) {
 		for _, a := range v.vaults(c.Name) {
 			w, _ := v.Vault(c.Name, a.Role)
 			missing, why := fixed.Int{}, "Until it arrives, tokens are neither credited nor paid out"
-			if s, _ := v.Senders.Get(a.Address); address.ChainOf(c.Name).Float && !s.Booked {
+			if s, _ := v.Senders.Get(a.Address); address.FamilyOf(c.Name).Float && !s.Booked {
 				missing = c.Float
 			}
 			if v.FloatWanted(w) {
@@ -102,7 +102,7 @@ func (v view) needsFloats() (out []client.Need) {
 			if native, ok := v.Native(c.Name); ok && !missing.IsZero() {
 				out = append(out, client.Need{
 					Kind: "float", Asset: native.ID, Amount: missing.String(), Address: a.Address,
-					What: fmt.Sprintf("%s at %s, the %s vault on %s. Send it from any wallet. %s", v.plainCoins(native.ID, missing), a.Address, a.Role, address.NetworkName(c.CAIP2), why),
+					What: fmt.Sprintf("%s at %s, the %s vault on %s. Send it from any wallet. %s", v.plainCoins(native.ID, missing), a.Address, a.Role, networkName(c), why),
 				})
 			}
 		}

@@ -94,10 +94,10 @@ func respell(id *string, n int) bool {
 	return true
 }
 
-// txID returns a transaction ID in its chain's form: with 0x on Ethereum, and without on Bitcoin.
+// txID returns a transaction ID in its chain's form: with 0x on EVM networks, and without on Bitcoin.
 func txID(chain, text string) string {
 	for _, name := range typed.Names(text) {
-		if strings.HasPrefix(name, "0x") == (chain == ledger.Ethereum) {
+		if strings.HasPrefix(name, "0x") == ledger.IsEVM(chain) {
 			return name
 		}
 	}

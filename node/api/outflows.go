@@ -86,12 +86,12 @@ func (v view) outflow(o ledger.Outflow, b ledger.Batch) client.Outflow {
 	asset, _ := v.Asset(o.Asset)
 	chain, _ := v.Chain(asset.Chain)
 	out := client.Outflow{
-		ID: o.ID, Kind: o.Kind.String(), Account: o.Account, Asset: o.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals,
+		ID: o.ID, Kind: o.Kind.String(), Account: ownerOf(o), Asset: o.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals,
 		State: o.State.String(), Status: v.outflowStatus(o), Paid: v.final(o), Gross: o.Gross.String(), MaxFee: o.MaxFee.String(),
 		To: o.To, Chain: asset.Chain, Batch: o.Batch, Binding: o.Binding, TxID: o.TxID,
 		Required: max(chain.Final, 1), Created: at(o.Created), Closed: atOrNil(o.Closed),
 	}
-	out.Boosted = o.Boosted
+	out.Boosted, out.Return = o.Boosted, v.tokenReturn(o)
 	if sub, ok := o.MappedSubaccount(); ok {
 		if b, err := sub.Encode(); err == nil {
 			out.Subaccount = hexOf(b[:])
@@ -289,6 +289,10 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	if v.Catching {
 		wait(client.Waiting{What: "catching up"})
 	}
+	asset, _ := v.Asset(o.Asset)
+	if w, stalled := v.outageWaiting(asset.Chain); stalled {
+		wait(w)
+	}
 	if v.Opening != nil {
 		wait(client.Waiting{What: "flip certificate"})
 	}
@@ -335,7 +339,8 @@ func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) 
 		wait(w)
 	}
 	fee, _, code := v.quote(o.Asset, o.To, o.Gross)
-	switch {
+	switch a, _ := v.Asset(o.Asset); {
+	case v.Stalled(a.Chain): // The outage is already named as the cause.
 	case code == ledger.PriceStale:
 		wait(client.Waiting{What: "price", Have: "the price is out of date"})
 	case code != ledger.OK:

@@ -425,8 +425,7 @@ type renderInput struct{ Body client.RenderRequest }
 
 func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[client.Text], error) {
 	v, b := s.view(), in.Body
-	_, signing := v.chainIDs()
-	signer, err := typed.Address(b.Signer, signing...)
+	signer, err := v.walletAddress(b.Signer)
 	if err != nil {
 		return nil, s.problem(ledger.Malformed, "signer: "+err.Error())
 	}
@@ -488,7 +487,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		if f.text == "" {
 			continue
 		}
-		if *f.at, err = typed.Address(f.text, signing...); err != nil {
+		if *f.at, err = v.walletAddress(f.text); err != nil {
 			return nil, s.problem(ledger.Malformed, f.name+": "+err.Error())
 		}
 	}
@@ -498,6 +497,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	c.CollateralPool, c.Collateral = b.CollateralPool, g.Amount(b.CollateralPool, b.Collateral)
 	c.Outflow, c.On = b.Outflow, b.On
 	if err := v.renderOffer(c, b); err != nil {
+		return nil, s.problem(ledger.Malformed, err.Error())
+	}
+	if err := v.renderReturn(c, &b); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
 	c.AutoReturn = b.AutoReturn
@@ -656,7 +658,11 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 			out.PoolAfter = after.figures(c.Pool)
 		}
 	}
-	if o, ok := after.newest(v); ok {
+	if c.Action == address.ActionReturnToken {
+		if fee, _, code := v.QuoteReturn(c.From.Address, c.Pool); code == ledger.OK {
+			out.Fee = fee.String()
+		}
+	} else if o, ok := after.newest(v); ok {
 		out.Gross, out.ExpectedAfterCaps = o.Gross.String(), atOrNil(after.ExpectedAfterCaps(o))
 		out.MinNet = minus(o.Gross, o.MaxFee).String()
 		if fee, _, code := s.quoteFor(ctx, v, o.Asset, o.To, o.Gross); code == ledger.OK {
@@ -746,6 +752,15 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 	}
 	if isOfferAction(c.Action) {
 		return offerAdvice(x.Code)
+	}
+	if c.Action == address.ActionReturnToken {
+		if why := v.returnAdvice(c, x.Code); why != "" {
+			return why
+		}
+	}
+	if a, _ := v.Asset(c.Pool); x.Code == ledger.Halted && v.Stalled(a.Chain) {
+		chain, _ := v.Chain(a.Chain)
+		return networkName(chain) + " has an outage, so nothing can be paid out there until it finalizes blocks again"
 	}
 	if x.Code != ledger.DestinationRefused {
 		return ""

@@ -93,6 +93,10 @@ var routeClasses = map[string]*admission.Class{
 	"POST /v1/requests/preview": classQuote,
 	"POST /v1/requests/render":  classQuote,
 
+	"GET /v1/accounts/{id}/token-balance":   classQuote,
+	"GET /v1/accounts/{id}/token-return":    classQuote,
+	"GET /v1/accounts/{id}/unlisted-tokens": classScan,
+
 	"GET /v1/solana/balances/{address}": classQuote,
 	"GET /v1/solana/blockhash":          classQuote,
 

@@ -51,7 +51,7 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 	if n, err := typed.Number(q, "outflow"); err == nil {
 		o, ok, err := s.records(v).payout(n)
 		if unread = err; ok {
-			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: o.Account})
+			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: ownerOf(o)})
 		}
 	}
 	if strings.HasPrefix(strings.ToLower(q), "liquidation") { // as a list of activities names it
@@ -89,7 +89,19 @@ func (v view) spellings(q string) []string {
 	if index, deposits, ok := typed.Block(q, tokens...); ok {
 		return append(deposits, index)
 	}
-	return typed.Names(q)
+	return v.depositIDs(q)
+}
+
+// depositIDs is typed.Names for a cluster's networks. A deposit that is named without a network may be on any.
+func (v view) depositIDs(text string) (ids []string) {
+	for _, id := range typed.Names(text) {
+		if strings.ContainsAny(id, ":@") {
+			ids = append(ids, v.onEveryNetwork(id)...)
+		} else {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // findAddress: one of ours, or a wallet that controls an account.
@@ -160,7 +172,8 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 			switch {
 			case e.TxID == q && e.Event.Outflow != 0:
 				payouts = append(payouts, e.Event.Outflow)
-				add(client.Find{Kind: "outflow", ID: strconv.FormatUint(e.Event.Outflow, 10), Account: e.Event.Account})
+				o, _, _ := s.records(v).payout(e.Event.Outflow) // Only the payout names the account of a return.
+				add(client.Find{Kind: "outflow", ID: strconv.FormatUint(e.Event.Outflow, 10), Account: cmp.Or(e.Event.Account, ownerOf(o))})
 			case e.Inflow == q || ledger.DepositTransaction(e.Inflow) == q:
 				a, _ := v.Asset(e.Event.Asset)
 				add(client.Find{Kind: "inflow", ID: e.Inflow, Account: e.Event.Account, Chain: a.Chain})
@@ -180,7 +193,7 @@ func (r records) findArchivedPayouts(txid string, add func(client.Find)) error {
 		if n++; err != nil || n > maxFinds {
 			return err
 		}
-		add(client.Find{Kind: "outflow", ID: strconv.FormatUint(o.ID, 10), Account: o.Account})
+		add(client.Find{Kind: "outflow", ID: strconv.FormatUint(o.ID, 10), Account: ownerOf(o)})
 	}
 	return nil
 }
@@ -196,7 +209,7 @@ func (s *server) findRequest(id ledger.Hash, add func(client.Find)) {
 // findDeposits finds the deposits of a transaction, in the order of their IDs.
 func (r records) findDeposits(txid string, add func(client.Find)) (gap error) {
 	var found []ledger.Inflow
-	for _, prefix := range []string{txid + ":", txid + "/"} {
+	for _, prefix := range append(r.onEveryNetwork(txid+":"), txid+"/") {
 		n := 0
 		for id, in := range r.Inflows.From(prefix) {
 			if n++; !strings.HasPrefix(id, prefix) || n > maxFinds {
@@ -209,7 +222,7 @@ func (r records) findDeposits(txid string, add func(client.Find)) (gap error) {
 		if gap = err; err != nil || len(found) >= maxDepositsRead {
 			break
 		}
-		if strings.HasPrefix(in.ID, txid) { // A block's index is the transaction of a deposit of every token.
+		if _, id := address.CutNetwork(in.ID); strings.HasPrefix(id, txid) { // A block's index is the transaction of a deposit of every token.
 			found = append(found, in)
 		}
 	}
@@ -230,7 +243,7 @@ func (s *server) findSent(v view, txid string, add func(client.Find)) {
 		b, _ := v.Batches.Get(id)
 		for _, n := range b.Outflows {
 			o, _ := v.Outflows.Get(n)
-			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: o.Account})
+			add(client.Find{Kind: "outflow", ID: strconv.FormatUint(n, 10), Account: ownerOf(o)})
 		}
 	}
 }
@@ -257,19 +270,32 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 	if raw, err := typed.Hex(txid, len(ledger.Hash{})); err != nil || txid != "0x"+hex.EncodeToString(raw) {
 		return f, false, nil
 	}
-	to, height, err := s.b.PaidTo(ctx, txid)
+	for _, c := range v.Chains {
+		if !ledger.IsEVM(c.Name) {
+			continue
+		}
+		if f, ok, err = s.findEtherOn(ctx, v, c.Name, txid); ok || err != nil {
+			break
+		}
+	}
+	return f, ok, err
+}
+
+func (s *server) findEtherOn(ctx context.Context, v view, chain, txid string) (f client.Find, ok bool, err error) {
+	to, height, err := s.paidTo(ctx, chain, txid)
 	if err != nil {
-		s.log.Debug("api: transaction lookup failed", "txid", txid, "err", err)
+		s.log.Debug("api: transaction lookup failed", "chain", chain, "txid", txid, "err", err)
 		return f, false, nil
 	}
-	w, ok := v.Watched.Get(ledger.Ethereum + "/" + to)
+	w, ok := v.Watched.Get(chain + "/" + to)
 	if !ok || w.Account == "" {
 		return f, false, nil
 	}
-	f = client.Find{Kind: "address", ID: to, Account: w.Account, Chain: ledger.Ethereum, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)}
+	f = client.Find{Kind: "address", ID: to, Account: w.Account, Chain: chain, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)}
 	counted := uint64(math.MaxUint64) // the first balance that it is in
-	for id, in := range v.Inflows.From(to + "@") {
-		if in.Address != to || !strings.HasPrefix(id, to+"@") {
+	name := address.OnNetwork(chain, to)
+	for id, in := range v.Inflows.From(name + "@") {
+		if in.Address != to || !strings.HasPrefix(id, name+"@") {
 			break
 		}
 		if in.Height >= height && in.Height < counted {
@@ -277,8 +303,8 @@ func (s *server) findEther(ctx context.Context, v view, q string) (f client.Find
 			f = client.Find{Kind: "inflow", ID: id, Account: in.Account, Chain: in.Chain}
 		}
 	}
-	for in, err := range s.records(v).archived.DepositsAt(to, height) {
-		if err != nil && v.mayHaveArchivedEther(to, height, counted) {
+	for in, err := range s.records(v).archived.DepositsAt(name, height) {
+		if err != nil && v.mayHaveArchivedEther(chain, to, height, counted) {
 			return f, false, err
 		}
 		if err == nil && in.Height < counted {
@@ -294,10 +320,10 @@ const maxHeightsProbed = 8192
 
 // mayHaveArchivedEther reports whether a deposit that is not in the state may have been counted at an address,
 // from one height up to but not including another. Every archived deposit has a tombstone.
-func (v view) mayHaveArchivedEther(to string, from, below uint64) bool {
-	tip, _ := v.Tips.Get(ledger.Ethereum)
+func (v view) mayHaveArchivedEther(chain, to string, from, below uint64) bool {
+	tip, _ := v.Tips.Get(chain)
 	for height := from; height < below && height <= tip.Height; height++ {
-		if height-from == maxHeightsProbed || v.Counted(ledger.NativeID(to, height)) {
+		if height-from == maxHeightsProbed || v.Counted(ledger.NativeIDOn(chain, to, height)) {
 			return true
 		}
 	}
@@ -319,8 +345,7 @@ type walletInput struct {
 }
 
 func (s *server) wallet(_ context.Context, v view, in *walletInput) (*client.WalletAccounts, error) {
-	_, signing := v.chainIDs()
-	wallet, err := typed.Address(in.Wallet, signing...)
+	wallet, err := v.walletAddress(in.Wallet)
 	if err != nil {
 		return nil, s.problem(ledger.Malformed, "wallet: "+err.Error())
 	}

@@ -71,6 +71,10 @@ type server struct {
 
 	addresses AddressObserver // nil: the backend is none
 	solana    SolanaReader    // nil if the backend does not implement it
+	evm       EVMReader       // nil if the backend does not implement it
+
+	// askEndpoint calls the node's chain endpoint within the limits that all such calls share.
+	askEndpoint func(ctx context.Context, ask func(context.Context) error) error
 
 	calls, posts, opens, byAccount, probed *buckets
 
@@ -104,6 +108,7 @@ func New(b Backend, cfg Config) http.Handler {
 	s.histories(api)
 	s.searches(api)
 	s.solanaWallets(api)
+	s.tokenReturns(api)
 	describe(api)
 	mux.HandleFunc("GET /llms.txt", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -146,8 +151,9 @@ func build(b Backend, cfg Config, title string) (*server, *routeTable, huma.API)
 }
 
 func newServer(b Backend, cfg Config) *server {
+	m := newMetered(b)
 	s := &server{
-		b: newMetered(b), log: cfg.Log, history: cfg.History, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
+		b: m, askEndpoint: m.askEndpoint, log: cfg.Log, history: cfg.History, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
@@ -158,6 +164,7 @@ func newServer(b Backend, cfg Config) *server {
 	}
 	s.addresses, _ = b.(AddressObserver)
 	s.solana, _ = b.(SolanaReader)
+	s.evm, _ = b.(EVMReader)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

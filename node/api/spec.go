@@ -158,6 +158,7 @@ var actions = []string{
 	address.ActionUnlinkWallet, address.ActionAddPayoutAddress, address.ActionRemovePayoutAddress, address.ActionRequirePayoutList,
 	address.ActionLockBond, address.ActionReleaseBond, address.ActionObject, address.ActionRedeem, address.ActionCancel,
 	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer, address.ActionRefillFloat,
+	address.ActionReturnToken,
 }
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}
@@ -172,7 +173,7 @@ var vocabulary = func() map[string][]string {
 	for s := ledger.Queued; s <= ledger.Hold; s++ {
 		payouts = append(payouts, s.String())
 	}
-	for k := ledger.OutflowBorrow; k <= ledger.OutflowMove; k++ {
+	for k := ledger.OutflowBorrow; k <= ledger.OutflowReturn; k++ {
 		kinds = append(kinds, k.String())
 	}
 	for k := ledger.AttemptFirst; k <= ledger.AttemptCancel; k++ {
@@ -192,7 +193,8 @@ var vocabulary = func() map[string][]string {
 		}
 	}
 	add(codes, `Problem.code Request.code Result.code RequestWhy.code LedgerFrame.code HistoryRow.code Preview.code Block.code
-		AtRiskAccount.code Decided.code Loan.waits Return.waits FloatOffer.code Claims.reason Credit.reason Activity.reason Health.unknown FeeQuote.unknown`)
+		AtRiskAccount.code Decided.code Loan.waits Return.waits FloatOffer.code Claims.reason Credit.reason Activity.reason Health.unknown FeeQuote.unknown
+		ReturnQuote.code ReturnFee.unknown`)
 	add(actions, `LedgerFrame.action RenderRequest.action RequestWhy.action`)
 	add(address.Schemes(), `Signed.scheme Submission.scheme RenderRequest.scheme Cluster.schemes`)
 	add(statusWords, `Request.status Outflow.status OutflowDetail.status Inflow.status InflowDetail.status InflowWhy.status Loan.status Sighting.status`)

@@ -132,7 +132,7 @@ const lowFloatDivisor = 4
 func (v view) needsBuyers() (out []client.Need) {
 	for _, c := range v.Chains {
 		quarter, _ := fixed.DivFloor(c.Float, fixed.New(lowFloatDivisor))
-		low := address.ChainOf(c.Name).Float && slices.ContainsFunc(v.vaults(c.Name), func(a client.Address) bool {
+		low := address.FamilyOf(c.Name).Float && slices.ContainsFunc(v.vaults(c.Name), func(a client.Address) bool {
 			s, _ := v.Senders.Get(a.Address)
 			return s.Booked && s.Float.Less(quarter)
 		})
@@ -143,7 +143,7 @@ func (v view) needsBuyers() (out []client.Need) {
 		if offered := v.unfilledOffers(coin.ID); offered != "" {
 			out = append(out, client.Need{Kind: "float-offer", What: fmt.Sprintf(
 				"a buyer for the %s in unfilled float offers, because a float on %s is low. Run coffer liquidator with a supply of %s, or refill the float with coffer vote float",
-				offered, address.NetworkName(c.CAIP2), coin.Symbol)})
+				offered, networkName(c), coin.Symbol)})
 		}
 	}
 	return out

@@ -119,6 +119,9 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 		return words
 	}
 	amount := func(units string) string { return plainAmount(units, w.Decimals, w.Symbol) }
+	if w.Action == address.ActionReturnToken && code == ledger.InsufficientBalance {
+		return "the fee is " + amount(w.Found) + ", but the account's supply is " + amount(w.Limit)
+	}
 	switch code {
 	case ledger.BelowMin:
 		return "the amount must be at least " + amount(w.Limit)
@@ -224,7 +227,7 @@ func ofBps(text string) string {
 
 type inflowInput struct {
 	ReadInput
-	ID      string `path:"id" maxLength:"200" doc:"The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit."`
+	ID      string `path:"id" maxLength:"200" doc:"The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit."`
 	Account string `query:"account" doc:"The deposit's account. It is needed for a deposit that is not attested yet."`
 }
 
@@ -238,7 +241,7 @@ type foundInflow struct {
 // findInflow looks for a deposit by each id that may have been meant, its transaction's
 // included.
 func (s *server) findInflow(ctx context.Context, v view, in *inflowInput) (out foundInflow, err error) {
-	for _, id := range typed.Names(in.ID) {
+	for _, id := range v.depositIDs(in.ID) {
 		named := *in
 		named.ID = id
 		f, why := s.inflowNamed(v, &named)
@@ -249,7 +252,7 @@ func (s *server) findInflow(ctx context.Context, v view, in *inflowInput) (out f
 			out, err = f, why
 		}
 	}
-	if strings.ContainsAny(in.ID, ":@") {
+	if strings.ContainsAny(typed.Names(in.ID)[0], ":@") {
 		return out, err
 	}
 	finds, e := s.search(ctx, v, &searchInput{Q: in.ID})
@@ -318,8 +321,10 @@ func (s *server) inflowNamed(v view, in *inflowInput) (out foundInflow, err erro
 
 // sameDeposit: a transaction stands for its one deposit.
 func sameDeposit(a, b string) bool {
-	txA, _, wholeA := strings.Cut(a, ":")
-	txB, _, wholeB := strings.Cut(b, ":")
+	_, restA := address.CutNetwork(a)
+	_, restB := address.CutNetwork(b)
+	txA, _, wholeA := strings.Cut(restA, ":")
+	txB, _, wholeB := strings.Cut(restB, ":")
 	return a == b || txA == txB && !(wholeA && wholeB)
 }
 
@@ -443,7 +448,9 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 func (s *server) whySeen(v view, x *client.Sighting, out *client.InflowWhy, wait func(what, have, need string)) {
 	switch {
 	case x.Ignored != "":
-		out.Detail = "the transfer will not be credited: " + x.Ignored
+		if out.Detail = "the transfer will not be credited: " + x.Ignored; x.Token != "" {
+			out.Detail += ". " + v.unlistedAdvice(x.Chain)
+		}
 	case x.Shortfall != nil:
 		out.Detail = tooSmallToSweep
 		wait("deposit", v.coins(x.Asset, fixed.MustParse(x.Shortfall.Found)), v.coins(x.Asset, fixed.MustParse(x.Shortfall.Minimum)))
@@ -478,6 +485,9 @@ func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait f
 	if v.Catching {
 		wait("catching up", "", "")
 	}
+	if w, stalled := v.outageWaiting(f.Chain); stalled {
+		out.WaitingFor = append(out.WaitingFor, w)
+	}
 	if _, _, code := v.quote(f.Asset, f.Address, f.f.Amount); code != ledger.OK {
 		wait("fee rate", "the fee for the transfer to the vault is unknown ("+string(code)+")", "a current fee rate and current prices")
 	}
@@ -491,7 +501,7 @@ func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait f
 	if native, have, need, short := v.SweepLacksFloat(f.Address, f.Asset); short {
 		wait("gas float", v.coins(native, have), v.coins(native, need)+", "+v.floatSource(native))
 	}
-	if sender, ok := v.Senders.Get(f.Address); ok && sender.Open > 0 {
+	if sender := v.SenderOn(f.Chain, f.Address); sender.Open > 0 {
 		wait("prior outflow", "an earlier sweep from this address is still pending", "")
 	}
 }

@@ -191,6 +191,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/accounts/{id}/token-balance": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Ask a token's contract for the balance of one of an account's addresses */
+        get: operations["get-token-balance"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/{id}/token-return": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the fee of returning an unlisted token, and anything that prevents the return */
+        get: operations["get-token-return-quote"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/{id}/unlisted-tokens": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the unlisted tokens that this node has seen arrive at an account's addresses */
+        get: operations["get-unlisted-tokens"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/archive/{number}": {
         parameters: {
             query?: never;
@@ -998,7 +1049,7 @@ export interface components {
              * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received.
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return";
             /**
              * Format: int64
              * @description The liquidation's ID, which is its log index.
@@ -1047,6 +1098,8 @@ export interface components {
              * @description The time at which the operation began.
              */
             time: string;
+            /** @description For the kind token-return, the return. The activity's pool and amount are those of its fee. */
+            tokenReturn?: components["schemas"]["TokenReturn"];
             /** @description The transaction ID on the chain. */
             txid?: string;
         };
@@ -1109,6 +1162,8 @@ export interface components {
             pool: boolean;
             /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
+            /** @description The symbol whose price the asset has, if it is not its own. A bridged token keeps that price even if its bridge fails. */
+            pricedAs?: string;
             /** @description True for a US dollar stablecoin. As collateral, it is valued at no more than $1. */
             stable: boolean;
             /** @description The asset's symbol, for display. */
@@ -1487,6 +1542,8 @@ export interface components {
              * @description The greatest block height that factQuorum members have attested.
              */
             height: number;
+            /** @description The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks. */
+            kind?: string;
             local?: components["schemas"]["LocalChain"];
             /** @description The display name. */
             name: string;
@@ -1499,6 +1556,8 @@ export interface components {
              * @description The ledger time at which the height was attested.
              */
             reached?: string;
+            /** @description True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there. */
+            stalled?: boolean;
             /** @description On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses. */
             taproot?: boolean;
             /**
@@ -1506,6 +1565,10 @@ export interface components {
              * @description The priority fee. On Ethereum it is in wei.
              */
             tip?: number;
+            /** @description The network's name for people, such as Bitcoin, Base or Arbitrum One. Nodes of earlier releases omit it. */
+            title?: string;
+            /** @description True if unlisted tokens can be returned on this network. */
+            tokenReturns?: boolean;
             /** @description The cluster's vault addresses on this chain. Absent until the cluster has generated its keys. */
             vaults?: components["schemas"]["Address"][];
         };
@@ -2180,6 +2243,8 @@ export interface components {
              * @description The ledger time.
              */
             time: string;
+            /** @description For the kinds token-return, whose amount is the fee, and token-return-ended: the return as it stands now. */
+            tokenReturn?: components["schemas"]["TokenReturn"];
             /** @description The transaction ID on the chain. */
             txid?: string;
         };
@@ -2414,7 +2479,7 @@ export interface components {
              * @description The request's action, as it appears on the first line of the signed message.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
             /**
              * @description The request's result: OK or a rejection code.
              * @enum {string}
@@ -2919,7 +2984,7 @@ export interface components {
              * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.
              * @enum {string}
              */
-            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move";
+            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move" | "return";
             /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
             /** @description The amount that the destination receives, in base units: gross minus fee. */
@@ -2947,6 +3012,8 @@ export interface components {
             symbol: string;
             /** @description The destination address. */
             to: string;
+            /** @description Present if the payout returns an unlisted token. Its asset is then the network's native coin, and its own amounts are 0. */
+            tokenReturn?: components["schemas"]["TokenReturn"];
             /** @description The ID of the final transaction. */
             txid?: string;
         };
@@ -3011,7 +3078,7 @@ export interface components {
              * @description The payout's purpose. refund is the claim of a suspended deposit. sweep, gas, recoup, merge and move are transfers between the cluster's own addresses. A move brings funds to new keys after a key rotation.
              * @enum {string}
              */
-            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move";
+            kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move" | "return";
             /** @description The signing sessions in which this node took part, and the transactions that it broadcast. */
             local: components["schemas"]["OutflowSessions"];
             /** @description The maximum fee, in base units of the asset. */
@@ -3045,6 +3112,8 @@ export interface components {
             symbol: string;
             /** @description The destination address. */
             to: string;
+            /** @description Present if the payout returns an unlisted token. Its asset is then the network's native coin, and its own amounts are 0. */
+            tokenReturn?: components["schemas"]["TokenReturn"];
             /** @description The ID of the final transaction. */
             txid?: string;
         };
@@ -3857,7 +3926,7 @@ export interface components {
              * @example Borrow
              * @enum {string}
              */
-            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
+            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
             /** @description The amount in base units, or max. */
             amount?: string;
             /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
@@ -3882,6 +3951,8 @@ export interface components {
             expires?: string;
             /** @description For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this. */
             feeOnTop?: boolean;
+            /** @description For Return token, the account's deposit or repayment address that holds the token. It is on the network of pool, which pays the fee. */
+            from?: string;
             /** @description The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion. */
             maxFee?: string;
             /** @description For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit. */
@@ -3931,11 +4002,15 @@ export interface components {
             targetHealthFactor?: string;
             /** @description The destination, as a CAIP-10 address. */
             to?: string;
+            /** @description For Return token, the token's contract. */
+            token?: string;
             /**
              * @description For Repay with collateral, the health factor below which a standing offer can be filled. It has two decimals.
              * @example 1.15
              */
             triggerHealthFactor?: string;
+            /** @description For Return token, the amount in base units of the token. */
+            units?: string;
             /** @description For Unlink wallet, the wallet to unlink, as a CAIP-10 address. */
             wallet?: string;
         };
@@ -3991,7 +4066,7 @@ export interface components {
              * @description The request's action. Absent if this node has only the stored result.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
             /** @description The requested amount in base units, or max. */
             amount?: string;
             /**
@@ -4116,6 +4191,52 @@ export interface components {
              * @enum {string}
              */
             waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+        };
+        ReturnFee: {
+            /**
+             * Format: int32
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
+             */
+            decimals: number;
+            /** @description The current fee, in base units. It is 0 if the address still holds enough gas. */
+            fee?: string;
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /** @description The suggested maximum fee, in base units. It allows for the fee rate to rise. */
+            suggestedMaxFee?: string;
+            /** @description The account's supply in the pool, from which the fee is paid, in base units. */
+            supplied: string;
+            /** @description The asset's symbol, for display. */
+            symbol: string;
+            /**
+             * @description The code that says why no quote is available.
+             * @enum {string}
+             */
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+        };
+        ReturnQuote: {
+            /** @description The account's deposit or repayment address that received the token. */
+            address: string;
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The chain's CAIP-2 ID. */
+            caip2: string;
+            /** @description The name of the EVM network. */
+            chain: string;
+            /**
+             * @description OK, or the rejection that the return would get whatever its recipient and fee pool are.
+             * @enum {string}
+             */
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description If the token cannot be returned now, a sentence that says why. */
+            detail?: string;
+            /** @description The fee in each pool of the network. One of them pays it, and it is never refunded. */
+            fees: components["schemas"]["ReturnFee"][];
+            /** @description The token's contract. */
+            token: string;
         };
         Rotation: {
             /**
@@ -4613,6 +4734,62 @@ export interface components {
             /** @description The same request as a JSON string for eth_signTypedData_v4. */
             typedData?: string;
         };
+        TokenBalance: {
+            /** @description The account's deposit or repayment address that received the token. */
+            address: string;
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The chain's CAIP-2 ID. */
+            caip2: string;
+            /** @description The name of the EVM network. */
+            chain: string;
+            /**
+             * Format: int32
+             * @description The number of decimals that the contract claims. It is unverified.
+             */
+            decimals?: number;
+            /** @description The symbol that the contract claims. It is unverified, and can imitate a listed asset. Absent unless it consists of up to 12 ASCII letters and digits. */
+            symbol?: string;
+            /** @description The token's contract. */
+            token: string;
+            /** @description The balance in the latest block, in base units. Absent if the contract reports none, which usually means that no such token exists on this network. */
+            units?: string;
+        };
+        TokenReturn: {
+            /** @description The account's deposit or repayment address that received the token. */
+            address: string;
+            /** @description The chain's CAIP-2 ID. */
+            caip2: string;
+            /** @description The name of the EVM network. */
+            chain: string;
+            /** @description The result, as a sentence. */
+            detail?: string;
+            /** @description The fee, in base units of the fee pool's asset. It is never refunded. */
+            fee: string;
+            /**
+             * Format: int32
+             * @description The number of decimals of the fee pool's asset.
+             */
+            feeDecimals: number;
+            /** @description The pool from whose supply the account paid the fee. */
+            feePool: string;
+            /** @description The symbol of the fee pool's asset. */
+            feeSymbol: string;
+            /**
+             * @description Absent until the return has ended. sent: the token reported the transfer. unconfirmed: the call succeeded without that report. reverted: the token rejected the call. cancelled: the transaction was not mined in time.
+             * @enum {string}
+             */
+            result?: "sent" | "unconfirmed" | "reverted" | "cancelled";
+            /** @description The recipient's address. */
+            to: string;
+            /** @description The token's contract. */
+            token: string;
+            /** @description The amount, in base units of the token. */
+            units: string;
+        };
         TopUp: {
             /** @description The amount to send in a single transfer, in base units. It covers fees and minimums, and any excess is credited. 0 means that the incoming transfers are enough at current fees. */
             amount: string;
@@ -4680,6 +4857,34 @@ export interface components {
             symbol: string;
             /** @description The treasury's balance, in base units. It includes heldForFloat, and amounts that never become payable, such as fines. */
             treasuryBalance: string;
+        };
+        UnlistedToken: {
+            /** @description The account's deposit or repayment address that received the token. */
+            address: string;
+            /** @description The chain's CAIP-2 ID. */
+            caip2: string;
+            /** @description The name of the EVM network. */
+            chain: string;
+            /** @description The purpose of the address: supply or repay. */
+            purpose: string;
+            /**
+             * Format: date-time
+             * @description The time at which this node recorded the newest arrival.
+             */
+            seen?: string;
+            /** @description The token's contract. */
+            token: string;
+            /** @description The transaction of the newest arrival. */
+            txid: string;
+        };
+        UnlistedTokens: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description One entry for each token, network and address, newest first. A token stays in the list after it has been returned, and the node may have missed others. */
+            tokens: components["schemas"]["UnlistedToken"][];
         };
         Votes: {
             /**
@@ -5648,6 +5853,273 @@ export interface operations {
             };
         };
     };
+    "get-token-balance": {
+        parameters: {
+            query: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+                /** @description The name or CAIP-2 ID of a listed EVM network. */
+                chain: string;
+                /** @description The account's deposit or repayment address that holds the token. */
+                address: string;
+                /** @description The token's contract. */
+                token: string;
+            };
+            header?: never;
+            path: {
+                /** @description The account ID: 32 lowercase hex digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TokenBalance"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-token-return-quote": {
+        parameters: {
+            query: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+                /** @description The name or CAIP-2 ID of a listed EVM network. */
+                chain: string;
+                /** @description The account's deposit or repayment address that holds the token. */
+                address: string;
+                /** @description The token's contract. */
+                token: string;
+            };
+            header?: never;
+            path: {
+                /** @description The account ID: 32 lowercase hex digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReturnQuote"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-unlisted-tokens": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The account ID: 32 lowercase hex digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UnlistedTokens"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     "get-segment": {
         parameters: {
             query?: never;
@@ -6468,7 +6940,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit. */
+                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;
@@ -6555,7 +7027,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. The transaction ID alone is enough if the transaction contains only one deposit. */
+                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;

@@ -13,7 +13,7 @@ import (
 var explorerPages = []string{"tx", "transaction", "transactions", "address", "addresses", "account", "accounts"}
 
 // explorerChains are the segments that some explorers put between the page and the identifier.
-var explorerChains = []string{"btc", "btc-testnet", "eth", "sol"}
+var explorerChains = []string{"btc", "btc-testnet", "eth", "sol", "base", "arb", "arbitrum", "op", "optimism"}
 
 // icpLedger is the canister that keeps the blocks of ICP itself.
 const icpLedger = "ryjl3-tyaaa-aaaaa-aaaba-cai"

@@ -38,9 +38,18 @@ func Number(text, kind string) (uint64, error) {
 
 // Names returns the canonical IDs that a typed transaction or deposit may stand for. Bitcoin writes
 // an ID without 0x and Ethereum with it. A deposit adds :position, and an ether deposit is
-// address@height. Any other text is returned cleaned.
+// address@height. On a further EVM network, a deposit begins with the network's name and a colon.
+// Any other text is returned cleaned.
 func Names(text string) []string {
 	s := word(text)
+	if network, rest := address.CutNetwork(strings.ToLower(s)); address.IsFurtherNetwork(network) {
+		switch id := Names(rest)[0]; {
+		case strings.ContainsAny(id, ":@"):
+			return []string{address.OnNetwork(network, id)}
+		case len(id) == len("0x")+64: // A transaction's ID has no network.
+			return []string{id}
+		}
+	}
 	if before, height, ok := strings.Cut(s, "@"); ok {
 		if digits := bareHex(before); len(digits) == 40 && isHex(digits) {
 			return []string{ethereum(digits) + "@" + height}

@@ -63,6 +63,8 @@ type Cluster struct {
 	seen    map[ledger.AccountID][]api.Sighting
 	paid    map[string]payment // ether, by transaction
 
+	reported sync.Map // api.ReportedBalance by holding
+
 	history  *history.Store
 	archive  *archive.Store
 	archived []Archiving
@@ -164,6 +166,7 @@ func (c *Cluster) withKeys() *Cluster {
 	if hot, ok := c.View().Vault("eth", address.RoleHot); ok {
 		c.Say(ledger.KindFloat, ledger.FloatFact{Chain: "eth", Address: hot.Address, Amount: ether})
 	}
+	c.startBase()
 	return c
 }
 
@@ -472,13 +475,15 @@ func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units u
 	txid := fmt.Sprintf("%064x:0", c.blocks)
 	c.mu.Unlock()
 	if a.IsNative() { // Ether is attested as the balance of an address, so units is all that it has received.
-		txid = ledger.NativeID(w.Address, tip.Height)
+		txid = ledger.NativeIDOn(a.Chain, w.Address, tip.Height)
+	} else if address.IsFurtherNetwork(a.Chain) {
+		txid = address.OnNetwork(a.Chain, "0x"+txid)
 	}
 	c.Say(ledger.KindInflow, ledger.InflowFact{
 		Chain: a.Chain, ID: txid, Address: w.Address, Asset: asset, Amount: fixed.New(units), Height: tip.Height, Block: "block",
 	})
 	c.Mine(a.Chain, 12)
-	if a.Chain == "eth" {
+	if ledger.IsEVM(a.Chain) {
 		c.Settle()
 		c.Settle()
 	}
@@ -486,6 +491,11 @@ func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units u
 
 // Settle ticks until outflows are planned and has them paid, once round.
 func (c *Cluster) Settle() {
+	c.t.Helper()
+	c.settle(func(ledger.Batch) ledger.Outcome { return ledger.OutcomePaid })
+}
+
+func (c *Cluster) settle(outcome func(ledger.Batch) ledger.Outcome) {
 	c.t.Helper()
 	c.Tick(10 * time.Second)
 	v := c.View()
@@ -503,7 +513,7 @@ func (c *Cluster) Settle() {
 			fee = fixed.New(a.Bitcoin.Fee)
 		}
 		c.Say(ledger.KindFinal, ledger.FinalFact{
-			Batch: id, Body: a.Body, Outcome: ledger.OutcomePaid, TxID: fmt.Sprintf("%064x", 1_000_000+id), Fee: fee, Height: tip.Height, Block: "block",
+			Batch: id, Body: a.Body, Outcome: outcome(b), TxID: fmt.Sprintf("%064x", 1_000_000+id), Fee: fee, Height: tip.Height, Block: "block",
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -197,10 +198,13 @@ func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
 	}
 	c := address.ChainOf(chain)
 	caip2, known := p.Chains[chain]
+	if address.CheckNetworkName(chain) == nil && strings.HasPrefix(caip2, address.NamespaceEthereum+":") {
+		c = address.FamilyOf(chain) // Accounts have their Ethereum addresses on every EVM network.
+	}
 	if c.Name == "" || !known {
 		return Address{}, fmt.Errorf("no deposit addresses on chain %q", chain)
 	}
-	path := address.Path{Chain: chain, Role: c.Deposit}
+	path := address.Path{Chain: c.Name, Role: c.Deposit}
 	switch purpose {
 	case Supply:
 		path.Subaccount = address.DepositSubaccount(id)

@@ -211,6 +211,9 @@ func (c *Client) PayoutFee(ctx context.Context, pool, to, units string) (FeeQuot
 	case "DESTINATION_REFUSED":
 		return FeeQuote{}, fmt.Errorf("%w: %s", address.ErrDestination, WouldFail(pool, to))
 	default:
+		if cl, err := c.Cluster(ctx); err == nil && cl.Chain(d.Chain).Stalled {
+			return FeeQuote{}, fmt.Errorf("%s has an outage, so %s cannot be paid out until it finalizes blocks again", cl.Chain(d.Chain).Title, pool)
+		}
 		return FeeQuote{}, fmt.Errorf("no fee quote for %s is available at the moment (%s): try again, or set --max-fee", pool, d.PayoutFee.Unknown)
 	}
 	return d.PayoutFee, nil

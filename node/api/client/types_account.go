@@ -207,6 +207,8 @@ type HistoryRow struct {
 	SuppliedChange string `json:"suppliedChange,omitempty" doc:"The signed change of the supplied balance, in base units. The sum over all rows equals the position's supplied."`
 	OwedChange     string `json:"owedChange,omitempty" doc:"The signed change of the debt, in base units. The sum over all rows equals the position's owed."`
 	SuspenseChange string `json:"suspenseChange,omitempty" doc:"The signed change of the suspended balance, in base units. The sum over all rows equals the suspended amount."`
+
+	Return *TokenReturn `json:"tokenReturn,omitempty" doc:"For the kinds token-return, whose amount is the fee, and token-return-ended: the return as it stands now."`
 }
 
 // Sighting is a transfer that the responding node has seen, and that the ledger has not counted yet.
@@ -277,7 +279,7 @@ type Activities struct {
 // Activity is one operation of an account, with its status.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received."`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received."`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
 	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
 	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`
@@ -296,6 +298,8 @@ type Activity struct {
 	Outflow       uint64    `json:"outflow,omitempty"`
 	Liquidation   uint64    `json:"liquidation,omitempty"`
 	TxID          string    `json:"txid,omitempty"`
+
+	Return *TokenReturn `json:"tokenReturn,omitempty" doc:"For the kind token-return, the return. The activity's pool and amount are those of its fee."`
 }
 
 // AutoReturn describes the funds that a simple loan returns automatically once its debt is repaid.

@@ -64,6 +64,11 @@ type Chain struct {
 	Local   *LocalChain       `json:"local,omitempty"`
 
 	FloatTargets map[string]string `json:"floatTargets,omitempty" doc:"The amount of the native coin that each float is configured to start with, in base units, by vault role."`
+
+	Title        string `json:"title,omitempty" doc:"The network's name for people, such as Bitcoin, Base or Arbitrum One. Nodes of earlier releases omit it."`
+	Kind         string `json:"kind,omitempty" doc:"The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks."`
+	Stalled      bool   `json:"stalled,omitempty" doc:"True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there."`
+	TokenReturns bool   `json:"tokenReturns,omitempty" doc:"True if unlisted tokens can be returned on this network."`
 }
 
 // LocalChain is the responding node's view of a chain.

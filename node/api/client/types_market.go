@@ -148,6 +148,8 @@ type Asset struct {
 	Pool     bool   `json:"pool" doc:"True if the asset has a pool, so that it can be supplied and borrowed."`
 	Stable   bool   `json:"stable" doc:"True for a US dollar stablecoin. As collateral, it is valued at no more than $1."`
 	Price    *Price `json:"price"`
+
+	PricedAs string `json:"pricedAs,omitempty" doc:"The symbol whose price the asset has, if it is not its own. A bridged token keeps that price even if its bridge fails."`
 }
 
 // Assets lists all assets.

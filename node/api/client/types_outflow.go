@@ -29,6 +29,8 @@ type Outflow struct {
 	Required      uint64     `json:"requiredConfirmations"`
 	Created       time.Time  `json:"created"`
 	Closed        *time.Time `json:"closed,omitempty"`
+
+	Return *TokenReturn `json:"tokenReturn,omitempty" doc:"Present if the payout returns an unlisted token. Its asset is then the network's native coin, and its own amounts are 0."`
 }
 
 // OutflowDetail is a payout with all of its attempts.

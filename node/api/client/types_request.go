@@ -60,6 +60,10 @@ type RenderRequest struct {
 
 	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
 
+	From  string `json:"from,omitempty" doc:"For Return token, the account's deposit or repayment address that holds the token. It is on the network of pool, which pays the fee."`
+	Token string `json:"token,omitempty" doc:"For Return token, the token's contract."`
+	Units string `json:"units,omitempty" doc:"For Return token, the amount in base units of the token."`
+
 	Offer        uint64    `json:"offer,omitempty" doc:"For Cancel offer and Fill offer, the offer's number."`
 	DiscountBps  uint64    `json:"discountBps,omitempty" doc:"For Repay with collateral, the discount on the oracle price, in basis points: 100 is 1%."`
 	MinPrice     string    `json:"minPrice,omitempty" doc:"For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit."`

@@ -1,0 +1,67 @@
+package ethereum
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/erc20"
+)
+
+const (
+	selectorSymbol   = "0x95d89b41"
+	selectorDecimals = "0x313ce567"
+	// unlistedCallGas bounds the work that a stranger's contract can cause, and keeps its answer below 300 kB.
+	unlistedCallGas = 200_000
+	// maxSymbolBytes is the longest symbol that is read.
+	maxSymbolBytes = 32
+)
+
+// UnlistedBalance asks any contract for a holder's balance in the latest block, and for its symbol and decimals.
+// A contract that rejects a call or gives a malformed answer causes no error: that part of the result is empty.
+func (c *Chain) UnlistedBalance(ctx context.Context, token, holder string) (out chains.TokenBalance, err error) {
+	word, err := erc20.AddressWord(holder)
+	if err != nil {
+		return out, err
+	}
+	var answers [3]hexutil.Bytes
+	var batch []rpc.BatchElem
+	for i, data := range []string{erc20.BalanceOf + word[2:], selectorSymbol, selectorDecimals} {
+		call := map[string]any{"to": token, "data": data, "gas": hexutil.Uint64(unlistedCallGas)}
+		batch = append(batch, rpc.BatchElem{Method: "eth_call", Args: []any{call, "latest"}, Result: &answers[i]})
+	}
+	if err := c.rpc.ask(ctx, &c.state, batch); err != nil {
+		return out, fmt.Errorf("balance of token %s: %w", token, err)
+	}
+	if err := batch[0].Error; err != nil && !reverts(err) {
+		return out, fmt.Errorf("balance of token %s: %w", token, transport(err))
+	}
+	if len(answers[0]) >= 32 {
+		out.Units = new(big.Int).SetBytes(answers[0][:32])
+	}
+	out.Symbol = decodeSymbol(answers[1])
+	if d := answers[2]; len(d) >= 32 && len(bytes.TrimLeft(d[:31], "\x00")) == 0 {
+		out.Decimals = new(d[31])
+	}
+	return out, nil
+}
+
+// decodeSymbol reads a short ABI string, or the bytes32 that some early tokens return instead.
+func decodeSymbol(answer []byte) string {
+	if len(answer) == 32 {
+		return string(bytes.TrimRight(answer, "\x00"))
+	}
+	if len(answer) < 64 || new(big.Int).SetBytes(answer[:32]).Cmp(big.NewInt(32)) != 0 {
+		return ""
+	}
+	length, text := new(big.Int).SetBytes(answer[32:64]), answer[64:]
+	if length.Cmp(big.NewInt(int64(min(len(text), maxSymbolBytes)))) > 0 {
+		return ""
+	}
+	return string(text[:length.Int64()])
+}
