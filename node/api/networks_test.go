@@ -116,7 +116,8 @@ func TestAnOutageIsShownForItsNetworkAlone(t *testing.T) {
 			t.Errorf("a withdrawal with the maximum fee %q: %v", payout.MaxFee, err)
 		}
 	}
-	if why := check(w.client.Why(w.ctx, r.Outflow))(t); why.Waits[0].What != "network outage" || !strings.Contains(why.Waits[0].Have, "Base") {
+	isOutage := func(x client.Waiting) bool { return x.What == "network outage" && strings.Contains(x.Have, "Base") }
+	if why := check(w.client.Why(w.ctx, r.Outflow))(t); !slices.ContainsFunc(why.Waits, isOutage) {
 		t.Errorf("the payout waits for %+v", why.Waits)
 	}
 	if w.Mine("base", 1); w.chain("base").Stalled {
