@@ -50,8 +50,8 @@ type Chain interface {
 	// chain alone: what any ledger believes about its coins can only take something
 	// out of it. Two members that name the same block and ask alike name the same amount. c is the
 	// follower's cursor, which vouches for the block. ErrNoBalance: the block is not
-	// read yet, or is more than 144 below the best one, or the node has no state of
-	// it any more; asked again later, or about another block, there may be an answer.
+	// read yet, or is more than 144 below the best one (except on a rollup), or the node
+	// has no state of it any more; asked again later, or about another block, there may be an answer.
 	Custody(ctx context.Context, v View, c Cursor, ask Ask) (Held, error)
 
 	// Broadcast sends a finished transaction, any number of times. Nil means
@@ -240,6 +240,9 @@ type Anchor struct {
 	Name     string // as in ledger.Batch
 	Batch    uint64
 	Attempts []ledger.Attempt
+	// Height is where the ledger has recorded the anchor's spend, or 0. A rollup's follower looks there first,
+	// which spares it a long search if its chain node no longer has the state of that time.
+	Height uint64
 }
 
 // Observations is the picture after one step. It repeats itself: whoever
@@ -248,7 +251,7 @@ type Observations struct {
 	Behind uint64              // blocks that the node has and this picture lacks
 	Again  uint64              // blocks still to be looked at again, for addresses registered late or by Rescan, and coins to be verified
 	Tip    ledger.HeightReport // to be attested: best block read; Ethereum: finalized
-	Head   ledger.HeightReport // best block read
+	Head   ledger.HeightReport // best block read; on a rollup a safe one, and spends may lie above it
 	Blocks map[uint64]string   // recent best chain, height → block hash
 	Forked bool                // the best chain lately left one that was final (Bitcoin): nothing may be signed on it
 

@@ -35,7 +35,13 @@ func Together(t *testing.T, w Numbered) {
 			_, err := c.Consumed(ctx, []string{b.Anchor.Name})
 			return err
 		},
-		"broadcast": func() error { return c.Broadcast(ctx, raw.Bytes) },
+		"broadcast": func() error {
+			err := c.Broadcast(ctx, raw.Bytes)
+			if r, rollup := w.(Rollup); rollup && !r.Replaces() && errors.Is(err, chains.ErrAnchorSpent) {
+				return nil // The sequencer has used the nonce, and the chain node does not have that block yet.
+			}
+			return err
+		},
 		"reads": func() error {
 			u, err := c.Build(b.Anchor.Attempts[1])
 			if err == nil {

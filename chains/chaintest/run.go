@@ -52,6 +52,12 @@ type Giver interface {
 	Give(t *testing.T, to string, units uint64)
 }
 
+// Rollup is a World whose blocks are too frequent for windows that count them.
+type Rollup interface {
+	// Replaces reports whether the sequencer has a pool, in which a bump replaces a waiting transaction.
+	Replaces() bool
+}
+
 // Batch is a planned payment.
 type Batch struct {
 	Addresses map[string]uint64 // ours, which it involves
@@ -410,7 +416,9 @@ func broadcast(t *testing.T, w World) {
 	b := w.Batch(t)
 	c := w.Adapter(t)
 	raw, bump := finish(t, c, b, 0), finish(t, c, b, 1)
-	for range 2 {
+	r, rollup := w.(Rollup)
+	replaces := !rollup || r.Replaces()
+	for i := 0; i < 2 && replaces; i++ {
 		if err := c.Broadcast(ctx, raw.Bytes); err != nil {
 			t.Fatalf("broadcast: %v", err)
 		}
@@ -418,7 +426,11 @@ func broadcast(t *testing.T, w World) {
 	if err := c.Broadcast(ctx, bump.Bytes); err != nil {
 		t.Fatalf("bump: %v", err)
 	}
-	if err := c.Broadcast(ctx, raw.Bytes); !errors.Is(err, chains.ErrTooCheap) {
+	lost := chains.ErrTooCheap
+	if !replaces {
+		lost = chains.ErrAnchorSpent
+	}
+	if err := c.Broadcast(ctx, raw.Bytes); !errors.Is(err, lost) {
 		t.Errorf("replaced attempt again: %v", err)
 	}
 	w.Mine(t, 1)
@@ -601,6 +613,9 @@ func custody(t *testing.T, w World) {
 	}
 	w.Mine(t, 150)
 	e.look(t, "the head", always)
+	if _, rollup := w.(Rollup); rollup {
+		return // Only the chain node's state limits how old the block may be.
+	}
 	if _, err := e.chain.Custody(ctx, e.view, e.cursor, chains.Ask{Asset: pays.Asset, Height: before.Height}); !errors.Is(err, chains.ErrNoBalance) {
 		t.Errorf("more than 144 blocks ago: %v", err)
 	}

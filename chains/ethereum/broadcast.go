@@ -4,11 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // Broadcast implements chains.Chain. A refusal is classed by looking at the
@@ -20,12 +23,15 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 	if err := tx.UnmarshalBinary(raw); err != nil {
 		return fmt.Errorf("broadcast on %s: %w: decode: %w", c.name, chains.ErrRefused, err)
 	}
+	if sender, err := types.Sender(c.signer, tx); err == nil && c.rollup != nil {
+		c.rollup.sent.add(ledger.NonceAnchor(c.name, address.EthereumAddress(sender), tx.Nonce()), tx.Hash())
+	}
 	err := c.rpc.CallContext(ctx, nil, "eth_sendRawTransaction", hexutil.Encode(raw))
 	if err == nil {
 		return nil
 	}
 	if asRPC(err) {
-		class, look := c.classify(ctx, tx)
+		class, look := c.classify(ctx, tx, err)
 		if look != nil {
 			return fmt.Errorf("broadcast %s on %s: %w", tx.Hash(), c.name, transport(look))
 		}
@@ -62,7 +68,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 }
 
 // classify says why a node refused tx; nil: it has it.
-func (c *Chain) classify(ctx context.Context, tx *types.Transaction) (class, err error) {
+func (c *Chain) classify(ctx context.Context, tx *types.Transaction, refusal error) (class, err error) {
 	var known json.RawMessage
 	if err := c.rpc.CallContext(ctx, &known, "eth_getTransactionByHash", tx.Hash()); err != nil {
 		return nil, err
@@ -74,6 +80,7 @@ func (c *Chain) classify(ctx context.Context, tx *types.Transaction) (class, err
 	if err != nil {
 		return chains.ErrRefused, nil // of another chain or type: never one of ours
 	}
+	var pending uint64
 	for _, at := range []struct {
 		block string
 		class error
@@ -84,6 +91,20 @@ func (c *Chain) classify(ctx context.Context, tx *types.Transaction) (class, err
 		}
 		if uint64(next) > tx.Nonce() {
 			return at.class, nil
+		}
+		pending = uint64(next)
+	}
+	if c.rollup != nil {
+		// The sequencer has the pool, if there is one, and the chain node only passes its answer on.
+		switch text := strings.ToLower(refusal.Error()); {
+		case strings.Contains(text, "already known"):
+			return nil, nil
+		case strings.Contains(text, "nonce too low"):
+			return chains.ErrAnchorSpent, nil
+		case strings.Contains(text, "underpriced"), strings.Contains(text, "intrinsic gas too low"): // Arbitrum's data fee has risen.
+			return chains.ErrTooCheap, nil
+		case pending < tx.Nonce(), strings.Contains(text, "nonce too high"):
+			return chains.ErrNonceGap, nil
 		}
 	}
 	var head *struct {

@@ -41,18 +41,53 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	if !listed {
 		return h, fmt.Errorf("%w: unknown asset", chains.ErrNoBalance)
 	}
-	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
-	if err != nil {
+	if h.Block, err = c.custodyBlock(ctx, cur, ask.Height); err != nil {
 		return h, err
 	}
-	if h.Block, err = s.Asked(ask.Height); err != nil {
-		return h, err
-	}
-	at := map[string]any{"blockHash": h.Block, "requireCanonical": true}
 	owners := append(slices.Clone(v.Vaults), ask.At...)
 	slices.Sort(owners)
+	owners = slices.Compact(owners)
+	var amounts []fixed.Int
+	if c.rollup != nil {
+		amounts, err = c.rollup.holdings(ctx, token, owners, h.Block)
+	} else {
+		amounts, err = c.readEach(ctx, token, owners, map[string]any{"blockHash": h.Block, "requireCanonical": true})
+	}
+	if asRPC(err) {
+		return h, fmt.Errorf("%w: %.300s", chains.ErrNoBalance, err)
+	} else if err != nil {
+		return h, err
+	}
 	var sum fixed.Calc
-	for group := range slices.Chunk(slices.Compact(owners), custodyBatch) {
+	for i, owner := range owners {
+		h.Amount = sum.Add(h.Amount, amounts[i])
+		if ask.Waits(v, owner) {
+			h.Waiting = sum.Add(h.Waiting, amounts[i])
+		} else if owner == ask.Apart {
+			h.Apart = sum.Add(h.Apart, amounts[i])
+		}
+	}
+	if err := sum.Err(); err != nil {
+		return h, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
+	}
+	return h, nil
+}
+
+// custodyBlock returns the hash of the follower's block at a height.
+func (c *Chain) custodyBlock(ctx context.Context, cur chains.Cursor, height uint64) (string, error) {
+	if c.rollup != nil {
+		return c.rollup.blockOnBranch(ctx, cur, height)
+	}
+	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
+	if err != nil {
+		return "", err
+	}
+	return s.Asked(height)
+}
+
+// readEach reads the balances of a token, or of the native coin if token is empty, with one call for each owner.
+func (c *Chain) readEach(ctx context.Context, token string, owners []string, at any) (amounts []fixed.Int, err error) {
+	for group := range slices.Chunk(owners, custodyBatch) {
 		answers := make([]hexutil.Bytes, len(group))
 		wei := make([]hexutil.Big, len(group))
 		batch := make([]rpc.BatchElem, len(group))
@@ -61,20 +96,20 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 			if token != "" {
 				word, err := erc20.AddressWord(owner)
 				if err != nil {
-					return h, fmt.Errorf("owner: %w", err)
+					return nil, fmt.Errorf("owner: %w", err)
 				}
 				data := erc20.BalanceOf + strings.TrimPrefix(word, "0x")
 				batch[i] = rpc.BatchElem{Method: "eth_call", Args: []any{map[string]string{"to": token, "data": data}, at}, Result: &answers[i]}
 			}
 		}
 		if err := c.rpc.ask(ctx, &c.state, batch); err != nil {
-			return h, err
+			return nil, err
 		}
 		for i, owner := range group {
 			if err := batch[i].Error; asRPC(err) {
-				return h, fmt.Errorf("%w: the chain node returned an error for %s: %.200s", chains.ErrNoBalance, owner, err)
+				return nil, fmt.Errorf("the chain node returned an error for %s: %w", owner, err)
 			} else if err != nil {
-				return h, transport(err)
+				return nil, transport(err)
 			}
 			amount, fits := fixed.Int{}, true
 			if token == "" {
@@ -84,18 +119,10 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 				fits = false
 			}
 			if !fits {
-				return h, fmt.Errorf("%w: balance of %s is 0x%s", chains.ErrEndpoint, owner, hex.EncodeToString(answers[i][:min(len(answers[i]), 32)]))
+				return nil, fmt.Errorf("%w: balance of %s is 0x%s", chains.ErrEndpoint, owner, hex.EncodeToString(answers[i][:min(len(answers[i]), 32)]))
 			}
-			h.Amount = sum.Add(h.Amount, amount)
-			if ask.Waits(v, owner) {
-				h.Waiting = sum.Add(h.Waiting, amount)
-			} else if owner == ask.Apart {
-				h.Apart = sum.Add(h.Apart, amount)
-			}
+			amounts = append(amounts, amount)
 		}
 	}
-	if err := sum.Err(); err != nil {
-		return h, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
-	}
-	return h, nil
+	return amounts, nil
 }

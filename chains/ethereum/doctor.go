@@ -37,7 +37,9 @@ func (s sample) hash() string { return s.header.Hash().Hex() }
 func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) []chains.Finding {
 	r := probe.Start(ctx, c.rpc.at.Client, func(ctx context.Context) error { return probe.Named("eth_chainId", c.Reach(ctx)) })
 	var head, busy sample
-	if r.Check("blocks", func() chains.Finding {
+	if c.rollup != nil {
+		c.rollup.diagnose(ctx, r, cur, now)
+	} else if r.Check("blocks", func() chains.Finding {
 		best, err := c.Best(ctx)
 		if err != nil {
 			return probe.Result(probe.Named("eth_blockNumber", err), "")

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // currentEstimates asks the chain node for the gas of the transactions that the ledger is about to plan. A
@@ -24,7 +25,7 @@ func (c *Chain) currentEstimates(ctx context.Context, asks map[string]ledger.Gas
 	needs := make([]hexutil.Uint64, len(of))
 	batch := make([]rpc.BatchElem, len(of))
 	for i, name := range of {
-		batch[i] = estimate(asks[name], &needs[i])
+		batch[i] = c.estimate(asks[name], &needs[i])
 	}
 	if err := c.rpc.ask(ctx, &c.state, batch); err != nil {
 		return nil, err
@@ -44,7 +45,7 @@ func (c *Chain) currentEstimates(ctx context.Context, asks map[string]ledger.Gas
 // currentEstimate returns the gas that a payment needs now, or 0 if it would fail.
 func (c *Chain) currentEstimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	var need hexutil.Uint64
-	e := estimate(ask, &need)
+	e := c.estimate(ask, &need)
 	err := c.rpc.CallContext(ctx, &need, e.Method, e.Args...)
 	if c.fails(ctx, ask, err) {
 		return 0, nil
@@ -52,9 +53,13 @@ func (c *Chain) currentEstimate(ctx context.Context, ask ledger.GasAsk) (uint64,
 	return uint64(need), transport(err)
 }
 
-func estimate(a ledger.GasAsk, need *hexutil.Uint64) rpc.BatchElem {
+func (c *Chain) estimate(a ledger.GasAsk, need *hexutil.Uint64) rpc.BatchElem {
+	limit := hexutil.Uint64(ledger.MaxGas)
+	if c.param.Kind == address.KindNitro { // The data fee must not make a transaction look as if it would fail.
+		limit += maxDataGasReserve / 2
+	}
 	return rpc.BatchElem{Method: "eth_estimateGas", Result: need, Args: []any{map[string]any{
-		"from": a.From, "to": a.To, "value": (*hexutil.Big)(new(big.Int).SetBytes(a.Value.Bytes())), "data": hexutil.Bytes(a.Data), "gas": hexutil.Uint64(ledger.MaxGas),
+		"from": a.From, "to": a.To, "value": (*hexutil.Big)(new(big.Int).SetBytes(a.Value.Bytes())), "data": hexutil.Bytes(a.Data), "gas": limit,
 	}}}
 }
 
@@ -73,7 +78,7 @@ func (c *Chain) fails(ctx context.Context, ask ledger.GasAsk, err error) bool {
 		return false
 	}
 	var plain, again hexutil.Uint64
-	batch := []rpc.BatchElem{estimate(ledger.GasAsk{From: ask.From, To: ask.From, Value: ask.Value}, &plain), estimate(ask, &again)}
+	batch := []rpc.BatchElem{c.estimate(ledger.GasAsk{From: ask.From, To: ask.From, Value: ask.Value}, &plain), c.estimate(ask, &again)}
 	if c.rpc.ask(ctx, &c.state, batch) != nil || batch[0].Error != nil || !asRPC(batch[1].Error) {
 		return false
 	}

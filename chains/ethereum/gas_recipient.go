@@ -66,13 +66,15 @@ func (c *Chain) estimates(ctx context.Context, asks map[string]ledger.GasAsk) ([
 // at least what a recipient without tokens needs, unless the token rejects unknown recipients.
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
 	need, err := c.currentEstimate(ctx, ask)
-	emptied, ok := c.toEmptyRecipient(ask)
-	if err != nil || need == 0 || !ok {
+	if err != nil || need == 0 {
 		return need, err
 	}
-	worst, err := c.currentEstimate(ctx, emptied)
-	if err != nil {
-		return 0, err
+	if emptied, ok := c.toEmptyRecipient(ask); ok {
+		worst, err := c.currentEstimate(ctx, emptied)
+		if err != nil {
+			return 0, err
+		}
+		need = max(need, worst)
 	}
-	return max(need, worst), nil
+	return c.executionGas(ctx, ask, need)
 }

@@ -138,6 +138,9 @@ const balancesAtOnce, fewestBalances = 250, 16
 // balances of the native coin at a block of the best chain: many in one question, or one by
 // one where a node runs no code without a contract.
 func (c *Chain) balances(ctx context.Context, owners []string, block string) ([]fixed.Int, error) {
+	if c.rollup != nil {
+		return c.rollup.holdings(ctx, "", owners, block)
+	}
 	at := map[string]any{"blockHash": block, "requireCanonical": true}
 	var out []fixed.Int
 	for size := balancesAtOnce; len(out) < len(owners); {

@@ -54,7 +54,7 @@ type Config struct {
 	User, Password string // may stand in URL instead
 }
 
-// Chain is Ethereum. It implements chains.Chain.
+// Chain is Ethereum or a further EVM network. It implements chains.Chain.
 type Chain struct {
 	name    string
 	param   ledger.ChainParam
@@ -63,6 +63,7 @@ type Chain struct {
 	tokens  map[string]string // contract → asset id
 	native  string            // asset id; empty: none is listed
 	rpc     caller
+	rollup  *rollup     // the follower on the kinds op and nitro; else nil
 	known   atomic.Bool // the node is of this chain
 	best    atomic.Uint64
 	word    atomic.Pointer[word]
@@ -116,6 +117,9 @@ func New(cfg Config) (*Chain, error) {
 		}
 		c.tokens[a.Token] = a.ID
 	}
+	if cfg.Chain.IsRollup() {
+		c.rollup = &rollup{Chain: c, now: time.Now}
+	}
 	// After the fallback to listed contracts, a block's parties are complete only for the tokens listed then.
 	c.index = follow.NewIndex(fmt.Sprint(cfg.Chain.CAIP2, slices.Sorted(maps.Keys(c.tokens))), party)
 	c.index.AddSource(at.URL)
@@ -133,11 +137,20 @@ func (c *Chain) ShareIndex(other chains.Chain) {
 }
 
 // BlockIndex implements chains.Indexer.
-func (c *Chain) BlockIndex() chains.BlockIndex { return c.index }
+func (c *Chain) BlockIndex() chains.BlockIndex {
+	if c.rollup != nil {
+		return nil
+	}
+	return c.index
+}
 
 // Watch implements chains.Chain.
 func (c *Chain) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
-	o, next, err := c.watch(ctx, v, cur)
+	watch := c.watch
+	if c.rollup != nil {
+		watch = c.rollup.watch
+	}
+	o, next, err := watch(ctx, v, cur)
 	if err != nil {
 		return chains.Observations{}, cur, fmt.Errorf("watch %s: %w", c.name, err)
 	}
@@ -218,6 +231,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 
 // Rescan implements chains.Chain.
 func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) {
+	if c.rollup != nil {
+		return c.rollup.rescan(cur, height)
+	}
 	return follow.Again(cur, c.param.CAIP2, c.param.Start, height)
 }
 
@@ -413,16 +429,12 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	if err := c.checkChain(ctx); err != nil {
 		return false, err
 	}
-	// The block is compared by its hash, because a full node has no state for a follower that is far behind.
-	hash, err := c.HashAt(ctx, o.Head.Height)
-	if err != nil && !asRPC(err) && !errors.Is(err, errNoBlock) {
+	confirms := c.confirmsHead
+	if c.rollup != nil {
+		confirms = c.rollup.confirmsBlocks
+	}
+	if ok, err := confirms(ctx, o); !ok || err != nil {
 		return false, err
-	}
-	if err != nil || hash != o.Head.Hash {
-		return false, c.checkSynced(ctx)
-	}
-	if best, err := c.Best(ctx); err != nil || best > o.Head.Height+o.Behind+maxLead {
-		return false, err // A stalled endpoint's newest block is in the best chain too.
 	}
 	var owners []string
 	var fits []func(fixed.Int) bool
@@ -450,6 +462,22 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 		if !fits[i](wei) {
 			return false, nil
 		}
+	}
+	return true, nil
+}
+
+// confirmsHead reports whether this node has the newest block of a view, and not many more.
+func (c *Chain) confirmsHead(ctx context.Context, o chains.Observations) (bool, error) {
+	// The block is compared by its hash, because a full node has no state for a follower that is far behind.
+	hash, err := c.HashAt(ctx, o.Head.Height)
+	if err != nil && !asRPC(err) && !errors.Is(err, errNoBlock) {
+		return false, err
+	}
+	if err != nil || hash != o.Head.Hash {
+		return false, c.checkSynced(ctx)
+	}
+	if best, err := c.Best(ctx); err != nil || best > o.Head.Height+o.Behind+maxLead {
+		return false, err // A stalled endpoint's newest block is in the best chain too.
 	}
 	return true, nil
 }

@@ -1,0 +1,234 @@
+package ethereum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// A rollup has too many blocks to read them all. Its follower finds deposits in the logs of ranges of safe blocks
+// (rollup_deposits.go) and spends by their nonces (rollup_spends.go), and verifies only the blocks that contain
+// either (rollup_blocks.go). The head of its chain view is the safe block up to which the logs have been read, so
+// a spend can lie above the head.
+//
+// The follower paces itself, because providers charge for calls. A step in which nothing is due sends no request,
+// and only matches what is known against the view.
+
+const (
+	// surveyEvery is the pause between two readings of the newest blocks and the fees, which take about seven
+	// calls. It and noncesEvery end just before a step of a caller that waits for 15 seconds.
+	surveyEvery = 44 * time.Second
+	// noncesEvery is the pause between two checks whether a new transaction has been mined.
+	noncesEvery = 14 * time.Second
+	// localFinality tells a development chain, which is followed without pauses, from a public rollup. The
+	// latter cannot finalize a block faster than Ethereum does, in 13 minutes.
+	localFinality = 5 * time.Minute
+	// stalledAfter is the age of the latest block from which the follower assumes an outage.
+	stalledAfter = 5 * time.Minute
+)
+
+// rollup is the follower of an OP Stack or Arbitrum network.
+type rollup struct {
+	*Chain
+	now func() time.Time
+
+	public atomic.Bool // The chain's finality is that of a public network, so the pauses apply.
+	failed atomic.Bool // A request has failed, so the next step must show that the endpoint works.
+
+	verified  blockCache
+	balances  balanceCache
+	sent      sentTransactions
+	confirmed confirmations
+
+	mu        sync.Mutex // Held during a step. It guards the fields below.
+	survey    survey
+	advanced  time.Time // when the latest block last changed
+	head      string    // the head after the last step
+	headSince time.Time
+	nonces    nonceSchedule
+	limits    logLimits
+	estimated map[estimateKey]*ledger.GasReport // nil: the endpoint gave no estimate
+	stuck     error                             // why backward work could not proceed
+}
+
+// survey is what the endpoint last said about the newest blocks and the fees.
+type survey struct {
+	at                  time.Time
+	latest, safe, final header
+	fee                 *ledger.FeeReport
+}
+
+// due reports whether a pause that began at a time is over.
+func (r *rollup) due(since time.Time, pause time.Duration) bool {
+	waited := r.now().Sub(since)
+	return !r.public.Load() || waited >= pause || waited < 0
+}
+
+func (r *rollup) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, err := r.load(r.progress.Resume(cur))
+	if err != nil {
+		return o, nil, err
+	}
+	s.Begin(v.First)
+	s.prune(v) // Pruning first ensures that everything a step finds is shown at least once.
+	s.Admit(v, r.param.Start)
+	if err = r.step(ctx, s, v); err == nil {
+		o, err = r.observe(ctx, s, v)
+	}
+	if err != nil {
+		r.failed.Store(true)
+	}
+	next := s.cursor()
+	if err == nil && r.public.Load() || follow.Transient(err) {
+		r.progress.Keep(cur, next) // The caller also discards a view that no other endpoint confirms yet.
+	}
+	return o, next, err
+}
+
+// step does the work that is due. After a transient error, the state is valid.
+func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error {
+	if err := r.checkChain(ctx); err != nil {
+		return err
+	}
+	exhausted := r.rpc.at.Budget(stepRequests)
+	more := func() bool { return !exhausted() }
+	surveyed := r.failed.Swap(false) || r.due(r.survey.at, surveyEvery)
+	if surveyed {
+		if err := r.takeSurvey(ctx); err != nil {
+			return err
+		}
+		if err := r.checkBranch(ctx, s, v); err != nil {
+			return err
+		}
+		r.stuck, r.estimated = nil, nil
+		r.planScan(s, v)
+	}
+	scanning := s.behind() > 0
+	if err := r.scan(ctx, s, v, more); err != nil {
+		return err
+	}
+	if surveyed || scanning {
+		if err := r.finalize(ctx, s, v); err != nil {
+			return fmt.Errorf("finalized block: %w", err)
+		}
+	}
+	if err := r.backward(ctx, func() error { return r.audit(ctx, s, v, more) }); err != nil {
+		return err
+	}
+	if err := r.findSpends(ctx, s, v, surveyed, more); err != nil {
+		return err
+	}
+	return r.backward(ctx, func() error {
+		return s.RescanRanges(v, more, func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
+			return r.readBackward(ctx, s, first, last, addresses, w, nil)
+		})
+	})
+}
+
+// backward runs work on older blocks, which an endpoint may be unable to serve. Such work stays pending and is tried
+// again after the next survey, while new blocks are still followed.
+func (r *rollup) backward(ctx context.Context, work func() error) error {
+	if r.stuck != nil {
+		return nil
+	}
+	err := work()
+	if ctx.Err() != nil || errors.Is(err, chains.ErrTransport) {
+		return err
+	}
+	r.stuck = err
+	return nil
+}
+
+func (r *rollup) takeSurvey(ctx context.Context) error {
+	// In this order, a block that arrives between two calls cannot put one height above the next.
+	found, err := r.headers(ctx, "finalized", "safe", "latest")
+	if err != nil {
+		return err
+	}
+	next := survey{at: r.now(), final: found[0], safe: found[1], latest: found[2]}
+	if next.latest.Hash == "" {
+		return fmt.Errorf("%w: it has no latest block", chains.ErrBehind)
+	}
+	if next.safe.Height < next.final.Height {
+		next.safe = next.final
+	}
+	if next.latest.Hash != r.survey.latest.Hash {
+		if r.advanced = next.latest.made(); r.advanced.After(next.at) {
+			r.advanced = next.at
+		}
+	}
+	// Without fee reports, the ledger plans nothing on the network and protects its borrowers.
+	if next.at.Sub(r.advanced) < stalledAfter {
+		if next.fee, err = r.feeReport(ctx, next.latest); err != nil {
+			return fmt.Errorf("fee: %w", err)
+		}
+	}
+	r.survey = next
+	r.public.Store(next.final.Height > 0 && next.latest.made().Sub(next.final.made()) >= localFinality)
+	return nil
+}
+
+// observe builds the chain view. It sends requests only for balances and estimates that are not known yet.
+func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o chains.Observations, err error) {
+	o = s.Observe(r.name, s.behind())
+	o.Stuck = r.stuck
+	for _, left := range s.Unsearched {
+		o.Again, o.Scanned = o.Again+left, nil
+	}
+	if a := s.Audit; len(a.Changed) > 0 {
+		o.Again, o.Scanned = o.Again+a.Upto-a.From, nil
+	}
+	maps.Copy(o.Blocks, s.Doubted)
+	maps.DeleteFunc(o.Blocks, func(_ uint64, hash string) bool { return hash == "" })
+	if s.Final > 0 {
+		o.Tip = ledger.HeightReport{Chain: r.name, Height: s.Final, Hash: s.FinalHash}
+		o.Blocks[s.Final] = s.FinalHash
+	}
+	o.Spends, err = s.Match(v, r.payload, func(seen *chains.SeenSpend, p follow.Spend, by *ledger.Attempt) error {
+		o.Blocks[p.Height] = p.Block
+		if p.Height > o.Head.Height {
+			seen.Depth = 1
+		}
+		if seen.Final = p.Height <= s.Final; seen.Final && by != nil {
+			seen.Outcome, seen.Fee, seen.Kept = p.Outcome, p.Fee, p.Kept
+		}
+		return nil
+	}, func(p follow.Spend) bool { return beyond(v.Sequence, p.Resource) })
+	if err != nil {
+		return o, err
+	}
+	r.vaults.Store(&v.Vaults)
+	if o.Gas, err = r.gasReports(ctx, v.Gas); err != nil {
+		return o, fmt.Errorf("gas: %w", err)
+	}
+	if o.Behind > 0 {
+		return o, nil
+	}
+	if fee := r.survey.fee; fee != nil {
+		report := *fee
+		o.Fee = &report
+	}
+	if o.Floats, err = r.floats(ctx, v, o.Tip, 0); err != nil {
+		return o, fmt.Errorf("balance: %w", err)
+	}
+	ether, err := r.natives(ctx, s.State, v, o.Tip)
+	if err != nil {
+		return o, fmt.Errorf("native deposits: %w", err)
+	}
+	o.Inflows = append(o.Inflows, ether...)
+	if small := r.small.Load(); small != nil {
+		o.Small = slices.Collect(maps.Values(*small))
+	}
+	return o, nil
+}

@@ -1,0 +1,320 @@
+package ethereum
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/rlp"
+	"github.com/ethereum/go-ethereum/rpc"
+	"github.com/ethereum/go-ethereum/trie"
+
+	"github.com/coffer-network/coffer/chains"
+)
+
+const (
+	// opDepositType is the OP Stack's type for the transactions that come from Ethereum or from the protocol.
+	opDepositType = 0x7e
+	// cachedBlocks lets the block of a sweep serve again when its logs are read, a few minutes later.
+	cachedBlocks = 32
+)
+
+// header is a block header that matches its hash. The zero value means that there is no such block.
+type header struct {
+	Height, Time, BaseFee uint64
+	Hash                  string
+	full                  *types.Header
+}
+
+func (h header) made() time.Time { return time.Unix(int64(h.Time), 0) }
+
+// end is the height after the block, or 0 if there is none.
+func (h header) end() uint64 {
+	if h.Hash == "" {
+		return 0
+	}
+	return h.Height + 1
+}
+
+func parseHeader(raw json.RawMessage) (header, error) {
+	if len(raw) == 0 || string(raw) == "null" {
+		return header{}, nil
+	}
+	full := new(types.Header)
+	var named struct{ Hash common.Hash }
+	for _, into := range []any{full, &named} {
+		if err := json.Unmarshal(raw, into); err != nil {
+			return header{}, fmt.Errorf("%w: header: %w", chains.ErrEndpoint, err)
+		}
+	}
+	switch {
+	case full.Hash() != named.Hash:
+		return header{}, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", chains.ErrEndpoint, named.Hash, full.Hash())
+	case full.BaseFee == nil || !full.BaseFee.IsUint64() || !full.Number.IsInt64():
+		return header{}, fmt.Errorf("%w: number %s, base fee %s", chains.ErrEndpoint, full.Number, full.BaseFee)
+	}
+	return header{Height: full.Number.Uint64(), Time: full.Time, BaseFee: full.BaseFee.Uint64(), Hash: named.Hash.Hex(), full: full}, nil
+}
+
+// headers returns the blocks with some tags. A chain node refuses a tag that no block has yet.
+func (r *rollup) headers(ctx context.Context, tags ...string) ([]header, error) {
+	raw := make([]json.RawMessage, len(tags))
+	batch := make([]rpc.BatchElem, len(tags))
+	for i, tag := range tags {
+		batch[i] = rpc.BatchElem{Method: "eth_getBlockByNumber", Args: []any{tag, false}, Result: &raw[i]}
+	}
+	if err := r.rpc.ask(ctx, &r.state, batch); err != nil {
+		return nil, err
+	}
+	found := make([]header, len(tags))
+	for i := range batch {
+		err := batch[i].Error
+		if err != nil && !asRPC(err) {
+			return nil, transport(err)
+		}
+		if found[i], err = parseHeader(raw[i]); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// headerAt returns the block of the best chain at a height.
+func (r *rollup) headerAt(ctx context.Context, height uint64) (header, error) {
+	found, err := r.headers(ctx, hexutil.EncodeUint64(height))
+	if err != nil {
+		return header{}, fmt.Errorf("block %d: %w", height, err)
+	}
+	return found[0], found[0].checkHeight(height)
+}
+
+func (h header) checkHeight(height uint64) error {
+	switch {
+	case h.Hash == "":
+		return fmt.Errorf("%w: it has no block %d", chains.ErrBehind, height)
+	case h.Height != height:
+		return fmt.Errorf("%w: block %d for %d", chains.ErrEndpoint, h.Height, height)
+	}
+	return nil
+}
+
+// rollupBlock is a block whose transactions and receipts match its header.
+type rollupBlock struct {
+	header
+	txs []rollupTx
+}
+
+type rollupTx struct {
+	id      common.Hash
+	raw     []byte
+	decoded *types.Transaction // nil for a type that Ethereum does not have
+	from    common.Address     // as the endpoint names it
+	receipt rollupReceipt
+}
+
+// rollupReceipt is a receipt with the fields that the OP Stack adds. The receipts root does not cover the fees.
+type rollupReceipt struct {
+	*types.Receipt
+	op struct {
+		DepositNonce, DepositReceiptVersion           *hexutil.Uint64
+		L1Fee, OperatorFeeScalar, OperatorFeeConstant *hexutil.Big
+	}
+}
+
+func (r *rollupReceipt) UnmarshalJSON(b []byte) error {
+	r.Receipt = new(types.Receipt)
+	if err := json.Unmarshal(b, &r.op); err != nil {
+		return err
+	}
+	return r.Receipt.UnmarshalJSON(b)
+}
+
+// blockCache holds the blocks that were verified last.
+type blockCache struct {
+	mu     sync.Mutex
+	blocks []*rollupBlock
+}
+
+func (c *blockCache) get(hash string) *rollupBlock {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.IndexFunc(c.blocks, func(b *rollupBlock) bool { return b.Hash == hash }); i >= 0 {
+		return c.blocks[i]
+	}
+	return nil
+}
+
+func (c *blockCache) add(b *rollupBlock) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.blocks = append(c.blocks, b); len(c.blocks) > cachedBlocks {
+		c.blocks = slices.Delete(c.blocks, 0, 1)
+	}
+}
+
+// block returns the verified block of the best chain at a height. If the caller expects a hash, and that block
+// was verified recently, only the header is downloaded.
+func (r *rollup) block(ctx context.Context, height uint64, expected string) (*rollupBlock, error) {
+	if b := r.verified.get(expected); b != nil {
+		if stays, err := r.has(ctx, height, expected); stays || err != nil {
+			return b, err
+		}
+	}
+	b, err := r.download(ctx, height)
+	if err != nil {
+		return nil, fmt.Errorf("block %d: %w", height, err)
+	}
+	r.verified.add(b)
+	return b, nil
+}
+
+func (r *rollup) download(ctx context.Context, height uint64) (*rollupBlock, error) {
+	raw, err := r.blocks(ctx, height, height)
+	if err != nil {
+		return nil, err
+	}
+	b := new(rollupBlock)
+	if b.header, err = parseHeader(raw[0]); err != nil {
+		return nil, err
+	}
+	if err := b.checkHeight(height); err != nil {
+		return nil, err
+	}
+	if err := r.addTransactions(ctx, b, raw[0]); err != nil {
+		return nil, err
+	}
+	return b, r.addReceipts(ctx, b)
+}
+
+// addTransactions verifies a block's transactions. Those that go-ethereum cannot encode are fetched as bytes, so
+// a new type needs no change here.
+func (r *rollup) addTransactions(ctx context.Context, b *rollupBlock, raw json.RawMessage) error {
+	var body struct{ Transactions []json.RawMessage }
+	if err := json.Unmarshal(raw, &body); err != nil {
+		return fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
+	}
+	b.txs = make([]rollupTx, len(body.Transactions))
+	encoded := make(encodedList, len(b.txs))
+	var foreign []rpc.BatchElem
+	for i, text := range body.Transactions {
+		var named struct {
+			Hash common.Hash
+			From common.Address
+		}
+		if err := json.Unmarshal(text, &named); err != nil {
+			return fmt.Errorf("%w: transaction %d: %w", chains.ErrEndpoint, i, err)
+		}
+		b.txs[i].from = named.From
+		if tx := new(types.Transaction); tx.UnmarshalJSON(text) == nil && tx.Hash() == named.Hash {
+			if encoded[i], _ = tx.MarshalBinary(); len(encoded[i]) > 0 {
+				continue
+			}
+		}
+		foreign = append(foreign, rpc.BatchElem{Method: "eth_getRawTransactionByBlockHashAndIndex", Args: []any{b.Hash, hexutil.Uint(i)}, Result: &encoded[i]})
+	}
+	if err := r.rpc.ask(ctx, &r.state, foreign); err != nil {
+		return err
+	}
+	for _, q := range foreign {
+		if q.Error != nil {
+			return fmt.Errorf("%s: %w", q.Method, transport(q.Error))
+		}
+	}
+	if slices.ContainsFunc(encoded, func(tx hexutil.Bytes) bool { return len(tx) == 0 }) {
+		return fmt.Errorf("%w: it lacks a transaction of the block", chains.ErrBehind)
+	}
+	if root := encoded.root(); root != b.full.TxHash {
+		return fmt.Errorf("%w: the transactions have root %s, but the header has %s", chains.ErrEndpoint, root, b.full.TxHash)
+	}
+	for i := range b.txs {
+		tx, decoded := &b.txs[i], new(types.Transaction)
+		if tx.raw, tx.id = encoded[i], crypto.Keccak256Hash(encoded[i]); decoded.UnmarshalBinary(tx.raw) == nil {
+			tx.decoded = decoded
+		}
+	}
+	return nil
+}
+
+// addReceipts verifies a block's receipts.
+func (r *rollup) addReceipts(ctx context.Context, b *rollupBlock) error {
+	if len(b.txs) == 0 {
+		return nil
+	}
+	var receipts []rollupReceipt
+	if err := r.rpc.CallContext(ctx, &receipts, "eth_getBlockReceipts", b.Hash); err != nil {
+		return fmt.Errorf("eth_getBlockReceipts: %w", transport(err))
+	}
+	if len(receipts) == 0 {
+		return errNoReceipt
+	}
+	mismatch := fmt.Errorf("%w: the receipts do not match the block header", chains.ErrEndpoint)
+	if len(receipts) != len(b.txs) {
+		return mismatch
+	}
+	encoded := make(encodedList, len(receipts))
+	var before uint64
+	for i, receipt := range receipts {
+		if receipt.Receipt == nil || slices.Contains(receipt.Logs, nil) {
+			return mismatch
+		}
+		receipt.GasUsed, before = receipt.CumulativeGasUsed-before, receipt.CumulativeGasUsed // The root covers only the sums.
+		b.txs[i].receipt = receipt
+		encoded[i] = b.txs[i].encodeReceipt()
+	}
+	if encoded.root() != b.full.ReceiptHash && !r.matchRawReceipts(ctx, b, encoded) {
+		return mismatch
+	}
+	return nil
+}
+
+// encodeReceipt returns the receipt as the receipts root covers it. All types of the OP Stack and Arbitrum have
+// Ethereum's four fields. Since the Canyon upgrade, that of an OP Stack deposit has two more.
+func (tx rollupTx) encodeReceipt() []byte {
+	r := tx.receipt
+	fields := []any{r.Status, r.CumulativeGasUsed, r.Bloom, r.Logs}
+	if tx.raw[0] == opDepositType && r.op.DepositNonce != nil && r.op.DepositReceiptVersion != nil {
+		fields = append(fields, uint64(*r.op.DepositNonce), uint64(*r.op.DepositReceiptVersion))
+	}
+	list, _ := rlp.EncodeToBytes(fields) // These types always have an encoding.
+	if legacy := tx.raw[0] >= 0x80; legacy {
+		return list
+	}
+	return append([]byte{tx.raw[0]}, list...)
+}
+
+// matchRawReceipts verifies the receipts of a block in which a future type has further fields. It takes the bytes of
+// foreign receipts from the endpoint, if that offers them, and checks that one of their fields is the list of logs.
+func (r *rollup) matchRawReceipts(ctx context.Context, b *rollupBlock, encoded encodedList) bool {
+	var raw encodedList
+	if r.rpc.CallContext(ctx, &raw, "debug_getRawReceipts", b.Hash) != nil || len(raw) != len(encoded) {
+		return false
+	}
+	for i, tx := range b.txs {
+		if tx.decoded != nil || bytes.Equal(raw[i], encoded[i]) {
+			continue
+		}
+		var fields []rlp.RawValue
+		logs, _ := rlp.EncodeToBytes(tx.receipt.Logs)
+		if len(raw[i]) == 0 || rlp.DecodeBytes(raw[i][1:], &fields) != nil ||
+			!slices.ContainsFunc(fields, func(f rlp.RawValue) bool { return bytes.Equal(f, logs) }) {
+			return false
+		}
+		encoded[i] = raw[i]
+	}
+	return encoded.root() == b.full.ReceiptHash
+}
+
+// encodedList is a block's transactions or receipts as bytes.
+type encodedList []hexutil.Bytes
+
+func (l encodedList) Len() int                           { return len(l) }
+func (l encodedList) EncodeIndex(i int, w *bytes.Buffer) { w.Write(l[i]) }
+func (l encodedList) root() common.Hash                  { return types.DeriveSha(l, trie.NewStackTrie(nil)) }

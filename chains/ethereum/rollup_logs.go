@@ -1,0 +1,154 @@
+package ethereum
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/erc20"
+)
+
+const (
+	// rangeBlocks is a range that most providers accept, and rangeAddresses is go-ethereum's limit for one topic.
+	rangeBlocks, rangeAddresses = 1000, 1000
+	// limitsLast is how long lower limits are kept, because a passing failure looks like a limit.
+	limitsLast = time.Hour
+)
+
+// logLimits is what the endpoint accepts in one query for logs.
+type logLimits struct {
+	blocks     uint64
+	addresses  int
+	listedOnly bool // A filter must name contracts.
+	since      time.Time
+}
+
+func (r *rollup) logLimits() logLimits {
+	if r.limits.blocks == 0 || r.now().Sub(r.limits.since) > limitsLast {
+		r.limits = logLimits{blocks: rangeBlocks, addresses: rangeAddresses, since: r.now()}
+	}
+	return r.limits
+}
+
+// logSearch collects the Transfer events of a range.
+type logSearch struct {
+	*rollup
+	limits logLimits
+	logs   []types.Log
+	// crowded are the heights of the blocks that have more events than one answer holds, each with an empty hash.
+	crowded map[uint64]string
+}
+
+// transfers returns the Transfer events to some addresses in a range, and learns the endpoint's limits on the way.
+func (r *rollup) transfers(ctx context.Context, from, to uint64, addresses []string) (*logSearch, error) {
+	q := &logSearch{rollup: r, limits: r.logLimits(), crowded: map[uint64]string{}}
+	recipients := make([]common.Hash, len(addresses))
+	for i, a := range addresses {
+		recipients[i] = common.HexToHash(a)
+	}
+	if err := q.collect(ctx, from, to, recipients, false); err != nil {
+		return nil, err
+	}
+	r.limits = q.limits
+	return q, nil
+}
+
+// collect splits a query until the endpoint answers it. Anybody can send events to our addresses, so a lasting limit
+// is learned only from a query for addresses that have none.
+func (q *logSearch) collect(ctx context.Context, from, to uint64, recipients []common.Hash, listed bool) error {
+	split := func(after uint64) error {
+		if err := q.collect(ctx, from, after, recipients, listed); err != nil {
+			return err
+		}
+		return q.collect(ctx, after+1, to, recipients, listed)
+	}
+	switch n := q.limits.addresses; {
+	case len(recipients) == 0:
+		return nil
+	case to-from >= q.limits.blocks:
+		return split(from + q.limits.blocks - 1)
+	case len(recipients) > n:
+		if err := q.collect(ctx, from, to, recipients[:n], listed); err != nil {
+			return err
+		}
+		return q.collect(ctx, from, to, recipients[n:], listed)
+	}
+	listed = listed || q.limits.listedOnly
+	logs, err := q.query(ctx, from, to, recipients, listed)
+	if err == nil && len(logs) < longList {
+		q.logs = append(q.logs, logs...)
+		return nil
+	}
+	if err != nil {
+		if !tooMuch(err) {
+			return transport(err)
+		}
+		if lowered, err := q.learn(ctx, from, to, len(recipients), listed); err != nil {
+			return transport(err)
+		} else if lowered {
+			return q.collect(ctx, from, to, recipients, listed)
+		}
+	}
+	switch { // There are too many events, and the list may have been cut.
+	case !listed && len(q.tokens) > 0:
+		return q.collect(ctx, from, to, recipients, true)
+	case from < to:
+		return split(from + (to-from)/2)
+	}
+	q.crowded[from] = ""
+	return nil
+}
+
+// learn lowers the limit that a refused query has exceeded. It reports false if the query was within all limits.
+func (q *logSearch) learn(ctx context.Context, from, to uint64, recipients int, listed bool) (lowered bool, err error) {
+	try := func(n int, listed bool) error {
+		_, err := q.query(ctx, from, to, unusedTopics(n), listed)
+		return err
+	}
+	if err = try(1, listed); err == nil {
+		if err = try(recipients, listed); err == nil || !tooMuch(err) || recipients == 1 {
+			return false, err
+		}
+		q.limits.addresses = recipients / 2
+		return true, nil
+	}
+	switch {
+	case !tooMuch(err):
+		return false, err
+	case !listed && len(q.tokens) > 0 && try(1, true) == nil:
+		q.limits.listedOnly = true
+	case from < to:
+		q.limits.blocks = (to - from + 1) / 2
+	default:
+		return false, err
+	}
+	return true, nil
+}
+
+// unusedTopics returns random words, for which nobody can have made an event.
+func unusedTopics(n int) []common.Hash {
+	topics := make([]common.Hash, n)
+	for i := range topics {
+		_, _ = rand.Read(topics[i][:]) // It never fails.
+	}
+	return topics
+}
+
+func (r *rollup) query(ctx context.Context, from, to uint64, recipients []common.Hash, listed bool) (logs []types.Log, err error) {
+	filter := map[string]any{"fromBlock": hexutil.Uint64(from), "toBlock": hexutil.Uint64(to), "topics": []any{erc20.Transfer, nil, recipients}}
+	if listed {
+		filter["address"] = slices.Sorted(maps.Keys(r.tokens))
+	}
+	if err = r.rpc.CallContext(ctx, &logs, "eth_getLogs", filter); err == nil && logs == nil {
+		err = fmt.Errorf("%w: it returned null instead of a list of logs", chains.ErrBehind)
+	}
+	return logs, err
+}
