@@ -42,6 +42,8 @@ func FuzzApply(f *testing.F) {
 	for stage, s := range stages {
 		v := *c
 		v.State = s.View()
+		own, _ := s.AddressOf(s.OwnAccount(lender.ID.String()), Ethereum, PurposeSupply)
+		payout := c.BorrowUSDT("1000000")
 		for _, cmd := range []address.Command{
 			{Action: address.ActionCancel},
 			c.BorrowUSDT("1000000"),
@@ -50,6 +52,10 @@ func FuzzApply(f *testing.F) {
 			{Action: address.ActionCancelOutflow, Outflow: 1},
 			{Action: address.ActionRepayFromSupply, Pool: "usdt.eth", Amount: c.State.Grammar().MaxAmount("usdt.eth")},
 			{Action: address.ActionCoverDeficit, Pool: "usdt.eth", Amount: c.State.Grammar().Amount("usdt.eth", "1")},
+			{
+				Action: address.ActionReturnToken, From: Must(address.SplitCAIP10(EthereumCAIP2 + ":" + own.Address)),
+				Token: address.EthereumAddress([20]byte{1}), Units: "5", To: payout.To, Pool: "usdt.eth", MaxFee: c.State.Grammar().Amount("usdt.eth", "100000000"),
+			},
 		} {
 			f.Add(Marshal(Command{Intent: borrower.Sign(v.Text(borrower, cmd))}), uint8(stage))
 			f.Add(Marshal(Command{Intent: lender.Sign(v.Text(lender, cmd))}), uint8(stage))

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -62,10 +63,10 @@ func (w *wholeWorld) catchUp(millis uint64) {
 func (w *wholeWorld) reportBlocks() {
 	var reports []HeightReport
 	for _, c := range w.s.Chains {
-		if w.outages[c.Name] {
+		if w.finalizesNothing(c.Name) {
 			continue
 		}
-		if address.ChainOf(c.Name).Recent {
+		if address.ChainOf(c.Name).Recent || c.Kind != "" { // A further network that stands still has an outage.
 			w.heights[c.Name] += RecentEvery
 		}
 		if h := w.heights[c.Name]; h > At(&w.s.Tips, c.Name).Height {
@@ -92,12 +93,13 @@ func (w *wholeWorld) block(chain string) string { return fmt.Sprint(chain, "-", 
 func (w *wholeWorld) reportFees() {
 	usual := map[string]FeeReport{
 		Bitcoin: {Rate: 2_000}, Ethereum: {Rate: Gwei, Tip: Gwei}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: MarkerFor},
+		furtherNetwork: {Rate: Gwei, Tip: Gwei, Data: w.network.dataFee()},
 	}
 	var reports []FeeReport
 	for _, c := range w.s.Chains {
 		r, agreed := usual[c.Name], At(&w.s.Rates, c.Name)
 		r.Chain, r.Rate = c.Name, min(r.Rate*w.feeScale[c.Name], c.MaxRate)
-		if !w.outages[c.Name] && (r.Rate != agreed.Rate || w.s.Millis-agreed.Millis > w.s.Params.FeeMaxAgeMillis/2) {
+		if !w.outages[c.Name] && (r.Rate != agreed.Rate || r.Data != agreed.Data || w.s.Millis-agreed.Millis > w.s.Params.FeeMaxAgeMillis/2) {
 			reports = append(reports, r)
 		}
 	}
@@ -147,14 +149,31 @@ func (w *wholeWorld) settle() {
 // bringFloats funds the vaults that still wait for their first float.
 func (w *wholeWorld) bringFloats() {
 	for _, c := range w.s.Chains {
-		for _, role := range address.ChainOf(c.Name).Vaults {
+		for _, role := range address.FamilyOf(c.Name).Vaults {
 			switch v, ok := w.s.Vault(c.Name, role); {
 			case !ok || w.outages[c.Name]:
 			case w.s.FloatWanted(v):
 				w.transfer(v, custody.BtcAsset, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
-			case address.ChainOf(c.Name).Float && !CustodyOf(w.s).Senders.At(v.Address).Booked:
-				w.agree(KindFloat, FloatFact{Chain: c.Name, Address: v.Address, Amount: c.Float})
+			default:
+				w.bookFloat(c, v)
 			}
+		}
+	}
+}
+
+func (w *wholeWorld) bookFloat(c ChainParam, vault Watch) {
+	if address.FamilyOf(c.Name).Float && !CustodyOf(w.s).Senders.At(vault.Address).Booked {
+		w.agree(KindFloat, FloatFact{Chain: c.Name, Address: vault.Address, Amount: c.Float})
+	}
+}
+
+// bookLateFloats funds the vaults of the chains that votes have just listed. After a key rotation only a
+// further vote could do that.
+func (w *wholeWorld) bookLateFloats() {
+	for _, path := range CustodyOf(w.s).VaultPaths() {
+		if vault, ok := w.s.Vault(path.Chain, path.Role); ok {
+			c, _ := w.s.Chain(path.Chain)
+			w.bookFloat(c, vault)
 		}
 	}
 }
@@ -163,17 +182,23 @@ func (w *wholeWorld) txID() string { return fmt.Sprintf("%064x", w.next()) }
 
 // transfer sends coins to an address that the cluster watches.
 func (w *wholeWorld) transfer(to Watch, asset string, amount fixed.Int) {
-	w.transferAs(w.txID()+":0", to, asset, amount)
+	id := w.txID() + ":0"
+	if address.IsFurtherNetwork(to.Chain) {
+		id = address.OnNetwork(to.Chain, "0x"+id)
+	}
+	w.transferAs(id, to, asset, amount)
 }
 
 func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.Int) {
 	w.note("   %s %s arrive at %.12s (account %.6s, purpose %d)", amount, asset, to.Address, to.Account, to.Purpose)
 	w.heights[to.Chain]++
 	if a, _ := w.s.Asset(asset); a.IsNative() {
-		w.received[to.Address] = Must(fixed.Add(w.received[to.Address], amount))
+		at := address.OnNetwork(to.Chain, to.Address)
+		w.received[at] = Must(fixed.Add(w.received[at], amount))
 		w.countEther()
 		return
 	}
+	w.returns.tokensArrive(to, amount)
 	if to.Purpose == PurposeRepay && w.s.Params.RepayGraceSec > 0 {
 		w.agree(KindRepaySeen, RepaySeenFact{Chain: to.Chain, ID: id, Address: to.Address, Asset: asset, Amount: amount})
 	}
@@ -184,13 +209,14 @@ func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.
 
 // countEther attests the balances of deposit addresses that the ledger is ready to count.
 func (w *wholeWorld) countEther() {
-	native, _ := w.s.Native(Ethereum)
-	for _, at := range slices.Sorted(maps.Keys(w.received)) {
-		from, height := CustodyOf(w.s).Senders.At(at), w.heights[Ethereum]
-		balance, err := fixed.Sub(Must(fixed.Add(w.received[at], from.Gas)), from.Spent)
-		if total, word := w.s.NativeReceived(at, height, balance); err == nil && word == NativeMore && !w.outages[Ethereum] {
+	for _, key := range slices.Sorted(maps.Keys(w.received)) {
+		chain, at := address.CutNetwork(key)
+		native, _ := w.s.Native(chain)
+		from, height := w.s.SenderOn(chain, at), w.heights[chain]
+		balance, err := fixed.Sub(Must(fixed.Add(w.received[key], from.Gas)), from.Spent)
+		if total, word := w.s.NativeReceivedOn(chain, at, height, balance); err == nil && word == NativeMore && !w.finalizesNothing(chain) {
 			w.agree(KindInflow, InflowFact{
-				Chain: Ethereum, ID: NativeID(at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(Ethereum),
+				Chain: chain, ID: NativeIDOn(chain, at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(chain),
 			})
 		}
 	}
@@ -212,17 +238,14 @@ func (w *wholeWorld) estimate() {
 
 // costOf returns the cost that members' nodes estimate for a transaction; 0 means that it would fail.
 func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
-	chain, token, payee := ask.Chain, string(ask.Data), w.payees[ask.To]
-	if chain == "" {
-		chain = Ethereum
-		if token != "" { // a token never runs its payee's code
-			token, payee = ask.To, payeePlain
-		}
+	chain, token, payee := cmp.Or(ask.Chain, Ethereum), string(ask.Data), w.payees[ask.To]
+	if IsEVM(chain) && token != "" { // a token never runs its payee's code
+		token, payee = ask.To, payeePlain
 	}
 	switch {
 	case w.outages[chain] || payee == payeeSilent:
 		return 0, false
-	case w.paused[token] || payee == payeeRefuses:
+	case w.paused[address.OnNetwork(chain, token)] || payee == payeeRefuses || w.returns.lacksTokens(chain, ask.From, ask.Data):
 		return 0, true
 	case payee == payeeCostly && chain != ICP:
 		return ask.Most(), true
@@ -249,7 +272,7 @@ func (w *wholeWorld) usualCost(chain, token string) uint64 {
 
 // payments are the open batches that pay, on chains that work.
 func (w *wholeWorld) payments() []Batch {
-	return slices.DeleteFunc((&Cluster{State: w.s}).Payments(), func(b Batch) bool { return w.outages[b.Chain] })
+	return slices.DeleteFunc((&Cluster{State: w.s}).Payments(), func(b Batch) bool { return w.finalizesNothing(b.Chain) })
 }
 
 // confirm has a transaction of a batch mined, and perhaps become final.
@@ -262,7 +285,7 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)
 		}
-		if a.Bitcoin != nil && !PayoutsOf(w.s).HoldsAll(b, a) {
+		if a.Bitcoin != nil && !PayoutsOf(w.s).HoldsAll(b, a) || a.Ethereum != nil && !w.paysForData(b.Chain, a) {
 			return
 		}
 	}
@@ -273,7 +296,9 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 	if final {
 		w.note("   batch %d is final with outcome %d and fee %s", b.ID, f.Outcome, f.Fee)
 		w.settling = b.Outflows[0]
+		checkReturn := w.watchTokenReturn(b, a, f)
 		w.agree(KindFinal, f)
+		checkReturn()
 		w.settling = 0
 	}
 }
@@ -288,21 +313,20 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 	o := At(&w.s.Outflows, b.Outflows[0])
 	asset, _ := w.s.Asset(o.Asset)
 	payee := w.payees[o.To]
-	if asset.Chain == Ethereum && asset.Token != "" {
+	if IsEVM(asset.Chain) && asset.Token != "" {
 		payee = payeePlain
 	}
-	fails := w.paused[asset.Token] || payee == payeeReverts || payee == payeeRefuses || payee == payeeSilent
+	fails := w.paused[address.OnNetwork(b.Chain, asset.Token)] || payee == payeeReverts || payee == payeeRefuses || payee == payeeSilent
 	switch {
 	case a.Bitcoin != nil:
 		f.TxID, f.Fee = a.Bitcoin.TxID(), fixed.New(a.Bitcoin.Fee)
 		w.losses = w.losses || a.Body > 0 // the chain was slow, and the pool pays for the replacement
+	case o.Return != nil:
+		f.Outcome, f.Fee = w.returnOutcome(b, a, o)
 	case a.Ethereum != nil:
-		tx := a.Ethereum
-		gas, price := min(tx.Gas, w.usualCost(Ethereum, asset.Token)), min(tx.FeeCap, tx.Tip+At(&w.s.Rates, Ethereum).Rate)
-		if fails || payee == payeeCostly || w.oneIn(4) {
-			gas, price = tx.Gas, tx.FeeCap
-		}
-		f.Fee = fixed.New(gas * price)
+		tx, gas := a.Ethereum, w.usualCost(b.Chain, asset.Token)
+		fails = fails || w.returns.lacksTokens(b.Chain, tx.From, tx.Data) || b.Spent == nil && tx.DataGas > 0 && tx.Gas < gas+w.network.dataFee()
+		f.Fee = w.gasFee(b, a, gas, fails || payee == payeeCostly || w.oneIn(4))
 		kept := Must(fixed.MulDivFloor(o.Gross, fixed.New(1), fixed.New(1_000)))
 		if fails {
 			f.Outcome = OutcomeReverted
@@ -331,6 +355,7 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 	if row.Open == nil {
 		return
 	}
+	w.checkCountedAddresses(a, *row.Open)
 	books, _, _ := w.s.BooksAt(a, *row.Open)
 	f := BalanceFact{Asset: asset, Asked: row.Open.Asked, Height: row.Open.Height, Block: w.block(a.Chain), Amount: books, Waiting: row.Open.Owed}
 	if a.Chain == Bitcoin {
@@ -410,7 +435,7 @@ func (w *wholeWorld) movePrices() {
 		}
 	}
 	for _, asset := range assets {
-		usual := WholePrices[asset]
+		usual := usualPrice(asset)
 		w.prices[asset] = min(max(w.prices[asset]/100*min(bps, 30_000)/100, usual/50), usual*20)
 		w.note("   the price of %s becomes %d", asset, w.prices[asset])
 	}
@@ -432,7 +457,7 @@ func (w *wholeWorld) toggleOutage() { w.toggle("outage,", w.outages, w.chain()) 
 
 func (w *wholeWorld) toggleToken() {
 	if a, _ := w.s.Asset(w.asset()); a.Token != "" {
-		w.toggle("token paused,", w.paused, a.Token)
+		w.toggle("token paused,", w.paused, address.OnNetwork(a.Chain, a.Token))
 	}
 }
 
@@ -486,7 +511,7 @@ func (w *wholeWorld) leaveUnmined(b Batch) {
 func (w *wholeWorld) contradict(b Batch) {
 	w.losses = true
 	switch f := w.finalFact(b, b.Newest()); {
-	case b.Chain == Ethereum && f.Outcome == OutcomePaid && w.oneIn(2):
+	case IsEVM(b.Chain) && f.Outcome == OutcomePaid && w.oneIn(2):
 		f.Outcome, f.Kept = OutcomeUnclear, nil
 		w.attest(KindFinal, f)
 	case w.oneIn(2):
@@ -499,8 +524,9 @@ func (w *wholeWorld) contradict(b Batch) {
 
 // spendUnplanned has a transaction that the ledger never planned consume a coin or a nonce.
 func (w *wholeWorld) spendUnplanned() {
-	hot, _ := w.s.Vault(Ethereum, address.RoleHot)
-	f := ForeignFact{Chain: Ethereum, Resource: EthereumAnchor(hot.Address, CustodyOf(w.s).Senders.At(hot.Address).Next), TxID: w.txID()}
+	chain := w.evmChain()
+	hot, _ := w.s.Vault(chain, address.RoleHot)
+	f := ForeignFact{Chain: chain, Resource: NonceAnchor(chain, hot.Address, CustodyOf(w.s).Senders.At(hot.Address).Next), TxID: w.txID()}
 	if coin := pickOne(w, slices.Concat(Keys(&w.s.Coins), Keys(&w.s.External))...); coin != "" && !w.oneIn(4) {
 		f.Chain, f.Resource = Bitcoin, coin
 	}

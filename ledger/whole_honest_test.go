@@ -30,6 +30,7 @@ func (w *wholeWorld) repair() {
 	clear(w.outages)
 	clear(w.paused)
 	clear(w.unpriced)
+	w.network.calm()
 	for chain := range w.feeScale {
 		w.feeScale[chain] = 1
 	}
@@ -191,6 +192,7 @@ func (w *wholeWorld) serveHonestUsers() {
 		return ""
 	})
 	w.returnHonestLoan(loan.id)
+	w.returnHonestTokens(users)
 }
 
 // ampleDeposit is so large that liquidity and outflow caps suffice for the honest users and for

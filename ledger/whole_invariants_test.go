@@ -79,6 +79,7 @@ func (w *wholeWorld) checkDefects() {
 func (w *wholeWorld) checkInvariants() {
 	w.checkDefects()
 	w.checkReturns()
+	w.checkReturningAddresses()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}

@@ -197,7 +197,7 @@ func (w *wholeWorld) holdExits(b Batch) (all []Proposal) {
 	}
 	var fee fixed.Int
 	if a.Ethereum != nil && b.Held != HeldForeign {
-		fee = fixed.New(a.Ethereum.Gas * a.Ethereum.FeeCap)
+		fee = a.Ethereum.Reserved()
 	}
 	txid := w.txID()
 	if a.Bitcoin != nil && b.Held != HeldForeign {
@@ -238,8 +238,8 @@ func (w *wholeWorld) topUp() {
 
 // refillFloat sends the native coin to a vault and votes to book it as float.
 func (w *wholeWorld) refillFloat() {
-	c, _ := pickWhere(w, w.s.Chains, func(c ChainParam) bool { return address.ChainOf(c.Name).Float })
-	role := pickOne(w, address.ChainOf(c.Name).Vaults...)
+	c, _ := pickWhere(w, w.s.Chains, func(c ChainParam) bool { return address.FamilyOf(c.Name).Float })
+	role := pickOne(w, address.FamilyOf(c.Name).Vaults...)
 	if native, ok := w.s.Native(c.Name); ok {
 		vault, _ := w.s.Vault(c.Name, role)
 		amount := pickOne(w, w.amount(native.ID), w.worth(native.ID, 100))
@@ -291,6 +291,7 @@ func (w *wholeWorld) advanceEpoch() {
 	s, signer := w.s, wholeSigner
 	signer.State = s
 	if s.Opening != nil {
+		w.bookLateFloats()
 		signers := committee.MemberIDs(s.Epoch())[:s.Epoch().Q()]
 		cert := Certificate{Approval: Approval{
 			Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: s.Opening.Height, Head: s.Opening.Head,

@@ -82,9 +82,19 @@ var wholeTopics = [][]wholeOperation{
 	{ // gaps in time
 		(*wholeWorld).waitForDeadline, (*wholeWorld).stall, (*wholeWorld).sendBundle, (*wholeWorld).reportScanned,
 	},
+	{ // unlisted tokens
+		(*wholeWorld).returnToken, (*wholeWorld).returnToken, (*wholeWorld).disturbReturn, (*wholeWorld).disturbReturn,
+		(*wholeWorld).returnMany, (*wholeWorld).returnThief,
+	},
 	{ // an old cluster
 		(*wholeWorld).age, (*wholeWorld).age, (*wholeWorld).rescan, (*wholeWorld).openReturningLoan, (*wholeWorld).repay,
 	},
+}
+
+// wholeNetworkTopic is part of every run that has a further EVM network.
+var wholeNetworkTopic = []wholeOperation{
+	(*wholeWorld).depositOnBoth, (*wholeWorld).moveDataFee, (*wholeWorld).exceedDataFee, (*wholeWorld).stallFinality,
+	(*wholeWorld).listNetwork, (*wholeWorld).disturbReturn,
 }
 
 // wholeSteps is the number of operations in a run.
@@ -118,7 +128,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	if r.frozenRules != 0 {
 		version, check = r.frozenRules, (*wholeWorld).checkDefects
 	}
-	w := newWholeWorld(rng, version, reached)
+	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))])
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -170,6 +180,9 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 // drawOperations enables some topics, and most of their operations.
 func (w *wholeWorld) drawOperations() []wholeOperation {
 	operations := slices.Clone(wholeTopics[0])
+	if w.network.kind != "" {
+		operations = append(operations, wholeNetworkTopic...)
+	}
 	for _, i := range w.rng.Perm(len(wholeTopics) - 1)[:pickOne(w, 2, 3, 3, 5)] {
 		for _, op := range wholeTopics[1+i] {
 			operations = append(operations, slices.Repeat([]wholeOperation{op}, pickOne(w, 0, 1, 1, 1, 1, 2, 2, 3))...)

@@ -114,7 +114,7 @@ func (w *wholeWorld) newPayee(asset string, behaviour wholePayee) address.CAIP10
 	switch a.Chain {
 	case Bitcoin:
 		at = PayeeBTC(w.rng.IntN(4))
-	case Ethereum:
+	case Ethereum, furtherNetwork:
 		at = address.EthereumAddress([20]byte(pub))
 	default:
 		at = Must(address.ChainOf(a.Chain).Signer(c.CAIP2, pub))

@@ -42,13 +42,16 @@ type wholeWorld struct {
 	heights  map[string]uint64
 	prices   map[string]uint64    // USD · 10⁸
 	feeScale map[string]uint64    // multiple of a chain's usual fee rate
-	received map[string]fixed.Int // all ether that a deposit address has ever received
+	received map[string]fixed.Int // all ether that a deposit address has ever received, by address.OnNetwork
 	payees   map[string]wholePayee
 	outages  map[string]bool // chains whose nodes answer nothing
-	paused   map[string]bool // tokens that refuse every transfer
+	paused   map[string]bool // tokens that refuse every transfer, by address.OnNetwork
 	unpriced map[string]bool // assets whose price feed has stopped
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
+
+	network wholeNetwork
+	returns wholeReturns
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
@@ -85,6 +88,11 @@ var wholeSigner = Cluster{ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)),
 
 // newWholeWorld draws a genesis under the given rules.
 func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
+	return newWholeWorldWith(rng, version, reached, "")
+}
+
+// newWholeWorldWith is newWholeWorld with a further EVM network in the catalog, unless its kind is empty.
+func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string) *wholeWorld {
 	version = InitialRules(version)
 	w := &wholeWorld{
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
@@ -93,10 +101,13 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 	}
 	w.catalog, w.tokenFee = w.drawCatalog(), version >= 2 && w.oneIn(4)
 	w.losses = version < repairedRules
+	if kind != "" {
+		w.addNetwork(kind)
+	}
 	g := w.catalog
 	g.Version = version
 	g.Chains = slices.DeleteFunc(slices.Clone(g.Chains), func(c ChainParam) bool {
-		return Numbered(c.Name) && (version < 2 || w.oneIn(3))
+		return Numbered(c.Name) && (version < 2 || w.oneIn(3)) || c.Kind != "" && (version < EVMNetworks.Since() || w.oneIn(4))
 	})
 	unlisted := func(asset string) bool {
 		a, _ := w.catalog.Listing().Asset(asset)
@@ -106,7 +117,8 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 	g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return unlisted(a.ID) })
 	g.Pools = slices.DeleteFunc(slices.Clone(g.Pools), func(p PoolParam) bool { return unlisted(p.Asset) })
 	if version >= 2 {
-		g.Chains[0].Taproot, g.Params.DepositorVeto = w.oneIn(3), w.oneIn(2)
+		bitcoin := slices.IndexFunc(g.Chains, func(c ChainParam) bool { return c.Name == Bitcoin })
+		g.Chains[bitcoin].Taproot, g.Params.DepositorVeto = w.oneIn(3), w.oneIn(2)
 		guarded(&g)
 	}
 	w.s = Must(NewState(g))
@@ -115,12 +127,13 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
 	}
 	for _, a := range w.catalog.Assets {
-		w.prices[a.ID] = WholePrices[a.ID]
+		w.prices[a.ID] = usualPrice(a.ID)
 	}
 	for _, i := range rng.Perm(len(g.Assets))[:pickOne(w, 2, 3, 3, 3)] {
 		w.assets = append(w.assets, g.Assets[i].ID)
 	}
-	w.note("genesis: rules %d, %d members, %d chains; users deal in %v", version, g.Epoch.N(), len(g.Chains), w.assets)
+	w.preferNetworks()
+	w.note("genesis: rules %d, %d members, %d chains, network %q; users deal in %v", version, g.Epoch.N(), len(g.Chains), kind, w.assets)
 	return w
 }
 
@@ -218,6 +231,8 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	}
 	w.checkResult(what, version, r)
 	w.checkArchiving(complete, raw, r)
+	w.checkPlans(r)
+	w.followTokenReturns(r)
 	if books {
 		w.checkLosses(pools, r)
 	}
@@ -276,10 +291,12 @@ func (w *wholeWorld) agree(kind Kind, body any) Code {
 	if w.oneIn(8) {
 		count = e.N()
 	}
+	checkOthers := w.watchOtherNetworks(w.chainOfFact(body))
 	code := w.say(members[first], kind, body)
 	for i := 1; i < count && code == OK; i++ {
 		w.say(members[(first+i)%e.N()], kind, body)
 	}
+	checkOthers()
 	return code
 }
 

@@ -172,11 +172,11 @@ var versions = map[uint64]known{
 	},
 	// Version 4 is open. Add what it introduces here; its logs are recorded when it is released.
 	4: {
-		actions:   []string{address.ActionRefillFloat},
+		actions:   []string{address.ActionRefillFloat, address.ActionReturnToken},
 		schemes:   []string{address.SchemeICDelegation},
 		kinds:     []ledger.Kind{ledger.KindKeyNotice, ledger.KindConflict},
 		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury, ledger.ProposeDebit},
-		attempts:  []string{"btc move", "eth move", "sol move", "icp move"},
+		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return"},
 		upgrades:  []uint64{1, 2, 3},
 	},
 }
