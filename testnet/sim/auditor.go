@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,13 +33,16 @@ type auditor struct {
 	left     map[string]fixed.Int // by inflow id: what of a repayment went to suspense
 	in, out  map[string]fixed.Int // by asset: credited, and gone for good
 	lost     map[string]fixed.Int // what the chain took beyond what clients paid: change too small to keep, bumps
-	fees     map[string]fixed.Int // Ethereum: what each transaction cost
-	taken    map[string]fixed.Int // "address/asset" of a vault on Ethereum: what votes booked of what strangers sent there
+	fees     map[string]fixed.Int // EVM networks: what each transaction cost
+	taken    map[string]fixed.Int // "address/asset" of a vault on an EVM network: what votes booked of what strangers sent there
 	swept    map[string]fixed.Int // by sweep on a numbered chain: what was credited of it
 	coinsIn  []coinIn             // on Bitcoin at a vault: floats, and what votes booked
 
 	loans      map[ledger.AccountID]*loan
 	writtenOff map[string]fixed.Int // by asset: bad debt
+
+	returns map[string]*returnAsk     // by recipient
+	signed  map[string]ledger.Attempt // by the ID of the signed transaction
 
 	archived archived
 }
@@ -68,6 +72,7 @@ func newAuditor(s *sim) *auditor {
 		s: s, asks: map[string][]ask{}, keys: map[string][]byte{}, bad: map[ledger.Hash]bool{}, own: map[string]ledger.Purpose{},
 		txs: map[string]map[string]*tx{}, deposits: map[string]map[string]ledger.Payment{}, ever: map[string]ledger.Payment{},
 		outflows: map[string][]uint64{}, credited: map[string]bool{}, left: map[string]fixed.Int{}, in: map[string]fixed.Int{}, out: map[string]fixed.Int{}, lost: map[string]fixed.Int{}, taken: map[string]fixed.Int{}, swept: map[string]fixed.Int{},
+		returns: map[string]*returnAsk{}, signed: map[string]ledger.Attempt{},
 		loans: map[ledger.AccountID]*loan{}, writtenOff: map[string]fixed.Int{},
 		archived: archived{inflows: map[string]ledger.Inflow{}, outflows: map[uint64]ledger.Outflow{}},
 	}
@@ -80,8 +85,10 @@ func (a *auditor) fund() {
 	own := a.ownPath
 	own(address.Path{Chain: ledger.Bitcoin, Role: address.RoleMinter}, ledger.PurposeVault)
 	own(address.Path{Chain: ledger.Bitcoin, Role: address.RolePool}, ledger.PurposeVault)
-	own(address.Path{Chain: ledger.Ethereum, Role: address.RoleHot}, ledger.PurposeVault)
-	own(address.Path{Chain: ledger.Ethereum, Role: address.RoleGas}, ledger.PurposeVault)
+	for _, chain := range a.s.networks() {
+		own(address.Path{Chain: chain, Role: address.RoleHot}, ledger.PurposeVault)
+		own(address.Path{Chain: chain, Role: address.RoleGas}, ledger.PurposeVault)
+	}
 	for _, c := range a.s.numbered {
 		own(address.Path{Chain: c.name, Role: address.RoleHot}, ledger.PurposeVault)
 	}
@@ -109,13 +116,17 @@ func (a *auditor) ownPath(p address.Path, why ledger.Purpose) {
 	}
 	k, _ := a.s.reference.Keys.Get(ledger.KeyECDSA1)
 	master := a.s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})
-	c := must(address.Derive(address.KeyECDSA, k.ID, master, p))
+	derived := p
+	if ledger.IsEVM(p.Chain) && why != ledger.PurposeVault { // Accounts have the same addresses on all EVM networks.
+		derived.Chain = ledger.Ethereum
+	}
+	c := must(address.Derive(address.KeyECDSA, k.ID, master, derived))
 	text := must(address.P2WPKH(network, c.Pub))
-	if p.Chain == ledger.Ethereum {
+	if ledger.IsEVM(p.Chain) {
 		text = address.EthereumAddress(must(address.EthereumOf(c.Pub)))
 	}
 	a.own[p.Chain+"/"+text] = why
-	if p.Chain == ledger.Bitcoin && a.s.genesis.Chains[0].Taproot {
+	if chain, _ := a.s.listing.Chain(p.Chain); chain.Taproot {
 		a.own[p.Chain+"/"+must(address.P2TR(network, must(address.Derive(address.KeyBIP340, k.ID, master, p)).Pub))] = why
 	}
 }
@@ -125,6 +136,12 @@ func (a *auditor) ownPath(p address.Path, why ledger.Purpose) {
 func (a *auditor) chains() error {
 	paid := map[string][]fixed.Int{} // destination → amounts
 	a.fees = a.s.eth.Fees()
+	if a.s.rollup != nil {
+		maps.Copy(a.fees, a.s.rollup.Fees())
+	}
+	if err := a.returnedTokens(); err != nil {
+		return err
+	}
 	for _, c := range a.s.listing.Chains {
 		a.read(c.Name, a.s.chain(c.Name).Payments())
 		for id, t := range a.txs[c.Name] {
@@ -135,7 +152,10 @@ func (a *auditor) chains() error {
 					}
 					continue
 				}
-				if len(a.asks[p.To]) == 0 {
+				if unlisted(p.Asset) && a.returns[p.To] != nil {
+					continue // returnedTokens has checked it.
+				}
+				if !slices.ContainsFunc(a.asks[p.To], func(k ask) bool { return k.pool == p.Asset }) {
 					return fmt.Errorf("%s paid %s %s to %s, which nobody asked for", id, p.Amount, p.Asset, p.To)
 				}
 				paid[p.To] = append(paid[p.To], p.Amount)
@@ -156,7 +176,7 @@ func (a *auditor) read(chain string, pays []chaintest.Payment) {
 	txs, deposits := map[string]*tx{}, map[string]ledger.Payment{}
 	index := map[string]int{}
 	for _, p := range pays {
-		out := fmt.Sprintf("%s:%d", p.TxID, index[p.TxID])
+		out := address.OnNetwork(chain, fmt.Sprintf("%s:%d", p.TxID, index[p.TxID]))
 		index[p.TxID]++
 		values[out] = p.Amount
 		if len(p.Spends) == 0 {
@@ -275,13 +295,21 @@ func (a *auditor) event(e ledger.Event) error {
 		id, _, _ := strings.Cut(e.Note, " ")
 		a.left[id] = fixed.MustParse(e.Amount)
 	case "credited":
-		if e.Asset == "eth" {
+		asset, _ := a.s.listing.Asset(e.Asset)
+		if asset.Chain == rollupName {
+			a.s.rep.RollupCredited++
+		}
+		if asset.IsNative() {
 			return a.creditNative(e)
 		}
-		if asset, _ := a.s.listing.Asset(e.Asset); ledger.Numbered(asset.Chain) {
+		if ledger.Numbered(asset.Chain) {
 			return a.creditSwept(e)
 		}
 		return a.credit(e)
+	case ledger.EventReturnRequested:
+		return a.returnAccepted(e)
+	case ledger.EventReturnEnded:
+		return a.returnEnded(e)
 	case "float", "coin-booked":
 		return a.booked(e)
 	case "reversed":
@@ -317,7 +345,7 @@ func (a *auditor) event(e ledger.Event) error {
 		a.s.rep.Holds++
 		for _, id := range b.Outflows { // the next time it works
 			o, _ := st.Outflows.Get(id)
-			a.s.eth.Mute(o.To, false)
+			a.s.fake(b.Chain).Mute(o.To, false)
 		}
 	case "unattributed":
 		if extra := a.nobodys(e.Asset); extra.Less(fixed.MustParse(e.Amount)) {
@@ -422,6 +450,10 @@ func (a *auditor) reverse(e ledger.Event) error {
 func (a *auditor) paid(id uint64) error {
 	o, _ := a.outflowRecord(id)
 	asset, _ := a.s.listing.Asset(o.Asset)
+	if o.Return != nil {
+		return nil // returnEnded compares it with the chain.
+	}
+	a.countOnNetworks(o, asset.Chain)
 	t, ok := a.txs[asset.Chain][o.TxID]
 	if !ok || !slices.Contains(t.pays, ledger.Payment{Asset: o.Asset, To: a.account(asset.Chain, o.To), Amount: o.Net}) {
 		return fmt.Errorf("outflow %d is PAID by %s, which does not pay it", id, o.TxID)
@@ -447,9 +479,9 @@ func (a *auditor) paid(id uint64) error {
 			a.lost["btc"] = add(a.lost["btc"], must(fixed.Sub(fee, o.Fee)))
 		}
 	}
-	if o.Asset == "eth" { // the gas is paid in the coin itself
+	if asset.IsNative() { // the gas is paid in the coin itself
 		a.s.rep.NativePaid++
-		a.gone("eth", a.fees[o.TxID])
+		a.goneAsGas(o, o.Fee)
 	}
 	if ledger.Numbered(asset.Chain) {
 		a.s.rep.NumberedPaid++
@@ -480,10 +512,24 @@ func (a *auditor) unpaid(id, batch uint64) error {
 		}
 		a.gone("btc", a.part(id, batch, t.fee))
 	}
-	if o.Asset == "eth" && o.Account != "" {
-		a.gone("eth", a.fees[o.TxID])
+	if asset.IsNative() && o.Account != "" {
+		var users fixed.Int
+		if !a.signed[o.TxID].Cancels() {
+			users = o.MaxFee
+		}
+		a.goneAsGas(o, users)
 	}
 	return nil
+}
+
+// goneAsGas books the gas of a payout of ether. From protocol version 4 on, the float pays what exceeds
+// the user's part.
+func (a *auditor) goneAsGas(o ledger.Outflow, users fixed.Int) {
+	gas := a.fees[o.TxID]
+	if a.s.reference.Version >= 4 {
+		gas = gas.Min(users)
+	}
+	a.gone(o.Asset, gas)
 }
 
 // gone is what a chain took and no client was charged for beforehand.
@@ -495,7 +541,7 @@ func (a *auditor) gone(asset string, fee fixed.Int) {
 // silent finds the transaction of a batch that the chain shows to have succeeded
 // without paying: it is in no payment, and cost its fee.
 func (a *auditor) silent(b ledger.Batch) (txid string, fee fixed.Int, ok bool) {
-	return a.s.eth.Silent(b.Anchor)
+	return a.s.fake(b.Chain).Silent(b.Anchor)
 }
 
 // sent is what outsiders sent to an address of an asset, up to a height.
@@ -513,12 +559,12 @@ func (a *auditor) sent(chain, to, asset string, height uint64) (sum fixed.Int) {
 func (a *auditor) creditNative(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
 	in, _ := a.inflowRecord(id)
-	from, _ := a.s.reference.Senders.Get(in.Address)
-	if sent := a.sent(ledger.Ethereum, in.Address, "eth", in.Height); sent != from.Received || a.credited[id] {
+	from := a.s.reference.SenderOn(in.Chain, in.Address)
+	if sent := a.sent(in.Chain, in.Address, e.Asset, in.Height); sent != from.Received || a.credited[id] {
 		return fmt.Errorf("inflow %s: %s were sent to %s by %d, %s are counted", id, sent, in.Address, in.Height, from.Received)
 	}
 	a.credited[id] = true
-	a.in["eth"] = add(a.in["eth"], add(fixed.MustParse(e.Amount), a.left[id]))
+	a.in[e.Asset] = add(a.in[e.Asset], add(fixed.MustParse(e.Amount), a.left[id]))
 	a.s.rep.Credited++
 	if reason != "" {
 		a.s.rep.Suspended++
@@ -550,28 +596,33 @@ func (a *auditor) booked(e ledger.Event) error {
 		}
 		return nil
 	}
-	hot, _ := a.s.reference.Vault(ledger.Ethereum, address.RoleHot)
-	asset, at := "eth", e.Note
+	chain := ledger.Ethereum
+	if _, there := a.own[rollupName+"/"+e.Note]; there || twin(e.Asset) != e.Asset {
+		chain = rollupName
+	}
+	hot, _ := a.s.reference.Vault(chain, address.RoleHot)
+	asset, at := coinOf(chain), e.Note
 	if e.Name == "coin-booked" {
 		asset, at = e.Asset, hot.Address
 		a.in[asset] = add(a.in[asset], amount)
-	} else if v, _ := a.s.reference.Senders.Get(at); v.Booked && amount == floatWei && a.taken[at+"/eth"].IsZero() {
-		a.taken[at+"/eth"] = amount // of genesis
+	} else if v, _ := a.s.reference.Senders.Get(at); v.Booked && amount == floatWei && a.taken[at+"/"+asset].IsZero() {
+		a.taken[at+"/"+asset] = amount // of genesis
 		return nil
 	}
 	a.taken[at+"/"+asset] = add(a.taken[at+"/"+asset], amount)
 	a.s.rep.Booked++
-	if sent, taken := a.sent(ledger.Ethereum, at, asset, 1<<62), a.taken[at+"/"+asset]; sent.Less(taken) {
+	if sent, taken := a.sent(chain, at, asset, 1<<62), a.taken[at+"/"+asset]; sent.Less(taken) {
 		return fmt.Errorf("%s of %s are booked at %s, %s were sent there", taken, asset, at, sent)
 	}
 	return nil
 }
 
-// gifts is what outsiders sent to the vaults on Ethereum.
+// gifts is what outsiders sent to the vaults on an EVM network.
 func (a *auditor) gifts(asset string) (sum fixed.Int) {
+	of, _ := a.s.listing.Asset(asset)
 	for _, role := range []string{address.RoleHot, address.RoleGas} {
-		v, _ := a.s.reference.Vault(ledger.Ethereum, role)
-		sum = add(sum, a.sent(ledger.Ethereum, v.Address, asset, 1<<62))
+		v, _ := a.s.reference.Vault(of.Chain, role)
+		sum = add(sum, a.sent(of.Chain, v.Address, asset, 1<<62))
 	}
 	return sum
 }
@@ -597,8 +648,9 @@ func (a *auditor) nobodys(asset string) (sum fixed.Int) {
 }
 
 func (a *auditor) allTaken(asset string) (sum fixed.Int) {
+	of, _ := a.s.listing.Asset(asset)
 	for _, role := range []string{address.RoleHot, address.RoleGas} {
-		v, _ := a.s.reference.Vault(ledger.Ethereum, role)
+		v, _ := a.s.reference.Vault(of.Chain, role)
 		sum = add(sum, a.taken[v.Address+"/"+asset])
 	}
 	return sum
@@ -672,7 +724,11 @@ func (a *auditor) atRest() error {
 			return fmt.Errorf("%s received %s, PAID %s", to, got, owed)
 		}
 	}
-	return errors.Join(a.custody(ledger.Bitcoin, "btc"), a.custody(ledger.Ethereum, "usdt.eth"), a.floats(), a.coins(), a.vaults())
+	wrong := []error{a.custody(ledger.Bitcoin, "btc"), a.coins(), a.vaults(), a.returnsEnded()}
+	for _, chain := range a.s.networks() {
+		wrong = append(wrong, a.custody(chain, tokenOf(chain)), a.floats(chain))
+	}
+	return errors.Join(wrong...)
 }
 
 // awaitingCap counts the payouts that wait for an outflow cap and do not expire, so they may wait for
@@ -754,7 +810,7 @@ func (a *auditor) custody(chain, asset string) error {
 		}
 	}
 	want := a.held(asset)
-	if chain == ledger.Ethereum {
+	if ledger.IsEVM(chain) {
 		want = add(want, must(fixed.Sub(a.gifts(asset), a.allTaken(asset))))
 	}
 	for id := range a.credited {
@@ -795,26 +851,31 @@ func (a *auditor) custody(chain, asset string) error {
 	return nil
 }
 
-// floats: each Ethereum account's native coins are booked to the wei: as float, as the
+// floats: the native coins of each address on an EVM network are booked to the wei: as float, as the
 // pool's at the hot address and where they wait to be swept, or as nobody's.
-func (a *auditor) floats() error {
-	hot, _ := a.s.reference.Vault(ledger.Ethereum, address.RoleHot)
-	pool, _ := a.s.reference.Pools.Get("eth")
-	for addr, s := range a.s.reference.Senders.All() {
-		if _, here := a.own[ledger.Ethereum+"/"+addr]; !here {
-			continue // of a numbered chain
+func (a *auditor) floats(chain string) error {
+	coin := coinOf(chain)
+	hot, _ := a.s.reference.Vault(chain, address.RoleHot)
+	pool, _ := a.s.reference.Pools.Get(coin)
+	for _, key := range slices.Sorted(maps.Keys(a.own)) {
+		addr, here := strings.CutPrefix(key, chain+"/")
+		if !here {
+			continue
 		}
+		s, vault := a.s.reference.SenderOn(chain, addr), a.own[key] == ledger.PurposeVault
 		want := add(s.Float, s.Unswept)
-		if sent := a.sent(ledger.Ethereum, addr, "eth", 1<<62); a.own[ledger.Ethereum+"/"+addr] == ledger.PurposeVault {
-			want = add(want, must(fixed.Sub(sent, a.taken[addr+"/eth"])))
+		if sent := a.sent(chain, addr, coin, 1<<62); vault {
+			want = add(want, must(fixed.Sub(sent, a.taken[addr+"/"+coin])))
 		} else {
 			want = add(want, must(fixed.Sub(sent, s.Received))) // too little to count
 		}
 		if addr == hot.Address {
-			want = add(want, must(fixed.Sub(a.held("eth"), pool.Unswept)))
+			want = add(want, must(fixed.Sub(a.held(coin), pool.Unswept)))
 		}
-		if have := a.s.eth.Balance(addr, "eth"); have != want || !s.Due.IsZero() {
-			return fmt.Errorf("sender %s holds %s wei, booked %s, %s due", addr, have, want, s.Due)
+		// On the OP Stack a data fee can exceed the gas of a deposit address, and take other ether that is there.
+		mayOwe := chain == rollupName && a.s.cfg.Rollup == address.KindOP && !vault
+		if have := a.s.fake(chain).Balance(addr, coin); add(have, s.Due) != want || !s.Due.IsZero() && !mayOwe {
+			return fmt.Errorf("sender %s holds %s wei on %s, booked %s, %s due", addr, have, chain, want, s.Due)
 		}
 	}
 	return nil

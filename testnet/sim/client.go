@@ -53,7 +53,8 @@ func (s *sim) payee(c *client, pool string) address.CAIP10 {
 		secret = c.key.Key.Bytes() // the wallet's own address
 	}
 	pub := secp256k1.PrivKeyFromBytes(secret[:]).PubKey().SerializeCompressed()
-	switch a, _ := s.listing.Asset(pool); a.Chain {
+	a, _ := s.listing.Asset(pool)
+	switch a.Chain {
 	case ledger.Bitcoin:
 		return caip10(bitcoinCAIP2, must(address.P2WPKH(network, pub)))
 	case ledger.Solana:
@@ -62,7 +63,8 @@ func (s *sim) payee(c *client, pool string) address.CAIP10 {
 		owner := must(address.ICPPrincipalOf(ed25519.NewKeyFromSeed(secret[:]).Public().(ed25519.PublicKey)))
 		return caip10(icpCAIP2, address.ICPAccountOf(owner, [32]byte{}).ID)
 	}
-	return caip10(ethereumCAIP2, address.EthereumAddress(must(address.EthereumOf(pub))))
+	chain, _ := s.listing.Chain(a.Chain)
+	return caip10(chain.CAIP2, address.EthereumAddress(must(address.EthereumOf(pub))))
 }
 
 var network = must(address.BitcoinNetwork(bitcoinCAIP2[len("bip122:"):]))
@@ -104,6 +106,8 @@ func (s *sim) runClients() {
 		return
 	}
 	switch n := s.rng.IntN(100); {
+	case s.rollup != nil && s.chance(12):
+		c.returnToken(s, m.state, acc)
 	case n < 18 || len(acc.Positions) == 0 && n < 60:
 		c.deposit(s, m.state)
 	case n < 23:
@@ -137,7 +141,7 @@ func (c *client) deposit(s *sim, v *ledger.State) {
 		pool = s.pools[c.i*len(s.pools)/6%len(s.pools)] // most have one kind
 	}
 	amount := s.between(100_000, 100_000_000)
-	switch pool {
+	switch twin(pool) {
 	case "usdt.eth":
 		amount = s.between(5_000, 80_000) * minUSDT
 	case "eth":
@@ -150,7 +154,7 @@ func (c *client) deposit(s *sim, v *ledger.State) {
 		amount = s.between(1, 545) // dust
 	case s.chance(12) && pool == "btc":
 		amount = s.between(100_000, minSats-1) // suspense
-	case s.chance(12) && pool == "eth":
+	case s.chance(12) && twin(pool) == "eth":
 		amount = s.between(1, minWei) // the same, or waits for more
 	case s.chance(12) && pool != "btc":
 		amount = s.between(1, 20*minUSDT-1) // suspense, or too little to be swept
@@ -212,7 +216,7 @@ func (s *sim) deposit(v *ledger.State, c *client, pool string, why ledger.Purpos
 func (s *sim) send(to, pool string, amount uint64) {
 	a, _ := s.listing.Asset(pool)
 	s.rep.Deposits++
-	if pool == "eth" {
+	if a.IsNative() {
 		s.rep.NativeDeposits++
 	}
 	if ledger.Numbered(a.Chain) {
@@ -223,7 +227,7 @@ func (s *sim) send(to, pool string, amount uint64) {
 
 // microUSD at base prices.
 func microUSD(pool string, units uint64) uint64 {
-	switch pool {
+	switch twin(pool) {
 	case "btc":
 		return units * 500
 	case "eth":
@@ -238,7 +242,7 @@ func microUSD(pool string, units uint64) uint64 {
 
 // unitsOf is the other way round.
 func unitsOf(pool string, micro uint64) uint64 {
-	switch pool {
+	switch twin(pool) {
 	case "btc":
 		return micro / 500
 	case "eth":
@@ -364,13 +368,14 @@ func (c *client) payout(s *sim, v *ledger.State, acc ledger.Account, action, poo
 		return
 	}
 	g := v.Grammar()
+	asset, _ := s.listing.Asset(pool)
 	cmd := address.Command{Action: action, Pool: pool, To: s.payee(c, pool), Amount: g.Amount(pool, fmt.Sprint(amount))}
 	if last, ok := c.last[pool]; ok && s.chance(15) {
 		cmd.To.Address = last
-	} else if (pool == "eth" || pool == "usdt.eth") && s.chance(8) && !s.plainPayees {
-		s.eth.Revert(cmd.To.Address)
-	} else if pool == "usdt.eth" && (s.trouble(max(6, s.cfg.votes)) || s.rep.Holds == 0 && s.trouble(95)) {
-		s.eth.Mute(cmd.To.Address, true)
+	} else if ledger.IsEVM(asset.Chain) && s.chance(8) && !s.plainPayees {
+		s.fake(asset.Chain).Revert(cmd.To.Address)
+	} else if twin(pool) == "usdt.eth" && (s.trouble(max(6, s.cfg.votes)) || s.rep.Holds == 0 && s.trouble(95)) {
+		s.fake(asset.Chain).Mute(cmd.To.Address, true)
 	}
 	c.last[pool] = cmd.To.Address
 	if all {

@@ -8,6 +8,9 @@
 // third parties send coins directly to the vaults. Members vote on payouts, on unattributed
 // balances and on the outcome of payouts that are on hold.
 //
+// A run can also have a rollup, whose token has the same address as the one on Ethereum. Its data fee
+// moves and its sequencer has outages. Clients then also ask for unlisted tokens to be returned.
+//
 // Runs are deterministic. The same seed produces the same log, so a seed and a step number identify
 // a failure. After every log entry and every block, an auditor compares the chains and the ledger
 // with its own records. The run also fails if one replica differs from the others by a single byte.

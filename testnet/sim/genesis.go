@@ -129,11 +129,14 @@ func (s *sim) found() {
 	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
 		s.listNumbered(eth)
 	}
+	if s.cfg.Rollup != "" {
+		s.listRollup()
+	}
 	for _, p := range s.genesis.Pools {
 		s.pools = append(s.pools, p.Asset)
 	}
 	s.listing = s.genesis.Listing()
-	if s.cfg.Chains == 0 && s.cfg.Seed%6 == 2 {
+	if s.cfg.Chains == 0 && s.cfg.Seed%6 == 2 || s.cfg.Rollup != "" && s.cfg.Seed%2 == 1 {
 		s.additions, s.genesis = additions(twoChains, s.genesis), twoChains
 	}
 	s.reference = must(ledger.NewState(s.genesis))
@@ -143,10 +146,13 @@ func (s *sim) found() {
 			continue
 		}
 		f := chaintest.NewFake(chaintest.FakeConfig{Chain: c, Assets: s.listing.Assets, Lag: ethereumLag})
-		if c.Name == ledger.Bitcoin {
+		switch c.Name {
+		case ledger.Bitcoin:
 			s.btc = f
-		} else {
+		case ledger.Ethereum:
 			s.eth = f
+		default:
+			s.rollup = newRollup(f, c.Kind)
 		}
 	}
 	s.dealer = newDealer(s)
@@ -203,8 +209,11 @@ func (s *sim) chain(name string) chain {
 
 // fake is a chain of coins or accounts.
 func (s *sim) fake(name string) *chaintest.Fake {
-	if name == ledger.Bitcoin {
+	switch name {
+	case ledger.Bitcoin:
 		return s.btc
+	case rollupName:
+		return s.rollup.Fake
 	}
 	return s.eth
 }

@@ -312,6 +312,9 @@ func (m *member) lie(said []plan.Statement) []plan.Statement {
 			said[i].Body = b
 		case []ledger.FeeReport:
 			said[i].Body = []ledger.FeeReport{{Chain: b[0].Chain, Rate: uint64(m.s.between(0, 1<<46)), Tip: uint64(m.s.between(0, 1<<46))}}
+			if b[0].Data != 0 {
+				said[i].Body.([]ledger.FeeReport)[0].Data = m.s.rng.Uint64()
+			}
 		case []ledger.HeightReport:
 			said[i].Body = []ledger.HeightReport{{Chain: b[0].Chain, Height: b[0].Height + uint64(m.s.between(1, 5000)), Hash: "none"}}
 		case ledger.InflowFact:

@@ -588,7 +588,7 @@ func (m *member) sendTx(b ledger.Batch, a ledger.Attempt, variant uint64) {
 			}
 			return
 		}
-		m.raws[k] = raw
+		m.raws[k], m.s.auditor.signed[raw.TxID] = raw, a
 		m.s.world.hoard(b.Chain, raw.Bytes)
 	}
 	if m.s.trouble(25) {
@@ -602,9 +602,9 @@ func (m *member) sendTx(b ledger.Batch, a ledger.Attempt, variant uint64) {
 	if m.s.trouble(25) {
 		err = chains.ErrTransport // accepted, and the answer lost
 	}
-	// A sweep is planned when its gas is mined, and a reorganisation may take
+	// A sweep or a return is planned when its gas is mined, and a reorganisation may take
 	// the gas away for a while. For all else a refusal is an alarm.
-	if o, _ := m.state.Outflows.Get(b.Outflows[0]); errors.Is(err, chains.ErrRefused) && variant == 0 && o.Kind != ledger.OutflowSweep {
+	if o, _ := m.state.Outflows.Get(b.Outflows[0]); errors.Is(err, chains.ErrRefused) && variant == 0 && o.Kind != ledger.OutflowSweep && o.Kind != ledger.OutflowReturn {
 		m.s.fail("member %d: batch %d refused: %w", m.i, b.ID, err)
 	}
 }

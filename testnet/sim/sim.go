@@ -29,6 +29,10 @@ type Config struct {
 	Rules  uint64 // version with which the cluster begins; 0: the newest
 	Chains int    // 2: Bitcoin and Ethereum; 4: Solana and the Internet Computer too; 0: an even seed has four, an odd one two
 
+	// Rollup is the kind of a further EVM network, or empty for none. With an odd seed members list it by vote.
+	// Only the runs that have one return unlisted tokens, so the others keep their logs.
+	Rollup string
+
 	votes    float64  // how often members vote, percent of steps; 0: now and then
 	patience int      // calm steps to come to rest in; 0: restSteps
 	lending  bool     // faults are rare, clients are busy, and Bitcoin crashes for the last 40 % of the steps
@@ -95,6 +99,7 @@ type Report struct {
 	Expired, TooLate                           int // numbers that nothing used in time; attempts that landed after another had paid
 	Twice, Vanished                            int // payouts that the chains show more often than the ledger calls PAID, or less often
 	Lending
+	Networks
 	Listed int // chains and assets that votes listed
 	Codes  map[ledger.Code]int
 	Head   ledger.Hash
@@ -110,6 +115,15 @@ type Lending struct {
 func (l Lending) summary() string {
 	return fmt.Sprintf("%d liquidations (%d with a write-off), %d simple loans (%d granted, %d returned), %d bonds locked",
 		l.Liquidations, l.WriteOffs, l.LoansOpened, l.LoansGranted, l.LoansReturned, l.BondsLocked)
+}
+
+// Networks counts what the auditor has verified in runs with a rollup.
+type Networks struct {
+	RollupCredited, RollupPaid    int // deposits and payouts there
+	ExcessFees                    int // transactions whose data fee exceeded its reserve
+	Outages                       int // that lasted long enough for the ledger to stop planning
+	PaidDuringOutage              int // payouts on the other chains meanwhile
+	TokensReturned, ReturnsFailed int
 }
 
 // Totals are what runs come to together.
@@ -139,6 +153,8 @@ func (t *Totals) Add(r Report) {
 		{&t.Variants, r.Variants}, {&t.Flips, r.Flips}, {&t.Wiped, r.Wiped}, {&t.Lies, r.Lies}, {&t.Twice, r.Twice}, {&t.Vanished, r.Vanished},
 		{&t.Retries, r.Retries}, {&t.Restarts, r.Restarts}, {&t.Blamed, r.Blamed},
 		{&t.Liquidations, r.Liquidations}, {&t.WriteOffs, r.WriteOffs}, {&t.BondsLocked, r.BondsLocked}, {&t.Listed, r.Listed},
+		{&t.RollupCredited, r.RollupCredited}, {&t.RollupPaid, r.RollupPaid}, {&t.ExcessFees, r.ExcessFees}, {&t.Outages, r.Outages},
+		{&t.PaidDuringOutage, r.PaidDuringOutage}, {&t.TokensReturned, r.TokensReturned}, {&t.ReturnsFailed, r.ReturnsFailed},
 		{&t.LoansOpened, r.LoansOpened}, {&t.LoansGranted, r.LoansGranted}, {&t.LoansReturned, r.LoansReturned},
 	} {
 		*x.to += x.more
@@ -194,6 +210,7 @@ type sim struct {
 	sessions  map[sessionName]*session
 	open      []*session // in the order they began
 	btc, eth  *chaintest.Fake
+	rollup    *rollup     // nil unless Config.Rollup is set
 	numbered  []*numbered // Solana and the Internet Computer, where the run has them
 	pools     []string    // in the order of the ledger's
 	world     world

@@ -217,17 +217,18 @@ func (m *member) coinProposal() ledger.Proposal {
 		}
 		return p
 	}
-	p.Act.Asset = []string{"eth", "usdt.eth"}[s.rng.IntN(2)]
+	chain := s.anyNetwork()
+	p.Act.Asset = []string{coinOf(chain), tokenOf(chain)}[s.rng.IntN(2)]
 	row, _ := m.state.Solvency.Get(p.Act.Asset)
 	p.Act.Amount = must(fixed.MulDivFloor(row.Unattributed, fixed.New(uint64(s.between(1, 110))), fixed.New(100)))
 	if p.Act.Amount.IsZero() || s.chance(25) { // before it has arrived, if ever
 		p.Act.Amount = fixed.New(uint64(s.between(1, ether)))
-		if p.Act.Asset != "eth" {
+		if p.Act.Asset != coinOf(chain) {
 			p.Act.Amount = fixed.New(uint64(s.between(1, 100*minUSDT)))
 		}
 	}
-	if p.Act.Asset == "eth" && s.chance(60) { // now and then at the vault where it does not lie
-		vault, _ := m.state.Vault(ledger.Ethereum, []string{address.RoleHot, address.RoleGas}[s.rng.IntN(2)])
+	if p.Act.Asset == coinOf(chain) && s.chance(60) { // now and then at the vault where it does not lie
+		vault, _ := m.state.Vault(chain, []string{address.RoleHot, address.RoleGas}[s.rng.IntN(2)])
 		p.Kind, p.Act.Asset, p.Act.Address = ledger.ProposeGasFloat, "", vault.Address
 	}
 	return p

@@ -30,7 +30,9 @@ type held struct {
 }
 
 // base prices, at which a run begins and comes to rest.
-var base = map[string]uint64{"btc": 50_000e8, "eth": 3_000e8, "icp": 5e8, "sol": 150e8, "usdc.sol": 1e8, "usdt.eth": 1e8}
+var base = map[string]uint64{
+	"btc": 50_000e8, "eth": 3_000e8, "icp": 5e8, "sol": 150e8, "usdc.sol": 1e8, "usdt.eth": 1e8, rollupCoin: 3_000e8, rollupToken: 1e8,
+}
 
 func (w *world) found(s *sim) {
 	w.prices, w.trends = maps.Clone(base), map[string]trend{}
@@ -63,6 +65,9 @@ func (w *world) turn(s *sim) {
 	}
 	moved := w.mine(s, ledger.Bitcoin, 14, maxBitcoinReorg)
 	moved = w.mine(s, ledger.Ethereum, 28, maxEthereumReorg) || moved
+	if s.rollup != nil {
+		moved = s.rollup.turn(s) || moved
+	}
 	for _, c := range s.numbered {
 		if s.trouble(0.5) {
 			c.Forget()
@@ -167,6 +172,7 @@ func (w *world) give(s *sim) {
 		}
 		return
 	}
+	chain := s.anyNetwork()
 	switch s.rng.IntN(4) {
 	case 0:
 		role := []string{address.RoleMinter, address.RolePool}[s.rng.IntN(2)]
@@ -175,12 +181,12 @@ func (w *world) give(s *sim) {
 		w.coins = append(w.coins, ledger.OutflowAct{Coin: s.btc.Deposit(v.Address, "btc", sats), Amount: sats})
 	case 1:
 		role := []string{address.RoleHot, address.RoleGas}[s.rng.IntN(2)]
-		v, _ := s.reference.Vault(ledger.Ethereum, role)
-		s.eth.Deposit(v.Address, "usdt.eth", fixed.New(uint64(s.between(1, 500*minUSDT))))
+		v, _ := s.reference.Vault(chain, role)
+		s.fake(chain).Deposit(v.Address, tokenOf(chain), fixed.New(uint64(s.between(1, 500*minUSDT))))
 	default:
 		role := []string{address.RoleHot, address.RoleGas}[s.rng.IntN(2)]
-		v, _ := s.reference.Vault(ledger.Ethereum, role)
-		s.eth.Deposit(v.Address, "eth", fixed.New(uint64(s.between(1, ether))))
+		v, _ := s.reference.Vault(chain, role)
+		s.fake(chain).Deposit(v.Address, coinOf(chain), fixed.New(uint64(s.between(1, ether))))
 	}
 }
 
@@ -271,6 +277,9 @@ func (w *world) calm(s *sim) {
 	s.eth.Congest(0)
 	s.btc.SetFees(satPerKVB, 0)
 	s.eth.SetFees(gwei, gwei)
+	if s.rollup != nil {
+		s.rollup.calm()
+	}
 	for _, c := range s.numbered {
 		c.price, c.floor = microLamports, 0
 	}
