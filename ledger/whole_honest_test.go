@@ -42,6 +42,9 @@ func (w *wholeWorld) repair() {
 			}
 		}
 		changing := slices.ContainsFunc(w.s.Changes, func(c SeatChange) bool { return c.Failed == 0 })
+		if w.s.Params.PresenceMillis < w.catalog.Params.PresenceMillis && w.s.Version == NewestRules {
+			changing = false // No member may count as online until that setting is restored.
+		}
 		if changing || w.s.Next != nil || w.s.QuarantineUntil() > 0 { // a quarantine lowers the outflow caps
 			w.finishEpoch()
 			continue
@@ -73,7 +76,7 @@ func (w *wholeWorld) repair() {
 	for _, p := range w.repairs() {
 		left = append(left, describeProposal(p))
 	}
-	w.fail("members cannot repair the cluster", "rules %d, %d ballots, still needed: %q; %s", w.s.Version, w.s.Ballots.Len(), left, w.s.QuenchWaits())
+	w.fail("members cannot repair the cluster", "rules %d, %d ballots, changes %+v, still needed: %q; %s", w.s.Version, w.s.Ballots.Len(), w.s.Changes, left, w.s.QuenchWaits())
 }
 
 // repairs are the proposals that members still need.

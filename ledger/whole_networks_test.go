@@ -292,7 +292,8 @@ func (w *wholeWorld) checkPlans(r Result) {
 		a, o := b.Newest(), At(&w.s.Outflows, b.Outflows[0])
 		tx, sender := a.Ethereum, address.OnNetwork(b.Chain, a.Ethereum.From)
 		w.reached[plannedOn(c.Kind, a.Kind)], w.reached[plannedOn(c.Kind, o.Kind)] = true, true
-		if asset, _ := w.s.Asset(o.Asset); fmt.Sprint("eip155:", tx.ChainID) != c.CAIP2 || asset.Chain != b.Chain || !Has(&w.s.Watched, b.Chain+"/"+tx.From) {
+		asset, listed := w.s.Asset(o.Asset) // A disaster recovery also uses up nonces on a network whose coin is not listed yet.
+		if fmt.Sprint("eip155:", tx.ChainID) != c.CAIP2 || asset.Chain != b.Chain && (listed || !a.Cancels()) || !Has(&w.s.Watched, b.Chain+"/"+tx.From) {
 			w.fail("a transaction is planned for another network", "%s on %s: %+v", o.Asset, b.Chain, tx)
 		}
 		if (tx.Extra != 0) != (c.Kind == address.KindOP) || (tx.DataGas != 0) != (c.Kind == address.KindNitro) {
