@@ -262,6 +262,11 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 	} else {
 		unsure = must(fixed.Add(unsure, c.Late))
 	}
+	if a.IsNative() {
+		for _, at := range c.At { // The transaction that overdrew it may have become final after the check began.
+			unsure = must(fixed.Add(unsure, payoutsOf(s).Overdraft(s.SenderOn(a.Chain, at))))
+		}
+	}
 	return must(fixed.Sub(owed, core.Lesser(owed, less))), unsure, gone
 }
 
@@ -360,7 +365,7 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 		}
 		var there fixed.Int
 		if from := s.SenderOn(a.Chain, addr); a.IsNative() {
-			there = from.Unswept
+			there = must(fixed.Sub(from.Unswept, from.Unswept.Min(payoutsOf(s).Overdraft(from))))
 		} else if from.Returned != 0 {
 			continue // An unlisted token's code may take these tokens at any time.
 		}

@@ -5,6 +5,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -94,6 +95,15 @@ func (s *State) TransferCost(chain string) fixed.Int {
 func (s *State) UncappedFees(a core.AssetParam) fixed.Int {
 	if c, _ := s.Chain(a.Chain); c.Kind == address.KindOP && a.Token == "" {
 		return c.Float
+	}
+	return fixed.Int{}
+}
+
+// Overdraft returns what data fees on the OP Stack have taken from a deposit address beyond its gas. They have
+// taken it from the ether that was deposited there, and the address's next sweep has a float make up for it.
+func (s *State) Overdraft(from custody.Sender) fixed.Int {
+	if c, _ := s.Chain(from.Network); c.Kind == address.KindOP {
+		return from.Due
 	}
 	return fixed.Int{}
 }

@@ -47,7 +47,7 @@ func (s *State) WorthSweep(chain string, more fixed.Int, from custody.Sender) bo
 		return false
 	}
 	var c fixed.Calc
-	least, have := c.Mul(cost, s.sweepMultiple()), c.Add(c.Add(from.Unswept, from.Uncredited), more)
+	least, have := c.Add(c.Mul(cost, s.sweepMultiple()), s.Overdraft(from)), c.Add(c.Add(from.Unswept, from.Uncredited), more)
 	return c.Err() == nil && !have.Less(least)
 }
 

@@ -195,7 +195,7 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 	if _, priced := s.FeeIn(a, cost); code != core.OK || priced != core.OK || from.GasOpen > 0 || !from.Float.Less(cost) {
 		return
 	}
-	wei := storage.Must(fixed.Sub(cost, from.Float))
+	wei := plus(storage.Must(fixed.Sub(cost, from.Float)), s.Overdraft(from))
 	if o, covered := s.chargeMoreGas(o, wei); covered && !s.unfunded(a.Chain, o.From) {
 		o.After = x.sendGas(a.Chain, o.From, wei, 0)
 		s.Outflows.Put(o.ID, o)

@@ -78,7 +78,7 @@ func (s *State) SweepCostOf(a core.AssetParam, from custody.Sender, gas, funding
 		}
 		whole = c.Add(sweep, transfer)
 		if from.Float.Less(sweep) {
-			cost.funding = c.Sub(sweep, from.Float)
+			cost.funding = c.Add(c.Sub(sweep, from.Float), s.Overdraft(from))
 			cost.float = c.Add(cost.funding, transfer)
 		}
 	case !chain.Float:
