@@ -218,6 +218,7 @@ func (w *wholeWorld) countEther() {
 			w.agree(KindInflow, InflowFact{
 				Chain: chain, ID: NativeIDOn(chain, at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(chain),
 			})
+			w.checkExpectedEther()
 		}
 	}
 }

@@ -141,12 +141,14 @@ func (w *wholeWorld) paysForData(chain string, a Attempt) bool {
 	case data*w.network.surge <= tx.Extra:
 		return true
 	}
-	from := w.s.SenderOn(chain, tx.From)
-	uncounted := LessOrZero(w.received[address.OnNetwork(chain, tx.From)], from.Received)
-	var c fixed.Calc
-	have := c.Add(c.Add(from.Float, from.Unswept), c.Add(from.Uncredited, uncounted))
-	need := c.Add(c.Add(fixed.New(tx.Gas*tx.FeeCap), fixed.New(data*w.network.surge)), c.Add(tx.Value, from.Due))
-	return !have.Less(need)
+	return !w.etherAt(tx.From).Less(AddCapped(fixed.New(tx.Gas*tx.FeeCap+data*w.network.surge), tx.Value))
+}
+
+// etherAt returns the balance of a deposit address on the further network, or the float of a vault there.
+func (w *wholeWorld) etherAt(at string) fixed.Int {
+	from := w.s.SenderOn(furtherNetwork, at)
+	uncounted := LessOrZero(w.received[address.OnNetwork(furtherNetwork, at)], from.Received)
+	return LessOrZero(AddCapped(AddCapped(from.Float, from.Unswept), AddCapped(from.Uncredited, uncounted)), from.Due)
 }
 
 // gasFee returns what a transaction costs whose execution needs an amount of gas. At worst it uses
@@ -238,12 +240,26 @@ func (w *wholeWorld) moveDataFee() {
 	w.pass(pickOne[uint64](w, 1_000, payouts.BumpMillis))
 }
 
-// exceedDataFee has the open transactions pay a data fee that no member has reported.
+// exceedDataFee has the open transactions pay a data fee that no member has reported. Ether arrives at their
+// deposit addresses meanwhile, so that these can pay more than their gas.
 func (w *wholeWorld) exceedDataFee() {
 	if w.network.kind != address.KindOP {
 		return
 	}
+	if w.oneIn(2) && Has(&w.s.Pools, furtherToken) {
+		w.supply(w.user().id, furtherToken, w.worth(furtherToken, 5_000))
+		w.progress(1_000)
+		w.pass(1_000)
+	}
 	w.openPayment()
+	for _, b := range w.payments() {
+		if b.Chain != furtherNetwork {
+			continue
+		}
+		if from := At(&w.s.Watched, b.Chain+"/"+b.Newest().Ethereum.From); from.Account != "" && !w.oneIn(3) {
+			w.transfer(from, furtherCoin, w.worth(furtherCoin, 100))
+		}
+	}
 	w.network.surge, w.losses = pickOne[uint64](w, 3, 50), true
 	w.note("   the data fee is %d times what members report", w.network.surge)
 	w.settle()
@@ -309,6 +325,21 @@ func (w *wholeWorld) checkPlans(r Result) {
 			w.fail("a transaction is planned during an outage", "%+v", o)
 		}
 		n.nonces[sender], n.batches = tx.Sequence+1, b.ID
+	}
+}
+
+// checkExpectedEther verifies that a solvency check would expect no more ether at the further network's deposit
+// addresses than they hold, because the shortage would halt the pool.
+func (w *wholeWorld) checkExpectedEther() {
+	checks, _ := w.s.ChecksAt(furtherCoin, w.heights[furtherNetwork])
+	for _, c := range checks {
+		var have fixed.Int
+		for _, at := range c.At {
+			have = AddCapped(have, w.etherAt(at))
+		}
+		if have.Less(c.Owed) {
+			w.fail("a solvency check expects ether that a data fee has taken", "%s wei are expected at %v, and %s are there", c.Owed, c.At, have)
+		}
 	}
 }
 
