@@ -201,7 +201,7 @@ func planAbsurd(v *ledger.State, chain string, w World, own ledger.FeeReport) []
 // below reports whether an attempt pays less than a member's own estimate.
 func below(a ledger.Attempt, own ledger.FeeReport) bool {
 	if a.Ethereum != nil {
-		return a.Ethereum.FeeCap < own.Tip+2*own.Rate || a.Ethereum.Extra+a.Ethereum.DataGas < own.Data
+		return a.Ethereum.FeeCap < own.Tip+2*own.Rate
 	}
 	return a.Bitcoin != nil && a.Bitcoin.Rate < own.Rate
 }

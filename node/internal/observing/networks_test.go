@@ -2,13 +2,11 @@ package observing
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -72,41 +70,4 @@ func TestEachPriceSymbolIsFetchedOnce(t *testing.T) {
 	if len(requests) != 3 || requests["ETH"] > requests["BTC"] || requests["USDT"] > requests["BTC"] {
 		t.Errorf("the requests by symbol are %v", requests)
 	}
-}
-
-// countedBalances is a chain whose custody balance is the number of queries so far.
-type countedBalances struct {
-	chains.Chain
-	queries uint64
-	err     error
-}
-
-func (c *countedBalances) Custody(context.Context, chains.View, chains.Cursor, chains.Ask) (chains.Held, error) {
-	c.queries++
-	return chains.Held{Amount: fixed.New(c.queries)}, c.err
-}
-
-func TestARollupsBalanceIsReadOnceForEachQuestion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		endpoint := &countedBalances{}
-		c, view, ask := finalBalances{endpoint, map[string]finalBalance{}}, chains.View{}, chains.Ask{Asset: "a"}
-		for i, change := range []func(){
-			func() {},
-			func() { ask.Height++ },
-			func() { ask.At = []string{"deposit"} },
-			func() { ask.Apart = "gas" },
-			func() { ask.Asset = "b" },
-			func() { view.Vaults = []string{"new"} },
-			func() { time.Sleep(balanceKeptFor) },
-			func() { ask.Height, endpoint.err = 2, chains.ErrNoBalance },
-			func() { endpoint.err = nil; time.Sleep(failureKeptFor) },
-		} {
-			change()
-			for range 2 {
-				if held, err := c.Custody(t.Context(), view, nil, ask); held.Amount != fixed.New(uint64(i+1)) || !errors.Is(err, endpoint.err) {
-					t.Fatalf("change %d: the answer is that of query %s: %v", i, held.Amount, err)
-				}
-			}
-		}
-	})
 }

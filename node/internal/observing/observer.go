@@ -119,9 +119,6 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 		n.loadIndex(name, index)
 		defer n.saveIndex(name, index)
 	}
-	if param, _ := n.View().Chain(name); param.IsRollup() {
-		chain = finalBalances{chain, map[string]finalBalance{}}
-	}
 	var saved time.Time
 	var again bool       // a rescan is in progress
 	var untold time.Time // when a query for a custody balance last failed

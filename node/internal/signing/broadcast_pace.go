@@ -6,9 +6,9 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// A rollup includes a transaction within seconds, but the ledger learns that only minutes later, and providers
-// charge for each call. The pause between two broadcasts therefore triples there. An accepted transaction is sent
-// five times in ten minutes, in case the sequencer drops its unpublished block.
+// A rollup's calls have a daily budget, and a repeated broadcast takes up to five of them. The pause between two
+// broadcasts therefore triples there. An accepted transaction is usually attested before its first repetition, and
+// a rejected one is sent once a minute during an outage.
 const (
 	longestPauseIfAccepted = 5 * time.Minute
 	longestPauseIfRejected = time.Minute

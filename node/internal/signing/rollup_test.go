@@ -82,22 +82,11 @@ func TestTheFenceOfARollupAsksForItsOwnNonces(t *testing.T) {
 	if got := freeResources(c.State, plantest.Rollup); !slices.Equal(got, free) {
 		t.Fatalf("the free nonces are %v, want %v", got, free)
 	}
-	replaced := b
-	replaced.Attempts = append(slices.Clone(b.Attempts), b.Newest())
 	m := workertest.New(c, 0)
-	for name, tc := range map[string]struct {
-		batch ledger.Batch
-		gone  []string
-		want  error
-	}{
-		"nothing is used":                    {b, nil, nil},
-		"the nonce of a first transaction":   {b, []string{b.Anchor}, ErrFence},
-		"the nonce of a replacement":         {replaced, []string{b.Anchor}, errIncluded},
-		"that nonce, and a free one as well": {replaced, []string{b.Anchor, free[1]}, ErrFence},
-	} {
-		m.Chains[plantest.Rollup] = &consuming{gone: tc.gone}
-		if err := NewSigner(m, Needs{Observer: emptyPicture{}}).checkFence(t.Context(), c.State, tc.batch, []string{b.Anchor}); !errors.Is(err, tc.want) {
-			t.Errorf("%s: %v, want %v", name, err, tc.want)
+	for gone, want := range map[string]error{b.Anchor: ErrFence, free[0]: ErrFence, free[1]: ErrFence, ledger.EthereumAnchor(hot.Address, 0): nil} {
+		m.Chains[plantest.Rollup] = &consuming{gone: []string{gone}}
+		if err := NewSigner(m, Needs{Observer: emptyPicture{}}).checkFence(t.Context(), c.State, b, []string{b.Anchor}); !errors.Is(err, want) {
+			t.Errorf("after the use of %s: %v, want %v", gone, err, want)
 		}
 	}
 }

@@ -191,29 +191,18 @@ func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	level, failed := slog.LevelWarn, time.Now()
-	if errors.Is(err, errIncluded) {
-		level, failed = slog.LevelDebug, failed.Add(includedPause)
-	}
-	log.Log(ctx, level, "this node did not sign the attempt", slog.Any("err", err))
+	log.Warn("this node did not sign the attempt", slog.Any("err", err))
 	var refused *refusal
 	if errors.As(err, &refused) {
 		w.Metrics().SigningRefused(refused.check)
 	}
 	w.mu.Lock()
-	w.failedAt[j.Key()] = failed
+	w.failedAt[j.Key()] = time.Now()
 	w.mu.Unlock()
 	if errors.Is(err, errGiveUp) {
 		w.Sessions.GiveUp(j.Batch.ID, j.Attempt.K)
 	}
 }
-
-// errIncluded means that a rollup has used the nonce of a replacement, but no nonce that the ledger considers free.
-// That is normal, because the ledger may plan a replacement before the block with the earlier transaction is safe.
-var errIncluded = errors.New("the network has used this nonce, probably for an earlier transaction of the batch")
-
-// includedPause is how much longer than others such an attempt waits before the fence asks again.
-const includedPause = time.Minute
 
 var errGiveUp = errors.New("attempt abandoned")
 
@@ -281,9 +270,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 				return &refusal{checkTransaction, err}
 			}
 		}
-		if err := w.checkFence(ctx, v, j.Batch, spends); errors.Is(err, errIncluded) {
-			return err
-		} else if err != nil {
+		if err := w.checkFence(ctx, v, j.Batch, spends); err != nil {
 			return &refusal{checkFence, err}
 		}
 	}
@@ -319,14 +306,7 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 		return checkUnspent(ctx, chain, c, spends)
 	}
 	if chain != ledger.Bitcoin {
-		check := func(spends []string) error {
-			return new(Fence).Check(ctx, v, chain, sharedChain{c, fence}, spends, w.Observer.Picture(chain))
-		}
-		err := check(spends)
-		if p, _ := v.Chain(chain); p.IsRollup() && len(b.Attempts) > 1 && errors.Is(err, ErrFence) && check(nil) == nil {
-			return errIncluded
-		}
-		return err
+		return new(Fence).Check(ctx, v, chain, sharedChain{c, fence}, spends, w.Observer.Picture(chain))
 	}
 	if err := fence.checkCoins(ctx, v, c); err != nil {
 		return err
