@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -126,7 +127,31 @@ func Ready(ctx context.Context, c Config, v *ledger.State, a ledger.Addition) er
 		}
 		return nil
 	}
-	return c.usable(ctx, *a.Chain)
+	if err := c.usable(ctx, *a.Chain); err != nil || a.Chain.Kind == "" {
+		return err
+	}
+	return c.hasKind(ctx, *a.Chain)
+}
+
+// diagnoseWithin leaves time to answer a client of the control socket, which waits for a minute.
+const diagnoseWithin = 40 * time.Second
+
+// hasKind verifies that a further EVM network has the blocks and fees of its kind, which no vote can correct later.
+// The kind is a property of the network, so one endpoint decides.
+func (c Config) hasKind(ctx context.Context, p ledger.ChainParam) error {
+	ctx, cancel := context.WithTimeout(ctx, diagnoseWithin)
+	defer cancel()
+	x := c.endpointsOf(p.Name)[0]
+	passed := 0
+	for _, f := range c.diagnoseChain(ctx, x, ledger.Listing{Chains: []ledger.ChainParam{p}}) {
+		if (f.Check == "blocks" || f.Check == "fees") && f.Verdict != chains.Failed {
+			passed++
+		}
+	}
+	if passed < 2 {
+		return fmt.Errorf("endpoint %s of chain %s does not serve the blocks and fees of the kind %s: check the endpoint, and the kind in the proposal", secret.Host(x.URL), p.Name, p.Kind)
+	}
+	return nil
 }
 
 // usable verifies that this node has endpoints for a chain, and that each can serve the assets.

@@ -2,7 +2,10 @@ package config
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -233,5 +236,25 @@ func TestANetworkIsConfiguredBeforeItsVote(t *testing.T) {
 	token, _ := voted.Asset(plantest.RollupToken)
 	if err := (Config{Venues: venues.Names()}).priced(token); err != nil {
 		t.Errorf("an asset that is priced as another: %v", err)
+	}
+}
+
+func TestNoVoteForANetworkWhoseKindIsUnconfirmed(t *testing.T) {
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct {
+			ID     json.RawMessage
+			Method string
+		}
+		if json.NewDecoder(r.Body).Decode(&call) != nil || call.Method != "eth_chainId" {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = fmt.Fprintf(w, `{"jsonrpc":"2.0","id":%s,"result":"0x53a"}`, call.ID)
+	}))
+	defer endpoint.Close()
+	c := Config{Dir: t.TempDir(), Chains: []ChainConfig{{Name: plantest.Rollup, URL: endpoint.URL}}}
+	network, _ := plantest.New(t, plantest.WithRollup).State.Chain(plantest.Rollup)
+	if err := Ready(t.Context(), c, plantest.New(t).State, ledger.Addition{Chain: &network}); err == nil || !strings.Contains(err.Error(), "blocks and fees of the kind op") {
+		t.Error(err)
 	}
 }
