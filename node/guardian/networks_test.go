@@ -98,6 +98,7 @@ func TestAnUnconfirmedReturnIsCheckedAndDecided(t *testing.T) {
 	b := w.Return(w.wallet, w.at)
 	final := ledger.FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: ledger.OutcomeUnclear, TxID: "t", Fee: fixed.New(plantest.Gwei), Height: 105, Block: "r"}
 	command := ledger.Marshal(ledger.Command{Attestation: ledger.NewAttestation(w.Keys[0], w.State.Cluster, 0, ledger.KindFinal, final)})
+	w.All(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Body: final.Body, Height: final.Height, Block: final.Block})
 	counted := watchFact(w.State, command)
 	w.All(ledger.KindFinal, final)
 	f := counted()
@@ -121,8 +122,8 @@ func TestAnUnconfirmedReturnIsCheckedAndDecided(t *testing.T) {
 	if seen.Spends[0].Fee = fixed.New(1); compareOutcome(w.State, *f, newPicture(seen)) != contradicted {
 		t.Error("a false fee is not contradicted")
 	}
-	if s := (survey{chain: plantest.Rollup, books: w.books, state: w.State}); !slices.ContainsFunc(s.view().Anchors, func(a chains.Anchor) bool { return a.Name == b.Anchor }) {
-		t.Error("its transaction would look foreign")
+	if s := (survey{chain: plantest.Rollup, books: w.books, state: w.State}); !slices.ContainsFunc(s.view().Anchors, func(a chains.Anchor) bool { return a.Name == b.Anchor && a.Height == final.Height }) {
+		t.Error("the view lacks its anchor or the height of its transaction")
 	}
 }
 

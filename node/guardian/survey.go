@@ -162,7 +162,7 @@ func (s *survey) view() chains.View {
 		}
 		_, held := s.state.OnHold.Get(id)
 		if settled, _ := s.books.Batches.Get(id); held || !b.Done || !settled.Done {
-			view.Anchors = append(view.Anchors, chains.Anchor{Name: b.Anchor, Batch: id, Attempts: b.Attempts})
+			view.Anchors = append(view.Anchors, plan.AnchorOf(b))
 		}
 	}
 	if followed := view.Coin; followed != nil {

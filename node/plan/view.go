@@ -21,7 +21,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	}
 	for id := range v.Live.All() {
 		if b, ok := v.Batches.Get(id); ok && b.Kind == ledger.BatchPay && b.Chain == chain {
-			view.Anchors = append(view.Anchors, chains.Anchor{Name: b.Anchor, Batch: b.ID, Attempts: b.Attempts})
+			view.Anchors = append(view.Anchors, AnchorOf(b))
 		}
 	}
 	view.Gas = Estimates(v, chain)
@@ -56,6 +56,15 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		}
 	}
 	return view
+}
+
+// AnchorOf returns a batch's entry in a chain view.
+func AnchorOf(b ledger.Batch) chains.Anchor {
+	a := chains.Anchor{Name: b.Anchor, Batch: b.ID, Attempts: b.Attempts}
+	if b.Spent != nil {
+		a.Height = b.Spent.Height
+	}
+	return a
 }
 
 // NativeReceived returns chains.View.Native for one EVM network.

@@ -161,6 +161,9 @@ func (w *Broadcaster) send(ctx context.Context, b ledger.Batch, a ledger.Attempt
 		// If the anchor is spent, another broadcast was faster, or the observer will report the spender.
 		w.Log().Debug("transaction broadcast", slog.Uint64("batch", b.ID), slog.String("tx", raw.TxID))
 		return accepted
+	case errors.Is(err, chains.ErrNonceGap):
+		w.Log().Debug("transaction waits for an earlier nonce", slog.Uint64("batch", b.ID))
+		return rejected
 	default:
 		w.Log().Warn("transaction broadcast failed and will be retried", slog.Uint64("batch", b.ID), slog.Any("err", err))
 		return rejected
