@@ -16,6 +16,9 @@ type (
 	Insured = demo.Insured // of the insurance demo
 	Bore    = demo.Bore    // what one party had before the theft and after the compensation
 	Rekeyed = demo.Rekeyed // of the key rotation demo
+
+	Reconciled = demo.Reconciled // of the networks demo
+	Holding    = demo.Holding    // one asset in the ledger and on its chain
 )
 
 // Demo makes loans across the network's chains, checks every step on the chain nodes, and prints it to say.
@@ -33,6 +36,11 @@ func (n *Network) DemoRekey(ctx context.Context, say io.Writer) (Rekeyed, error)
 	return demo.Rekey(ctx, n.forDemo(), say)
 }
 
+// DemoNetworks borrows on a rollup, credits a deposit that was sent over the other network, and returns a stray token.
+func (n *Network) DemoNetworks(ctx context.Context, say io.Writer) (Reconciled, error) {
+	return demo.Networks(ctx, n.forDemo(), say)
+}
+
 // MakeGuardians creates the guardians' keys that DemoTheft needs in Options.Guardians.
 func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
 
@@ -48,6 +56,11 @@ func (n *Network) forDemo() *demo.Network {
 	}
 	if n.ICP != nil {
 		d.ChainURLs[ledger.ICP], d.ICPBalance = n.ICP.URL, n.ICP.Balance
+	}
+	for _, r := range n.Rollups {
+		if d.ChainURLs[r.Name] = r.URL(); d.Rollup == nil {
+			d.Rollup, d.RollupName = r, r.Name
+		}
 	}
 	return d
 }

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -64,10 +65,19 @@ type demo struct {
 	mu       sync.Mutex // guards the maps of result
 	leader   string
 	follower *client.Client
+	rollup   string // the network that Network.Ethereum stands for, if that is not Ethereum
 
 	lender, borrower *person
 
 	accepted sync.Map // the time.Time at which payout accepted a request, by the ID of its outflow
+}
+
+// stablePool returns the pool of the token on Network.Ethereum.
+func (d *demo) stablePool() string {
+	if d.rollup != "" {
+		return "usdc." + d.rollup
+	}
+	return usdtPool
 }
 
 // person is a wallet and its account at a follower.
@@ -252,7 +262,7 @@ func (p *person) address(ctx context.Context, asset, purpose string) (string, er
 }
 
 func (d *demo) fundToken(ctx context.Context, p *person, purpose string, units int64) (common.Address, error) {
-	at, err := p.address(ctx, usdtPool, purpose)
+	at, err := p.address(ctx, d.stablePool(), purpose)
 	if err != nil {
 		return common.Address{}, err
 	}
@@ -431,11 +441,11 @@ func deref(s *string) string {
 
 // payout posts a request for coins and checks that the outflow's fee is the one quoted before signing.
 func (d *demo) payout(ctx context.Context, p *person, action string, to common.Address, amount int64) (*client.OutflowDetail, error) {
-	quote, err := p.PayoutFee(ctx, usdtPool, to.Hex(), fmt.Sprint(amount))
+	quote, err := p.PayoutFee(ctx, d.stablePool(), to.Hex(), fmt.Sprint(amount))
 	if err != nil {
 		return nil, err
 	}
-	a, err := p.PreparePayout(ctx, action, p.signer.ID(), p.account, client.Payout{Pool: usdtPool, Amount: fmt.Sprint(amount), To: to.Hex()})
+	a, err := p.PreparePayout(ctx, action, p.signer.ID(), p.account, client.Payout{Pool: d.stablePool(), Amount: fmt.Sprint(amount), To: to.Hex()})
 	if err != nil {
 		return nil, err
 	}
@@ -470,7 +480,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 // net amount.
 func (d *demo) paid(ctx context.Context, id uint64) (*client.OutflowDetail, error) {
 	accepted, _ := d.accepted.LoadOrStore(id, time.Now())
-	o, err := d.final(ctx, ledger.Ethereum, id, accepted.(time.Time))
+	o, err := d.final(ctx, cmp.Or(d.rollup, ledger.Ethereum), id, accepted.(time.Time))
 	if err != nil {
 		return nil, err
 	}

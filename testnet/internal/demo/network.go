@@ -1,5 +1,6 @@
-// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft] and [Rekey]. Each drives a running
-// [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that prints a summary.
+// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey] and [Networks]. Each drives a
+// running [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that prints a
+// summary.
 package demo
 
 import (
@@ -27,6 +28,8 @@ type Network struct {
 
 	Bitcoin    Bitcoin
 	Ethereum   Ethereum
+	Rollup     Ethereum // the first rollup, or nil
+	RollupName string
 	ChainURLs  map[string]string // of the running chain nodes other than Bitcoin's, by chain
 	SolanaUSDC string            // the mint
 	ICPBalance func(account string) (uint64, error)
@@ -48,6 +51,8 @@ type Ethereum interface {
 	Client() *ethclient.Client
 	Token() common.Address
 	TokenBalance(ctx context.Context, of common.Address) (*big.Int, error)
+	BalanceOf(ctx context.Context, token, of common.Address) (*big.Int, error)
+	SendStrayToken(ctx context.Context, to common.Address, units *big.Int) (token common.Address, err error)
 	FundETH(ctx context.Context, to common.Address, wei *big.Int) (common.Hash, error)
 	FundToken(ctx context.Context, to common.Address, units *big.Int) (common.Hash, error)
 }

@@ -70,6 +70,7 @@ Try next:
   go run ./cmd/coffer testnet                    Borrow in your browser, with test coins.
   go run ./cmd/coffer testnet --demo=insurance   See a theft by operators, and the compensation.
   go run ./cmd/coffer testnet --demo=rekey       See all funds move to new keys after a leak.
+  go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
   docs/tutorial.md                               Make your first loan on the command line.
 `)
 }
@@ -112,6 +113,22 @@ func (r Rekeyed) Print(w io.Writer) {
 	fmt.Fprint(w, `
 Read next:
   docs/committee.md   How to rotate the keys.
+`)
+}
+
+// Print writes the summary of the networks demo and what to read next.
+func (r Reconciled) Print(w io.Writer) {
+	if !r.printOutcome(w) {
+		return
+	}
+	fmt.Fprintf(w, "\n%-16s %26s %26s\n", "Base units", "In the ledger", "In the vaults")
+	for _, h := range r.Books {
+		fmt.Fprintf(w, "%-16s %26s %26s\n", h.Asset, h.Ledger, h.OnChain)
+	}
+	fmt.Fprint(w, `
+Read next:
+  docs/networks.md   How to list an EVM network, and how to return a token.
+  docs/testnet.md    What the simulated rollup cannot prove.
 `)
 }
 

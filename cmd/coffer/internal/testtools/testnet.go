@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -47,7 +48,8 @@ very high outflow caps, large floats and no supply caps, which suits benchmarks 
 --demo makes loans across these chains, from deposit to withdrawal, and exits with code 0 only if
 every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
 funds, and guardians pay the depositors from the operators' bonds. With --demo=rekey, the cluster
-moves all funds to new keys while a loan is running.`,
+moves all funds to new keys while a loan is running. With --demo=networks, it lends USDC on a
+rollup, credits a deposit that was sent over the other network, and returns a stray token.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --demo --json
@@ -78,6 +80,14 @@ moves all funds to new keys while a loan is running.`,
 				o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
 				if o.Guardians, err = testnet.MakeGuardians(o.Dir); err != nil {
 					return err
+				}
+			}
+			if demo == demoNetworks {
+				if o.Chains == nil {
+					o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
+				}
+				if rollups := testnet.RollupNames(); !slices.ContainsFunc(o.Chains, func(c string) bool { return slices.Contains(rollups, c) }) {
+					o.Chains = append(o.Chains, rollups[0])
 				}
 			}
 			o.Progress = testnet.NewProgress(cmd.ErrOrStderr())
@@ -112,6 +122,13 @@ moves all funds to new keys while a loan is running.`,
 				} else {
 					r.Print(out)
 				}
+			case demoNetworks:
+				var r testnet.Reconciled
+				if r, err = n.DemoNetworks(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
 			default:
 				var r testnet.Result
 				if r, err = n.Demo(cmd.Context(), say); asJSON {
@@ -135,7 +152,7 @@ moves all funds to new keys while a loan is running.`,
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, and --demo=rekey a key rotation")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, and --demo=networks a rollup")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
@@ -149,18 +166,19 @@ const (
 	demoLending   demoFlag = "lending"
 	demoInsurance demoFlag = "insurance"
 	demoRekey     demoFlag = "rekey"
+	demoNetworks  demoFlag = "networks"
 )
 
 func (d *demoFlag) String() string { return cmp.Or(string(*d), "false") }
 func (d *demoFlag) Type() string   { return "bool" }
 func (d *demoFlag) Set(text string) error {
 	*d = demoFlag(strings.ToLower(typed.Clean(text)))
-	if *d == demoInsurance || *d == demoRekey {
+	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks {
 		return nil
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("expected --demo, --demo=insurance or --demo=rekey")
+		return errors.New("expected --demo, --demo=insurance, --demo=rekey or --demo=networks")
 	}
 	if *d = ""; on {
 		*d = demoLending

@@ -15,9 +15,9 @@ const testnetEthereum = "eip155:1337"
 func newOutageCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
 		Use: "outage NETWORK on|off", Short: "Stop or restart the sequencer of a rollup",
-		Long: `During an outage, the rollup shows no new blocks and rejects transactions. After a minute the cluster
-plans nothing more there, and it continues to serve its other chains. Restarting the testnet also
-ends an outage.`,
+		Long: `During an outage, the rollup shows no new blocks and rejects transactions. After a minute the
+cluster plans nothing more there, and it continues to serve its other chains. Restarting the testnet
+also ends an outage.`,
 		Example: "  coffer testnet outage base on --dir ./net\n  coffer testnet outage base off --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
