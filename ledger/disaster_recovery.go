@@ -284,6 +284,9 @@ const maxHidden = payouts.MaxSenderInFlight
 // reports whether all are used.
 func (x *execution) useSequencesUp(chain string) bool {
 	x.noteSequenceEnds()
+	if hot, _ := x.s.Vault(chain, address.RoleHot); x.s.Senders.at(hot.Address).Abandoned && x.s.Stalled(chain) {
+		return true
+	}
 	done := !x.s.busyOn(chain) && x.s.AwaitedVaults() == nil
 	for _, end := range x.s.Quenched.Senders {
 		vault, here := x.s.Watched.get(chain + "/" + end.Address)
@@ -337,12 +340,18 @@ func (x *execution) hidden(b Batch) {
 func (s *State) busyOn(chain string) bool {
 	for _, open := range []*numberByNumber{&s.Live, &s.OnHold} {
 		for id := range open.All() {
-			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.evacuatesAtFreeNonce(b) && !s.movesLaterCoins(b) {
+			if b := s.Batches.at(id); b.Kind == BatchPay && b.Chain == chain && !s.evacuatesAtFreeNonce(b) && !s.movesLaterCoins(b) && !s.onlyReturns(b) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// onlyReturns reports whether an open batch returns an unlisted token. It uses no nonce of a vault, and pays
+// nothing of a pool.
+func (s *State) onlyReturns(b Batch) bool {
+	return b.Held == 0 && s.Outflows.rw.Row(b.Outflows[0]).Kind == OutflowReturn
 }
 
 // movesLaterCoins reports whether a batch is a Bitcoin move whose coins all arrived after the height
@@ -406,6 +415,9 @@ func (s *State) QuenchWaits() string {
 			vaults = append(vaults, end.Address)
 		}
 		return "disaster recovery is in progress: payouts are waiting until these retired Ethereum vaults have used up their nonces, for which they need gas: " + strings.Join(vaults, ", ")
+	}
+	if ends := s.VaultsInOutage(); ends != nil {
+		return "disaster recovery is in progress: payouts are waiting for the end of an outage on the network of the vault " + ends[0].Address
 	}
 	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"
 }

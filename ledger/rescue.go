@@ -9,7 +9,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// hidesEther reports whether a halt or a member's pause has held up a sweep of one of the account's
+// hidesEther reports whether a halt or a member's pause has held up a sweep or return of one of the account's
 // addresses on an EVM network. Members cannot count ether there until it is final (NativeReceived), so the
 // ledger cannot know whether a top-up has arrived, and treats this as an outage for the account.
 func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
@@ -24,11 +24,11 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 		}
 		for _, outflow := range open {
 			o := s.Outflows.rw.Row(outflow)
-			if o.Kind != OutflowSweep || o.Created >= pausedUntil && !s.haltedFor(o.Asset) {
+			if o.Kind != OutflowSweep && o.Kind != OutflowReturn || o.Created >= pausedUntil && !s.haltedFor(o.Asset) {
 				continue
 			}
 			asset, _ := s.Asset(o.Asset)
-			if ether, _ := s.Native(asset.Chain); ether.IsNative() && s.Pools.has(ether.ID) {
+			if ether, _ := s.Native(asset.Chain); ether.IsNative() && s.Pools.has(ether.ID) || o.Return != nil {
 				q.Unswept[s.Watched.at(asset.Chain+"/"+o.From).Account] = true
 			}
 		}

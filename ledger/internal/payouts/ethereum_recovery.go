@@ -1,6 +1,7 @@
 package payouts
 
 import (
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -25,6 +26,13 @@ func (s *State) awaited(vault string) bool {
 	}
 	w, _ := s.Custody.VaultAt(vault)
 	return s.Custody.Retired(w.Key)
+}
+
+// AwaitedInOutage reports whether an address is the hot vault of a stalled network for which a disaster recovery
+// waits. Members can abandon it too, because a network that never resumes would otherwise stop all others forever.
+func (s *State) AwaitedInOutage(vault string) bool {
+	w, _ := s.Custody.VaultAt(vault)
+	return s.Host.SequenceEnd(vault) != 0 && w.Path.Role == address.RoleHot && s.Stalled(w.Chain)
 }
 
 // holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after a

@@ -118,9 +118,10 @@ func (s *State) has(b batches.Batch, from string) fixed.Int {
 
 // moreGas sends a sweep's address the gas that a fee bump needs, since it was funded exactly for
 // the first attempt. Only one such transfer is open at a time, and the sweep waits for it.
+// The cancel of a return is funded alike, because its address is blocked until it is mined.
 func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
 	o := x.State.Outflows.At(b.Outflows[0])
-	if o.Kind != core.OutflowSweep || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(b.Chain, o.From) {
+	if o.Kind != core.OutflowSweep && o.Kind != core.OutflowReturn || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(b.Chain, o.From) {
 		return
 	}
 	o, _ = x.State.chargeMoreGas(o, wei)

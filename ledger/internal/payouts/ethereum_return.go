@@ -24,6 +24,8 @@ const (
 	ReturnGas = 300_000
 	// MaxReturnsFunded is how many of the gas vault's MaxSenderInFlight slots returns may occupy.
 	MaxReturnsFunded = 4
+	// maxOpenReturns leaves three quarters of the gas vault's open transactions to sweeps.
+	maxOpenReturns = maxEthereumOpen / 4
 	// returnOpen is Sender.Returned while a return is open, and exceeds every height.
 	returnOpen = ^uint64(0)
 )
@@ -118,20 +120,24 @@ func (s *State) ReturnObstacle(id core.AccountID, chain, at, token string) (core
 	case s.Host.TokenProposed(chain, token):
 		return core.NotAllowed, "A vote to list this token is open."
 	}
-	funded := 0
+	open, funded := 0, 0
 	for _, o := range s.OpenReturns() {
 		if o.Return.Account == id {
 			return core.OutflowCap, "The account's previous return has not ended yet."
 		}
-		if gas := s.Outflows.At(o.After); s.chainOf(o) == chain && o.After != 0 && gas.State != core.Mined && gas.State != core.Paid {
+		if s.chainOf(o) != chain {
+			continue
+		}
+		open++
+		if gas := s.Outflows.At(o.After); o.After != 0 && gas.State != core.Mined && gas.State != core.Paid {
 			funded++
 		}
 	}
 	switch {
 	case s.inUse(chain, at):
 		return core.OutflowCap, "A deposit at this address is still being moved. Try again when it has been credited and swept."
-	case funded >= MaxReturnsFunded:
-		return core.OutflowCap, "Too many returns are waiting for their gas. Try again in a few minutes."
+	case funded >= MaxReturnsFunded || open >= maxOpenReturns:
+		return core.OutflowCap, "Too many returns are under way on this network. Try again later."
 	}
 	return core.OK, ""
 }
@@ -236,6 +242,15 @@ func (x *Execution) planReturn(o core.Outflow, from custody.Watch, rate core.Fee
 func (x *Execution) expireReturn(o core.Outflow) {
 	if x.State.Millis > o.Created+x.State.Params.AttemptMillis {
 		x.endReturn(o, OutcomeSelf)
+	}
+}
+
+// endQueuedReturns is called when new keys are activated. A return would delay the evacuation of its address.
+func (x *Execution) endQueuedReturns() {
+	for _, o := range x.State.OpenReturns() {
+		if o.State == core.Queued {
+			x.endReturn(o, OutcomeSelf)
+		}
 	}
 }
 

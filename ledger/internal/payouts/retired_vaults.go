@@ -18,6 +18,7 @@ import (
 // RetireVaults starts recording the holdings of the retired vaults when new keys are activated.
 func (x *Execution) RetireVaults() {
 	s := x.State
+	x.endQueuedReturns()
 	for _, of := range s.Gas.Keys() {
 		s.Gas.Delete(of) // These estimates name the previous vaults.
 	}

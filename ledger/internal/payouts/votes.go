@@ -43,7 +43,7 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 		}
 		return core.OK
 	case core.ProposeAbandon:
-		if !s.awaited(a.Address) {
+		if !s.awaited(a.Address) && !s.AwaitedInOutage(a.Address) {
 			return core.BadParam
 		}
 		return core.OK

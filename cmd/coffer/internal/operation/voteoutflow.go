@@ -153,7 +153,9 @@ the vault's gas. This proposal lets the recovery end without those nonces.
 
 Vote for it only if somebody else has the key. A lost payout stays valid, and can spend any coins
 that the vault holds or receives later. Transactions of the vault that Coffer did not plan do not
-halt payouts after this vote. The proposal needs protocol version 4.`,
+halt payouts after this vote. The proposal needs protocol version 4.
+
+You can also name the hot vault of an EVM network that has stalled and is not going to resume.`,
 		Example: "  coffer vote abandon 0x71C7… --text 'a thief takes the gas' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
