@@ -35,7 +35,8 @@ func (c *Chain) UnlistedBalance(ctx context.Context, token, holder string) (out 
 		call := map[string]any{"to": token, "data": data, "gas": hexutil.Uint64(unlistedCallGas)}
 		batch = append(batch, rpc.BatchElem{Method: "eth_call", Args: []any{call, "latest"}, Result: &answers[i]})
 	}
-	if err := c.rpc.ask(ctx, &c.state, batch); err != nil {
+	// The limit is not shared with the follower, whose batches a failure here must not shrink.
+	if err := c.rpc.ask(ctx, &lot{most: 3}, batch); err != nil {
 		return out, fmt.Errorf("balance of token %s: %w", token, err)
 	}
 	if err := batch[0].Error; err != nil && !reverts(err) {

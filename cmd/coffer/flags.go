@@ -54,7 +54,7 @@ func expandPaths(cmd *cobra.Command) error {
 }
 
 // payingCommands are the commands in which a user names a payee.
-var payingCommands = []string{"borrow", "withdraw", "claim", "open-loan", "liquidate", "liquidator", "payout-list add"}
+var payingCommands = []string{"borrow", "withdraw", "claim", "return-token", "open-loan", "liquidate", "liquidator", "payout-list add"}
 
 // addPayeeFlags gives every paying command the consent flag, and has it explain that a payout
 // cannot carry a memo.

@@ -31,6 +31,10 @@ func filled(model string) string {
 			return "1000"
 		case strings.Contains(what, "/tcp/"):
 			return fmt.Sprintf("'/ip4/10.0.0.%d/tcp/7101'", n)
+		case strings.Contains(what, "symbol of the native coin in lowercase"):
+			return "'pol.polygon'"
+		case strings.Contains(what, "symbol"):
+			return "'POL'"
 		case strings.Contains(what, "contract"):
 			return "'0x71C7656EC7ab88b098defB751B7401B5f6d8976F'"
 		}

@@ -18,8 +18,8 @@ type payeeCLI struct {
 	account string
 }
 
-func newPayeeCLI(t *testing.T) payeeCLI {
-	c := payeeCLI{Cluster: apitest.NewWithKeys(t, apitest.WithSolanaAndICP), t: t}
+func newPayeeCLI(t *testing.T, change ...func(*ledger.Genesis)) payeeCLI {
+	c := payeeCLI{Cluster: apitest.NewWithKeys(t, append(change, apitest.WithSolanaAndICP)...), t: t}
 	srv := httptest.NewServer(api.New(c.Cluster, api.Config{History: c.History()}))
 	t.Cleanup(srv.Close)
 	t.Setenv("COFFER_API", srv.URL)
@@ -76,7 +76,7 @@ func TestPayeesAtTheCommandLine(t *testing.T) {
 func TestDepositAddressesComeWithAWarning(t *testing.T) {
 	c := newPayeeCLI(t)
 	for asset, want := range map[string][]string{
-		"btc": {"Bitcoin regtest", "inscriptions"}, "usdt.eth": {apitest.EthereumCAIP2, apitest.Token, "another network"},
+		"btc": {"Bitcoin regtest", "inscriptions"}, "usdt.eth": {apitest.EthereumCAIP2, apitest.Token, "any other network"},
 		"usdc.sol": {"Solana", apitest.USDCMint}, "usdc.icp": {"Internet Computer", apitest.USDCLedger},
 	} {
 		stdout, stderr := c.succeeds("deposit-address " + asset)

@@ -133,18 +133,18 @@ func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 	case l.Phase != ledger.LoanWaiting || v.Millis > l.Until:
 		out.Status = expired
 	default:
-		waitingLoan(out, l, v.QuoteLoanCollateral(a.ID, v.sighted(seen)))
+		v.waitingLoan(out, l, v.QuoteLoanCollateral(a.ID, v.sighted(seen)))
 	}
 	return out
 }
 
 // waitingLoan fills in what a loan that is not granted yet waits for.
-func waitingLoan(out *client.Loan, l ledger.Loan, q ledger.DepositQuote) {
+func (v view) waitingLoan(out *client.Loan, l ledger.Loan, q ledger.DepositQuote) {
 	switch {
 	case !q.Send.IsZero():
-		out.Status, out.Missing, out.Deposit = actionRequired, q.Send.String(), depositQuote(l.CollateralPool, q)
+		out.Status, out.Missing, out.Deposit = actionRequired, q.Send.String(), v.depositQuote(l.CollateralPool, q)
 	case !q.Incoming.IsZero():
-		out.Status, out.Deposit = confirming, depositQuote(l.CollateralPool, q)
+		out.Status, out.Deposit = confirming, v.depositQuote(l.CollateralPool, q)
 	case l.Code == ledger.InsufficientBalance:
 		out.Status = confirming // it is there, and not final yet
 	default:

@@ -35,10 +35,10 @@ func (v view) sighted(seen []Sighting) (all []ledger.Sighted) {
 	return all
 }
 
-func depositQuote(asset string, q ledger.DepositQuote) *client.DepositQuote {
+func (v view) depositQuote(asset string, q ledger.DepositQuote) *client.DepositQuote {
 	out := &client.DepositQuote{
 		Asset: asset, Amount: q.Send.String(), Incoming: q.Incoming.String(), Fee: q.Fee.String(), Minimum: q.Minimum.String(),
-		ValidUntil: at(q.Until),
+		ValidUntil: at(q.Until), Network: v.networkToSendOn(asset),
 	}
 	if q.Code != ledger.OK {
 		out.Blocked = string(q.Code)
@@ -58,11 +58,11 @@ func (v view) amounts(p *client.Position, id ledger.AccountID, at ledger.Positio
 	p.MaxWithdraw, p.MaxWithdrawLimit = limit(v.WithdrawLimit(id, at.Pool))
 	switch {
 	case !at.Owed.IsZero():
-		p.Repayment = depositQuote(at.Pool, v.QuoteRepayment(id, at.Pool, sighted))
+		p.Repayment = v.depositQuote(at.Pool, v.QuoteRepayment(id, at.Pool, sighted))
 		p.FullRepay, p.MaxRepayFromSupply = p.Repayment.Amount, unlessZero(v.MaxRepayFromSupply(id, at.Pool))
 	case !at.Supplied.IsZero():
 		if q, needed := v.QuoteTopUp(id, at.Pool, topUpTargetBps, sighted); needed {
-			p.TopUp = &client.TopUp{DepositQuote: *depositQuote(at.Pool, q), TargetHF: topUpTargetBps}
+			p.TopUp = &client.TopUp{DepositQuote: *v.depositQuote(at.Pool, q), TargetHF: topUpTargetBps}
 		}
 	}
 }

@@ -20,10 +20,14 @@ func (s *server) cluster(api huma.API) {
 	route(s, api, "get-genesis", "/v1/genesis", "Get the genesis and the peer addresses of the current members", s.genesis)
 	route(s, api, "get-keys", "/v1/keys", "List the master keys of every key generation, with the members' signatures", s.keyNotices)
 	route(s, api, "get-members", "/v1/members", "List the members of the current epoch", s.memberList)
-	route(s, api, "get-chains", "/v1/chains", "List the chains with their attested state and this node's view of them", s.chainList)
+	s.chainRoute(api)
 	route(s, api, "get-sessions", "/v1/sessions", "List this node's active signing sessions", s.sessionList)
 	route(s, api, "get-certificate", "/v1/certificates/{index}", "Get the newest certificate at or above a log index", s.certificate)
 	route(s, api, "get-status", "/v1/status", "Get this node's public status", s.status)
+}
+
+func (s *server) chainRoute(api huma.API) {
+	route(s, api, "get-chains", "/v1/chains", "List the chains with their attested state and this node's view of them", s.chainList)
 }
 
 func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.Cluster, error) {

@@ -45,6 +45,9 @@ func (s *server) pools(_ context.Context, v view, _ *ReadInput) (*client.Pools, 
 func (s *server) pool(ctx context.Context, v view, in *poolInput) (*client.PoolDetail, error) {
 	id, _ := v.poolNamed(in.ID)
 	p, code := v.pool(id)
+	if code == ledger.UnknownPool {
+		return nil, s.unknownPool(v, in.ID)
+	}
 	if code != ledger.OK {
 		return nil, s.problem(code, typed.Shown(in.ID))
 	}
@@ -91,7 +94,7 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 	a, _ := v.Asset(id)
 	p, par := m.Pool, m.Pool.Param
 	out := client.Pool{
-		ID: id, Symbol: a.Symbol, Decimals: a.Decimals, Chain: a.Chain,
+		ID: id, Symbol: a.Symbol, Decimals: a.Decimals, Chain: a.Chain, PricedAs: a.PricedAs,
 		Cash: p.Cash.String(), Reserved: p.Reserved.String(), Deficit: p.Deficit.String(),
 		Supplied: m.Supplied.String(), Borrowed: m.Borrowed.String(), Utilisation: m.Utilisation.String(),
 		SupplyRate: p.SupplyRate.String(), BorrowRate: p.BorrowRate.String(),

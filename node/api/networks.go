@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -87,4 +89,47 @@ func (v view) outageWaiting(chain string) (client.Waiting, bool) {
 	return client.Waiting{
 		What: "network outage", Have: networkName(c) + " has stopped finalizing blocks", Need: "a new finalized block", Since: atOrNil(tip.Millis),
 	}, true
+}
+
+// networkEffects describes what is particular to a further EVM network that a proposal lists.
+func networkEffects(c ledger.ChainParam) (lines []string) {
+	if c.Kind == "" {
+		return nil
+	}
+	returns := "can"
+	if c.NoReturns {
+		returns = "cannot"
+	}
+	lines = append(lines, fmt.Sprintf("chain %s: an EVM network of kind %s, with a float of %s wei; payouts stop after %d seconds without a finalized block; unlisted tokens %s be returned",
+		c.Name, c.Kind, c.Float, c.OutageMillis()/1000, returns))
+	if _, known := address.RollupNamed(c.CAIP2); !known {
+		lines = append(lines, fmt.Sprintf("chain %s: this release does not know %s, so check its kind, and that it is a main network if the others are", c.Name, c.CAIP2))
+	}
+	return lines
+}
+
+// networkToSendOn returns the title of an asset's network if the same address exists on another listed network.
+func (v view) networkToSendOn(asset string) string {
+	a, _ := v.Asset(asset)
+	c, _ := v.Chain(a.Chain)
+	isFurther := func(c ledger.ChainParam) bool { return address.IsFurtherNetwork(c.Name) }
+	if ledger.IsEVM(c.Name) && slices.ContainsFunc(v.Chains, isFurther) {
+		return address.NetworkTitle(c.Name, c.CAIP2)
+	}
+	return ""
+}
+
+// unknownPool is the problem of a name that is no pool's. It names the choices if several pools have that symbol.
+func (s *server) unknownPool(v view, name string) *client.Problem {
+	p := s.problem(ledger.UnknownPool, typed.Shown(name))
+	var ids []string
+	for _, a := range v.Assets {
+		if _, pool := v.Pools.Get(a.ID); pool && strings.EqualFold(a.Symbol, typed.Clean(name)) {
+			ids = append(ids, a.ID)
+		}
+	}
+	if len(ids) > 1 {
+		p.Detail = fmt.Sprintf("several pools have the symbol %s: write %s", typed.Shown(name), strings.Join(ids, " or "))
+	}
+	return p
 }

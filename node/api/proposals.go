@@ -43,7 +43,11 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		if err := reread(p.Add.Asset, out.Asset); err != nil {
 			return nil, "asset: " + err.Error()
 		}
-		if c, ok := v.Chain(out.Asset.Chain); ok && out.Asset.Token != "" {
+		c, ok := v.Chain(out.Asset.Chain)
+		if !ok && address.CheckNetworkName(out.Asset.Chain) == nil { // Its vote may be open. All EVM networks spell addresses alike.
+			c.CAIP2, ok = address.NamespaceEthereum+":1", true
+		}
+		if ok && out.Asset.Token != "" {
 			token, err := typed.Address(out.Asset.Token, c.CAIP2)
 			if err != nil {
 				return nil, "token: " + err.Error()
@@ -61,6 +65,8 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		}
 	}
 	switch {
+	case out.OfNetworks() && !v.Has(ledger.EVMNetworks): // Earlier releases cannot decode these keys.
+		return nil, view{v}.requires("a further EVM network, or an asset with PricedAs,", ledger.EVMNetworks.Since())
 	case kind == ledger.ProposeChain && (out.Chain == nil || out.Asset != nil || out.Pool != nil):
 		return nil, "add: expected a chain, without an asset or a pool"
 	case kind == ledger.ProposeAsset && (out.Chain != nil || out.Asset == nil || out.Pool == nil):
@@ -107,7 +113,7 @@ func additionEffects(a ledger.Addition) []string {
 		if c.Taproot {
 			lines = append(lines, fmt.Sprintf("chain %s: vaults and accounts get Taproot addresses. Existing addresses remain valid, and the change cannot be undone", c.Name))
 		}
-		return lines
+		return append(lines, networkEffects(*c)...)
 	}
 	t, p := a.Asset, a.Pool
 	coin := "the chain's native coin"
@@ -123,6 +129,9 @@ func additionEffects(a ledger.Addition) []string {
 	lent := fmt.Sprintf("pool %s: LTV limit %s, liquidation threshold %s, liquidation bonus %s, supply cap %s, borrow cap %s",
 		t.ID, percent(p.LTV), percent(p.LT), percent(p.Bonus-min(p.Bonus, 10_000)), limit(p.SupplyCap), limit(p.BorrowCap))
 	lines := []string{fmt.Sprintf("asset %s: %s on chain %s, %s, %d decimals", t.ID, t.Symbol, t.Chain, coin, t.Decimals), lent}
+	if t.PricedAs != "" {
+		lines = append(lines, fmt.Sprintf("asset %s: it has the price of %s, even if its bridge or issuer fails. Only its supply cap bounds that loss", t.ID, t.PricedAs))
+	}
 	return append(lines, floorEffects(*t, *p)...)
 }
 

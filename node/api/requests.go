@@ -442,7 +442,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	for _, pool := range []*string{&b.Pool, &b.CollateralPool} {
 		id, ok := v.poolNamed(*pool)
 		if !ok {
-			return nil, s.problem(ledger.UnknownPool, typed.Shown(*pool))
+			return nil, s.unknownPool(v, *pool)
 		}
 		*pool = id
 	}

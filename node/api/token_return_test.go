@@ -3,6 +3,7 @@ package api_test
 import (
 	"math/big"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -152,5 +153,19 @@ func TestAHostileSymbolIsNotPassedOn(t *testing.T) {
 		if _, _, b := w.get("/v1/accounts/" + account + "/token-balance?chain=base&address=" + at + "&token=" + apitest.UnlistedToken); b["symbol"] != nil || b["units"] != "1" {
 			t.Errorf("symbol %q: %v", symbol, b)
 		}
+	}
+}
+
+func TestBalancesAreReadWithinTheLimitOfTheEndpoint(t *testing.T) {
+	w, account := onBase(t)
+	path := "/v1/accounts/" + account + "/token-balance?chain=base&token=" + apitest.UnlistedToken + "&address=" + w.SendUnlisted(account, "base", 1)
+	node, answers := api.New(w.Cluster, api.Config{}), map[int]int{}
+	for range 40 {
+		out := httptest.NewRecorder()
+		node.ServeHTTP(out, httptest.NewRequest(http.MethodGet, path, nil)) // Its caller is not on loopback, so limits apply.
+		answers[out.Code]++
+	}
+	if ok := answers[http.StatusOK]; ok < 20 || ok > 30 || ok+answers[http.StatusTooManyRequests] != 40 {
+		t.Errorf("the statuses of 40 calls: %v", answers)
 	}
 }

@@ -294,7 +294,8 @@ type Controller interface {
 func NewControl(b Controller, cfg Config) http.Handler {
 	s, mux, api := build(b, cfg, "Coffer node control")
 	s.votes(api)
-	s.treasury(api) // "coffer vote treasury" needs the decimals of a pool.
+	s.treasury(api)   // "coffer vote treasury" needs the decimals of a pool.
+	s.chainRoute(api) // "coffer vote asset" needs the ID of a chain.
 	c := control{s, b, new(sync.Mutex)}
 	post := func(id, path, summary string) huma.Operation {
 		return huma.Operation{

@@ -30,20 +30,31 @@ var issuedTokens = map[string]map[string]string{
 	"solana-devnet": {"USDC": "4zMMC9srt5Ri5X14GAgXhaHii3GnPAEERYPJgZJDncDU"},
 }
 
-// IssuedToken returns the issuer's own contract for a symbol on a network of [address.Networks], or
-// an empty string if none is known.
-func IssuedToken(network, symbol string) string { return issuedTokens[network][symbol] }
+// IssuedToken returns the issuer's own contract for a symbol on a network of [address.Networks] or
+// [address.Rollups], or an empty string if none is known.
+func IssuedToken(network, symbol string) string { return issuedOn(network)[symbol] }
+
+func issuedOn(network string) map[string]string {
+	if r, ok := address.RollupNamed(network); ok {
+		return map[string]string{"USDC": r.USDC}
+	}
+	return issuedTokens[network]
+}
 
 func checkAsset(a ledger.AssetParam, c ledger.ChainParam) error {
 	name, _, _ := strings.Cut(a.ID, ".")
 	named := strings.ToUpper(name)
 	switch {
-	case a.Stable && nativeDecimals[strings.ToLower(a.Symbol)] > 0:
+	case a.Stable && nativeDecimals[strings.ToLower(a.PriceSymbol())] > 0:
 		return fmt.Errorf("it is marked Stable, so one %s would count as at most 1 USD of collateral", a.Symbol)
-	case named != a.Symbol && (nativeDecimals[name] > 0 || stablecoinDecimals[named] > 0):
+	case a.PricedAs != "" && named != a.PricedAs && (nativeDecimals[name] > 0 || stablecoinDecimals[named] > 0):
+		return fmt.Errorf("its PricedAs is %s, so it would be valued at the price of %[1]s instead of %s", a.PricedAs, named)
+	case named != a.PriceSymbol() && (nativeDecimals[name] > 0 || stablecoinDecimals[named] > 0):
 		return fmt.Errorf("its Symbol is %s, so it would be valued at the price of %[1]s instead of %s", a.Symbol, named)
-	case a.Chain == ledger.Ethereum && (a.Gas < transferGas || a.Token != "" && a.Gas == transferGas):
+	case ledger.IsEVM(a.Chain) && (a.Gas < transferGas || a.Token != "" && a.Gas == transferGas):
 		return fmt.Errorf("its Gas is %d, but a transfer of ether uses %d, and a transfer of a token uses more", a.Gas, transferGas)
+	case a.Token == "" && address.IsFurtherNetwork(a.Chain):
+		return checkNetworkCoin(a, c)
 	case a.Token == "":
 		return cmp.Or(checkNative(a), checkICPFee(a, c))
 	}
@@ -95,7 +106,7 @@ func checkStablecoin(a ledger.AssetParam, c ledger.ChainParam) error {
 	if decimals, known := stablecoinDecimals[a.Symbol]; known && a.Decimals != decimals {
 		return fmt.Errorf("it has %d decimals, but %s has %d", a.Decimals, a.Symbol, decimals)
 	}
-	for symbol, token := range issuedTokens[network.Name] {
+	for symbol, token := range issuedOn(network.Name) {
 		if token == a.Token && symbol != a.Symbol {
 			return fmt.Errorf("its Token is the contract of %s, but its Symbol is %s", symbol, a.Symbol)
 		}

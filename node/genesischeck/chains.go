@@ -44,6 +44,9 @@ func publicNetwork(c ledger.ChainParam) (address.Network, bool) {
 		id = icpMainnet
 	}
 	all := address.Networks()
+	for _, r := range address.Rollups() {
+		all = append(all, r.Network)
+	}
 	i := slices.IndexFunc(all, func(n address.Network) bool { return n.CAIP2 == id })
 	if i < 0 || c.Challenge != "" {
 		return address.Network{}, false
@@ -56,10 +59,11 @@ func isMain(c ledger.ChainParam) bool {
 	return public && !network.Test
 }
 
-// checkNetworkMix rejects a main network beside any network whose coins may be worthless.
+// checkNetworkMix rejects a main network beside any network whose coins may be worthless. It cannot judge a
+// further EVM network that this release does not know, which gets a warning instead.
 func checkNetworkMix(chains []ledger.ChainParam) error {
 	main := slices.IndexFunc(chains, isMain)
-	other := slices.IndexFunc(chains, func(c ledger.ChainParam) bool { return !isMain(c) })
+	other := slices.IndexFunc(chains, func(c ledger.ChainParam) bool { return !isMain(c) && !isUnknown(c) })
 	if main < 0 || other < 0 {
 		return nil
 	}
@@ -81,10 +85,14 @@ func checkSolanaRent(c ledger.ChainParam, version uint64) error {
 }
 
 func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
+	if err := checkNetwork(c); err != nil {
+		return err
+	}
 	_, public := publicNetwork(c)
+	public = public || isUnknown(c)
 	_, hasNative := listing.Native(c.Name)
 	hasAssets := slices.ContainsFunc(listing.Assets, func(a ledger.AssetParam) bool { return a.Chain == c.Name })
-	switch least := leastMaxRate[c.Name]; {
+	switch least := leastMaxRate[address.FamilyOf(c.Name).Name]; {
 	case c.Name == ledger.Solana && !solanaID.MatchString(c.CAIP2):
 		return errors.New("CAIP2 must be solana: followed by the first 32 characters of the network's genesis hash")
 	case c.Name == ledger.ICP && c.RootKey != "" && len(c.RootKey) != 2*icpRootKeyBytes:
@@ -93,13 +101,13 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 		return fmt.Errorf("the main network has CAIP2 = '%s' and needs no RootKey, and any other network needs its own CAIP2 and RootKey", icpMainnet)
 	case c.MinTip > c.MaxRate:
 		return fmt.Errorf("MinTip is %d, but must not exceed MaxRate, which is %d", c.MinTip, c.MaxRate)
-	case c.Name == ledger.Ethereum && 2*c.MinRate+c.MinTip > c.MaxRate:
+	case ledger.IsEVM(c.Name) && 2*c.MinRate+c.MinTip > c.MaxRate:
 		return fmt.Errorf("twice MinRate plus MinTip is %d, which exceeds MaxRate, so no payout could ever be planned", 2*c.MinRate+c.MinTip)
 	case public && c.MaxRate < least.rate:
 		return fmt.Errorf("MaxRate is %d, which is too low for any payout to confirm: its unit is %s", c.MaxRate, least.unit)
 	case public && c.Start == 0 && c.Name != ledger.Solana: // The Solana adapter reads accounts instead of blocks.
 		return errors.New("the first block (Start) is missing or 0, so every node would read the chain's entire history: set it to the current height")
-	case hasAssets && !hasNative && address.ChainOf(c.Name).Float:
+	case hasAssets && !hasNative && address.FamilyOf(c.Name).Float:
 		return errors.New("its native coin must be listed as an asset, because the network fees of its tokens are paid in it")
 	}
 	return nil

@@ -1782,6 +1782,8 @@ export interface components {
             incoming: string;
             /** @description The smallest transfer that is credited, in base units. */
             minimum: string;
+            /** @description The title of the EVM network on which to send. Present if the cluster lists a further EVM network, because all of them have the same addresses. */
+            network?: string;
             /**
              * Format: date-time
              * @description Send the transfer by this time. The amount allows for network fees to double, but not for price changes.
@@ -3370,6 +3372,8 @@ export interface components {
             payoutFee: components["schemas"]["FeeQuote"];
             /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
+            /** @description The symbol whose price the asset has, if it is not its own. */
+            pricedAs?: string;
             /** @description The total of the queued payouts, in base units. */
             queuedAmount: string;
             /**
@@ -3489,6 +3493,8 @@ export interface components {
             payoutFee: components["schemas"]["FeeQuote"];
             /** @description The current price, or null before the first price round. */
             price: components["schemas"]["Price"] | (null);
+            /** @description The symbol whose price the asset has, if it is not its own. */
+            pricedAs?: string;
             /** @description The total of the queued payouts, in base units. */
             queuedAmount: string;
             /**
@@ -4803,6 +4809,8 @@ export interface components {
             incoming: string;
             /** @description The smallest transfer that is credited, in base units. */
             minimum: string;
+            /** @description The title of the EVM network on which to send. Present if the cluster lists a further EVM network, because all of them have the same addresses. */
+            network?: string;
             /**
              * Format: int64
              * @description The health factor that the deposit restores, in basis points: 15000 is 1.5.

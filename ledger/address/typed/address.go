@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -56,6 +57,9 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 		// The link's spaces have been removed. Only a label may have them, and it is ignored.
 		return link(scheme, strings.TrimPrefix(rest, "//"), chains)
 	}
+	if r, known := address.RollupNamed(cmp.Or(shortNames[scheme], scheme)); known && !strings.Contains(rest, ":") {
+		scheme, rest, _ = strings.Cut(r.CAIP2+":"+rest, ":")
+	}
 	reference, addr, ok := strings.Cut(rest, ":")
 	if !ok || strings.Contains(addr, ":") {
 		return Payee{}, fmt.Errorf("%s: expected an address, a chain and address (CAIP-10), or a bitcoin:, ethereum: or solana: link", Shown(s))
@@ -70,6 +74,10 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	a, err := onChain(chain, addr)
 	return Payee{CAIP10: a}, err
 }
+
+// shortNames are the prefixes with which some wallets copy an address on a rollup (ERC-3770), where they differ
+// from the rollup's name.
+var shortNames = map[string]string{"arb1": "arbitrum", "oeth": "optimism"}
 
 // takesICP reports whether chains include the Internet Computer, where 64 hex digits can name an account.
 func takesICP(chains []string) bool {

@@ -10,7 +10,7 @@ import (
 )
 
 // explorerPages are the path segments that block explorers put before an identifier.
-var explorerPages = []string{"tx", "transaction", "transactions", "address", "addresses", "account", "accounts"}
+var explorerPages = []string{"tx", "transaction", "transactions", "address", "addresses", "account", "accounts", "token"}
 
 // explorerChains are the segments that some explorers put between the page and the identifier.
 var explorerChains = []string{"btc", "btc-testnet", "eth", "sol", "base", "arb", "arbitrum", "op", "optimism"}

@@ -19,6 +19,8 @@ type DepositQuote struct {
 	Minimum    string    `json:"minimum" doc:"The smallest transfer that is credited, in base units."`
 	ValidUntil time.Time `json:"validUntil" doc:"Send the transfer by this time. The amount allows for network fees to double, but not for price changes."`
 	Blocked    string    `json:"blocked,omitempty" doc:"If present, amount is not reliable at the moment. The code is HALTED or PRICE_STALE if the fee is unknown, and otherwise says why the pool would not credit the deposit."`
+
+	Network string `json:"network,omitempty" doc:"The title of the EVM network on which to send. Present if the cluster lists a further EVM network, because all of them have the same addresses."`
 }
 
 // TopUp is the deposit that raises an account's health factor to a target.

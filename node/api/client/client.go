@@ -233,6 +233,14 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 			found = append(found, a)
 		}
 	}
+	if len(found) > 1 {
+		var choices []string
+		for _, a := range found {
+			choices = append(choices, a.ID+" ("+address.NetworkTitle(a.Chain, a.CAIP2)+")")
+		}
+		slices.Sort(choices)
+		return Asset{}, fmt.Errorf("asset %q is ambiguous: write %s", name, strings.Join(choices, " or "))
+	}
 	if len(found) != 1 {
 		return Asset{}, fmt.Errorf("asset %q: expected one of %s", name, strings.Join(slices.Sorted(maps.Keys(assets)), ", "))
 	}

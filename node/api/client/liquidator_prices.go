@@ -18,7 +18,7 @@ func (r *round) atVenuePrices(ctx context.Context, o offer) (_ offer, complete b
 		return o, true
 	}
 	received, paid := r.pool(o.Collateral), r.pool(o.Debt)
-	receivedPrice, paidPrice := r.VenuePrice(ctx, received.Symbol), r.VenuePrice(ctx, paid.Symbol)
+	receivedPrice, paidPrice := r.VenuePrice(ctx, received.priceSymbol()), r.VenuePrice(ctx, paid.priceSymbol())
 	complete = receivedPrice != nil && paidPrice != nil
 	if receivedPrice == nil {
 		receivedPrice = number(received.oraclePrice().Low)

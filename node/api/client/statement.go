@@ -26,7 +26,7 @@ var StatementColumns = []string{"time", "type", "symbol", "amount", "value_usd",
 // statementTypes are the kinds of rows that have another name in a statement.
 var statementTypes = map[string]string{
 	"supply": "deposit", "suspense": "deposit", "repay": "repayment", "withdraw": "withdrawal", "reversed": "deposit-reversed",
-	"liquidated": "liquidation-repayment", "liquidates": "collateral-received",
+	"liquidated": "liquidation-repayment", "liquidates": "collateral-received", "token-return": "token-return-fee",
 }
 
 var statementNotes = map[string]string{
@@ -80,7 +80,7 @@ func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []strin
 		value = strings.Replace(value, "-0.00", "0.00", 1)
 	}
 	note := statementNotes[x.Kind]
-	if x.Kind == "suspense" {
+	if x.Kind == "suspense" || x.Kind == "token-return" {
 		note = x.Note
 	}
 	txid := x.TxID[strings.LastIndex(x.TxID, "/")+1:] // On the Internet Computer, the block's index follows the ledger's id.

@@ -76,6 +76,8 @@ type Pool struct {
 	ClearingRate  string   `json:"clearingRate" doc:"The borrow APR at 100% utilization, as a RAY (27 decimals). This rate encourages repayment when the pool has no liquidity left."`
 
 	RateModel *RateModel `json:"rateModel,omitempty" doc:"The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it."`
+
+	PricedAs string `json:"pricedAs,omitempty" doc:"The symbol whose price the asset has, if it is not its own."`
 }
 
 // RateModel describes a pool's borrow APR as two straight lines that meet at the optimal utilization.

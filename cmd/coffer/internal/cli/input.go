@@ -103,17 +103,33 @@ func PayTo(flag, to string, a client.Asset, amount string) (string, error) {
 }
 
 // AddressOn reads an address on any chain on which the cluster pays. If wallets is set, it also accepts
-// the chains whose wallets can only sign.
+// the chains whose wallets can only sign. An address without a chain keeps the meaning that it had before
+// any further EVM network was listed. On such a network, it can be written as NAME:ADDRESS.
 func AddressOn(ctx context.Context, c *client.Client, text string, wallets bool) (address.CAIP10, error) {
-	g, err := c.Grammar(ctx)
+	cluster, err := c.Cluster(ctx)
 	if err != nil {
 		return address.CAIP10{}, err
 	}
-	chains := slices.Clone(g.Chains)
-	if wallets {
-		chains = append(chains, g.Wallets...)
+	var fixed, further []string
+	for _, x := range cluster.Chains {
+		if address.IsFurtherNetwork(x.Name) {
+			further = append(further, x.CAIP2)
+		} else {
+			fixed = append(fixed, x.CAIP2)
+		}
 	}
-	a, err := typed.Address(text, chains...)
+	if wallets {
+		fixed = append(fixed, cluster.Wallets...)
+	}
+	if name, rest, _ := strings.Cut(typed.Clean(text), ":"); strings.HasPrefix(rest, "0x") {
+		if x := cluster.Chain(strings.ToLower(name)); address.IsEVM(x.Name) {
+			text = x.CAIP2 + ":" + rest
+		}
+	}
+	if a, err := typed.Address(text, fixed...); err == nil && len(fixed) > 0 {
+		return a, nil
+	}
+	a, err := typed.Address(text, slices.Concat(fixed, further)...)
 	if err != nil {
 		return a, UsageError(err)
 	}

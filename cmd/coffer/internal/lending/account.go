@@ -161,12 +161,12 @@ also the ICRC-1 form of the same account for wallets.`,
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
 		if errors.Is(err, client.ErrNoAddress) {
-			return fmt.Errorf("%w: the cluster has not generated its keys yet, or has just rotated them: try again in a moment", err)
+			return fmt.Errorf("%w: the cluster has not generated its keys yet, has just rotated them, or has just listed the chain: try again in a moment", err)
 		}
 		if err != nil {
 			return err
 		}
-		s.WarnDeposit(asset, purpose)
+		s.WarnDeposit(ctx, c, asset, purpose)
 		if at.ICRC1 != "" && !s.JSON { // apart, so that a script gets one address
 			fmt.Fprintf(s.Cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
 		}
@@ -203,7 +203,7 @@ func showDepositLimits(ctx context.Context, s *session.Session, c *client.Client
 		s.Warn("The node cannot quote the minimum deposit now. A small deposit may not be credited.")
 	default:
 		s.Warn("Send at least %s in one transfer.\nThis minimum includes fees and is valid until %s.",
-			cli.Exact(d.MinDeposit, asset.Decimals, asset.Symbol), d.MinDepositUntil.Format(time.RFC3339))
+			cli.Exact(d.MinDeposit, asset.Decimals, asset.Symbol)+session.OnNetwork(ctx, c, asset), d.MinDepositUntil.Format(time.RFC3339))
 	}
 	if most != "" {
 		s.Warn("Send at most %s, which is the room that the pool has left.\n"+

@@ -80,7 +80,8 @@ coffer account to see the list and its pending changes.`,
 		var o session.AccountRequest
 		verb := x.use[:len(x.use)-len(" ADDRESS")]
 		sub := session.ClientCommand(&cobra.Command{
-			Use: x.use, Short: x.short, Args: cli.Args(cobra.ExactArgs(1)),
+			Long: x.short + ".\n\nAn entry applies to one network. A plain 0x address is on Ethereum. For another EVM network, put\nits name first, as in base:0x71C7….",
+			Use:  x.use, Short: x.short, Args: cli.Args(cobra.ExactArgs(1)),
 			Example: "  coffer payout-list " + verb + " eip155:1337:0x71C7656EC7ab88b098defB751B7401B5f6d8976F --yes --json",
 		}, true, session.WithClient(func(ctx context.Context, s *session.Session, c *client.Client, a []string) error {
 			to, err := cli.AddressOn(ctx, c, a[0], false)

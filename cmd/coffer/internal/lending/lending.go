@@ -7,7 +7,7 @@ import "github.com/spf13/cobra"
 // Commands returns the top-level commands of this group.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
-		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(),
+		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newReturnTokenCmd(),
 		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(),
 		newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
 	}

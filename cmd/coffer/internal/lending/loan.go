@@ -117,12 +117,12 @@ until you withdraw them.` + session.FeeOnTopHelp,
 		if out.Repay, err = c.DepositAddress(ctx, r.Account, asset, client.Repay); err != nil {
 			return err
 		}
-		s.WarnDeposit(collateral, "collateral")
-		s.WarnDeposit(asset, "repayment")
+		s.WarnDeposit(ctx, c, collateral, "collateral")
+		s.WarnDeposit(ctx, c, asset, "repayment")
 		err = s.Show(out, func(p *cli.Printer) {
 			p.Row("account", out.Account)
-			p.Row("send collateral to", out.Supply.Pay())
-			p.Row("send repayments to", out.Repay.Pay())
+			p.Row("send collateral to", out.Supply.Pay()+session.OnNetwork(ctx, c, collateral))
+			p.Row("send repayments to", out.Repay.Pay()+session.OnNetwork(ctx, c, asset))
 			p.Row("refunds go to", out.Refund)
 			view.LoanRows(p, acc)
 		})

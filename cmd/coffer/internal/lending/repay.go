@@ -74,10 +74,10 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 			return err
 		}
 		defer s.ShowAfterRepayment(acc, out.Quote)
-		s.WarnDeposit(asset, client.Repay)
+		s.WarnDeposit(ctx, c, asset, client.Repay)
 		return s.Show(out, func(p *cli.Printer) {
 			p.Row("current debt", cli.HumanUp(out.Owed, asset.Decimals, asset.Symbol))
-			switch send := cli.Exact(out.Send, asset.Decimals, asset.Symbol); {
+			switch send := cli.Exact(out.Send, asset.Decimals, asset.Symbol) + session.OnNetwork(ctx, c, asset); {
 			case part != typed.Max:
 				p.Row("send", send)
 			case out.Quote == nil:

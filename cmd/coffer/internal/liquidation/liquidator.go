@@ -336,7 +336,7 @@ func (b *bot) fund(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		b.WarnDeposit(b.assets[id], id)
+		b.WarnDeposit(ctx, b.Liquidator.Client, b.assets[id], id)
 		e.Addresses = append(e.Addresses, botAddress{id, a.Pay()})
 	}
 	b.say(e)

@@ -41,7 +41,7 @@ func newVenuePrices(sources []*venues.Venue, assets map[string]client.Asset, war
 	var symbols []string
 	for _, a := range assets {
 		if a.Pool {
-			symbols = append(symbols, a.Symbol)
+			symbols = append(symbols, a.PriceSymbol())
 		}
 	}
 	slices.Sort(symbols)

@@ -32,8 +32,11 @@ func newNodeGenesisCmd() *cobra.Command {
 this command does:
 
   --networks LIST         Print a TOML template for public networks. Choose at most one of each
-                          chain, either from the main networks (bitcoin, ethereum, solana, icp) or
-                          from the test networks (signet, testnet4, sepolia, hoodi, solana-devnet).
+                          chain, either from the main networks (bitcoin, ethereum, base, arbitrum,
+                          optimism, solana, icp) or from the test networks (signet, testnet4,
+                          sepolia, hoodi, base-sepolia, arbitrum-sepolia, optimism-sepolia,
+                          solana-devnet). Write any other EVM network as NAME:ID:KIND, such as
+                          polygon:eip155:137:evm. KIND is evm, op or nitro.
   --guardians KEYS        With --networks, insure deposits against theft. The cluster then accepts
                           supply only while the operators' external bonds cover 125% of it.
   --from FILE --check     Validate the edited template and print a summary. Write nothing.
@@ -88,6 +91,7 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 			if err != nil {
 				return err
 			}
+			printWarnings(cmd, g)
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "cluster": g.ClusterName(), "genesis": g.Hash()})
 			}
@@ -133,6 +137,9 @@ func describeAsset(a ledger.AssetParam) string {
 	if a.Stable {
 		text += "worth at most 1 USD as collateral, "
 	}
+	if a.PricedAs != "" {
+		text += "priced as " + a.PricedAs + ", "
+	}
 	if a.Token == "" {
 		return text + "the native coin of " + a.Chain
 	}
@@ -158,7 +165,13 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 		} else {
 			fmt.Fprintf(out, "         read from height %d, final %s\n", c.Start, final)
 		}
-		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", cli.Human(fmt.Sprint(c.MinRate), 0, ""), cli.Human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[c.Name])
+		fmt.Fprintf(out, "         fee rate from %s to %s%s\n", cli.Human(fmt.Sprint(c.MinRate), 0, ""), cli.Human(fmt.Sprint(c.MaxRate), 0, ""), feeRateUnits[address.FamilyOf(c.Name).Name])
+		if c.Kind != "" {
+			fmt.Fprintf(out, "         kind %s, payouts stop after %s without a finalized block\n", c.Kind, span(c.OutageMillis()/1000))
+		}
+		if c.NoReturns {
+			fmt.Fprintln(out, "         unlisted tokens cannot be returned")
+		}
 	}
 	for _, a := range g.Assets {
 		fmt.Fprintf(out, "asset    %s: %s\n", a.ID, describeAsset(a))

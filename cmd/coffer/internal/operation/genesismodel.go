@@ -16,7 +16,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/genesischeck"
-	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )
 
@@ -34,7 +33,7 @@ var networkAliases = map[string]string{
 // writeGenesisModel writes a genesis template for production use on public networks. It has placeholders
 // for the values that only the operators know.
 func writeGenesisModel(out io.Writer, networks, guardians []string) error {
-	on, err := readNetworks(networks)
+	on, further, err := readNetworks(networks)
 	if err != nil {
 		return err
 	}
@@ -44,6 +43,11 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 		names = append(names, n.Name)
 		of[strings.SplitN(n.CAIP2, ":", 2)[0]] = &on[i]
 	}
+	for _, n := range further {
+		names = append(names, n.Name)
+	}
+	test := slices.ContainsFunc(on, func(n address.Network) bool { return n.Test }) ||
+		slices.ContainsFunc(further, func(n address.Rollup) bool { return n.Test })
 	if guardians != nil {
 		if of[address.NamespaceBitcoin] == nil {
 			return cli.Usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
@@ -55,45 +59,78 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	name := "coffer-" + strings.Join(names, "-")
 	if len(name) > maxClusterName {
 		name = "coffer-main"
-		if on[0].Test {
+		if test {
 			name = "coffer-test"
 		}
 	}
 	model := template.New("").Funcs(template.FuncMap{"issuedToken": genesischeck.IssuedToken})
+	template.Must(model.New("network").Parse(networkModel))
 	return template.Must(model.Parse(genesisModel)).Execute(out, map[string]any{
 		"Networks": strings.Join(names, ", "), "Name": name,
-		"Version": ledger.NewestRules, "Millis": time.Now().UnixMilli(), "Members": []int{1, 2, 3, 4}, "Real": !on[0].Test,
+		"Version": ledger.NewestRules, "Millis": time.Now().UnixMilli(), "Members": []int{1, 2, 3, 4}, "Real": !test, "Further": further,
 		"Bitcoin": of[address.NamespaceBitcoin], "Ethereum": of[address.NamespaceEthereum],
 		"Solana": of[address.NamespaceSolana], "ICP": of[address.NamespaceICP],
 		"Guardians": guardians, "GuardianQuorum": len(guardians)/2 + 1,
 	})
 }
 
-// readNetworks finds public networks by their common names, at most one for each chain.
-func readNetworks(texts []string) (on []address.Network, err error) {
+// readNetworks finds public networks by their common names, at most one for each chain, and further EVM networks.
+func readNetworks(texts []string) (on []address.Network, further []address.Rollup, err error) {
 	all := address.Networks()
-	for _, name := range strings.Fields(strings.Join(texts, " ")) {
-		spelled := strings.ToLower(typed.Clean(name))
-		i := slices.IndexFunc(all, func(n address.Network) bool { return n.Name == cmp.Or(networkAliases[spelled], spelled) })
-		if i < 0 {
-			return nil, unknownNetwork(name, all)
+	var names []string
+	for _, text := range texts {
+		if _, titled := address.RollupNamed(typed.Clean(text)); titled { // A title may contain a space.
+			names = append(names, text)
+		} else {
+			names = append(names, strings.Fields(text)...)
 		}
-		on = append(on, all[i])
+	}
+	for _, name := range names {
+		spelled := strings.ToLower(typed.Clean(name))
+		if i := slices.IndexFunc(all, func(n address.Network) bool { return n.Name == cmp.Or(networkAliases[spelled], spelled) }); i >= 0 {
+			on = append(on, all[i])
+			continue
+		}
+		n, ok, err := readFurtherNetwork(name)
+		if err != nil {
+			return nil, nil, cli.Usagef("--networks %s: %w", typed.Shown(name), err)
+		}
+		if !ok {
+			return nil, nil, unknownNetwork(name, all)
+		}
+		further = append(further, n)
+	}
+	if len(names) == 0 {
+		return nil, nil, unknownNetwork("", all)
 	}
 	slices.SortFunc(on, func(a, b address.Network) int { return strings.Compare(a.CAIP2, b.CAIP2) })
+	slices.SortFunc(further, func(a, b address.Rollup) int { return strings.Compare(a.Chain, b.Chain) })
+	return on, further, checkCombination(on, further)
+}
+
+// checkCombination rejects two networks of one chain, and a main network beside a test network. Both lists are sorted.
+func checkCombination(on []address.Network, further []address.Rollup) error {
+	const sameChain = "--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain"
 	for i := 1; i < len(on); i++ {
-		a, b := on[i-1], on[i]
-		switch {
-		case strings.SplitN(a.CAIP2, ":", 2)[0] == strings.SplitN(b.CAIP2, ":", 2)[0]:
-			return nil, cli.Usagef("--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain", a.Name, b.Name)
-		case a.Test != b.Test:
-			return nil, cli.Usagef("--networks: %s and %s cannot be combined, because worthless test coins could be used to borrow real ones", a.Name, b.Name)
+		if a, b := on[i-1], on[i]; strings.SplitN(a.CAIP2, ":", 2)[0] == strings.SplitN(b.CAIP2, ":", 2)[0] {
+			return cli.Usagef(sameChain, a.Name, b.Name)
 		}
 	}
-	if len(on) == 0 {
-		return nil, unknownNetwork("", all)
+	known := slices.Clone(on)
+	for i, n := range further {
+		if i > 0 && further[i-1].Chain == n.Chain {
+			return cli.Usagef(sameChain, further[i-1].Name, n.Name)
+		}
+		if _, ok := address.RollupNamed(n.CAIP2); ok {
+			known = append(known, n.Network)
+		}
 	}
-	return on, nil
+	for i := 1; i < len(known); i++ {
+		if a, b := known[i-1], known[i]; a.Test != b.Test {
+			return cli.Usagef("--networks: %s and %s cannot be combined, because worthless test coins could be used to borrow real ones", a.Name, b.Name)
+		}
+	}
+	return nil
 }
 
 func unknownNetwork(name string, all []address.Network) error {
@@ -101,7 +138,10 @@ func unknownNetwork(name string, all []address.Network) error {
 	like := &cobra.Command{SuggestionsMinimumDistance: 2} // letters
 	for _, n := range all {
 		names = append(names, n.Name)
-		like.AddCommand(&cobra.Command{Use: n.Name, Run: func(*cobra.Command, []string) {}})
+	}
+	names = append(names, rollupNames()...)
+	for _, name := range names {
+		like.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
 	}
 	hint := ""
 	if s := like.SuggestionsFor(strings.ToLower(name)); name != "" && len(s) > 0 {
@@ -109,7 +149,7 @@ func unknownNetwork(name string, all []address.Network) error {
 	} else if strings.Contains(strings.ToLower(name), "main") {
 		hint = "; the main networks are bitcoin, ethereum, solana and icp"
 	}
-	return cli.Usagef("--networks %s: expected at most one network of each chain, from %s%s", typed.Shown(name), strings.Join(names, ", "), hint)
+	return cli.Usagef("--networks %s: expected at most one network of each chain, from %s, or another EVM network as NAME:ID:KIND%s", typed.Shown(name), strings.Join(names, ", "), hint)
 }
 
 // placeholderLine matches a line of the model whose value the operators have to fill in.
@@ -122,10 +162,5 @@ func MainNetworkModel() (g ledger.Genesis, err error) {
 	if err := writeGenesisModel(&model, []string{"bitcoin", "ethereum", "solana", "icp"}, nil); err != nil {
 		return g, err
 	}
-	text, err := ratios(placeholderLine.ReplaceAll(model.Bytes(), nil))
-	if err != nil {
-		return g, err
-	}
-	err = toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&g)
-	return g, err
+	return decodeModel(model.Bytes())
 }

@@ -47,6 +47,10 @@ func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (le
 	for i := range g.Chains {
 		c := &g.Chains[i]
 		c.Challenge = strings.TrimPrefix(strings.ToLower(typed.Clean(c.Challenge)), "0x")
+		c.Kind = strings.ToLower(typed.Clean(c.Kind))
+		if c.Kind == "" && address.CheckNetworkName(c.Name) == nil && strings.HasPrefix(c.CAIP2, address.NamespaceEthereum+":") {
+			return g, fmt.Errorf("genesis %s: chain %s: Ethereum must have Name = 'eth', and any other EVM network needs Kind = 'evm', 'op' or 'nitro'", path, c.Name)
+		}
 	}
 	err := errors.Join(
 		inOrder("chain", g.Chains, func(c ledger.ChainParam) string { return c.Name }),
@@ -55,6 +59,7 @@ func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (le
 	)
 	for i := range g.Assets {
 		a := &g.Assets[i]
+		a.PricedAs = strings.ToUpper(typed.Clean(a.PricedAs))
 		chain, ok := g.Listing().Chain(a.Chain)
 		if a.Token == "" || !ok {
 			continue
@@ -204,7 +209,7 @@ func (r *rewriter) walk(n *unstable.Node) error {
 
 // templateKeys are the keys that have a placeholder in the template. The values of other keys are
 // never shown, in case the file is not a genesis and contains a secret.
-var templateKeys = []string{"id", "operator", "addr", "start", "token"}
+var templateKeys = []string{"id", "operator", "addr", "start", "token", "symbol"}
 
 // groupedDigits matches a number as block explorers show it, such as 21,000,000.
 var groupedDigits = regexp.MustCompile(`^[0-9]{1,3}([,.'\pZ][0-9]{3})+$`)

@@ -72,8 +72,8 @@ them. You can also write a ratio as a percentage, such as ltv=74%.
 A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
 
   min_rate, max_rate  the lowest and highest fee rate: satoshis per 1,000 virtual bytes on Bitcoin,
-                      wei per gas on Ethereum, and micro-lamports per compute unit on Solana
-  min_tip             the lowest tip in wei per gas on Ethereum, or rent in lamports on Solana
+                      wei per gas on EVM networks, and micro-lamports per compute unit on Solana
+  min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
   float               the size to which fees refill each gas float, in wei or lamports
 
 The delay depends on the change. If a proposal has several changes, the longest delay applies to

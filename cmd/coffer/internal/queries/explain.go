@@ -188,7 +188,8 @@ func newInflowCmd() *cobra.Command {
 	cmd := session.QueryCommand(&cobra.Command{
 		Use: "inflow ID", Short: "Show a deposit's state, confirmations and any shortfall",
 		Long: `ID is TRANSACTION:OUTPUT for bitcoin, TRANSACTION:POSITION for tokens, and ADDRESS@HEIGHT for ETH.
-The transaction alone is enough if it made only one deposit.
+On a further EVM network, it begins with the network's name, as in base:TRANSACTION:POSITION. The
+transaction alone is enough if it made only one deposit.
 
 With --account, the command also finds deposits that this node has seen but a quorum of members has
 not attested yet.`,
@@ -219,7 +220,7 @@ not attested yet.`,
 					p.Row("reason", view.Reason(x.Reason))
 				}
 			}
-			shortRows(p, f.Shortfall, asset)
+			shortRows(p, f.Shortfall, asset, session.OnNetwork(ctx, c, asset))
 		})
 	})
 	cmd.Flags().BoolVar(&why, "why", false, "show what the deposit is waiting for")
@@ -242,7 +243,8 @@ func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, ac
 		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
 		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
 		p.Row("details", w.Detail)
-		shortRows(p, w.Shortfall, assetOrUnits(ctx, c, f.Asset))
+		asset := assetOrUnits(ctx, c, f.Asset)
+		shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))
 		waitingRows(p, w.WaitingFor)
 		if w.Sweep != nil {
 			p.Row("swept by payout", w.Sweep.Outflow)
@@ -260,7 +262,7 @@ func assetOrUnits(ctx context.Context, c *client.Client, asset string) client.As
 	return client.Asset{Symbol: asset}
 }
 
-func shortRows(p *cli.Printer, x *client.Short, a client.Asset) {
+func shortRows(p *cli.Printer, x *client.Short, a client.Asset, network string) {
 	amount := func(units string) string { return cli.Exact(units, a.Decimals, a.Symbol) }
 	if x == nil {
 		return
@@ -269,7 +271,7 @@ func shortRows(p *cli.Printer, x *client.Short, a client.Asset) {
 		p.Row("minimum", amount(x.Minimum)+" in a single deposit (smaller ones are not added up)")
 		return
 	}
-	p.Row("missing", fmt.Sprintf("%s of the minimum of %s. Send it to the same address to have the total credited", amount(x.Missing), amount(x.Minimum)))
+	p.Row("missing", fmt.Sprintf("%s of the minimum of %s. Send it to the same address%s to have the total credited", amount(x.Missing), amount(x.Minimum), network))
 	if x.ValidUntil != nil {
 		p.Row("valid until", x.ValidUntil.Format(time.RFC3339))
 	}

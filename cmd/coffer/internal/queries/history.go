@@ -1,6 +1,7 @@
 package queries
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -126,6 +128,10 @@ func what(x client.HistoryRow) (name, why string) {
 		return x.Kind + " " + x.Note, view.Verdict(x.Code)
 	case x.Kind == "request":
 		return x.Kind + " " + x.Note, ""
+	case x.Kind == ledger.EventReturnRequested:
+		return "token return fee", x.Note
+	case x.Kind == ledger.EventReturnEnded:
+		return view.EventLabel(x.Kind), view.ReturnResults.Of(x.Note)
 	case strings.HasPrefix(x.Note, "credit "), strings.HasPrefix(x.Note, "debit "):
 		return view.EventLabel(x.Kind), balanceChange(x)
 	}
@@ -299,6 +305,9 @@ func activityRow(p *cli.Printer, x client.Activity) {
 		reference = x.Inflow
 	}
 	todo := x.Detail
+	if r := x.Return; r != nil {
+		todo = fmt.Sprintf("the fee for %s base units of token %s on %s: %s", r.Units, r.Token, r.Chain, cmp.Or(r.Detail, "in progress"))
+	}
 	if x.Shortfall != nil && x.Kind != "loan" { // A loan's Detail names the amount, which is in another asset.
 		decimals, symbol := x.Decimals, x.Symbol
 		if x.Shortfall.TopUp {

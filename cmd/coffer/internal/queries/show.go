@@ -270,6 +270,9 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	committeeRows(p, st)
 	for _, c := range st.Chains {
 		text := fmt.Sprintf("height %d, reached %s", c.Height, cli.Ago(c.Reached, now))
+		if c.Stalled {
+			text = "OUTAGE, nothing is planned here; " + text
+		}
 		if l := c.Local; l != nil {
 			if l.Read.IsZero() {
 				text += "; not read by this node yet"

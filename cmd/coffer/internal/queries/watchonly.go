@@ -67,6 +67,9 @@ The command is read-only and signs nothing. It does not list the account's depos
 					p.Row("not credited", x.Detail)
 					continue
 				}
+				if x.Kind == "address" && len(f.Finds) > 1 && address.IsEVM(x.Chain) {
+					x.ID += " on " + x.Chain
+				}
 				if len(several) > 1 && x.Account != "" && x.Kind != "account" {
 					p.Row(x.Kind, x.ID, "in account "+x.Account)
 					continue

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -12,8 +13,7 @@ import (
 var depositChains = map[string]struct{ name, token, mistakes string }{
 	address.ChainBTC: {"Bitcoin", "", "Do not send inscriptions, runes or BRC-20 tokens: they are spent as plain bitcoin and lost.\n" +
 		"Do not use Lightning or wrapped bitcoin."},
-	address.ChainETH: {"Ethereum", "contract", "Coins sent on another network (Arbitrum, Base, BNB Chain, Polygon and others), unlisted tokens\n" +
-		"and NFTs are not credited and cannot be returned."},
+	address.ChainETH: {"Ethereum", "contract", "Coins sent on any other network, and NFTs, are not credited and cannot be returned."},
 	address.ChainSOL: {"Solana", "mint", "Coins sent on another network, unlisted tokens and NFTs are not credited and cannot be returned.\nNo memo is needed."},
 	address.ChainICP: {"the Internet Computer", "ledger", "Unlisted tokens are not credited and cannot be returned. No memo is needed."},
 }
@@ -23,7 +23,7 @@ var mainNetworks = map[string]bool{"eip155:1": true, "solana:5eykt4UsFv8P8NJdTRE
 
 // networkName names the network of an asset, with the id that tells it from test networks.
 func networkName(a client.Asset) string {
-	name := cmp.Or(depositChains[a.Chain].name, a.Chain)
+	name := cmp.Or(depositChains[a.Chain].name, address.NetworkTitle(a.Chain, a.CAIP2))
 	_, reference, _ := strings.Cut(a.CAIP2, ":")
 	if network, err := address.BitcoinNetwork(reference); err == nil {
 		return name + " " + network
@@ -36,10 +36,54 @@ func networkName(a client.Asset) string {
 
 // WarnDeposit prints which network and token an address accepts, before the user sends coins to it. what
 // names the address.
-func (s *Session) WarnDeposit(a client.Asset, what string) {
-	chain, token := depositChains[a.Chain], ""
+func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.Asset, what string) {
+	if s.JSON {
+		return
+	}
+	chain, token := depositChains[address.FamilyOf(a.Chain).Name], ""
 	if a.Token != "" {
 		token = " (" + cmp.Or(chain.token, "token") + " " + a.Token + ")"
 	}
+	if address.IsEVM(a.Chain) {
+		cluster, err := c.Cluster(ctx)
+		if err != nil {
+			cluster = &client.Cluster{} // The warning then promises nothing.
+		}
+		chain.mistakes = evmMistakes(cluster, a.Chain) + "\n" + chain.mistakes
+	}
 	s.Warn("Send only %s%s on %s to the %s address.\n%s", a.Symbol, token, networkName(a), what, chain.mistakes)
+}
+
+// evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.
+func evmMistakes(cluster *client.Cluster, chain string) string {
+	text := "Unlisted tokens are not credited and cannot be returned."
+	if cluster.Chain(chain).TokenReturns {
+		text = "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back."
+	}
+	var others []string
+	for _, x := range cluster.Chains {
+		if address.IsEVM(x.Name) && x.Name != chain {
+			others = append(others, address.NetworkTitle(x.Name, x.CAIP2))
+		}
+	}
+	if others != nil {
+		text += "\nThe address is also yours on " + strings.Join(others, " and ") + ".\n" +
+			"An asset that is listed there counts for its own pool, and not for this one."
+	}
+	if cluster.Chain(chain).Stalled {
+		text = "This network has an outage, and no deposit is credited until it ends.\n" + text
+	}
+	return text
+}
+
+// OnNetwork returns " on Base" or the like, to follow an amount that is to be sent. It is empty unless the asset's
+// addresses also exist on a further EVM network.
+func OnNetwork(ctx context.Context, c *client.Client, a client.Asset) string {
+	assets, _ := c.Assets(ctx) // The client has read them already.
+	for _, other := range assets {
+		if address.IsEVM(a.Chain) && address.IsFurtherNetwork(other.Chain) {
+			return " on " + address.NetworkTitle(a.Chain, a.CAIP2)
+		}
+	}
+	return ""
 }

@@ -70,11 +70,11 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 			return s.WarnOfNewKeys(err)
 		}
 		if !warned {
-			s.WarnDeposit(asset, "collateral")
+			s.WarnDeposit(ctx, c, asset, "collateral")
 		}
 		s.Note("\nNext: send %s to %s\nIf you have sent it already, do not send it again: it can take a while to show here.\n"+
 			"The loan is paid out if the collateral is final by %s. Follow it with:%s",
-			cli.Exact(l.Missing, asset.Decimals, asset.Symbol), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
+			cli.Exact(l.Missing, asset.Decimals, asset.Symbol)+OnNetwork(ctx, c, asset), at.Pay(), l.Until.UTC().Format(time.RFC3339), follow)
 	}
 	return nil
 }

@@ -115,7 +115,12 @@ func (o *Payout) settleOnly(ctx context.Context, s *Session, c *client.Client, s
 // Ask shows a prepared request, and signs and submits it once the user agrees. paid is the asset that is
 // paid out, and stated is the asset of the request's amount.
 func (o *Payout) Ask(ctx context.Context, s *Session, c *client.Client, signer client.Signer, action client.Action, paid, stated client.Asset) error {
-	r, err := s.Send(ctx, c, signer, nil, action, s.Quote(ctx, c, action, paid), o.Yes)
+	return o.AskAfter(ctx, s, c, signer, action, s.Quote(ctx, c, action, paid), paid, stated)
+}
+
+// AskAfter is Ask with another preview, whose error prevents the signature.
+func (o *Payout) AskAfter(ctx context.Context, s *Session, c *client.Client, signer client.Signer, action client.Action, preview func() error, paid, stated client.Asset) error {
+	r, err := s.Send(ctx, c, signer, nil, action, preview, o.Yes)
 	if err != nil {
 		return cli.Pending(s.ExplainFeeOnTop(Explain(err, stated), action.Command, paid))
 	}
@@ -131,9 +136,13 @@ func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *cl
 	}
 	last := ""
 	d, err := c.WaitOutflow(ctx, r.Outflow, time.Second, func(o *client.OutflowDetail) bool {
-		if o.State != last {
-			last = o.State
-			s.Note("Payout %d: %s", o.ID, view.PayoutStates.Of(o.State))
+		state := view.PayoutStates.Of(o.State)
+		if o.Return != nil {
+			state = payoutState(&o.Outflow)
+		}
+		if state != last {
+			last = state
+			s.Note("Payout %d: %s", o.ID, state)
 		}
 		return client.Settled(o)
 	})
@@ -142,6 +151,9 @@ func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *cl
 	}
 	if err := s.ShowReceipt(d); err != nil {
 		return err
+	}
+	if t := d.Return; t != nil && !d.Paid {
+		return fmt.Errorf("return %d did not succeed: %s", d.ID, t.Detail)
 	}
 	if !d.Paid && d.State != "PAID" { // of 0.1.0, which has no paid
 		return fmt.Errorf("payout %d was not paid: its state is %q", d.ID, view.PayoutStates.Of(d.State))
@@ -154,6 +166,9 @@ func (s *Session) Quote(ctx context.Context, c *client.Client, a client.Action, 
 	return func() error {
 		preview, err := c.Preview(ctx, a)
 		if err == nil {
+			if OnNetwork(ctx, c, paid) != "" && len(a.Command.Payees()) > 0 {
+				s.PreviewLine("Network", address.NetworkTitle(paid.Chain, paid.CAIP2))
+			}
 			s.showFeeOnTop(a.Command, paid)
 			s.ShowPreview(preview, paid)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
 )
@@ -23,10 +24,7 @@ func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
 		p.Row("state", payoutState(&o.Outflow))
 		p.Row("type", view.PayoutKinds.Of(o.Kind))
 		p.Row("to", o.To)
-		p.Row("amount", cli.Unrounded(o.Gross, o.Decimals, o.Symbol))
-		p.Row("max fee", cli.Unrounded(o.MaxFee, o.Decimals, o.Symbol))
-		p.Row("fee", cli.Unrounded(o.Fee, o.Decimals, o.Symbol))
-		p.Row("amount after fee", cli.Unrounded(o.Net, o.Decimals, o.Symbol))
+		amountRows(p, &o.Outflow)
 		if verbose {
 			signingRows(p, o)
 		}
@@ -41,10 +39,30 @@ func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
 	})
 }
 
+func amountRows(p *cli.Printer, o *client.Outflow) {
+	if r := o.Return; r != nil {
+		p.Row("network", address.NetworkTitle(r.Chain, r.CAIP2))
+		p.Row("token", r.Token)
+		p.Row("amount", r.Units+" base units")
+		p.Row("fee", cli.Unrounded(r.Fee, r.FeeDecimals, r.FeeSymbol)+" from the supply in "+r.FeePool)
+		p.Optional("result", r.Detail)
+		return
+	}
+	if address.IsFurtherNetwork(o.Chain) {
+		p.Row("network", o.Chain)
+	}
+	p.Row("amount", cli.Unrounded(o.Gross, o.Decimals, o.Symbol))
+	p.Row("max fee", cli.Unrounded(o.MaxFee, o.Decimals, o.Symbol))
+	p.Row("fee", cli.Unrounded(o.Fee, o.Decimals, o.Symbol))
+	p.Row("amount after fee", cli.Unrounded(o.Net, o.Decimals, o.Symbol))
+}
+
 // payoutState names the state of a payout. Its status is added only if the owner has to act, because
 // the status of a paid loan describes the debt and not the payout.
 func payoutState(o *client.Outflow) string {
 	switch {
+	case o.Return != nil && o.Return.Result != "":
+		return view.ReturnResults.Of(o.Return.Result)
 	case o.Paid: // On Solana, this is true a minute before the state is PAID.
 		return view.PayoutStates.Of("PAID")
 	case o.Status == "action_required":

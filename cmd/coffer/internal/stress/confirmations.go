@@ -26,7 +26,7 @@ var chainDelays = map[string]delays{
 }
 
 func (w *world) delaysOf(chain string) delays {
-	d := chainDelays[chain]
+	d := chainDelays[address.FamilyOf(chain).Name] // A rollup's blocks become final with Ethereum's.
 	if w.opening {
 		return delays{mined: min(d.mined, 1), credited: 1, final: 1, deposit: 1}
 	}
@@ -37,7 +37,7 @@ func (w *world) delaysOf(chain string) delays {
 // waits while its fee cap is below the base fee, and so do the later ones of the same sender.
 func (w *world) broadcastPayments() {
 	var ready []ledger.Batch
-	stuckAt := map[string]uint64{} // the lowest nonce that waits, by sender
+	stuckAt := map[string]uint64{} // the lowest nonce that waits, by chain and sender
 	for id := range w.state.Live.All() {
 		if w.broadcast[id] {
 			continue
@@ -47,15 +47,15 @@ func (w *world) broadcastPayments() {
 			continue
 		}
 		ready = append(ready, batch)
-		if tx := batch.Newest().Ethereum; tx != nil && tx.FeeCap < w.baseFeeWei() {
-			if nonce, stuck := stuckAt[tx.From]; !stuck || tx.Sequence < nonce {
-				stuckAt[tx.From] = tx.Sequence
+		if tx := batch.Newest().Ethereum; tx != nil && tx.FeeCap < w.baseFeeOn(batch.Chain) {
+			if nonce, stuck := stuckAt[batch.Chain+tx.From]; !stuck || tx.Sequence < nonce {
+				stuckAt[batch.Chain+tx.From] = tx.Sequence
 			}
 		}
 	}
 	for _, batch := range ready {
 		if tx := batch.Newest().Ethereum; tx != nil {
-			if nonce, stuck := stuckAt[tx.From]; stuck && tx.Sequence >= nonce {
+			if nonce, stuck := stuckAt[batch.Chain+tx.From]; stuck && tx.Sequence >= nonce {
 				continue
 			}
 		}
@@ -76,7 +76,7 @@ func (w *world) confirm(batch ledger.Batch) {
 	}
 	if tx := attempt.Ethereum; tx != nil {
 		used := w.gasFor(ledger.GasAsk{Data: tx.Data})
-		final.Fee = fixed.New(min(used, tx.Gas) * min(tx.FeeCap, w.baseFeeWei()+tx.Tip))
+		final.Fee = fixed.New(min(used, tx.Gas) * min(tx.FeeCap, w.baseFeeOn(batch.Chain)+tx.Tip))
 	}
 	if attempt.Cancels() {
 		final.Outcome = ledger.OutcomeSelf
@@ -118,7 +118,7 @@ func exchangeAddress(chain ledger.ChainParam) (address.CAIP10, error) {
 		return to, err
 	}
 	seed := seedFor("exchange", 0)
-	switch chain.Name {
+	switch address.FamilyOf(chain.Name).Name {
 	case ledger.Bitcoin:
 		to.Address, err = address.P2WPKH(to.Network(), secp256k1.PrivKeyFromBytes(seed).PubKey().SerializeCompressed())
 	case ledger.Ethereum:

@@ -71,7 +71,7 @@ func listAssets(g ledger.Genesis) (list assetList) {
 	for _, pool := range g.Pools {
 		param, _ := g.Listing().Asset(pool.Asset)
 		a := &asset{AssetParam: param, pool: pool, startPrice: 1}
-		switch price, known := referencePrices[strings.ToUpper(a.Symbol)]; {
+		switch price, known := referencePrices[strings.ToUpper(a.PriceSymbol())]; {
 		case a.Stable:
 		case known:
 			a.startPrice = price

@@ -22,13 +22,14 @@ const (
 
 // Network fees. Only Ethereum's change during a run.
 const (
-	calmGwei         = 1
-	bitcoinFeeRate   = 5_000   // satoshis per 1,000 vbytes
-	solanaFeeRate    = 1_000   // micro-lamports per compute unit
-	solanaRent       = 655_320 // lamports for the account that numbers a payment
-	numberedFee      = 10_000  // base units for a transaction on Solana or ICP
-	etherTransferGas = 21_000
-	tokenTransferGas = 60_000
+	calmGwei          = 1
+	furtherNetworkWei = 20_000_000 // the base fee of a further EVM network
+	bitcoinFeeRate    = 5_000      // satoshis per 1,000 vbytes
+	solanaFeeRate     = 1_000      // micro-lamports per compute unit
+	solanaRent        = 655_320    // lamports for the account that numbers a payment
+	numberedFee       = 10_000     // base units for a transaction on Solana or ICP
+	etherTransferGas  = 21_000
+	tokenTransferGas  = 60_000
 )
 
 // world is a cluster with its price feeds and chains.
@@ -57,7 +58,7 @@ func newWorld(c *cluster, assets assetList) *world {
 		due: map[int][]func(){}, broadcast: map[uint64]bool{}, onArrival: func(ledger.Outflow) {},
 	}
 	for _, a := range c.state.Assets { // An asset without a pool needs a price only to quote fees.
-		w.prices[a.ID] = cmp.Or(referencePrices[a.Symbol], 1)
+		w.prices[a.ID] = cmp.Or(referencePrices[a.PriceSymbol()], 1)
 	}
 	for _, a := range assets {
 		w.prices[a.ID] = a.startPrice
@@ -74,7 +75,7 @@ func newWorld(c *cluster, assets assetList) *world {
 func (w *world) fundFloats() {
 	for _, chain := range w.state.Chains {
 		for _, role := range []string{address.RoleGas, address.RoleHot} {
-			if vault, ok := w.state.Vault(chain.Name, role); ok && address.ChainOf(chain.Name).Float {
+			if vault, ok := w.state.Vault(chain.Name, role); ok && address.FamilyOf(chain.Name).Float {
 				w.attest(ledger.KindFloat, ledger.FloatFact{Chain: chain.Name, Address: vault.Address, Amount: chain.Float})
 			}
 		}
@@ -118,7 +119,7 @@ func (w *world) step() {
 func (w *world) height(chain string) uint64 {
 	const first = 200
 	round := uint64(w.round)
-	switch chain {
+	switch address.FamilyOf(chain).Name {
 	case ledger.Bitcoin:
 		return first + w.extraBlocks + round/uint64(10*minuteRounds)
 	case ledger.Ethereum:
@@ -144,15 +145,23 @@ func (w *world) attestBlocks() {
 
 func (w *world) baseFeeWei() uint64 { return max(1, uint64(w.gwei*1e9)) }
 
+// baseFeeOn returns the base fee of an EVM network. That of a further network is constant, and it has no data fee.
+func (w *world) baseFeeOn(chain string) uint64 {
+	if c, _ := w.state.Chain(chain); address.IsFurtherNetwork(chain) {
+		return max(c.MinRate, min(furtherNetworkWei, c.MaxRate/4))
+	}
+	return w.baseFeeWei()
+}
+
 func (w *world) attestFees() {
 	var fees []ledger.FeeReport
 	for _, chain := range w.state.Chains {
 		fee := ledger.FeeReport{Chain: chain.Name, Rate: 1}
-		switch chain.Name {
+		switch address.FamilyOf(chain.Name).Name {
 		case ledger.Bitcoin:
 			fee.Rate = min(bitcoinFeeRate, chain.MaxRate)
 		case ledger.Ethereum:
-			fee.Rate, fee.Tip = w.baseFeeWei(), min(w.baseFeeWei(), 1e9)
+			fee.Rate, fee.Tip = w.baseFeeOn(chain.Name), min(w.baseFeeOn(chain.Name), 1e9)
 		case ledger.Solana:
 			fee.Rate, fee.Tip = solanaFeeRate, solanaRent
 		}
@@ -217,9 +226,11 @@ func (w *world) deposit(u user, a *asset, coins float64) {
 			Asset: a.ID, Amount: units, Height: w.height(a.Chain), Block: "block",
 		}
 		if a.IsNative() { // Members attest all ether that an address has ever received.
-			sender, _ := w.state.Senders.Get(watch.Address)
-			fact.ID = ledger.NativeID(fact.Address, fact.Height)
+			sender := w.state.SenderOn(a.Chain, watch.Address)
+			fact.ID = ledger.NativeIDOn(a.Chain, fact.Address, fact.Height)
 			fact.Amount, _ = fixed.Add(sender.Received, units) // An overflow gives zero, which the ledger rejects.
+		} else if address.IsFurtherNetwork(a.Chain) {
+			fact.ID = address.OnNetwork(a.Chain, "0x"+fact.ID)
 		}
 		switch code := w.tryAttest(w.state.Epoch().Q(), ledger.KindInflow, fact); code {
 		case ledger.OK:

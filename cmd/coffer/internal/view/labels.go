@@ -124,8 +124,13 @@ var PayoutStates = Labels{
 // PayoutKinds labels the kinds of payouts.
 var PayoutKinds = Labels{
 	"borrow": "loan", "withdraw": "withdrawal", "refund": "claim of a suspended deposit", "sweep": "sweep to a vault",
-	"gas": "gas for a sweep", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
-	"move": "move to new keys",
+	"gas": "gas for a sweep or a return", "recoup": "refill of the Bitcoin float", "merge": "consolidation of a vault's coins",
+	"move": "move to new keys", "return": "return of an unlisted token",
+}
+
+// ReturnResults labels the results of returning a token.
+var ReturnResults = Labels{
+	"sent": "sent", "unconfirmed": "not confirmed by the token", "reverted": "rejected by the token", "cancelled": "canceled",
 }
 
 // AttemptKinds labels the kinds of a batch's attempts.
@@ -165,7 +170,7 @@ var Waits = Labels{
 	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of payout planning",
 	"prior outflow": "an earlier payout", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
 	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
-	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim",
+	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim", "network outage": "the end of an outage",
 }
 
 // EventLabel names a ledger event, or the kind of a history row or an activity. Most names need

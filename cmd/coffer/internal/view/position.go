@@ -175,6 +175,9 @@ func QuoteRows(p *cli.Printer, label, result string, q *client.DepositQuote, dec
 	if q.Amount == "0" {
 		p.Row(label, "nothing more: enough is already on its way")
 	} else {
+		if q.Network != "" {
+			result = "on " + q.Network + " " + result
+		}
 		p.Row(label, cli.Exact(q.Amount, decimals, symbol)+" "+result)
 		p.Row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
 	}
