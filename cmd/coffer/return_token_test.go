@@ -95,3 +95,17 @@ func TestAReturnIsAwaitedAndItsFailureReported(t *testing.T) {
 		t.Errorf("the receipt is %s (%v)", stdout, err)
 	}
 }
+
+func TestATokenThatCannotBeReturnedIsExplained(t *testing.T) {
+	c := newCLIOnBase(t)
+	at := c.SendUnlisted(c.account, "base", 1)
+	c.Report("base", apitest.UnlistedToken, at, api.ReportedBalance{Units: new(big.Int).Lsh(big.NewInt(1), 255), Symbol: "\x1b[2Jclaim.example", Decimals: new(uint8(255))})
+	if text := c.prints("return-token", "base units"); strings.Contains(text, "claim") {
+		t.Errorf("the token's text was printed: %s", text)
+	}
+	c.fails(returnToken, "below 2^128")
+	c.fails(returnToken+" --amount 1", "does not report its decimals")
+	c.Rekey()
+	c.Wait(time.Minute)
+	c.fails(returnToken+" --units 1", "retired keys")
+}

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -122,5 +123,28 @@ func TestAnOutageIsShownForItsNetworkAlone(t *testing.T) {
 	}
 	if w.Mine("base", 1); w.chain("base").Stalled {
 		t.Error("a new block did not end the outage")
+	}
+}
+
+func TestTheFloatsOfAFurtherNetworkAreItsOwn(t *testing.T) {
+	w, account := onBase(t, func(g *ledger.Genesis) { g.Params.FloatDiscountBps, g.Params.SetSeconds = 200, 60 })
+	w.Pass(ledger.Proposal{Kind: ledger.ProposeSet, Changes: []ledger.Change{{Pool: "base", Name: "float", Value: "10000000000000000000"}}})
+	check(w.client.Withdraw(w.ctx, w.wallet.SignerETH(), account, client.Payout{Pool: "usdc.base", Amount: "5000000", To: payee}))(t)
+	w.Settle()
+	w.Wait(0)
+	if offers := check(w.client.Treasuries(w.ctx))(t).FloatOffers; len(offers) != 1 || offers[0].Pool != "usdc.base" || offers[0].CoinPool != "eth.base" {
+		t.Errorf("offers %+v", offers)
+	}
+	needs := check(w.client.Status(w.ctx))(t).Needs
+	if !slices.ContainsFunc(needs, func(n client.Need) bool { return strings.Contains(n.What, "a float on Base is low") }) {
+		t.Errorf("needs %+v", needs)
+	}
+}
+
+func TestAnAmbiguousSymbolGetsItsChoices(t *testing.T) {
+	w, _ := onBase(t, apitest.WithSolanaAndICP)
+	status, h, p := w.get("/v1/pools/USDC")
+	if w.problem(status, h, p, http.StatusNotFound, "UNKNOWN_POOL"); !strings.Contains(p["detail"].(string), "usdc.base or usdc.icp or usdc.sol") {
+		t.Errorf("%v", p)
 	}
 }

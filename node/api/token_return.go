@@ -190,10 +190,16 @@ func (v view) returnAdvice(c *address.Command, code ledger.Code) string {
 		return "the recipient is the token's own contract: use an address of your own wallet"
 	case code == ledger.InsufficientBalance:
 		return "the fee of a return is paid from your supply in " + c.Pool + ", which is too small: deposit " + a.Symbol + " on that network first"
-	case code == ledger.NoLiquidity:
-		return "the cluster cannot advance the gas for a return at the moment: try again later, or pay the fee from another pool"
 	}
-	return ""
+	return returnRejections[code]
+}
+
+// returnRejections replace the explanations of codes that have another meaning for a return. They name every
+// cause, because the history does not record which one applied.
+var returnRejections = map[ledger.Code]string{
+	ledger.NoLiquidity: "the cluster cannot advance the gas for a return at the moment: try again later, or pay the fee from another pool",
+	ledger.OutflowCap:  "the account's previous return has not ended, a deposit at the address is still being moved, or too many returns are waiting: try again later",
+	ledger.NotAllowed:  "the token is listed or proposed, the address is not one of the account's current addresses, or the network allows no returns",
 }
 
 // ownerOf returns the account for which a payout is made. A return has none in the ledger's books.

@@ -117,6 +117,9 @@ func TestARejectedReturnIsExplained(t *testing.T) {
 		if problem["code"] != p.Code || problem["detail"] != p.Detail {
 			t.Errorf("the rejection %v differs from the preview %+v", problem, p)
 		}
+		if why := check(w.client.RequestWhy(w.ctx, a.ID, account))(t); p.Code == "NOT_ALLOWED" && !strings.Contains(why.Detail, "the token is listed or proposed") {
+			t.Errorf("the history explains %s as %q", p.Code, why.Detail)
+		}
 	}
 }
 

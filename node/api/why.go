@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -90,6 +91,8 @@ func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
 	switch old.Action {
 	case address.ActionRefillFloat:
 		out.Detail = refillAdvice(old.Code)
+	case address.ActionReturnToken:
+		out.Detail = cmp.Or(returnRejections[old.Code], out.Detail)
 	case address.ActionBorrow:
 		out.MostNow = v.BorrowLimit(old.Account, old.Pool).Amount.String()
 	case address.ActionWithdraw:
@@ -119,8 +122,13 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 		return words
 	}
 	amount := func(units string) string { return plainAmount(units, w.Decimals, w.Symbol) }
-	if w.Action == address.ActionReturnToken && code == ledger.InsufficientBalance {
-		return "the fee is " + amount(w.Found) + ", but the account's supply is " + amount(w.Limit)
+	if w.Action == address.ActionReturnToken {
+		if code == ledger.InsufficientBalance && w.Found != "" {
+			return "the fee is " + amount(w.Found) + ", but the account's supply is " + amount(w.Limit)
+		}
+		if w.Found == "" {
+			return cmp.Or(returnRejections[code], advice[code])
+		}
 	}
 	switch code {
 	case ledger.BelowMin:

@@ -208,6 +208,15 @@ func (o *returnFlags) places(ctx context.Context, c *client.Client, account, tok
 	if err != nil {
 		return nil, cli.Usagef("TOKEN must be the token's contract address, because anybody can imitate a symbol: %w", err)
 	}
+	seen, err := c.UnlistedTokens(ctx, account)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range seen.Tokens { // An address of retired keys is known only from here.
+		if x.Token == contract.Address {
+			a.Addresses = append(a.Addresses, client.Address{Chain: x.Chain, Purpose: x.Purpose, Address: x.Address})
+		}
+	}
 	which := strings.ToLower(typed.Clean(o.address))
 	purpose := cmp.Or(map[string]string{"deposit": client.Supply, "repayment": client.Repay}[which], which)
 	for _, n := range networks {
@@ -222,7 +231,7 @@ func (o *returnFlags) places(ctx context.Context, c *client.Client, account, tok
 			continue
 		}
 		for _, x := range a.Addresses {
-			if place.Address = x.Address; x.Chain == n.Name && (purpose == "" || x.Purpose == purpose) {
+			if place.Address = x.Address; x.Chain == n.Name && (purpose == "" || x.Purpose == purpose) && !slices.Contains(places, place) {
 				places = append(places, place)
 			}
 		}

@@ -131,7 +131,7 @@ proposal twice, at least a day apart, and it takes effect a day after the second
 On Bitcoin, name the coin and its amount in satoshis. A quorum of members must see it as final at
 a vault's address.
 
-On Ethereum, name the asset of a pool and the amount in base units. The amount cannot exceed the
+On an EVM network, name the asset of a pool and the amount in base units. It cannot exceed the
 unattributed balance that "coffer status" shows. For ETH in the gas vault, use "coffer vote float"
 instead.`,
 		Example: "  coffer vote book 3b1f…:1 120000 --text 'sent by mistake, unclaimed for a month' --dir ./n1",

@@ -150,6 +150,8 @@ func requestWhy(ctx context.Context, s *session.Session, c *client.Client, id, a
 			switch {
 			case w.Amount == "max":
 				what += " max " + w.Symbol
+			case w.Action == address.ActionReturnToken:
+				what += ", with the fee from " + w.Pool
 			case w.Symbol != "":
 				what += " " + cli.Unrounded(w.Amount, w.Decimals, w.Symbol)
 			}
