@@ -9,6 +9,7 @@ import { type Asset, inCoins } from './coins.js'
 import { maxFeeOnTop } from './fee.js'
 import { noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
+import { isEvm, isFurtherNetwork } from './networks.js'
 import { signerOn, withScheme } from './signer.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
@@ -163,10 +164,14 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   }
   const spelled = Object.values(assets).filter(a => a.pool)
   // A wallet is placed on the first chain of its format, which decides its account. No node may put another before a pinned one.
-  const signing = [...cluster.chains.map(chain => chain.caip2), ...cluster.walletChains]
+  // Further EVM networks come last, so that a wallet keeps its account when one is listed. The genesis orders them, not the pin.
+  const pinned = Object.entries(c.pin.chains)
+  const named = cluster.chains.map(({ name, caip2 }): [string, string] => [name, caip2])
+  const fixed = (all: [string, string][]): string[] => all.flatMap(([name, caip2]) => (isFurtherNetwork(name) ? [] : [caip2]))
+  const further = [...chains, ...pinned, ...named].map(([, caip2]) => caip2)
   return {
     assets,
-    signers: [...new Set([...Object.values(c.pin.chains), ...signing])],
+    signers: [...new Set([...fixed(pinned), ...fixed(named), ...cluster.walletChains, ...further])],
     grammar: {
       brand: text(field(g, 3)),
       pools: Object.fromEntries(spelled.map(a => [a.id, { symbol: a.symbol, decimals: a.decimals, chain: a.caip2 }])),
@@ -669,6 +674,7 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
   }
   if (onTop && (!hasAmount || asked.amount === 'max'))
     throw new CofferError('MALFORMED', 'the fee can be added only to a fixed amount that you borrow or withdraw')
+  if (action === 'Return token') return completedReturn(c, out as Loose<Fields['Return token']>, owner, signal)
   const pool = String(action === 'Liquidate' ? asked.collateralPool : asked.pool)
   const to = (action === 'Liquidate' ? out.autoWithdrawTo : out.to) as string | undefined
   if (asked.amount === 'max' && ['Borrow', 'Withdraw', 'Repay from supply'].includes(action)) {
@@ -692,6 +698,22 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
     Object.assign(out, { amount: toDecimal(net + most, decimals), maxFee: toDecimal(most, decimals) })
   }
   return out
+}
+
+/** Completes a return whose recipient is normalized. The token has no price, so the fee cannot be compared with the amount. */
+async function completedReturn(c: Coffer, asked: Loose<Fields['Return token']>, owner: string, signal?: AbortSignal) {
+  const { chain } = poolOf(c, asked.pool)
+  if (!isEvm(chain)) throw new CofferError('MALFORMED', `the fee pool must be on the token's EVM network, but ${asked.pool} is on ${chain}`)
+  const [from, contract] = [payee(asked.from, chain), payee(asked.token, chain)]
+  const token = contract.slice(chain.length + 1)
+  if ([from, contract, `${chain}:0x${'0'.repeat(40)}`].includes(asked.to))
+    throw new CofferError('MALFORMED', 'the recipient must not be the deposit address, the token itself or the zero address')
+  if (asked.maxFee !== undefined) return { ...asked, from, token }
+  const holding = { id: owner, chain, address: from.slice(chain.length + 1), token }
+  const quoted = (await read(c, '/v1/accounts/{id}/token-return', holding, signal)).fees.find(f => f.pool === asked.pool)
+  if (quoted?.suggestedMaxFee !== undefined) return { ...asked, from, token, maxFee: quoted.suggestedMaxFee }
+  const code = (quoted?.unknown ?? 'UNKNOWN_POOL') as Code
+  throw new CofferError(code, `the fee for a return cannot be estimated now: ${wordsOf(code)}`, { pool: asked.pool })
 }
 
 function poolOf(c: Coffer, id: string): Grammar['pools'][string] {

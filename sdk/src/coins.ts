@@ -31,13 +31,14 @@ const scales = new Map([
 /** Coin amounts, each with the sibling fields that may name its asset. The first one present is used. */
 const coins = new Map<string, readonly string[]>([
   ...words(
-    `amount gross fee net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
+    `amount gross net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
 		maxDeposit supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
 		unattributedAtGas coveredByTreasury covers incoming maxRepayFromSupply suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
   ...words('treasuryBalance interestIncome feeIncome gasCosts losses insuranceShare').map(f => [f, ['pool']] as [string, string[]]),
   ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
+  ['fee', ['feePool', 'pool', 'asset', 'id']],
   ['minNet', ['pool']],
   ['cost', ['coinPool']],
   ['sold', ['collateralPool']],

@@ -68,6 +68,19 @@ export interface Fields {
   'Fill offer': { amount: string; pool: string; collateralPool: string; borrower: string; offer: number }
   /** Buys tokens of `pool` from its float offer, with the account's supply of the chain's native coin. From protocol version 4 on. */
   'Refill float': { amount: string; pool: string }
+  /** Sends an unlisted ERC-20 token from one of the account's own addresses. From protocol version 4 on. */
+  'Return token': {
+    /** The deposit or repayment address that holds the token. */
+    from: string
+    /** The token's contract. */
+    token: string
+    /** A whole number of base units, because only the token itself knows its decimals. */
+    units: string
+    to: string
+    /** The pool whose supply pays the fee. It determines the network. */
+    pool: string
+    maxFee: string
+  }
   Cancel: object
 }
 
@@ -87,7 +100,7 @@ export interface Tail {
 /** A parsed request. */
 export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
 
-type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time'
+type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time' | 'units'
 type Line = readonly [key: string, field: string, kind: Kind, pool?: 'pool' | 'collateralPool']
 
 const amount: Line = ['Amount', 'amount', 'amount', 'pool']
@@ -146,6 +159,14 @@ const lines: Record<Action, readonly Line[]> = {
   'Cancel offer': [offer],
   'Fill offer': [amount, pool, collateralPool, ['Borrower', 'borrower', 'account'], offer],
   'Refill float': [amount, pool],
+  'Return token': [
+    ['From', 'from', 'address'],
+    ['Token', 'token', 'address'],
+    ['Base units', 'units', 'units'],
+    to,
+    ['Fee pool', 'pool', 'pool'],
+    maxFee,
+  ],
   Cancel: [],
 }
 
@@ -184,6 +205,8 @@ function written(g: Grammar, values: Record<string, unknown>, field: string, kin
   if (kind === 'percent') return `${twoDecimals(value)}%`
   if (kind === 'factor') return value === undefined ? 'none' : twoDecimals(value)
   if (kind === 'time') return time(value, field)
+  if (kind === 'units' && !(/^[1-9]\d{0,38}$/.test(String(value)) && BigInt(String(value)) < 2n ** 128n))
+    throw new CofferError('MALFORMED', 'the base units must be a whole number above 0 and below 2^128')
   if (kind !== 'amount') return String(value)
   const p = g.pools[String(values[of!])]
   if (!p) throw new CofferError('UNKNOWN_POOL', `unknown pool ${JSON.stringify(values[of!])}`)

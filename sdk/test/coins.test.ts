@@ -27,6 +27,7 @@ test('every number of the API that has a unit comes in whole coins, dollars and 
     if (type === 'RenderRequest') continue // It is only sent to nodes.
     for (const [name, p] of Object.entries(schema.properties ?? {})) {
       const unit = /base units|USD with|USD ·|WAD|RAY/.test(p.description ?? '') && [p.type].flat().includes('string')
+      if (name === 'units') continue // Nobody knows the decimals of an unlisted token.
       if (unit && !scaled(name)) left.push(`${type}.${name}: ${p.description}`)
     }
   }
@@ -48,6 +49,13 @@ test('the decimals are those of the genesis, whatever a node says', () => {
       loan: { ...loan, amount: '12000', collateral: '0.5', maxFee: '6' },
     },
   )
+})
+
+test('the fee of a return has the decimals of its pool, and its amount stays in base units', () => {
+  const eth = { id: 'eth', symbol: 'ETH', decimals: 18, chain: 'eth', caip2: '', token: '', stable: false, pool: true }
+  const assets = { eth, 'usdt.eth': { ...eth, id: 'usdt.eth', decimals: 6 } }
+  const tokenReturn = { feePool: 'usdt.eth', fee: '1500000', units: '7000' }
+  assert.deepEqual(inCoins(assets, { asset: 'eth', tokenReturn }).tokenReturn, { ...tokenReturn, fee: '1.5' })
 })
 
 test('changes of balances keep their sign', () => {

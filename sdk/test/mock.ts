@@ -103,6 +103,7 @@ export class Cluster {
     if (part === 'why') return ok({ id, waitingFor: [{ what: 'signing' }], amount: '1500000', asset: 'usdt.eth' })
     if (kind !== 'accounts') return undefined
     if (part === 'proof') return ok({ proof: proofs.proof })
+    if (part === 'token-return') return ok({ code: 'OK', fees: [{ pool: 'usdc.base', fee: '1500000', suggestedMaxFee: '3000000' }] })
     if (part === 'activities') {
       const all = ['3', '2', '1'].map(n => ({ id: n, asset: 'btc', amount: `${n}0000000` }))
       const from = Number(new URLSearchParams(path.split('?')[1]).get('cursor') ?? 0)

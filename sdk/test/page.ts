@@ -48,7 +48,7 @@ export async function openPage(t: TestContext, assets: [Asset, ...Asset[]], answ
   }
   const lists: Found[][] = []
   let wake = (): void => undefined
-  const listed = { ...c, signers: [assets[0].caip2], assets: Object.fromEntries(assets.map(a => [a.id, a])) }
+  const listed = { ...c, signers: assets.map(a => a.caip2), assets: Object.fromEntries(assets.map(a => [a.id, a])) }
   t.after(
     watchWallets(listed, found => {
       lists.push(found)

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
+import { hashTypedData } from 'viem'
 import { CofferError, type Grammar, parse, render } from '../src/index.js'
+import { typedData } from '../src/wallets/index.js'
 
 /** The ledger's own vectors, read in place: the tests run in dist/test. */
 export const ledger = (path: string): string => readFileSync(new URL(`../../../ledger/${path}`, import.meta.url), 'utf8')
@@ -36,6 +38,25 @@ test('what is not spelled as the ledger spells it is no request', () => {
     assert.ok(text.includes(from))
     assert.throws(() => parse(grammar, text.replace(from, to)), CofferError, to)
   }
+})
+
+test('the typed data of every text is that of the ledger', () => {
+  const vectors: { text: string; wallet: string; typedData: string; digest: string }[] = JSON.parse(ledger('address/testdata/eip712.json'))
+  assert.ok(vectors.some(v => v.text.includes('Action: Return token')))
+  for (const v of vectors) {
+    const typed = typedData({ grammar }, v.text, v.wallet)
+    assert.equal(JSON.stringify(typed), v.typedData)
+    assert.equal(hashTypedData(typed as never), v.digest)
+  }
+  assert.throws(() => typedData({ grammar }, texts[0]!, 'icp:mainnet:aaaaa-aa'), CofferError)
+})
+
+test('the base units of a return are a positive number of 128 bits', () => {
+  const command = parse(grammar, texts.find(t => t.includes('Action: Return token'))!)
+  assert.equal(command.action, 'Return token')
+  assert.match(render(grammar, { ...command, units: String(2n ** 128n - 1n) }), /Base units: 3402/)
+  for (const units of ['0', '01', '1.5', '-1', 'max', '', '1\nTo: x', String(2n ** 128n)])
+    assert.throws(() => render(grammar, { ...command, units }), CofferError, units)
 })
 
 test('an offer is rendered from terms as people write them', () => {

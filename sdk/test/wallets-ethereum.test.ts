@@ -10,6 +10,8 @@ import { assetOn, connectFails, fails, messageFor, nextChange, openPage, openWin
 const chain = 'eip155:1'
 const eth = assetOn(chain, 'eth', 18)
 const usdt = assetOn(chain, 'usdt', 6, '0xdAC17F958D2ee523a2206206994597C13D831ec7')
+const baseEth = assetOn('eip155:8453', 'eth.base', 18)
+const baseUsdc = assetOn('eip155:8453', 'usdc.base', 6, '0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913')
 const deposit = privateKeyToAccount(generatePrivateKey()).address
 const txid = `0x${'ab'.repeat(32)}`
 const declined = { code: 4001, message: 'User rejected the request.' }
@@ -87,7 +89,7 @@ async function installed(t: TestContext) {
   const provider = new MetaMask()
   openWindow({ ethereum: provider })
   announce('MetaMask', provider)
-  const page = await openPage(t, [eth, usdt])
+  const page = await openPage(t, [eth, usdt, baseEth, baseUsdc])
   return { provider, page, found: await page.find('MetaMask') }
 }
 
@@ -148,6 +150,26 @@ test('ether and tokens are sent exactly, after a switch of network', async t => 
   assert.deepEqual(ether, { from, chainId: '0x1', to: deposit, value: toHex(units) })
   assert.deepEqual(token, { from, chainId: '0x1', to: usdt.token, value: '0x0' })
   assert.deepEqual(decodeFunctionData({ abi: erc20Abi, data: data! }), { functionName: 'transfer', args: [deposit, units] })
+})
+
+test('a wallet sends on a further network, and remains the same signer there', async t => {
+  const { provider, found } = await installed(t)
+  const wallet = await found.connect()
+  await fails(wallet.balance!(baseEth), 'WRONG_NETWORK')
+  await fails(wallet.send!(baseUsdc, `${chain}:${deposit}`, 5n), 'MALFORMED')
+  await wallet.send!(baseUsdc, deposit, 5n)
+  assert.deepEqual(
+    provider.sent.map(tx => [(tx as { chainId?: string }).chainId, tx.to]),
+    [['0x2105', baseUsdc.token]],
+  )
+  assert.equal(provider.network, '0x2105')
+  assert.equal((await wallet.balance!(baseEth)).total, 10n ** 18n)
+
+  const again = await found.connect()
+  const { address } = provider.account
+  assert.equal(again.signer, `${chain}:${address}`)
+  const message = messageFor(again)
+  assert.ok(await verifyMessage({ address, message, signature: (await again.sign(message)).signature as Hex }))
 })
 
 test('nothing is sent on another network, or to a bad recipient', async t => {

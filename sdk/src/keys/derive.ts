@@ -8,6 +8,7 @@ import { base58, bech32, bech32m } from '@scure/base'
 import { checksummed, icpAccount, principalOf } from '../address.js'
 import { confirmAsset, confirmWatched } from '../client.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
+import { familyOf } from '../networks.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
 /** Coins sent to a supply address are supplied and earn interest. Coins sent to a repay address repay debt. */
@@ -37,12 +38,13 @@ export interface Derived {
   path: string
 }
 
-/** Derives an account's address on a chain from the pinned keys alone. */
+/** Derives an account's address on a chain from the pinned keys alone. It is the same on all EVM networks. */
 export function deriveAddress(pin: Pin, of: { account: string; chain: string; purpose: Purpose }): Derived {
-  const { account, chain, purpose } = of
-  const caip2 = pin.chains[chain]
-  if (!caip2 || !(chain in roles))
-    throw new CofferError('MALFORMED', `cannot derive deposit addresses on the unknown chain ${JSON.stringify(chain)}`)
+  const { account, purpose } = of
+  const caip2 = Object.hasOwn(pin.chains, of.chain) ? pin.chains[of.chain] : undefined
+  const chain = caip2 && familyOf(of.chain, caip2)
+  if (!caip2 || !chain)
+    throw new CofferError('MALFORMED', `cannot derive deposit addresses on the unknown chain ${JSON.stringify(of.chain)}`)
   if (!/^[0-9a-f]{32}$/.test(account)) throw new CofferError('MALFORMED', 'the account ID must be 32 lowercase hex digits')
   const numbered = chain === 'sol' || chain === 'icp'
   const scheme = numbered ? 'ed25519' : 'ecdsa'
@@ -56,7 +58,7 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
   const by = chain === 'icp' ? { chain, role: 'hot', subaccount: new Uint8Array(32), counter: 0n } : own
   const child = childOf(scheme, master.key, hexToBytes(master.masterPub), by)
   const path = bytesToHex(pathBytes({ ...own, counter: child.counter }))
-  const out = { chain, caip2, purpose, role, key: master.key, path }
+  const out = { chain: of.chain, caip2, purpose, role, key: master.key, path }
   if (chain === 'btc') {
     const shown = pin.taproot && childOf('bip340', master.key, hexToBytes(master.masterPub), by)
     return { ...out, address: p2wpkh(caip2, child.pub), ...(shown && { taproot: p2tr(caip2, shown.pub) }) }
@@ -77,6 +79,9 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   if (!asset)
     throw new CofferError('UNKNOWN_POOL', `unknown asset ${JSON.stringify(of.asset)}: the assets are ${Object.keys(c.assets).join(', ')}`)
   await confirmAsset(c, asset)
+  // A wallet sends on the asset's network, which must be the one that the chain's name stands for.
+  if (Object.entries(c.pin.chains).some(([name, caip2]) => (name === asset.chain) !== (caip2 === asset.caip2)))
+    throw new CofferError('PIN_MISMATCH', `a node places the asset ${asset.id} on another network than the pinned one: do not use it`)
   const named = (await read(c, '/v1/accounts/{id}', { id: of.account })).addresses?.find(
     a => a.chain === asset.chain && a.purpose === of.purpose,
   )

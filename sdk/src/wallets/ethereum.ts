@@ -1,6 +1,7 @@
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { payee } from '../address.js'
-import { CofferError } from '../index.js'
+import { type Asset, type Coffer, CofferError } from '../index.js'
+import { isEvm } from '../networks.js'
 import { accountChanged, after, type Discovery, foundOf, poll, recipientOf, requireChain } from './connector.js'
 import { broadcast, step, switchNetwork } from './errors.js'
 import { type Found, type Wallet, walletOf } from './wallet.js'
@@ -13,19 +14,19 @@ export interface Provider {
 }
 
 /** Wallets that announce themselves (EIP-6963), and `window.ethereum` unless it is one of them. */
-export const ethereum: Discovery = (_, chain, report) => {
+export const ethereum: Discovery = (c, chain, report) => {
   const announced = new Map<Provider, Found>()
   let injected: { provider: Provider; found: Found } | undefined
   const look = (): void => {
     const provider = (window as { ethereum?: Provider }).ethereum
     if (typeof provider?.request !== 'function' || announced.has(provider)) injected = undefined
-    else if (injected?.provider !== provider) injected = { provider, found: connector('Browser wallet', undefined, chain, provider) }
+    else if (injected?.provider !== provider) injected = { provider, found: connector(c, 'Browser wallet', undefined, chain, provider) }
     report([...announced.values(), ...(injected ? [injected.found] : [])])
   }
   const hear = (e: Event): void => {
     const { info, provider } = (e as CustomEvent<{ info?: { name?: unknown; icon?: unknown }; provider?: Provider } | null>).detail ?? {}
     if (typeof info?.name !== 'string' || typeof provider?.request !== 'function' || announced.has(provider)) return
-    announced.set(provider, connector(info.name, info.icon, chain, provider))
+    announced.set(provider, connector(c, info.name, info.icon, chain, provider))
     look()
   }
   window.addEventListener('eip6963:announceProvider', hear)
@@ -37,10 +38,10 @@ export const ethereum: Discovery = (_, chain, report) => {
   }
 }
 
-function connector(name: string, icon: unknown, chain: string, provider: Provider): Found {
+function connector(c: Coffer, name: string, icon: unknown, chain: string, provider: Provider): Found {
   const first = async (accounts: unknown): Promise<Wallet | undefined> => {
     const [address] = (await accounts) as string[]
-    return address ? wallet(provider, chain, address) : undefined
+    return address ? wallet(c, provider, chain, address) : undefined
   }
   return foundOf({
     name,
@@ -68,19 +69,23 @@ const defaultTip = 2_000_000_000n
 const quantity = (n: bigint): string => `0x${n.toString(16)}`
 const word = (n: bigint | string): string => BigInt(n).toString(16).padStart(64, '0')
 
-function wallet(provider: Provider, chain: string, address: string): Wallet {
+/** The signer stays on `chain`, whichever network the wallet is switched to, because another chain ID would mean another account. */
+function wallet(c: Coffer, provider: Provider, chain: string, address: string): Wallet {
   const call = (method: string, ...params: unknown[]): Promise<unknown> => provider.request({ method, params })
   const number = async (method: string, ...params: unknown[]): Promise<bigint> => BigInt((await call(method, ...params)) as string)
-  const chainId = BigInt(chain.slice('eip155:'.length))
-  const network = chainId === 1n ? 'Ethereum Mainnet' : `the network with chain ID ${chainId}`
-  const onNetwork = async (): Promise<boolean> => (await number('eth_chainId')) === chainId
+  const networkOf = (asset: Asset) => {
+    if (!isEvm(asset.caip2) || !c.signers.includes(asset.caip2)) requireChain(asset, chain)
+    const chainId = BigInt(asset.caip2.slice('eip155:'.length))
+    const network = chainId === 1n ? 'Ethereum Mainnet' : `the network with chain ID ${chainId}`
+    return { chainId, network, onNetwork: async (): Promise<boolean> => (await number('eth_chainId')) === chainId }
+  }
   return {
     ...walletOf(payee(address, chain), 'eip191', async text => ({
       signature: (await call('personal_sign', `0x${bytesToHex(utf8ToBytes(text))}`, address)) as string,
     })),
     balance: asset =>
       step('NO_ANSWER', async () => {
-        requireChain(asset, chain)
+        const { network, onNetwork } = networkOf(asset)
         await switchNetwork(network, onNetwork)
         if (asset.token) {
           const total = await number('eth_call', { to: asset.token, data: balanceOf + word(address) }, 'latest')
@@ -91,7 +96,8 @@ function wallet(provider: Provider, chain: string, address: string): Wallet {
         return { total, spendable: after(total, transferGas * (2n * price + defaultTip)) }
       }),
     async send(asset, to, units) {
-      const recipient = recipientOf(chain, asset, to, units, 2n ** 256n - 1n)
+      const { chainId, network, onNetwork } = networkOf(asset)
+      const recipient = recipientOf(asset.caip2, asset, to, units, 2n ** 256n - 1n)
       if (BigInt(recipient) === 0n || recipient.toLowerCase() === asset.token.toLowerCase())
         throw new CofferError('MALFORMED', `coins sent to ${recipient} would be lost`)
       await step('NOT_SENT', async () => {

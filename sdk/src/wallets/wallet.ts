@@ -7,10 +7,10 @@ export interface Wallet {
   signer: string
   scheme: Signed['scheme']
   sign(text: string): Promise<Signed>
-  /** What the wallet holds of an asset on its own chain. It is absent if the wallet cannot tell. */
+  /** What the wallet holds of an asset on its own chain, or for an Ethereum wallet on any listed EVM network. It is absent if the wallet cannot tell. */
   balance?(asset: Asset): Promise<Balance>
   /**
-   * Sends exactly so many base units of an asset on the wallet's own chain, and returns the transaction's ID.
+   * Sends exactly so many base units of such an asset, and returns the transaction's ID.
    * It first verifies that the wallet is on the asset's network. It is absent if the wallet cannot send.
    * After the error SEND_UNKNOWN the transfer may have been sent, so it must not be retried without the user.
    */
