@@ -20,6 +20,20 @@ trap 'exit 143' TERM INT HUP
 step() { printf '\n%4d s  %s\n' "$SECONDS" "$*"; }
 fail() { printf '%s\n' "$*" >&2 && exit 1; }
 
+start_testnet() {
+	: >"$tmp/log"
+	"$tmp/coffer" testnet "$@" >"$tmp/log" 2>&1 &
+	net=$!
+}
+
+# Sets link once the testnet is ready, or fails at the given second.
+await_testnet() {
+	until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
+		kill -0 "$net" 2>/dev/null && [ "$SECONDS" -lt "$1" ] || fail "the testnet did not start:" "$(cat "$tmp/log")"
+		sleep 1
+	done
+}
+
 for program in go git node npm; do
 	command -v $program >/dev/null || fail "$program is missing"
 done
@@ -33,8 +47,7 @@ fi
 
 step "start a testnet in the background"
 go build -o "$tmp/coffer" ./cmd/coffer
-"$tmp/coffer" testnet --settings model --dir "$tmp/net" >"$tmp/log" 2>&1 &
-net=$!
+start_testnet --settings model --dir "$tmp/net"
 
 step "install packages"
 for folder in sdk web; do
@@ -60,10 +73,7 @@ else
 fi
 
 step "wait for the testnet"
-until link=$(grep -om1 'http://127.0.0.1:[0-9]*/#/?t=[0-9a-f]*' "$tmp/log"); do
-	kill -0 "$net" 2>/dev/null && [ "$SECONDS" -lt 480 ] || fail "the testnet did not start:" "$(cat "$tmp/log")"
-	sleep 1
-done
+await_testnet 480
 
 if [ -n "$quick" ]; then
 	step "take a loan in a browser"
@@ -80,4 +90,11 @@ readme=$!
 step "test the app in a browser"
 (cd web && COFFER_APP=$link COFFER_TESTNET=$tmp/net npm run -s browser)
 wait "$readme"
+
+step "test the app against a testnet with a rollup"
+kill "$net"
+wait "$net" || true
+start_testnet --chains btc,eth,base --dir "$tmp/rollup"
+await_testnet $((SECONDS + 240))
+(cd web && ONLY=networks COFFER_APP=$link COFFER_TESTNET=$tmp/rollup npm run -s browser)
 step "all checks passed"

@@ -47,6 +47,9 @@ $effect(() => {
   {#if stands}
     <p class={stands.risk ? 'risk' : 'notice'} role="status">{stands.text}</p>
   {/if}
+  {#if more && cluster.value}
+    <more.Outages chains={cluster.value.chains} />
+  {/if}
   {#if net.failed}
     <p class="notice" role="status">{failure(net.failed)}</p>
   {:else if silent()}

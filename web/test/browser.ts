@@ -1,7 +1,8 @@
 /** A real testnet and a browser for tests. A test fails if its page does anything that a page must never do. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { delimiter, join } from 'node:path'
 import { after, test as timed } from 'node:test'
 import { type Coffer, connect, type Pin } from 'coffer-sdk'
@@ -26,10 +27,12 @@ export async function cluster(): Promise<Coffer> {
 }
 
 /** Runs one of the testnet's controls, as the page and the command line do. */
-export async function command(path: 'stop' | 'start' | 'mine', body: object) {
+export async function command(path: 'stop' | 'start' | 'mine' | 'faucet' | 'stray' | 'outage', body: object) {
   const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${link.split('?t=')[1]}` }
   const answer = await fetch(`${origin}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
-  assert.ok(answer.ok, await answer.text())
+  const text = await answer.text()
+  assert.ok(answer.ok, text)
+  return text
 }
 
 let browser: Promise<Browser> | undefined
@@ -86,14 +89,23 @@ export async function visit(path = '', options: BrowserContextOptions = {}, prep
 }
 
 /** Takes desktop and phone screenshots for the README if PICTURES names a directory. */
-export async function picture(page: Page, name: string) {
+export async function picture(page: Page, name: string, fullPage = false) {
   const dir = process.env.PICTURES
   if (!dir) return
   await mkdir(dir, { recursive: true })
   const desk = page.viewportSize() ?? { width: 1280, height: 900 }
   await page.evaluate(() => scrollTo(0, 0))
-  await page.screenshot({ path: join(dir, `${name}.png`) })
+  await page.screenshot({ path: join(dir, `${name}.png`), fullPage })
   await page.setViewportSize({ width: 390, height: 844 })
-  await page.screenshot({ path: join(dir, `${name}-phone.png`) })
+  await page.screenshot({ path: join(dir, `${name}-phone.png`), fullPage })
   await page.setViewportSize(desk)
+}
+
+export async function assertAccessible(page: Page) {
+  await page.evaluate(await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
+  const found = await page.evaluate(async () => {
+    const { violations } = await (window as unknown as { axe: typeof import('axe-core') }).axe.run()
+    return violations.map(v => `${v.id}: ${v.nodes.map(n => n.html.slice(0, 120)).join(' | ')}`)
+  })
+  assert.deepEqual(found, [])
 }

@@ -175,7 +175,7 @@ async function completeLoan(t: TestContext, c: Coffer, give: Pool, take: Pool) {
   for (const pool of (await pools(c)).filter(p => sends(p) && [give.id, take.id, give.chain].includes(p.id)))
     await testnet('faucet', { asset: pool.symbol, address: wallet.sender, amount: worth(2 * collateralUsd, pool) })
   const { page, done } = await visitRecorded('', wallet.inject)
-  const pay = (pool: Pool) => (sends(pool) ? button(page, /^Send [\d.]+\s\w+$/).click() : sendWhatIsShown(page, pool))
+  const pay = (pool: Pool) => (sends(pool) ? button(page, /^Send [\d.]+\s\w+ on \w+$/).click() : sendWhatIsShown(page, pool))
   const header = page.locator('header .seek').first()
   await header.getByText('0x').waitFor() // The testnet connects its own wallet first.
   await header.click()
@@ -194,7 +194,7 @@ async function completeLoan(t: TestContext, c: Coffer, give: Pool, take: Pool) {
   await button(page, 'Review loan').click()
   await button(page, 'Sign').click()
 
-  await heading(page, /^Send [\d.]+\s\w+ to borrow/)
+  await heading(page, /^Send [\d.]+\s\w+ on [\w ]+ to borrow/)
   const id = page.url().split('/').at(-1) ?? ''
   await page.locator('dt:text-is("Collateral return address") + dd').getByText(returnAddress).waitFor()
   await pay(give)

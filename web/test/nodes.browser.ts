@@ -49,7 +49,7 @@ async function laggingNode(page: Page, c: Coffer, id: string) {
   return state
 }
 
-const send = /^Send [\d.]+\s\w+$/
+const send = /^Send [\d.]+\s\w+ on \w+$/
 
 test('a node that has not seen a transfer does not get it offered again after a reload', async () => {
   const [c, wallet] = [await cluster(), new Provider('Key Wallet')]

@@ -1,4 +1,4 @@
-/** An EIP-1193 wallet that signs with its own key and forwards everything else to the testnet's Ethereum node. */
+/** An EIP-1193 wallet that signs with its own key and forwards everything else to the testnet's node of its network. */
 import assert from 'node:assert/strict'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { keccak_256 } from '@noble/hashes/sha3.js'
@@ -14,8 +14,10 @@ export interface Transaction {
   data?: string
 }
 
-async function quantity(method: string, ...params: unknown[]): Promise<bigint> {
-  const { result, error } = await rpc('ethereum', method, params)
+type Network = 'ethereum' | 'base'
+
+async function quantity(network: Network, method: string, ...params: unknown[]): Promise<bigint> {
+  const { result, error } = await rpc(network, method, params)
   assert.ifError(error?.message)
   return BigInt(result as string)
 }
@@ -39,6 +41,8 @@ function rlp(items: (bigint | Uint8Array)[]): Uint8Array {
 
 export class Provider {
   key = ethereumKey()
+  /** The testnet's network that the wallet is on. */
+  network: Network = 'ethereum'
   /** Whether the page has access to the account. */
   trusts = false
   /** The chain ID of another network on which the wallet is. Its user then declines to switch. */
@@ -65,9 +69,12 @@ export class Provider {
         this.trusts = false
         return { result: null }
       case 'wallet_switchEthereumChain':
-        return this.otherNetwork ? declined : { result: null }
+        if (this.otherNetwork) return declined
+        this.network =
+          BigInt((params[0] as { chainId: string }).chainId) === (await quantity('ethereum', 'eth_chainId')) ? 'ethereum' : 'base'
+        return { result: null }
       case 'eth_chainId':
-        return this.otherNetwork ? { result: this.otherNetwork } : rpc('ethereum', method)
+        return this.otherNetwork ? { result: this.otherNetwork } : rpc(this.network, method)
       case 'personal_sign':
         return this.declines ? declined : { result: personalSign(this.key.privateKey, params[0] as string) }
       case 'eth_sendTransaction': {
@@ -77,18 +84,18 @@ export class Provider {
         return this.losesAnswer ? { error: { code: -32603, message: 'Request timed out.' } } : sent
       }
       default:
-        return rpc('ethereum', method, params)
+        return rpc(this.network, method, params)
     }
   }
 
   /** Signs a legacy transaction as EIP-155 specifies. */
   async #broadcast({ from, to, value = '0x0', data = '0x' }: Transaction): Promise<Answer> {
     assert.equal(from.toLowerCase(), this.key.address)
-    const chain = await quantity('eth_chainId')
+    const chain = await quantity(this.network, 'eth_chainId')
     const fields = [
-      await quantity('eth_getTransactionCount', from, 'pending'),
-      2n * (await quantity('eth_gasPrice')),
-      await quantity('eth_estimateGas', { from, to, value, data }),
+      await quantity(this.network, 'eth_getTransactionCount', from, 'pending'),
+      2n * (await quantity(this.network, 'eth_gasPrice')),
+      await quantity(this.network, 'eth_estimateGas', { from, to, value, data }),
       hexToBytes(to.slice(2)),
       BigInt(value),
       hexToBytes(data.slice(2)),
@@ -96,7 +103,7 @@ export class Provider {
     const digest = keccak_256(rlp([...fields, chain, 0n, 0n]))
     const signed = secp256k1.sign(digest, this.key.privateKey, { prehash: false, format: 'recovered' })
     const { r, s, recovery = 0 } = secp256k1.Signature.fromBytes(signed, 'recovered')
-    return rpc('ethereum', 'eth_sendRawTransaction', [`0x${bytesToHex(rlp([...fields, 2n * chain + 35n + BigInt(recovery), r, s]))}`])
+    return rpc(this.network, 'eth_sendRawTransaction', [`0x${bytesToHex(rlp([...fields, 2n * chain + 35n + BigInt(recovery), r, s]))}`])
   }
 
   /** Puts the wallet into the page by EIP-6963. */

@@ -1,13 +1,11 @@
 /** Paying from a connected wallet, and the life of a connection. */
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import { after, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { type Ask, type Coffer, checksummed, prepare, read, submit, toUnits } from 'coffer-sdk'
 import type { Page } from 'playwright-core'
-import { close, cluster, link, origin, picture, visit } from './browser.ts'
+import { assertAccessible, close, cluster, link, origin, picture, visit } from './browser.ts'
 import { Provider } from './provider.ts'
 import { personalSign } from './wallets.ts'
 
@@ -56,15 +54,6 @@ async function hideDeposits(page: Page) {
   }
 }
 
-async function assertAccessible(page: Page) {
-  await page.evaluate(await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
-  const found = await page.evaluate(async () => {
-    const { violations } = await (window as unknown as { axe: typeof import('axe-core') }).axe.run()
-    return violations.map(v => `${v.id}: ${v.nodes.map(n => n.html.slice(0, 120)).join(' | ')}`)
-  })
-  assert.deepEqual(found, [])
-}
-
 test('a USDT deposit is sent from the wallet once, and never on another network', limit, async () => {
   const c = await cluster()
   const w = new Provider('Key Wallet')
@@ -85,7 +74,7 @@ test('a USDT deposit is sent from the wallet once, and never on another network'
   await page.getByText(/The wallet holds only 5000\.25\sUSDT/).waitFor()
   assert.ok(await button(page, /^Send 5000\.26/).isDisabled())
   await amount.fill('4,321.123456')
-  const send = button(page, /^Send 4321\.123456\sUSDT$/)
+  const send = button(page, /^Send 4321\.123456\sUSDT on Ethereum$/)
   await picture(page, 'send')
   await assertAccessible(page)
 
@@ -110,7 +99,7 @@ test('a USDT deposit is sent from the wallet once, and never on another network'
   // Both clicks happen before the page can draw again.
   await send.click({ trial: true })
   await send.evaluate((b: HTMLElement) => [b.click(), b.click()])
-  const notice = page.getByText(/You sent 4321\.123456\sUSDT from Key Wallet/)
+  const notice = page.getByText(/You sent 4321\.123456\sUSDT on Ethereum from Key Wallet/)
   await notice.waitFor()
   await page.reload()
   await shows(page, w)
@@ -153,7 +142,7 @@ test('collateral is sent from a second wallet, and a lost answer does not invite
   await page.route(`**/v1/accounts/${loan}*`, () => undefined)
   const address = await page.locator('[data-address]').getAttribute('data-address')
   w.losesAnswer = true
-  const send = button(page, /^Send [\d.]+\sETH$/)
+  const send = button(page, /^Send [\d.]+\sETH on Ethereum$/)
   await send.click({ trial: true })
   // The quote moves with the network fee, so the amount is read at the moment of the click.
   const shown = await send.evaluate((b: HTMLElement) => {

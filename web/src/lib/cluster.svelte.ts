@@ -7,6 +7,7 @@ import { onDestroy } from 'svelte'
 import { alone } from './alone.ts'
 import { storeKeys, withNewestKeys } from './rotated.ts'
 import { Rounds } from './rounds.ts'
+import { listing } from './words.ts'
 
 export { alone }
 
@@ -63,6 +64,7 @@ export async function start() {
         onNewKeys: storeKeys,
         ...(remembered && { pin: remembered }),
       })
+      listing.assets = Object.values(c.assets)
       net.client = { ...c, pin: withNewestKeys(c.pin) }
       net.pinned = pin !== undefined
       net.failed = undefined

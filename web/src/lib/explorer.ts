@@ -8,6 +8,12 @@ const explorers = new Map([
   ['bip122:00000008819873e925422c1ff0f99f7c', 'https://mempool.space/signet/tx/'],
   ['eip155:1', 'https://etherscan.io/tx/'],
   ['eip155:11155111', 'https://sepolia.etherscan.io/tx/'],
+  ['eip155:10', 'https://optimistic.etherscan.io/tx/'],
+  ['eip155:11155420', 'https://sepolia-optimism.etherscan.io/tx/'],
+  ['eip155:8453', 'https://basescan.org/tx/'],
+  ['eip155:84532', 'https://sepolia.basescan.org/tx/'],
+  ['eip155:42161', 'https://arbiscan.io/tx/'],
+  ['eip155:421614', 'https://sepolia.arbiscan.io/tx/'],
   ['solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp', 'https://explorer.solana.com/tx/'],
 ])
 

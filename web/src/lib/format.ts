@@ -23,6 +23,7 @@ export interface Coin {
   id?: string | number
   pool?: string | boolean
   asset?: string
+  chain?: string
 }
 
 /** The symbol that wallets show. The ledger calls ckUSDC "USDC", because it is priced as USDC. */

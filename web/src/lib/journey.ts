@@ -3,6 +3,7 @@ import { type Coin, coins, exact, when } from './format.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
 import { usualWait } from './wait.ts'
+import { onNetwork } from './words.ts'
 
 /** One step of the progress display. */
 export interface Stop {
@@ -48,10 +49,10 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
       mined,
     ),
     {
-      what: 'Paid',
+      what: !o.tokenReturn ? 'Paid' : at === 3 ? payoutState(o) : 'Result',
       at: at === 3 ? 'done' : 'next',
       ...(at === 3 && { time: o.closed ?? mined ?? o.created }),
-      ...(at === 3 && { more: coins(o.net ?? o.gross, o) }),
+      ...(at === 3 && !o.tokenReturn && { more: coins(o.net ?? o.gross, o) }),
     },
   ]
   if (at === 2 && o.requiredConfirmations > 1) Object.assign(stops[3] ?? {}, { blocks: [o.confirmations, o.requiredConfirmations] })
@@ -91,7 +92,12 @@ export function loan(
   const stops: Stop[] = [{ what: 'Loan terms signed', at: 'done', time: account.opened }]
   if (came || granted) stops.push({ what: `${pledge} sent`, at: 'done', ...(came && { time: came.time }) })
   else if (unseen) stops.push({ what: `${coins(unseen, collateral)} sent`, at: 'now', more: 'Coffer has not seen the transfer yet.' })
-  else stops.push({ what: `Send ${exact(l.missing ?? l.collateral, collateral)}`, at: 'now', more: `by ${when(l.until)}` })
+  else
+    stops.push({
+      what: `Send ${exact(l.missing ?? l.collateral, collateral)}${onNetwork(collateral)}`,
+      at: 'now',
+      more: `by ${when(l.until)}`,
+    })
   if (arrived)
     stops.push({
       what: 'Collateral confirmed',

@@ -1,8 +1,9 @@
 /** The address in a form's field: what it stands for, or why it cannot be paid. */
 import { type Asset, CofferError, read } from 'coffer-sdk'
 import { net } from './cluster.svelte.ts'
+import { bare } from './format.ts'
 import { readPayee } from './payee.ts'
-import { ownAddress, wallet } from './wallet.svelte.ts'
+import { isOn, ownAddress, wallet } from './wallet.svelte.ts'
 import { sentence } from './words.ts'
 
 /** The connected wallet's address on an asset's chain, or an empty string. */
@@ -10,7 +11,7 @@ export function walletAddress(asset: Asset | undefined): string {
   const w = wallet.current
   if (!asset || !w) return ''
   // Internet Identity has a separate principal for each site, so coins sent to it appear in no wallet.
-  if (w.signer.startsWith(`${asset.caip2}:`) && w.name !== 'Internet Identity') return w.signer.slice(asset.caip2.length + 1)
+  if (isOn(asset.caip2, w.signer) && w.name !== 'Internet Identity') return bare(w.signer)
   return w.test ? ownAddress(asset.caip2) : ''
 }
 

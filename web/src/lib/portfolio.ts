@@ -4,8 +4,9 @@ import { coins, exact } from './format.ts'
 import { healthOf } from './health.ts'
 import { isDue, type Leftover, leftovers } from './leftovers.ts'
 import { isOnItsWay, isStuck, positionIn } from './position.ts'
+import { wasReturned } from './token-return.ts'
 import type { Pool, Schemas } from './types.ts'
-import { refusal } from './words.ts'
+import { onNetwork, refusal, which } from './words.ts'
 
 type Account = Schemas['Account']
 
@@ -74,6 +75,7 @@ export function transfers({ activities }: Holding): Schemas['Activity'][] {
       a.state !== 'SUSPENSE' &&
       (unfinished.includes(a.status) || isOnItsWay(a) || isStuck(a)) &&
       !a.paid &&
+      !wasReturned(a, activities) &&
       !sweeps.has(a.id),
   )
 }
@@ -92,18 +94,20 @@ export interface LoanSummary {
 export function summary(account: Account): LoanSummary | undefined {
   const { loan, health } = account
   if (!loan) return undefined
-  const coin = (pool: string) => positionIn(account, pool) ?? { symbol: pool, decimals: 8 }
+  const coin = (pool: string) => positionIn(account, pool) ?? { pool, symbol: pool, decimals: 8 }
+  const give = coin(loan.collateralPool)
   const list = (field: 'owed' | 'supplied') =>
     health.positions
       .filter(p => positive(p[field]))
-      .map(p => coins(p[field], p, field === 'owed' ? 'up' : 'down'))
+      .map(p => coins(p[field], p, field === 'owed' ? 'up' : 'down') + which(p))
       .join(' and ')
-  const title = `${coins(loan.amount, coin(loan.pool))} against ${coins(loan.collateral, coin(loan.collateralPool))}`
+  const named = (amount: string, pool: string) => coins(amount, coin(pool)) + which(coin(pool))
+  const title = `${named(loan.amount, loan.pool)} against ${named(loan.collateral, loan.collateralPool)}`
   const terms = { account, title, next: 'View loan', closed: false }
   if (hasDebt(account))
     return { ...terms, title: `${list('owed')} against ${list('supplied') || 'no collateral'}`, state: 'Active', next: 'Repay or manage' }
   if (loan.phase === 'WAITING' && positive(loan.missing))
-    return { ...terms, state: `Waiting for ${exact(loan.missing ?? '0', coin(loan.collateralPool))}`, next: 'Send collateral' }
+    return { ...terms, state: `Waiting for ${exact(loan.missing ?? '0', give)}${onNetwork(give)}`, next: 'Send collateral' }
   if (loan.phase === 'WAITING') return { ...terms, state: 'Deposit pending' }
   const ended = loan.phase === 'GRANTED' ? 'Repaid' : 'Expired'
   const left = list('supplied') || (health.positions.some(p => p.suspense) ? 'a suspended deposit' : '')

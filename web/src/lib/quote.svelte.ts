@@ -5,7 +5,7 @@ import { untrack } from 'svelte'
 import { net } from './cluster.svelte.ts'
 import { coins } from './format.ts'
 import type { Quote } from './quote.ts'
-import { refusal } from './words.ts'
+import { rejection } from './words.ts'
 
 /**
  * A client for texts that nobody signs. They reserve no nonce, and they leave unanswered requests to the signing page: the SDK warns
@@ -73,8 +73,8 @@ export function liveQuote(ask: () => Ask | undefined): LiveQuote {
     },
     get rejection() {
       if (!current?.value) return ''
-      const { code, accepted } = current.value.prepared.preview
-      return code === 'OK' ? '' : refusal(code, accepted) + addedFee(current.value)
+      const { prepared } = current.value
+      return prepared.preview.code === 'OK' ? '' : rejection(prepared) + addedFee(current.value)
     },
     get failed() {
       return current?.failed

@@ -1,7 +1,8 @@
 /** Sentences for the states of payouts and deposits. They are separate from words.ts to keep them out of the first download. */
 import { type Coin, clock, exact, span, when } from './format.ts'
+import { results, returned, unlistedToken } from './token-return.ts'
 import type { Schemas } from './types.ts'
-import { count, refusal, sentence } from './words.ts'
+import { chainName, count, onNetwork, refusal, sentence } from './words.ts'
 
 type Waiting = Schemas['Waiting']
 
@@ -26,6 +27,7 @@ const waits: Record<string, (w: Waiting) => string> = {
   },
   'pool float': () => 'Waiting for the operators to fund the float for small Bitcoin payouts',
   'round of boosted payouts': w => `Waiting for the next batch of small payouts${w.need ? ` at ${clock(w.need)}` : ''}`,
+  'network outage': w => `Waiting for the end of an outage: ${w.have}`,
   price: () => 'Waiting for a current oracle price',
   'fee rate': w => (w.need ? `The network requires ${w.have}, but you allowed ${w.need}` : 'Waiting for a current network fee rate'),
   tick: () => 'Next in the queue',
@@ -54,7 +56,10 @@ export function waiting(w: Waiting): string {
 
 /** How far a payout is, in a few words. */
 export function payoutState(o: Schemas['OutflowDetail']): string {
-  if (o.paid) return 'Paid'
+  const result = results[o.tokenReturn?.result ?? '']
+  if (result) return result.state
+  // A return can be final on its chain before the ledger knows its result.
+  if (o.paid) return o.tokenReturn ? 'Waiting for the result' : 'Paid'
   switch (o.state) {
     case 'QUEUED':
       return o.status === 'action_required' ? 'The network fee exceeds your maximum fee' : 'Queued'
@@ -85,8 +90,14 @@ export function payoutState(o: Schemas['OutflowDetail']): string {
 /** What happened to an account, and how far it is. */
 export function activity(a: Schemas['Activity']): { what: string; state: string } {
   const coin = { ...a, symbol: a.symbol ?? a.pool ?? '', decimals: a.decimals ?? 0 }
+  const token = unlistedToken(a)
+  if (token) return { what: 'Unlisted token', state: `Not credited, because Coffer does not list the token ${token}` }
   const what = kinds[a.kind] ?? 'Other activity'
   if (a.kind === 'supply' || a.kind === 'repay') return { what, state: deposit(a, coin) }
+  if (a.tokenReturn) {
+    const state = results[a.tokenReturn.result ?? '']?.state ?? 'In progress'
+    return { what, state: `${state}: ${returned(a.tokenReturn)} on ${chainName(a.tokenReturn.chain)}` }
+  }
   if (a.outflow && a.paid) return { what, state: 'Paid' }
   return { what, state: (a.detail && sentence(localTimes(a.detail))) || (statuses[a.status] ?? 'In progress') }
 }
@@ -104,6 +115,7 @@ const kinds: Record<string, string> = {
   'treasury-paid': 'Payment from the treasury',
   'float-refilled': 'Payment for a float offer',
   'tokens-bought': 'Tokens bought from a float offer',
+  'token-return': 'Token return',
   liquidated: 'Collateral liquidated',
   liquidates: 'Liquidation of another account',
   loan: 'Simple loan',
@@ -127,7 +139,7 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
   if (a.shortfall) {
     const by = a.shortfall.validUntil ? ` by ${when(a.shortfall.validUntil)}` : ''
     return a.shortfall.topUp
-      ? `Send another ${exact(a.shortfall.missing ?? '0', coin)} to the same address${by}`
+      ? `Send another ${exact(a.shortfall.missing ?? '0', coin)}${onNetwork(coin)} to the same address${by}`
       : `Not credited: the minimum deposit is ${exact(a.shortfall.minimum ?? '0', coin)}`
   }
   const left = a.requiredConfirmations - a.confirmations

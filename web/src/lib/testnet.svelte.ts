@@ -2,7 +2,8 @@
  * The testnet's controls: a wallet, a faucet, prices, and nodes to stop. They need the link that `coffer testnet`
  * printed. The page keeps its token for the tab and removes it from the URL. A real cluster has none of this.
  */
-import { type Coffer, type Signed, toUnits } from 'coffer-sdk'
+import { type Asset, type Coffer, type Signed, toUnits } from 'coffer-sdk'
+import { isFurtherNetwork } from 'coffer-sdk/networks.ts'
 import type { Wallet } from './types.ts'
 import { pace } from './words.ts'
 
@@ -30,7 +31,9 @@ async function command<T>(path: string, body: object = {}): Promise<T> {
   throw new Error((out as { detail?: string }).detail ?? `the testnet returned HTTP status ${answer.status}`)
 }
 
-export const faucet = (asset: string, address: string, amount: string) => command<{ txid: string }>('/faucet', { asset, address, amount })
+/** The faucet knows a rollup's assets by their IDs, and all others by their symbols. */
+export const faucet = ({ id, symbol, chain }: Pick<Asset, 'id' | 'symbol' | 'chain'>, address: string, amount: string) =>
+  command<{ txid: string }>('/faucet', { asset: isFurtherNetwork(chain) ? id : symbol, address, amount })
 export const setPrice = (asset: string, price: string) => command('/price', { asset, price })
 export const stopNode = (node: string) => command('/stop', { node, kill: true })
 export const startNode = (node: string) => command('/start', { node })
@@ -51,5 +54,5 @@ export async function testWallets(): Promise<Wallet[]> {
 export async function send(c: Coffer, pool: string, address: string, amount: string) {
   const asset = c.assets[pool]
   if (!asset || toUnits(amount, asset.decimals) === 0n) throw new Error('There is nothing to send.')
-  await faucet(asset.symbol, address, amount)
+  await faucet(asset, address, amount)
 }

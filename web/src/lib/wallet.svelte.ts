@@ -1,5 +1,7 @@
 /** The connected wallets. Pages request a signature only through `sign`, which shows the whole message first. */
 import type { Ask, Prepared, Signed } from 'coffer-sdk'
+import { isEvm } from 'coffer-sdk/networks.ts'
+import { bare } from './format.ts'
 import { stored } from './storage.ts'
 import { testnet, testWallets } from './testnet.svelte.ts'
 import type { Wallet } from './types.ts'
@@ -40,13 +42,14 @@ export async function openTestWallet() {
     wallet.test.find(w => w.signer === saved?.signer) ?? wallet.test.find(w => w.signer.startsWith('eip155:')) ?? wallet.test[0]
 }
 
-const on = (chain: string) => (w: Wallet | undefined) => w?.signer.startsWith(`${chain}:`)
+/** Whether the wallet with this CAIP-10 or CAIP-2 ID has its address on a chain. An Ethereum wallet has the same address on every EVM network. */
+export const isOn = (chain: string, id = '') => `${id}:`.startsWith(`${chain}:`) || (isEvm(chain) && isEvm(id))
 
 /** The connected wallet that can send on the chain with this CAIP-2 ID. */
-export const senderOn = (chain: string) => [wallet.senders[chain], wallet.current].filter(on(chain)).find(w => w?.send)
+export const senderOn = (chain: string) => [...Object.values(wallet.senders), wallet.current].find(w => w?.send && isOn(chain, w.signer))
 
 /** The test wallet's address on the chain with this CAIP-2 ID. */
-export const ownAddress = (chain: string) => wallet.test.find(w => w.signer.startsWith(`${chain}:`))?.signer.slice(chain.length + 1) ?? ''
+export const ownAddress = (chain: string) => bare(wallet.test.find(w => isOn(chain, w.signer))?.signer ?? '')
 
 /** The available wallet that can sign for this address. */
 export const walletOf = (signer: string) =>

@@ -1,16 +1,52 @@
 /** The sentences that every page needs. Those about payouts and deposits are in states.ts, which is loaded later. */
-import { wordsOf } from 'coffer-sdk'
+import { type Asset, type Prepared, wordsOf } from 'coffer-sdk'
 import { type Coin, clock, ticker } from './format.ts'
 import type { Schemas } from './types.ts'
 
-export const chainNames: Record<string, string> = { btc: 'Bitcoin', eth: 'Ethereum', sol: 'Solana', icp: 'the Internet Computer' }
-export const chainName = (chain: string) => chainNames[chain] ?? chain
+/** The cluster's assets. They are set once the page has connected. */
+export const listing = { assets: [] as Asset[] }
 
-/** A coin in a list of choices: with its chain where another coin has the same symbol. */
-export const choice = (coin: Coin & { chain: string }, all: Coin[]) =>
-  all.filter(o => ticker(o) === ticker(coin)).length > 1
-    ? `${coin.symbol} (${coin.chain === 'icp' ? 'ICP' : chainName(coin.chain)})`
-    : ticker(coin)
+/**
+ * Titles by chain name or CAIP-2 ID. They tell users where to send coins, so they follow from the verified name and ID of a chain and
+ * are never taken from a single node.
+ */
+const titles = new Map([
+  ['btc', 'Bitcoin'],
+  ['eth', 'Ethereum'],
+  ['sol', 'Solana'],
+  ['icp', 'the Internet Computer'],
+  ['eip155:10', 'OP Mainnet'],
+  ['eip155:8453', 'Base'],
+  ['eip155:42161', 'Arbitrum One'],
+  ['eip155:84532', 'Base Sepolia'],
+  ['eip155:421614', 'Arbitrum Sepolia'],
+  ['eip155:11155420', 'OP Sepolia'],
+])
+export const chainName = (chain: string) =>
+  titles.get(chain) ?? titles.get(listing.assets.find(a => a.chain === chain)?.caip2 ?? '') ?? chain.replace(/^./, c => c.toUpperCase())
+
+const listed = (coin: Coin) => listing.assets.find(a => [coin.id, coin.pool, coin.asset].includes(a.id))
+
+/** The words that follow an amount which is to be sent, such as " on Base". */
+export function onNetwork(coin: Coin): string {
+  const chain = coin.chain ?? listed(coin)?.chain
+  return chain ? ` on ${chainName(chain)}` : ''
+}
+
+/** What must follow a symbol to tell its asset from the others, such as " on Base". It is empty if no other asset has the symbol. */
+export function which(coin: Coin): string {
+  const own = listed(coin)
+  const twins = listing.assets.filter(a => own && a !== own && ticker(a) === ticker(own))
+  return twins.some(a => a.chain === own?.chain) ? ` (${own?.id})` : twins.length > 0 ? onNetwork(coin) : ''
+}
+
+/** A coin in a list of choices: with its chain where another coin has the same symbol, or with its ID if the chain is the same too. */
+export function choice(coin: Coin & { chain: string }, all: Coin[]): string {
+  const same = all.filter(o => ticker(o) === ticker(coin))
+  if (same.length < 2) return ticker(coin)
+  const chain = coin.chain === 'icp' ? 'ICP' : chainName(coin.chain)
+  return `${coin.symbol} (${same.filter(o => o.chain === coin.chain).length > 1 ? coin.id : chain})`
+}
 
 /** Set on a testnet, which mines the required blocks automatically and all at once. */
 export const pace = { quick: false }
@@ -52,6 +88,10 @@ export function refusal(code: string, accepted?: string): string {
   const why = refusals[code] ?? sentence(wordsOf(code))
   return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(accepted)}` : why
 }
+
+/** Why a previewed request would be rejected. The general explanations speak of payouts, so a return has only the node's sentence. */
+export const rejection = ({ command, preview: { code, accepted } }: Prepared) =>
+  command.action === 'Return token' && accepted ? sentence(accepted) : refusal(code, accepted)
 
 /** Describes a failed call to the user. */
 export function failure(error: unknown): string {

@@ -7,7 +7,7 @@ import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, choice } from '../lib/words.ts'
+import { chainName, choice, onNetwork } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
@@ -134,7 +134,7 @@ function next() {
   if (!ask || !give || !take) return
   sign({
     ask,
-    says: `borrow ${exact(ask.amount, take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, give)}`,
+    says: `borrow ${exact(ask.amount, take)}${onNetwork(take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, give)}${onNetwork(give)}`,
     next(p) {
       discard('borrow')
       discard('borrow addresses')

@@ -6,7 +6,7 @@ import { alone, live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, span, thousands, when } from '../lib/format.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
-import { chainName, count, plain } from '../lib/words.ts'
+import { chainName, count, plain, which } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -123,8 +123,8 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
   {/if}
   {#each short as x (x.asset)}
     <p class="risk" role="alert">
-      Funds are at risk: custody holds {coins(x.missing, net.client?.assets[x.asset] ?? { symbol: x.asset, decimals: 18 }, 'up')} less than
-      the ledger owes.
+      {const coin = $derived(net.client?.assets[x.asset] ?? { symbol: x.asset, decimals: 18 })}
+      Funds are at risk: custody holds {coins(x.missing, coin, 'up')}{which(coin)} less than the ledger owes.
     </p>
   {/each}
   <div class="facts">
@@ -221,7 +221,15 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       {#snippet children(list)}
         {#each list as { o, w } (o.id)}
           <article class="item">
-            <h3><a href="#/payout/{o.id}">Payout {o.id}</a> · <Icon symbol={o.symbol} /> {coins(o.gross, o)} on {chainName(o.chain)}</h3>
+            <h3>
+              <a href="#/payout/{o.id}">Payout {o.id}</a> ·
+              {#if o.tokenReturn}
+                Token return
+              {:else}
+                <Icon symbol={o.symbol} /> {coins(o.gross, o)}
+              {/if}
+              on {chainName(o.chain)}
+            </h3>
             <p>{o.paid ? 'Paid. The network fee will be recorded shortly.' : w.waitingFor.map(waiting).join('. ') || 'In progress'}</p>
             <small>Open for {span(net.now - Date.parse(o.created))}</small>
           </article>

@@ -9,7 +9,7 @@ import { seen } from '../lib/route.svelte.ts'
 import { balance, supplied } from '../lib/supplied.ts'
 import type { Pool } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, count, refusal } from '../lib/words.ts'
+import { chainName, count, refusal, which } from '../lib/words.ts'
 import Chart from '../parts/Chart.svelte'
 import Coin from '../parts/Coin.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -66,7 +66,7 @@ function open() {
 <svelte:head><title>Earn · Coffer</title></svelte:head>
 
 {#if best}
-  <h1>Your <b>{balance(best.supplied, best)}</b> is earning <b>{percent(best.supplyApy)} APY</b>.</h1>
+  <h1>Your <b>{balance(best.supplied, best)}</b>{which(best)} is earning <b>{percent(best.supplyApy)} APY</b>.</h1>
 {:else}
   <h1>Supply assets and <b>earn interest</b>.</h1>
 {/if}
@@ -76,7 +76,7 @@ function open() {
     {#if pool}
       <section class="part" {@attach reveal}>
         <header>
-          <h2>{doing === 'deposit' ? 'Supply' : 'Withdraw'} {ticker(pool)}</h2>
+          <h2>{doing === 'deposit' ? 'Supply' : 'Withdraw'} {ticker(pool)}{which(pool)}</h2>
           <button type="button" onclick={() => (panel.chosen = '')}>Close</button>
         </header>
         {#if blocked}
@@ -139,7 +139,7 @@ function open() {
           {#if drawn && past?.of[drawn.id]}
             <section class="part">
               <header>
-                <h2>{ticker(drawn)}, last {past.over}</h2>
+                <h2>{ticker(drawn)}{which(drawn)}, last {past.over}</h2>
                 <small>Interest rate history</small>
               </header>
               <Chart pool={drawn} rates={past} />

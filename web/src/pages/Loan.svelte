@@ -84,7 +84,7 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
 
       <div class="two">
         <div>
-          <Transfers c={v.c} activities={v.activities} />
+          <Transfers c={v.c} account={id} activities={v.activities} />
           {#if view.missing}
             <section class="part">
               <header>

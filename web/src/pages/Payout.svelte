@@ -1,10 +1,12 @@
 <script lang="ts">
+import { familyOf } from 'coffer-sdk/networks.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { bare, coins, span, when } from '../lib/format.ts'
+import { bare, coins, span, thousands, when } from '../lib/format.ts'
 import { payout, title } from '../lib/journey.ts'
 import { readPayout } from '../lib/payout.ts'
 import { route } from '../lib/route.svelte.ts'
 import { payoutState } from '../lib/states.ts'
+import { results } from '../lib/token-return.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName } from '../lib/words.ts'
@@ -41,34 +43,51 @@ const anchors: Record<string, string> = {
     {#snippet children({ o, w })}
       {const txid = $derived(o.txid ?? o.local.sent.at(-1)?.txid)}
       {const asset = $derived(net.client?.assets[o.asset])}
+      {const back = $derived(o.tokenReturn)}
       <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
-      <h1><b>{coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
+      <h1><b>{back ? 'Token return' : coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
       <section class="part">
         <Line {stops} flat />
       </section>
       <div class="two">
         <section class="part">
+          {#if back?.result}
+            <p class="says" role="status">{results[back.result]?.advice}</p>
+          {/if}
           <dl class="rows">
             <dt>Recipient</dt>
             <dd><code>{bare(o.to)}</code></dd>
-            <dt>You receive</dt>
-            <dd>
-              <Icon symbol={o.symbol} /> {coins(o.net ?? o.gross, o)}{#if !o.net}
-                <small>minus the network fee</small>
-              {/if}
-            </dd>
-            <dt>Network fee</dt>
-            <dd>{o.fee ? coins(o.fee, o, 'up') : 'Not known yet'}<small>max {coins(o.maxFee, o, 'up')}</small></dd>
+            {#if back}
+              <dt>Token</dt>
+              <dd><code>{back.token}</code></dd>
+              <dt>Amount</dt>
+              <dd class="anywhere">{thousands(back.units)}<small>base units</small></dd>
+              <dt>Network fee</dt>
+              <dd>
+                {coins(back.fee, { symbol: back.feeSymbol, decimals: back.feeDecimals }, 'up')}<small
+                  >paid from supply, and not refunded</small
+                >
+              </dd>
+            {:else}
+              <dt>You receive</dt>
+              <dd>
+                <Icon symbol={o.symbol} /> {coins(o.net ?? o.gross, o)}{#if !o.net}
+                  <small>minus the network fee</small>
+                {/if}
+              </dd>
+              <dt>Network fee</dt>
+              <dd>{o.fee ? coins(o.fee, o, 'up') : 'Not known yet'}<small>max {coins(o.maxFee, o, 'up')}</small></dd>
+            {/if}
             <dt>Transaction</dt>
             <dd>
               {#if txid}
                 <Tx chain={asset?.caip2 ?? ''} {txid} token={asset?.token} /> <Copy text={txid} />
               {:else}
-                Not sent yet
+                {ended(o) ? 'None' : 'Not sent yet'}
               {/if}
             </dd>
           </dl>
-          {#if o.state === 'QUEUED' && o.account && wallet.current}
+          {#if o.state === 'QUEUED' && o.account && !back && wallet.current}
             <p class="does">
               <button
                 type="button"
@@ -91,7 +110,8 @@ const anchors: Record<string, string> = {
               {#if o.attempts.length > 1}
                 This is attempt {o.attempts.length}.
               {/if}
-              Every attempt {anchors[o.chain] ?? 'uses the same anchor'}, so {chainName(o.chain)} accepts at most one of them.
+              Every attempt {anchors[familyOf(o.chain, asset?.caip2 ?? '') ?? ''] ?? 'uses the same anchor'}, so
+              {chainName(o.chain)} accepts at most one of them.
               {#if o.anchor}
                 <code>{o.anchor}</code>
               {/if}

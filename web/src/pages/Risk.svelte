@@ -2,7 +2,7 @@
 import { read } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, short, usd, when } from '../lib/format.ts'
-import { count, failure, refusal } from '../lib/words.ts'
+import { count, failure, refusal, which } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
 import Tx from '../parts/Tx.svelte'
@@ -118,9 +118,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
               <tr>
                 <th>{b.member}</th>
                 <td class="n">
-                  {coins(b.amount, b)}
+                  {coins(b.amount, b)}{which(b)}
                   {#each b.owes ?? [] as o (o.pool)}
-                    <small>owes {coins(o.amount, o, 'up')}</small>
+                    <small>owes {coins(o.amount, o, 'up')}{which(o)}</small>
                   {/each}
                 </td>
                 <td class="n desk">{b.opens ? when(b.opens) : '90 days after the member leaves'}</td>
@@ -164,9 +164,11 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
       {#each v.liquidations as l (l.id)}
         <article class="item">
           <h3>
+            {const sold = $derived({ pool: l.collateralPool, symbol: l.collateralSymbol, decimals: l.collateralDecimals })}
+            {const debt = $derived({ pool: l.debtPool, symbol: l.debtSymbol, decimals: l.debtDecimals })}
             <Icon symbol={l.collateralSymbol} />
-            {coins(l.seized, { pool: l.collateralPool, symbol: l.collateralSymbol, decimals: l.collateralDecimals })} liquidated to repay
-            {coins(l.repaid, { pool: l.debtPool, symbol: l.debtSymbol, decimals: l.debtDecimals })} of debt
+            {coins(l.seized, sold)}{which(sold)} liquidated to repay
+            {coins(l.repaid, debt)}{which(debt)} of debt
           </h3>
           <p class="small">
             {when(l.time)} · <a href="#/account/{l.borrower}">{short(l.borrower)}</a> · health factor {l.healthFactorBeforeShown} →

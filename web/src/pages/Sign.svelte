@@ -6,7 +6,7 @@ import { net } from '../lib/cluster.svelte.ts'
 import { bare, coins, short, span } from '../lib/format.ts'
 import { type Quote, quote } from '../lib/quote.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
-import { failure, refusal, sentence } from '../lib/words.ts'
+import { failure, rejection, sentence } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
 import Outcome from '../parts/Outcome.svelte'
 
@@ -177,9 +177,9 @@ async function go() {
       {/if}
       {#if failed}
         <p class="says" role="alert">{failure(failed)}</p>
-      {:else if code && code !== 'OK'}
+      {:else if prepared && code !== 'OK'}
         <p class="says" role="alert">
-          {refusal(code, prepared?.preview.accepted)}
+          {rejection(prepared)}
         </p>
       {/if}
       {#if prepared?.preview.payeeNotice}

@@ -6,6 +6,7 @@ import Loan from './Loan.svelte'
 import Market from './Market.svelte'
 import Nothing from './Nothing.svelte'
 import Payout from './Payout.svelte'
+import Return from './Return.svelte'
 import Risk from './Risk.svelte'
 import Sign from './Sign.svelte'
 
@@ -13,6 +14,7 @@ export { search } from '../lib/search.ts'
 export { default as Connect } from '../parts/Connect.svelte'
 export { default as MarketTable } from '../parts/MarketTable.svelte'
 export { default as Open } from '../parts/Open.svelte'
+export { default as Outages } from '../parts/Outages.svelte'
 export { default as Strip } from '../parts/Strip.svelte'
 export { Nothing }
 export const pages = {
@@ -22,6 +24,7 @@ export const pages = {
   loan: Loan,
   market: Market,
   payout: Payout,
+  return: Return,
   risk: Risk,
   sign: Sign,
 }

@@ -1,6 +1,7 @@
 <script lang="ts">
 // One account in full: its positions, offers, activity and security settings.
-import { accountOf, type Coffer } from 'coffer-sdk'
+import { accountOf, type Coffer, read } from 'coffer-sdk'
+import { live } from '../lib/cluster.svelte.ts'
 import { openPanels } from '../lib/draft.svelte.ts'
 import { bps, coins, percent, ticker, usd } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
@@ -21,6 +22,7 @@ import Warnings from './Warnings.svelte'
 
 const { c, pools, holding }: { c: Coffer; pools: Pool[]; holding: Holding } = $props()
 
+const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
 const account = $derived(holding.account)
 const health = $derived(account.health)
 const signer = $derived(wallet.current?.signer ?? '')
@@ -127,6 +129,9 @@ const repayFromSupply = (pool: string) =>
   <section class="part">
     <h2>Activity</h2>
     <Happened rows={holding.activities} />
+    {#if cluster.value?.chains.some(chain => chain.tokenReturns)}
+      <p class="does"><a class="button" href="#/return/{account.id}">Return an unlisted token</a></p>
+    {/if}
     <Statement {c} id={account.id} />
   </section>
   <section class="part">

@@ -8,6 +8,7 @@ import { pendingAmount } from '../lib/pending-amount.ts'
 import { credited, depositAmount, isOnItsWay, positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
 import { senderOn } from '../lib/wallet.svelte.ts'
+import { onNetwork } from '../lib/words.ts'
 import DepositField from './DepositField.svelte'
 import Projection from './Projection.svelte'
 import Slip from './Slip.svelte'
@@ -61,7 +62,7 @@ const target = $derived(Number(topUp?.amount) > 0 ? topUp : undefined)
 {/snippet}
 
 {#if target}
-  <p>{exact(target.amount, pool)} restores a health factor of {target.targetHealthFactorBps / 10_000}.</p>
+  <p>{exact(target.amount, pool)}{onNetwork(pool)} restores a health factor of {target.targetHealthFactorBps / 10_000}.</p>
 {/if}
 {#if senderOn(c.assets[pool.id]?.caip2 ?? '')}
   <!-- The slip has the wallet's own field for the amount, with its balance and a Max button. -->

@@ -1,14 +1,15 @@
 <script lang="ts">
 // The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
 import type { Signed } from 'coffer-sdk'
+import { isFurtherNetwork } from 'coffer-sdk/networks.ts'
 import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { adopt, chainOf, disconnect, external, iconOf, named, type Role, restore } from '../lib/connection.ts'
 import { bare, short } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import type { Wallet } from '../lib/types.ts'
-import { wallet } from '../lib/wallet.svelte.ts'
-import { failure } from '../lib/words.ts'
+import { isOn, wallet } from '../lib/wallet.svelte.ts'
+import { chainName, failure } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 let dialog: HTMLDialogElement
@@ -37,7 +38,7 @@ $effect(() => {
 
 /** The chain on which a wallet is wanted only for sending. */
 const sendOn = $derived(typeof wallet.asking === 'object' ? wallet.asking.chain : undefined)
-const offered = $derived(found.filter(f => !sendOn || f.chain === sendOn))
+const offered = $derived(found.filter(f => !sendOn || isOn(sendOn, f.chain)))
 const connected = $derived(
   [['signer', wallet.current] as const, ...Object.entries(wallet.senders)].flatMap(([role, w]) => (w ? [{ role, w }] : [])),
 )
@@ -67,7 +68,13 @@ const schemeNames: Partial<Record<Signed['scheme'], string>> = {
 const testName = (w: Wallet) => `${networks[w.signer.split(':')[0] ?? '']?.name}${/:(bc|tb|bcrt)1p/.test(w.signer) ? ', Taproot' : ''}`
 const networkName = (chain: string) => networks[chain.split(':')[0] ?? '']?.name ?? chain
 const title = (chain: string) => networkName(chain).replace(/^the /, '')
-const chains = $derived((net.client?.signers ?? []).filter(c => networks[c.split(':')[0] ?? '']))
+const listedAs = (chain: string) => Object.values(net.client?.assets ?? {}).find(a => a.caip2 === chain)?.chain
+/** A further EVM network is no choice beside Ethereum, because the same address would open a second account there. */
+const chains = $derived(
+  (net.client?.signers ?? []).filter(
+    (c, i, all) => networks[c.split(':')[0] ?? ''] && !(isFurtherNetwork(listedAs(c) ?? 'eth') && all.findIndex(id => isOn(c, id)) < i),
+  ),
+)
 let chain = $derived(chains[0] ?? '')
 const schemes = $derived(networks[chain.split(':')[0] ?? '']?.schemes ?? [])
 let scheme = $derived(schemes[0])
@@ -92,7 +99,7 @@ function take(w: Wallet) {
     return
   }
   if (typeof asked === 'function') asked(w)
-  else adopt(sendOn ?? 'signer', w)
+  else adopt(sendOn ? chainOf(w) : 'signer', w)
   wallet.asking = false
 }
 
@@ -128,7 +135,7 @@ async function elsewhere(e: Event) {
 </script>
 
 <dialog bind:this={dialog} onclose={closed} aria-labelledby="connect">
-  <h2 id="connect">{sendOn ? `Send from a wallet on ${networkName(sendOn)}` : 'Connect wallet'}</h2>
+  <h2 id="connect">{sendOn ? `Send from a wallet on ${chainName(listedAs(sendOn) ?? '')}` : 'Connect wallet'}</h2>
   <p class="small">
     {sendOn
       ? 'This wallet only sends coins. The wallet that signs your requests does not change.'

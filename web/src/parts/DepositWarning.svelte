@@ -1,21 +1,14 @@
 <script lang="ts">
-// Which token a deposit address accepts, and which coins are lost there.
+// Which token a deposit address is shown for, and on which network.
 import type { Asset } from 'coffer-sdk'
+import { isEvm } from 'coffer-sdk/networks.ts'
 import { ticker } from '../lib/format.ts'
 import { chainName } from '../lib/words.ts'
 
 const { asset }: { asset: Asset } = $props()
-
-const mistakes: Record<string, string> = {
-  btc: 'Inscriptions, runes and BRC-20 tokens are spent as plain bitcoin and lost. Do not use Lightning or wrapped bitcoin.',
-  eth: 'Coins sent on another network, such as Arbitrum or BNB Chain, and unlisted tokens are not credited and cannot be returned.',
-  sol: 'Unlisted tokens are not credited and cannot be returned. No memo is needed.',
-  icp: 'Unlisted tokens are not credited and cannot be returned. No memo is needed.',
-}
 </script>
 
-Send only {ticker(asset)} on {chainName(asset.chain)}.
+Send only {ticker(asset)} on {chainName(asset.chain)}{isEvm(asset.caip2) ? ` (chain ID ${asset.caip2.split(':')[1]})` : ''}.
 {#if asset.token}
   The token’s address is <code class="anywhere">{asset.token}</code>.
 {/if}
-{mistakes[asset.chain] ?? ''}

@@ -3,6 +3,7 @@
 import { coins, when } from '../lib/format.ts'
 import { activity } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
+import { which } from '../lib/words.ts'
 
 const { rows }: { rows: Schemas['Activity'][] } = $props()
 const coin = (a: Schemas['Activity']) => ({ ...a, symbol: a.symbol ?? '', decimals: a.decimals ?? 0 })
@@ -30,9 +31,13 @@ const coin = (a: Schemas['Activity']) => ({ ...a, symbol: a.symbol ?? '', decima
             {:else}
               {activity(a).what}
             {/if}
-            <small>{activity(a).state}</small>
+            <small class="anywhere">{activity(a).state}</small>
           </td>
-          <td class="n">{a.symbol ? coins(a.amount, coin(a)) : ''}</td>
+          <td class="n">
+            {a.symbol ? coins(a.amount, coin(a), a.tokenReturn ? 'up' : 'down') : ''}<small
+              >{a.tokenReturn ? 'fee' : ''}{which(coin(a))}</small
+            >
+          </td>
         </tr>
       {/each}
     </tbody>

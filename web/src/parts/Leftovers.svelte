@@ -7,6 +7,7 @@ import { coins, ticker } from '../lib/format.ts'
 import { leftovers } from '../lib/leftovers.ts'
 import type { Schemas } from '../lib/types.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
+import { which } from '../lib/words.ts'
 import ConnectOwner from './ConnectOwner.svelte'
 import PayOut from './PayOut.svelte'
 
@@ -23,7 +24,7 @@ const own = $derived(account.controllers.includes(wallet.current?.signer ?? ''))
     <h2>Other funds in this loan</h2>
     {#each rows as row (row.id)}
       <div class="item">
-        <p><b>{row.name}: {coins(row.amount, row.pool)}.</b> {row.advice}</p>
+        <p><b>{row.name}: {coins(row.amount, row.pool)}{which(row.pool)}.</b> {row.advice}</p>
         {#if row.outflow}
           <p class="does"><a class="button" href="#/payout/{row.outflow}">Track the {ticker(row.pool)} payout</a></p>
         {:else if row.action}

@@ -3,6 +3,7 @@
 import { coins, exact, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
+import { onNetwork, which } from '../lib/words.ts'
 
 /** `asked` means that a wallet was asked to send the collateral. */
 const { view, asked }: { view: LoanPage; asked: boolean } = $props()
@@ -15,8 +16,8 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
     Check your <b>{ticker(view.give)} transfer</b> in your wallet.
   {:else if view.missing}
     {view.sent ? 'Send another' : 'Send'}
-    <b class="wrap anywhere">{exact(view.missing, view.give)}</b> to borrow
-    <b>{coins(view.loan.amount, view.take)}</b>.
+    <b class="wrap anywhere">{exact(view.missing, view.give)}</b>{onNetwork(view.give)} to borrow
+    <b>{coins(view.loan.amount, view.take)}</b>{which(view.take)}.
   {:else if view.waits}
     Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan is paid
     next.
@@ -31,7 +32,8 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
   {:else if view.loan.phase === 'GRANTED' && !view.paid}
     Your <b>{coins(view.loan.amount, view.take)}</b> loan is being paid out.
   {:else if view.loan.phase === 'GRANTED'}
-    You owe <b>{coins(view.owed, view.take, 'up')}</b> against <b>{balance(view.kept, view.give)}</b> of collateral.
+    You owe <b>{coins(view.owed, view.take, 'up')}</b>{which(view.take)} against <b>{balance(view.kept, view.give)}</b>{which(view.give)} of
+    collateral.
   {:else}
     This loan <b>has expired</b>. Any collateral that you sent {view.loan.phase === 'RETURNED' ? 'has been' : 'will be'} returned.
   {/if}

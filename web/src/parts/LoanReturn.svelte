@@ -3,7 +3,7 @@
 import { bare, coins, short, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { sign, walletOf } from '../lib/wallet.svelte.ts'
-import { refusal } from '../lib/words.ts'
+import { onNetwork, refusal } from '../lib/words.ts'
 import ConnectOwner from './ConnectOwner.svelte'
 
 const { view }: { view: LoanPage } = $props()
@@ -16,7 +16,7 @@ function getBack() {
   if (!signer || !to) return
   sign({
     ask: { action: 'Withdraw', signer, account: account.id, pool: give.id, amount: 'max', to },
-    says: `withdraw your ${ticker(give)} to ${short(bare(to))}`,
+    says: `withdraw your ${ticker(give)}${onNetwork(give)} to ${short(bare(to))}`,
     next: (_, outflow) => (outflow ? `#/payout/${outflow}` : `#/loan/${account.id}`),
   })
 }

@@ -3,6 +3,7 @@
 import { bare, bps, coins, percent, usd } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
+import { which } from '../lib/words.ts'
 import Term from './Term.svelte'
 
 const { view }: { view: LoanPage } = $props()
@@ -28,9 +29,9 @@ const { view }: { view: LoanPage } = $props()
       <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
     {/if}
     {#if view.addresses}
-      <dt>Payout address</dt>
+      <dt>Payout address{which(view.take)}</dt>
       <dd><code>{bare(view.addresses.to)}</code></dd>
-      <dt>Collateral return address</dt>
+      <dt>Collateral return address{which(view.give)}</dt>
       <dd>
         <code>{bare(view.addresses.refundTo)}</code><small>{view.auto && view.runs ? 'returned automatically after you repay' : ''}</small>
       </dd>

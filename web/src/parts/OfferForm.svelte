@@ -7,6 +7,7 @@ import { healthOf } from '../lib/health.ts'
 import { least, positionIn, sale } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
+import { which } from '../lib/words.ts'
 import Projection from './Projection.svelte'
 
 const { account, pools, debt, sold, standing }: { account: Schemas['Account']; pools: Pool[]; debt: Pool; sold: Pool; standing: boolean } =
@@ -68,7 +69,7 @@ function place(e: Event) {
       ...(standing && trigger && target && { triggerHealthFactor: trigger, targetHealthFactor: target }),
       offerExpires: new Date(Date.now() + (standing ? 365 : 1) * dayMillis),
     },
-    says: `offer your ${ticker(sold)} for sale to repay ${ticker(debt)}`,
+    says: `offer your ${ticker(sold)}${which(sold)} for sale to repay ${ticker(debt)}${which(debt)}`,
     next() {
       discard(submitted)
       return here

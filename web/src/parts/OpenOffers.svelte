@@ -4,6 +4,7 @@ import { bps, coins, ticker, when } from '../lib/format.ts'
 import { positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
+import { which } from '../lib/words.ts'
 
 const { account, own }: { account: Schemas['Account']; own: boolean } = $props()
 
@@ -21,8 +22,8 @@ function cancel(offer: number) {
     {#each account.offers as o (o.id)}
       <div class="item">
         <p>
-          Offer {o.id} sells {ticker(coin(o.collateralPool))} at a discount of {bps(o.discountBps)} to repay
-          {o.amount ? `up to ${coins(o.amount, coin(o.pool))}` : ticker(coin(o.pool))}, until {when(o.expires)}.
+          Offer {o.id} sells {ticker(coin(o.collateralPool))}{which(coin(o.collateralPool))} at a discount of {bps(o.discountBps)} to repay
+          {o.amount ? `up to ${coins(o.amount, coin(o.pool))}` : ticker(coin(o.pool))}{which(coin(o.pool))}, until {when(o.expires)}.
           {#if o.triggerHealthFactor}
             Below a health factor of {o.triggerHealthFactor}, it sells enough to restore {o.targetHealthFactor}.
           {/if}

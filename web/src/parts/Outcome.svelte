@@ -5,6 +5,7 @@ import { bps, coins, exact, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
+import { onNetwork } from '../lib/words.ts'
 
 const { quote }: { quote: Quote } = $props()
 
@@ -30,13 +31,16 @@ const after = $derived(preview.after && factor(preview.after))
     {:else}
       At most {coins(payout.maxFee, payout.asset, 'up')}
     {/if}
+    {#if payout && command.action === 'Return token'}
+      <small>paid from your supply{onNetwork(payout.asset)}, and not refunded</small>
+    {/if}
   </dd>
   {#if payout && preview.net}
     <dt>{quote.least ? 'Recipient gets' : 'You receive'}</dt>
     <dd>
       {quote.least
-        ? `${exact(quote.least, payout.asset)} plus any unused part of the maximum fee`
-        : `about ${coins(preview.net, payout.asset)}`}
+        ? `${exact(quote.least, payout.asset)}${onNetwork(payout.asset)} plus any unused part of the maximum fee`
+        : `about ${coins(preview.net, payout.asset)}${onNetwork(payout.asset)}`}
     </dd>
   {/if}
   {#if preview.expectedAfterCaps}

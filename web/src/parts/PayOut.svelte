@@ -10,7 +10,7 @@ import { liveQuote } from '../lib/quote.svelte.ts'
 import { supplied } from '../lib/supplied.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName } from '../lib/words.ts'
+import { chainName, onNetwork } from '../lib/words.ts'
 import Address from './Address.svelte'
 import Quoted from './Quoted.svelte'
 import Submit from './Submit.svelte'
@@ -79,7 +79,7 @@ function next(e: Event) {
   const submitted = name
   sign({
     ask,
-    says: `${verb} ${what}${feeOnTop ? ' plus the fee' : ''} and send it to ${short(bare(payee.address))}`,
+    says: `${verb} ${what}${onNetwork(pool)}${feeOnTop ? ' plus the fee' : ''} and send it to ${short(bare(payee.address))}`,
     next(_, outflow) {
       discard(submitted)
       discard('panels')

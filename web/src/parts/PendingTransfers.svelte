@@ -1,18 +1,22 @@
 <script lang="ts">
 // Deposits and payouts that have not finished yet.
-import type { Coffer } from 'coffer-sdk'
+import { type Coffer, read } from 'coffer-sdk'
+import { live } from '../lib/cluster.svelte.ts'
 import { openPanels } from '../lib/draft.svelte.ts'
 import { coins } from '../lib/format.ts'
 import { type Holding, transfers } from '../lib/portfolio.ts'
 import { activity } from '../lib/states.ts'
+import { unlistedToken } from '../lib/token-return.ts'
 import type { Pool } from '../lib/types.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
+import { which } from '../lib/words.ts'
 import Entry from './Entry.svelte'
 import PositionForm from './PositionForm.svelte'
 import Tx from './Tx.svelte'
 
 const { c, pools, holdings }: { c: Coffer; pools: Pool[]; holdings: Holding[] } = $props()
 const items = $derived(holdings.flatMap(h => transfers(h).map(transfer => ({ account: h.account, transfer }))))
+const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
 const open = $derived(openPanels.transfers)
 </script>
 
@@ -26,8 +30,13 @@ const open = $derived(openPanels.transfers)
       {const pool = $derived(pools.find(p => p.id === transfer.pool))}
       {const own = $derived(account.controllers.includes(wallet.current?.signer ?? ''))}
       {const missing = $derived(own && transfer.shortfall?.topUp ? transfer.shortfall.missing : undefined)}
+      {const unlisted = $derived(unlistedToken(transfer))}
       <Entry>
-        <p><strong>{activity(transfer).what}{asset ? ` of ${coins(transfer.amount, asset)}` : ''}</strong></p>
+        <p>
+          <strong
+            >{activity(transfer).what}{asset && !transfer.tokenReturn ? ` of ${coins(transfer.amount, asset)}${which(asset)}` : ''}</strong
+          >
+        </p>
         <p class="small">
           {activity(transfer).state}
           {#if asset && transfer.txid && transfer.state !== 'SEEN' && !transfer.txid.includes('@')}
@@ -36,7 +45,9 @@ const open = $derived(openPanels.transfers)
         </p>
         {#snippet action()}
           {#if transfer.id.startsWith('outflow:')}
-            <a class="button" href="#/payout/{transfer.outflow}">Track payout</a>
+            <a class="button" href="#/payout/{transfer.outflow}">Track {transfer.tokenReturn ? 'return' : 'payout'}</a>
+          {:else if unlisted && cluster.value?.chains.some(chain => chain.tokenReturns)}
+            <a class="button" href="#/return/{account.id}">Return token</a>
           {:else if account.loan}
             <a class="button" href="#/loan/{account.id}">View loan</a>
           {:else if missing}

@@ -8,6 +8,7 @@ import type { Coffer } from 'coffer-sdk'
 import { ticker } from '../lib/format.ts'
 import { seen } from '../lib/route.svelte.ts'
 import type { Pool, Schemas } from '../lib/types.ts'
+import { which } from '../lib/words.ts'
 import PayOut from './PayOut.svelte'
 import Slip from './Slip.svelte'
 
@@ -28,7 +29,7 @@ const position = $derived(account.health.positions.find(p => p.pool === pool.id)
 {#key `${account.id} ${pool.id} ${action}`}
   <div class="part" {@attach seen}>
     <header>
-      <h3>{action} {ticker(pool)}</h3>
+      <h3>{action} {ticker(pool)}{which(pool)}</h3>
       <button type="button" onclick={close}>Close</button>
     </header>
     {#if action === 'Borrow' || action === 'Withdraw' || action === 'Claim'}

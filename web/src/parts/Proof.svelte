@@ -5,7 +5,7 @@ import { onDestroy } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
 import { thousands } from '../lib/format.ts'
 import { balance } from '../lib/supplied.ts'
-import { count, failure } from '../lib/words.ts'
+import { count, failure, which } from '../lib/words.ts'
 
 const { c, id }: { c: Coffer; id: string } = $props()
 let waits = $state(false)
@@ -40,7 +40,10 @@ const coin = (pool: string) => c.assets[pool] ?? { symbol: pool, decimals: 8 }
     <div class="says" role="status">
       <p><b>Verified in your browser.</b> {p.signers} members signed a summary of {count(p.accounts, 'account')} that includes this one.</p>
       {#each p.pools.filter(x => Number(x.supplied) > 0 || Number(x.suspended) > 0) as x (x.pool)}
-        <p>The account holds {balance(x.supplied, coin(x.pool))} of the {balance(x.total, coin(x.pool))} that the cluster owes.</p>
+        <p>
+          The account holds {balance(x.supplied, coin(x.pool))} of the {balance(x.total, coin(x.pool))}{which(coin(x.pool))} that the
+          cluster owes.
+        </p>
       {/each}
       <p class="small">
         The proof is for log entry {thousands(String(p.rootHeight))}, and the latest entry is {thousands(String(net.logIndex))}. It does not

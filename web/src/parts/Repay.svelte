@@ -1,12 +1,13 @@
 <script lang="ts">
 // Repays an account's debt in one pool with a transfer, in full or in part.
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
+import { isEvm } from 'coffer-sdk/networks.ts'
 import { draft } from '../lib/draft.svelte.ts'
 import { coins, exact, ticker, when } from '../lib/format.ts'
 import { pendingAmount } from '../lib/pending-amount.ts'
 import { credited, depositAmount, positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
-import { refusal } from '../lib/words.ts'
+import { onNetwork, refusal } from '../lib/words.ts'
 import DepositField from './DepositField.svelte'
 import Projection from './Projection.svelte'
 import Slip from './Slip.svelte'
@@ -44,7 +45,9 @@ const note = $derived.by(() => {
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
     : 'You can withdraw any overpayment.'
-  return `${interest} ${excess}${pool.chain === 'eth' && c.assets[pool.id]?.token ? ' You need some ETH for gas.' : ''}`
+  const asset = c.assets[pool.id]
+  const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)
+  return `${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`
 })
 </script>
 

@@ -24,7 +24,11 @@ const begins: Record<string, RegExp> = {
   sol: /^solana:/i,
   icp: /^(icp:|\w{5}-)/i,
 }
-const looks = $derived(chains.find(([, name]) => begins[name]?.test(form.to.trim()))?.[0])
+/** A CAIP-10 ID or a payment link can name one of several EVM networks. */
+const named = $derived(/^(?:eip155:|ethereum:[^@]*@)(\d+)/i.exec(form.to.trim())?.[1])
+const looks = $derived(
+  (chains.find(([caip2]) => caip2 === `eip155:${named}`) ?? chains.find(([, name]) => begins[name]?.test(form.to.trim())))?.[0],
+)
 const chain = $derived(form.chosen || looks || chains[0]?.[0] || '')
 const asset = $derived.by(() => {
   const onChain = Object.values(net.client?.assets ?? {}).filter(a => a.caip2 === chain)

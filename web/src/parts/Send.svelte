@@ -8,7 +8,7 @@ import { draft } from '../lib/draft.svelte.ts'
 import { exact, typed, when } from '../lib/format.ts'
 import { openTransfer, record, sendFrom } from '../lib/transfers.svelte.ts'
 import { senderOn, wallet } from '../lib/wallet.svelte.ts'
-import { failure } from '../lib/words.ts'
+import { failure, onNetwork } from '../lib/words.ts'
 import SendForm from './SendForm.svelte'
 import Tx from './Tx.svelte'
 
@@ -83,7 +83,7 @@ function dismiss() {
 <div class="send" tabindex="-1" bind:this={region}>
   <div role="status">
     {#if transfer}
-      {const sum = $derived(exact(transfer.amount, to.asset))}
+      {const sum = $derived(exact(transfer.amount, to.asset) + onNetwork(to.asset))}
       <div class="says anywhere">
         {#if transfer.seen}
           <p><b>Coffer has seen your transfer of {sum}.</b></p>

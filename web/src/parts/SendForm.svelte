@@ -5,7 +5,7 @@ import type { Balance } from 'coffer-sdk/wallets'
 import { bare, coins, exact, mistyped, short, ticker, typed } from '../lib/format.ts'
 import type { Wallet } from '../lib/types.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
-import { failure } from '../lib/words.ts'
+import { failure, onNetwork } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 interface Props {
@@ -110,7 +110,7 @@ function submit(e: Event) {
   <p id="{id}-obstacle" class={{ small: !problem }} aria-live="polite">{obstacle}</p>
   <p class="does">
     <button type="submit" class="main anywhere" disabled={obstacle !== ''} aria-describedby="{id}-obstacle" onclick={singleClick}>
-      Send {shown === undefined ? ticker(asset) : exact(shown, asset)}
+      Send {shown === undefined ? ticker(asset) : exact(shown, asset)}{onNetwork(asset)}
     </button>
     {#if amount !== undefined}
       <button type="button" onclick={() => (custom = !custom)}>{custom ? 'Use the full amount' : 'Change amount'}</button>

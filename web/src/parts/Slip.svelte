@@ -5,10 +5,12 @@ import { type Snippet, untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { coins, exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
+import { mistakes } from '../lib/networks.ts'
+import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
 import { senderOn } from '../lib/wallet.svelte.ts'
-import { chainName, failure, refusal } from '../lib/words.ts'
+import { chainName, failure, onNetwork, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
 import PoolRoom from './PoolRoom.svelte'
@@ -57,6 +59,8 @@ const requested = $derived(covered ? undefined : asked)
 /** A key rotation changes every address, also on a page that is already open. */
 const keys = live(['cluster'], c => read(c, '/v1/keys'))
 const generation = $derived(keys.value?.notices.at(-1)?.generation ?? 1)
+const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
+const network = $derived(cluster.value?.chains.find(chain => chain.name === asset?.chain))
 // Props change with each snapshot. The address is derived again only if this key changes, or the focus would be lost.
 const wanted = $derived(`${account} ${pool} ${purpose} ${generation}`)
 /** The user enters an amount for their wallet, so the requested one is not shown beside it. Another address resets this. */
@@ -95,9 +99,6 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
   return { address: taproot ?? address, icrc1, qr, to }
 }
 
-/** The text for wallets. It is never a link that names a token, because some wallets have paid the contract. */
-const link = (address: string) => (asset?.chain === 'btc' ? `bitcoin:${address}${amount ? `?amount=${amount}` : ''}` : address)
-
 async function faucet(address: string) {
   busy = true
   sent = ''
@@ -124,8 +125,14 @@ async function faucet(address: string) {
         {covered ? 'It is enough, so do not send more.' : 'The amount below takes that into account.'}
       </p>
     {/if}
-    {#if quote?.blocked && !covered}
+    {#if quote?.blocked && !covered && !network?.stalled}
       <p class="risk" role="alert">A deposit of this amount may not be credited now. {refusal(quote.blocked)}</p>
+    {/if}
+    {#if network?.stalled}
+      <p class="risk" role="alert">
+        {chainName(asset.chain)} has an outage. A {purpose === 'repay' ? 'repayment' : 'deposit'} that you send now may not count until it
+        ends. Do not send it twice.
+      </p>
     {/if}
     {#if purpose === 'supply'}
       <PoolRoom id={pool} {amount} />
@@ -143,11 +150,11 @@ async function faucet(address: string) {
           bind:custom
         >
           <div class="slip">
-            <Qr text={link(icrc1 ?? address)} by={qr} />
+            <Qr text={paymentText(asset, icrc1 ?? address, amount)} by={qr} />
             <dl>
               {#if amount}
                 <dt>{label}</dt>
-                <dd class="big anywhere">{exact(amount, asset)}</dd>
+                <dd class="big anywhere">{exact(amount, asset)}<span class="network">{onNetwork(asset)}</span></dd>
               {/if}
               <dt>Send to this address on {chainName(asset.chain)}</dt>
               <dd class={['address', { hex: address.startsWith('0x'), hyphenated: icrc1 }]} data-address={icrc1 ?? address}>
@@ -185,6 +192,7 @@ async function faucet(address: string) {
               A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
             {/if}
           </p>
+          <p class="small mistakes">{mistakes(asset, Object.values(c.assets), network?.tokenReturns === true)}</p>
         </Send>
       {/key}
     {/if}
@@ -199,6 +207,13 @@ async function faucet(address: string) {
 {/if}
 
 <style>
+.network {
+  font-size: var(--t3);
+  font-weight: 400;
+}
+.mistakes {
+  margin-block: var(--s2);
+}
 .hyphenated {
   column-gap: 0;
 }

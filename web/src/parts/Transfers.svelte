@@ -4,15 +4,16 @@ import type { Coffer } from 'coffer-sdk'
 import { coins, exact } from '../lib/format.ts'
 import { isOnItsWay, isStuck } from '../lib/position.ts'
 import { activity } from '../lib/states.ts'
+import { unlistedToken, wasReturned } from '../lib/token-return.ts'
 import type { Schemas } from '../lib/types.ts'
-import { sentence } from '../lib/words.ts'
+import { onNetwork, sentence, which } from '../lib/words.ts'
 import Tx from './Tx.svelte'
 
-const { c, activities }: { c: Coffer; activities: Schemas['Activity'][] } = $props()
+const { c, account, activities }: { c: Coffer; account: string; activities: Schemas['Activity'][] } = $props()
 
 const groups = $derived([
   { heading: 'Transfers on their way', note: 'Do not send them again', rows: activities.filter(isOnItsWay) },
-  { heading: 'Transfers that are not credited', note: '', rows: activities.filter(isStuck) },
+  { heading: 'Transfers that are not credited', note: '', rows: activities.filter(a => isStuck(a) && !wasReturned(a, activities)) },
 ])
 </script>
 
@@ -25,17 +26,20 @@ const groups = $derived([
       </header>
       {#each rows as a (a.id)}
         {const asset = $derived(c.assets[a.pool ?? ''])}
-        <div class="item">
+        <div class="item anywhere">
           <p>
-            <b>{asset ? coins(a.amount, asset) : 'A transfer'}</b>
+            <b>{asset ? coins(a.amount, asset) + which(asset) : 'A transfer'}</b>
             to your {a.kind} address.
             {#if asset && a.shortfall?.topUp}
               It is too small to be credited alone. It is credited together with your next transfer to that address, which must be at least
-              {exact(a.shortfall.missing ?? '0', asset)}.
+              {exact(a.shortfall.missing ?? '0', asset)}{onNetwork(asset)}.
             {:else}
               {sentence(activity(a).state)}
             {/if}
           </p>
+          {#if unlistedToken(a)}
+            <p class="small"><a href="#/return/{account}">Return an unlisted token</a></p>
+          {/if}
           {#if asset && a.txid && a.state !== 'SEEN' && !a.txid.includes('@')}
             <p class="small">Transaction <Tx chain={asset.caip2} token={asset.token} txid={a.txid} /></p>
           {/if}
