@@ -33,7 +33,7 @@ func TestDiagnose(t *testing.T) {
 	if sent := proxy.Requests("eth_sendRawTransaction"); len(sent) != 1 || !strings.Contains(sent[0], `["0x02"]`) {
 		t.Errorf("broadcasts: %q", sent)
 	}
-	probetest.ReportsEachMissingMethod(t, proxy, diagnose)
+	probetest.ReportsEachMissingMethod(t, proxy, diagnose, "eth_getRawTransactionByBlockHashAndIndex", "eth_getRawTransactionByHash", "debug_getRawReceipts") // Only rollups use these.
 
 	proxy.Refuse(-32600, "batch too large", func(body string) bool { return strings.Count(body, `"method"`) > 30 })
 	probetest.Expect(t, diagnose(), "batches", chains.Warning, "accepts 25 calls in one batch, but not 100")

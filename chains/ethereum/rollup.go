@@ -1,6 +1,7 @@
 package ethereum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 const (
 	// surveyEvery is the pause between two readings of the newest blocks and the fees, which take about seven
 	// calls. It and noncesEvery end just before a step of a caller that waits for 15 seconds.
-	surveyEvery = 44 * time.Second
+	surveyEvery = 59 * time.Second
 	// noncesEvery is the pause between two checks whether a new transaction has been mined.
 	noncesEvery = 14 * time.Second
 	// localFinality tells a development chain, which is followed without pauses, from a public rollup. The
@@ -52,6 +53,7 @@ type rollup struct {
 	mu        sync.Mutex // Held during a step. It guards the fields below.
 	survey    survey
 	advanced  time.Time // when the latest block last changed
+	seenLocal time.Time // when the finality was last that of a development chain
 	head      string    // the head after the last step
 	headSince time.Time
 	nonces    nonceSchedule
@@ -101,8 +103,6 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 	if err := r.checkChain(ctx); err != nil {
 		return err
 	}
-	exhausted := r.rpc.at.Budget(stepRequests)
-	more := func() bool { return !exhausted() }
 	surveyed := r.failed.Swap(false) || r.due(r.survey.at, surveyEvery)
 	if surveyed {
 		if err := r.takeSurvey(ctx); err != nil {
@@ -115,39 +115,28 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 		r.planScan(s, v)
 	}
 	scanning := s.behind() > 0
-	if err := r.scan(ctx, s, v, more); err != nil {
+	if err := r.scan(ctx, s, v, r.budget()); err != nil {
 		return err
 	}
 	if surveyed || scanning {
-		if err := r.finalize(ctx, s, v); err != nil {
+		if err := r.finalize(ctx, s); err != nil {
 			return fmt.Errorf("finalized block: %w", err)
 		}
 	}
-	if err := r.backward(ctx, func() error { return r.audit(ctx, s, v, more) }); err != nil {
-		return err
+	// Work on older blocks never fails a step. It stays pending, and is tried again after the next survey.
+	if r.stuck == nil {
+		r.stuck = errors.Join(r.audit(ctx, s, v, r.budget()), s.RescanRanges(v, r.budget(),
+			func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
+				return r.readBackward(ctx, s, first, last, addresses, w, nil)
+			}))
 	}
-	if err := r.findSpends(ctx, s, v, surveyed, more); err != nil {
-		return err
-	}
-	return r.backward(ctx, func() error {
-		return s.RescanRanges(v, more, func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
-			return r.readBackward(ctx, s, first, last, addresses, w, nil)
-		})
-	})
+	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()))
 }
 
-// backward runs work on older blocks, which an endpoint may be unable to serve. Such work stays pending and is tried
-// again after the next survey, while new blocks are still followed.
-func (r *rollup) backward(ctx context.Context, work func() error) error {
-	if r.stuck != nil {
-		return nil
-	}
-	err := work()
-	if ctx.Err() != nil || errors.Is(err, chains.ErrTransport) {
-		return err
-	}
-	r.stuck = err
-	return nil
+// budget returns a function that reports whether one kind of work may go on in this step.
+func (r *rollup) budget() (more func() bool) {
+	exhausted := r.rpc.at.Budget(stepRequests)
+	return func() bool { return !exhausted() }
 }
 
 func (r *rollup) takeSurvey(ctx context.Context) error {
@@ -175,7 +164,11 @@ func (r *rollup) takeSurvey(ctx context.Context) error {
 		}
 	}
 	r.survey = next
-	r.public.Store(next.final.Height > 0 && next.latest.made().Sub(next.final.made()) >= localFinality)
+	lag := next.latest.made().Sub(next.final.made())
+	if lag < localFinality || next.final.Height == 0 && next.latest.Height < rangeBlocks {
+		r.seenLocal = next.at
+	}
+	r.public.Store(next.at.Sub(r.seenLocal) > localFinality) // A short outage does not slow a development chain down.
 	return nil
 }
 

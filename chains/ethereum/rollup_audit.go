@@ -20,7 +20,7 @@ import (
 
 // auditEvery is the chain time between two rounds. A spend that a round reveals is then less than an hour old, so
 // the chain node still has the state to locate it.
-const auditEvery = 30 * time.Minute
+const auditEvery, localAuditEvery = 30 * time.Minute, 30 * time.Second
 
 // audit is the position of the round through all balances.
 type audit struct {
@@ -75,11 +75,16 @@ func (a *audit) forget(owner string) {
 func (r *rollup) audit(ctx context.Context, s *rollupState, v chains.View, more func() bool) error {
 	a := &s.Audit
 	if !a.Open {
-		early := r.public.Load() && time.Duration(s.FinalTime-a.Time)*time.Second < auditEvery
+		pause := auditEvery
+		if !r.public.Load() {
+			pause = localAuditEvery
+		}
+		early := time.Duration(s.FinalTime-a.Time)*time.Second < pause
 		if s.behind() > 0 || s.Final <= a.Began || s.Final < s.floor() || early {
 			return nil
 		}
 		a.From, a.Began, a.Time, a.Next, a.Open = max(a.From, s.floor()), s.Final, s.FinalTime, 0, true
+		s.takeTurn(v)
 	}
 	if len(a.Changed) == 0 && a.Next < s.Known {
 		if err := r.compareBalances(ctx, s, v); errors.Is(err, chains.ErrTransport) {

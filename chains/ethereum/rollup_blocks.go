@@ -2,6 +2,7 @@ package ethereum
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -77,7 +78,7 @@ func (r *rollup) headers(ctx context.Context, tags ...string) ([]header, error) 
 	found := make([]header, len(tags))
 	for i := range batch {
 		err := batch[i].Error
-		if err != nil && !asRPC(err) {
+		if err != nil && (!asRPC(err) || unknown(err) || tags[i] == "latest") {
 			return nil, transport(err)
 		}
 		if found[i], err = parseHeader(raw[i]); err != nil {
@@ -203,7 +204,7 @@ func (r *rollup) addTransactions(ctx context.Context, b *rollupBlock, raw json.R
 	}
 	b.txs = make([]rollupTx, len(body.Transactions))
 	encoded := make(encodedList, len(b.txs))
-	var foreign []rpc.BatchElem
+	var byIndex, byHash []rpc.BatchElem
 	for i, text := range body.Transactions {
 		var named struct {
 			Hash common.Hash
@@ -218,14 +219,13 @@ func (r *rollup) addTransactions(ctx context.Context, b *rollupBlock, raw json.R
 				continue
 			}
 		}
-		foreign = append(foreign, rpc.BatchElem{Method: "eth_getRawTransactionByBlockHashAndIndex", Args: []any{b.Hash, hexutil.Uint(i)}, Result: &encoded[i]})
+		byIndex = append(byIndex, rpc.BatchElem{Method: "eth_getRawTransactionByBlockHashAndIndex", Args: []any{b.Hash, hexutil.Uint(i)}, Result: &encoded[i]})
+		byHash = append(byHash, rpc.BatchElem{Method: "eth_getRawTransactionByHash", Args: []any{named.Hash}, Result: &encoded[i]})
 	}
-	if err := r.rpc.ask(ctx, &r.state, foreign); err != nil {
-		return err
-	}
-	for _, q := range foreign {
-		if q.Error != nil {
-			return fmt.Errorf("%s: %w", q.Method, transport(q.Error))
+	// Some providers offer only the second method, which needs an index that a chain node may not keep for old blocks.
+	if err := r.askAll(ctx, byIndex); err != nil {
+		if rateLimited(err) || r.askAll(ctx, byHash) != nil {
+			return fmt.Errorf("eth_getRawTransactionByBlockHashAndIndex: %w", err)
 		}
 	}
 	if slices.ContainsFunc(encoded, func(tx hexutil.Bytes) bool { return len(tx) == 0 }) {
@@ -241,6 +241,15 @@ func (r *rollup) addTransactions(ctx context.Context, b *rollupBlock, raw json.R
 		}
 	}
 	return nil
+}
+
+// askAll makes calls that must all succeed.
+func (r *rollup) askAll(ctx context.Context, batch []rpc.BatchElem) error {
+	err := r.rpc.ask(ctx, &r.state, batch)
+	for _, q := range batch {
+		err = cmp.Or(err, q.Error)
+	}
+	return transport(err)
 }
 
 // addReceipts verifies a block's receipts.

@@ -51,6 +51,9 @@ func (r *rollup) checkBranch(ctx context.Context, s *rollupState, v chains.View)
 			s.Doubted[a.Height] = ""
 		}
 	}
+	for _, p := range s.Spends {
+		delete(s.Doubted, p.Height) // The spend shows the block there.
+	}
 	for _, height := range slices.Sorted(maps.Keys(s.Doubted)) {
 		if height <= latest && (height > s.Final || s.Doubted[height] == "") {
 			h, err := r.headerAt(ctx, height)
@@ -123,7 +126,7 @@ func (r *rollup) checkHead(ctx context.Context, s *rollupState) error {
 }
 
 // finalize moves the finalized block up, but not above the head. The head was in the best chain after the survey.
-func (r *rollup) finalize(ctx context.Context, s *rollupState, v chains.View) error {
+func (r *rollup) finalize(ctx context.Context, s *rollupState) error {
 	head, ok := s.Head()
 	final := r.survey.final
 	if final.Height > head.Height {
@@ -137,8 +140,5 @@ func (r *rollup) finalize(ctx context.Context, s *rollupState, v chains.View) er
 		return err
 	}
 	s.Final, s.FinalHash, s.FinalTime = final.Height, final.Hash, final.Time
-	if s.behind() == 0 {
-		s.takeTurn(v)
-	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package ethereum
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,20 +31,48 @@ type rollupCursor struct {
 	Entered []uint64 `cbor:"6,keyasint"`
 	// Doubted has the current hash, if there is one, at each height where the ledger may know a block that
 	// has left the best chain.
-	Doubted map[uint64]string `cbor:"7,keyasint"`
+	Doubted table[uint64, string] `cbor:"7,keyasint"`
 
-	// Unsearched are the senders whose nonces are to be checked, each with a measure of the work that is left.
-	Unsearched map[string]uint64 `cbor:"8,keyasint"`
+	// Unsearched are the senders whose nonces are to be checked, each with a measure of the work that is left:
+	// 1 before its search has begun, and more afterwards.
+	Unsearched table[string, uint64] `cbor:"8,keyasint"`
 	// Walks has the height below which whole blocks are still to be searched, by resource.
-	Walks map[string]uint64 `cbor:"9,keyasint"`
+	Walks table[string, uint64] `cbor:"9,keyasint"`
 	// Before is a sender's nonce before the follower's first block, if it was not zero.
-	Before map[string]uint64 `cbor:"10,keyasint"`
+	Before table[string, uint64] `cbor:"10,keyasint"`
 	// Kept is the nonce of a vault up to which its spends were found for View.KeepSpendsFrom.
-	Kept map[string]uint64 `cbor:"11,keyasint"`
+	Kept table[string, uint64] `cbor:"11,keyasint"`
 	// Turn is the number of the watched address whose nonce is checked next.
 	Turn uint64 `cbor:"12,keyasint"`
 
 	Audit audit `cbor:"13,keyasint"`
+}
+
+// table is a map that is encoded as a sorted list, because the codec allows a map only 1,024 entries.
+type table[K cmp.Ordered, V any] map[K]V
+
+type tableRow[K cmp.Ordered, V any] struct {
+	_     struct{} `cbor:",toarray"`
+	Key   K
+	Value V
+}
+
+func (t table[K, V]) MarshalCBOR() ([]byte, error) {
+	var rows []tableRow[K, V]
+	for _, key := range slices.Sorted(maps.Keys(t)) {
+		rows = append(rows, tableRow[K, V]{Key: key, Value: t[key]})
+	}
+	return ledger.Marshal(rows), nil
+}
+
+func (t *table[K, V]) UnmarshalCBOR(b []byte) error {
+	var rows []tableRow[K, V]
+	err := ledger.Unmarshal(b, &rows)
+	*t = make(table[K, V], len(rows))
+	for _, row := range rows {
+		(*t)[row.Key] = row.Value
+	}
+	return err
 }
 
 func (r *rollup) load(cur chains.Cursor) (s *rollupState, err error) {
@@ -59,7 +88,7 @@ func (r *rollup) load(cur chains.Cursor) (s *rollupState, err error) {
 	if s.Doubted == nil {
 		s.Doubted = map[uint64]string{}
 	}
-	for _, m := range []*map[string]uint64{&s.Unsearched, &s.Walks, &s.Before, &s.Kept} {
+	for _, m := range []*table[string, uint64]{&s.Unsearched, &s.Walks, &s.Before, &s.Kept} {
 		if *m == nil {
 			*m = map[string]uint64{}
 		}

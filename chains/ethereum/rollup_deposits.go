@@ -18,7 +18,9 @@ const (
 	// 66 MB a day for any number of addresses until the pause reaches maxScanPause, at 2,000 addresses.
 	scanPausePerAddress = 90 * time.Millisecond
 	// maxScanPause is 900 blocks on Base, so a longer pause would save no query.
-	maxScanPause = 3 * time.Minute
+	maxScanPause = 3 * surveyEvery
+	// rangeHitBlocks ends a range early. A range is lost as a whole, and anybody can send dust in every block.
+	rangeHitBlocks = 16
 )
 
 // planScan decides after a survey whether the logs up to the safe block are read now.
@@ -62,7 +64,17 @@ func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []stri
 	if err := r.checkHead(ctx, s); err != nil || s.Next != from {
 		return err
 	}
-	found, err := r.readRange(ctx, from, end.Height, addresses, w, nil)
+	hits, err := r.searchRange(ctx, from, end.Height, addresses, w)
+	if err != nil {
+		return err
+	}
+	head := end
+	if len(hits.heights) > rangeHitBlocks {
+		if head, err = r.headerAt(ctx, hits.heights[rangeHitBlocks-1]); err != nil {
+			return err
+		}
+	}
+	found, err := r.readHits(ctx, hits, from, head.Height, w)
 	if err != nil {
 		return err
 	}
@@ -72,8 +84,8 @@ func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []stri
 		return errReorganized
 	}
 	s.enter(found)
-	s.Advance(follow.Block{Height: end.Height, Hash: end.Hash})
-	s.HeadTime, r.head, r.headSince = end.Time, end.Hash, r.now()
+	s.Advance(follow.Block{Height: head.Height, Hash: head.Hash})
+	s.HeadTime, r.head, r.headSince = head.Time, head.Hash, r.now()
 	return nil
 }
 
@@ -82,7 +94,18 @@ var errReorganized = fmt.Errorf("%w: the best chain changed while it was being r
 // readBackward is a follow.RangeReader that leaves out the blocks at some heights.
 func (r *rollup) readBackward(ctx context.Context, s *rollupState, first, last uint64, addresses []string, w follow.Want, skip []uint64) (uint64, error) {
 	first = max(first, last-min(last, r.logLimits().blocks-1))
-	found, err := r.readRange(ctx, first, last, addresses, w, skip)
+	hits, err := r.searchRange(ctx, first, last, addresses, w)
+	if err != nil {
+		return 0, err
+	}
+	hits.heights = slices.DeleteFunc(hits.heights, func(height uint64) bool {
+		_, skipped := slices.BinarySearch(skip, height)
+		return skipped
+	})
+	if n := len(hits.heights); n > rangeHitBlocks {
+		first = hits.heights[n-rangeHitBlocks]
+	}
+	found, err := r.readHits(ctx, hits, first, last, w)
 	if err != nil {
 		return 0, err
 	}
@@ -106,40 +129,54 @@ func (s *rollupState) enter(found []follow.Found) {
 	}
 }
 
-// readRange returns the transfers to some addresses in a range. The logs only say which blocks to read: deposits
-// are taken from verified receipts. Transfers of unlisted tokens are never credited, so they are not verified.
-func (r *rollup) readRange(ctx context.Context, from, to uint64, addresses []string, w follow.Want, skip []uint64) (found []follow.Found, err error) {
-	hits, err := r.transfers(ctx, from, to, addresses)
+// rangeHits is what the logs say about a range.
+type rangeHits struct {
+	heights []uint64          // of the blocks that may have deposits, sorted
+	hashes  map[uint64]string // of those blocks; empty if the logs could not tell
+	ignored []follow.Found    // Transfers of unlisted tokens are never credited, so they are not verified.
+}
+
+// searchRange finds the transfers to some addresses in a range.
+func (r *rollup) searchRange(ctx context.Context, from, to uint64, addresses []string, w follow.Want) (hits rangeHits, err error) {
+	q, err := r.transfers(ctx, from, to, addresses)
 	if err != nil {
-		return nil, fmt.Errorf("logs: %w", err)
+		return hits, fmt.Errorf("logs: %w", err)
 	}
-	wanted := hits.crowded
-	for i := range hits.logs {
-		l := &hits.logs[i]
+	hits.hashes = q.crowded
+	for i := range q.logs {
+		l := &q.logs[i]
 		t, ok := parseTransfer(l)
 		switch _, listed := r.tokens[t.token]; {
 		case l.Removed || l.BlockNumber < from || l.BlockNumber > to:
-			return nil, fmt.Errorf("%w: a log belongs to another range", chains.ErrEndpoint)
+			return hits, fmt.Errorf("%w: a log belongs to another range", chains.ErrEndpoint)
 		case !ok || t.fits && t.amount.IsZero() || !w.Address(t.to, l.BlockNumber):
 		case listed && t.fits:
-			wanted[l.BlockNumber] = l.BlockHash.Hex()
+			hits.hashes[l.BlockNumber] = l.BlockHash.Hex()
 		default:
 			f := follow.Found{Block: follow.Block{Height: l.BlockNumber, Hash: l.BlockHash.Hex()}}
-			if err := r.enter(ctx, hits.logs[i:i+1], &f, w); err != nil {
-				return nil, err
+			if err := r.enter(ctx, q.logs[i:i+1], &f, w); err != nil {
+				return hits, err
 			}
-			found = append(found, f)
+			hits.ignored = append(hits.ignored, f)
 		}
 	}
-	for _, height := range slices.Sorted(maps.Keys(wanted)) {
-		if _, skipped := slices.BinarySearch(skip, height); skipped {
+	hits.heights = slices.Sorted(maps.Keys(hits.hashes))
+	return hits, nil
+}
+
+// readHits returns what the blocks from … to hold. The logs only say which of them to read: deposits are taken from
+// verified receipts.
+func (r *rollup) readHits(ctx context.Context, hits rangeHits, from, to uint64, w follow.Want) ([]follow.Found, error) {
+	found := slices.DeleteFunc(hits.ignored, func(f follow.Found) bool { return f.Height < from || f.Height > to })
+	for _, height := range hits.heights {
+		if height < from || height > to {
 			continue
 		}
-		b, err := r.block(ctx, height, wanted[height])
+		b, err := r.block(ctx, height, hits.hashes[height])
 		if err != nil {
 			return nil, err
 		}
-		if wanted[height] != "" && wanted[height] != b.Hash {
+		if hash := hits.hashes[height]; hash != "" && hash != b.Hash {
 			return nil, errReorganized
 		}
 		found = append(found, r.deposits(b, w))

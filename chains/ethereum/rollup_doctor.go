@@ -21,13 +21,16 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 	var latest, safe, final header
 	var head sample
 	if !run.Check("blocks", func() chains.Finding {
+		if _, err := r.Best(ctx); err != nil {
+			return probe.Result(probe.Named("eth_blockNumber", err), "")
+		}
 		found, err := r.headers(ctx, "finalized", "safe", "latest")
 		if err != nil {
 			return probe.Result(probe.Named("eth_getBlockByNumber", err), "")
 		}
 		final, safe, latest = found[0], found[1], found[2]
 		// The newest blocks may not have reached every node behind a load balancer.
-		b, err := r.block(ctx, max(safe.Height, latest.Height-min(latest.Height, chunkBlocks)), "")
+		b, err := r.block(ctx, latest.Height-min(latest.Height, 2), "")
 		if err != nil {
 			return probe.Result(err, "")
 		}
@@ -41,7 +44,7 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 	}) {
 		return
 	}
-	run.Check("sync", func() chains.Finding { return r.probeSync(ctx, sample{header: latest.full}, now) })
+	run.Check("sync", func() chains.Finding { return r.probeSync(ctx, head, now) })
 	run.Check("history", func() chains.Finding {
 		const advice = "Use a chain node that keeps the bodies, receipts and logs of this block and all later ones."
 		var follower chains.Cursor

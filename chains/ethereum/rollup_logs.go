@@ -3,8 +3,10 @@ package ethereum
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
@@ -55,6 +57,10 @@ func (r *rollup) transfers(ctx context.Context, from, to uint64, addresses []str
 		recipients[i] = common.HexToHash(a)
 	}
 	if err := q.collect(ctx, from, to, recipients, false); err != nil {
+		var slow net.Error
+		if errors.As(err, &slow) && slow.Timeout() && ctx.Err() == nil {
+			r.limits.blocks = max((to-from+1)/2, 1)
+		}
 		return nil, err
 	}
 	r.limits = q.limits

@@ -30,10 +30,12 @@ const (
 	// freshAnchor is how long an anchor is checked every noncesEvery. Afterwards it is checked with each survey.
 	freshAnchor = 5 * time.Minute
 	// vaultsEvery is the pause between two checks of the vaults for spends that the ledger has not planned.
-	vaultsEvery = 2 * time.Minute
-	// turnAddresses are checked with each finalized block, which makes 900 a day. This finds the foreign
-	// spends of deposit addresses that lower no balance.
-	turnAddresses = 4
+	vaultsEvery = 2 * surveyEvery
+	// turnAddresses are checked with each round through the balances, which makes about 900 a day. This
+	// finds the foreign spends of deposit addresses that lower no balance.
+	turnAddresses = 20
+	// maxWanted bounds the nonces of one sender that a step considers.
+	maxWanted = 1024
 	// maxSent bounds the transaction IDs that are remembered, which only save calls.
 	maxSent = 1024
 )
@@ -110,7 +112,7 @@ func (r *rollup) scheduleSenders(s *rollupState, v chains.View, surveyed bool) {
 // findSpends locates the spends of the senders that are due.
 func (r *rollup) findSpends(ctx context.Context, s *rollupState, v chains.View, surveyed bool, more func() bool) (err error) {
 	r.scheduleSenders(s, v, surveyed)
-	// A sender whose search is stuck has more than 1, and is tried again only after a survey.
+	// While something is stuck, a search that has begun continues only after a survey.
 	senders := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Unsearched)), func(a string) bool {
 		return s.Unsearched[a] > 1 && r.stuck != nil && !surveyed
 	})
@@ -138,9 +140,6 @@ func (r *rollup) findSpends(ctx context.Context, s *rollupState, v chains.View, 
 		}
 		if err := search.run(ctx, v, count, more); err != nil {
 			err = fmt.Errorf("spend of %s: %w", sender, err)
-			if ctx.Err() != nil || errors.Is(err, chains.ErrTransport) {
-				return err
-			}
 			s.Unsearched[sender], r.stuck = max(s.Unsearched[sender], 2), errors.Join(r.stuck, err)
 		}
 	}
@@ -186,13 +185,17 @@ func (q *nonceSearch) run(ctx context.Context, v chains.View, count uint64, more
 		all = min(all, kept)
 	}
 	var wanted []uint64
+	missing := func(nonce uint64) bool {
+		_, found := s.Spends[q.resource(nonce)]
+		return !found && nonce >= s.Before[q.sender]
+	}
 	for _, a := range v.Anchors {
-		if chain, sender, nonce, _ := parseResource(a.Name); chain == q.name && sender == q.sender && nonce < count {
+		if chain, sender, nonce, _ := parseResource(a.Name); chain == q.name && sender == q.sender && nonce < count && missing(nonce) {
 			hints[nonce], wanted = a.Height, append(wanted, nonce)
 		}
 	}
-	for nonce := all; nonce < count && len(wanted) < maxWanted; nonce++ {
-		if _, found := s.Spends[q.resource(nonce)]; !found && nonce >= s.Before[q.sender] {
+	for nonce := max(all, s.Before[q.sender]); nonce < count && len(wanted) < maxWanted; nonce++ {
+		if missing(nonce) {
 			wanted = append(wanted, nonce)
 		}
 	}
@@ -200,7 +203,7 @@ func (q *nonceSearch) run(ctx context.Context, v chains.View, count uint64, more
 	slices.Sort(wanted)
 	wanted = slices.Compact(wanted)
 	for i, nonce := range slices.Backward(wanted) {
-		if _, found := s.Spends[q.resource(nonce)]; found || nonce < s.Before[q.sender] {
+		if !missing(nonce) {
 			continue
 		}
 		left, err := q.locate(ctx, nonce, hints[nonce])
@@ -218,9 +221,6 @@ func (q *nonceSearch) run(ctx context.Context, v chains.View, count uint64, more
 	}
 	return nil
 }
-
-// maxWanted bounds the nonces of one sender that a step considers.
-const maxWanted = 1024
 
 func (q *nonceSearch) resource(nonce uint64) string {
 	return ledger.NonceAnchor(q.name, q.sender, nonce)
