@@ -45,6 +45,7 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 			outflow = "/v1/outflows/" + number(id)
 		}
 	}
+	holding := "?chain=eth&token=" + apitest.UnlistedToken + "&address=" + w.SendUnlisted(borrower, "eth", 1)
 	w.FoldRoot()                // a proof is under one
 	paths := map[string]string{ // a route to a path that answers 200
 		"/healthz": "/healthz", "/readyz": "/readyz",
@@ -58,7 +59,9 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 		"/v1/members": "/v1/members", "/v1/offers": "/v1/offers", "/v1/outflows": "/v1/outflows", "/v1/outflows/{id}": outflow, "/v1/outflows/{id}/why": outflow + "/why",
 		"/v1/pools": "/v1/pools", "/v1/pools/{id}": "/v1/pools/btc", "/v1/pools/{id}/history": "/v1/pools/btc/history", "/v1/requests/{id}": request, "/v1/requests/{id}/why": request + "/why",
 		"/v1/search": "/v1/search?q=" + borrower, "/v1/sessions": "/v1/sessions", "/v1/status": "/v1/status", "/v1/votes": "/v1/votes",
-		"/v1/treasury": "/v1/treasury", "/v1/float-offers": "/v1/float-offers",
+		"/v1/accounts/{id}/unlisted-tokens": account + "/unlisted-tokens", "/v1/accounts/{id}/token-balance": account + "/token-balance" + holding,
+		"/v1/accounts/{id}/token-return": account + "/token-return" + holding,
+		"/v1/treasury":                   "/v1/treasury", "/v1/float-offers": "/v1/float-offers",
 		"/v1/wallets/{wallet}": "/v1/wallets/" + w.wallet.SignerBTC().ID().String(),
 	}
 	_, _, doc := w.get("/openapi.json")
