@@ -196,7 +196,7 @@ func (w *wholeWorld) returnMany() {
 }
 
 // returnThief has a token take the listed tokens that arrive during its return. More arrive afterwards, and
-// members check custody.
+// it may take those as well. No solvency check may miss them.
 func (w *wholeWorld) returnThief() {
 	u := w.user()
 	from, ok := w.requestReturn(u, w.feePool(u), thievingToken)
@@ -208,6 +208,16 @@ func (w *wholeWorld) returnThief() {
 	w.settle()
 	w.reportBalance(token, address.RoleHot, fixed.Int{}, fixed.Int{})
 	w.transfer(from, token, w.worth(token, pickOne[uint64](w, 1, 300, 20_000)))
+	at := address.OnNetwork(from.Chain, from.Address)
+	if _, robbed := w.returns.robbed[at]; robbed && w.oneIn(2) {
+		w.note("   the token has obtained an allowance, and takes these too")
+		w.returns.robbed[at] = fixed.Int{}
+	}
+	asset, _ := w.s.Asset(token)
+	checks, _ := w.s.ChecksAt(token, w.heights[from.Chain])
+	for _, c := range checks {
+		w.checkCountedAddresses(asset, c)
+	}
 }
 
 // disturbReturn has something happen while a return waits for its gas, or after it is planned.
@@ -332,13 +342,20 @@ func (w *wholeWorld) watchTokenReturn(b Batch, a Attempt, f FinalFact) (check fu
 	}
 }
 
-// checkReturningAddresses verifies that exactly the addresses with an open return are occupied by one.
+// checkReturningAddresses verifies that exactly the addresses with an open return are occupied by one, and
+// that only a sweep occupies an address whose return has ended.
 func (w *wholeWorld) checkReturningAddresses() {
 	if w.returns.open == nil {
 		return
 	}
+	occupants := map[string]uint64{}
+	for _, o := range w.s.Outflows.All() {
+		if a, _ := w.s.Asset(o.Asset); (o.Kind == OutflowSweep || o.Kind == OutflowReturn) && o.State != Paid && o.State != Refunded {
+			occupants[address.OnNetwork(a.Chain, o.From)]++
+		}
+	}
 	for at, from := range CustodyOf(w.s).Senders.All() {
-		if open := w.returns.open[at] != 0; open != (from.Returned == math.MaxUint64) || open && from.Open != 1 {
+		if open := w.returns.open[at] != 0; open != (from.Returned == math.MaxUint64) || from.Returned != 0 && from.Open != occupants[at] {
 			w.fail("an address is wrong about its return", "%s has the return %d: %+v", at, w.returns.open[at], from)
 		}
 	}

@@ -94,7 +94,7 @@ var wholeTopics = [][]wholeOperation{
 // wholeNetworkTopic is part of every run that has a further EVM network.
 var wholeNetworkTopic = []wholeOperation{
 	(*wholeWorld).depositOnBoth, (*wholeWorld).moveDataFee, (*wholeWorld).exceedDataFee, (*wholeWorld).stallFinality,
-	(*wholeWorld).listNetwork, (*wholeWorld).disturbReturn,
+	(*wholeWorld).listNetwork, (*wholeWorld).disturbReturn, (*wholeWorld).returnThief,
 }
 
 // wholeSteps is the number of operations in a run.
