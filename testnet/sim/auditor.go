@@ -339,7 +339,8 @@ func (a *auditor) event(e ledger.Event) error {
 		return fmt.Errorf("event %s: %s: %s", e.Name, e.Asset, e.Note) // nobody robbed us
 	case "hold":
 		b, _ := st.Batches.Get(e.Batch)
-		if _, _, silent := a.silent(b); !silent {
+		first, _ := st.Outflows.Get(b.Outflows[0])
+		if _, _, silent := a.silent(b); !silent || first.Return != nil {
 			return fmt.Errorf("event hold: %s", e.Note)
 		}
 		a.s.rep.Holds++
@@ -513,8 +514,8 @@ func (a *auditor) unpaid(id, batch uint64) error {
 		a.gone("btc", a.part(id, batch, t.fee))
 	}
 	if asset.IsNative() && o.Account != "" {
-		var users fixed.Int
-		if !a.signed[o.TxID].Cancels() {
+		var users fixed.Int // The user pays for a revert, and for the cancel of a payout that has lost its collateral.
+		if b, _ := a.s.reference.Batches.Get(batch); !a.signed[o.TxID].Cancels() || b.Cancel == "" && o.State == ledger.Refunded {
 			users = o.MaxFee
 		}
 		a.goneAsGas(o, users)

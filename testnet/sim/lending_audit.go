@@ -104,10 +104,16 @@ func (a *auditor) gained(o *observed, id ledger.AccountID, pool string) *big.Rat
 type seizure struct {
 	repaid, seized, fee fixed.Int
 	withdrawn           fixed.Int // by the liquidator, in the same command
+
+	supplied map[string]fixed.Int // by pool: the borrower's held funds that became supply before the seizure
 }
 
 func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
+	supplied := map[string]fixed.Int{}
 	for _, e := range events {
+		if e.Name == "suspense-applied" && e.Note == "supply" {
+			supplied[e.Asset] = add(supplied[e.Asset], fixed.MustParse(e.Amount))
+		}
 		if e.Name != ledger.EventLiquidated {
 			continue
 		}
@@ -115,7 +121,7 @@ func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
 		if err != nil {
 			return z, err
 		}
-		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee}
+		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee, supplied: supplied}
 		if o, ok := a.outflowRecord(e.Outflow); ok {
 			z.withdrawn = o.Gross
 		}
@@ -194,6 +200,7 @@ func (a *auditor) borrowerBooked(o *observed, borrower ledger.AccountID, z seizu
 	equity, writeOff := new(big.Rat), false
 	for _, pool := range a.s.pools {
 		want, got := positionIn(o.before, borrower, pool), positionIn(a.s.reference, borrower, pool)
+		want.Supplied = add(want.Supplied, z.supplied[pool])
 		if pool == o.CollateralPool {
 			want.Supplied = must(fixed.Sub(want.Supplied, z.seized.Min(want.Supplied)))
 		}
