@@ -30,6 +30,9 @@ func TestNetworks(t *testing.T) {
 		{"overlap", rotationDuringRecovery},
 		{"theft", theft},
 		{"floats", feesRefillTheFloat},
+		{"base", networksDemo("base")},
+		{"arbitrum", networksDemo("arbitrum")},
+		{"rollup", rollupByVote},
 		{"tutorial", tutorial},
 		{"manual", manualLeadsToTheFirstLoan},
 	} {

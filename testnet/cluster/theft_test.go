@@ -14,11 +14,11 @@ import (
 )
 
 // runDemo runs a demo in a new directory and decodes its last line. It calls rests when the demo prints restsAt.
-func runDemo(t *testing.T, name, restsAt string, rests func(), result any) (dir string) {
+func runDemo(t *testing.T, name, restsAt string, rests func(), result any, flags ...string) (dir string) {
 	dir = filepath.Join(t.TempDir(), "net")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
-	c := command(ctx, "testnet", "--demo="+name, "--json", "--dir", dir)
+	c := command(ctx, append([]string{"testnet", "--demo=" + name, "--json", "--dir", dir}, flags...)...)
 	c.Stderr = writerFunc(func(b []byte) (int, error) {
 		if bytes.Contains(b, []byte(restsAt)) {
 			rests()
