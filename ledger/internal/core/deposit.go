@@ -59,8 +59,11 @@ const (
 // A deposit's id is TRANSACTION:POSITION, SIGNATURE/ACCOUNT or LEDGER/BLOCK. The id of an ether
 // deposit, ADDRESS@HEIGHT, names no transaction and is returned unchanged.
 func DepositTransaction(id string) string {
-	if !strings.Contains(id, "@") {
-		_, id = address.CutNetwork(id)
+	if chain, rest := address.CutNetwork(id); chain != Ethereum {
+		if strings.Contains(rest, "@") {
+			return id
+		}
+		id = rest
 	}
 	before, after, _ := strings.Cut(id, "/")
 	if _, err := strconv.ParseUint(after, 10, 64); err == nil {
