@@ -69,6 +69,10 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 
 // classify says why a node refused tx; nil: it has it.
 func (c *Chain) classify(ctx context.Context, tx *types.Transaction, refusal error) (class, err error) {
+	// A sequencer's pool can count in the pending nonce although the chain node cannot find the transaction.
+	if c.rollup != nil && strings.Contains(strings.ToLower(refusal.Error()), "already known") {
+		return nil, nil
+	}
 	var known json.RawMessage
 	if err := c.rpc.CallContext(ctx, &known, "eth_getTransactionByHash", tx.Hash()); err != nil {
 		return nil, err
@@ -97,8 +101,6 @@ func (c *Chain) classify(ctx context.Context, tx *types.Transaction, refusal err
 	if c.rollup != nil {
 		// The sequencer has the pool, if there is one, and the chain node only passes its answer on.
 		switch text := strings.ToLower(refusal.Error()); {
-		case strings.Contains(text, "already known"):
-			return nil, nil
 		case strings.Contains(text, "nonce too low"):
 			return chains.ErrAnchorSpent, nil
 		case strings.Contains(text, "underpriced"), strings.Contains(text, "intrinsic gas too low"): // Arbitrum's data fee has risen.

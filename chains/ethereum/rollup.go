@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // A rollup has too many blocks to read them all. Its follower finds deposits in the logs of ranges of safe blocks
@@ -30,6 +31,8 @@ const (
 	surveyEvery = 59 * time.Second
 	// noncesEvery is the pause between two checks whether a new transaction has been mined.
 	noncesEvery = 14 * time.Second
+	// retryEvery is the pause after a transient error in work on older blocks.
+	retryEvery = 4 * time.Second
 	// localFinality tells a development chain, which is followed without pauses, from a public rollup. The
 	// latter cannot finalize a block faster than Ethereum does, in 13 minutes.
 	localFinality = 5 * time.Minute
@@ -59,7 +62,8 @@ type rollup struct {
 	nonces    nonceSchedule
 	limits    logLimits
 	estimated map[estimateKey]*ledger.GasReport // nil: the endpoint gave no estimate
-	stuck     error                             // why backward work could not proceed
+	backward  setback                           // of the audit and the rescans
+	locating  setback                           // of the search for spends
 }
 
 // survey is what the endpoint last said about the newest blocks and the fees.
@@ -75,6 +79,33 @@ func (r *rollup) due(since time.Time, pause time.Duration) bool {
 	return !r.public.Load() || waited >= pause || waited < 0
 }
 
+// setback is the last failure of work on older blocks. Such work never fails a step, and stays pending.
+type setback struct {
+	err         error
+	first, last time.Time // of the failures in a row
+}
+
+// note records the result of an attempt.
+func (b *setback) note(now time.Time, err error) {
+	if b.err == nil {
+		b.first = now
+	}
+	b.err, b.last = err, now
+}
+
+// stuck returns the error, unless it is transient and has not lasted for a minute yet.
+func (b setback) stuck() error {
+	if follow.Transient(b.err) && b.last.Sub(b.first) < surveyEvery {
+		return nil
+	}
+	return b.err
+}
+
+// retries reports whether work may go on in this step. Work that is stuck waits for the next survey.
+func (r *rollup) retries(b setback, surveyed bool) bool {
+	return b.err == nil || surveyed || b.stuck() == nil && r.due(b.last, retryEvery)
+}
+
 func (r *rollup) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o chains.Observations, _ chains.Cursor, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,6 +116,7 @@ func (r *rollup) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o
 	s.Begin(v.First)
 	s.prune(v) // Pruning first ensures that everything a step finds is shown at least once.
 	s.Admit(v, r.param.Start)
+	s.Audit.list(r.tokens, s.Next)
 	if err = r.step(ctx, s, v); err == nil {
 		o, err = r.observe(ctx, s, v)
 	}
@@ -111,7 +143,7 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 		if err := r.checkBranch(ctx, s, v); err != nil {
 			return err
 		}
-		r.stuck, r.estimated = nil, nil
+		r.estimated = nil
 		r.planScan(s, v)
 	}
 	scanning := s.behind() > 0
@@ -123,14 +155,15 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 			return fmt.Errorf("finalized block: %w", err)
 		}
 	}
-	// Work on older blocks never fails a step. It stays pending, and is tried again after the next survey.
-	if r.stuck == nil {
-		r.stuck = errors.Join(r.audit(ctx, s, v, r.budget()), s.RescanRanges(v, r.budget(),
-			func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
-				return r.readBackward(ctx, s, first, last, addresses, w, nil)
-			}))
+	if r.retries(r.backward, surveyed) {
+		err := r.audit(ctx, s, v, r.budget())
+		more := r.budget()
+		err = errors.Join(err, s.RescanRanges(v, more, func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
+			return r.readBackward(ctx, s, first, last, addresses, w, nil, more)
+		}))
+		r.backward.note(r.now(), err)
 	}
-	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()))
+	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()), s.CheckSize())
 }
 
 // budget returns a function that reports whether one kind of work may go on in this step.
@@ -157,14 +190,19 @@ func (r *rollup) takeSurvey(ctx context.Context) error {
 			r.advanced = next.at
 		}
 	}
-	// Without fee reports, the ledger plans nothing on the network and protects its borrowers.
-	if next.at.Sub(r.advanced) < stalledAfter {
+	// Without fee reports, the ledger plans nothing on the network and protects its borrowers. Nitro makes no
+	// blocks without traffic, so a chain that has finalized all of its blocks may only be quiet.
+	quiet := r.param.Kind == address.KindNitro && next.final.Hash == next.latest.Hash
+	if quiet || next.at.Sub(r.advanced) < stalledAfter {
 		if next.fee, err = r.feeReport(ctx, next.latest); err != nil {
 			return fmt.Errorf("fee: %w", err)
 		}
 	}
 	r.survey = next
 	lag := next.latest.made().Sub(next.final.made())
+	if quiet && r.public.Load() {
+		return nil // Its finality has caught up, but is no faster than before.
+	}
 	if lag < localFinality || next.final.Height == 0 && next.latest.Height < rangeBlocks {
 		r.seenLocal = next.at
 	}
@@ -175,12 +213,12 @@ func (r *rollup) takeSurvey(ctx context.Context) error {
 // observe builds the chain view. It sends requests only for balances and estimates that are not known yet.
 func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o chains.Observations, err error) {
 	o = s.Observe(r.name, s.behind())
-	o.Stuck = r.stuck
+	o.Stuck = errors.Join(r.backward.stuck(), r.locating.stuck())
 	for _, left := range s.Unsearched {
 		o.Again, o.Scanned = o.Again+left, nil
 	}
-	if a := s.Audit; len(a.Changed) > 0 {
-		o.Again, o.Scanned = o.Again+a.Upto-a.From, nil
+	if a := s.Audit; a.left() > 0 {
+		o.Again, o.Scanned = o.Again+a.left(), nil
 	}
 	maps.Copy(o.Blocks, s.Doubted)
 	maps.DeleteFunc(o.Blocks, func(_ uint64, hash string) bool { return hash == "" })

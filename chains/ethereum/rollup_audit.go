@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 )
 
 // An empty list of logs proves nothing, and nonces are too expensive to read for all addresses. So the follower goes
-// through the balances of all addresses at the finalized block. Where one differs from the last round, it checks the
-// address's nonce, and reads the logs since then again for that address.
+// through the balances of all addresses at the finalized block. Where one has fallen, it checks the address's nonce.
+// Where one may hide a deposit, it reads the logs since the last round again for that address.
 
 // auditEvery is the chain time between two rounds. A spend that a round reveals is then less than an hour old, so
 // the chain node still has the state to locate it.
@@ -32,15 +33,45 @@ type audit struct {
 
 	Held []holding `cbor:"6,keyasint"` // the balances that were not zero, sorted
 
-	// The logs of the blocks From … Upto−1 are still to be read for the Changed addresses.
+	// The logs of the blocks Lowest … Upto−1 are still to be read for the Changed addresses.
 	Changed []string `cbor:"7,keyasint"`
 	Upto    uint64   `cbor:"8,keyasint"`
+	Lowest  uint64   `cbor:"9,keyasint"`
+
+	// Tokens is From for each listed token, by asset. A round does not cover the assets whose balances it Missed.
+	Tokens table[string, uint64] `cbor:"10,keyasint"`
+	Missed []string              `cbor:"11,keyasint"`
 }
 
 type holding struct {
 	_            struct{} `cbor:",toarray"`
 	Owner, Token string
 	Amount       fixed.Int
+	Nonce        uint64 // the owner's next nonce in the ledger, or sending
+}
+
+// sending marks a balance that was read while its owner had a transaction that was not settled.
+const sending = math.MaxUint64
+
+// list makes the audit of a newly listed token begin at the first block whose logs are read for it. Looking further back
+// would depend on the time of this member's last round, and could credit a transfer that the cluster has returned.
+func (a *audit) list(tokens map[string]string, next uint64) {
+	known := a.Tokens
+	a.Tokens = make(table[string, uint64], len(tokens))
+	for _, asset := range tokens {
+		a.Tokens[asset] = next
+		if from, ok := known[asset]; ok {
+			a.Tokens[asset] = from
+		}
+	}
+}
+
+// left returns how many blocks are still to be read for the changed addresses.
+func (a *audit) left() uint64 {
+	if len(a.Changed) == 0 {
+		return 0
+	}
+	return a.Upto - min(a.Upto, a.Lowest)
 }
 
 func (a *audit) find(owner, token string) (int, bool) {
@@ -49,26 +80,38 @@ func (a *audit) find(owner, token string) (int, bool) {
 	})
 }
 
-// record stores a balance, and reports whether it differs from the stored one.
-func (a *audit) record(owner, token string, amount fixed.Int) (changed bool) {
-	i, held := a.find(owner, token)
+// record stores a balance, and returns the previous one.
+func (a *audit) record(h holding) (before holding) {
+	i, held := a.find(h.Owner, h.Token)
+	if held {
+		before = a.Held[i]
+	}
 	switch {
-	case held && amount.IsZero():
+	case held && h.Amount.IsZero():
 		a.Held = slices.Delete(a.Held, i, i+1)
 	case held:
-		changed, a.Held[i].Amount = a.Held[i].Amount != amount, amount
-		return changed
-	case amount.IsZero():
-		return false
-	default:
-		a.Held = slices.Insert(a.Held, i, holding{Owner: owner, Token: token, Amount: amount})
+		a.Held[i] = h
+	case !h.Amount.IsZero():
+		a.Held = slices.Insert(a.Held, i, h)
 	}
-	return true
+	return before
 }
 
-// forget makes every balance of an address count as changed. After a sweep, a missed deposit could restore the old one.
-func (a *audit) forget(owner string) {
-	a.Held = slices.DeleteFunc(a.Held, func(h holding) bool { return h.Owner == owner })
+// settledNonce returns holding.Nonce for an address.
+func (s *rollupState) settledNonce(v chains.View, owner string) (next uint64) {
+	owns := func(resource string) bool { _, sender, _, _ := parseResource(resource); return sender == owner }
+	if slices.ContainsFunc(v.Anchors, func(a chains.Anchor) bool { return owns(a.Name) }) {
+		return sending
+	}
+	for name, p := range s.Spends {
+		if p.Height >= s.Audit.From && owns(name) {
+			return sending
+		}
+	}
+	if v.Sequence != nil {
+		next, _ = v.Sequence(owner)
+	}
+	return next
 }
 
 // audit continues the round, or begins one that is due.
@@ -84,6 +127,7 @@ func (r *rollup) audit(ctx context.Context, s *rollupState, v chains.View, more 
 			return nil
 		}
 		a.From, a.Began, a.Time, a.Next, a.Open = max(a.From, s.floor()), s.Final, s.FinalTime, 0, true
+		a.Missed = nil
 		s.takeTurn(v)
 	}
 	if len(a.Changed) == 0 && a.Next < s.Known {
@@ -94,11 +138,11 @@ func (r *rollup) audit(ctx context.Context, s *rollupState, v chains.View, more 
 			return nil
 		}
 	}
-	for first := true; len(a.Changed) > 0 && a.Upto > a.From; first = false {
+	for first := true; a.left() > 0; first = false {
 		if !first && !more() {
 			return nil
 		}
-		lowest, err := r.readBackward(ctx, s, a.From, a.Upto-1, a.Changed, s.Want(v), s.Entered)
+		lowest, err := r.readBackward(ctx, s, a.Lowest, a.Upto-1, a.Changed, s.Want(v), a, more)
 		if err != nil {
 			return fmt.Errorf("search for missed deposits: %w", err)
 		}
@@ -106,6 +150,11 @@ func (r *rollup) audit(ctx context.Context, s *rollupState, v chains.View, more 
 	}
 	if a.Changed = nil; a.Next >= s.Known {
 		a.From, a.Open = a.Began+1, false
+		for asset, from := range a.Tokens {
+			if !slices.Contains(a.Missed, asset) {
+				a.Tokens[asset] = max(from, a.From)
+			}
+		}
 	}
 	return nil
 }
@@ -124,16 +173,26 @@ func (r *rollup) compareBalances(ctx context.Context, s *rollupState, v chains.V
 		if err != nil && (token == "" || errors.Is(err, chains.ErrTransport)) {
 			return err
 		}
-		balances[token] = amounts // A token that fails has none, and does not stop the others.
+		if err != nil && !slices.Contains(a.Missed, r.tokens[token]) {
+			a.Missed = append(a.Missed, r.tokens[token]) // A token that fails does not stop the others.
+		}
+		balances[token] = amounts
 	}
+	a.Lowest = s.Final + 1
 	for token, amounts := range balances {
 		for i, amount := range amounts {
-			before, held := a.find(owners[i], token)
-			if held && amount.Less(a.Held[before].Amount) {
-				s.Unsearched[owners[i]] = 1
+			h := holding{Owner: owners[i], Token: token, Amount: amount}
+			hasTokens := token != "" && !amount.IsZero()
+			if hasTokens {
+				h.Nonce = s.settledNonce(v, h.Owner)
 			}
-			if a.record(owners[i], token, amount) && token != "" && !amount.IsZero() {
-				a.Changed = append(a.Changed, owners[i])
+			before := a.record(h)
+			if amount.Less(before.Amount) {
+				s.Unsearched[h.Owner] = max(s.Unsearched[h.Owner], 1)
+			}
+			// After a sweep, a missed deposit can restore the old balance.
+			if hasTokens && (h != before || h.Nonce == sending) {
+				a.Changed, a.Lowest = append(a.Changed, h.Owner), min(a.Lowest, a.Tokens[r.tokens[token]])
 			}
 		}
 	}

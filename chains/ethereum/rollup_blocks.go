@@ -90,11 +90,29 @@ func (r *rollup) headers(ctx context.Context, tags ...string) ([]header, error) 
 
 // headerAt returns the block of the best chain at a height.
 func (r *rollup) headerAt(ctx context.Context, height uint64) (header, error) {
-	found, err := r.headers(ctx, hexutil.EncodeUint64(height))
+	found, err := r.headersAt(ctx, []uint64{height})
 	if err != nil {
-		return header{}, fmt.Errorf("block %d: %w", height, err)
+		return header{}, err
 	}
-	return found[0], found[0].checkHeight(height)
+	return found[0], nil
+}
+
+// headersAt returns the blocks of the best chain at some heights.
+func (r *rollup) headersAt(ctx context.Context, heights []uint64) ([]header, error) {
+	tags := make([]string, len(heights))
+	for i, height := range heights {
+		tags[i] = hexutil.EncodeUint64(height)
+	}
+	found, err := r.headers(ctx, tags...)
+	if err != nil {
+		return nil, fmt.Errorf("block %d: %w", heights[0], err)
+	}
+	for i, h := range found {
+		if err := h.checkHeight(heights[i]); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
 }
 
 func (h header) checkHeight(height uint64) error {
@@ -117,7 +135,6 @@ type rollupTx struct {
 	id      common.Hash
 	raw     []byte
 	decoded *types.Transaction // nil for a type that Ethereum does not have
-	from    common.Address     // as the endpoint names it
 	receipt rollupReceipt
 }
 
@@ -161,73 +178,119 @@ func (c *blockCache) add(b *rollupBlock) {
 	}
 }
 
-// block returns the verified block of the best chain at a height. If the caller expects a hash, and that block
-// was verified recently, only the header is downloaded.
+// block returns the verified block of the best chain at a height. The caller may expect a hash.
 func (r *rollup) block(ctx context.Context, height uint64, expected string) (*rollupBlock, error) {
-	if b := r.verified.get(expected); b != nil {
-		if stays, err := r.has(ctx, height, expected); stays || err != nil {
-			return b, err
+	blocks, err := r.blocksAt(ctx, []uint64{height}, map[uint64]string{height: expected})
+	if err != nil {
+		return nil, err
+	}
+	return blocks[0], nil
+}
+
+// blocksAt returns the verified blocks of the best chain at some heights. If the caller expects a hash, and that block
+// was verified recently, only the header is downloaded.
+func (r *rollup) blocksAt(ctx context.Context, heights []uint64, expected map[uint64]string) ([]*rollupBlock, error) {
+	cached := slices.DeleteFunc(slices.Clone(heights), func(height uint64) bool { return r.verified.get(expected[height]) == nil })
+	current, err := r.headersAt(ctx, cached)
+	if err != nil {
+		return nil, err
+	}
+	found := map[uint64]*rollupBlock{}
+	for _, h := range current {
+		found[h.Height] = r.verified.get(h.Hash)
+	}
+	missing := slices.DeleteFunc(slices.Clone(heights), func(height uint64) bool { return found[height] != nil })
+	fresh, err := r.download(ctx, missing)
+	if err != nil {
+		return nil, fmt.Errorf("blocks %v: %w", missing, err)
+	}
+	for _, b := range fresh {
+		found[b.Height] = b
+		r.verified.add(b)
+	}
+	blocks := make([]*rollupBlock, len(heights))
+	for i, height := range heights {
+		blocks[i] = found[height]
+	}
+	return blocks, nil
+}
+
+// download fetches and verifies blocks in three batches: the bodies, the bytes of foreign transactions, and the receipts.
+func (r *rollup) download(ctx context.Context, heights []uint64) ([]*rollupBlock, error) {
+	raw := make([]json.RawMessage, len(heights))
+	var batch []rpc.BatchElem
+	for i, height := range heights {
+		batch = append(batch, rpc.BatchElem{Method: "eth_getBlockByNumber", Args: []any{hexutil.Uint64(height), true}, Result: &raw[i]})
+	}
+	if err := r.rpc.ask(ctx, &r.whole, batch); err != nil {
+		return nil, err
+	}
+	blocks, encoded := make([]*rollupBlock, len(heights)), make([]encodedList, len(heights))
+	receipts := make([][]rollupReceipt, len(heights))
+	var foreign rawRequests
+	batch = nil
+	for i, height := range heights {
+		h, err := parseHeader(raw[i])
+		if err = cmp.Or(err, h.checkHeight(height)); err != nil {
+			return nil, err
+		}
+		if encoded[i], err = foreign.encode(h, raw[i]); err != nil {
+			return nil, err
+		}
+		if blocks[i] = (&rollupBlock{header: h}); len(encoded[i]) > 0 {
+			batch = append(batch, rpc.BatchElem{Method: "eth_getBlockReceipts", Args: []any{h.Hash}, Result: &receipts[i]})
 		}
 	}
-	b, err := r.download(ctx, height)
-	if err != nil {
-		return nil, fmt.Errorf("block %d: %w", height, err)
+	// Some providers offer only the second method, which needs an index that a chain node may not keep for old blocks.
+	if err := r.askAll(ctx, foreign.byIndex); err != nil {
+		if rateLimited(err) || r.askAll(ctx, foreign.byHash) != nil {
+			return nil, fmt.Errorf("eth_getRawTransactionByBlockHashAndIndex: %w", err)
+		}
 	}
-	r.verified.add(b)
-	return b, nil
+	if err := r.rpc.ask(ctx, &r.whole, batch); err != nil {
+		return nil, fmt.Errorf("eth_getBlockReceipts: %w", err)
+	}
+	for i, b := range blocks {
+		if err := b.addTransactions(encoded[i]); err != nil {
+			return nil, err
+		}
+		if err := r.addReceipts(ctx, b, receipts[i]); err != nil {
+			return nil, err
+		}
+	}
+	return blocks, nil
 }
 
-func (r *rollup) download(ctx context.Context, height uint64) (*rollupBlock, error) {
-	raw, err := r.blocks(ctx, height, height)
-	if err != nil {
-		return nil, err
-	}
-	b := new(rollupBlock)
-	if b.header, err = parseHeader(raw[0]); err != nil {
-		return nil, err
-	}
-	if err := b.checkHeight(height); err != nil {
-		return nil, err
-	}
-	if err := r.addTransactions(ctx, b, raw[0]); err != nil {
-		return nil, err
-	}
-	return b, r.addReceipts(ctx, b)
-}
+// rawRequests are two alternative batches that fetch the bytes of the same transactions.
+type rawRequests struct{ byIndex, byHash []rpc.BatchElem }
 
-// addTransactions verifies a block's transactions. Those that go-ethereum cannot encode are fetched as bytes, so
-// a new type needs no change here.
-func (r *rollup) addTransactions(ctx context.Context, b *rollupBlock, raw json.RawMessage) error {
+// encode returns the bytes of a block's transactions. Those that go-ethereum cannot encode are left for the requests
+// to fill in, so a new type needs no change here.
+func (q *rawRequests) encode(h header, raw json.RawMessage) (encodedList, error) {
 	var body struct{ Transactions []json.RawMessage }
 	if err := json.Unmarshal(raw, &body); err != nil {
-		return fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
+		return nil, fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
 	}
-	b.txs = make([]rollupTx, len(body.Transactions))
-	encoded := make(encodedList, len(b.txs))
-	var byIndex, byHash []rpc.BatchElem
+	encoded := make(encodedList, len(body.Transactions))
 	for i, text := range body.Transactions {
-		var named struct {
-			Hash common.Hash
-			From common.Address
-		}
+		var named struct{ Hash common.Hash }
 		if err := json.Unmarshal(text, &named); err != nil {
-			return fmt.Errorf("%w: transaction %d: %w", chains.ErrEndpoint, i, err)
+			return nil, fmt.Errorf("%w: transaction %d: %w", chains.ErrEndpoint, i, err)
 		}
-		b.txs[i].from = named.From
 		if tx := new(types.Transaction); tx.UnmarshalJSON(text) == nil && tx.Hash() == named.Hash {
 			if encoded[i], _ = tx.MarshalBinary(); len(encoded[i]) > 0 {
 				continue
 			}
 		}
-		byIndex = append(byIndex, rpc.BatchElem{Method: "eth_getRawTransactionByBlockHashAndIndex", Args: []any{b.Hash, hexutil.Uint(i)}, Result: &encoded[i]})
-		byHash = append(byHash, rpc.BatchElem{Method: "eth_getRawTransactionByHash", Args: []any{named.Hash}, Result: &encoded[i]})
+		q.byIndex = append(q.byIndex, rpc.BatchElem{Method: "eth_getRawTransactionByBlockHashAndIndex", Args: []any{h.Hash, hexutil.Uint(i)}, Result: &encoded[i]})
+		q.byHash = append(q.byHash, rpc.BatchElem{Method: "eth_getRawTransactionByHash", Args: []any{named.Hash}, Result: &encoded[i]})
 	}
-	// Some providers offer only the second method, which needs an index that a chain node may not keep for old blocks.
-	if err := r.askAll(ctx, byIndex); err != nil {
-		if rateLimited(err) || r.askAll(ctx, byHash) != nil {
-			return fmt.Errorf("eth_getRawTransactionByBlockHashAndIndex: %w", err)
-		}
-	}
+	return encoded, nil
+}
+
+// addTransactions verifies a block's transactions.
+func (b *rollupBlock) addTransactions(encoded encodedList) error {
+	b.txs = make([]rollupTx, len(encoded))
 	if slices.ContainsFunc(encoded, func(tx hexutil.Bytes) bool { return len(tx) == 0 }) {
 		return fmt.Errorf("%w: it lacks a transaction of the block", chains.ErrBehind)
 	}
@@ -253,13 +316,9 @@ func (r *rollup) askAll(ctx context.Context, batch []rpc.BatchElem) error {
 }
 
 // addReceipts verifies a block's receipts.
-func (r *rollup) addReceipts(ctx context.Context, b *rollupBlock) error {
+func (r *rollup) addReceipts(ctx context.Context, b *rollupBlock, receipts []rollupReceipt) error {
 	if len(b.txs) == 0 {
 		return nil
-	}
-	var receipts []rollupReceipt
-	if err := r.rpc.CallContext(ctx, &receipts, "eth_getBlockReceipts", b.Hash); err != nil {
-		return fmt.Errorf("eth_getBlockReceipts: %w", transport(err))
 	}
 	if len(receipts) == 0 {
 		return errNoReceipt

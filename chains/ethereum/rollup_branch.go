@@ -112,9 +112,6 @@ func (r *rollup) checkHead(ctx context.Context, s *rollupState) error {
 	}
 	s.HeadTime, s.Target = s.FinalTime, r.survey.safe.end()
 	kept, _ := slices.BinarySearch(s.Entered, s.Next)
-	for _, height := range s.Entered[kept:] {
-		s.Doubted[height] = ""
-	}
 	s.Entered = s.Entered[:kept]
 	for id, f := range s.Inflows {
 		if f.Height >= s.Next {

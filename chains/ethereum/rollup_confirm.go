@@ -20,15 +20,18 @@ type confirmations struct {
 	facts     map[confirmedFact]bool
 }
 
-// confirmedFact is a spend, or only the block of a deposit.
+// confirmedFact is a block, or a spend of which the block's hash does not prove everything.
 type confirmedFact struct {
-	txid, block string
-	final       bool
+	height      uint64
+	block, txid string
+	final       bool // A spend is confirmed again when it becomes final.
 	fee         fixed.Int
+	foreign     string // the resource of a foreign spend
 }
 
-// confirmsBlocks reports whether the endpoint has the blocks of another one's view, and shows the same fees. Unlike on
-// Ethereum, these do not follow from the head: the view has no chain of headers, and no root covers the fees.
+// confirmsBlocks reports whether the endpoint has the blocks of another one's view, and shows the same fees and
+// foreign spends. Unlike on Ethereum, these do not follow from the head: the view has no chain of headers, no root covers
+// the fees, and a foreign spend may rest on a nonce.
 func (r *rollup) confirmsBlocks(ctx context.Context, o chains.Observations) (bool, error) {
 	known := &r.confirmed
 	known.mu.Lock()
@@ -66,36 +69,75 @@ func (r *rollup) compareBlocks(ctx context.Context, known *confirmations, o chai
 		}
 		known.head, known.tip, known.at = o.Head.Hash, o.Tip.Hash, r.now()
 	}
-	facts := map[confirmedFact]uint64{} // with their heights
+	return r.compareFacts(ctx, known, o)
+}
+
+// compareFacts checks what the endpoint has not confirmed yet. It keeps its progress if it runs out of time.
+func (r *rollup) compareFacts(ctx context.Context, known *confirmations, o chains.Observations) (bool, error) {
+	facts := map[confirmedFact]bool{}
 	for _, s := range o.Spends {
-		facts[confirmedFact{s.TxID, s.Block, s.Final, s.Fee}] = s.Height
+		f := confirmedFact{height: s.Height, block: s.Block, txid: s.TxID, final: s.Final, fee: s.Fee}
+		if s.Foreign {
+			f.foreign = s.Anchor
+		}
+		facts[f] = true
 	}
 	for _, in := range o.Inflows {
 		if f := in.Fact; f.Asset != r.native {
-			facts[confirmedFact{block: f.Block}] = f.Height
+			facts[confirmedFact{height: f.Height, block: f.Block}] = true
+		}
+	}
+	for height, hash := range o.Blocks { // They can make the ledger forget a spend.
+		spent := slices.ContainsFunc(o.Spends, func(s chains.SeenSpend) bool { return s.Height == height && s.Block == hash })
+		if !spent && hash != o.Head.Hash && hash != o.Tip.Hash {
+			facts[confirmedFact{height: height, block: hash}] = true
 		}
 	}
 	if known.facts == nil {
 		known.facts = map[confirmedFact]bool{}
 	}
-	maps.DeleteFunc(known.facts, func(s confirmedFact, _ bool) bool { _, shown := facts[s]; return !shown })
-	for s, height := range facts {
-		if known.facts[s] {
-			continue
+	maps.DeleteFunc(known.facts, func(f confirmedFact, _ bool) bool { return !facts[f] })
+	maps.DeleteFunc(facts, func(f confirmedFact, _ bool) bool { return known.facts[f] })
+	for chunk := range slices.Chunk(slices.Collect(maps.Keys(facts)), chunkBlocks) {
+		heights := make([]uint64, len(chunk))
+		for i, f := range chunk {
+			heights[i] = f.height
 		}
-		if ok, err := r.confirmsFact(ctx, s, height); !ok || err != nil {
+		found, err := r.headersAt(ctx, heights)
+		if err != nil {
 			return false, err
 		}
-		known.facts[s] = true
+		for i, f := range chunk {
+			ok := found[i].Hash == f.block
+			if ok && f.foreign != "" {
+				ok, err = r.confirmsNonce(ctx, f)
+			} else if ok && !f.fee.IsZero() {
+				ok, err = r.confirmsFee(ctx, f)
+			}
+			if !ok || err != nil {
+				return false, err
+			}
+			known.facts[f] = true
+		}
 	}
 	return true, nil
 }
 
-func (r *rollup) confirmsFact(ctx context.Context, s confirmedFact, height uint64) (bool, error) {
-	if s.fee.IsZero() {
-		return r.has(ctx, height, s.block)
+// confirmsNonce reports whether the nonce of a foreign spend is consumed after its block. Without the state of that
+// block, it asks the latest one.
+func (r *rollup) confirmsNonce(ctx context.Context, f confirmedFact) (bool, error) {
+	_, sender, nonce, _ := parseResource(f.foreign)
+	search := nonceSearch{rollup: r, sender: sender, counts: map[uint64]uint64{}}
+	count, err := search.count(ctx, f.height)
+	if asRPC(err) {
+		gone, err := r.Consumed(ctx, []string{f.foreign})
+		return len(gone) > 0, err
 	}
-	b, err := r.block(ctx, height, s.block)
+	return count > nonce, err
+}
+
+func (r *rollup) confirmsFee(ctx context.Context, s confirmedFact) (bool, error) {
+	b, err := r.block(ctx, s.height, s.block)
 	if err != nil || b.Hash != s.block {
 		return false, err
 	}

@@ -29,8 +29,8 @@ type rollupCursor struct {
 
 	// Entered are the heights of the recent blocks whose deposits were entered, sorted.
 	Entered []uint64 `cbor:"6,keyasint"`
-	// Doubted has the current hash, if there is one, at each height where the ledger may know a block that
-	// has left the best chain.
+	// Doubted has the current hash, if there is one, at each height where the ledger may know a spend in a block
+	// that has left the best chain.
 	Doubted table[uint64, string] `cbor:"7,keyasint"`
 
 	// Unsearched are the senders whose nonces are to be checked, each with a measure of the work that is left:
@@ -119,9 +119,9 @@ func (s *rollupState) behind() uint64 { return s.Target - min(s.Target, s.Next) 
 
 // prune forgets what is of no more interest.
 func (s *rollupState) prune(v chains.View) {
-	anchors := map[string]bool{}
+	anchors, recorded := map[string]bool{}, map[uint64]bool{}
 	for _, a := range v.Anchors {
-		anchors[a.Name] = true
+		anchors[a.Name], recorded[a.Height] = true, true
 	}
 	// A window of blocks passes within one range, so ignored transfers stay until they are final instead.
 	ignored := slices.DeleteFunc(slices.Clone(s.Ignored), func(i follow.Ignored) bool { return i.Height+follow.Window < s.Final })
@@ -130,8 +130,5 @@ func (s *rollupState) prune(v chains.View) {
 	})
 	s.Ignored = ignored
 	s.Entered = slices.DeleteFunc(s.Entered, func(height uint64) bool { return height < s.Audit.From })
-	// The ledger accepts a reversal until its finalized height is 72 blocks above the deposit, and it may lag.
-	if heights := slices.Sorted(maps.Keys(s.Doubted)); len(heights) > 0 && heights[len(heights)-1] < s.Audit.From {
-		clear(s.Doubted)
-	}
+	maps.DeleteFunc(s.Doubted, func(height uint64, _ string) bool { return height <= s.Final && !recorded[height] })
 }

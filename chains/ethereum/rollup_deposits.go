@@ -19,8 +19,6 @@ const (
 	scanPausePerAddress = 90 * time.Millisecond
 	// maxScanPause is 900 blocks on Base, so a longer pause would save no query.
 	maxScanPause = 3 * surveyEvery
-	// rangeHitBlocks ends a range early. A range is lost as a whole, and anybody can send dust in every block.
-	rangeHitBlocks = 16
 )
 
 // planScan decides after a survey whether the logs up to the safe block are read now.
@@ -45,16 +43,16 @@ func (r *rollup) scan(ctx context.Context, s *rollupState, v chains.View, more f
 	}
 	addresses := follow.Numbers(v.Watched, 0, s.Known)
 	for first := true; s.behind() > 0 && (first || more()); first = false {
-		if err := r.scanRange(ctx, s, addresses, s.Want(v)); err != nil {
+		if err := r.scanRange(ctx, s, addresses, s.Want(v), more); err != nil {
 			return fmt.Errorf("read from block %d: %w", s.Next, err)
 		}
 	}
 	return nil
 }
 
-// scanRange reads one range. Its last block is in the best chain before and after, and so is the old head in
-// between, so everything that it enters belongs to one branch.
-func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []string, w follow.Want) (err error) {
+// scanRange reads one range, or as much of it as the budget allows. Its last block is in the best chain before and
+// after each chunk of hits, and so is the old head in between, so everything that it enters belongs to one branch.
+func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []string, w follow.Want, more func() bool) (err error) {
 	from, end := s.Next, r.survey.safe
 	if last := min(s.Target, from+r.logLimits().blocks) - 1; last != end.Height {
 		if end, err = r.headerAt(ctx, last); err != nil {
@@ -68,64 +66,80 @@ func (r *rollup) scanRange(ctx context.Context, s *rollupState, addresses []stri
 	if err != nil {
 		return err
 	}
-	head := end
-	if len(hits.heights) > rangeHitBlocks {
-		if head, err = r.headerAt(ctx, hits.heights[rangeHitBlocks-1]); err != nil {
+	for first := true; s.Next <= end.Height && (first || more()); first = false {
+		chunk := hits.heights[:min(len(hits.heights), int(r.whole.size()))]
+		blocks, err := r.readHits(ctx, chunk, hits.hashes)
+		if err != nil {
 			return err
 		}
+		if stays, err := r.has(ctx, end.Height, end.Hash); err != nil {
+			return err
+		} else if !stays {
+			return errReorganized
+		}
+		head := end
+		if hits.heights = hits.heights[len(chunk):]; len(hits.heights) > 0 {
+			head = blocks[len(blocks)-1].header
+		}
+		for _, b := range blocks {
+			s.enter(r.deposits(b, w))
+		}
+		hits.enterIgnored(s, s.Next, head.Height)
+		s.Advance(follow.Block{Height: head.Height, Hash: head.Hash})
+		s.HeadTime, r.head, r.headSince = head.Time, head.Hash, r.now()
 	}
-	found, err := r.readHits(ctx, hits, from, head.Height, w)
-	if err != nil {
-		return err
-	}
-	if stays, err := r.has(ctx, end.Height, end.Hash); err != nil {
-		return err
-	} else if !stays {
-		return errReorganized
-	}
-	s.enter(found)
-	s.Advance(follow.Block{Height: head.Height, Hash: head.Hash})
-	s.HeadTime, r.head, r.headSince = head.Time, head.Hash, r.now()
 	return nil
 }
 
 var errReorganized = fmt.Errorf("%w: the best chain changed while it was being read", chains.ErrBehind)
 
-// readBackward is a follow.RangeReader that leaves out the blocks at some heights.
-func (r *rollup) readBackward(ctx context.Context, s *rollupState, first, last uint64, addresses []string, w follow.Want, skip []uint64) (uint64, error) {
+// readBackward is a follow.RangeReader. For an audit, it leaves out the blocks that were entered already, and the
+// transfers from before their token's listing.
+func (r *rollup) readBackward(ctx context.Context, s *rollupState, first, last uint64, addresses []string, w follow.Want, a *audit, more func() bool) (uint64, error) {
 	first = max(first, last-min(last, r.logLimits().blocks-1))
 	hits, err := r.searchRange(ctx, first, last, addresses, w)
 	if err != nil {
 		return 0, err
 	}
 	hits.heights = slices.DeleteFunc(hits.heights, func(height uint64) bool {
-		_, skipped := slices.BinarySearch(skip, height)
-		return skipped
+		_, entered := slices.BinarySearch(s.Entered, height)
+		return a != nil && entered
 	})
-	if n := len(hits.heights); n > rangeHitBlocks {
-		first = hits.heights[n-rangeHitBlocks]
-	}
-	found, err := r.readHits(ctx, hits, first, last, w)
-	if err != nil {
-		return 0, err
-	}
-	if head, _ := s.Head(); len(found) > 0 && last > s.Final {
-		if stays, err := r.has(ctx, head.Height, head.Hash); err != nil {
-			return 0, err
-		} else if !stays {
-			return 0, errReorganized
+	upto := last + 1
+	for upto > first && (upto > last || more()) {
+		rest := max(len(hits.heights)-int(r.whole.size()), 0)
+		blocks, err := r.readHits(ctx, hits.heights[rest:], hits.hashes)
+		if err == nil && len(blocks) > 0 && upto-1 > s.Final {
+			head, _ := s.Head()
+			var stays bool
+			if stays, err = r.has(ctx, head.Height, head.Hash); err == nil && !stays {
+				err = errReorganized
+			}
 		}
+		if err != nil && upto <= last {
+			break // The progress is kept, and the next call meets the error again if it lasts.
+		} else if err != nil {
+			return 0, err
+		}
+		for _, b := range blocks {
+			f := r.deposits(b, w)
+			f.Inflows = slices.DeleteFunc(f.Inflows, func(in ledger.InflowFact) bool { return a != nil && in.Height < a.Tokens[in.Asset] })
+			s.enter(f)
+		}
+		lowest := first
+		if hits.heights = hits.heights[:rest]; rest > 0 {
+			lowest = blocks[0].Height
+		}
+		hits.enterIgnored(s, lowest, upto-1)
+		upto = lowest
 	}
-	s.enter(found)
-	return first, nil
+	return upto, nil
 }
 
-func (s *rollupState) enter(found []follow.Found) {
-	for _, f := range found {
-		s.Add(f)
-		if i, known := slices.BinarySearch(s.Entered, f.Height); len(f.Inflows) > 0 && !known {
-			s.Entered = slices.Insert(s.Entered, i, f.Height)
-		}
+func (s *rollupState) enter(f follow.Found) {
+	s.Add(f)
+	if i, known := slices.BinarySearch(s.Entered, f.Height); len(f.Inflows) > 0 && !known {
+		s.Entered = slices.Insert(s.Entered, i, f.Height)
 	}
 }
 
@@ -134,6 +148,15 @@ type rangeHits struct {
 	heights []uint64          // of the blocks that may have deposits, sorted
 	hashes  map[uint64]string // of those blocks; empty if the logs could not tell
 	ignored []follow.Found    // Transfers of unlisted tokens are never credited, so they are not verified.
+}
+
+// enterIgnored enters the transfers of unlisted tokens in the blocks from … to.
+func (h rangeHits) enterIgnored(s *rollupState, from, to uint64) {
+	for _, f := range h.ignored {
+		if from <= f.Height && f.Height <= to {
+			s.Add(f)
+		}
+	}
 }
 
 // searchRange finds the transfers to some addresses in a range.
@@ -164,24 +187,13 @@ func (r *rollup) searchRange(ctx context.Context, from, to uint64, addresses []s
 	return hits, nil
 }
 
-// readHits returns what the blocks from … to hold. The logs only say which of them to read: deposits are taken from
-// verified receipts.
-func (r *rollup) readHits(ctx context.Context, hits rangeHits, from, to uint64, w follow.Want) ([]follow.Found, error) {
-	found := slices.DeleteFunc(hits.ignored, func(f follow.Found) bool { return f.Height < from || f.Height > to })
-	for _, height := range hits.heights {
-		if height < from || height > to {
-			continue
-		}
-		b, err := r.block(ctx, height, hits.hashes[height])
-		if err != nil {
-			return nil, err
-		}
-		if hash := hits.hashes[height]; hash != "" && hash != b.Hash {
-			return nil, errReorganized
-		}
-		found = append(found, r.deposits(b, w))
+// readHits returns the blocks that the logs name. Deposits are taken only from their verified receipts.
+func (r *rollup) readHits(ctx context.Context, heights []uint64, hashes map[uint64]string) ([]*rollupBlock, error) {
+	blocks, err := r.blocksAt(ctx, heights, hashes)
+	if slices.ContainsFunc(blocks, func(b *rollupBlock) bool { return hashes[b.Height] != "" && hashes[b.Height] != b.Hash }) {
+		return nil, errReorganized
 	}
-	return found, nil
+	return blocks, err
 }
 
 // deposits returns a block's transfers of listed tokens to watched addresses, with the IDs that they have on Ethereum.

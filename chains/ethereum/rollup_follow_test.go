@@ -158,10 +158,9 @@ func TestRollupReorganizations(t *testing.T) {
 	if len(o.Inflows) != 2 {
 		t.Fatalf("deposits %+v", o.Inflows)
 	}
-	block := f.hash(height).Hex()
 	f.fork(height)
 	f.after(time.Minute)
-	if o = f.after(time.Minute); len(o.Inflows) != 1 || !hasInflow(o, stays) || !o.Left(height, block) {
+	if o = f.after(time.Minute); len(o.Inflows) != 1 || !hasInflow(o, stays) {
 		t.Errorf("a safe block was replaced: %+v", o.Inflows)
 	}
 	f.fork(o.Tip.Height)
@@ -298,7 +297,7 @@ func TestRollupLearnsLimits(t *testing.T) {
 	}
 }
 
-// Strangers can neither hide a deposit among events, nor make later queries smaller, nor keep a step from ending.
+// Strangers can neither hide a deposit among events nor make later queries smaller.
 func TestRollupUnderSpam(t *testing.T) {
 	f := newFollower(t, address.KindOP, 2)
 	f.maxLogs = 200
@@ -312,11 +311,7 @@ func TestRollupUnderSpam(t *testing.T) {
 		f.clock = f.clock.Add(modelBlock)
 		f.deposit(t, testToken, keyAddress(1), 1)
 	}
-	f.clock = f.clock.Add(untilSafe)
-	if o, err := f.try(); err != nil || o.Behind == 0 || len(o.Inflows) == 0 || len(o.Inflows) > f.maxLogs+50 {
-		t.Errorf("the first step: %v, %d behind, %d deposits", err, o.Behind, len(o.Inflows))
-	}
-	if o := f.after(0); len(o.Inflows) != f.maxLogs+101 {
+	if o := f.after(untilSafe); len(o.Inflows) != f.maxLogs+101 {
 		t.Errorf("%d deposits", len(o.Inflows))
 	}
 	if l := f.chain.rollup.limits; l.blocks != rangeBlocks || l.addresses != rangeAddresses || l.listedOnly {
@@ -345,6 +340,46 @@ func TestRollupWithholdsFeesInAnOutage(t *testing.T) {
 	}
 	if f.halted = 0; f.after(time.Minute).Fee == nil {
 		t.Error("no fees after the outage")
+	}
+}
+
+// Nitro makes no blocks without traffic, and the cluster's own transaction may be the only traffic.
+func TestRollupReportsFeesOfAQuietChain(t *testing.T) {
+	for _, kind := range rollupKinds {
+		f := newFollower(t, kind, 1)
+		f.after(0)
+		f.halted = f.latest()
+		if f.after(10*time.Minute).Fee != nil {
+			t.Errorf("%s: fees while the last blocks are not final", kind)
+		}
+		f.allFinal = true
+		if o := f.after(time.Minute); (o.Fee != nil) != (kind == address.KindNitro) {
+			t.Errorf("%s: fees when all blocks are final: %+v", kind, o.Fee)
+		}
+		f.takeCalls()
+		if f.after(time.Second); kind == address.KindNitro && f.takeCalls() > 0 {
+			t.Error("the quiet chain is followed without pauses")
+		}
+	}
+}
+
+// The sequencer's pool counts in the pending nonce, although the chain node cannot find the transaction.
+func TestRollupAcceptsAKnownTransaction(t *testing.T) {
+	f, asked := newFollower(t, address.KindOP, 1), 0
+	f.spoil = func(method string, body []byte) []byte {
+		if method == "eth_sendRawTransaction" {
+			return refused(body, "already known")
+		}
+		if method == "eth_getTransactionCount" {
+			if asked++; asked == 2 {
+				return bytes.Replace(body, []byte(`"0x0"`), []byte(`"0x1"`), 1)
+			}
+		}
+		return body
+	}
+	tx, _ := signedTransfer(t, 0, 0, testToken, common.Address{0xaa}, 1)
+	if err := f.chain.Broadcast(t.Context(), tx.raw); err != nil {
+		t.Error(err)
 	}
 }
 

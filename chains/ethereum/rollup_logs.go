@@ -21,8 +21,8 @@ import (
 const (
 	// rangeBlocks is a range that most providers accept, and rangeAddresses is go-ethereum's limit for one topic.
 	rangeBlocks, rangeAddresses = 1000, 1000
-	// limitsLast is how long lower limits are kept, because a passing failure looks like a limit.
-	limitsLast = time.Hour
+	// limitsLast is how long lower limits are kept. It is short, because a timeout may have been taken for a limit.
+	limitsLast = 10 * time.Minute
 )
 
 // logLimits is what the endpoint accepts in one query for logs.
@@ -114,9 +114,16 @@ func (q *logSearch) collect(ctx context.Context, from, to uint64, recipients []c
 }
 
 // learn lowers the limit that a refused query has exceeded. It reports false if the query was within all limits.
+// Endpoints word their refusals freely, so one counts as a limit only if it recurs although the smallest query succeeds.
 func (q *logSearch) learn(ctx context.Context, from, to uint64, recipients int, listed bool) (lowered bool, err error) {
+	if _, err := q.query(ctx, from, from, unusedTopics(1), len(q.tokens) > 0); err != nil {
+		return false, err
+	}
 	try := func(n int, listed bool) error {
 		_, err := q.query(ctx, from, to, unusedTopics(n), listed)
+		if tooMuch(err) {
+			_, err = q.query(ctx, from, to, unusedTopics(n), listed)
+		}
 		return err
 	}
 	if err = try(1, listed); err == nil {

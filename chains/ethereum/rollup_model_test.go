@@ -55,6 +55,7 @@ type model struct {
 	mu       sync.Mutex // held during a request
 	clock    time.Time
 	halted   uint64 // the latest block during an outage
+	allFinal bool   // The latest block is final.
 	forks    []uint64
 	filler   []modelTx // in every block, before those of txs
 	txs      map[uint64][]modelTx
@@ -67,6 +68,7 @@ type model struct {
 	maxTopics, maxLogs    int
 	needsContract, noLogs bool
 	rawReceipts           bool
+	noTokenState          bool
 	earlyFinality         uint64
 	l1Fee                 uint64
 	spoil                 func(method string, body []byte) []byte
@@ -159,7 +161,12 @@ func (m *model) latest() uint64 {
 
 func (m *model) safe() uint64 { return (m.latest() - 2*minute) / minute * minute }
 
-func (m *model) final() uint64 { return (m.latest()-20*minute)/modelEpoch*modelEpoch + m.earlyFinality }
+func (m *model) final() uint64 {
+	if m.allFinal {
+		return m.latest()
+	}
+	return (m.latest()-20*minute)/modelEpoch*modelEpoch + m.earlyFinality
+}
 
 // fork replaces the blocks from a height on by empty ones.
 func (m *model) fork(height uint64) {
@@ -479,6 +486,8 @@ func (m *model) Call(c struct {
 	switch program := holdingsCode(testToken); {
 	case err != nil:
 		return nil, err
+	case m.noTokenState && (c.To != nil && *c.To == token || bytes.HasPrefix(c.Data, program)):
+		return nil, errors.New("missing trie node")
 	case c.To != nil && *c.To == token:
 		return abiWord(held[common.BytesToAddress(c.Data)]), nil
 	case c.To != nil:
@@ -491,6 +500,15 @@ func (m *model) Call(c struct {
 		}
 	}
 	return append(out, abiWord(len(c.Data))...), nil
+}
+
+// refused turns the answer to a single call into an error.
+func refused(body []byte, message string) []byte {
+	var answer struct{ ID json.RawMessage }
+	if json.Unmarshal(body, &answer) != nil {
+		return body
+	}
+	return fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":-32000,"message":%q}}`, answer.ID, message)
 }
 
 // follower steps an adapter of the model as a member does.

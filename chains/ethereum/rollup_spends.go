@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
@@ -92,7 +93,6 @@ func (r *rollup) scheduleSenders(s *rollupState, v chains.View, surveyed bool) {
 		since, known := n.anchors[a.Name]
 		if !known {
 			since = now
-			s.Audit.forget(sender)
 		}
 		checked[a.Name] = since
 		_, found := s.Spends[a.Name]
@@ -112,13 +112,16 @@ func (r *rollup) scheduleSenders(s *rollupState, v chains.View, surveyed bool) {
 // findSpends locates the spends of the senders that are due.
 func (r *rollup) findSpends(ctx context.Context, s *rollupState, v chains.View, surveyed bool, more func() bool) (err error) {
 	r.scheduleSenders(s, v, surveyed)
-	// While something is stuck, a search that has begun continues only after a survey.
-	senders := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Unsearched)), func(a string) bool {
-		return s.Unsearched[a] > 1 && r.stuck != nil && !surveyed
-	})
+	// After a failure, the searches that have begun wait, but new senders do not.
+	retry := r.retries(r.locating, surveyed)
+	senders := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Unsearched)), func(a string) bool { return s.Unsearched[a] > 1 && !retry })
+	if len(s.Unsearched) == 0 {
+		r.locating = setback{}
+	}
 	if len(senders) == 0 {
 		return nil
 	}
+	var failed error
 	latest := r.survey.latest.Height
 	if !surveyed {
 		if latest, err = r.Best(ctx); err != nil {
@@ -139,9 +142,11 @@ func (r *rollup) findSpends(ctx context.Context, s *rollupState, v chains.View, 
 			return fmt.Errorf("nonce of %s: %w", sender, err)
 		}
 		if err := search.run(ctx, v, count, more); err != nil {
-			err = fmt.Errorf("spend of %s: %w", sender, err)
-			s.Unsearched[sender], r.stuck = max(s.Unsearched[sender], 2), errors.Join(r.stuck, err)
+			s.Unsearched[sender], failed = max(s.Unsearched[sender], 2), errors.Join(failed, fmt.Errorf("spend of %s: %w", sender, err))
 		}
+	}
+	if retry || failed != nil {
+		r.locating.note(r.now(), failed)
 	}
 	return nil
 }
@@ -246,25 +251,31 @@ func (q *nonceSearch) locate(ctx context.Context, nonce, hint uint64) (left uint
 	}
 	name, floor := q.resource(nonce), q.s.floor()
 	upto, walking := q.s.Walks[name]
-	if !walking || upto <= floor { // After a fruitless walk, this may be an endpoint with older state.
-		height, exact, err := q.bisect(ctx, nonce)
-		switch {
-		case err != nil:
-			return 0, err
-		case exact && height < floor:
-			q.s.Before[q.sender] = q.counts[height]
-			return 0, nil
-		case exact:
-			return 0, q.takeExact(ctx, height, nonce)
-		case walking:
-			return 1, fmt.Errorf("no transaction has nonce %d, and the chain node lacks the state to find what consumed it", nonce)
+	if walking && upto > floor {
+		// The refusal that began the walk may have been transient, or another endpoint's.
+		if _, err := q.count(ctx, upto-1); err != nil {
+			return q.walk(ctx, nonce, upto)
 		}
-		if next, ok := q.s.Spends[q.resource(nonce+1)]; ok {
-			height = min(height, next.Height)
-		}
-		upto = height + 1
 	}
-	return q.walk(ctx, nonce, upto)
+	height, exact, err := q.bisect(ctx, nonce)
+	switch {
+	case err != nil:
+		return 0, err
+	case exact && height < floor:
+		q.s.Before[q.sender] = q.counts[height]
+		return 0, nil
+	case exact:
+		return 0, q.takeExact(ctx, height, nonce)
+	case walking && upto <= floor:
+		return 1, fmt.Errorf("no transaction has nonce %d, and the chain node lacks the state to find what consumed it", nonce)
+	}
+	if next, ok := q.s.Spends[q.resource(nonce+1)]; ok {
+		height = min(height, next.Height)
+	}
+	if walking {
+		height = min(height, upto-1)
+	}
+	return q.walk(ctx, nonce, height+1)
 }
 
 // bisect returns the lowest height, from just below the follower's first block on, after which the chain node shows a
@@ -351,11 +362,18 @@ func (q *nonceSearch) takeExact(ctx context.Context, height, nonce uint64) error
 	return nil
 }
 
+// senderField is the position of the sender among the fields of each foreign type that raises its sender's nonce:
+// the OP Stack's deposit, and Arbitrum's unsigned, contract and retry transactions.
+var senderField = map[byte]int{opDepositType: 1, 0x65: 1, 0x66: 2, 0x68: 2}
+
 // mayConsume reports whether a transaction can consume a nonce without being signed with it: it is of a foreign type and
-// names the address as its sender, or it carries the address's authorization.
+// its verified bytes name the address as its sender, or it carries the address's authorization.
 func (tx rollupTx) mayConsume(sender common.Address, nonce uint64) bool {
 	if tx.decoded == nil {
-		return tx.from == sender
+		var fields []rlp.RawValue
+		var from common.Address
+		i, known := senderField[tx.raw[0]]
+		return known && rlp.DecodeBytes(tx.raw[1:], &fields) == nil && i < len(fields) && rlp.DecodeBytes(fields[i], &from) == nil && from == sender
 	}
 	return slices.ContainsFunc(tx.decoded.SetCodeAuthorizations(), func(a types.SetCodeAuthorization) bool {
 		authority, err := a.Authority()

@@ -366,13 +366,21 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 	if s.stuck != nil && ctx.Err() != nil {
 		return 0, s.stuck // A cancellation says nothing about the endpoint.
 	}
-	if n := max(len(s.Inflows)+len(s.Spends), s.Coins.Len()); n > maxEvents {
-		return 0, fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
+	if err := s.CheckSize(); err != nil {
+		return 0, err
 	}
 	if best+1 > s.Next {
 		behind = best + 1 - s.Next
 	}
 	return behind, nil
+}
+
+// CheckSize fails with chains.ErrPicture if the state holds too many events.
+func (s *State) CheckSize() error {
+	if n := max(len(s.Inflows)+len(s.Spends), s.Coins.Len()); n > maxEvents {
+		return fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
+	}
+	return nil
 }
 
 // unwind drops what left the best chain. A node that only forgot blocks has no
