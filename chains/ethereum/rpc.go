@@ -189,13 +189,20 @@ func transport(err error) error {
 	return fmt.Errorf("%w: %w", chains.ErrTransport, err)
 }
 
-// limitedBody limits each response to maxAnswer bytes.
+// answerLimit is the context key of an int64 that replaces maxAnswer.
+type answerLimit struct{}
+
+// limitedBody limits each response to maxAnswer bytes, or to the answerLimit of its request.
 type limitedBody struct{ http.RoundTripper }
 
 func (l limitedBody) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := l.RoundTripper.RoundTrip(req)
 	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
+		limit, ok := req.Context().Value(answerLimit{}).(int64)
+		if !ok {
+			limit = maxAnswer
+		}
+		resp.Body = http.MaxBytesReader(nil, resp.Body, limit)
 	}
 	return resp, err
 }

@@ -3,8 +3,10 @@ package ethereum
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
+	"net/http"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -16,14 +18,17 @@ import (
 const (
 	selectorSymbol   = "0x95d89b41"
 	selectorDecimals = "0x313ce567"
-	// unlistedCallGas bounds the work that a stranger's contract can cause, and keeps its answer below 300 kB.
+	// unlistedCallGas bounds the work that a stranger's contract can cause.
 	unlistedCallGas = 200_000
+	// maxUnlistedAnswer bounds the bytes that are read of one response. Three ordinary answers take about 500, but
+	// within unlistedCallGas a contract could return 300,000 for each call.
+	maxUnlistedAnswer int64 = 4 << 10
 	// maxSymbolBytes is the longest symbol that is read.
 	maxSymbolBytes = 32
 )
 
 // UnlistedBalance asks any contract for a holder's balance in the latest block, and for its symbol and decimals.
-// A contract that rejects a call or gives a malformed answer causes no error: that part of the result is empty.
+// A contract that rejects a call or gives a malformed or long answer causes no error: that part of the result is empty.
 func (c *Chain) UnlistedBalance(ctx context.Context, token, holder string) (out chains.TokenBalance, err error) {
 	word, err := erc20.AddressWord(holder)
 	if err != nil {
@@ -36,10 +41,11 @@ func (c *Chain) UnlistedBalance(ctx context.Context, token, holder string) (out 
 		batch = append(batch, rpc.BatchElem{Method: "eth_call", Args: []any{call, "latest"}, Result: &answers[i]})
 	}
 	// The limit is not shared with the follower, whose batches a failure here must not shrink.
-	if err := c.rpc.ask(ctx, &lot{most: 3}, batch); err != nil {
+	if err := c.rpc.ask(context.WithValue(ctx, answerLimit{}, maxUnlistedAnswer), &lot{most: 3}, batch); err != nil {
 		return out, fmt.Errorf("balance of token %s: %w", token, err)
 	}
-	if err := batch[0].Error; err != nil && !reverts(err) {
+	_, long := errors.AsType[*http.MaxBytesError](batch[0].Error)
+	if err := batch[0].Error; err != nil && !long && !reverts(err) {
 		return out, fmt.Errorf("balance of token %s: %w", token, transport(err))
 	}
 	if len(answers[0]) >= 32 {

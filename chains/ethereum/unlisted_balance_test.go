@@ -3,6 +3,7 @@ package ethereum
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -19,7 +20,12 @@ func answeringToken(t *testing.T, answers map[string]string) *Chain {
 			ID     json.RawMessage
 			Params []json.RawMessage
 		}
-		if err := json.NewDecoder(r.Body).Decode(&calls); err != nil {
+		body, _ := io.ReadAll(r.Body)
+		single := body[0] == '{'
+		if single {
+			body = fmt.Appendf(nil, "[%s]", body)
+		}
+		if err := json.Unmarshal(body, &calls); err != nil {
 			t.Error(err)
 		}
 		var out []map[string]any
@@ -35,6 +41,10 @@ func answeringToken(t *testing.T, answers map[string]string) *Chain {
 				reply["error"] = map[string]any{"code": -32000, "message": answer}
 			}
 			out = append(out, reply)
+		}
+		if single {
+			_ = json.NewEncoder(w).Encode(out[0])
+			return
 		}
 		_ = json.NewEncoder(w).Encode(out)
 	}))
@@ -53,6 +63,8 @@ func TestAnUnlistedTokenMayAnswerAnything(t *testing.T) {
 	for name, tc := range map[string]struct{ balance, symbol, decimals, want string }{
 		"ordinary":          {"0x" + word(7), "0x" + word(32) + word(3) + dai, "0x" + word(18), `7 "DAI" 18`},
 		"bytes32 symbol":    {"0x" + word(7), "0x" + dai, "0x" + word(0), `7 "DAI" 0`},
+		"long balance":      {"0x" + strings.Repeat(word(7), 100), "0x" + dai, "0x" + word(0), `<nil> "DAI" 0`},
+		"long symbol":       {"0x" + word(7), "0x" + word(32) + word(3) + strings.Repeat(dai, 100), "0x" + word(0), `7 "" 0`},
 		"no contract":       {"0x", "0x", "0x", `<nil> "" none`},
 		"reverts":           {reverted, reverted, "out of gas", `<nil> "" none`},
 		"huge length":       {"0x" + word(1), "0x" + word(32) + huge + dai, "0x" + word(256), `1 "" none`},
