@@ -1,11 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +64,7 @@ func TestGenesisModelsWithFurtherNetworks(t *testing.T) {
 		"bitcoin,Base,Arbitrum One,op":                     "arbitrum=eip155:42161/nitro base=eip155:8453/op optimism=eip155:10/op",
 		"sepolia base-sepolia,arbitrum-sepolia,OP Sepolia": "arbitrum=eip155:421614/nitro base=eip155:84532/op optimism=eip155:11155420/op",
 		"ethereum,polygon:eip155:137:evm":                  "polygon=eip155:137/evm, no returns",
+		"signet,base-sepolia":                              "base=eip155:84532/op",
 		"bitcoin,Polygon:0x89:EVM":                         "polygon=eip155:137/evm, no returns",
 	} {
 		g, err := made(t, filled(genesisOutput(t, "--networks", networks)))
@@ -84,7 +88,7 @@ func TestGenesisModelsWithFurtherNetworks(t *testing.T) {
 	}
 	for networks, want := range map[string]string{
 		"sepolia,base": "cannot be combined", "bitcoin,base-sepolia": "cannot be combined", "base,base-sepolia": "same chain",
-		"bsae": "did you mean base", "polygon:137": "NAME:ID:KIND", "polygon:137:zk": "evm, op or nitro", "sol:137:evm": "reserved", "x1:zero:evm": "not a chain ID",
+		"bsae": "did you mean base", "polygon:137": "NAME:ID:KIND", "polygon:137:zk": "evm, op or nitro", "sol:137:evm": "reserved", "ethereum:137:evm": "reserved", "x1:zero:evm": "not a chain ID",
 	} {
 		if _, err := genesisCmd(t, "--networks", networks); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", networks, err, want)
@@ -98,7 +102,9 @@ func TestMistakesInFurtherNetworksAreFound(t *testing.T) {
 		{"eip155:8453", "eip155:84532", "worthless test coins"},
 		{"eip155:8453", "eip155:8454", "worthless test coins"},
 		{"eip155:8453", "eip155:10", "would mislead users"},
-		{"eip155:8453", "eip155:1", "Name = 'eth'"},
+		{"eip155:8453", "eip155:11155111", "Name = 'eth'"},
+		{"Wallets = ['eip155:1']", "Wallets = []", "Wallets must be 'eip155:1'"},
+		{"Wallets = ['eip155:1']", "Wallets = ['eip155:11155111']", "Wallets must be 'eip155:1'"},
 		{"Kind = 'op'", "Kind = 'evm'", "Kind = 'op'"},
 		{"Kind = 'op'", "", "needs Kind"},
 		{"MaxRate = 100_000_000_000", "MaxRate = 2_500_000", "no payout could ever be planned"},
@@ -110,6 +116,9 @@ func TestMistakesInFurtherNetworksAreFound(t *testing.T) {
 		if _, err := made(t, strings.Replace(model, tc.old, tc.new, 1)); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%q: %v; want %q", tc.new, err, tc.want)
 		}
+	}
+	if _, err := made(t, strings.ReplaceAll(model, "usdc.base", "usdc.eth")); err == nil || !strings.Contains(err.Error(), "must end with .base") {
+		t.Errorf("an ID that names another network: %v", err)
 	}
 	unknown := filled(genesisOutput(t, "--networks", "bitcoin,polygon:137:evm"))
 	if _, stderr, err := capture(t.Context(), "node", "genesis", "--check", "--from", tempFile(t, "g.toml", unknown)); err != nil || !strings.Contains(stderr, "does not know eip155:137") {
@@ -192,5 +201,61 @@ func TestStressRunsOnARollup(t *testing.T) {
 	stdout, _, err := runStress("--genesis", genesis, "--borrow", "usdc.base", "--prices", "eth.base="+prices, "--loans", "6", "--json")
 	if err != nil || !strings.Contains(stdout, "borrower_loss_bps") || strings.Contains(stdout, `"borrower_loss_bps":0,`) {
 		t.Errorf("no loan on the rollup was liquidated: %s, %v", stdout, err)
+	}
+}
+
+func TestRemovingAPayeeOfAnotherNetworkIsNotASuccess(t *testing.T) {
+	c := newCLIOnBase(t)
+	c.succeeds("payout-list add base:" + ethPayee)
+	stdout, stderr, err := c.run("payout-list remove " + ethPayee)
+	if account, _ := c.succeeds("account"); err == nil && strings.Contains(account, apitest.BaseCAIP2+":"+ethPayee) {
+		t.Errorf("the command succeeded, but the entry stays:\n%s%s\n%s", stdout, stderr, account)
+	}
+}
+
+func TestAPayoutListEntryCanBePaidAsItIsWritten(t *testing.T) {
+	c := newCLIOnBase(t)
+	c.succeeds("payout-list add base:" + ethPayee)
+	if _, _, err := c.run("withdraw 5 usdc.base --to base:" + ethPayee); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAModelWithoutEthereumAcceptsEthereumsChainID(t *testing.T) {
+	g, err := made(t, filled(genesisOutput(t, "--networks", "bitcoin,base")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, listed := g.Listing().Chain(ledger.Ethereum); !listed && !slices.Contains(g.Wallets, "eip155:1") {
+		t.Errorf("the wallet chains are %v, so accounts are opened with Base's chain ID, and change when Ethereum is listed", g.Wallets)
+	}
+}
+
+// Released SDKs place a wallet on the first chain of its format in /v1/cluster, which decides its account.
+func TestEthereumStaysTheFirstEVMChainOfTheCluster(t *testing.T) {
+	c := newCLIOnBase(t)
+	got := httptest.NewRecorder()
+	api.New(c.Cluster, api.Config{}).ServeHTTP(got, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/v1/cluster", nil))
+	var cluster client.Cluster
+	if err := json.Unmarshal(got.Body.Bytes(), &cluster); err != nil {
+		t.Fatal(err)
+	}
+	first := cluster.Chains[slices.IndexFunc(cluster.Chains, func(x client.Chain) bool { return strings.HasPrefix(x.CAIP2, "eip155:") })]
+	if first.Name != ledger.Ethereum {
+		t.Errorf("the first EVM chain is %s (%s)", first.Name, first.CAIP2)
+	}
+}
+
+func TestARenderedPayoutListEntryKeepsItsMeaning(t *testing.T) {
+	for name, change := range map[string]func(*ledger.Genesis){"without base": func(*ledger.Genesis) {}, "with base": apitest.WithBase} {
+		c := newPayeeCLI(t, change)
+		body, _ := json.Marshal(jsonObject{"action": "Add payout address", "signer": ethPayee, "account": c.account, "to": ethPayee})
+		r := httptest.NewRequest(http.MethodPost, "http://127.0.0.1/v1/requests/render", strings.NewReader(string(body)))
+		r.Header.Set("Content-Type", "application/json")
+		got := httptest.NewRecorder()
+		api.New(c.Cluster, api.Config{}).ServeHTTP(got, r)
+		if !strings.Contains(got.Body.String(), "To: "+apitest.EthereumCAIP2+":") {
+			t.Errorf("%s: %d %s", name, got.Code, got.Body)
+		}
 	}
 }

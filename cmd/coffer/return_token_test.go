@@ -30,7 +30,7 @@ func TestATokenIsReturnedWithDefaults(t *testing.T) {
 	c.prints("history", "token return fee", "token return ended", apitest.UnlistedToken)
 	c.prints("history --statement", "token-return-fee,USDC,-0.")
 	c.prints("activities", "token return", "the token reported the transfer")
-	c.fails(returnToken, "reports no balance at your addresses on Base or Ethereum")
+	c.fails(returnToken, "reports no balance at your addresses on Ethereum or Base")
 }
 
 func TestAnUnclearReturnIsNotSigned(t *testing.T) {
@@ -42,12 +42,12 @@ func TestAnUnclearReturnIsNotSigned(t *testing.T) {
 	before, _ := c.View().Accounts.Get(c.account)
 	for line, cause := range map[string]string{
 		returnToken:                                              "--network base --address " + at,
-		returnToken + " --network polygon":                       "that it lists: base, eth",
+		returnToken + " --network polygon":                       "that it lists: eth, base",
 		returnToken + " --network ethereum":                      "your supply on Ethereum, which is too small",
 		onBase + " --address repay":                              "reports no balance",
 		onBase + " --address " + ethPayee:                        "not one of this account's",
 		onBase + " --amount 2.1":                                 "holds only",
-		onBase + " --amount 0":                                   "must be a positive",
+		onBase + " --units 0":                                    "must be a positive",
 		onBase + " --units 1.5":                                  "--units",
 		onBase + " --units 1 --amount 1":                         "cannot be used together",
 		onBase + " --fee-pool usdt.eth":                          "a pool on Base: eth.base or usdc.base",
@@ -67,7 +67,8 @@ func TestAnUnclearReturnIsNotSigned(t *testing.T) {
 	c.Deposit(c.account, "eth.base", ledger.PurposeSupply, 1e18)
 	c.Wait(0)
 	c.fails(onBase, "--fee-pool eth.base or --fee-pool usdc.base")
-	c.prints(onBase+" --fee-pool usdc --amount 0.5", "Base units: 500000000000000000", "accepted")
+	c.fails(onBase+" --fee-pool usdc --amount 0.5", "it means 500000000000000000 base units")
+	c.prints(onBase+" --fee-pool usdc --units 500000000000000000", "Base units: 500000000000000000", "accepted")
 }
 
 func TestAReturnIsAwaitedAndItsFailureReported(t *testing.T) {

@@ -2,6 +2,7 @@ package address
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -20,10 +21,17 @@ const (
 // maxNetworkName keeps the IDs that begin with a network's name short.
 const maxNetworkName = 24
 
+// reservedNames would be taken for another chain, or for the beginning of a payment link or a CAIP-10 ID. The ledger
+// applies this list, so a change needs a new protocol version.
+var reservedNames = []string{
+	"bitcoin", "ethereum", "solana", "internet-computer", "ltc", "litecoin", "doge", "dogecoin",
+	"mainnet", "signet", "testnet4", "sepolia", "hoodi", "solana-devnet", "bip122", "eip155",
+}
+
 // CheckNetworkName returns an error unless a further EVM network can have this name.
 func CheckNetworkName(name string) error {
 	switch {
-	case ChainOf(name).Name != "" || name == "ltc" || name == "doge":
+	case ChainOf(name).Name != "" || slices.Contains(reservedNames, name):
 		return fmt.Errorf("the name %q is reserved for another chain", name)
 	case len(name) < 2 || len(name) > maxNetworkName || name[0] < 'a' || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "":
 		return fmt.Errorf("the name %.40q must have 2 to %d characters from a-z, 0-9 and -, and begin with a letter", name, maxNetworkName)
@@ -47,6 +55,9 @@ func FamilyOf(listed string) Chain {
 	}
 	return ChainOf(listed)
 }
+
+// NamesNetwork reports whether an asset's ID ends with the name of a chain, as usdc.base does with base.
+func NamesNetwork(assetID, listed string) bool { return strings.HasSuffix(assetID, "."+listed) }
 
 // OnNetwork makes an ID unique among the EVM networks, which share addresses and can share transaction hashes.
 // On a further network it returns "name:id", and on every other chain the ID itself.

@@ -217,6 +217,7 @@ func (v view) seenActivity(x Sighting) client.Activity {
 	switch out.Shortfall = x.Shortfall; {
 	case x.Token != "":
 		out.ID, out.Time = out.ID+":"+x.Address+":"+x.Token, cmp.Or(x.FirstSeen, out.Time) // one transaction can bring several tokens
+		out.Chain = x.Chain
 		out.Status, out.Detail = failed, "the transfer will not be credited: "+x.Ignored+". "+v.unlistedAdvice(x.Chain)
 	case x.Ignored != "":
 		out.Detail = "the transfer will not be credited: " + x.Ignored

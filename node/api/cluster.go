@@ -150,7 +150,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 		}
 		out = append(out, x)
 	}
-	return out
+	return furtherLast(out, func(c client.Chain) string { return c.Name })
 }
 
 func (s *server) chainList(_ context.Context, v view, _ *ReadInput) (*client.Chains, error) {

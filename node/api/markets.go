@@ -39,6 +39,7 @@ func (s *server) pools(_ context.Context, v view, _ *ReadInput) (*client.Pools, 
 		}
 		out.Pools = append(out.Pools, p)
 	}
+	out.Pools = furtherLast(out.Pools, func(p client.Pool) string { return p.Chain })
 	return out, nil
 }
 
@@ -255,6 +256,7 @@ func (s *server) assets(_ context.Context, v view, _ *ReadInput) (*client.Assets
 			Pool: pool, Stable: a.Stable, Price: v.price(a.ID), PricedAs: a.PricedAs,
 		})
 	}
+	out.Assets = furtherLast(out.Assets, func(a client.Asset) string { return a.Chain })
 	return out, nil
 }
 

@@ -46,17 +46,29 @@ func (s *server) paidTo(ctx context.Context, chain, txid string) (to string, hei
 // walletAddress reads the address of a wallet that signs. An account's ID depends on its wallet's chain ID, so an
 // address without a chain keeps the meaning that it had before any further EVM network was listed.
 func (v view) walletAddress(text string) (address.CAIP10, error) {
-	fixed := slices.Clone(v.Wallets)
+	p, err := typed.ReadListed(text, append(v.listed(), typed.WalletChains(v.Wallets)...)...)
+	return p.CAIP10, err
+}
+
+// listed returns the chains on which payouts are made.
+func (v view) listed() (chains []typed.Listed) {
 	for _, c := range v.Chains {
-		if !address.IsFurtherNetwork(c.Name) {
-			fixed = append(fixed, c.CAIP2)
+		chains = append(chains, typed.Listed{Name: c.Name, CAIP2: c.CAIP2})
+	}
+	return chains
+}
+
+// furtherLast moves the entries of further EVM networks to the end of a list. Released clients take the first entry
+// that fits. They place a wallet on the first chain of its format, for example, which decides its account.
+func furtherLast[T any](list []T, chainOf func(T) string) []T {
+	rank := func(x T) int {
+		if address.IsFurtherNetwork(chainOf(x)) {
+			return 1
 		}
+		return 0
 	}
-	if a, err := typed.Address(text, fixed...); err == nil && len(fixed) > 0 {
-		return a, nil
-	}
-	_, signing := v.chainIDs()
-	return typed.Address(text, signing...)
+	slices.SortStableFunc(list, func(a, b T) int { return rank(a) - rank(b) })
+	return list
 }
 
 // onEveryNetwork returns an ID as it is, followed by its form on each further EVM network if it can have one.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -75,7 +74,7 @@ func (s *server) ofWallet(id *string) bool {
 		return false
 	}
 	v := s.view()
-	_, signing := v.chainIDs()
+	signing := v.signingChains()
 	for _, a := range typed.Addresses(*id, signing...) {
 		if ids := v.accountsOf(a); len(ids) == 1 {
 			*id = ids[0]
@@ -104,23 +103,23 @@ func txID(chain, text string) string {
 	return text
 }
 
-// chainIDs returns the CAIP-2 IDs of the chains on which payouts are made, and of all chains whose wallets may sign.
-func (v view) chainIDs() (paying, signing []string) {
+// signingChains returns the CAIP-2 IDs of all chains whose wallets may sign.
+func (v view) signingChains() (ids []string) {
 	for _, c := range v.Chains {
-		paying = append(paying, c.CAIP2)
+		ids = append(ids, c.CAIP2)
 	}
-	return paying, append(slices.Clone(paying), v.Wallets...)
+	return append(ids, v.Wallets...)
 }
 
 // payee reads a recipient's address, and checks it against the pool's asset if a pool is named. units is the amount to
 // send, or "" if it is unknown.
 func (v view) payee(text, pool, units string) (address.CAIP10, error) {
 	a, known := v.Asset(pool)
-	chains, _ := v.chainIDs()
+	chains := v.listed()
 	if c, ok := v.Chain(a.Chain); ok {
-		chains = []string{c.CAIP2}
+		chains = []typed.Listed{{Name: c.Name, CAIP2: c.CAIP2}}
 	}
-	p, err := typed.ReadPayee(text, chains...)
+	p, err := typed.ReadListed(text, chains...)
 	if err == nil && known {
 		err = p.FitsAsset(units, a.Token, a.Decimals, a.Symbol)
 	}

@@ -106,7 +106,7 @@ func (v view) depositIDs(text string) (ids []string) {
 
 // findAddress: one of ours, or a wallet that controls an account.
 func (v view) findAddress(q string, add func(client.Find)) {
-	_, signing := v.chainIDs()
+	signing := v.signingChains()
 	for _, a := range typed.Addresses(q, signing...) {
 		for _, c := range v.Chains {
 			if w, ok := v.WatchedAt(c.Name, a.Address); ok && c.CAIP2 == a.Chain() {

@@ -179,7 +179,7 @@ func (v view) addresses(id ledger.AccountID) []client.Address {
 			}
 		}
 	}
-	return out
+	return furtherLast(out, func(a client.Address) string { return a.Chain })
 }
 
 // vault is where a chain's payouts come from, for quotes without a payee.

@@ -55,6 +55,8 @@ func checkAsset(a ledger.AssetParam, c ledger.ChainParam) error {
 		return fmt.Errorf("its Gas is %d, but a transfer of ether uses %d, and a transfer of a token uses more", a.Gas, transferGas)
 	case a.Token == "" && address.IsFurtherNetwork(a.Chain):
 		return checkNetworkCoin(a, c)
+	case address.IsFurtherNetwork(a.Chain) && !address.NamesNetwork(a.ID, a.Chain):
+		return fmt.Errorf("its ID must end with .%s, because clients verify its network by that name", a.Chain)
 	case a.Token == "":
 		return cmp.Or(checkNative(a), checkICPFee(a, c))
 	}

@@ -39,6 +39,29 @@ func checkNetwork(c ledger.ChainParam) error {
 	return nil
 }
 
+// checkWalletChain requires Ethereum's ID in a genesis that has further EVM networks. An account's ID depends on the
+// chain ID with which its wallet signs. Clients would otherwise choose a further network's, and change to Ethereum's
+// once a vote lists it.
+func checkWalletChain(g ledger.Genesis) error {
+	_, listed := g.Listing().Chain(ledger.Ethereum)
+	if listed || !slices.ContainsFunc(g.Chains, func(c ledger.ChainParam) bool { return address.IsFurtherNetwork(c.Name) }) {
+		return nil
+	}
+	const mainnet, sepolia, hoodi = "eip155:1", "eip155:11155111", "eip155:560048"
+	allowed := []string{mainnet, sepolia, hoodi}
+	switch {
+	case slices.ContainsFunc(g.Chains, isMain):
+		allowed = []string{mainnet}
+	case slices.ContainsFunc(g.Chains, func(c ledger.ChainParam) bool { _, public := publicNetwork(c); return public }):
+		allowed = []string{sepolia, hoodi}
+	}
+	first := slices.IndexFunc(g.Wallets, func(id string) bool { return strings.HasPrefix(id, address.NamespaceEthereum+":") })
+	if first < 0 || !slices.Contains(allowed, g.Wallets[first]) {
+		return fmt.Errorf("a further EVM network is listed without Ethereum, so the first EVM chain in Wallets must be '%s': otherwise, wallets would get other accounts when a vote lists Ethereum", allowed[0])
+	}
+	return nil
+}
+
 // checkNetworkCoin checks the native coin of a further EVM network.
 func checkNetworkCoin(a ledger.AssetParam, c ledger.ChainParam) error {
 	symbol := a.Symbol

@@ -3,6 +3,7 @@ package guardian
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -136,5 +137,16 @@ func TestSettingsNameANodeForEachNetwork(t *testing.T) {
 	g.Networks = map[string]string{plantest.Rollup: "http://127.0.0.1:3"}
 	if _, err := g.adapter(v, plantest.Rollup); err != nil || len(g.unwatched(v)) != 0 || g.Settings.check() != nil {
 		t.Errorf("with a node: %v, %v, %v", err, g.unwatched(v), g.Settings.check())
+	}
+}
+
+func TestAPlainWalletAddressStaysOnEthereum(t *testing.T) {
+	const wallet = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"
+	c := plantest.RunningRollup(t)
+	ethereum, _ := c.State.Chain(ledger.Ethereum)
+	g := &Guardian{books: c.State.Frozen()}
+	text, err := g.textFor(wallet, plantest.WalletOf(t, 1).ID.Address)
+	if err != nil || !strings.Contains(text, ethereum.CAIP2+":"+wallet) {
+		t.Errorf("the request is %q (%v)", text, err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -152,11 +151,11 @@ func (g *Guardian) textFor(wallet, to string) (string, error) {
 	if g.books == nil {
 		return "", errors.New("this guardian has no snapshot of the ledger yet")
 	}
-	chains := slices.Clone(g.books.Wallets)
+	chains := typed.WalletChains(g.books.Wallets)
 	for _, c := range g.books.Chains {
-		chains = append(chains, c.CAIP2)
+		chains = append(chains, typed.Listed{Name: c.Name, CAIP2: c.CAIP2})
 	}
-	by, err := typed.Address(wallet, chains...)
+	by, err := typed.ReadListed(wallet, chains...)
 	if err != nil {
 		return "", fmt.Errorf("wallet: %w", err)
 	}
@@ -165,7 +164,7 @@ func (g *Guardian) textFor(wallet, to string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("payout address: %w", err)
 	}
-	return Text(g.books, by, "", payee.Address)
+	return Text(g.books, by.CAIP10, "", payee.Address)
 }
 
 // Books downloads the snapshot that a guardian or a node serves, and checks that a quorum of members has

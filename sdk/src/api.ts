@@ -1026,6 +1026,8 @@ export interface components {
         Activity: {
             /** @description The amount, in base units. */
             amount: string;
+            /** @description For the arrival of an unlisted token, the name of its chain. */
+            chain?: string;
             /**
              * Format: int64
              * @description The number of confirmations, including the transaction's own block.

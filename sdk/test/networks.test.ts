@@ -70,6 +70,21 @@ test('a further network does not give a wallet a second account', async t => {
   }
 })
 
+test('a wallet keeps its account when Ethereum is listed after a rollup', async t => {
+  const ethereum = { name: 'eth', caip2: 'eip155:1' }
+  const chains = { base, btc: pin.chains.btc! }
+  const listed = Object.entries(chains).map(([name, caip2]) => ({ name, caip2 }))
+  // A genesis without Ethereum must name it as a wallet chain.
+  for (const cluster of [
+    { chains: listed, walletChains: [ethereum.caip2] },
+    { chains: [...listed, ethereum], walletChains: [] },
+  ]) {
+    const node = await new Cluster().add(t, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, cluster)))
+    const c = await connect({ nodes: [node.url], pin: { ...pin, chains } })
+    assert.equal(accountOf(c, to), accountId(pin.cluster, `${ethereum.caip2}:${to}`))
+  }
+})
+
 test('a recipient is placed on the network of the pool', async t => {
   const c = await withBase(t)
   const borrow = (to: string) => prepare(c, { action: 'Borrow', signer, pool: usdc.id, amount: '100', to })

@@ -104,10 +104,14 @@ test('a return that the token rejected or did not confirm is not called paid', (
 })
 
 test('an unlisted token needs attention until it has been returned', () => {
-  const arrival = { id: `seen:0x12:${address}:${token}`, kind: 'supply', state: 'SEEN', status: 'failed', detail: 'unlisted' }
-  const pending = (result: string, from = address) => {
-    const activities = [arrival, { id: 'outflow:7', status: 'completed', tokenReturn: { address: from, token, result } }]
+  const id = `seen:0x12:${address}:${token}`
+  const arrival = { id, kind: 'supply', state: 'SEEN', status: 'failed', detail: 'unlisted', chain: 'base', time: '2026-12-20T00:00:00Z' }
+  const pending = (change: object, time = '2026-12-21T00:00:00Z') => {
+    const tokenReturn = { chain: 'base', address, token, result: 'sent', ...change }
+    const activities = [arrival, { id: 'outflow:7', status: 'completed', time, tokenReturn }]
     return transfers({ activities } as Holding).map(a => activity(a).what)
   }
-  assert.deepEqual([pending('reverted'), pending('sent', token), pending('sent')], [['Unlisted token'], ['Unlisted token'], []])
+  assert.deepEqual(pending({}), [])
+  for (const change of [{ result: 'reverted' }, { address: token }, { chain: 'eth' }]) assert.deepEqual(pending(change), ['Unlisted token'])
+  assert.deepEqual(pending({}, '2026-12-01T00:00:00Z'), ['Unlisted token'], 'an earlier return hides a later arrival')
 })

@@ -203,6 +203,9 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 	}
 	assets = map[string]Asset{}
 	for _, a := range list.Assets {
+		if listed := cl.Chain(a.Chain); listed.Name == "" || listed.CAIP2 != a.CAIP2 { // Cluster has compared the chains with the pin.
+			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, a.ID, a.Chain, a.CAIP2)
+		}
 		assets[a.ID] = a
 		if a.Pool {
 			g.Pools[a.ID] = address.Asset{Symbol: a.Symbol, Decimals: a.Decimals, Chain: a.CAIP2}
@@ -217,7 +220,8 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 	return g, assets, nil
 }
 
-// AssetNamed finds an asset by id, or by symbol where only one has it.
+// AssetNamed finds an asset by id, or by symbol where only one has it. It fails if the node places the asset on
+// another network than the name means.
 func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 	assets, err := c.Assets(ctx)
 	if err != nil {
@@ -225,7 +229,7 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 	}
 	name = typed.Clean(name)
 	if a, ok := assets[strings.ToLower(name)]; ok {
-		return a, nil
+		return a, c.checkNetwork(a.ID, a)
 	}
 	var found []Asset
 	for _, a := range assets {
@@ -244,7 +248,7 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 	if len(found) != 1 {
 		return Asset{}, fmt.Errorf("asset %q: expected one of %s", name, strings.Join(slices.Sorted(maps.Keys(assets)), ", "))
 	}
-	return found[0], nil
+	return found[0], c.checkNetwork(strings.ToLower(name), found[0])
 }
 
 // Account reads an account. The result has the requested ID, whatever the node answers, because

@@ -100,6 +100,11 @@ func (p *Pin) Check(node string, cl *Cluster) error {
 		if i := slices.IndexFunc(cl.Chains, func(c Chain) bool { return c.Name == name }); i < 0 || cl.Chains[i].CAIP2 != caip2 {
 			return &PinError{node, "chain " + name, caip2, "missing or different"}
 		}
+		for _, c := range cl.Chains {
+			if (c.Name == name) != (c.CAIP2 == caip2) {
+				return &PinError{node, "chain " + name, caip2, fmt.Sprintf("also listed as %q with the ID %q", c.Name, c.CAIP2)}
+			}
+		}
 	}
 	return nil
 }
@@ -146,6 +151,9 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 	own, err := pin.Derive(account, asset.Chain, purpose)
 	if err != nil {
 		return Address{}, err
+	}
+	if asset.CAIP2 != "" && asset.CAIP2 != own.CAIP2 { // Every node must name own.CAIP2 with the address.
+		return Address{}, &PinError{c.name, "network of " + asset.ID, own.CAIP2, asset.CAIP2}
 	}
 	agreed := own
 	for at, n := range nodes {

@@ -164,7 +164,7 @@ func (c *Client) destination(ctx context.Context, to, pool, units string) (addre
 		return address.CAIP10{}, err
 	}
 	a := assets[pool]
-	p, err := typed.ReadPayee(to, a.CAIP2)
+	p, err := typed.ReadListed(to, typed.Listed{Name: a.Chain, CAIP2: a.CAIP2})
 	if err == nil {
 		err = p.FitsAsset(units, a.Token, a.Decimals, a.Symbol)
 	}

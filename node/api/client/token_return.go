@@ -107,18 +107,27 @@ func (c *Client) TokenBalance(ctx context.Context, account string, h TokenHoldin
 	return &b, nil
 }
 
-// QuoteReturn reads the fee of returning a token, and anything that prevents the return.
+// QuoteReturn reads the fee of returning a token, and anything that prevents the return. A fee pool decides the
+// network of a return, so the result omits any that is not a listed asset on the token's network.
 func (c *Client) QuoteReturn(ctx context.Context, account string, h TokenHolding) (*ReturnQuote, error) {
 	var q ReturnQuote
 	if err := c.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/token-return", h.query(), &q); err != nil {
 		return nil, err
 	}
+	assets, err := c.Assets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	q.Fees = slices.DeleteFunc(q.Fees, func(f ReturnFee) bool {
+		a, listed := assets[f.Pool]
+		return !listed || a.Chain != h.Chain && a.CAIP2 != h.Chain || a.Symbol != f.Symbol || a.Decimals != f.Decimals
+	})
 	return &q, nil
 }
 
 // ReturnTerms are the fields of Return token. All addresses are on the network of FeePool.
 type ReturnTerms struct {
-	From    string // the account's deposit or repayment address that holds the token
+	From    string // the account's deposit or repayment address that holds the token; as CAIP-10, it also fixes the network
 	Token   string // the token's contract
 	Units   string // base units of the token
 	To      string

@@ -300,6 +300,7 @@ type Activity struct {
 	TxID          string    `json:"txid,omitempty"`
 
 	Return *TokenReturn `json:"tokenReturn,omitempty" doc:"For the kind token-return, the return. The activity's pool and amount are those of its fee."`
+	Chain  string       `json:"chain,omitempty" doc:"For the arrival of an unlisted token, the name of its chain."`
 }
 
 // AutoReturn describes the funds that a simple loan returns automatically once its debt is repaid.

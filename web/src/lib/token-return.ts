@@ -73,6 +73,12 @@ export const results: Record<string, { state: string; advice: string }> = {
 export const unlistedToken = (a: Schemas['Activity']) =>
   a.state === 'SEEN' ? /:(0x[\da-f]{40}):(0x[\da-f]{40})$/i.exec(a.id)?.[2] : undefined
 
-/** Whether the token of an arrival has been returned. A node goes on reporting the arrival afterwards. */
+/** Whether the token of an arrival has been returned since, on the same network. A node goes on reporting the arrival afterwards. */
 export const wasReturned = (arrival: Schemas['Activity'], all: Schemas['Activity'][]) =>
-  all.some(({ tokenReturn: r }) => r?.result === 'sent' && arrival.id.endsWith(`:${r.address}:${r.token}`))
+  all.some(
+    ({ tokenReturn: r, time }) =>
+      r?.result === 'sent' &&
+      r.chain === arrival.chain &&
+      arrival.id.endsWith(`:${r.address}:${r.token}`) &&
+      Date.parse(time) >= Date.parse(arrival.time),
+  )

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -89,7 +88,7 @@ func PayTo(flag, to string, a client.Asset, amount string) (string, error) {
 	if to == "" {
 		return "", Usagef("no destination address specified: pass %s", flag)
 	}
-	p, err := typed.ReadPayee(to, a.CAIP2)
+	p, err := typed.ReadListed(to, typed.Listed{Name: a.Chain, CAIP2: a.CAIP2})
 	if err == nil {
 		err = p.FitsAsset(amount, a.Token, a.Decimals, a.Symbol)
 	}
@@ -110,26 +109,15 @@ func AddressOn(ctx context.Context, c *client.Client, text string, wallets bool)
 	if err != nil {
 		return address.CAIP10{}, err
 	}
-	var fixed, further []string
+	var chains []typed.Listed
 	for _, x := range cluster.Chains {
-		if address.IsFurtherNetwork(x.Name) {
-			further = append(further, x.CAIP2)
-		} else {
-			fixed = append(fixed, x.CAIP2)
-		}
+		chains = append(chains, typed.Listed{Name: x.Name, CAIP2: x.CAIP2})
 	}
 	if wallets {
-		fixed = append(fixed, cluster.Wallets...)
+		chains = append(chains, typed.WalletChains(cluster.Wallets)...)
 	}
-	if name, rest, _ := strings.Cut(typed.Clean(text), ":"); strings.HasPrefix(rest, "0x") {
-		if x := cluster.Chain(strings.ToLower(name)); address.IsEVM(x.Name) {
-			text = x.CAIP2 + ":" + rest
-		}
-	}
-	if a, err := typed.Address(text, fixed...); err == nil && len(fixed) > 0 {
-		return a, nil
-	}
-	a, err := typed.Address(text, slices.Concat(fixed, further)...)
+	p, err := typed.ReadListed(text, chains...)
+	a := p.CAIP10
 	if err != nil {
 		return a, UsageError(err)
 	}

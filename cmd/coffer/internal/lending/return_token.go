@@ -63,7 +63,7 @@ protocol version 4.`,
 	f.Lookup("max-fee").Usage = "maximum fee, in the asset of the fee pool (default: the node's suggestion)"
 	f.StringVar(&o.network, "network", "", "EVM network that the token is on, such as eth or base (default: the only one where you hold it)")
 	f.StringVar(&o.address, "address", "", "your address that holds the token, or supply or repay (default: the only one that holds it)")
-	f.StringVar(&o.amount, "amount", "", "amount in whole tokens, by the decimals that the token claims (default: the whole balance)")
+	f.StringVar(&o.amount, "amount", "", "amount in whole tokens, by the unverified decimals that the node reports; needs a confirmation on a terminal (default: the whole balance)")
 	f.StringVar(&o.units, "units", "", "amount in the token's base units, instead of --amount")
 	f.StringVar(&o.feePool, "fee-pool", "", "asset on the token's network whose supply pays the fee (default: the only one that covers it)")
 	return cmd
@@ -155,10 +155,14 @@ func (o *returnFlags) send(ctx context.Context, s *session.Session, token string
 	if quote.Code == "NOT_ALLOWED" || quote.Code == "HALTED" { // Other obstacles may be this command's own earlier request.
 		return &client.Problem{Code: quote.Code, Detail: quote.Detail}
 	}
-	t := client.ReturnTerms{From: held.Address, Token: held.Token}
+	t := client.ReturnTerms{From: held.CAIP2 + ":" + held.Address, Token: held.Token}
 	if t.Units, err = o.unitsOf(held); err != nil {
 		return err
 	}
+	if o.amount != "" && !typed.IsMax(o.amount) && !s.Asks(o.Yes) {
+		return cli.Usagef("--amount needs a confirmation on a terminal, because the token's decimals are unverified. By the node's answer, it means %s base units: check that, and pass --units instead", t.Units)
+	}
+	quote.TokenHolding = held.TokenHolding
 	if t.FeePool, err = o.choosePool(quote); err != nil {
 		return err
 	}

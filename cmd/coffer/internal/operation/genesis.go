@@ -36,7 +36,7 @@ this command does:
                           optimism, solana, icp) or from the test networks (signet, testnet4,
                           sepolia, hoodi, base-sepolia, arbitrum-sepolia, optimism-sepolia,
                           solana-devnet). Write any other EVM network as NAME:ID:KIND, such as
-                          polygon:eip155:137:evm. KIND is evm, op or nitro.
+                          mynet:eip155:12345:evm. KIND is evm, op or nitro.
   --guardians KEYS        With --networks, insure deposits against theft. The cluster then accepts
                           supply only while the operators' external bonds cover 125% of it.
   --from FILE --check     Validate the edited template and print a summary. Write nothing.

@@ -26,7 +26,7 @@ var networkModel string
 // rollupAliases are other names under which people know the rollups.
 var rollupAliases = map[string]string{"op": "optimism", "arb": "arbitrum", "arb1": "arbitrum", "base-mainnet": "base"}
 
-const networkForm = "NAME:ID:KIND, such as polygon:eip155:137:evm"
+const networkForm = "NAME:ID:KIND, such as mynet:eip155:12345:evm"
 
 // readFurtherNetwork reads the name of a known rollup, or any EVM network as NAME:ID:KIND, where ID is a CAIP-2 ID
 // or a chain ID. Only a known rollup has a USDC contract. ok is false if the text has neither form.

@@ -82,7 +82,7 @@ Before voting, each operator must add an endpoint for the chain to node.toml and
 "coffer node reload". A node without one rejects its operator's vote. Propose the chain's assets
 with "coffer vote asset", which you can do on the same day.` + listingForm,
 		Example: "  coffer vote chain base --start 41000000 --text 'USDC on Base' --dir ./n1\n" +
-			"  coffer vote chain polygon:eip155:137:evm --start 80000000 --text 'demand' --dir ./n1\n" +
+			"  coffer vote chain mynet:eip155:12345:evm --start 80000000 --text 'demand' --dir ./n1\n" +
 			"  coffer vote chain icp.toml --text 'ICP as collateral' --dir ./n1",
 		Args: cli.Args(cobra.ExactArgs(1)),
 	}, func(_ context.Context, _ *client.Control, a []string) (ledger.Genesis, error) {

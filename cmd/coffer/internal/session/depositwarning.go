@@ -49,26 +49,33 @@ func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.As
 		if err != nil {
 			cluster = &client.Cluster{} // The warning then promises nothing.
 		}
-		chain.mistakes = evmMistakes(cluster, a.Chain) + "\n" + chain.mistakes
+		chain.mistakes = evmMistakes(cluster, c.Pin(), a) + "\n" + chain.mistakes
 	}
 	s.Warn("Send only %s%s on %s to the %s address.\n%s", a.Symbol, token, networkName(a), what, chain.mistakes)
 }
 
 // evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.
-func evmMistakes(cluster *client.Cluster, chain string) string {
+// It vouches only for pinned networks, because a node could invent one on which coins would be lost.
+func evmMistakes(cluster *client.Cluster, pin *client.Pin, a client.Asset) string {
+	chain := a.Chain
+	pinned := func(name string) bool { return pin != nil && pin.Chains[name] != "" }
 	text := "Unlisted tokens are not credited and cannot be returned."
 	if cluster.Chain(chain).TokenReturns {
 		text = "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back."
 	}
 	var others []string
 	for _, x := range cluster.Chains {
-		if address.IsEVM(x.Name) && x.Name != chain {
+		if address.IsEVM(x.Name) && x.Name != chain && pinned(x.Name) {
 			others = append(others, address.NetworkTitle(x.Name, x.CAIP2))
 		}
 	}
 	if others != nil {
 		text += "\nThe address is also yours on " + strings.Join(others, " and ") + ".\n" +
 			"An asset that is listed there counts for its own pool, and not for this one."
+	}
+	if !pinned(chain) {
+		text = "This network is not in your wallet's pin. Unless you have done so, confirm it with another\n" +
+			"operator's node: coffer deposit-address " + a.ID + " --also URL\n" + text
 	}
 	if cluster.Chain(chain).Stalled {
 		text = "This network has an outage, and no deposit is credited until it ends.\n" + text

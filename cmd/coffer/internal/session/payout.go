@@ -264,14 +264,19 @@ func Explain(err error, a client.Asset) error {
 	return err
 }
 
-// Confirm asks the user to agree to signing. It asks only on a terminal, and not with --yes or --json.
-func (s *Session) Confirm(yes bool) error {
+// Asks reports whether Confirm asks the user. It does so only on a terminal, and not with --yes or --json.
+func (s *Session) Asks(yes bool) bool {
 	in, ok := s.Cmd.InOrStdin().(*os.File)
-	if yes || s.JSON || !ok || !term.IsTerminal(int(in.Fd())) {
+	return !yes && !s.JSON && ok && term.IsTerminal(int(in.Fd()))
+}
+
+// Confirm asks the user to agree to signing.
+func (s *Session) Confirm(yes bool) error {
+	if !s.Asks(yes) {
 		return nil
 	}
 	fmt.Fprint(s.Cmd.OutOrStdout(), "\nSign and send? [y/N] ")
-	line, err := cli.AtPrompt(func() (string, error) { return bufio.NewReader(in).ReadString('\n') })
+	line, err := cli.AtPrompt(func() (string, error) { return bufio.NewReader(s.Cmd.InOrStdin()).ReadString('\n') })
 	if e := new(cli.ExitError); errors.As(err, &e) {
 		return err
 	}

@@ -227,7 +227,7 @@ func (c controlFlags) print(cmd *cobra.Command, text string, doc map[string]any)
 func newFaucetCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
 		Use: "faucet ASSET ADDRESS AMOUNT", Short: "Send test coins to an address",
-		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net\n  coffer testnet faucet usdc.base 0x71C7… 50000 --dir ./net",
+		Example: "  coffer testnet faucet BTC bcrt1q… 1 --dir ./net\n  coffer testnet faucet USDT 0x71C7… 50000 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(3)),
 	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
 		r, err := faucetRequest(a[0], a[1], a[2])
