@@ -983,6 +983,8 @@ export interface components {
             lastActive: string;
             /** @description The terms and progress of the account's simple loan. */
             loan?: components["schemas"]["Loan"];
+            /** @description The account's deposit addresses on the EVM networks other than Ethereum. */
+            networkAddresses?: components["schemas"]["Address"][];
             /**
              * Format: int64
              * @description The nonce that the account's next request must carry.

@@ -9,7 +9,7 @@ import { type Asset, inCoins } from './coins.js'
 import { maxFeeOnTop } from './fee.js'
 import { noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
-import { isEvm, isFurtherNetwork } from './networks.js'
+import { allAddresses, isEvm, isFurtherNetwork } from './networks.js'
 import { signerOn, withScheme } from './signer.js'
 import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
@@ -402,7 +402,7 @@ export async function confirmWatched(c: Coffer, id: string, isAddress: (named: S
       await vouch(c, node)
       // Without minIndex, because a node that reported a false log index could silence the others with it.
       const known = await found(fetchOnce<Schemas['Account']>(c.link, node, `/v1/accounts/${id}`, {}))
-      if (known?.addresses?.some(isAddress)) confirming++
+      if (known && allAddresses(known).some(isAddress)) confirming++
       else denying++
       if (confirming < 2) throw new Error('not confirmed yet')
     })

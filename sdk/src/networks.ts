@@ -17,3 +17,9 @@ export function familyOf(name: string, caip2: string): string | undefined {
   const family = isFurtherNetwork(name) ? 'eth' : name
   return caip2.startsWith(`${namespaces.get(family)}:`) ? family : undefined
 }
+
+/** An account's addresses on every chain. The API lists those on further networks apart. */
+export const allAddresses = <T>(account: { addresses?: T[] | null; networkAddresses?: T[] | null }): T[] => [
+  ...(account.addresses ?? []),
+  ...(account.networkAddresses ?? []),
+]

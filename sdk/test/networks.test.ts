@@ -26,7 +26,7 @@ const to = '0x71C7656EC7ab88b098defB751B7401B5f6d8976F'
 function listsBase(path: string, answer: Json): void {
   if (path.startsWith('/v1/cluster')) answer.chains.unshift({ name: 'base', caip2: base })
   if (path.startsWith('/v1/assets')) answer.assets.push({ ...usdc })
-  answer?.addresses?.push({ ...onBase })
+  if (answer?.addresses) answer.networkAddresses = [{ ...onBase }]
 }
 
 /** Connects to two nodes with Base, of which the first may lie. */
@@ -52,7 +52,7 @@ test('an account has the same address on every EVM network', async t => {
 
 test('a node cannot replace the address or the network of a deposit', async t => {
   const asset = (change: object) => (_: string, answer: Json) => void Object.assign(answer?.assets?.[0] ?? {}, change)
-  const foreign: Lie = (_, answer) => void Object.assign(answer?.addresses?.at(-1) ?? {}, { address: to })
+  const foreign: Lie = (_, answer) => void Object.assign(answer?.networkAddresses?.at(-1) ?? {}, { address: to })
   await assert.rejects(depositAddress(await withBase(t, foreign), deposit), { code: 'ADDRESS_MISMATCH' })
   await assert.rejects(depositAddress(await withBase(t, asset({ caip2: 'eip155:56' })), deposit), { code: 'NODES_DISAGREE' })
   // The pin decides even where no second node is known.

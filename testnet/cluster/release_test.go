@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -68,7 +69,7 @@ func copyProgram(from, to string) error {
 }
 
 // The first release's client derives P2WPKH addresses and rejects nodes that name others. When accounts also have
-// Taproot addresses, the client of every release must keep working and show addresses that the cluster watches.
+// Taproot addresses and those of a further EVM network, the client of every release must keep working and show addresses that the cluster watches.
 func TestReleasedClientWithTaproot(t *testing.T) {
 	if !series.Long() {
 		t.Skip("builds every release, which takes several minutes: set COFFER_LONG=1 and -timeout 30m, as .ci/run does")
@@ -79,7 +80,9 @@ func TestReleasedClientWithTaproot(t *testing.T) {
 }
 
 func showsWatchedAddresses(t *testing.T, old string) {
-	c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Chains[0].Taproot = true })
+	c := apitest.NewWithBase(t, func(g *ledger.Genesis) {
+		g.Chains[slices.IndexFunc(g.Chains, func(c ledger.ChainParam) bool { return c.Name == ledger.Bitcoin })].Taproot = true
+	})
 	node := httptest.NewServer(api.New(c, api.Config{}))
 	t.Cleanup(node.Close)
 	wallet := filepath.Join(t.TempDir(), "wallet.json")
@@ -100,6 +103,7 @@ func showsWatchedAddresses(t *testing.T, old string) {
 	ask(&made, "wallet", "new")
 	var account client.Account
 	ask(&account, "account", "open")
+	ask(&made, "account")
 	for _, purpose := range []string{client.Supply, client.Repay} {
 		var at client.Address
 		ask(&at, "deposit-address", "btc", "--purpose", purpose)

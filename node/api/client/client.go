@@ -252,7 +252,7 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 }
 
 // Account reads an account. The result has the requested ID, whatever the node answers, because
-// callers derive deposit addresses from it.
+// callers derive deposit addresses from it. Its Addresses include the NetworkAddresses.
 func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	a, err := get[Account](ctx, c, "/v1/accounts/"+url.PathEscape(id))
 	if err != nil {
@@ -261,6 +261,7 @@ func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	if requested, err := AccountID(id); err == nil {
 		a.ID = requested
 	}
+	a.Addresses, a.NetworkAddresses = append(a.Addresses, a.NetworkAddresses...), nil
 	return a, nil
 }
 

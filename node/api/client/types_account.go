@@ -104,6 +104,8 @@ type Account struct {
 	Health      Health      `json:"health"`
 	Addresses   []Address   `json:"addresses,omitempty" doc:"The account's deposit addresses. Absent until the cluster has generated its keys."`
 	Results     []Result    `json:"results" doc:"The results of the account's most recent requests."`
+
+	NetworkAddresses []Address `json:"networkAddresses,omitempty" doc:"The account's deposit addresses on the EVM networks other than Ethereum."`
 }
 
 // PayoutList lists the addresses to which an account's payouts may go, including pending changes.

@@ -8,7 +8,7 @@ import { base58, bech32, bech32m } from '@scure/base'
 import { checksummed, icpAccount, principalOf } from '../address.js'
 import { confirmAsset, confirmWatched } from '../client.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
-import { familyOf } from '../networks.js'
+import { allAddresses, familyOf } from '../networks.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
 /** Coins sent to a supply address are supplied and earn interest. Coins sent to a repay address repay debt. */
@@ -82,7 +82,7 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   // A wallet sends on the asset's network, which must be the one that the chain's name stands for.
   if (Object.entries(c.pin.chains).some(([name, caip2]) => (name === asset.chain) !== (caip2 === asset.caip2)))
     throw new CofferError('PIN_MISMATCH', `a node places the asset ${asset.id} on another network than the pinned one: do not use it`)
-  const named = (await read(c, '/v1/accounts/{id}', { id: of.account })).addresses?.find(
+  const named = allAddresses(await read(c, '/v1/accounts/{id}', { id: of.account })).find(
     a => a.chain === asset.chain && a.purpose === of.purpose,
   )
   if (!named) throw new CofferError('NO_KEYS', 'the account has no deposit address on this chain yet: try again in a moment')
