@@ -50,6 +50,7 @@ type rollup struct {
 
 	verified  blockCache
 	balances  balanceCache
+	paid      feeCache
 	sent      sentTransactions
 	confirmed confirmations
 
@@ -59,7 +60,9 @@ type rollup struct {
 	seenLocal time.Time // when the finality was last that of a development chain
 	head      string    // the head after the last step
 	headSince time.Time
+	checked   string // the block of the highest spend when all spends were last found in the best chain
 	nonces    nonceSchedule
+	searches  searchMemory
 	limits    logLimits
 	estimated map[estimateKey]*ledger.GasReport // nil: the endpoint gave no estimate
 	backward  setback                           // of the audit and the rescans
@@ -210,7 +213,7 @@ func (r *rollup) takeSurvey(ctx context.Context) error {
 	return nil
 }
 
-// observe builds the chain view. It sends requests only for balances and estimates that are not known yet.
+// observe builds the chain view. It sends requests only for balances, fees and estimates that are not known yet.
 func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o chains.Observations, err error) {
 	o = s.Observe(r.name, s.behind())
 	o.Stuck = errors.Join(r.backward.stuck(), r.locating.stuck())
@@ -226,19 +229,21 @@ func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o 
 		o.Tip = ledger.HeightReport{Chain: r.name, Height: s.Final, Hash: s.FinalHash}
 		o.Blocks[s.Final] = s.FinalHash
 	}
-	o.Spends, err = s.Match(v, r.payload, func(seen *chains.SeenSpend, p follow.Spend, by *ledger.Attempt) error {
+	o.Spends, err = s.Match(v, r.payload, func(seen *chains.SeenSpend, p follow.Spend, by *ledger.Attempt) (err error) {
 		o.Blocks[p.Height] = p.Block
 		if p.Height > o.Head.Height {
 			seen.Depth = 1
 		}
 		if seen.Final = p.Height <= s.Final; seen.Final && by != nil {
-			seen.Outcome, seen.Fee, seen.Kept = p.Outcome, p.Fee, p.Kept
+			seen.Outcome, seen.Kept = p.Outcome, p.Kept
+			seen.Fee, err = r.feePaid(ctx, minedTx{p.Height, p.Block, p.TxID})
 		}
-		return nil
+		return err
 	}, func(p follow.Spend) bool { return beyond(v.Sequence, p.Resource) })
 	if err != nil {
 		return o, err
 	}
+	r.paid.keep(o.Spends)
 	r.vaults.Store(&v.Vaults)
 	if o.Gas, err = r.gasReports(ctx, v.Gas); err != nil {
 		return o, fmt.Errorf("gas: %w", err)

@@ -178,6 +178,12 @@ func (c *blockCache) add(b *rollupBlock) {
 	}
 }
 
+func (c *blockCache) drop(hash string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.blocks = slices.DeleteFunc(c.blocks, func(b *rollupBlock) bool { return b.Hash == hash })
+}
+
 // block returns the verified block of the best chain at a height. The caller may expect a hash.
 func (r *rollup) block(ctx context.Context, height uint64, expected string) (*rollupBlock, error) {
 	blocks, err := r.blocksAt(ctx, []uint64{height}, map[uint64]string{height: expected})

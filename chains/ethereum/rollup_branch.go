@@ -37,14 +37,8 @@ func (r *rollup) checkBranch(ctx context.Context, s *rollupState, v chains.View)
 			return err
 		}
 	}
-	if top.Block != "" {
-		stays, err := r.has(ctx, top.Height, top.Block)
-		if err == nil && !stays {
-			err = r.checkSpends(ctx, s, latest)
-		}
-		if err != nil {
-			return err
-		}
+	if err := r.checkTop(ctx, s, top); err != nil {
+		return err
 	}
 	for _, a := range v.Anchors {
 		if _, doubted := s.Doubted[a.Height]; !doubted && a.Height > 0 && s.Spends[a.Name].Height != a.Height {
@@ -64,6 +58,25 @@ func (r *rollup) checkBranch(ctx context.Context, s *rollupState, v chains.View)
 		}
 	}
 	return nil
+}
+
+// checkTop checks the spends that are not final. The highest one stands for the others once all were found in the best
+// chain together. Until then, it may have been found after a reorganization that dropped a lower one.
+func (r *rollup) checkTop(ctx context.Context, s *rollupState, top follow.Spend) error {
+	if top.Block == "" {
+		return nil
+	}
+	if top.Block == r.checked {
+		if stays, err := r.has(ctx, top.Height, top.Block); stays || err != nil {
+			return err
+		}
+	}
+	known := len(s.Spends)
+	err := r.checkSpends(ctx, s, top.Height)
+	if r.checked = ""; err == nil && len(s.Spends) == known { // The caller may discard the cursor that drops a spend.
+		r.checked = top.Block
+	}
+	return err
 }
 
 // checkSpends drops the spends between the finalized block and a height whose blocks have left the best chain.
@@ -132,7 +145,7 @@ func (r *rollup) finalize(ctx context.Context, s *rollupState) error {
 	if !ok || final.Height <= s.Final {
 		return nil
 	}
-	// Only the highest spend is checked after each survey, so each one is checked before it settles anything.
+	// Most surveys check only the highest spend, so each one is checked before it settles anything.
 	if err := r.checkSpends(ctx, s, final.Height); err != nil {
 		return err
 	}

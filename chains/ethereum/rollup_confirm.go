@@ -136,15 +136,14 @@ func (r *rollup) confirmsNonce(ctx context.Context, f confirmedFact) (bool, erro
 	return count > nonce, err
 }
 
-func (r *rollup) confirmsFee(ctx context.Context, s confirmedFact) (bool, error) {
-	b, err := r.block(ctx, s.height, s.block)
-	if err != nil || b.Hash != s.block {
-		return false, err
+// confirmsFee reports whether the endpoint shows the same fee. If not, it is asked again the next time, so one false
+// answer does not last.
+func (r *rollup) confirmsFee(ctx context.Context, f confirmedFact) (bool, error) {
+	tx := minedTx{f.height, f.block, f.txid}
+	fee, err := r.feePaid(ctx, tx)
+	if err == nil && fee != f.fee {
+		r.paid.drop(tx)
+		r.verified.drop(tx.block)
 	}
-	i := slices.IndexFunc(b.txs, func(tx rollupTx) bool { return tx.id.Hex() == s.txid })
-	if i < 0 {
-		return false, nil
-	}
-	fee, err := r.cost(b.header, b.txs[i].receipt)
-	return fee == s.fee, err
+	return fee == f.fee, err
 }

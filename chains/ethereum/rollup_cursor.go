@@ -18,7 +18,12 @@ type rollupState struct {
 	start uint64 // the chain's first height of interest
 }
 
-// rollupCursor is the encoded state. It holds no wall-clock time, because several endpoints share it.
+// rollupCursor is the encoded state. Several endpoints take turns on it, and only their chain views are confirmed. So a
+// field may hold only what a view shows, what follows from a block hash that a view shows, or what is harmless if it is
+// false. Whatever else an endpoint says belongs in its adapter's memory, and so does wall-clock time.
+//
+// The record of finished work is the exception: an endpoint that omits a deposit also moves the scan and the audit past
+// it, and a spend that is kept for later is confirmed only once a view shows it.
 type rollupCursor struct {
 	Follower []byte `cbor:"1,keyasint"` // follow.State
 
@@ -36,16 +41,13 @@ type rollupCursor struct {
 	// Unsearched are the senders whose nonces are to be checked, each with a measure of the work that is left:
 	// 1 before its search has begun, and more afterwards.
 	Unsearched table[string, uint64] `cbor:"8,keyasint"`
-	// Walks has the height below which whole blocks are still to be searched, by resource.
-	Walks table[string, uint64] `cbor:"9,keyasint"`
-	// Before is a sender's nonce before the follower's first block, if it was not zero.
-	Before table[string, uint64] `cbor:"10,keyasint"`
-	// Kept is the nonce of a vault up to which its spends were found for View.KeepSpendsFrom.
-	Kept table[string, uint64] `cbor:"11,keyasint"`
+	// Kept is the nonce of a vault up to which its spends were found for View.KeepSpendsFrom. A spend that a false
+	// value skips is still searched for when the view asks about it.
+	Kept table[string, uint64] `cbor:"9,keyasint"`
 	// Turn is the number of the watched address whose nonce is checked next.
-	Turn uint64 `cbor:"12,keyasint"`
+	Turn uint64 `cbor:"10,keyasint"`
 
-	Audit audit `cbor:"13,keyasint"`
+	Audit audit `cbor:"11,keyasint"`
 }
 
 // table is a map that is encoded as a sorted list, because the codec allows a map only 1,024 entries.
@@ -88,7 +90,7 @@ func (r *rollup) load(cur chains.Cursor) (s *rollupState, err error) {
 	if s.Doubted == nil {
 		s.Doubted = map[uint64]string{}
 	}
-	for _, m := range []*table[string, uint64]{&s.Unsearched, &s.Walks, &s.Before, &s.Kept} {
+	for _, m := range []*table[string, uint64]{&s.Unsearched, &s.Kept} {
 		if *m == nil {
 			*m = map[string]uint64{}
 		}

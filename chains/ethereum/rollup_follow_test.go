@@ -170,6 +170,22 @@ func TestRollupReorganizations(t *testing.T) {
 	}
 }
 
+// A spend on the new branch says nothing about a lower one that was found before the reorganization.
+func TestRollupDropsALowerSpendAtTheNextSurvey(t *testing.T) {
+	f := newFollower(t, address.KindOP, 2)
+	f.after(0)
+	first, height := f.spend(t, 0, 0, 1)
+	f.plan(first)
+	dropped := spendOf(f.after(time.Second), first.Name)
+	f.fork(height)
+	second, _ := f.spend(t, 1, 0, 1)
+	f.plan(second)
+	f.after(time.Second)
+	if o := f.after(surveyEvery); len(o.Spends) != 1 || !o.Left(height, dropped.Block) {
+		t.Errorf("spends %+v", o.Spends)
+	}
+}
+
 // A spend on a dropped branch must not settle, even if a later spend hides the reorganization from the surveys.
 func TestRollupChecksSpendsBeforeFinality(t *testing.T) {
 	f := newFollower(t, address.KindOP, 2)
@@ -255,7 +271,7 @@ func TestRollupKeepsSpends(t *testing.T) {
 	}
 	f.plan(a)
 	f.takeCalls()
-	if s := spendOf(f.after(0), a.Name); s.Height != height || s.Outcome != ledger.OutcomePaid || f.takeCalls() > 0 {
+	if s := spendOf(f.after(0), a.Name); s.Height != height || s.Outcome != ledger.OutcomePaid || f.calls["eth_getTransactionCount"] > 0 {
 		t.Errorf("the spend was not kept: %+v", s)
 	}
 }

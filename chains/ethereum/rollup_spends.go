@@ -47,6 +47,13 @@ type nonceSchedule struct {
 	fresh, vaults time.Time
 }
 
+// searchMemory is what the searches have learned from this endpoint alone, which therefore stays out of the cursor.
+type searchMemory struct {
+	floor  uint64            // the follower's first block, to which the rest refers
+	before map[string]uint64 // a sender's nonce before that block, if it was not zero
+	walks  map[string]uint64 // the height below which whole blocks are still to be searched, by resource
+}
+
 // sentTransactions remembers the last transaction that was broadcast for each resource.
 type sentTransactions struct {
 	mu  sync.Mutex
@@ -112,6 +119,9 @@ func (r *rollup) scheduleSenders(s *rollupState, v chains.View, surveyed bool) {
 // findSpends locates the spends of the senders that are due.
 func (r *rollup) findSpends(ctx context.Context, s *rollupState, v chains.View, surveyed bool, more func() bool) (err error) {
 	r.scheduleSenders(s, v, surveyed)
+	if r.searches.before == nil || r.searches.floor != s.floor() {
+		r.searches = searchMemory{floor: s.floor(), before: map[string]uint64{}, walks: map[string]uint64{}}
+	}
 	// After a failure, the searches that have begun wait, but new senders do not.
 	retry := r.retries(r.locating, surveyed)
 	senders := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Unsearched)), func(a string) bool { return s.Unsearched[a] > 1 && !retry })
@@ -189,17 +199,22 @@ func (q *nonceSearch) run(ctx context.Context, v chains.View, count uint64, more
 	if kept, ok := s.Kept[q.sender]; keeps && ok {
 		all = min(all, kept)
 	}
+	if count < q.searches.before[q.sender] { // A nonce never falls, so one of the two answers was false.
+		delete(q.searches.before, q.sender)
+	}
 	var wanted []uint64
 	missing := func(nonce uint64) bool {
 		_, found := s.Spends[q.resource(nonce)]
-		return !found && nonce >= s.Before[q.sender]
+		return !found && (nonce >= q.searches.before[q.sender] || hints[nonce] >= max(s.floor(), 1))
 	}
 	for _, a := range v.Anchors {
-		if chain, sender, nonce, _ := parseResource(a.Name); chain == q.name && sender == q.sender && nonce < count && missing(nonce) {
-			hints[nonce], wanted = a.Height, append(wanted, nonce)
+		if chain, sender, nonce, _ := parseResource(a.Name); chain == q.name && sender == q.sender && nonce < count {
+			if hints[nonce] = a.Height; missing(nonce) {
+				wanted = append(wanted, nonce)
+			}
 		}
 	}
-	for nonce := max(all, s.Before[q.sender]); nonce < count && len(wanted) < maxWanted; nonce++ {
+	for nonce := max(all, q.searches.before[q.sender]); nonce < count && len(wanted) < maxWanted; nonce++ {
 		if missing(nonce) {
 			wanted = append(wanted, nonce)
 		}
@@ -220,7 +235,7 @@ func (q *nonceSearch) run(ctx context.Context, v chains.View, count uint64, more
 		return nil
 	}
 	delete(s.Unsearched, q.sender)
-	maps.DeleteFunc(s.Walks, func(name string, _ uint64) bool { _, sender, _, _ := parseResource(name); return sender == q.sender })
+	maps.DeleteFunc(q.searches.walks, func(name string, _ uint64) bool { _, sender, _, _ := parseResource(name); return sender == q.sender })
 	if keeps {
 		s.Kept[q.sender] = count
 	}
@@ -233,10 +248,8 @@ func (q *nonceSearch) resource(nonce uint64) string {
 
 // locate looks for the spend of a consumed nonce. It returns how many blocks are left to search.
 func (q *nonceSearch) locate(ctx context.Context, nonce, hint uint64) (left uint64, err error) {
-	if q.last != nil {
-		if found, err := q.take(q.last, nonce); found || err != nil {
-			return 0, err
-		}
+	if q.last != nil && q.take(q.last, nonce) {
+		return 0, nil
 	}
 	if id, ok := q.sent.get(q.resource(nonce)); ok && hint == 0 {
 		var tx *struct{ BlockNumber *hexutil.Uint64 }
@@ -250,7 +263,7 @@ func (q *nonceSearch) locate(ctx context.Context, nonce, hint uint64) (left uint
 		}
 	}
 	name, floor := q.resource(nonce), q.s.floor()
-	upto, walking := q.s.Walks[name]
+	upto, walking := q.searches.walks[name]
 	if walking && upto > floor {
 		// The refusal that began the walk may have been transient, or another endpoint's.
 		if _, err := q.count(ctx, upto-1); err != nil {
@@ -262,7 +275,7 @@ func (q *nonceSearch) locate(ctx context.Context, nonce, hint uint64) (left uint
 	case err != nil:
 		return 0, err
 	case exact && height < floor:
-		q.s.Before[q.sender] = q.counts[height]
+		q.searches.before[q.sender] = q.counts[height]
 		return 0, nil
 	case exact:
 		return 0, q.takeExact(ctx, height, nonce)
@@ -310,8 +323,8 @@ func (q *nonceSearch) bisect(ctx context.Context, nonce uint64) (height uint64, 
 // walk searches whole blocks below a height for a transaction that names the sender and the nonce.
 func (q *nonceSearch) walk(ctx context.Context, nonce, upto uint64) (left uint64, err error) {
 	name, floor := q.resource(nonce), q.s.floor()
-	q.s.Walks[name] = upto
-	for end := max(floor, upto-min(upto, stepBlocks)); upto > end; q.s.Walks[name] = upto {
+	q.searches.walks[name] = upto
+	for end := max(floor, upto-min(upto, stepBlocks)); upto > end; q.searches.walks[name] = upto {
 		from := max(end, upto-min(upto, chunkBlocks))
 		blocks, err := q.blocks(ctx, from, upto-1)
 		if err != nil {
@@ -343,7 +356,7 @@ func (q *nonceSearch) try(ctx context.Context, height, nonce uint64) (found bool
 	if q.last, err = q.block(ctx, height, ""); err != nil {
 		return false, err
 	}
-	return q.take(q.last, nonce)
+	return q.take(q.last, nonce), nil
 }
 
 // takeExact enters the spend of a nonce that the block at a height has consumed. If the sender has signed no such
@@ -381,9 +394,9 @@ func (tx rollupTx) mayConsume(sender common.Address, nonce uint64) bool {
 	})
 }
 
-// take enters the sender's signed transaction with a nonce, if a block has it. Its outcome and fee are shown only
-// once the block is final.
-func (q *nonceSearch) take(b *rollupBlock, nonce uint64) (found bool, err error) {
+// take enters the sender's signed transaction with a nonce, if a block has it. Its outcome follows from the block's
+// hash, and is shown only once the block is final. Its fee does not follow from the hash, and is left to feePaid.
+func (q *nonceSearch) take(b *rollupBlock, nonce uint64) (found bool) {
 	for _, tx := range b.txs {
 		if tx.decoded == nil || tx.decoded.Nonce() != nonce {
 			continue
@@ -392,9 +405,6 @@ func (q *nonceSearch) take(b *rollupBlock, nonce uint64) (found bool, err error)
 			continue
 		}
 		p := follow.Spend{Resource: q.resource(nonce), TxID: tx.id.Hex(), Payload: q.signer.Hash(tx.decoded).Hex(), Height: b.Height, Block: b.Hash}
-		if p.Fee, err = q.cost(b.header, tx.receipt); err != nil {
-			return false, err
-		}
 		if to := tx.decoded.To(); to != nil {
 			// Both calls fail only for a transaction that the ledger cannot have planned, whose outcome is never shown.
 			value, _ := fixed.FromBytes(tx.decoded.Value().Bytes())
@@ -403,7 +413,7 @@ func (q *nonceSearch) take(b *rollupBlock, nonce uint64) (found bool, err error)
 			})
 		}
 		q.s.Spends[p.Resource] = p
-		return true, nil
+		return true
 	}
-	return false, nil
+	return false
 }
