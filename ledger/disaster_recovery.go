@@ -36,7 +36,7 @@ type Quenching struct {
 // SequenceEnd gives the nonce below which all nonces of an Ethereum vault must be used up.
 type SequenceEnd struct {
 	Address string `cbor:"1,keyasint"`
-	End     uint64 `cbor:"2,keyasint"` // 0 if the recovery has finished with this retired vault
+	End     uint64 `cbor:"2,keyasint"` // 0 if the recovery has finished with this retired vault, or members have abandoned it
 }
 
 // QuenchRules is the first protocol version that supports disaster recovery.
@@ -284,8 +284,9 @@ const maxHidden = payouts.MaxSenderInFlight
 // reports whether all are used.
 func (x *execution) useSequencesUp(chain string) bool {
 	x.noteSequenceEnds()
-	if hot, _ := x.s.Vault(chain, address.RoleHot); x.s.Senders.at(hot.Address).Abandoned && x.s.Stalled(chain) {
-		return true
+	awaited := func(end SequenceEnd) bool { return end.End != 0 && x.s.Watched.rw.Has(chain+"/"+end.Address) }
+	if x.s.Stalled(chain) && !slices.ContainsFunc(x.s.Quenched.Senders, awaited) {
+		return true // Members have abandoned its vaults, and its open batches cannot end.
 	}
 	done := !x.s.busyOn(chain) && x.s.AwaitedVaults() == nil
 	for _, end := range x.s.Quenched.Senders {
@@ -416,8 +417,9 @@ func (s *State) QuenchWaits() string {
 		}
 		return "disaster recovery is in progress: payouts are waiting until these retired Ethereum vaults have used up their nonces, for which they need gas: " + strings.Join(vaults, ", ")
 	}
-	if ends := s.VaultsInOutage(); ends != nil {
-		return "disaster recovery is in progress: payouts are waiting for the end of an outage on the network of the vault " + ends[0].Address
+	if ends := s.BlockedVaults(); ends != nil {
+		vault, _ := custodyOf(s).VaultAt(ends[0].Address)
+		return fmt.Sprintf("disaster recovery is in progress: payouts are waiting for the vault %s on %s, which has no float or whose network has an outage", vault.Address, vault.Chain)
 	}
 	return "disaster recovery is in progress: payouts are waiting until the cluster has moved its coins to its own addresses"
 }

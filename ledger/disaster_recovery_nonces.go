@@ -22,17 +22,10 @@ func (x *execution) noteSequenceEnds() {
 	}
 }
 
-// maySignAs reports whether a disaster recovery has to use up nonces of a vault. A further network's vault that has
-// never had gas cannot do that, and is left out unless the lost history may have made one of the queued payouts.
-func (s *State) maySignAs(vault Watch) bool {
-	_, hasCoin := s.Native(vault.Chain)
-	return vault.Chain == Ethereum || IsEVM(vault.Chain) && hasCoin && (s.Senders.at(vault.Address).Booked || len(payoutsOf(s).Queued(vault.Chain)) > 0)
-}
-
 func (s *State) newestSequenceEnds() (ends []SequenceEnd) {
 	for _, c := range s.Chains {
 		for _, role := range address.FamilyOf(c.Name).Vaults {
-			if v, ok := s.Vault(c.Name, role); ok && s.maySignAs(v) {
+			if v, ok := s.Vault(c.Name, role); ok && IsEVM(c.Name) {
 				ends = append(ends, SequenceEnd{v.Address, s.Senders.at(v.Address).Next + maxHidden})
 			}
 		}
@@ -52,7 +45,7 @@ func (s *State) sequenceEndsWithRetired() []SequenceEnd {
 	oldest := uint64(len(exposed) / 2) // A generation has one key for each curve.
 	for _, c := range s.Chains {
 		for _, hot := range s.RetiredVaults(c.Name, address.RoleHot) {
-			if s.maySignAs(hot) && KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {
+			if IsEVM(c.Name) && KeyGenerationOf(hot.Key) >= oldest && s.sequenceEnd(hot.Address) == 0 {
 				ends = append(ends, SequenceEnd{hot.Address, s.Senders.at(hot.Address).Next + maxHidden})
 			}
 		}
@@ -76,13 +69,13 @@ func (s *State) AwaitedVaults() (ends []SequenceEnd) {
 	return ends
 }
 
-// VaultsInOutage returns the hot vaults of the stalled networks for which a disaster recovery waits.
-func (s *State) VaultsInOutage() (ends []SequenceEnd) {
+// BlockedVaults returns the vaults on further networks that cannot use up their nonces for a disaster recovery.
+func (s *State) BlockedVaults() (ends []SequenceEnd) {
 	if !s.quenching() {
 		return nil
 	}
 	for _, end := range s.Quenched.Senders {
-		if payoutsOf(s).AwaitedInOutage(end.Address) {
+		if payoutsOf(s).BlocksRecovery(end.Address) {
 			ends = append(ends, end)
 		}
 	}

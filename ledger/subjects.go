@@ -245,6 +245,8 @@ func (h *executionHost) Try(f func() Code) Code {
 
 func (h *executionHost) Hidden(b Batch) { (*execution)(h).hidden(b) }
 
+func (h *executionHost) SkipNonces(vault string) { (*execution)(h).setSequenceEnd(vault, 0) }
+
 func (h *executionHost) Swept(o Outflow, paid bool, kept fixed.Int) {
 	(*execution)(h).swept(o, paid, kept)
 }

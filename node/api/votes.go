@@ -250,7 +250,7 @@ func (v view) awaitedVault(typed string) (vault, why string) {
 		return "", v.requires("abandoning a vault", ledger.Rekey.Since())
 	}
 	var awaited []string
-	for _, end := range append(v.AwaitedVaults(), v.VaultsInOutage()...) {
+	for _, end := range append(v.AwaitedVaults(), v.BlockedVaults()...) {
 		if strings.EqualFold(end.Address, strings.TrimSpace(typed)) {
 			return end.Address, ""
 		}

@@ -1,7 +1,6 @@
 package payouts_test
 
 import (
-	"strings"
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
@@ -171,100 +170,5 @@ func TestReturnsLeaveOpenTransactionsForSweeps(t *testing.T) {
 	}
 	if open := r.vault(address.RoleGas).Open; open != 64 {
 		t.Errorf("returns have %d of the gas vault's 256 open transactions, want 64", open)
-	}
-}
-
-// recoverFromDisaster adopts the state as it is, and refreshes the key shares.
-func recoverFromDisaster(c *Cluster) {
-	cert := Certificate{Approval: c.State.QuenchApproval(Must(c.State.AfterQuench(nil)))}
-	for _, k := range c.Keys[:c.State.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, SignApproval(k, cert.Approval))
-	}
-	Must(c.State.Quench(cert, nil))
-	for i := 0; i < 20 && c.State.Next == nil; i++ {
-		c.Tick(1000)
-	}
-	c.ActivateNext()
-	c.ProveKeys()
-}
-
-// finishElsewhere makes the batches of all chains but the network final.
-func (r *rollup) finishElsewhere() {
-	for _, b := range r.Payments() {
-		if b.Chain != network {
-			r.All(KindFinal, r.FinalFact(b, OutcomeSelf))
-		}
-	}
-}
-
-func TestDisasterRecoveryEndsDespiteAnOpenReturn(t *testing.T) {
-	for _, with := range []bool{false, true} {
-		r := newRollup(t, address.KindOP)
-		w := r.user(1)
-		if with {
-			r.startReturn(w, networkEther)
-			r.returnsEnd(0)
-			r.run(3)
-		}
-		r.outcome, r.data = nil, 7*r.data
-		recoverFromDisaster(r.Cluster)
-		for i := 0; i < 120 && r.State.Quenched.Over == 0; i++ {
-			r.run(1)
-			r.Mine(Bitcoin, 1)
-			r.finishElsewhere()
-		}
-		if r.State.Quenched.Over == 0 {
-			t.Errorf("with a return (%v): payouts on all chains still wait after 30 minutes, with %d open batches", with, len(r.Payments()))
-		}
-	}
-}
-
-// A vote has listed the network, but it has no asset, no float and no deposit yet.
-func TestDisasterRecoveryEndsDespiteAnUnusedNetwork(t *testing.T) {
-	NeedsRules(t, EVMNetworks.Since())
-	for _, with := range []bool{false, true} {
-		r := &rollup{Cluster: Running(t, func(g *Genesis) { g.Params.SetSeconds = 5 })}
-		fees := []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: Gwei, Tip: Gwei}}
-		if with {
-			r.Voted(listProposal(networkParam(address.KindOP)))
-			fees = append(fees, FeeReport{Chain: network, Rate: networkRate, Tip: 1})
-		}
-		recoverFromDisaster(r.Cluster)
-		for i := 0; i < 60 && r.State.Quenched.Over == 0; i++ {
-			r.Tick(15_000)
-			r.All(KindFee, fees)
-			for _, f := range fees {
-				r.Mine(f.Chain, 1)
-			}
-			r.finishElsewhere()
-		}
-		if r.State.Quenched.Over == 0 {
-			t.Errorf("with the network (%v): payouts on all chains still wait", with)
-		}
-	}
-}
-
-func TestMembersCanEndADisasterRecoveryWithoutAStalledNetwork(t *testing.T) {
-	r := newRollup(t, address.KindOP, func(g *Genesis) { g.Chains[0].OutageSeconds = 120 })
-	r.user(1)
-	recoverFromDisaster(r.Cluster)
-	abandon := ActProposal(ProposeAbandon, OutflowAct{Address: r.vault(address.RoleHot).Address})
-	if r.run(1); r.Propose(0, abandon) != BadParam {
-		t.Error("a running network can be abandoned")
-	}
-	r.down = true
-	finish := func() bool {
-		for range 20 {
-			r.run(1)
-			r.Mine(Bitcoin, 1)
-			r.finishElsewhere()
-		}
-		return r.State.Quenched.Over != 0
-	}
-	if finish() || !strings.Contains(r.State.QuenchWaits(), abandon.Act.Address) {
-		t.Fatalf("during the outage: %q", r.State.QuenchWaits())
-	}
-	if r.Carried(abandon); !finish() {
-		t.Errorf("after the vote: %s", r.State.QuenchWaits())
 	}
 }

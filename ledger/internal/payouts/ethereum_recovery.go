@@ -28,11 +28,18 @@ func (s *State) awaited(vault string) bool {
 	return s.Custody.Retired(w.Key)
 }
 
-// AwaitedInOutage reports whether an address is the hot vault of a stalled network for which a disaster recovery
-// waits. Members can abandon it too, because a network that never resumes would otherwise stop all others forever.
-func (s *State) AwaitedInOutage(vault string) bool {
+// BlocksRecovery reports whether a disaster recovery waits for a further network's vault that lacks a fee rate or
+// gas. Members can abandon it for this recovery, or an unused or dead network would stop all chains forever. The
+// ledger leaves out no vault by itself, because it cannot know what the lost history did with it.
+func (s *State) BlocksRecovery(vault string) bool {
 	w, _ := s.Custody.VaultAt(vault)
-	return s.Host.SequenceEnd(vault) != 0 && w.Path.Role == address.RoleHot && s.Stalled(w.Chain)
+	end := s.Host.SequenceEnd(vault)
+	if end == 0 || !address.IsFurtherNetwork(w.Chain) || s.Custody.Retired(w.Key) {
+		return false
+	}
+	from := s.Senders.At(vault)
+	cost, code := s.gasCost(w.Chain, TransferGas)
+	return code != core.OK || from.Next < end && from.Float.Less(cost)
 }
 
 // holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after a

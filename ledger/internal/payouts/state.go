@@ -120,4 +120,6 @@ type ExecutionHost interface {
 	Swept(o core.Outflow, paid bool, kept fixed.Int)
 	// Hidden tells a disaster recovery that a transaction of the lost history took a batch's nonce.
 	Hidden(b batches.Batch)
+	// SkipNonces lets the disaster recovery in progress end without using up the nonces of a vault.
+	SkipNonces(vault string)
 }

@@ -43,7 +43,7 @@ func (s *State) OutflowPossible(k core.ProposalKind, a core.OutflowAct) core.Cod
 		}
 		return core.OK
 	case core.ProposeAbandon:
-		if !s.awaited(a.Address) && !s.AwaitedInOutage(a.Address) {
+		if !s.awaited(a.Address) && !s.BlocksRecovery(a.Address) {
 			return core.BadParam
 		}
 		return core.OK
@@ -87,6 +87,10 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 		x.event(b, "cancel-voted")
 		x.Again(b, true) // If the cancel cannot be planned now, a later tick plans it.
 	case core.ProposeAbandon:
+		if x.State.BlocksRecovery(a.Address) { // Its key is safe, so the vote applies only to this recovery.
+			x.Host.SkipNonces(a.Address)
+			break
+		}
 		vault := x.State.Senders.At(a.Address)
 		vault.Abandoned = true
 		x.State.Senders.Put(a.Address, vault)

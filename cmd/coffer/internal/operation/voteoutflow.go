@@ -155,7 +155,8 @@ Vote for it only if somebody else has the key. A lost payout stays valid, and ca
 that the vault holds or receives later. Transactions of the vault that Coffer did not plan do not
 halt payouts after this vote. The proposal needs protocol version 4.
 
-You can also name the hot vault of an EVM network that has stalled and is not going to resume.`,
+You can also name a vault on a further EVM network that was never used or is not going to resume.
+That vote applies only to the recovery in progress.`,
 		Example: "  coffer vote abandon 0x71C7… --text 'a thief takes the gas' --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, false, func(_ string, a []string) (client.Proposal, error) {
