@@ -56,7 +56,9 @@ async function choose({ chain, purpose, token }: Schemas['UnlistedToken']) {
         <section class="part">
           <h2>Tokens that arrived</h2>
           {#each seen as t, i (i)}
-            {const current = $derived([account.addresses, account.networkAddresses].flat().some(a => a?.chain === t.chain && a.address === t.address))}
+            {const current = $derived(
+              [account.addresses, account.networkAddresses].flat().some(a => a?.chain === t.chain && a.address === t.address),
+            )}
             <Entry>
               <p><code>{t.token}</code></p>
               <p class="small">
