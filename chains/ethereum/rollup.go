@@ -104,7 +104,7 @@ func (b setback) stuck() error {
 	return b.err
 }
 
-// retries reports whether work may go on in this step. Work that is stuck waits for the next survey.
+// retries reports whether a task may run in this step. A stuck task waits until the headers are read again.
 func (r *rollup) retries(b setback, surveyed bool) bool {
 	return b.err == nil || surveyed || b.stuck() == nil && r.due(b.last, retryEvery)
 }
@@ -169,7 +169,7 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()), s.CheckSize())
 }
 
-// budget returns a function that reports whether one kind of work may go on in this step.
+// budget returns a function that reports whether a task may send more requests in this step.
 func (r *rollup) budget() (more func() bool) {
 	exhausted := r.rpc.at.Budget(stepRequests)
 	return func() bool { return !exhausted() }

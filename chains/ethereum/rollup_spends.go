@@ -294,7 +294,7 @@ func (q *nonceSearch) locate(ctx context.Context, nonce, hint uint64) (left uint
 // bisect returns the lowest height, from just below the follower's first block on, after which the chain node shows a
 // nonce as consumed. That is not exact if the node has no state of the block below.
 func (q *nonceSearch) bisect(ctx context.Context, nonce uint64) (height uint64, exact bool, err error) {
-	// The answer lies in low … high.
+	// The block is between the heights low and high.
 	low, high, exact := max(q.s.floor(), 1)-1, q.latest, true
 	for h, n := range q.counts {
 		if n > nonce {

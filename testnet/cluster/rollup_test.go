@@ -88,7 +88,7 @@ func rollupByVote(t *testing.T, _ func()) {
 	n.base = orFail(testnet.StartRollup(ctx, t.TempDir(), program, testnet.RollupPorts{Name: "base", Node: freePort(t), Proxy: freePort(t)}))(t)
 	defer func() { _ = n.base.Stop(context.WithoutCancel(ctx)) }()
 
-	bob := n.open() // His account is older than the network.
+	bob := n.open() // This account is opened before the network is listed.
 	n.run(nil, "testnet", "faucet", "ETH", n.addressOf(bob, "eth", "supply").Hex(), "1", "--dir", dir)
 	trusting := n.deploy("TrustingToken")
 	n.list(trusting)
