@@ -51,11 +51,13 @@ var rooms = []struct {
 	{"ledger/internal/custody", below("core", "batches", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
 	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
 	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
+	{"ledger/internal/escrows", append(below("core", "accounts", "batches", "committee", "custody", "lending", "payouts"), "ledger/escrow"), "escrow loans build on lending and payouts, which know only their collateral", nil},
+	{"ledger/escrow", below(), "clients and guardians compute an escrow without a state", nil},
 	{"ledger/internal/testhook", below("core", "lending", "payouts"), "package ledger sets it, so it cannot import that package", nil},
 	{"ledger/aging", []string{"ledger", "ledger/fixed", "ledger/address", "ledger/internal/..."}, "it writes states that no log leads to", []string{"testnet/internal/bench"}},
 	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
 	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
-	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
+	{"ledger", []string{"ledger/fixed", "ledger/address", "ledger/escrow", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
 	{"consensus/raftlog", []string{"internal/mishap"}, "a log store stores bytes and must not know what they mean", nil},
 	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
 	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node", "testnet/traitor"}},
@@ -156,7 +158,7 @@ var absent = []struct{ prefix, why string }{
 }
 
 // pure are the packages that every replica must compute alike.
-var pure = []string{"ledger", "ledger/internal/...", "ledger/fixed", "ledger/address", "internal/iccert"}
+var pure = []string{"ledger", "ledger/internal/...", "ledger/fixed", "ledger/address", "ledger/escrow", "internal/iccert"}
 
 // impure imports, each with what it would let into Apply. An entry ending in /
 // means everything below.

@@ -28,8 +28,8 @@ const BondBlocks = 12_960
 // MaxGuardians keeps a slash within what every wallet can sign.
 const MaxGuardians = 15
 
-// noKey is the point from BIP-341 whose private key nobody knows.
-const noKey = "50929b74c1a04954b78b4b6035e97a5e078a5a0f28ec96d547bfee9ace803ac0"
+// NoKey is the point from BIP-341 whose private key nobody knows.
+const NoKey = "50929b74c1a04954b78b4b6035e97a5e078a5a0f28ec96d547bfee9ace803ac0"
 
 var errGuardians = errors.New("guardians must be 1 to 15 distinct x-only keys in ascending order, and their quorum must be more than half of them")
 
@@ -108,7 +108,7 @@ func (t BondTerms) Control(script []byte) (control []byte, leaf txscript.TapLeaf
 }
 
 func (t BondTerms) tree() (*txscript.IndexedTapScriptTree, *btcec.PublicKey) {
-	inner, err := schnorr.ParsePubKey(keyBytes(noKey))
+	inner, err := schnorr.ParsePubKey(keyBytes(NoKey))
 	if err != nil {
 		panic(err)
 	}
@@ -134,9 +134,9 @@ func (t BondTerms) Address(network string) (string, error) {
 func (t BondTerms) Descriptor() string {
 	slash := fmt.Sprintf("multi_a(%d,%s)", t.Quorum, strings.Join(t.Guardians, ","))
 	if t.Operator == "" {
-		return fmt.Sprintf("tr(%s,%s)", noKey, slash)
+		return fmt.Sprintf("tr(%s,%s)", NoKey, slash)
 	}
-	return fmt.Sprintf("tr(%s,{and_v(v:pk(%s),older(%d)),%s})", noKey, t.Operator, BondBlocks, slash)
+	return fmt.Sprintf("tr(%s,{and_v(v:pk(%s),older(%d)),%s})", NoKey, t.Operator, BondBlocks, slash)
 }
 
 func keyBytes(key string) []byte {

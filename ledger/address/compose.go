@@ -21,15 +21,15 @@ type Now struct {
 // Compose completes c and renders its text. It fails if now.Nonce does or the signer has too many
 // loans, and leaves validation to Parse.
 //
-// Account defaults to the one that the Signer opens, and Expires to five minutes from now. Open
-// loan uses the first nonce from c.Nonce on whose loan has no account yet. Because these count up
+// Account defaults to the one that the Signer opens, and Expires to five minutes from now. Open loan and
+// Open escrow use the first nonce from c.Nonce on whose loan has no account yet. Because these count up
 // from 0, a wallet can find its loans again without any records.
 func (g *Grammar) Compose(c *Command, now Now) (string, error) {
 	c.Cluster = now.Cluster
 	if c.Expires == 0 {
 		c.Expires = max(now.Seconds+lifetimeSeconds, now.After+1)
 	}
-	if c.Action == ActionOpenLoan {
+	if c.Action == ActionOpenLoan || c.Action == ActionOpenEscrow {
 		return g.composeLoan(c, now)
 	}
 	if c.Account == ([16]byte{}) {
@@ -46,7 +46,9 @@ func (g *Grammar) Compose(c *Command, now Now) (string, error) {
 
 func (g *Grammar) composeLoan(c *Command, now Now) (string, error) {
 	for range maxLoans {
-		c.Account = LoanID(c.Cluster, c.Signer, c.Nonce)
+		if c.Account = LoanID(c.Cluster, c.Signer, c.Nonce); c.Action == ActionOpenEscrow {
+			c.Account = EscrowID(c.Cluster, c.Signer, c.Nonce)
+		}
 		_, exists, err := now.Nonce(c.Account)
 		if err != nil {
 			return "", err

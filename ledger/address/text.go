@@ -96,7 +96,9 @@ type Command struct {
 	Offer          uint64
 	From           CAIP10 // Return token: the account's address that holds the token
 	Token          string
-	Units          string // Return token: base units, in decimal
+	Units          string   // Return token: base units, in decimal
+	Key            [32]byte // Open escrow: the borrower's x-only key
+	Blocks         uint64   // Open escrow: the time until the loan is due
 
 	Account [16]byte
 	Signer  CAIP10
@@ -130,6 +132,7 @@ const (
 	ActionFillOffer           = "Fill offer"
 	ActionRefillFloat         = "Refill float"
 	ActionReturnToken         = "Return token"
+	ActionOpenEscrow          = "Open escrow"
 	ActionCancel              = "Cancel"
 )
 
@@ -190,6 +193,7 @@ func actions() []action {
 		{name: ActionFillOffer, fields: []field{amountOrMax, pool, collateralPool, borrower, offer}, since: 3},
 		{name: ActionRefillFloat, fields: []field{amountOrMax, pool}, since: 4},
 		{name: ActionReturnToken, fields: []field{from, tokenField(), unitsField(), to, feePool, maxFee}, since: 4},
+		{name: ActionOpenEscrow, fields: escrowFields(amount, pool, to, maxFee), check: checkOpenEscrow, since: 4},
 		{name: ActionCancel},
 	}
 }
