@@ -43,7 +43,7 @@ var rooms = []struct {
 	{"internal/series", nil, "it tells tests how long to run", nil},
 	{"internal/tablegen", nil, "it writes source text", nil},
 	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
-	{"ledger/internal/core", below(), "what all subjects share cannot depend on one of them", nil},
+	{"ledger/internal/core", append(below(), "ledger/escrow"), "what all subjects share cannot depend on one of them", nil},
 	{"ledger/internal/accounts", below("core"), "proofs and lending share the account record", nil},
 	{"ledger/internal/proofs", below("core", "accounts"), "a proof is verified without a state", nil},
 	{"ledger/internal/batches", below("core"), "key ceremonies and payouts share the batch record", nil},

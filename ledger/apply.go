@@ -220,6 +220,7 @@ func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code
 		x.recoverChanged(&before.s)
 	}
 	x.scheduleReturns(&before.s)
+	x.closeRepaidEscrows(&before.s)
 	if err := x.s.checkTouched(&before.s); err != nil {
 		panic(err)
 	}

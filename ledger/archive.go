@@ -231,7 +231,7 @@ func (f *finished) findPayouts() {
 		if f.full() {
 			return
 		}
-		ceremony := b.Kind != BatchPay && s.Next != nil // The next epoch refers to the batches that prepare it.
+		ceremony := !b.MovesFunds() && s.Next != nil // The next epoch refers to the batches that prepare it.
 		// Before protocol version 4, a disaster recovery could leave a batch 0, which has no attempts.
 		if id == 0 || !b.Done || ceremony || f.neededBatches[id] || !f.old(b.Newest().Millis) || slices.ContainsFunc(b.Outflows, needed) {
 			for _, payout := range b.Outflows {

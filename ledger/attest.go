@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/escrows"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -107,6 +108,10 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.committee().SignKeyNotice)
 	case KindScanned:
 		return handle(a, x.scanned)
+	case KindCosign:
+		return handle(a, escrowAttestation(x, (*escrows.Execution).Cosign))
+	case KindEscrowSigned:
+		return handle(a, escrowAttestation(x, (*escrows.Execution).Signed))
 	}
 	return Malformed
 }

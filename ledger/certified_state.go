@@ -75,7 +75,8 @@ type Claim struct {
 //
 // Suspended deposits have no claim, because the cover limit does not bound them and thieves could
 // use them to dilute everybody else. The same holds for RepaidLoans. Bonds and insurance accounts
-// have none, because they exist to bear losses.
+// have none, because they exist to bear losses. An escrow loan has none, and its liquidator has one
+// until the collection is final.
 func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	btc := s.claimPrice()
 	if btc.IsZero() {
@@ -88,9 +89,13 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 			open[o.Account] = c.Add(open[o.Account], s.claimValue(&c, o.Asset, o.Gross))
 		}
 	}
+	for e := range s.OpenCollections() {
+		id := e.Collection.Liquidator
+		open[id] = c.Add(open[id], s.claimValue(&c, e.Contract.Terms.Asset, e.Collection.Repaid))
+	}
 	repaid := s.repaidLoans(&c, paid)
 	for id, a := range s.Accounts.All() {
-		if s.Bonds.has(id) || lendingOf(s).Insures(id) {
+		if s.Bonds.has(id) || lendingOf(s).Insures(id) || s.Escrows.has(id) {
 			continue
 		}
 		// Dust of an asset that has no price yet must not keep guardians from paying anybody.

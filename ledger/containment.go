@@ -98,7 +98,7 @@ func (s *State) chainOfFact(a *Attestation) string {
 		return bodyOf[FloatFact](a).Chain
 	case KindRecent:
 		return bodyOf[RecentFact](a).Chain
-	case KindDescendants:
+	case KindDescendants, KindCosign, KindEscrowSigned:
 		return Bitcoin
 	case KindFeeAbsurd:
 		return s.Batches.at(bodyOf[FeeAbsurd](a).Batch).Chain

@@ -35,7 +35,7 @@ func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
 // amount has been supplied to a pool.
 //
 // From protocol version 4 on, it bounds the claims after a theft: all supply, the treasuries, and
-// the open withdrawals, which become supply again if they fail. A loan therefore frees no room,
+// the open withdrawals and collections, which become supply again if they fail. A loan therefore frees no room,
 // and suspense, which has no claim, takes none. Earlier versions count the coins in custody.
 func (s *State) exposure(c *fixed.Calc, pool string, amount fixed.Int) (value fixed.Int) {
 	for id, p := range s.Pools.rw.Rows() {
@@ -45,6 +45,7 @@ func (s *State) exposure(c *fixed.Calc, pool string, amount fixed.Int) (value fi
 		} else {
 			supplied := c.MulDivCeil(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex, fixed.Ray)
 			units = c.Add(supplied, c.Narrow(s.Outflows.rw.Withdrawals(id), nil))
+			units = c.Add(units, s.awaitingCollection(id))
 		}
 		if id == pool {
 			units = c.Add(units, amount)

@@ -118,6 +118,7 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
 	s.followLostHistory()
 	x.payouts().LoseNumbers()
+	x.escrows().CancelWaiting()
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 

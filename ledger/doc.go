@@ -25,6 +25,7 @@
 //	custody    watched addresses, coins, nonces, deposit records and halts
 //	lending    pools, balances, interest, health, liquidation, bonds and offers
 //	payouts    the queue, outflow caps, planning, sweeps and settlement
+//	escrows    loans against bitcoin that stays out of the pool
 //
 // # Files
 //
@@ -75,6 +76,7 @@
 // Loans:
 //
 //	loan.go               simple loans, with loan_defer.go and loan_return.go
+//	escrow_loan.go        escrow loans in requests, attestations and the tick; escrow_queries.go reads them
 //	protection.go         grace periods and delays of liquidation
 //	rescue.go             funds that Coffer holds for a borrower at risk
 //	quote.go              scratch states for queries

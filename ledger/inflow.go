@@ -35,6 +35,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	if ok && w.Purpose == PurposeBond {
 		return x.bondCoin(m, f)
 	}
+	if ok && w.Purpose == PurposeEscrow {
+		return x.escrows().Arrived(m, f)
+	}
 	if !ok || w.Account == "" {
 		return NotAllowed // third-party and unknown scripts are never credited
 	}

@@ -93,6 +93,9 @@ func (x *execution) storeResult(r Request, code Code, outflow uint64) {
 
 // operate is the business of a request, after its nonce is used up.
 func (x *execution) operate(r Request) Code {
+	if x.s.barredByEscrow(r) {
+		return NotAllowed
+	}
 	if code := x.s.mayMoveFunds(r); code != OK {
 		return code
 	}
@@ -101,6 +104,8 @@ func (x *execution) operate(r Request) Code {
 		return x.openAccount(r)
 	case address.ActionOpenLoan:
 		return x.openLoan(r)
+	case address.ActionOpenEscrow:
+		return x.openEscrow(r)
 	case address.ActionCancel:
 		return OK
 	case address.ActionBorrow:

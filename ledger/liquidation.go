@@ -15,6 +15,9 @@ import (
 // outflow that a Withdraw would have made, under the same checks, in the same
 // command or not at all.
 func (x *execution) liquidate(r Request) Code {
+	if x.s.Escrows.has(core.Hex16(r.Borrower)) {
+		return x.escrows().Seize(r.Command, r.refused)
+	}
 	amount := fixed.Max
 	if !r.Amount.Max {
 		var err error

@@ -82,6 +82,13 @@ func (s *State) inTransit(id AccountID) map[string]fixed.Int {
 	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		funds[pool] = addCapped(funds[pool], s.Suspense.at(id+"/"+pool).Amount)
 	}
+	if s.Escrows.has(id) { // Other assets never become its supply, so no liquidator could turn them into a repayment.
+		a, owed := s.Accounts.at(id), map[string]fixed.Int{}
+		for _, at := range a.Positions {
+			owed[at.Pool] = funds[at.Pool]
+		}
+		return owed
+	}
 	return funds
 }
 

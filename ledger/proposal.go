@@ -174,10 +174,11 @@ func (s *State) Terms(p Proposal) Terms {
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
 	switch {
-	case c.Stepped() && v.Falls(c.Value), c.Name == core.SettingGuardians, c.Name == core.SettingGuardianQuorum,
+	case c.Stepped() && v.Falls(c.Value), c.ChangesGuardians(),
 		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
 		return s.Params.LowerSeconds * 1000
 	case c.Pool != "" && (core.IsCap(c.Name) || c.IsFloor()) && v.Falls(c.Value),
+		(c.Name == core.SettingEscrowDebtCap || c.Name == core.SettingEscrowMaxLoan) && v.Falls(c.Value),
 		c.Pool == "" && c.Name == core.SettingEIP712 && c.Value == "false":
 		return 0
 	}

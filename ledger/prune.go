@@ -42,6 +42,9 @@ func (s *State) idleIn(a Account) (*textByName, string) {
 	if l, ok := s.Loans.get(a.ID); ok {
 		return &s.IdleLoans, idleKey(l.Until, a.ID)
 	}
+	if e := s.Escrows.row(a.ID); e != nil {
+		return &s.IdleEscrows, idleKey(e.Until, a.ID)
+	}
 	return &s.Idle, idleKey(a.Active, a.ID)
 }
 
@@ -151,6 +154,7 @@ func (x *execution) prune(id AccountID) {
 	s.Accounts.rw.Delete(id)
 	s.Payouts.delete(id)
 	s.Loans.delete(id)
+	s.pruneEscrow(id)
 	x.emit(Event{Name: "account-pruned", Account: id})
 }
 
@@ -197,7 +201,7 @@ func (s *State) checkIdle() error {
 			return err
 		}
 	}
-	if n := s.Idle.len() + s.IdleLoans.len(); n != idle {
+	if n := s.Idle.len() + s.IdleLoans.len() + s.IdleEscrows.len(); n != idle {
 		return fmt.Errorf("%d accounts were never credited, %d in the indexes", idle, n)
 	}
 	return nil

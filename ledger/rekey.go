@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"slices"
+
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
@@ -52,7 +54,15 @@ func (s *State) AllAddressesOf(id, chain string, purpose Purpose) []Watch {
 func (s *State) Evacuates(b Batch) bool { return s.KeyGeneration() > 1 && payoutsOf(s).Evacuates(b) }
 
 // Unmoved returns the chains on which retired keys still control funds that are worth their fee.
-func (s *State) Unmoved() []string { return payoutsOf(s).Unmoved() }
+// Bitcoin is among them while a retired key has an open escrow loan.
+func (s *State) Unmoved() []string {
+	chains := payoutsOf(s).Unmoved()
+	if !slices.Contains(chains, Bitcoin) && s.KeyGeneration() > 1 && s.hasRetiredEscrows() {
+		chains = append(chains, Bitcoin)
+		slices.Sort(chains)
+	}
+	return chains
+}
 
 // addressNewKeys registers the vaults of new keys at once, and the accounts' addresses in slices.
 func (x *execution) addressNewKeys() {

@@ -43,13 +43,18 @@ func (r Request) Message(scheme string, by address.CAIP10) ([]byte, bool) {
 
 // opens reports whether the request creates its account.
 func (r Request) opens() bool {
-	return r.Action == address.ActionOpenAccount || r.Action == address.ActionOpenLoan
+	return r.Action == address.ActionOpenAccount || r.opensLoan()
+}
+
+// opensLoan reports whether the request creates an account for one loan, whose nonce is a part of its ID.
+func (r Request) opensLoan() bool {
+	return r.Action == address.ActionOpenLoan || r.Action == address.ActionOpenEscrow
 }
 
 // pays reports whether the request can lead to a payout.
 func (r Request) pays() bool {
 	return r.Action == address.ActionBorrow || r.Action == address.ActionWithdraw || r.Action == address.ActionClaim ||
-		r.Action == address.ActionOpenLoan || r.AutoWithdrawTo.Address != ""
+		r.opensLoan() || r.AutoWithdrawTo.Address != ""
 }
 
 // Judge runs the checks that Apply would run now on in, whose text was parsed as r, before it
@@ -114,7 +119,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	if link && !x.cosigned(r, in.Co) {
 		return nil, BadSignature
 	}
-	if r.Nonce != s.dueNonce(r) && r.Action != address.ActionOpenLoan { // A loan's nonce is part of its account ID.
+	if r.Nonce != s.dueNonce(r) && !r.opensLoan() {
 		return nil, BadNonce
 	}
 	if s.full(r) {
@@ -161,6 +166,9 @@ func (s *State) dueNonce(r Request) uint64 {
 // full reports whether there is no room for the account or the payout that the request creates.
 // From protocol version 3 on, trimQueue decides about payouts.
 func (s *State) full(r Request) bool {
+	if r.Action == address.ActionOpenEscrow {
+		return !s.roomForEscrow()
+	}
 	return r.opens() && !s.room(r.Action == address.ActionOpenLoan) || r.pays() && s.Version < 3 && s.Queue.len()+s.Live.len() >= MaxOpenOutflows
 }
 

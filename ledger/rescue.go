@@ -157,7 +157,7 @@ func (s *State) withHeldFunds(a Account, legs []lending.Leg, incoming []Inflow, 
 		}
 	}
 	for _, pool := range s.Pools.rw.Keys() {
-		if held[pool].IsZero() {
+		if held[pool].IsZero() || s.Escrows.has(a.ID) { // An escrow loan can only be repaid.
 			continue
 		}
 		l, err := lendingOf(s).Leg(a, Position{Pool: pool}, s.Prices.at(pool), lending.AsClosed)

@@ -19,6 +19,9 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	if len(f.ID) > core.MaxTextInFacts || len(f.Block) > core.MaxTextInFacts {
 		return Malformed
 	}
+	if s.EscrowCoins.has(f.ID) {
+		return x.escrowCoinReversed(m, f)
+	}
 	if key := custody.RecentKey(in.Chain, in.Height, f.ID); !ok || in.State == InflowUndone || s.Recent.at(key) != f.Block || f.Block == "" {
 		return OK // not counted, or counted from another block by now
 	}
@@ -93,6 +96,9 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if f.Chain == Bitcoin && s.External.has(f.Resource) {
 		return x.bondSpent(m, f)
 	}
+	if f.Chain == Bitcoin && s.EscrowCoins.has(f.Resource) {
+		return x.escrowCoinSpent(m, f)
+	}
 	if f.Chain == Bitcoin && s.awaitsMove(f.Resource) {
 		if x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 			x.payouts().LoseDeposit(f.Resource)
@@ -127,7 +133,7 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 // Counted reports whether the ledger has counted a deposit, and not taken it back.
 func (s *State) Counted(inflow string) bool {
 	in, ok := s.Inflows.get(inflow)
-	return ok && in.State != InflowUndone || s.External.has(inflow) || !ok && custodyOf(s).Archived(inflow)
+	return ok && in.State != InflowUndone || s.External.has(inflow) || s.EscrowCoins.has(inflow) || !ok && custodyOf(s).Archived(inflow)
 }
 
 // Unspent reports whether the ledger has a Bitcoin output as unspent: in custody, or as an
@@ -142,8 +148,10 @@ func (s *State) Unspent(outpoint string) bool {
 const InflowLost = core.InflowLost
 
 // Follows reports whether the ledger needs to hear of a foreign spend of a Bitcoin output. Beyond
-// what is Unspent, those are the deposits that wait for their move, which are not in the books.
-func (s *State) Follows(outpoint string) bool { return s.Unspent(outpoint) || s.awaitsMove(outpoint) }
+// what is Unspent, those are the coins of escrows and the deposits that wait for their move, which are not in the books.
+func (s *State) Follows(outpoint string) bool {
+	return s.Unspent(outpoint) || s.awaitsMove(outpoint) || s.EscrowCoins.has(outpoint)
+}
 
 // awaitsMove reports whether a Bitcoin output is a deposit at a retired address that has no move yet.
 func (s *State) awaitsMove(outpoint string) bool {

@@ -151,6 +151,17 @@ type State struct {
 	LostHistory *LostHistory `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
 	Debited     numberByName `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
 
+	// Escrow loans (internal/escrows). Each index names the loan's account.
+	Escrows       escrowByAccount  `cbor:"210,keyasint,omitzero"`
+	EscrowCoins   escrowCoinByName `cbor:"211,keyasint,omitzero"`  // by outpoint
+	EscrowCoinsOf textByName       `cbor:"212,keyasint,omitzero"`  // "account/outpoint", without a value
+	EscrowLoans   textByName       `cbor:"213,keyasint,omitzero"`  // those that are granted and have not ended, by due height
+	Collections   textByName       `cbor:"214,keyasint,omitzero"`  // those that are being liquidated
+	EscrowLooks   textByName       `cbor:"215,keyasint,omitzero"`  // by the ledger time of their next work
+	EscrowWakes   textByName       `cbor:"216,keyasint,omitzero"`  // by the Bitcoin height of their next deadline
+	IdleEscrows   textByName       `cbor:"217,keyasint,omitzero"`  // those that never got a coin, by the end of their window
+	EscrowLent    uint64           `cbor:"218,keyasint,omitempty"` // the amounts of EscrowLoans, in whole dollars
+
 	Archive    ArchiveHead `cbor:"200,keyasint,omitzero"`  // of the finished records that have left the state (archive.go)
 	ArchiveDue uint64      `cbor:"201,keyasint,omitempty"` // ledger time of the next archiving step, ms
 	Tombstones Tombstones  `cbor:"202,keyasint,omitzero"`  // of archived deposits and payouts
@@ -261,6 +272,14 @@ func (s *State) share() {
 	s.SweepsDue.share()
 	s.SweepGas.share()
 	s.FreeRefunds.share()
+	s.Escrows.share()
+	s.EscrowCoins.share()
+	s.EscrowCoinsOf.share()
+	s.EscrowLoans.share()
+	s.Collections.share()
+	s.EscrowLooks.share()
+	s.EscrowWakes.share()
+	s.IdleEscrows.share()
 }
 
 // Frozen returns a View for any number of concurrent readers, who may take

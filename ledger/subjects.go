@@ -5,6 +5,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/escrows"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -236,7 +237,27 @@ func (h *payoutsHost) Quenching() bool { return (*State)(h).quenching() }
 
 func (h *payoutsHost) SequenceEnd(sender string) uint64 { return (*State)(h).sequenceEnd(sender) }
 
-// executionHost implements core.Trier and payouts.ExecutionHost.
+func escrowsOf(s *State) *escrows.State {
+	return &escrows.State{
+		Env:         s.env(),
+		Host:        (*escrowsHost)(s),
+		Payouts:     payoutsPartOf(s),
+		Escrows:     escrowByAccountRows(&s.Escrows),
+		Coins:       escrowCoinByNameRows(&s.EscrowCoins),
+		CoinsOf:     textByNameRows(&s.EscrowCoinsOf),
+		Loans:       textByNameRows(&s.EscrowLoans),
+		Collections: textByNameRows(&s.Collections),
+		Looks:       textByNameRows(&s.EscrowLooks),
+		Wakes:       textByNameRows(&s.EscrowWakes),
+		Lent:        &s.EscrowLent,
+	}
+}
+
+func (x *execution) escrows() *escrows.Execution {
+	return &escrows.Execution{Emitter: core.Emitter{Events: &x.events}, State: escrowsOf(x.s), Host: (*executionHost)(x)}
+}
+
+// executionHost implements core.Trier, payouts.ExecutionHost and escrows.ExecutionHost.
 type executionHost execution
 
 func (h *executionHost) Try(f func() Code) Code {

@@ -143,6 +143,8 @@ func largeTables(s *State) []storage.Large {
 		textByNameRows(&s.LoansDeferred), textByNameRows(&s.LoanReturns), dipByAccountRows(&s.Dips), delayByAccountRows(&s.Delays),
 		numberByNameRows(&s.Pledges), amountByNameRows(&s.Ceilings), reinstatableByNameRows(&s.Reinstatable),
 		recoveryByAccountRows(&s.Recoveries), reversalDebtByNameRows(&s.ReversalDebts), offerByNameRows(&s.Offers),
+		escrowByAccountRows(&s.Escrows), escrowCoinByNameRows(&s.EscrowCoins), textByNameRows(&s.EscrowCoinsOf),
+		textByNameRows(&s.EscrowLoans), textByNameRows(&s.EscrowLooks), textByNameRows(&s.EscrowWakes), textByNameRows(&s.IdleEscrows),
 	}
 }
 

@@ -341,6 +341,66 @@ func (t *epochInfoByNumber) put(k uint64, v EpochInfo) { epochInfoByNumberRows(t
 func (t *epochInfoByNumber) delete(k uint64)           { t.rows.Delete(k) }
 func (t *epochInfoByNumber) share()                    { t.rows.Share() }
 
+type escrowByAccount struct{ rows storage.Untyped[AccountID] }
+
+func escrowByAccountRows(t *escrowByAccount) *storage.Table[AccountID, Escrow] {
+	return (*storage.Table[AccountID, Escrow])(&t.rows)
+}
+
+func (t *escrowByAccount) Get(k AccountID) (Escrow, bool)    { return storage.Get[Escrow](&t.rows, k) }
+func (t *escrowByAccount) All() iter.Seq2[AccountID, Escrow] { return storage.All[Escrow](&t.rows) }
+func (t *escrowByAccount) From(k AccountID) iter.Seq2[AccountID, Escrow] {
+	return storage.From[Escrow](&t.rows, k)
+}
+func (t *escrowByAccount) Len() int                    { return t.rows.Len() }
+func (t escrowByAccount) IsZero() bool                 { return t.rows.IsZero() }
+func (t escrowByAccount) MarshalCBOR() ([]byte, error) { return t.rows.MarshalCBOR() }
+func (t *escrowByAccount) UnmarshalCBOR(b []byte) error {
+	return escrowByAccountRows(t).UnmarshalCBOR(b)
+}
+func (t *escrowByAccount) row(k AccountID) *Escrow          { return escrowByAccountRows(t).Row(k) }
+func (t *escrowByAccount) get(k AccountID) (Escrow, bool)   { return t.Get(k) }
+func (t *escrowByAccount) at(k AccountID) Escrow            { return escrowByAccountRows(t).At(k) }
+func (t *escrowByAccount) has(k AccountID) bool             { return t.rows.Has(k) }
+func (t *escrowByAccount) first() (AccountID, Escrow, bool) { return escrowByAccountRows(t).First() }
+func (t *escrowByAccount) keys() []AccountID                { return t.rows.Keys() }
+func (t *escrowByAccount) len() int                         { return t.rows.Len() }
+func (t *escrowByAccount) put(k AccountID, v Escrow)        { escrowByAccountRows(t).Put(k, v) }
+func (t *escrowByAccount) delete(k AccountID)               { t.rows.Delete(k) }
+func (t *escrowByAccount) share()                           { t.rows.Share() }
+
+type escrowCoinByName struct{ rows storage.Untyped[string] }
+
+func escrowCoinByNameRows(t *escrowCoinByName) *storage.Table[string, EscrowCoin] {
+	return (*storage.Table[string, EscrowCoin])(&t.rows)
+}
+
+func (t *escrowCoinByName) Get(k string) (EscrowCoin, bool) {
+	return storage.Get[EscrowCoin](&t.rows, k)
+}
+func (t *escrowCoinByName) All() iter.Seq2[string, EscrowCoin] {
+	return storage.All[EscrowCoin](&t.rows)
+}
+func (t *escrowCoinByName) From(k string) iter.Seq2[string, EscrowCoin] {
+	return storage.From[EscrowCoin](&t.rows, k)
+}
+func (t *escrowCoinByName) Len() int                    { return t.rows.Len() }
+func (t escrowCoinByName) IsZero() bool                 { return t.rows.IsZero() }
+func (t escrowCoinByName) MarshalCBOR() ([]byte, error) { return t.rows.MarshalCBOR() }
+func (t *escrowCoinByName) UnmarshalCBOR(b []byte) error {
+	return escrowCoinByNameRows(t).UnmarshalCBOR(b)
+}
+func (t *escrowCoinByName) row(k string) *EscrowCoin          { return escrowCoinByNameRows(t).Row(k) }
+func (t *escrowCoinByName) get(k string) (EscrowCoin, bool)   { return t.Get(k) }
+func (t *escrowCoinByName) at(k string) EscrowCoin            { return escrowCoinByNameRows(t).At(k) }
+func (t *escrowCoinByName) has(k string) bool                 { return t.rows.Has(k) }
+func (t *escrowCoinByName) first() (string, EscrowCoin, bool) { return escrowCoinByNameRows(t).First() }
+func (t *escrowCoinByName) keys() []string                    { return t.rows.Keys() }
+func (t *escrowCoinByName) len() int                          { return t.rows.Len() }
+func (t *escrowCoinByName) put(k string, v EscrowCoin)        { escrowCoinByNameRows(t).Put(k, v) }
+func (t *escrowCoinByName) delete(k string)                   { t.rows.Delete(k) }
+func (t *escrowCoinByName) share()                            { t.rows.Share() }
+
 type externalBondByName struct{ rows storage.Untyped[string] }
 
 func externalBondByNameRows(t *externalBondByName) *storage.Table[string, ExternalBond] {

@@ -78,6 +78,7 @@ func (x *execution) tick() {
 		x.task("epoch", (*execution).planEpoch)
 	}
 	x.rotateKeys()
+	x.lookAtEscrows()
 	x.moveDuringRecovery()
 	if s = x.s; s.OutflowsHalt != "" {
 		if !custodyOf(s).Broken() && !s.Catching {
@@ -200,7 +201,7 @@ func (x *execution) bitcoinTasks() {
 	})
 }
 
-// retryKeys is retryDue for the sessions that make KeyShares and test them: a halt
+// retryKeys is retryDue for the sessions that make KeyShares, test them, or sign for an escrow: a halt
 // of outflows does not stop those.
 func (x *execution) retryKeys() {
 	for _, id := range x.s.Live.keys() {

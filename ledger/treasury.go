@@ -91,8 +91,8 @@ func (x *execution) payFromTreasury(pool string, grants []Grant) error {
 	var total fixed.Int
 	for _, g := range grants {
 		total = addCapped(total, g.Amount)
-		if len(s.Accounts.at(g.Account).Wallets) == 0 || s.Loans.has(g.Account) {
-			return fmt.Errorf("account %s is not open, or belongs to a simple loan or a bond", g.Account)
+		if len(s.Accounts.at(g.Account).Wallets) == 0 || s.Loans.has(g.Account) || s.Escrows.has(g.Account) {
+			return fmt.Errorf("account %s is not open, or belongs to a simple loan, an escrow loan or a bond", g.Account)
 		}
 	}
 	if payable := s.Treasury(pool).Payable; payable.Less(total) {

@@ -27,7 +27,7 @@ const maxObjections = 1000
 func (s *State) Vetoable(b Ballot) bool {
 	may := s.Params.DepositorVeto || b.Proposal.Kind == ProposeTreasury || slices.ContainsFunc(b.Proposal.Changes, func(c Change) bool {
 		// A higher cover limit is included, because another vote can make it a lower one while it waits.
-		return c.Name == core.SettingGuardians || c.Name == core.SettingGuardianQuorum || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
+		return c.ChangesGuardians() || s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover
 	})
 	return may && b.Passed != 0 && !b.Stepping && s.Millis <= b.Passed+b.Delay/2
 }
@@ -76,6 +76,9 @@ func (s *State) leastObjection(list []Objection) Objection {
 
 // stake returns the value of an account's supply less its debt, or zero if that is negative, USD · 10⁸.
 func (s *State) stake(id AccountID) (fixed.Int, Code) {
+	if s.Escrows.has(id) { // Its collateral is not a deposit.
+		return fixed.Int{}, OK
+	}
 	a := s.Accounts.at(id)
 	legs, code := lendingOf(s).Legs(a, lending.AsClosed)
 	if code != OK {
@@ -136,6 +139,9 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 			for bond := range s.Bonds.All() {
 				debt = c.Sub(debt, s.Accounts.at(bond).Position(id).Debt)
 			}
+		}
+		for e := range s.LentEscrows() { // Their debt is not owed by a depositor.
+			debt = c.Sub(debt, s.Accounts.at(e.ID()).Position(id).Debt)
 		}
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
 		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(debt, p.BorrowIndex, fixed.Ray), price.Low, unit))

@@ -17,6 +17,9 @@ func (s *State) firstOf(id AccountID, wallet string) bool {
 	if l, ok := s.Loans.get(id); ok {
 		return l.Signer == wallet
 	}
+	if e := s.Escrows.row(id); e != nil {
+		return e.Signer == wallet
+	}
 	return s.ownAccount(wallet) == id
 }
 

@@ -25,6 +25,8 @@ var tables = []struct{ Name, Key, Value string }{
 	{"dipByAccount", "AccountID", "Dip"},
 	{"drawByName", "string", "Draw"},
 	{"epochInfoByNumber", "uint64", "EpochInfo"},
+	{"escrowByAccount", "AccountID", "Escrow"},
+	{"escrowCoinByName", "string", "EscrowCoin"},
 	{"externalBondByName", "string", "ExternalBond"},
 	{"faultByName", "string", "Fault"},
 	{"feeRateByName", "string", "FeeRate"},

@@ -64,6 +64,19 @@ func (k Coin) outpoint() (wire.OutPoint, error) {
 // Signature is a BIP-340 signature, without a hash type.
 type Signature [64]byte
 
+// MarshalText writes the signature in hex.
+func (s Signature) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, s[:]), nil }
+
+// UnmarshalText reads a signature in hex.
+func (s *Signature) UnmarshalText(text []byte) error {
+	b, err := hex.AppendDecode(nil, text)
+	if err != nil || len(b) != len(s) {
+		return fmt.Errorf("a signature must be %d hex digits", 2*len(s))
+	}
+	*s = Signature(b)
+	return nil
+}
+
 // Verify reports whether the signature is that of an x-only key, given in hex, over a digest.
 func (s Signature) Verify(key string, digest [32]byte) bool {
 	raw, hexErr := hex.DecodeString(key)

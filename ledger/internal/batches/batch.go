@@ -14,6 +14,7 @@ const (
 	BatchKeygen  BatchKind = 2 // a new key
 	BatchTest    BatchKind = 3 // a test signature with new key shares
 	BatchReshare BatchKind = 4 // new shares of a key
+	BatchEscrow  BatchKind = 5 // the permits or the collection of an escrow; from protocol version 4 on
 )
 
 // Batch is the unit that becomes one transaction. All its attempts consume the
@@ -41,6 +42,9 @@ type Batch struct {
 	Reversal  *Reversal `cbor:"195,keyasint,omitempty"` // Bitcoin: its anchor left the chain; from protocol version 4 on
 	Confirmed *Spend    `cbor:"196,keyasint,omitempty"` // Bitcoin: final spend during a hold; from version 4 on
 }
+
+// MovesFunds reports whether a batch's signatures can move coins. The others make or test keys.
+func (b Batch) MovesFunds() bool { return b.Kind == BatchPay || b.Kind == BatchEscrow }
 
 // Spend is an attested spend of a batch's anchor.
 type Spend struct {
@@ -85,6 +89,14 @@ type Attempt struct {
 	Bitcoin  *BitcoinTx      `cbor:"12,keyasint"`
 	Ethereum *EthereumTx     `cbor:"13,keyasint"`
 	Numbered *NumberedTx     `cbor:"19,keyasint,omitempty"`
+	Escrow   *EscrowSigning  `cbor:"20,keyasint,omitempty"`
+}
+
+// EscrowSigning names what a BatchEscrow signs, with one signature for each coin.
+type EscrowSigning struct {
+	Account core.AccountID `cbor:"1,keyasint"`
+	Coins   []string       `cbor:"2,keyasint"` // outpoints
+	TxID    string         `cbor:"3,keyasint"` // of the collection; empty for permits
 }
 
 // HoldCause is the reason why a batch was put on hold. It determines the outcomes that a vote may choose.
@@ -186,6 +198,8 @@ func (a Attempt) Signatures() int {
 	switch {
 	case a.Bitcoin != nil:
 		return len(a.Bitcoin.Inputs)
+	case a.Escrow != nil:
+		return len(a.Escrow.Coins)
 	case a.Numbered != nil && a.Numbered.Owner.Address != a.Numbered.Payer.Address:
 		return 2
 	}

@@ -19,7 +19,7 @@ func (x *Execution) OpenAttempt(b batches.Batch, a batches.Attempt) {
 	if a.M == 0 {
 		a.M, a.Epoch, a.Try = e.M, e.Number, try
 	}
-	if b.Kind == batches.BatchPay {
+	if b.MovesFunds() {
 		a.Fresh = nil
 		for _, m := range a.Roster {
 			if s.Quarantined(m) {
@@ -88,7 +88,7 @@ func (x *Execution) Retry(b batches.Batch) {
 	gave := append(slices.Clone(a.Gave), a.Refusers()...)
 	a.K, a.Kind, a.Gave, a.Refused = a.K+1, batches.AttemptRetry, nil, nil
 	a.Deadline = x.State.Millis + span
-	if b.Kind == batches.BatchPay {
+	if b.MovesFunds() {
 		e, try := x.State.signers(b.Key) // The attempt may be from an older epoch. Its bytes are unchanged.
 		a.M, a.Epoch, a.Try = e.M, e.Number, try
 		a.Roster = last(x.State.Roster(e, b.ID, a.K), gave)
@@ -175,7 +175,7 @@ type Refusal struct {
 func (x *Execution) Refuses(m core.MemberID, f Refusal) core.Code {
 	s := x.State
 	b, ok := s.Batches.Get(f.Batch)
-	if !ok || b.Kind != batches.BatchPay || b.Done || b.Spent != nil || b.Newest().K != f.Attempt {
+	if !ok || !b.MovesFunds() || b.Done || b.Spent != nil || b.Newest().K != f.Attempt {
 		return core.OK // The attempt is no longer current.
 	}
 	if f.Reason == "" || len(f.Reason) > MaxRefusalText || slices.ContainsFunc([]byte(f.Reason), func(c byte) bool { return c < ' ' || c > '~' }) {

@@ -111,6 +111,17 @@ type Params struct {
 	// the floats (payouts/float_offer.go), from protocol version 4 on.
 	FloatDiscountBps uint64 `cbor:"71,keyasint,omitempty" toml:",omitempty"`
 
+	// Escrow loans (docs/protocol/escrow.md), from protocol version 4 on. They are off without guardians. An open
+	// escrow keeps the guardians and ratios that it was opened with.
+	EscrowGuardians []string `cbor:"80,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending
+	EscrowQuorum    uint64   `cbor:"81,keyasint,omitempty" toml:",omitempty,omitzero"`
+	EscrowDebtCap   uint64   `cbor:"82,keyasint,omitempty" toml:",omitempty,omitzero"` // whole dollars, of all open loans; 0 allows none
+	EscrowMaxLoan   uint64   `cbor:"83,keyasint,omitempty" toml:",omitempty,omitzero"` // whole dollars, of one loan; 0 allows none
+	EscrowLTV       uint64   `cbor:"84,keyasint,omitempty" toml:",omitempty,omitzero"` // bps
+	EscrowLT        uint64   `cbor:"85,keyasint,omitempty" toml:",omitempty,omitzero"` // bps: the liquidation threshold
+	EscrowBonus     uint64   `cbor:"86,keyasint,omitempty" toml:",omitempty,omitzero"` // 10800 = 8 %
+	EscrowRateBps   uint64   `cbor:"87,keyasint,omitempty" toml:",omitempty,omitzero"` // the yearly growth of the ceiling
+
 	// External bonds (ledger/external_bond.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -89,6 +90,9 @@ func (g Genesis) Validate() error {
 	}
 	if g.Version < FloatRefills.Since() && g.Params.FloatDiscountBps != 0 {
 		return errors.New("the discount that refills the floats (FloatDiscountBps) needs protocol version 4")
+	}
+	if g.Version < Escrows.Since() && g.Params.namesEscrows() {
+		return errors.New("escrow loans need protocol version 4")
 	}
 	return g.Params.Validate()
 }
@@ -182,7 +186,7 @@ func (p Params) Validate() error {
 	case p.SweepMultiple == 0 || p.SweepMultiple > 1000:
 		return fmt.Errorf("the sweep multiple (SweepMultiple) is %d, but must be between 1 and 1000", p.SweepMultiple)
 	}
-	return p.validatePolicy()
+	return cmp.Or(p.validatePolicy(), p.validateEscrows())
 }
 
 // maxFloatDiscountBps limits the surcharge on a user's gas to a tenth.

@@ -34,7 +34,7 @@ func (p *PoolParam) Settings() []Param {
 // back, or m members could make them nothing for their own newcomer; and the window and slippage of
 // simple loans, which a signer took into account.
 func (p *Params) Settings() []Param {
-	return []Param{
+	return append([]Param{
 		{"presence_millis", &p.PresenceMillis}, {"attempt_millis", &p.AttemptMillis}, {"fee_max_age_millis", &p.FeeMaxAgeMillis},
 		{"price_max_age", &p.PriceMaxAge}, {"liquidation_age", &p.LiquidationAge}, {"deviation_bps", &p.DeviationBps},
 		{"twap_alert_bps", &p.TWAPAlertBps},
@@ -47,7 +47,7 @@ func (p *Params) Settings() []Param {
 		{"insurance_bps", &p.InsuranceBps}, {"insurance", &p.Insurance},
 		{SettingGuardians, &p.Guardians}, {SettingGuardianQuorum, &p.GuardianQuorum}, {SettingTheftCover, &p.TheftCoverBps}, {SettingLossCover, &p.LossCoverBps},
 		{SettingDepositorVeto, &p.DepositorVeto}, {SettingOutageGrace, &p.OutageGraceSeconds}, {settingFloatDiscount, &p.FloatDiscountBps},
-	}
+	}, p.escrowSettings()...)
 }
 
 // Settings whose direction decides how long a change waits.

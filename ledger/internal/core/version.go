@@ -85,6 +85,8 @@ const (
 	EVMNetworks Feature = 4
 	// TokenReturns sends an unlisted ERC-20 token back at its account's request.
 	TokenReturns Feature = 4
+	// Escrows lends against bitcoin that stays at an address of its own, outside the pool.
+	Escrows Feature = 4
 )
 
 // Since returns the first protocol version that has the feature.

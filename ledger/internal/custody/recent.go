@@ -32,6 +32,11 @@ func (s *State) RecentInflows(chain string) []RecentInflow {
 	return out
 }
 
+// RecentBlock returns the hash of the block from which a deposit was counted, or "" if it can no longer be reversed.
+func (s *State) RecentBlock(chain string, height uint64, id string) string {
+	return s.Recent.At(RecentKey(chain, height, id))
+}
+
 func SplitRecent(key string) (chain string, height uint64, id string) {
 	chain, rest, _ := strings.Cut(key, "/")
 	digits, id, _ := strings.Cut(rest, "/")

@@ -333,6 +333,8 @@ type Watch struct {
 	Account core.AccountID `cbor:"6,keyasint"` // empty for vaults
 	Purpose core.Purpose   `cbor:"7,keyasint"`
 	From    uint64         `cbor:"8,keyasint"` // chain height from which it is effective
+
+	Escrow core.AccountID `cbor:"9,keyasint,omitempty"` // for PurposeEscrow, which has no Account, Path, Key or Pub
 }
 
 // PaidAt returns the form of the address that can receive every asset of its chain. The watched

@@ -33,9 +33,9 @@ const (
 
 // HasSeizableSupply reports whether a booking has to wait for a liquidator: the account has final supply
 // of at least one base unit. Dust without a reliable price does not count, because nobody can seize it
-// and anybody can send it.
+// and anybody can send it. The coins of an escrow count for as long as they can be collected.
 func (s *State) HasSeizableSupply(a accounts.Account) bool {
-	return slices.ContainsFunc(a.Positions, func(at accounts.Position) bool {
+	return s.Host.Escrowed(a.ID).Secures || slices.ContainsFunc(a.Positions, func(at accounts.Position) bool {
 		p := s.Pools.Row(at.Pool)
 		if sharesWorth(s.Collateral(a, at), p).IsZero() {
 			return false

@@ -7,6 +7,7 @@
 //   - Liquidation: liquidation.go, liquidation_record.go, grace periods (first_dip.go,
 //     repay_grace.go, delay.go) and the use of suspended deposits (rescue.go).
 //   - Losses: writeoff.go, reinstatement.go, deficit.go, insurance.go, bond.go and bond_debt.go.
+//   - The collateral and the liquidator of an escrow loan: escrow.go.
 //   - Offers: offer.go, offer_fill.go and offer_view.go.
 //   - Queries: views.go, limits.go and the details of rejections (refusal.go).
 //

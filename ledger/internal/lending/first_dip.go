@@ -19,8 +19,8 @@ type Dip struct {
 // newestRound is the newest closed round of the assets in an account's
 // positions.
 func (s *State) newestRound(a accounts.Account) (round uint64) {
-	for _, at := range a.Positions {
-		round = max(round, s.Prices.At(at.Pool).Round)
+	for _, pool := range s.pricedPools(a) {
+		round = max(round, s.Prices.At(pool).Round)
 	}
 	return round
 }
@@ -42,8 +42,8 @@ func (s *State) graced(a accounts.Account, h Health) bool {
 	if age < core.MinFirstDipSeconds*1000 || age >= limit {
 		return age < limit
 	}
-	for _, at := range a.Positions {
-		if s.Prices.At(at.Pool).Round <= d.Round {
+	for _, pool := range s.pricedPools(a) {
+		if s.Prices.At(pool).Round <= d.Round {
 			return true
 		}
 	}
@@ -69,14 +69,14 @@ type AtRisk struct {
 }
 
 // AtRisk returns at most limit accounts of Dips that follow the given one, in ascending order. Each
-// is evaluated at ledger time by the same code as a liquidation.
+// is evaluated at ledger time by the same code as a liquidation. Escrow loans are left out.
 func (s *State) AtRisk(after core.AccountID, limit int) []AtRisk {
 	v := s.Host.Synced("")
 	*v.Suspense = *s.Suspense
 	var queued QueuedPayouts
 	var out []AtRisk
 	for id, d := range s.Dips.From(after) {
-		if id == after {
+		if id == after || s.Host.Escrowed(id).Account {
 			continue
 		}
 		if len(out) >= limit {

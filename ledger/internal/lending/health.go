@@ -127,7 +127,7 @@ func (s *State) Legs(a accounts.Account, how pricing) ([]Leg, core.Code) {
 		}
 		legs = append(legs, l)
 	}
-	return legs, core.OK
+	return s.withEscrow(a.ID, legs, how), core.OK
 }
 
 func (s *State) Leg(a accounts.Account, at accounts.Position, price core.Price, how pricing) (Leg, error) {
@@ -220,6 +220,9 @@ func (s *State) Fresh(a accounts.Account, maxAge uint64, more ...string) core.Co
 		if !ok(at.Pool) {
 			return core.PriceStale
 		}
+	}
+	if s.Host.Escrowed(a.ID).Secures && !ok(escrowPool) {
+		return core.PriceStale
 	}
 	for _, asset := range more {
 		if !ok(asset) {

@@ -41,7 +41,7 @@ func (x *Execution) SweepInsurance() {
 		return
 	}
 	id := s.Params.Insurance[0]
-	if a, ok := s.Accounts.Get(id); !ok || a.Indebted() {
+	if a, ok := s.Accounts.Get(id); !ok || a.Indebted() || s.Host.SuspendsSupply(id) {
 		return
 	}
 	for _, pool := range s.Pools.Keys() {

@@ -62,6 +62,9 @@ func (s *State) CreditSupply(id core.AccountID, pool string, amount fixed.Int, l
 	if code != core.OK {
 		return "", code
 	}
+	if s.Host.SuspendsSupply(id) {
+		why = core.NotAllowed
+	}
 	if why != "" {
 		s.Accounts.Put(id, a)
 		if p.Credited = c.Add(p.Credited, amount); c.Err() != nil {
@@ -125,7 +128,7 @@ func (s *State) RepaysInstead(in core.Inflow, anySize bool) bool {
 	}
 	s.Sync()
 	why, _ := s.supplyRefusal(at, s.Pools.At(in.Asset), in.Amount, anySize)
-	return why != ""
+	return why != "" || s.Host.SuspendsSupply(in.Account)
 }
 
 // Suspend adds an amount to an account's suspended balance, which the account can claim.
@@ -333,6 +336,9 @@ func (s *State) Borrowable(p Pool, amount fixed.Int) core.Code {
 // Borrow mints DebtShares and reserves the amount for an outflow (spec: lending
 // §6.5).
 func (s *State) Borrow(id core.AccountID, pool string, amount fixed.Int) (minted fixed.Int, code core.Code) {
+	if s.Host.Escrowed(id).Account {
+		return minted, core.NotAllowed
+	}
 	return s.BorrowBeside(id, pool, amount, false)
 }
 
@@ -633,11 +639,15 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	return refunded{Burnt: o.Minted, Waived: need}, true, s.Store(&c, a, at, p)
 }
 
-// Mint supplies an amount regardless of caps and flags, for funds that already belong to the account.
+// Mint supplies an amount regardless of caps and flags, for funds that already belong to the account. For an escrow
+// loan it suspends them.
 func (s *State) Mint(id core.AccountID, pool string, amount fixed.Int) (minted fixed.Int, code core.Code) {
 	a, p, code := s.Book(id, pool)
 	if code != core.OK {
 		return minted, code
+	}
+	if s.Host.SuspendsSupply(id) {
+		return minted, s.Suspend(id, pool, amount, string(core.NotAllowed))
 	}
 	at := a.Position(pool)
 	var c fixed.Calc

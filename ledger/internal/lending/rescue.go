@@ -56,7 +56,7 @@ func (x *Execution) applySuspense(id core.AccountID, pool string, since uint64) 
 		return code
 	}
 	var supplied fixed.Int
-	if p := s.Pools.At(pool); s.Seizable(pool) {
+	if p := s.Pools.At(pool); s.Seizable(pool) && !s.Host.SuspendsSupply(id) {
 		// In a pool with a deficit, new supply shares the loss and cannot be withdrawn. Beyond the cover
 		// limit, a tiny loan would turn any amount of suspense into claims on the external bonds. In both
 		// cases the loan gets only what it needs. Coins that were all used to reinstate debt are

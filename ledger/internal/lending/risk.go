@@ -99,8 +99,11 @@ func (s *State) Unhealthy() []core.AccountID {
 	keys := f.candidates()
 	ids := make([]core.AccountID, 0, len(keys))
 	for _, key := range keys {
-		if f.weigh(key) {
-			ids = append(ids, accounts.IDOfKey(key))
+		if !f.weigh(key) {
+			continue
+		}
+		if id := accounts.IDOfKey(key); !s.securedByEscrow(id) {
+			ids = append(ids, id)
 		}
 	}
 	f.settle()

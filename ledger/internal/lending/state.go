@@ -74,6 +74,10 @@ type Host interface {
 	DelayOfLoan(a accounts.Account, queued *QueuedPayouts) (why DelayReason, until uint64)
 	// KeepUnfinal marks shares from suspended deposits that are not final as no collateral yet.
 	KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int)
+	// Escrowed returns the collateral that an account has outside the pools.
+	Escrowed(id core.AccountID) Escrowed
+	// SuspendsSupply reports whether an account is or was that of an escrow loan, and may therefore have no supply.
+	SuspendsSupply(id core.AccountID) bool
 	// Converted reports whether an account has been converted to protocol version 3.
 	Converted(id core.AccountID) bool
 }

@@ -99,6 +99,7 @@ func (s *State) PositionOf(id core.AccountID) ([]PositionView, HealthView) {
 	if !all {
 		return views, HealthView{Code: core.PriceStale}
 	}
+	legs = v.withEscrow(id, legs, AsClosed)
 	for i := range views {
 		views[i].LiquidationPrice = liquidationPrice(legs, i)
 	}

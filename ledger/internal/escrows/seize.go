@@ -1,0 +1,128 @@
+package escrows
+
+import (
+	"errors"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/escrow"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
+)
+
+const (
+	// CosignMillis is how long the guardians have to sign a collection before the liquidation is undone.
+	CosignMillis = core.HourMillis
+	// dueGraceBlocks bounds how long a repayment in transit or an outage delays the liquidation of a due loan.
+	dueGraceBlocks = 144
+)
+
+// Quote computes the liquidation of an escrow loan, without its liquidator and payee. The pools must be synced.
+func (s *State) Quote(e Escrow) (Collection, core.Code) {
+	t, l, tip := e.Contract.Terms, s.lending(), s.tip()
+	if e.Phase != Active || tip >= t.Exit {
+		return Collection{}, core.NotAllowed
+	}
+	due := tip >= t.Due()
+	if code := l.SparesEscrow(e.ID(), t.Asset, due); code != core.OK {
+		return Collection{}, code
+	}
+	if due && tip < t.Due()+dueGraceBlocks && s.Host.SparesDue(e.ID(), t.Asset) {
+		return Collection{}, core.Grace
+	}
+	asset := l.EmptyLeg(t.Asset, lending.AsClosed)
+	c := Collection{
+		Coins: e.Counted, Debt: l.Owed(e.ID(), t.Asset), Height: tip,
+		Prices: escrow.Prices{Bitcoin: l.EmptyLeg(custody.BtcAsset, lending.AsClosed).Low, Asset: asset.High, Decimals: asset.Decimals},
+	}
+	z, err := t.Seize(c.Coins, c.Debt, tip, c.Prices)
+	switch {
+	case errors.Is(err, escrow.ErrHealthy):
+		return c, core.Healthy
+	case errors.Is(err, escrow.ErrNoCollateral):
+		return c, core.NoCollateral
+	case err != nil:
+		return c, core.Arith
+	}
+	if coming := l.OnTheWay(e.ID(), t.Asset); !coming.IsZero() {
+		rest, _ := fixed.Sub(c.Debt, coming.Min(c.Debt))
+		if _, err := t.Seize(c.Coins, rest, tip, c.Prices); errors.Is(err, escrow.ErrHealthy) {
+			return c, core.Grace
+		}
+	}
+	c.Sats, c.Repaid = z.Sats, z.Repaid
+	return c, core.OK
+}
+
+// Seize applies a Liquidate request to an escrow loan. The liquidator's supply repays the debt at once, and the
+// guardians are asked to sign the collection. refused means that parsing has rejected the payee.
+func (x *Execution) Seize(r *address.Command, refused bool) core.Code {
+	s, actor := x.State, core.Hex16(r.Account)
+	e, payee := s.Escrows.At(core.Hex16(r.Borrower)), r.AutoWithdrawTo
+	t := e.Contract.Terms
+	switch {
+	case e.Phase != Active || !r.Amount.Max || r.Pool != t.Asset || r.CollateralPool != custody.BtcAsset:
+		return core.NotAllowed
+	case refused || payee.Address == "" || s.Payouts.RefusedDestination(actor, payee):
+		return core.DestinationRefused
+	case !s.Payouts.Payouts.At(actor).Allows(payee.String(), s.Millis):
+		return core.DestinationNotList
+	}
+	s.lending().Sync()
+	c, code := s.Quote(e)
+	if code != core.OK {
+		return code
+	}
+	spend, err := e.Contract.Collection(c.Coins, payee.Address, c.Sats)
+	if err != nil {
+		return core.DestinationRefused
+	}
+	if c.Impairment, code = s.lending().RepayForBorrower(actor, e.ID(), t.Asset, c.Repaid); code != core.OK {
+		return code
+	}
+	c.Liquidator, c.Payee, c.TxID, c.Deadline = actor, payee.Address, spend.TxID(), s.Millis+CosignMillis
+	e.Phase, e.Collection, e.Look = Seized, &c, c.Deadline
+	s.put(e)
+	x.Host.Keep(actor)
+	x.Emit(core.Event{Name: EventSeized, Account: e.ID(), Asset: t.Asset, Amount: c.Repaid.String(), Note: c.TxID})
+	x.Emit(core.Event{Name: EventSeizes, Account: actor, Asset: t.Asset, Amount: c.Repaid.String(), Note: c.TxID})
+	return s.lending().RefreshRates()
+}
+
+// undo refunds the liquidator of a collection that will not confirm, and restores the debt. Repayments that have
+// arrived in the meantime pay that debt first.
+func (x *Execution) undo(e Escrow) {
+	s, c, asset := x.State, e.Collection, e.Contract.Terms.Asset
+	s.lending().UndoRepayment(c.Liquidator, e.ID(), asset, c.Repaid, c.Impairment)
+	s.dropBatch(&e)
+	e.Phase, e.Collection, e.Look = Active, nil, 0
+	s.put(e)
+	x.Emit(core.Event{Name: EventUndone, Account: e.ID(), Asset: asset, Amount: c.Repaid.String(), Note: c.TxID})
+	x.Emit(core.Event{Name: EventRefunded, Account: c.Liquidator, Asset: asset, Amount: c.Repaid.String(), Note: c.TxID})
+	if s.Payouts.Suspense.Has(e.ID() + "/" + asset) {
+		x.lending().Pledge(e.ID(), asset, s.Millis)
+	}
+}
+
+// collected closes an escrow whose collection is final.
+func (x *Execution) collected(e Escrow) {
+	c := *e.Collection
+	c.Guardians, c.Cluster, e.Collection = nil, nil, &c
+	x.Emit(core.Event{Name: EventCollected, Account: c.Liquidator, Asset: custody.BtcAsset, Amount: fixed.New(c.Sats).String(), Note: c.TxID})
+	x.close(e, EndCollected)
+	x.Host.BookLoss(e.ID())
+}
+
+// expire ends a loan whose coins can no longer be collected. It refunds a liquidator and writes off the debt.
+func (x *Execution) expire(e Escrow, why Ending) {
+	s := x.State
+	if e.Liquidating() {
+		x.undo(e)
+		e = s.Escrows.At(e.ID())
+	}
+	e.Phase, e.Ending = Expired, why
+	s.unwatch(e)
+	x.Emit(core.Event{Name: EventExpired, Account: e.ID(), Note: string(why)})
+	x.Host.BookLoss(e.ID())
+}

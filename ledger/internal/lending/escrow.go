@@ -1,0 +1,142 @@
+package lending
+
+import (
+	"fmt"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// The account of an escrow loan has debt and no supply. Its collateral is in no pool, so Legs adds a leg for it, at
+// the price of the Bitcoin pool. Whatever would become its supply is suspended instead, because the guardians judge
+// the loan by its coins and its debt alone.
+
+// Escrowed is the collateral of an escrow loan.
+type Escrowed struct {
+	Account bool // the account belongs to an escrow loan, whatever its phase
+	Secures bool // the coins are collateral, and the other fields are set
+	Sats    uint64
+	LTV, LT uint64 // bps
+}
+
+// escrowPool is the pool whose price values the coins of an escrow.
+const escrowPool = "btc"
+
+// withEscrow appends the leg of an account's escrow, if it has one.
+func (s *State) withEscrow(id core.AccountID, legs []Leg, how pricing) []Leg {
+	e := s.Host.Escrowed(id)
+	if !e.Secures {
+		return legs
+	}
+	l := s.EmptyLeg(escrowPool, how)
+	l.Supply, l.Collateral, l.LTV, l.LT = fixed.New(e.Sats), fixed.New(e.Sats), e.LTV, e.LT
+	return append(legs, l)
+}
+
+// pricedPools returns the pools whose prices decide an account's health.
+func (s *State) pricedPools(a accounts.Account) (pools []string) {
+	for _, at := range a.Positions {
+		pools = append(pools, at.Pool)
+	}
+	if s.Host.Escrowed(a.ID).Secures {
+		pools = append(pools, escrowPool)
+	}
+	return pools
+}
+
+// securedByEscrow reports whether an account that the risk index has found is healthy with its escrow. The index
+// knows only positions, so it finds every escrow loan each time.
+func (s *State) securedByEscrow(id core.AccountID) bool {
+	if !s.Host.Escrowed(id).Secures {
+		return false
+	}
+	h, code := s.WeighAccount(s.Accounts.At(id), AsClosed)
+	return code != core.OK || h.Healthy()
+}
+
+// EscrowLiquidationPrice returns the highest price of bitcoin at which an escrow loan is unhealthy, or nil if there is none.
+func (s *State) EscrowLiquidationPrice(id core.AccountID) *fixed.Int {
+	v := s.Host.Synced(id)
+	legs, code := v.Legs(v.Accounts.At(id), AsClosed)
+	if code != core.OK || !s.Host.Escrowed(id).Secures {
+		return nil
+	}
+	return liquidationPrice(legs, len(legs)-1)
+}
+
+// Owed returns an account's debt in a pool at the last synced index, rounded up.
+func (s *State) Owed(id core.AccountID, pool string) fixed.Int {
+	debt, err := fixed.MulDivCeil(s.Accounts.At(id).Position(pool).Debt, s.Pools.Row(pool).BorrowIndex, fixed.Ray)
+	if err != nil {
+		return fixed.Max
+	}
+	return debt
+}
+
+// SparesEscrow returns the reason why the liquidation of an escrow loan has to wait, or OK. The grace periods of
+// an unhealthy loan do not apply once it is due.
+func (s *State) SparesEscrow(id core.AccountID, pool string, due bool) core.Code {
+	if s.Pools.Row(pool).Paused || s.Pools.Row(escrowPool).Paused {
+		return core.Paused
+	}
+	if !due {
+		if code := s.spared(s.Accounts.At(id), pool, escrowPool, &QueuedPayouts{}); code != core.OK {
+			return code
+		}
+	}
+	return s.liquidationPriceCode(pool, escrowPool)
+}
+
+// RepayForBorrower repays an amount of a borrower's debt with a liquidator's supply, which moves no cash. It
+// returns the pool's impairment if the amount has counted against the liquidator's deficit limit, and otherwise 0.
+func (s *State) RepayForBorrower(actor, borrower core.AccountID, pool string, amount fixed.Int) (impairment uint64, code core.Code) {
+	liquidator, p, _ := s.Book(actor, pool)
+	debtor := s.Accounts.At(borrower)
+	own, owed := liquidator.Position(pool), debtor.Position(pool)
+	var c fixed.Calc
+	burnt, cleared := c.MulDivCeil(amount, fixed.Ray, p.SupplyIndex), owed.Debt
+	if amount != s.Owed(borrower, pool) {
+		cleared = c.MulDivFloor(amount, fixed.Ray, p.BorrowIndex)
+	}
+	if own.Supply.Less(burnt) {
+		return 0, core.InsufficientBalance
+	}
+	if left, limited := s.MayWithdraw(liquidator, p); limited && left.Less(amount) {
+		return 0, core.DeficitLimit
+	}
+	liquidator, err := Withdrew(liquidator, p, amount)
+	if err != nil {
+		return 0, core.Arith
+	}
+	if p.Impaired.Open {
+		impairment = p.Impaired.Epoch
+	}
+	own.Supply, p.SupplyShares = c.Sub(own.Supply, burnt), c.Sub(p.SupplyShares, burnt)
+	owed.Debt, p.DebtShares = c.Sub(owed.Debt, cleared), c.Sub(p.DebtShares, cleared)
+	s.Accounts.Put(borrower, debtor.WithPosition(owed))
+	if code := s.Store(&c, liquidator, own, p); code != core.OK {
+		return 0, code
+	}
+	return impairment, s.ActorGates(actor)
+}
+
+// UndoRepayment reverses RepayForBorrower at the current indices, regardless of the pool's caps and flags.
+func (s *State) UndoRepayment(actor, borrower core.AccountID, pool string, amount fixed.Int, impairment uint64) {
+	s.Sync()
+	liquidator, p, _ := s.Book(actor, pool)
+	debtor := s.Accounts.At(borrower)
+	own, owed := liquidator.Position(pool), debtor.Position(pool)
+	var c fixed.Calc
+	minted, restored := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex), c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
+	own.Supply, p.SupplyShares = c.Add(own.Supply, minted), c.Add(p.SupplyShares, minted)
+	owed.Debt, p.DebtShares = c.Add(owed.Debt, restored), c.Add(p.DebtShares, restored)
+	s.Accounts.Put(borrower, debtor.WithPosition(owed))
+	if code := s.Store(&c, liquidator, own, p); code != core.OK { // The pool has held these amounts before.
+		panic(fmt.Sprintf("refund the liquidator of account %s: %s", borrower, code))
+	}
+	if impairment == p.Impaired.Epoch {
+		s.returned(core.Outflow{ID: p.Impaired.First, Account: actor, Asset: pool}, amount)
+	}
+	s.RefreshRates()
+}
