@@ -169,6 +169,9 @@ type View struct {
 	// Bond reports whether an arrival is an external bond, which is shown only while it is unspent (Bitcoin);
 	// nil: none is.
 	Bond func(ledger.InflowFact) bool
+	// Escrow reports whether an arrival is at an escrow's address (Bitcoin). Its spend is remembered for as long as
+	// the arrival is shown, because the ledger may record the coin long after it was spent; nil: none is.
+	Escrow func(ledger.InflowFact) bool
 	// KeepSpendsFrom makes a follower remember the spends from this height on, even if nothing else in the view
 	// asks for them, so that a later view can name their anchors. With 0, it remembers only recent ones.
 	KeepSpendsFrom uint64

@@ -18,6 +18,7 @@
 //	oracle       internal/observing  queries the price venues
 //	signer       internal/signing    joins the signing sessions of certified attempts
 //	broadcaster  internal/signing    sends signed transactions until their anchors are spent
+//	collections  internal/signing    sends the signed collections of escrows until they are mined
 //	accuser      internal/signing    sends other members evidence of violations of the signing protocol
 //	keeper       internal/keeping    generates, reshares, activates and wipes key shares
 //	backups      internal/keeping    writes a backup when key shares are not yet in one

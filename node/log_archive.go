@@ -38,8 +38,11 @@ type certificates interface {
 }
 
 // guarded reports whether guardians may be following s. Former guardians still can slash the bonds
-// that were locked for them, and would take honest payouts for theft if the log ended.
-func guarded(s *ledger.State) bool { return len(s.Params.Guardians) > 0 || s.Vouchers.Len() > 0 }
+// that were locked for them, and would take honest payouts for theft if the log ended. Former escrow
+// guardians still serve their escrows, and sign a collection only if they find it in the log.
+func guarded(s *ledger.State) bool {
+	return len(s.Params.Guardians) > 0 || s.Vouchers.Len() > 0 || len(s.Params.EscrowGuardians) > 0 || s.EscrowWakes.Len() > 0
+}
 
 // applied records an entry that led to s, and the epoch before it. A nil archive records nothing.
 func (a *logArchive) applied(s *ledger.State, e logarchive.Entry, epoch uint64) {

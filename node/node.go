@@ -276,8 +276,10 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel()
 	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
 	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
+	loops["collect"] = signing.NewCollections(workerView{&n.member}, n.observer).Run
 	if _, ok := n.liar.(Saboteur); ok {
 		delete(loops, "broadcast")
+		delete(loops, "collect")
 	}
 	n.metrics.Begin(nil, slices.Collect(maps.Keys(loops)))
 	for name, loop := range loops {
@@ -425,7 +427,7 @@ func (n *Node) closeAllButKeys() error {
 func (n *Node) facts(v *ledger.State) plan.World {
 	w := plan.World{
 		Prices: n.oracle.Prices(), Forked: n.observer.Forked(), Balances: n.approver.Balances(), Refusals: n.approver.Refusals(v),
-		Tests: n.sigs.Tests(v), GaveUp: n.sessions.GivenUp(v), TooCheap: n.broadcaster.TooCheap(), Blames: n.accuser.Proven(),
+		Tests: n.sigs.Tests(v), EscrowSigned: n.sigs.Escrows(v), GaveUp: n.sessions.GivenUp(v), TooCheap: n.broadcaster.TooCheap(), Blames: n.accuser.Proven(),
 		Ready: n.backups.Reportable(n.keeper.Ready()), Wiped: n.keeper.Wiped(), Screened: n.settings.Screening().AllowedInflows(),
 		FeeEveryMillis: uint64(time.Duration(config.WithDefaults(n.cfg).FeeEvery).Milliseconds()),
 	}

@@ -156,7 +156,10 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 		anchors[a.Name] = true
 	}
 	coin := func(p follow.Spend) bool { return v.Coin != nil && v.Coin(p.Resource) }
-	s.Prune(v, s.Next, func(p follow.Spend) bool { return anchors[p.Resource] || coin(p) || v.KeepsSpendsAt(p.Height) })
+	s.Prune(v, s.Next, func(p follow.Spend) bool {
+		arrival, shown := s.Inflows[p.Resource]
+		return anchors[p.Resource] || coin(p) || v.KeepsSpendsAt(p.Height) || shown && v.Escrow != nil && v.Escrow(arrival)
+	})
 
 	o := s.Observe(c.name, behind)
 	reportSeeds(v, s, &o)

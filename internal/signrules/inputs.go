@@ -11,10 +11,13 @@ import (
 // Inputs builds an attempt's transaction from the member's own ledger, decodes the bytes again and
 // checks them with VerifySpend. It returns what must be signed, and the coins or nonces that the
 // transaction consumes. A member signs nothing that did not come from here. chain may be nil for a
-// test signature.
+// test signature, and for a BatchEscrow, which VerifyEscrow checks instead.
 func Inputs(v *ledger.State, chain chains.Chain, b ledger.Batch, a ledger.Attempt) (inputs []chains.ToSign, spends []string, err error) {
 	if b.Kind == ledger.BatchTest {
 		return []chains.ToSign{{Digest: b.Digest}}, nil, nil
+	}
+	if b.Kind == ledger.BatchEscrow {
+		return escrowInputs(v, b, a)
 	}
 	if chain == nil {
 		return nil, nil, fmt.Errorf("this node does not follow chain %q", b.Chain)

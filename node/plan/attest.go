@@ -23,6 +23,7 @@ type World struct {
 	Seen           map[string]chains.Observations // by chain
 	Ready          []ledger.ShareReady
 	Tests          []ledger.TestSig
+	EscrowSigned   []ledger.EscrowSigned // finished signatures of permits and collections
 	GaveUp         []ledger.GaveUp
 	Refusals       []ledger.Refusal
 	Blames         []ledger.Blame            // misbehavior of others that this member has proof of
@@ -94,6 +95,11 @@ func Attestations(v *ledger.State, w World) []Statement {
 	}
 	if v.Epoch().Number == 0 || !v.Epoch().Has(w.Self) {
 		return out // Other attestations count only from members, and only once there are keys.
+	}
+	for _, s := range w.EscrowSigned {
+		if b, ok := v.Batches.Get(s.Batch); ok && !b.Done {
+			say(ledger.KindEscrowSigned, s)
+		}
 	}
 	if rs := planPrices(v, seat, w); len(rs) > 0 {
 		say(ledger.KindPrice, rs)
@@ -219,8 +225,13 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			totals[in.Fact.Block] += n
 		}
 	}
+	var escrowed []chains.Seen
 	for _, in := range o.Inflows {
 		at := watches.of(v, in.Fact)
+		if at.Purpose == ledger.PurposeEscrow {
+			escrowed = append(escrowed, in)
+			continue
+		}
 		bond := at.Purpose == ledger.PurposeBond && v.IsBond(in.Fact)
 		if (isFloat(v, at, in.Fact) || bond && !v.Counted(in.Fact.ID)) && in.Depth >= max(c.Final, 1) {
 			say(ledger.KindInflow, in.Fact)
@@ -239,6 +250,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			say(ledger.KindInflow, in.Fact)
 		}
 	}
+	out = append(out, escrowCoins(v, c, escrowed, totals)...)
 	for _, id := range slices.Sorted(maps.Keys(o.Descendants)) {
 		if d := (ledger.Descendants{Batch: id, Sats: o.Descendants[id]}); v.WantsDescendants(w.Self, d) {
 			say(ledger.KindDescendants, d)

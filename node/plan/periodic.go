@@ -20,7 +20,7 @@ const (
 // busy reports whether the ledger's tick has work, so that time should advance in small steps.
 func busy(v *ledger.State) bool {
 	switch {
-	case v.Queue.Len() > 0 || v.SweepsPending():
+	case v.Queue.Len() > 0 || v.SweepsPending() || escrowWorkDue(v):
 		return true
 	case !v.Has(ledger.Bundles):
 		return v.Live.Len() > 0

@@ -73,6 +73,9 @@ func awaitsCount(v *ledger.State, w ledger.Watch, f ledger.InflowFact, screened 
 	if f.Amount.IsZero() || v.Counted(f.ID) {
 		return false
 	}
+	if w.Purpose == ledger.PurposeEscrow {
+		return v.WantsEscrowCoin(f)
+	}
 	if v.FloatWanted(w) {
 		sats, _ := f.Amount.Uint64()
 		_, booked := v.VaultCoins.Get(f.ID)
@@ -135,6 +138,12 @@ func FollowedCoins(v, certified *ledger.State) iter.Seq2[ledger.Coin, bool] {
 		}
 		for id, b := range v.External.All() {
 			if !give(ledger.Coin{Outpoint: id, Sats: b.Sats, Address: b.Address, Height: b.Height}) {
+				return
+			}
+		}
+		for id, k := range v.EscrowCoins.All() {
+			e, _ := v.Escrows.Get(k.Account)
+			if !give(ledger.Coin{Outpoint: id, Sats: k.Coin.Sats, Address: e.Address, Height: k.Height}) {
 				return
 			}
 		}

@@ -19,6 +19,9 @@ func Forked(v *ledger.State, chain string, o chains.Observations, height uint64)
 		at[in.Fact.ID] = in.Fact.Height
 	}
 	for _, r := range v.RecentInflows(chain) {
+		if _, escrowed := v.EscrowCoins.Get(r.ID); escrowed {
+			continue // It is in no balance.
+		}
 		if now, shown := at[r.ID]; r.Height <= height && o.Left(r.Height, r.Block) && (!shown || now > height) {
 			return true
 		}

@@ -41,6 +41,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	switch {
 	case chain == ledger.Bitcoin:
 		view.Coin, view.Reversed = v.Follows, v.ReversedAnchors()
+		view.Escrow = func(f ledger.InflowFact) bool { return atEscrow(v, f) }
 	case c.Numbered:
 		vaults := map[string]ledger.Sender{}
 		for _, w := range slices.Concat(v.VaultsOf(chain, address.RoleHot), v.RetiredVaults(chain, address.RoleHot)) {
@@ -74,10 +75,13 @@ func NativeReceived(v *ledger.State, chain string) func(string, uint64, fixed.In
 	}
 }
 
-// Obsolete reports whether an arrival is at a vault and can never be counted. On Bitcoin, a vote or a
+// Obsolete reports whether an arrival is at a vault or an escrow and can never be counted. On Bitcoin, a vote or a
 // disaster recovery can let in a recent coin, and the operators' float can be of any age.
 func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
 	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
+	if w.Purpose == ledger.PurposeEscrow {
+		return !v.WantsEscrowCoin(f)
+	}
 	if w.Purpose != ledger.PurposeVault || f.Chain != ledger.Bitcoin {
 		return w.Purpose == ledger.PurposeVault
 	}

@@ -21,6 +21,7 @@ type AttemptKey struct{ Batch, Attempt uint64 }
 // Signing returns the attempts that self should sign now, oldest first: those of open batches whose anchor is not known
 // to be spent and whose roster includes self. A pause or a halt stops all payments except evacuations, and an asset's
 // halt stops that asset's payments. Test signatures continue, because the eviction that follows a halt needs them.
+// The permits and collections of escrows stop when EscrowStopped says so.
 func Signing(v *ledger.State, self ledger.MemberID) []Job {
 	var jobs []Job
 	_, _, paused := v.PausedBy()
@@ -30,7 +31,7 @@ func Signing(v *ledger.State, self ledger.MemberID) []Job {
 		if !ok || b.Spent != nil || b.Kind == ledger.BatchKeygen || b.Kind == ledger.BatchReshare || stopped && b.Kind == ledger.BatchPay && !v.Evacuates(b) {
 			continue
 		}
-		if b.Kind == ledger.BatchPay && v.Halts(b) != "" {
+		if b.Kind == ledger.BatchPay && v.Halts(b) != "" || b.Kind == ledger.BatchEscrow && v.EscrowStopped(b) != "" {
 			continue // This also ends signing sessions that are in progress.
 		}
 		a := b.Newest()

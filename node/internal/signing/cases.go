@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -108,7 +109,7 @@ func (a *Accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 	// No name of a session binds the try of its KeyShares. A payment is signed
 	// with those in force, a test signature perhaps with others.
 	var known tss.Known
-	if k, ok := v.Keys.Get(c.Named.Key); ok && b.Kind == ledger.BatchPay && b.Key == k.ID && k.Epoch == c.Named.Epoch {
+	if k, ok := v.Keys.Get(c.Named.Key); ok && b.MovesFunds() && b.Key == k.ID && k.Epoch == c.Named.Epoch {
 		known.Try = k.Try
 	}
 	if tss.Kind(c.Named.Kind) == tss.Frost {
@@ -132,15 +133,15 @@ func (a *Accuser) judge(v *ledger.State, c tss.Case) (ledger.Blame, error) {
 // does not know, or not any more.
 func (a *Accuser) signs(v *ledger.State, b ledger.Batch, n tss.Named) (one []byte, each []tss.One) {
 	i := slices.IndexFunc(b.Attempts, func(x ledger.Attempt) bool { return x.K == n.Attempt })
-	chain, ok := a.Chain(b.Chain)
-	if i < 0 || !ok {
+	if i < 0 {
 		return nil, nil
 	}
-	u, err := chain.Build(b.Attempts[i])
+	chain, _ := a.Chain(b.Chain)
+	inputs, err := signrules.Planned(v, chain, b, b.Attempts[i])
 	if err != nil {
 		return nil, nil
 	}
-	for _, t := range tasksOf(u.Inputs, len(n.Parties)) {
+	for _, t := range tasksOf(inputs, len(n.Parties)) {
 		if t.first() != int(n.Input) {
 			continue
 		}

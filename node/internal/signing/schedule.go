@@ -16,6 +16,8 @@ import (
 // All members have the same order and learn each signature within moments, so their windows agree. A member also
 // begins every attempt to which it is called. Members therefore never wait for each other when their windows
 // differ, or when one of them runs a release that has no window.
+//
+// The batches of escrows have no chain, so they have a window of their own and never wait for payouts.
 
 const (
 	// windowPlaces is the size of each chain's window. An attempt that needs only FROST takes one place.
@@ -67,7 +69,7 @@ func (s *schedule) admit(candidates []candidate, planned map[plan.AttemptKey]boo
 			l = lease{signatures: c.signatures}
 		case c.running:
 			l.used += now.Sub(s.last)
-		case c.called, c.Batch.Kind != ledger.BatchPay, taken[c.Batch.Chain] < windowPlaces && !expiring(c.Attempt, ledgerMillis):
+		case c.called, !c.Batch.MovesFunds(), taken[c.Batch.Chain] < windowPlaces && !expiring(c.Attempt, ledgerMillis):
 			begin = append(begin, c.Job)
 		default:
 			continue
@@ -92,7 +94,7 @@ func needsECDSA(a ledger.Attempt) bool {
 	if a.Bitcoin != nil {
 		return slices.ContainsFunc(a.Bitcoin.Inputs, func(in ledger.BitcoinIn) bool { return !in.Taproot })
 	}
-	return a.Numbered == nil
+	return a.Numbered == nil && a.Escrow == nil
 }
 
 // expiring reports whether an ECDSA attempt is about to be replaced. One that has outlived its deadline is not: the

@@ -439,20 +439,17 @@ func (w *Signatures) verify(v *ledger.State, b ledger.Batch, a ledger.Attempt, s
 			return fmt.Errorf("batch %d: %w", b.ID, errBadSignature)
 		}
 		return nil
-	case ledger.BatchPay:
-		chain, ok := w.Chain(b.Chain)
-		if !ok {
-			return fmt.Errorf("batch %d: this node does not follow chain %q", b.ID, b.Chain)
-		}
-		u, err := chain.Build(a)
+	case ledger.BatchPay, ledger.BatchEscrow:
+		chain, _ := w.Chain(b.Chain)
+		inputs, err := signrules.Planned(v, chain, b, a)
 		if err != nil {
 			return err
 		}
 		for _, s := range ss {
-			if s.Input >= uint64(len(u.Inputs)) {
+			if s.Input >= uint64(len(inputs)) {
 				return fmt.Errorf("batch %d has no input %d", b.ID, s.Input)
 			}
-			if !verifies(u.Inputs[s.Input], s.Sig) {
+			if !verifies(inputs[s.Input], s.Sig) {
 				return fmt.Errorf("batch %d input %d: %w", b.ID, s.Input, errBadSignature)
 			}
 		}

@@ -274,6 +274,11 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 			return &refusal{checkFence, err}
 		}
 	}
+	if signrules.Collects(j.Attempt) {
+		if err := w.checkCollection(ctx, spends); err != nil {
+			return err
+		}
+	}
 	// The sessions of an attempt run one after the other, because they compete for the same cores, and a failed
 	// turn shows which member is missing for all of them.
 	for _, t := range tasksOf(inputs, j.Attempt.M) {
@@ -449,7 +454,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 	for _, m := range committee {
 		r.Parties = append(r.Parties, tss.PartyID(m))
 	}
-	if j.Batch.Kind != ledger.BatchPay {
+	if !j.Batch.MovesFunds() {
 		r.Digest = t[0].Signed()
 		r.Session = tss.SessionName(r)
 		return r, nil
