@@ -81,6 +81,8 @@ type faucetAnswer struct {
 type priceRequest struct {
 	Asset string `json:"asset"`
 	Price string `json:"price"`
+
+	MembersOnly bool `json:"membersOnly,omitempty"` // leaves the escrow guardians' price unchanged
 }
 
 type mineRequest struct {
@@ -236,6 +238,9 @@ func parseAmount(text string, decimals int) (*big.Int, error) {
 }
 
 func (c *Control) price(_ context.Context, req priceRequest) (struct{}, error) {
+	if n, err := c.network(); err == nil && !req.MembersOnly {
+		return struct{}{}, n.SetPrice(req.Asset, req.Price)
+	}
 	return struct{}{}, c.cfg.Prices.Set(req.Asset, req.Price)
 }
 
@@ -288,6 +293,11 @@ func (c *ControlClient) Faucet(ctx context.Context, req FaucetRequest) (txid str
 // SetPrice changes an asset's price at all venues, in dollars.
 func (c *ControlClient) SetPrice(ctx context.Context, asset, price string) error {
 	return c.post(ctx, "/price", priceRequest{Asset: asset, Price: price}, nil)
+}
+
+// SetMembersPrice changes an asset's price at the members' venues, but not at those of the escrow guardians.
+func (c *ControlClient) SetMembersPrice(ctx context.Context, asset, price string) error {
+	return c.post(ctx, "/price", priceRequest{Asset: asset, Price: price, MembersOnly: true}, nil)
 }
 
 // Mine makes Bitcoin blocks and returns the new height.

@@ -48,19 +48,32 @@ func (n *Network) forDemo() *demo.Network {
 	d := &demo.Network{
 		Dir: n.Dir, PassphraseFile: filepath.Join(n.Dir, passphraseFile), M: n.M, Built: n.Built, Genesis: n.Genesis,
 		Nodes: n.Nodes, Venues: venueURLs(n.Prices.URL()), Bitcoin: n.Bitcoin, Ethereum: n.Ethereum,
-		ChainURLs: map[string]string{ledger.Ethereum: n.Ethereum.URL()}, Fund: n.Fund, StartNode: n.StartNode,
+		ChainURLs: n.chainURLs(), Fund: n.Fund, StartNode: n.StartNode,
 		WaitReady: func(ctx context.Context) error { return n.until(ctx, takesRequests) },
 	}
 	if n.Solana != nil {
-		d.ChainURLs[ledger.Solana], d.SolanaUSDC = n.Solana.URL, n.Solana.Mint
+		d.SolanaUSDC = n.Solana.Mint
 	}
 	if n.ICP != nil {
-		d.ChainURLs[ledger.ICP], d.ICPBalance = n.ICP.URL, n.ICP.Balance
+		d.ICPBalance = n.ICP.Balance
 	}
-	for _, r := range n.Rollups {
-		if d.ChainURLs[r.Name] = r.URL(); d.Rollup == nil {
-			d.Rollup, d.RollupName = r, r.Name
-		}
+	if len(n.Rollups) > 0 {
+		d.Rollup, d.RollupName = n.Rollups[0], n.Rollups[0].Name
 	}
 	return d
+}
+
+// chainURLs returns the addresses of the running chain nodes other than Bitcoin's, by chain.
+func (n *Network) chainURLs() map[string]string {
+	urls := map[string]string{ledger.Ethereum: n.Ethereum.URL()}
+	if n.Solana != nil {
+		urls[ledger.Solana] = n.Solana.URL
+	}
+	if n.ICP != nil {
+		urls[ledger.ICP] = n.ICP.URL
+	}
+	for _, r := range n.Rollups {
+		urls[r.Name] = r.URL()
+	}
+	return urls
 }

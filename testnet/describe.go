@@ -49,6 +49,7 @@ To change a price, mine Bitcoin blocks or crash a node:
 
 `, n.Rollups[0].Name, n.Dir)
 	}
+	n.describeEscrows(w)
 	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)
 }
 

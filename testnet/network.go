@@ -47,6 +47,10 @@ type Options struct {
 	// list all four chains. nil: the relaxed settings.
 	Model *ledger.Genesis
 
+	// Escrow runs three guardians that co-sign collections, now and whenever the network is resumed. A new network
+	// offers escrow loans from its genesis, and an existing one after a vote for [Network.EscrowSettings].
+	Escrow bool
+
 	Place Placement // where nodes run; zero: on loopback
 }
 
@@ -62,6 +66,9 @@ type Network struct {
 	Prices   *Prices
 	Nodes    []*NodeProc
 	Built    time.Time // end of the build: what the demo's seconds count from
+
+	EscrowGuardians []*EscrowGuardian // see Options.Escrow
+	GuardianPrices  *Prices           // their own price feed; nil if there are none
 
 	control *Control
 	begin   sync.Mutex // held while a node is started that ended
@@ -150,6 +157,9 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err := n.initNodes(fresh, members); err != nil {
 		return nil, err
 	}
+	if err := n.makeEscrowGuardians(); err != nil {
+		return nil, err
+	}
 	task := o.Progress.Begin("Starting the chain nodes", Size{Expected: 6 * time.Second})
 	err = n.startChains(ctx, programs, s)
 	task.End(err)
@@ -157,6 +167,9 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 		return nil, err
 	}
 	if n.Prices, err = StartPrices(n.Dir, s.Prices); err != nil {
+		return nil, err
+	}
+	if err := n.startGuardianPrices(); err != nil {
 		return nil, err
 	}
 	if n.Place.Forward != nil {
@@ -183,6 +196,9 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 		return nil, err
 	}
 	if err := n.becomeReady(ctx); err != nil {
+		return nil, err
+	}
+	if err := n.startEscrowGuardians(ctx); err != nil {
 		return nil, err
 	}
 	return n, n.openDesk(ctx)
@@ -336,6 +352,9 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 	if err != nil {
 		return err
 	}
+	if len(n.EscrowGuardians) > 0 {
+		offerEscrows(&g.Params, n.escrowKeys())
+	}
 	s.Model = n.Model != nil
 	for i := range ids {
 		if err := node.SaveGenesis(n.nodeDir(i), g); err != nil {
@@ -482,10 +501,10 @@ func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
 			}
 			n.replaced.Delete(p)
 		}
-		for _, np := range n.Nodes {
-			if p := np.Proc(); p.Err() != nil && !told[p] {
+		for _, p := range n.participants() {
+			if p.Err() != nil && !told[p] {
 				told[p] = true
-				fmt.Fprintf(say, "%v\nThe other nodes keep running. Restart it with: coffer testnet start %s --dir %s\n", p.Err(), np.Name, n.Dir)
+				fmt.Fprintf(say, "%v\nThe other nodes keep running. Restart it with: coffer testnet start %s --dir %s\n", p.Err(), p.Name(), n.Dir)
 			}
 		}
 		err = firstDeath(n.chainProcs())
@@ -494,17 +513,24 @@ func (n *Network) Wait(ctx context.Context, say io.Writer) (err error) {
 	return err
 }
 
-// named is the number and process of a node that was started.
-func (n *Network) named(name string) (int, *Proc, error) {
+// named returns the process of a node or an escrow guardian that was started, and the function that starts it again.
+func (n *Network) named(name string) (start func(context.Context) error, _ *Proc, _ error) {
 	for i, np := range n.Nodes {
 		if p := np.Proc(); np.Name == name && p != nil {
-			return i, p, nil
+			return func(ctx context.Context) error { return n.StartNode(ctx, i) }, p, nil
 		}
 	}
-	return 0, nil, fmt.Errorf("no node %.40q was started here: names are node-1, node-2 and so on", name)
+	names := "node-1, node-2"
+	for _, g := range n.EscrowGuardians {
+		if p := g.Proc(); g.Name == name && p != nil {
+			return func(ctx context.Context) error { return n.startGuardian(ctx, g) }, p, nil
+		}
+		names = "node-1, " + escrowGuardianName(0)
+	}
+	return nil, nil, fmt.Errorf("no node %.40q was started here: names are %s and so on", name, names)
 }
 
-// End ends a node, at its own pace or with SIGKILL.
+// End ends a node or an escrow guardian, at its own pace or with SIGKILL.
 func (n *Network) End(ctx context.Context, name string, kill bool) error {
 	_, p, err := n.named(name)
 	if err != nil {
@@ -522,31 +548,38 @@ func (n *Network) End(ctx context.Context, name string, kill bool) error {
 	return p.Stop(ctx)
 }
 
-// Begin starts a node that ended.
+// Begin starts a node or an escrow guardian that ended.
 func (n *Network) Begin(ctx context.Context, name string) error {
 	n.begin.Lock() // two at once would be two processes of one identity
 	defer n.begin.Unlock()
-	i, p, err := n.named(name)
+	start, p, err := n.named(name)
 	if err != nil {
 		return err
 	}
 	select {
 	case <-p.Done():
 		n.replaced.Store(p, name)
-		return n.StartNode(ctx, i)
+		return start(ctx)
 	default:
 		return fmt.Errorf("%s is already running", name)
 	}
 }
 
-func (n *Network) procs() []*Proc {
-	var ps []*Proc
+func (n *Network) procs() []*Proc { return append(n.participants(), n.chainProcs()...) }
+
+// participants returns the processes of the nodes and escrow guardians that have been started.
+func (n *Network) participants() (ps []*Proc) {
 	for _, np := range n.Nodes {
 		if p := np.Proc(); p != nil {
 			ps = append(ps, p)
 		}
 	}
-	return append(ps, n.chainProcs()...)
+	for _, g := range n.EscrowGuardians {
+		if p := g.Proc(); p != nil {
+			ps = append(ps, p)
+		}
+	}
+	return ps
 }
 
 func (n *Network) chainProcs() (ps []*Proc) {
@@ -646,12 +679,13 @@ func (n *Network) Stop() {
 			n.note(n.control.Stop(ctx))
 		}
 		var wg sync.WaitGroup
-		for _, np := range n.Nodes {
-			if p := np.Proc(); p != nil {
-				wg.Go(func() { n.note(p.Stop(ctx)) })
-			}
+		for _, p := range n.participants() {
+			wg.Go(func() { n.note(p.Stop(ctx)) })
 		}
 		wg.Wait()
+		if n.GuardianPrices != nil {
+			n.note(n.GuardianPrices.Stop(ctx))
+		}
 		if n.Prices != nil {
 			n.note(n.Prices.Stop(ctx))
 		}

@@ -54,7 +54,11 @@ type Quote struct {
 
 // StartPrices serves the directory's last prices, or the default ones.
 func StartPrices(dir string, port int) (*Prices, error) {
-	p := &Prices{path: filepath.Join(dir, pricesFile), prices: defaultPrices()}
+	return startPrices(dir, port, defaultPrices())
+}
+
+func startPrices(dir string, port int, defaults map[string]string) (*Prices, error) {
+	p := &Prices{path: filepath.Join(dir, pricesFile), prices: defaults}
 	text, err := os.ReadFile(p.path)
 	switch {
 	case err == nil:

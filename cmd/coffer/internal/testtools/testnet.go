@@ -45,6 +45,10 @@ from the genesis that "coffer node genesis" writes for main networks. Its delays
 Bitcoin has an LTV limit of 75% and a liquidation threshold of 80%. With --settings relaxed, it has
 very high outflow caps, large floats and no supply caps, which suits benchmarks and scripts.
 
+With --escrow, the cluster offers escrow loans, and three guardians with their own price feed
+co-sign liquidations. The testnet prints their keys. A network that was created without --escrow
+gets the guardians too, and prints the vote that enables escrow loans.
+
 --demo makes loans across these chains, from deposit to withdrawal, and exits with code 0 only if
 every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
 funds, and guardians pay the depositors from the operators' bonds. With --demo=rekey, the cluster
@@ -52,6 +56,7 @@ moves all funds to new keys while a loan is running. With --demo=networks, it le
 rollup, credits a deposit that was sent over the other network, and returns a stray token.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
+  coffer testnet --escrow
   coffer testnet --demo --json
   coffer testnet --chains btc,eth,base
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
@@ -152,6 +157,7 @@ rollup, credits a deposit that was sent over the other network, and returns a st
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
+	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
 	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, and --demo=networks a rollup")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
@@ -296,7 +302,8 @@ func plainAmount(text string, decimals uint8, symbol string, also ...string) (st
 }
 
 func newPriceCmd() *cobra.Command {
-	return controlCmd(&cobra.Command{
+	var membersOnly bool
+	cmd := controlCmd(&cobra.Command{
 		Use: "price ASSET USD", Short: "Set an asset's price in the test price feed",
 		Example: "  coffer testnet price BTC 30000 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(2)),
@@ -310,17 +317,23 @@ func newPriceCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := ctl.SetPrice(cmd.Context(), asset, price); err != nil {
+		set := ctl.SetPrice
+		if membersOnly {
+			set = ctl.SetMembersPrice
+		}
+		if err := set(cmd.Context(), asset, price); err != nil {
 			return err
 		}
 		return c.print(cmd, "The price of "+asset+" will be "+price+" USD from the next price round.", map[string]any{"asset": asset, "price": price})
 	})
+	cmd.Flags().BoolVar(&membersOnly, "members-only", false, "leave the escrow guardians' price unchanged, as if the members falsified theirs")
+	return cmd
 }
 
 func newStopCmd() *cobra.Command {
 	var kill bool
 	cmd := controlCmd(&cobra.Command{
-		Use: "stop NODE", Short: "Stop one node while the others keep running",
+		Use: "stop NODE", Short: "Stop one node or escrow guardian while the others keep running",
 		Example: "  coffer testnet stop node-4 --dir ./net\n  coffer testnet stop node-4 --kill --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
@@ -339,7 +352,7 @@ func newStopCmd() *cobra.Command {
 
 func newStartCmd() *cobra.Command {
 	return controlCmd(&cobra.Command{
-		Use: "start NODE", Short: "Start a stopped node",
+		Use: "start NODE", Short: "Start a stopped node or escrow guardian",
 		Example: "  coffer testnet start node-4 --dir ./net",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c controlFlags, a []string) error {
