@@ -52,11 +52,12 @@ func (g *Guardian) takesUnchecked() bool {
 }
 
 // expectsLog reports whether the nodes must serve the log that follows the guardian's state: they have
-// served one before, or the state has guardians or bonds, for which every node keeps an archive. Below
+// served one before, or the state has guardians, bonds or escrows, for which every node keeps an archive. Below
 // replayRules, the only node that has served one may be faulty or gone.
 func (g *Guardian) expectsLog() bool {
 	v := g.latest()
-	return v.Version >= replayRules && (g.audit.HadLog || v.Height > 0 && (len(v.Params.Guardians) > 0 || v.Vouchers.Len() > 0))
+	guarded := len(v.Params.Guardians) > 0 || v.Vouchers.Len() > 0 || len(v.Params.EscrowGuardians) > 0 || v.EscrowWakes.Len() > 0
+	return v.Version >= replayRules && (g.audit.HadLog || v.Height > 0 && guarded)
 }
 
 // start gives a new guardian its first state. A trusted snapshot is as safe here as across a gap, and

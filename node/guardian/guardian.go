@@ -76,7 +76,8 @@ type Guardian struct {
 	books *ledger.State // the guardian's snapshot; nil until it has one
 	cert  ledger.Certificate
 	replica
-	desk claimDesk
+	desk     claimDesk
+	cosigner *cosigner // nil unless it serves escrows
 
 	injected    map[string]chains.Chain        // adapters that tests supply, by chain
 	connections map[string]connection          // by name

@@ -35,6 +35,8 @@ type Report struct {
 	Warning string `json:"warning,omitempty"`
 	// KeyFingerprint names the newest keys, after a key rotation.
 	KeyFingerprint string `json:"keyFingerprint,omitempty"`
+	// Escrows is what the guardian did as an escrow guardian. Alarm names its problem or its first refusal.
+	Escrows *EscrowReport `json:"escrows,omitempty"`
 }
 
 // Look replays the cluster's new log entries, and compares the result with the guardian's own chain nodes and
@@ -49,7 +51,15 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 	g.publish() // Another process may have accepted a root.
 	defer g.publish()
 	g.noteAbsence()
-	p, found, err := g.followAndInspect(ctx)
+	var found finding
+	p, err := g.follow(ctx)
+	if err == nil && g.cosigner != nil && g.latest() != nil { // The other chains can take minutes, so escrows come first.
+		r.Escrows = g.serveEscrows(ctx)
+		defer func() { r.Alarm = joinNotes(r.Alarm, r.Escrows.alarm()) }()
+	}
+	if err == nil && g.newestRoot().state != nil {
+		p, found, err = g.inspectAfter(ctx, p)
+	}
 	if err == nil && found.verdict == verdictSound {
 		r.Waiting, err = g.advance()
 	}
@@ -89,12 +99,9 @@ func (g *Guardian) noteAbsence() {
 	a.Away = true
 }
 
-// followAndInspect reads the log and then the chains. A payout that is planned and mined in between
+// inspectAfter reads the chains after the log has been read. A payout that is planned and mined in between
 // looks like a loss, so after an unproven result it reads the log once more.
-func (g *Guardian) followAndInspect(ctx context.Context) (p progress, found finding, err error) {
-	if p, err = g.follow(ctx); err != nil || g.newestRoot().state == nil {
-		return p, found, err
-	}
+func (g *Guardian) inspectAfter(ctx context.Context, p progress) (_ progress, found finding, err error) {
 	if err := g.restoreArchive(ctx); err != nil {
 		return p, found, err
 	}
@@ -190,6 +197,9 @@ func (g *Guardian) warning() string {
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))
 	}
+	if g.cosigner != nil && guardsBonds(v, g.cosigner.key) {
+		list = append(list, "this key also guards bonds, so it should not be online: give the escrow guardian a directory and a key of its own")
+	}
 	var unquoted []string
 	for _, a := range v.Assets {
 		if !g.quotes(a.PriceSymbol()) && !slices.Contains(unquoted, a.PriceSymbol()) {
@@ -200,6 +210,13 @@ func (g *Guardian) warning() string {
 		list = append(list, "these prices are not checked, because no configured venue lists them: "+strings.Join(unquoted, ", "))
 	}
 	return strings.Join(list, "; ")
+}
+
+func joinNotes(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
 }
 
 func (g *Guardian) report(ctx context.Context, r *Report) error {
@@ -223,12 +240,10 @@ func (g *Guardian) report(ctx context.Context, r *Report) error {
 		r.Claims += sats
 	}
 	bonds, err := g.bonds(ctx)
-	if r.Bonds = bonds.all; err == nil && bonds.lasting < r.Claims {
-		if r.Warning != "" {
-			r.Warning += "; "
-		}
+	onlyEscrows := g.cosigner != nil && len(g.books.Params.Guardians) == 0
+	if r.Bonds = bonds.all; err == nil && bonds.lasting < r.Claims && !onlyEscrows {
 		// It names no amount, because the watcher prints a warning again whenever its text changes.
-		r.Warning += "the bonds that cannot be taken back within 30 days are worth less than the claims"
+		r.Warning = joinNotes(r.Warning, "the bonds that cannot be taken back within 30 days are worth less than the claims")
 	}
 	if r.Alarm != "" { // A failure of the Bitcoin node must not hide the alarm, which usually names it.
 		return nil

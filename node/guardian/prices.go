@@ -3,7 +3,6 @@ package guardian
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -102,8 +101,15 @@ func (g *Guardian) openVenues() error {
 	return nil
 }
 
-func (g *Guardian) quotes(symbol string) bool {
-	return slices.ContainsFunc(g.sources, func(v *venues.Venue) bool { return v.Lists(symbol) })
+func (g *Guardian) quotes(symbol string) bool { return g.venuesListing(symbol) > 0 }
+
+func (g *Guardian) venuesListing(symbol string) (n int) {
+	for _, v := range g.sources {
+		if v.Lists(symbol) {
+			n++
+		}
+	}
+	return n
 }
 
 // readPrices takes a reading: for each symbol, the median of the venues that answer.
@@ -118,11 +124,22 @@ func (g *Guardian) readPrices(ctx context.Context, v *ledger.State) error {
 	if n := len(a.Readings); len(g.sources) == 0 || n > 0 && now.Sub(a.Readings[n-1].Time).Abs() < interval {
 		return nil
 	}
-	quoted := map[string][]fixed.Int{}
+	var symbols []string
 	for _, asset := range v.Assets {
-		quoted[asset.PriceSymbol()] = nil
+		symbols = append(symbols, asset.PriceSymbol())
 	}
-	symbols := slices.Sorted(maps.Keys(quoted))
+	r := reading{Time: now, Prices: map[string]fixed.Int{}}
+	for symbol, prices := range g.quoteAll(ctx, symbols) {
+		r.Prices[symbol] = prices[(len(prices)-1)/2]
+	}
+	a.Readings = append(a.Readings[max(0, len(a.Readings)-maxReadings+1):], r)
+	return nil
+}
+
+// quoteAll returns the prices of the venues that answer, by symbol and in ascending order.
+func (g *Guardian) quoteAll(ctx context.Context, symbols []string) map[string][]fixed.Int {
+	symbols = slices.Compact(slices.Sorted(slices.Values(symbols)))
+	quoted, now := map[string][]fixed.Int{}, g.now()
 	var (
 		mu  sync.Mutex
 		all sync.WaitGroup
@@ -140,15 +157,10 @@ func (g *Guardian) readPrices(ctx context.Context, v *ledger.State) error {
 		})
 	}
 	all.Wait()
-	r := reading{Time: now, Prices: map[string]fixed.Int{}}
-	for symbol, prices := range quoted {
-		if len(prices) > 0 {
-			slices.SortFunc(prices, fixed.Int.Cmp)
-			r.Prices[symbol] = prices[(len(prices)-1)/2]
-		}
+	for _, prices := range quoted {
+		slices.SortFunc(prices, fixed.Int.Cmp)
 	}
-	a.Readings = append(a.Readings[max(0, len(a.Readings)-maxReadings+1):], r)
-	return nil
+	return quoted
 }
 
 // comparePrice compares a ledger price with the readings around a time. It is undecided without any.

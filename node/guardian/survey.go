@@ -82,7 +82,7 @@ func (s *survey) run(ctx context.Context) error {
 	view := s.view()
 	for try := 0; ; try++ {
 		s.weighed, s.losses, s.problems = map[string]bool{}, nil, nil
-		cursor, err = s.follow(ctx, view, cursor)
+		s.seen, cursor, err = readToTip(ctx, s.adapter, s.chain, view, cursor)
 		if s.read = err == nil; !s.read {
 			s.problems = append(s.problems, err)
 			break
@@ -196,25 +196,25 @@ func (s *survey) inCustody() func(coin string) bool {
 	return func(coin string) bool { return before(coin) || now(coin) || s.suspected[coin] }
 }
 
-// follow reads the chain to its tip. It returns the newest cursor even if it fails.
-func (s *survey) follow(ctx context.Context, view chains.View, cursor chains.Cursor) (chains.Cursor, error) {
+// readToTip reads a chain to its tip. It returns the newest cursor even if it fails.
+func readToTip(ctx context.Context, adapter chains.Chain, chain string, view chains.View, cursor chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	deadline, left, stalls := time.Now().Add(readBudget), uint64(math.MaxUint64), 0
 	for {
-		seen, next, err := s.adapter.Watch(ctx, view, cursor)
+		seen, next, err := adapter.Watch(ctx, view, cursor)
 		if err != nil {
-			return cursor, err
+			return seen, cursor, err
 		}
-		s.seen, cursor = seen, next
+		cursor = next
 		unread := seen.Behind + seen.Again
 		if unread == 0 {
-			return cursor, nil
+			return seen, cursor, nil
 		}
 		stalled := unread >= left
 		if left = unread; stalled {
 			stalls++
 		}
 		if time.Now().After(deadline) || stalled && (stalls > retries || !pause(ctx)) {
-			return cursor, errors.Join(fmt.Errorf("the chain %s has not been read to its tip yet (blocks left: %d)", s.chain, unread), seen.Stuck)
+			return seen, cursor, errors.Join(fmt.Errorf("the chain %s has not been read to its tip yet (blocks left: %d)", chain, unread), seen.Stuck)
 		}
 	}
 }

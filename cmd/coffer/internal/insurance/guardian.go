@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"reflect"
 	"strings"
 	"time"
 
@@ -21,13 +22,16 @@ import (
 
 func newGuardianCmd() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "guardian", Short: "Watch for theft, and pay depositors from the external bonds",
+		Use: "guardian", Short: "Watch for theft, pay depositors from the bonds, and co-sign for escrows",
 		Long: `Guardians are depositors, or people whom depositors trust. They are never operators. Each guardian
 computes their own copy of the ledger from the cluster's log, and compares it with their own nodes
 of Bitcoin, Ethereum, Solana and ICP. If funds leave custody and the ledger did not plan it, a
 quorum of guardians takes the external bonds of all operators and pays the depositors in Bitcoin.
 
 See docs/security.md for what this insurance does not cover.
+
+Escrow guardians have keys of their own. They run "coffer guardian watch --cosign", which checks and
+signs the liquidations of escrow loans.
 
 The "slash" and "roll" commands write an order: a file with a Bitcoin transaction that the
 guardians sign one after the other. Signing needs only the guardian's directory, so it works on an
@@ -55,10 +59,13 @@ func guardianCmd(cmd *cobra.Command, do func(ctx context.Context, s *session.Ses
 	return cmd
 }
 
+// maxCosignInterval leaves an escrow guardian several tries at each collection.
+const maxCosignInterval = 10 * time.Minute
+
 func newGuardianWatchCmd() *cobra.Command {
 	var every time.Duration
 	var listen string
-	var once bool
+	var once, cosign bool
 	cmd := guardianCmd(&cobra.Command{
 		Use: "watch", Short: "Follow the ledger and the chains, and raise an alarm on theft",
 		Long: `Replays the cluster's log, compares the result with your own chain nodes, and prints a line
@@ -71,17 +78,26 @@ if the log explains the loss later. A chain node that fails raises an alarm, but
 
 With --listen it serves the snapshot to depositors and accepts their claims, even if all nodes of
 the cluster are offline. Depositors run "coffer redeem --guardian URL" or open the URL in a
-browser.`,
-		Example: "  coffer guardian watch --dir ./g1\n  coffer guardian watch --dir ./g1 --once --json",
+browser.
+
+With --cosign it also serves the escrow loans that name the directory's key. It acknowledges each
+one that is funded, and signs a collection if your own Bitcoin node and prices allow it. A refusal
+raises an alarm, and cannot be overridden. The key is online, so never use one that guards bonds.`,
+		Example: "  coffer guardian watch --dir ./g1\n  coffer guardian watch --dir ./g1 --once --json\n  coffer guardian watch --dir ./escrow-guardian --cosign",
 		Args:    cli.Args(cobra.NoArgs),
 	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, _ []string) error {
+		if cosign {
+			if err := g.EnableCosigning(); err != nil {
+				return cli.Usagef("--cosign: %w", err)
+			}
+		}
 		var last guardian.Report
 		tell := func(r guardian.Report, err error) {
 			if err != nil {
-				r.Alarm = err.Error()
+				r.Alarm = strings.TrimSuffix(err.Error()+"; "+r.Alarm, "; ")
 			}
 			if r.Height == last.Height && r.Alarm == last.Alarm && r.Bonds == last.Bonds &&
-				r.NewestRoot == last.NewestRoot && r.Warning == last.Warning {
+				r.NewestRoot == last.NewestRoot && r.Warning == last.Warning && reflect.DeepEqual(r.Escrows, last.Escrows) {
 				return
 			}
 			shown := r
@@ -104,6 +120,9 @@ browser.`,
 		if every <= 0 {
 			return cli.Usagef("--every must be positive, for example 1m")
 		}
+		if cosign && every > maxCosignInterval {
+			return cli.Usagef("--every must be at most %s with --cosign, because a collection must be signed within an hour", maxCosignInterval)
+		}
 		var l net.Listener
 		if listen != "" {
 			var err error
@@ -117,6 +136,7 @@ browser.`,
 	f.DurationVar(&every, "every", time.Minute, "time between checks")
 	f.StringVar(&listen, "listen", "", "HOST:PORT on which to serve depositors")
 	f.BoolVar(&once, "once", false, "check once and exit")
+	f.BoolVar(&cosign, "cosign", false, "acknowledge escrow loans and sign their collections")
 	return cmd
 }
 
@@ -129,6 +149,12 @@ func printLook(p *cli.Printer, r guardian.Report) {
 	}
 	if r.NewestHeight > 0 {
 		p.Row("newest root", fmt.Sprintf("%s at height %d is waiting: %s", r.NewestRoot, r.NewestHeight, r.Waiting))
+	}
+	if r.Escrows != nil {
+		p.Row("escrows", fmt.Sprintf("%d followed", r.Escrows.Followed))
+		for _, a := range r.Escrows.Answers {
+			p.Row("escrow", a.String())
+		}
 	}
 	p.Optional("warning", r.Warning)
 	p.Optional("key fingerprint", r.KeyFingerprint)

@@ -37,6 +37,10 @@ The operators list the guardians' public keys, in ascending order, in the genesi
 
   coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2 --text 'why' --dir NODE_DIR
 
+Escrow guardians are listed in escrow_guardians and escrow_quorum instead, and need --venues. If you
+guard both bonds and escrows, create a directory for each role, because an escrow guardian's key is
+online.
+
 To use the directory with "coffer guardian watch", also pass --genesis, --node and --bitcoin. You
 can do that later, or in a separate directory with --watch-only, because watching needs no key.
 

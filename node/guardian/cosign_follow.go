@@ -1,0 +1,143 @@
+package guardian
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/bitcoin"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/escrow"
+	"github.com/coffer-network/coffer/node/guardian/internal/cosign"
+)
+
+// escrowsFile only saves time. Without it, the guardian reads Bitcoin again from the opening of its oldest escrow.
+const escrowsFile = "escrows.json"
+
+// escrowFollower is the Bitcoin adapter of an escrow guardian. That of the look follows the ledger's addresses and
+// forgets what the ledger has settled, so the members could influence what it shows.
+type escrowFollower struct {
+	chain chains.Chain
+	start uint64
+}
+
+// escrowScan is the progress of an escrowFollower. It implements chains.Watched.
+type escrowScan struct {
+	Escrows map[ledger.Hash]scannedEscrow `json:"escrows"` // by the hash of the terms
+	Numbers uint64                        `json:"numbers"` // how many were given out
+	Start   uint64                        `json:"start"`   // the lowest height that is read
+	Cursor  chains.Cursor                 `json:"cursor"`
+
+	byNumber  map[uint64]string
+	byAddress map[string]uint64
+}
+
+type scannedEscrow struct {
+	Number  uint64 `json:"number"`
+	Address string `json:"address"`
+	Opened  uint64 `json:"opened"`
+}
+
+func (s *escrowScan) Registered() uint64 { return s.Numbers }
+
+func (s *escrowScan) Number(n uint64) (string, bool) {
+	at, ok := s.byNumber[n]
+	return at, ok
+}
+
+func (s *escrowScan) From(at string) (uint64, bool) {
+	opened, ok := s.byAddress[at]
+	return opened, ok
+}
+
+// update makes the scan follow exactly the escrows that are served. An escrow that is added again gets a new
+// number, so its blocks are read again.
+func (s *escrowScan) update(v *ledger.State, served []ledger.Escrow) {
+	known := s.Escrows
+	s.Escrows, s.byNumber, s.byAddress = map[ledger.Hash]scannedEscrow{}, map[uint64]string{}, map[string]uint64{}
+	for _, e := range served {
+		t := e.Contract.Terms
+		hash := ledger.Hash(t.Hash())
+		scanned, ok := known[hash]
+		if !ok {
+			contract, err := contractOf(v, t)
+			if err != nil {
+				continue // The guardian refuses it with this reason.
+			}
+			if start := less(t.Opened, dayBlocks); s.Numbers == 0 || start < s.Start {
+				s.Start = start
+			}
+			scanned = scannedEscrow{s.Numbers, contract.Address(), t.Opened}
+			s.Numbers++
+		}
+		s.Escrows[hash], s.byNumber[scanned.Number], s.byAddress[scanned.Address] = scanned, scanned.Address, scanned.Opened
+	}
+}
+
+// escrowCoins is what the guardian's Bitcoin node shows at the addresses of its escrows.
+type escrowCoins struct {
+	height uint64
+	at     map[string][]cosign.Output
+}
+
+// followEscrows reads Bitcoin from the opening of each served escrow up to the best block.
+func (g *Guardian) followEscrows(ctx context.Context, v *ledger.State, served []ledger.Escrow) (escrowCoins, error) {
+	scan, follower := &escrowScan{}, &g.cosigner.follower
+	if len(served) == 0 {
+		*follower = escrowFollower{}
+		return escrowCoins{}, os.RemoveAll(g.at(escrowsFile))
+	}
+	if err := readJSON(g.at(escrowsFile), scan); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return escrowCoins{}, err
+	}
+	known, from := scan.Escrows, scan.Cursor
+	if scan.update(v, served); len(scan.Escrows) == 0 {
+		return escrowCoins{}, nil
+	}
+	// The genesis decides what is final, or the members could hide a top-up by demanding more confirmations.
+	listed := slices.Concat(v.Genesis.Chains, v.Chains)
+	i := slices.IndexFunc(listed, func(p ledger.ChainParam) bool { return p.Name == ledger.Bitcoin }) // contractOf has found it.
+	p := listed[i]
+	if p.Start = scan.Start; follower.chain == nil || follower.start != p.Start || len(from) == 0 {
+		chain, ok := g.injected[ledger.Bitcoin]
+		if !ok {
+			var err error
+			if chain, err = bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie}); err != nil {
+				return escrowCoins{}, err
+			}
+		}
+		*follower = escrowFollower{chain, p.Start}
+	}
+	// Nothing is reported as counted and every coin is of interest, so the follower forgets no spend.
+	seen, cursor, err := readToTip(ctx, follower.chain, ledger.Bitcoin, chains.View{Watched: scan, Coin: func(string) bool { return true }}, from)
+	if scan.Cursor = cursor; !slices.Equal(cursor, from) || !maps.Equal(known, scan.Escrows) {
+		err = errors.Join(err, writeJSON(g.at(escrowsFile), scan))
+	}
+	switch {
+	case err != nil:
+		return escrowCoins{}, fmt.Errorf("follow the escrows: %w", err)
+	case seen.Forked:
+		return escrowCoins{}, errors.New("the Bitcoin chain has recently reorganized beyond finality")
+	}
+	return escrowCoinsIn(seen, p.Final), nil
+}
+
+func escrowCoinsIn(o chains.Observations, final uint64) escrowCoins {
+	coins, spent := escrowCoins{height: o.Head.Height, at: map[string][]cosign.Output{}}, map[string]bool{}
+	for _, s := range o.Spends {
+		spent[s.Anchor] = true
+	}
+	for _, in := range o.Inflows {
+		f := in.Fact
+		sats, _ := f.Amount.Uint64()
+		coins.at[f.Address] = append(coins.at[f.Address], cosign.Output{
+			Coin: escrow.Coin{Outpoint: f.ID, Sats: sats}, Height: f.Height, Final: in.Depth >= final, Spent: spent[f.ID],
+		})
+	}
+	return coins
+}
