@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
@@ -55,6 +56,7 @@ type backend struct {
 var (
 	_ api.Backend         = (*backend)(nil)
 	_ api.AddressObserver = (*backend)(nil)
+	_ api.EscrowRelay     = (*backend)(nil)
 )
 
 // Submit has a command ordered and waits until this replica applied it. Its signatures
@@ -379,6 +381,29 @@ func (n *backend) AddressesShown(caller string, account ledger.AccountID) {
 
 // SightingsOf are the sightings of one transaction or deposit id.
 func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.SightingsOf(id) }
+
+// RelayCosign implements api.EscrowRelay.
+func (n *backend) RelayCosign(ctx context.Context, c ledger.Cosign) (api.Outcome, error) {
+	return n.Say(ctx, ledger.KindCosign, c)
+}
+
+// BroadcastRelease implements api.EscrowRelay.
+func (n *backend) BroadcastRelease(ctx context.Context, transaction []byte) error {
+	c, ok := n.chain(ledger.Bitcoin)
+	if !ok {
+		return errors.New("the node has no Bitcoin endpoint")
+	}
+	switch err := c.Broadcast(ctx, transaction); {
+	case errors.Is(err, chains.ErrTooCheap):
+		return &api.ReleaseRefused{Reason: "its fee is too low, so sign it again with a higher fee rate"}
+	case errors.Is(err, chains.ErrAnchorSpent):
+		return &api.ReleaseRefused{Reason: "another transaction has spent one of its coins"}
+	case errors.Is(err, chains.ErrRefused):
+		return &api.ReleaseRefused{Reason: "check its outputs and its fee, which must be higher than that of a release that it replaces"}
+	default:
+		return err
+	}
+}
 
 // operatorToken makes the one-time token of the operators' listener, readable
 // by the node's owner alone.

@@ -46,6 +46,18 @@ func (v view) depositQuote(asset string, q ledger.DepositQuote) *client.DepositQ
 	return out
 }
 
+// repayment returns what repays a debt in full. The quote of an escrow loan has an extra day's interest, because
+// the smallest remainder would keep all of its coins locked.
+func (v view) repayment(id ledger.AccountID, pool string, sighted []ledger.Sighted) *client.DepositQuote {
+	q := v.QuoteRepayment(id, pool, sighted)
+	if _, escrowed := v.Escrows.Get(id); escrowed && !q.Send.IsZero() {
+		now, _ := v.FullRepay(id, pool, 0)
+		tomorrow, _ := v.FullRepay(id, pool, 24*60*60)
+		q.Send = plus(q.Send, minus(tomorrow, now))
+	}
+	return v.depositQuote(pool, q)
+}
+
 // amounts fills in what an account can take out of a pool, and what it would have to send.
 func (v view) amounts(p *client.Position, id ledger.AccountID, at ledger.PositionView, sighted []ledger.Sighted) {
 	limit := func(l ledger.RequestLimit) (amount, by string) {
@@ -56,9 +68,12 @@ func (v view) amounts(p *client.Position, id ledger.AccountID, at ledger.Positio
 	}
 	p.MaxBorrow, p.MaxBorrowLimit = limit(v.BorrowLimit(id, at.Pool))
 	p.MaxWithdraw, p.MaxWithdrawLimit = limit(v.WithdrawLimit(id, at.Pool))
+	if _, escrowed := v.Escrows.Get(id); escrowed {
+		p.MaxBorrow, p.MaxBorrowLimit, p.MaxWithdraw, p.MaxWithdrawLimit = "0", string(ledger.NotAllowed), "0", string(ledger.NotAllowed)
+	}
 	switch {
 	case !at.Owed.IsZero():
-		p.Repayment = v.depositQuote(at.Pool, v.QuoteRepayment(id, at.Pool, sighted))
+		p.Repayment = v.repayment(id, at.Pool, sighted)
 		p.FullRepay, p.MaxRepayFromSupply = p.Repayment.Amount, unlessZero(v.MaxRepayFromSupply(id, at.Pool))
 	case !at.Supplied.IsZero():
 		if q, needed := v.QuoteTopUp(id, at.Pool, topUpTargetBps, sighted); needed {

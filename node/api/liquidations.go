@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -30,10 +31,22 @@ func (s *server) atRisk(_ context.Context, v view, in *listInput) (*client.AtRis
 	list := v.AtRisk(in.Cursor, n+1)
 	out := &client.AtRisk{Accounts: []client.AtRiskAccount{}}
 	if len(list) > n {
-		list = list[:n]
 		out.Next = list[n-1].Account
 	}
+	escrows := slices.DeleteFunc(v.EscrowsAtRisk(), func(id ledger.AccountID) bool { return id <= in.Cursor })
+	if len(escrows) > n && (out.Next == "" || escrows[n-1] < out.Next) { // Both lists end at the same cursor.
+		out.Next = escrows[n-1]
+	}
+	onPage := func(id ledger.AccountID) bool { return out.Next == "" || id <= out.Next }
+	for _, id := range escrows {
+		if onPage(id) {
+			out.Escrows = append(out.Escrows, v.escrowAtRisk(id))
+		}
+	}
 	for _, r := range list {
+		if !onPage(r.Account) {
+			break
+		}
 		a := client.AtRiskAccount{
 			ID: r.Account, Debt: r.DebtValue.String(), Collateral: r.CollValue.String(), Since: at(r.Since), Code: string(r.Code),
 			BadDebt: unlessZero(r.BadDebt),

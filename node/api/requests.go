@@ -447,6 +447,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		*pool = id
 	}
 	c := &address.Command{Action: sentence(b.Action), Pool: b.Pool, Signer: signer}
+	if err := v.renderEscrow(c, &b); err != nil {
+		return nil, s.problem(ledger.Malformed, err.Error())
+	}
 	if !b.Expires.IsZero() {
 		c.Expires = b.Expires.Unix()
 	}
@@ -495,6 +498,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		return nil, err
 	}
 	c.CollateralPool, c.Collateral = b.CollateralPool, g.Amount(b.CollateralPool, b.Collateral)
+	if c.Action == address.ActionOpenEscrow { // Its text names no collateral pool.
+		c.CollateralPool = ""
+	}
 	c.Outflow, c.On = b.Outflow, b.On
 	if err := v.renderOffer(c, b); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
@@ -512,7 +518,8 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		if c.Borrower, err = client.ParseAccount(b.Borrower); err != nil {
 			return nil, s.problem(ledger.Malformed, "borrower: "+err.Error())
 		}
-		if b.MaxFee == "" && paid == (address.CAIP10{}) {
+		_, escrowed := v.Escrows.Get(hex.EncodeToString(c.Borrower[:])) // The borrower pays a collection's fee.
+		if b.MaxFee == "" && (escrowed || paid == (address.CAIP10{})) {
 			b.MaxFee = "0"
 		}
 	}
@@ -634,6 +641,8 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	if code != ledger.OK {
 		p := s.refusal(v, c, refused, "")
 		out.Detail, out.Accepted = p.Detail, p.Accepted
+	} else if e, ok := after.Escrows.Get(account); ok && c.Action == address.ActionOpenEscrow {
+		out.Escrow, out.LiquidationPenalty = after.previewedEscrow(e), new(e.Contract.Terms.Bonus-10_000)
 	} else if acc, ok := after.account(account); ok {
 		if c.Action == address.ActionOpenLoan {
 			out.Loan = after.loan(acc)
@@ -647,6 +656,8 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		out.LiquidationPenalty = after.liquidationPenalty(acc)
 		if c.Action == address.ActionLiquidate {
 			out.BadDebtShare = unlessZero(badDebtShare(v, after, acc.Position(c.Pool)))
+			seized, _ := after.Escrows.Get(hex.EncodeToString(c.Borrower[:]))
+			out.Collection = collectionOf(seized)
 		}
 		if c.Action == address.ActionBorrow {
 			out.RepaidFromSupply = unlessZero(minus(v.supplied(account, c.Pool), after.supplied(account, c.Pool)))
@@ -654,7 +665,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	}
 	if out.PoolBefore = v.figures(c.Pool); out.PoolBefore != nil {
 		out.Pool = c.Pool
-		if code == ledger.OK {
+		if code == ledger.OK && out.Escrow == nil {
 			out.PoolAfter = after.figures(c.Pool)
 		}
 	}
@@ -662,14 +673,26 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 		if fee, _, code := v.QuoteReturn(c.From.Address, c.Pool); code == ledger.OK {
 			out.Fee = fee.String()
 		}
-	} else if o, ok := after.newest(v); ok {
-		out.Gross, out.ExpectedAfterCaps = o.Gross.String(), atOrNil(after.ExpectedAfterCaps(o))
-		out.MinNet = minus(o.Gross, o.MaxFee).String()
+	} else if o, ok := previewedPayout(v, after, out.Escrow); ok {
+		out.Gross, out.MinNet = o.Gross.String(), minus(o.Gross, o.MaxFee).String()
+		if out.Escrow == nil {
+			out.ExpectedAfterCaps = atOrNil(after.ExpectedAfterCaps(o))
+		}
 		if fee, _, code := s.quoteFor(ctx, v, o.Asset, o.To, o.Gross); code == ledger.OK {
 			out.Fee, out.Net = fee.String(), minus(o.Gross, fee).String()
 		}
 	}
 	return &reply[client.Preview]{out}, nil
+}
+
+// previewedPayout returns the payout that a request would create, at once or when its escrow is funded.
+func previewedPayout(before, after view, opened *client.EscrowPreview) (ledger.Outflow, bool) {
+	if opened == nil {
+		return after.newest(before)
+	}
+	e, _ := after.Escrows.Get(opened.Terms.Account)
+	to, _ := address.SplitCAIP10(e.To) // The ledger has parsed it.
+	return ledger.Outflow{Asset: opened.Terms.Asset, To: to.Address, Gross: opened.Terms.Amount, MaxFee: e.MaxFee}, true
 }
 
 // supplied is an account's supply in a pool at ledger time.

@@ -70,11 +70,13 @@ var routeClasses = map[string]*admission.Class{
 
 	patternHistory:                     classScan, // an export in its CSV form
 	"GET /v1/accounts/{id}/activities": classScan,
+	"GET /v1/accounts/{id}/escrow":     classScan,
 	"GET /v1/accounts/{id}/inflows":    classScan,
 	"GET /v1/accounts/{id}/outflows":   classScan,
 	"GET /v1/accounts/{id}/proof":      classScan,
 	"GET /v1/bonds":                    classScan,
 	"GET /v1/certificates/{index}":     classScan,
+	"GET /v1/escrows":                  classScan,
 	"GET /v1/liquidations":             classScan,
 	"GET /v1/liquidations/past":        classScan,
 	"GET /v1/offers":                   classScan,
@@ -101,6 +103,9 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/solana/blockhash":          classQuote,
 
 	"POST /v1/requests": classSubmit,
+
+	"POST /v1/escrows/signatures": classQuote,
+	"POST /v1/escrows/releases":   classQuote,
 
 	"GET /v1/events":               classStream,
 	"GET /v1/accounts/{id}/events": classStream,

@@ -26,7 +26,7 @@ const maxDepositsRead = 256
 
 func (s *server) searches(api huma.API) {
 	route(s, api, "search", "/v1/search", "Search by address, transaction ID, request ID, account ID, payout number or member name", s.search)
-	route(s, api, "get-wallet", "/v1/wallets/{wallet}", "List a wallet's accounts and simple loans", s.wallet)
+	route(s, api, "get-wallet", "/v1/wallets/{wallet}", "List a wallet's accounts, simple loans and escrow loans", s.wallet)
 }
 
 type searchInput struct {
@@ -109,7 +109,13 @@ func (v view) findAddress(q string, add func(client.Find)) {
 	signing := v.signingChains()
 	for _, a := range typed.Addresses(q, signing...) {
 		for _, c := range v.Chains {
-			if w, ok := v.WatchedAt(c.Name, a.Address); ok && c.CAIP2 == a.Chain() {
+			switch w, ok := v.WatchedAt(c.Name, a.Address); {
+			case !ok || c.CAIP2 != a.Chain():
+			case w.Purpose == ledger.PurposeEscrow:
+				if e, ok := v.EscrowAt(a.Address); ok {
+					add(client.Find{Kind: "escrow", ID: e.ID(), Account: e.ID(), Chain: c.Name, Wallet: e.Signer})
+				}
+			default:
 				add(client.Find{Kind: "address", ID: a.Address, Account: w.Account, Chain: c.Name, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)})
 			}
 		}
@@ -120,8 +126,11 @@ func (v view) findAddress(q string, add func(client.Find)) {
 		if len(accounts) > 0 {
 			continue // Released clients take a wallet for its account only if that is the sole result.
 		}
-		for _, id := range v.loansOf(a) {
+		for _, id := range v.loansOf(a, address.LoanID) {
 			add(client.Find{Kind: "loan", ID: id, Account: id, Wallet: a.String()})
+		}
+		for _, id := range v.escrowsOf(a) {
+			add(client.Find{Kind: "escrow", ID: id, Account: id, Wallet: a.String()})
 		}
 	}
 }
@@ -352,16 +361,25 @@ func (s *server) wallet(_ context.Context, v view, in *walletInput) (*client.Wal
 	return &client.WalletAccounts{
 		Wallet:   wallet.String(),
 		Accounts: append([]string{}, v.accountsOf(wallet)...),
-		Loans:    append([]string{}, v.loansOf(wallet)...),
+		Loans:    append([]string{}, v.loansOf(wallet, address.LoanID)...),
+		Escrows:  v.escrowsOf(wallet),
 	}, nil
 }
 
-// loansOf returns the accounts of the simple loans that a wallet signed, in the order of their
+// escrowsOf returns the accounts of the escrow loans that a wallet signed.
+func (v view) escrowsOf(wallet address.CAIP10) []ledger.AccountID {
+	if !v.Has(ledger.Escrows) {
+		return nil
+	}
+	return v.loansOf(wallet, address.EscrowID)
+}
+
+// loansOf returns the accounts of one kind of loan that a wallet signed, in the order of their
 // nonces. It includes accounts that received coins after their loan was pruned.
-func (v view) loansOf(wallet address.CAIP10) (ids []ledger.AccountID) {
+func (v view) loansOf(wallet address.CAIP10, idOf func(cluster string, signer address.CAIP10, nonce uint64) [16]byte) (ids []ledger.AccountID) {
 	cluster := v.ClusterName()
 	for nonce, gap := uint64(0), 0; nonce < maxLoanNonce && gap < maxLoanGap; nonce++ {
-		raw := address.LoanID(cluster, wallet, nonce)
+		raw := idOf(cluster, wallet, nonce)
 		id := hex.EncodeToString(raw[:])
 		gap++
 		if _, ok := v.account(id); ok {

@@ -73,6 +73,9 @@ type server struct {
 	solana    SolanaReader    // nil if the backend does not implement it
 	evm       EVMReader       // nil if the backend does not implement it
 
+	relay    EscrowRelay   // nil if the backend does not implement it
+	relaying chan struct{} // full while a guardian's signatures are on their way to the log
+
 	// askEndpoint calls the node's chain endpoint within the limits that all such calls share.
 	askEndpoint func(ctx context.Context, ask func(context.Context) error) error
 
@@ -97,6 +100,7 @@ func New(b Backend, cfg Config) http.Handler {
 	s.treasury(api)
 	route(s, api, "get-float-offers", "/v1/float-offers", "List the tokens that are for sale to refill the floats", s.floatOfferList)
 	s.liquidations(api)
+	s.escrows(api)
 	s.bonds(api)
 	s.books(api)
 	s.logPages(api, cfg.LogArchive)
@@ -157,7 +161,7 @@ func newServer(b Backend, cfg Config) *server {
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),
-		flights: map[ledger.Hash]*flight{},
+		flights: map[ledger.Hash]*flight{}, relaying: make(chan struct{}, 1),
 	}
 	if own, ok := b.(interface{ Archive() *archive.Store }); ok && s.archive == nil {
 		s.archive = own.Archive()
@@ -165,6 +169,7 @@ func newServer(b Backend, cfg Config) *server {
 	s.addresses, _ = b.(AddressObserver)
 	s.solana, _ = b.(SolanaReader)
 	s.evm, _ = b.(EVMReader)
+	s.relay, _ = b.(EscrowRelay)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -460,7 +465,9 @@ func init() {
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError {
 		if status == http.StatusRequestEntityTooLarge {
 			p := newProblem(status, ledger.Malformed, "the body is too large")
-			p.Limit = fmt.Sprint(maxBody)
+			limit := maxBody
+			_, _ = fmt.Sscanf(msg, "request body is too large limit=%d", &limit) // A route may have its own.
+			p.Limit = fmt.Sprint(limit)
 			return p
 		}
 		if status >= http.StatusInternalServerError {

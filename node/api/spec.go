@@ -158,7 +158,7 @@ var actions = []string{
 	address.ActionUnlinkWallet, address.ActionAddPayoutAddress, address.ActionRemovePayoutAddress, address.ActionRequirePayoutList,
 	address.ActionLockBond, address.ActionReleaseBond, address.ActionObject, address.ActionRedeem, address.ActionCancel,
 	address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer, address.ActionRefillFloat,
-	address.ActionReturnToken,
+	address.ActionReturnToken, address.ActionOpenEscrow,
 }
 
 var statusWords = []string{actionRequired, processing, confirming, active, completed, failed, expired}
@@ -194,15 +194,19 @@ var vocabulary = func() map[string][]string {
 	}
 	add(codes, `Problem.code Request.code Result.code RequestWhy.code LedgerFrame.code HistoryRow.code Preview.code Block.code
 		AtRiskAccount.code Decided.code Loan.waits Return.waits FloatOffer.code Claims.reason Credit.reason Activity.reason Health.unknown FeeQuote.unknown
-		ReturnQuote.code ReturnFee.unknown`)
+		ReturnQuote.code ReturnFee.unknown Escrow.waits EscrowDetail.waits AtRiskEscrow.code`)
 	add(actions, `LedgerFrame.action RenderRequest.action RequestWhy.action`)
 	add(address.Schemes(), `Signed.scheme Submission.scheme RenderRequest.scheme Cluster.schemes`)
-	add(statusWords, `Request.status Outflow.status OutflowDetail.status Inflow.status InflowDetail.status InflowWhy.status Loan.status Sighting.status`)
+	add(statusWords, `Request.status Outflow.status OutflowDetail.status Inflow.status InflowDetail.status InflowWhy.status Loan.status Sighting.status
+		Escrow.status EscrowDetail.status`)
 	add(payouts, `Outflow.state OutflowDetail.state Why.state HistoryRow.state OutflowStep.state`)
 	add(kinds, `Outflow.kind OutflowDetail.kind`)
 	add(attempts, `Attempt.kind`)
 	add(deposits, `Inflow.state InflowDetail.state InflowWhy.state`)
 	both := slices.Concat(payouts, deposits, loans)
+	for p := ledger.EscrowWaiting; p <= ledger.EscrowExpired; p++ {
+		both = append(both, p.String())
+	}
 	slices.Sort(both)
 	add(slices.Compact(both), `Activity.state`)
 	return out

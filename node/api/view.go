@@ -169,11 +169,17 @@ func (v view) addressOf(all ...ledger.Watch) client.Address {
 }
 
 // addresses are an account's own under the newest keys. After a key rotation it has none until
-// they are registered, because nobody should be sent to a retired address.
+// they are registered, because nobody should be sent to a retired address. An escrow loan's account
+// shows only the address that repays it, because a deposit to any other would not be collateral.
 func (v view) addresses(id ledger.AccountID) []client.Address {
+	e, escrowed := v.Escrows.Get(id)
+	borrowed, _ := v.Asset(e.Contract.Terms.Asset)
 	var out []client.Address
 	for _, c := range v.Chains {
 		for _, purpose := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
+			if escrowed && (purpose == ledger.PurposeSupply || c.Name != borrowed.Chain) {
+				continue
+			}
 			if all := v.AddressesOf(id, c.Name, purpose); len(all) > 0 {
 				out = append(out, v.addressOf(all...))
 			}

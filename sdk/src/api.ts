@@ -72,6 +72,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/accounts/{id}/escrow": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get an escrow loan with its terms, coins and permits */
+        get: operations["get-escrow"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/accounts/{id}/events": {
         parameters: {
             query?: never;
@@ -361,6 +378,63 @@ export interface paths {
         get: operations["get-cluster"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/escrows": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the conditions of escrow loans, and list the loans by account ID */
+        get: operations["get-escrows"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/escrows/releases": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Broadcast a transaction that releases an escrow's coins
+         * @description Every input must be a coin with a permit, signed for the release script. This endpoint is a convenience: any Bitcoin node accepts the same transaction.
+         */
+        post: operations["post-escrow-release"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/escrows/signatures": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Submit a guardian's acknowledgment of an escrow, or its signatures of a collection
+         * @description The call waits until this node has applied the signatures. It also succeeds if they are valid and the ledger has them already or no longer needs them.
+         */
+        post: operations["post-escrow-signatures"];
         delete?: never;
         options?: never;
         head?: never;
@@ -949,7 +1023,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List a wallet's accounts and simple loans */
+        /** List a wallet's accounts, simple loans and escrow loans */
         get: operations["get-wallet"];
         put?: never;
         post?: never;
@@ -973,6 +1047,8 @@ export interface components {
             asOf: number;
             /** @description The wallets that can sign for the account, as CAIP-10 addresses. */
             controllers: string[];
+            /** @description Present if the account is an escrow loan. Such an account cannot borrow again and has no supply address: its collateral goes to the escrow's address. */
+            escrow?: components["schemas"]["Escrow"];
             health: components["schemas"]["Health"];
             /** @description The account ID: 32 hex digits derived from the cluster and the account's first wallet. */
             id: string;
@@ -1089,7 +1165,7 @@ export interface components {
              * @description The state of the underlying deposit, payout or loan, if there is one.
              * @enum {string}
              */
-            state?: "CANCELLING" | "CREDITED" | "GRANTED" | "HELD" | "HOLD" | "LOST" | "MINED" | "OVER" | "PAID" | "PLANNED" | "QUEUED" | "REFUNDED" | "RETURNED" | "SEEN" | "SMALL" | "SUSPENSE" | "SWEEPING" | "UNDONE" | "UNPAID_PROVEN" | "WAITING";
+            state?: "ACTIVE" | "CANCELLING" | "CLOSED" | "COLLECTING" | "CREDITED" | "EXPIRED" | "GRANTED" | "HELD" | "HOLD" | "LOST" | "MINED" | "OVER" | "PAID" | "PLANNED" | "QUEUED" | "REFUNDED" | "RETURNED" | "SEEN" | "SEIZED" | "SMALL" | "SUSPENSE" | "SWEEPING" | "UNDONE" | "UNPAID_PROVEN" | "WAITING";
             /**
              * @description The status from the point of view of the account owner.
              * @enum {string}
@@ -1192,6 +1268,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description The escrow loans on this page that are unhealthy or due. They are liquidated whole, and are never among accounts. */
+            escrows?: components["schemas"]["AtRiskEscrow"][];
             /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
         };
@@ -1221,6 +1299,30 @@ export interface components {
              * @description The time at which the ledger first found the health factor below 1.
              */
             since: string;
+        };
+        AtRiskEscrow: {
+            /**
+             * @description OK if the loan can be liquidated now. Otherwise, the code that says why not, such as GRACE.
+             * @enum {string}
+             */
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description The debt including interest, in base units. */
+            debt: string;
+            /** @description True if the loan has reached its due height. */
+            due: boolean;
+            /** @description The health factor as a WAD (18 decimals). Null if the loan cannot be valued. */
+            healthFactor: string | null;
+            /**
+             * @description The health factor with two decimals, for display.
+             * @example 0.97
+             */
+            healthFactorShown: string | null;
+            /** @description The ID of the loan's account. */
+            id: string;
+            /** @description The ID of the pool whose debt a liquidator repays. */
+            pool: string;
+            /** @description The amounts of a liquidation now. Present if code is OK. */
+            quote?: components["schemas"]["CollectionAmounts"];
         };
         Attempt: {
             /** @description The attempt's position in the ledger's hash chain. */
@@ -1697,6 +1799,61 @@ export interface components {
             /** @description The CAIP-2 IDs of additional chains whose wallets can sign requests, although the cluster holds no coins there. */
             walletChains: string[];
         };
+        Coin: {
+            /** @description The coin's name, as txid:vout. */
+            outpoint: string;
+            /**
+             * Format: int64
+             * @description The coin's value, in satoshi.
+             */
+            sats: number;
+        };
+        Collection: {
+            /** @description The inputs, in order. */
+            coins: components["schemas"]["Coin"][];
+            /**
+             * Format: date-time
+             * @description The ledger time at which the liquidation is undone unless enough guardians have signed.
+             */
+            deadline: string;
+            /** @description The network fee, which the borrower bears, in satoshi. */
+            fee: string;
+            /** @description True once the transaction is final. */
+            final: boolean;
+            /**
+             * Format: int64
+             * @description The attested Bitcoin height at the liquidation.
+             */
+            height: number;
+            /** @description The ID of the account that repaid the debt. */
+            liquidator: string;
+            /** @description The liquidator's Bitcoin address. */
+            payee: string;
+            /** @description The price of bitcoin at the liquidation, in USD with 8 decimals. */
+            price: string;
+            /** @description The debt that the liquidator repays, in base units. */
+            repaid: string;
+            /** @description The amount that the liquidator receives, in satoshi. */
+            seized: string;
+            /** @description True once the cluster has signed too. */
+            signed: boolean;
+            /** @description The keys of the guardians that have signed. Empty once the collection is final. */
+            signers: string[];
+            /** @description The amount that returns to the borrower's refund address, in satoshi. */
+            surplus: string;
+            /** @description The transaction ID on the chain. */
+            txid: string;
+        };
+        CollectionAmounts: {
+            /** @description The network fee, which the borrower bears, in satoshi. */
+            fee: string;
+            /** @description The debt that the liquidator repays, in base units. */
+            repaid: string;
+            /** @description The amount that the liquidator receives, in satoshi. */
+            seized: string;
+            /** @description The amount that returns to the borrower's refund address, in satoshi. */
+            surplus: string;
+        };
         Compensation: {
             /** @description The account's ID. */
             account: string;
@@ -1816,6 +1973,384 @@ export interface components {
              * @description The ledger time.
              */
             time: string;
+        };
+        Escrow: {
+            /** @description The account ID: 32 hex digits. */
+            account: string;
+            /** @description The keys of the guardians that have acknowledged the terms. */
+            acknowledged: string[];
+            /** @description The escrow's Bitcoin address. Never show it on a node's word: verify the terms, derive the address from them, and compare. */
+            address: string;
+            /** @description The value of all recorded coins, in satoshi. */
+            balance: string;
+            /** @description The most debt that a liquidation can collect at height, in base units. */
+            ceiling: string;
+            /** @description The value of the counted coins less feeReserve, in satoshi. */
+            collateral: string;
+            /** @description The liquidation, while the escrow is SEIZED or COLLECTING and after it is final. */
+            collection?: components["schemas"]["Collection"];
+            /** @description The debt including interest, in base units. */
+            debt: string;
+            /** @description The state in a sentence or two, with the borrower's next step. */
+            detail: string;
+            /**
+             * Format: date-time
+             * @description An estimate of the time of dueHeight, at ten minutes per block. Blocks can come faster.
+             */
+            dueAt: string;
+            /**
+             * Format: int64
+             * @description The Bitcoin height from which the loan can be liquidated even if it is healthy.
+             */
+            dueHeight: number;
+            /**
+             * @description Why the escrow is CLOSED or EXPIRED. lapsed: it was not granted in time. cancelled: a key rotation or a disaster recovery came first. exit: the exit height was reached. spent: a transaction that the ledger did not plan spent a coin.
+             * @enum {string}
+             */
+            ending?: "repaid" | "collected" | "lapsed" | "cancelled" | "exit" | "spent";
+            /** @description The fee of collecting the counted coins, in satoshi. It is paid only in a liquidation. */
+            feeReserve: string;
+            /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
+            healthFactor: string | null;
+            /**
+             * @description The health factor with two decimals, for display.
+             * @example 1.40
+             */
+            healthFactorShown: string | null;
+            /**
+             * Format: int64
+             * @description The attested Bitcoin height.
+             */
+            height: number;
+            /** @description The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals. */
+            liquidationPrice?: string;
+            /** @description The maximum fee of the loan's payout, in base units of the borrowed asset. */
+            maxFee: string;
+            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. Transfers that are not final yet are not deducted. */
+            missing?: string;
+            /**
+             * Format: int64
+             * @description The number of the payout that pays the loan.
+             */
+            outflow?: number;
+            /**
+             * @description WAITING: the loan is not granted yet. ACTIVE: it is granted. SEIZED: a liquidator has paid, and the guardians are asked to sign. COLLECTING: they have signed, and the collection is not final. CLOSED: every remaining coin gets a permit. EXPIRED: nothing was collected, and the debt was written off.
+             * @enum {string}
+             */
+            phase: "WAITING" | "ACTIVE" | "SEIZED" | "COLLECTING" | "CLOSED" | "EXPIRED";
+            /** @description The value of the recorded coins that have a permit, in satoshi. */
+            releasable: string;
+            /** @description The least that the counted coins must add up to before the loan is granted, in satoshi. */
+            signedCollateral: string;
+            /** @description The wallet that signed Open escrow, in CAIP-10 form. */
+            signer: string;
+            /**
+             * @description The status from the point of view of the borrower.
+             * @enum {string}
+             */
+            status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
+            terms: components["schemas"]["Terms"];
+            /** @description The recipient of the loan, in CAIP-10 form. */
+            to: string;
+            /**
+             * Format: date-time
+             * @description The ledger time until which the loan can be granted.
+             */
+            until: string;
+            /**
+             * @description While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow.
+             * @enum {string}
+             */
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
+            watched: boolean;
+        };
+        EscrowCoin: {
+            /** @description True if the coin is collateral. */
+            counted: boolean;
+            /**
+             * Format: int64
+             * @description The block height.
+             */
+            height: number;
+            /** @description The coin's name, as txid:vout. */
+            outpoint: string;
+            /** @description The cluster's signature for the coin's release: 128 hex digits, without the hash type. */
+            permit?: string;
+            /**
+             * Format: int64
+             * @description The coin's value, in satoshi.
+             */
+            sats: number;
+        };
+        EscrowDetail: {
+            /** @description The account ID: 32 hex digits. */
+            account: string;
+            /** @description The keys of the guardians that have acknowledged the terms. */
+            acknowledged: string[];
+            /** @description The escrow's Bitcoin address. Never show it on a node's word: verify the terms, derive the address from them, and compare. */
+            address: string;
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The value of all recorded coins, in satoshi. */
+            balance: string;
+            /** @description The most debt that a liquidation can collect at height, in base units. */
+            ceiling: string;
+            /** @description Up to 500 recorded coins: the counted ones in the order of a collection, then those with a permit, then the others, largest first. A coin is recorded once it is final, and until its spend is final. */
+            coins: components["schemas"]["EscrowCoin"][];
+            /** @description The value of the counted coins less feeReserve, in satoshi. */
+            collateral: string;
+            /** @description The liquidation, while the escrow is SEIZED or COLLECTING and after it is final. */
+            collection?: components["schemas"]["Collection"];
+            /** @description The debt including interest, in base units. */
+            debt: string;
+            /** @description The state in a sentence or two, with the borrower's next step. */
+            detail: string;
+            /**
+             * Format: date-time
+             * @description An estimate of the time of dueHeight, at ten minutes per block. Blocks can come faster.
+             */
+            dueAt: string;
+            /**
+             * Format: int64
+             * @description The Bitcoin height from which the loan can be liquidated even if it is healthy.
+             */
+            dueHeight: number;
+            /**
+             * @description Why the escrow is CLOSED or EXPIRED. lapsed: it was not granted in time. cancelled: a key rotation or a disaster recovery came first. exit: the exit height was reached. spent: a transaction that the ledger did not plan spent a coin.
+             * @enum {string}
+             */
+            ending?: "repaid" | "collected" | "lapsed" | "cancelled" | "exit" | "spent";
+            /** @description The fee of collecting the counted coins, in satoshi. It is paid only in a liquidation. */
+            feeReserve: string;
+            /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
+            healthFactor: string | null;
+            /**
+             * @description The health factor with two decimals, for display.
+             * @example 1.40
+             */
+            healthFactorShown: string | null;
+            /**
+             * Format: int64
+             * @description The attested Bitcoin height.
+             */
+            height: number;
+            /** @description The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals. */
+            liquidationPrice?: string;
+            /** @description The maximum fee of the loan's payout, in base units of the borrowed asset. */
+            maxFee: string;
+            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. Transfers that are not final yet are not deducted. */
+            missing?: string;
+            /**
+             * Format: int64
+             * @description The number of recorded coins that are not listed.
+             */
+            moreCoins?: number;
+            /**
+             * Format: int64
+             * @description The number of the payout that pays the loan.
+             */
+            outflow?: number;
+            /**
+             * @description WAITING: the loan is not granted yet. ACTIVE: it is granted. SEIZED: a liquidator has paid, and the guardians are asked to sign. COLLECTING: they have signed, and the collection is not final. CLOSED: every remaining coin gets a permit. EXPIRED: nothing was collected, and the debt was written off.
+             * @enum {string}
+             */
+            phase: "WAITING" | "ACTIVE" | "SEIZED" | "COLLECTING" | "CLOSED" | "EXPIRED";
+            /** @description The value of the recorded coins that have a permit, in satoshi. */
+            releasable: string;
+            /** @description While ACTIVE, what to send to the account's repay address. It includes an extra day's interest, and any excess can be claimed. */
+            repayment?: components["schemas"]["DepositQuote"];
+            /** @description The least that the counted coins must add up to before the loan is granted, in satoshi. */
+            signedCollateral: string;
+            /** @description The wallet that signed Open escrow, in CAIP-10 form. */
+            signer: string;
+            /**
+             * @description The status from the point of view of the borrower.
+             * @enum {string}
+             */
+            status: "action_required" | "processing" | "confirming" | "active" | "completed" | "failed" | "expired";
+            terms: components["schemas"]["Terms"];
+            /** @description The recipient of the loan, in CAIP-10 form. */
+            to: string;
+            /**
+             * Format: date-time
+             * @description The ledger time until which the loan can be granted.
+             */
+            until: string;
+            /**
+             * @description While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow.
+             * @enum {string}
+             */
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
+            watched: boolean;
+        };
+        EscrowPreview: {
+            /** @description The most debt that a liquidation could collect at dueHeight, in base units. */
+            ceilingAtDue: string;
+            /** @description The signed collateral less feeReserve, in satoshi. */
+            collateral: string;
+            /**
+             * Format: date-time
+             * @description An estimate of the time of dueHeight, at ten minutes per block.
+             */
+            dueAt: string;
+            /**
+             * Format: int64
+             * @description The Bitcoin height from which the loan could be liquidated even if it is healthy.
+             */
+            dueHeight: number;
+            /** @description The fee of a collection, in satoshi. It is paid only in a liquidation. */
+            feeReserve: string;
+            /** @description The health factor as a WAD (18 decimals). */
+            healthFactor: string;
+            /**
+             * @description The health factor with two decimals, for display.
+             * @example 1.40
+             */
+            healthFactorShown: string;
+            /** @description The price of bitcoin at which the loan could be liquidated, in USD with 8 decimals. */
+            liquidationPrice: string;
+            /**
+             * Format: int64
+             * @description The ratio of debt to collateral value, in basis points.
+             */
+            ltvBps: number;
+            terms: components["schemas"]["Terms"];
+            /**
+             * Format: date-time
+             * @description The ledger time until which the loan could be granted.
+             */
+            until: string;
+        };
+        EscrowRelease: {
+            /** @description The signed Bitcoin transaction, in hex. */
+            transaction: string;
+        };
+        EscrowReleaseReceipt: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The transaction ID on the chain. */
+            txid: string;
+        };
+        EscrowSignatures: {
+            /** @description The account ID: 32 hex digits. */
+            account: string;
+            /** @description The guardian's x-only key, in hex. */
+            guardian: string;
+            /** @description BIP-340 signatures in hex: one for each input of the collection, or one of the terms. */
+            signatures: string[];
+            /** @description The ID of the collection. Leave it out to acknowledge the terms. */
+            txid?: string;
+        };
+        EscrowSignaturesReceipt: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /**
+             * @description The escrow's phase afterwards.
+             * @enum {string}
+             */
+            phase: "WAITING" | "ACTIVE" | "SEIZED" | "COLLECTING" | "CLOSED" | "EXPIRED";
+        };
+        Escrows: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /**
+             * Format: int64
+             * @description The limit on the sum of the open loans' amounts, in whole US dollars.
+             */
+            debtCapUsd: number;
+            /** @description The escrow loans on this page, ordered by account ID. */
+            escrows: components["schemas"]["Escrow"][];
+            /**
+             * Format: int64
+             * @description The fixed fee rate of a new loan's collection, in sat/kvB.
+             */
+            feeRate: number;
+            /** @description The fee of collecting one coin, in satoshi. It does not count as collateral, and is paid only in a liquidation. */
+            feeReserve: string;
+            /** @description The escrow guardians' x-only keys in hex, ascending. Confirm them with a source other than the operators. */
+            guardians: string[];
+            /**
+             * Format: int64
+             * @description The attested Bitcoin height, at which a new escrow would open.
+             */
+            height: number;
+            /**
+             * Format: int64
+             * @description The sum of the open loans' amounts, in whole US dollars.
+             */
+            lentUsd: number;
+            /**
+             * Format: int64
+             * @description The collateral that a liquidator receives, in basis points of the repaid debt's value. 10800 includes a bonus of 8%.
+             */
+            liquidationBonusBps: number;
+            /**
+             * Format: int64
+             * @description The liquidation threshold: the ratio of debt to this asset's value above which an account can be liquidated, in basis points.
+             */
+            liquidationThresholdBps: number;
+            /**
+             * Format: int64
+             * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
+             */
+            ltvBps: number;
+            /**
+             * Format: int64
+             * @description The longest term of a loan, in Bitcoin blocks.
+             */
+            maxBlocks: number;
+            /**
+             * Format: int64
+             * @description The limit on one loan, in whole US dollars.
+             */
+            maxLoanUsd: number;
+            /**
+             * Format: int64
+             * @description The shortest term of a loan, in Bitcoin blocks.
+             */
+            minBlocks: number;
+            /** @description The smallest coin that the ledger records, in satoshi. A smaller one can be recovered only after the exit height. */
+            minCoin: string;
+            /** @description The cursor of the next page. Absent on the last page. */
+            next?: string;
+            /** @description True if the cluster offers escrow loans. The caps may still leave no room. */
+            offered: boolean;
+            /**
+             * Format: int64
+             * @description The number of loans that have been granted and have not ended.
+             */
+            openLoans: number;
+            /** @description The IDs of the stablecoin pools from which an escrow loan can borrow. */
+            pools: string[];
+            /**
+             * Format: int64
+             * @description The number of guardians that must acknowledge a loan, and sign its liquidation.
+             */
+            quorum: number;
+            /**
+             * Format: int64
+             * @description The yearly rate at which a loan's ceiling grows, in basis points. No liquidation collects more debt than the ceiling.
+             */
+            rateLimitBps: number;
+            /**
+             * Format: int64
+             * @description The amount that can still be lent under debtCapUsd, in whole US dollars.
+             */
+            roomUsd: number;
         };
         Event: {
             /** @description The account ID: 32 hex digits. */
@@ -2009,10 +2544,10 @@ export interface components {
             /** @description A permanent ID, which you can use to look the object up. */
             id: string;
             /**
-             * @description The type of the result. A loan is a simple loan of a wallet that has no other account. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited.
+             * @description The type of the result. A loan is a simple loan of a wallet that has no other account. An escrow is an escrow loan, found by such a wallet, or by its address, a coin or its collection. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited.
              * @enum {string}
              */
-            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored" | "loan";
+            kind: "account" | "address" | "wallet" | "inflow" | "outflow" | "request" | "member" | "liquidation" | "ignored" | "loan" | "escrow";
             /** @description The purpose of the address: supply, repay or vault. */
             purpose?: string;
             /** @description True if the address belongs to keys that a key rotation has replaced. Send nothing more to it. */
@@ -2485,7 +3020,7 @@ export interface components {
              * @description The request's action, as it appears on the first line of the signed message.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
             /**
              * @description The request's result: OK or a rejection code.
              * @enum {string}
@@ -3657,8 +4192,12 @@ export interface components {
              * @enum {string}
              */
             code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description The collection that the liquidation of an escrow loan would record. */
+            collection?: components["schemas"]["Collection"];
             /** @description If the request would be rejected, the reason. */
             detail?: string;
+            /** @description The loan that Open escrow would give. It takes the place of after. */
+            escrow?: components["schemas"]["EscrowPreview"];
             /**
              * Format: date-time
              * @description The time at which the outflow caps are expected to let the payout pass. It is an estimate, and is absent if the payout does not have to wait for a cap.
@@ -3929,23 +4468,28 @@ export interface components {
             slope2Bps: number;
         };
         RenderRequest: {
-            /** @description The account ID. The default is the account that the signer opens. For Open loan, the ID is always derived from the signer and the nonce. */
+            /** @description The account ID. The default is the account that the signer opens. For Open loan and Open escrow, the ID is always derived from the signer and the nonce. */
             account?: string;
             /**
              * @description The action to request.
              * @example Borrow
              * @enum {string}
              */
-            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
+            action: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
             /** @description The amount in base units, or max. */
             amount?: string;
             /** @description For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3. */
             autoReturn?: boolean;
             /** @description For Liquidate, the CAIP-10 address to which the seized collateral is paid out. By default, it stays in the account. */
             autoWithdrawTo?: string;
+            /**
+             * Format: int64
+             * @description For Open escrow, the number of Bitcoin blocks until the loan is due, from 4320 to 48240.
+             */
+            blocks?: number;
             /** @description For Liquidate and Fill offer, the ID of the borrower's account. */
             borrower?: string;
-            /** @description For Open loan, the collateral, in base units. */
+            /** @description For Open loan and Open escrow, the collateral, in base units. */
             collateral?: string;
             /** @description For Open loan, Liquidate, Repay with collateral and Fill offer, the ID of the collateral's pool. */
             collateralPool?: string;
@@ -3959,10 +4503,12 @@ export interface components {
              * @description The request's expiry. The default is 5 minutes after the current ledger time.
              */
             expires?: string;
-            /** @description For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this. */
+            /** @description For Borrow, Withdraw, Open loan and Open escrow, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this. */
             feeOnTop?: boolean;
             /** @description For Return token, the account's deposit or repayment address that holds the token. It is on the network of pool, which pays the fee. */
             from?: string;
+            /** @description For Open escrow, the borrower's untweaked public key in hex, x-only or compressed. */
+            key?: string;
             /** @description The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion. */
             maxFee?: string;
             /** @description For Repay with collateral, the least debt that one whole coin of collateral must repay, in base units. By default, there is no limit. */
@@ -3971,7 +4517,7 @@ export interface components {
             newWallet?: string;
             /**
              * Format: int64
-             * @description The nonce. The default is the account's next nonce. For Open loan, it is the signer's first nonce that has no account yet.
+             * @description The nonce. The default is the account's next nonce. For Open loan and Open escrow, it is the signer's first nonce that has no account yet.
              */
             nonce?: number;
             /**
@@ -3995,7 +4541,7 @@ export interface components {
             overpaymentTo?: string;
             /** @description The pool ID, which equals the ID of its asset. */
             pool?: string;
-            /** @description For Open loan, the collateral return address, in CAIP-10 form. */
+            /** @description For Open loan, the collateral return address, in CAIP-10 form. For Open escrow, the Bitcoin address for the surplus of a liquidation. */
             refundTo?: string;
             /**
              * @description The signature scheme that the signer will use. With eip712, the response includes typedData.
@@ -4076,7 +4622,7 @@ export interface components {
              * @description The request's action. Absent if this node has only the stored result.
              * @enum {string}
              */
-            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token";
+            action?: "Open account" | "Borrow" | "Withdraw" | "Repay from supply" | "Liquidate" | "Claim" | "Cover deficit" | "Open loan" | "Cancel outflow" | "Link wallet" | "Unlink wallet" | "Add payout address" | "Remove payout address" | "Require payout list" | "Lock bond" | "Release bond" | "Object" | "Redeem" | "Cancel" | "Repay with collateral" | "Cancel offer" | "Fill offer" | "Refill float" | "Return token" | "Open escrow";
             /** @description The requested amount in base units, or max. */
             amount?: string;
             /**
@@ -4725,6 +5271,62 @@ export interface components {
             /** @description The request message, exactly as the wallet signed it. */
             text: string;
         };
+        Terms: {
+            /** @description The account ID: 32 hex digits. */
+            account: string;
+            /** @description The amount of the loan, in base units. */
+            amount: string;
+            /** @description The ID of the borrowed asset. */
+            asset: string;
+            /**
+             * Format: int64
+             * @description The collateral that a liquidator receives, in basis points of the repaid debt's value. 10800 includes a bonus of 8%.
+             */
+            bonusBps: number;
+            /** @description The cluster's identifier as it appears in signed messages. */
+            cluster: string;
+            /**
+             * Format: int64
+             * @description The Bitcoin height after which the borrower can spend the coins alone. The loan is due 4,320 blocks earlier.
+             */
+            exitHeight: number;
+            /**
+             * Format: int64
+             * @description The fixed fee rate of a collection, in sat/kvB.
+             */
+            feeRate: number;
+            /**
+             * Format: int64
+             * @description The generation of the cluster's keys.
+             */
+            generation: number;
+            /** @description The guardians' x-only keys in hex, ascending. */
+            guardians: string[];
+            /** @description The borrower's untweaked x-only key, in hex. */
+            key: string;
+            /**
+             * Format: int64
+             * @description The attested Bitcoin height at the opening.
+             */
+            openedHeight: number;
+            /**
+             * Format: int64
+             * @description The number of guardians that must sign a collection.
+             */
+            quorum: number;
+            /**
+             * Format: int64
+             * @description The yearly rate at which the ceiling grows, in basis points.
+             */
+            rateLimitBps: number;
+            /** @description The Bitcoin address for the surplus of a liquidation, in CAIP-10 form. */
+            refundTo: string;
+            /**
+             * Format: int64
+             * @description The liquidation threshold, in basis points.
+             */
+            thresholdBps: number;
+        };
         Text: {
             /**
              * Format: int64
@@ -4940,6 +5542,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description The account IDs of the escrow loans that the wallet signed, found in the same way. */
+            escrows?: string[];
             /** @description The account IDs of the simple loans that the wallet signed, in the order of their nonces. The search ends after 1,024 consecutive unused nonces, or at nonce 8,192. */
             loans: string[];
             /** @description The wallet's address, in CAIP-10 form. */
@@ -5276,6 +5880,91 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Activities"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-escrow": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The account ID: 32 lowercase hex digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EscrowDetail"];
                 };
             };
             /** @description Bad Request */
@@ -6652,6 +7341,313 @@ export interface operations {
             };
             /** @description Not Found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-escrows": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+                /** @description The value of next from the previous page. */
+                cursor?: string;
+                /** @description The maximum number of items per page. */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Escrows"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "post-escrow-release": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["EscrowRelease"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EscrowReleaseReceipt"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unauthorized */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Forbidden */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request Entity Too Large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unprocessable Entity */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "post-escrow-signatures": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["EscrowSignatures"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EscrowSignaturesReceipt"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unauthorized */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Forbidden */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request Entity Too Large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unprocessable Entity */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -63,6 +63,8 @@ type Cluster struct {
 	seen    map[ledger.AccountID][]api.Sighting
 	paid    map[string]payment // ether, by transaction
 
+	releases [][]byte // of escrows, as broadcast
+
 	reported sync.Map // api.ReportedBalance by holding
 
 	history  *history.Store

@@ -36,7 +36,7 @@ func (e *LargeFeeError) Error() string {
 // the amount, because the default comes from a node.
 func AddFee(action string, to address.CAIP10, units, maxFee string, chosen bool, quote func(to, units string) (FeeQuote, error)) (amount, fee string, err error) {
 	net, err := fixed.Parse(units)
-	if err != nil || action != address.ActionBorrow && action != address.ActionWithdraw && action != address.ActionOpenLoan {
+	if err != nil || action != address.ActionBorrow && action != address.ActionWithdraw && !opensLoan(action) {
 		return "", "", ErrFeeOnTop
 	}
 	most, err := fixed.Parse(maxFee)
@@ -78,7 +78,7 @@ func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to,
 	case to.Namespace == address.NamespaceICP: // Its ledgers charge a fixed fee.
 		withMargin = func(fee fixed.Int) fixed.Int { return fee }
 		second, err = quote("", "")
-	case action == address.ActionOpenLoan: // The payout may be a day away.
+	case opensLoan(action): // The payout may be a day away.
 		most = c.Int(fixed.Parse(first.Suggested))
 		return most, c.Err()
 	case to.Namespace == address.NamespaceBitcoin: // The larger amount may need another coin.

@@ -69,7 +69,7 @@ func (c *Client) Prepare(ctx context.Context, cmd address.Command) (Action, erro
 	cmd.Expires = 0 // one of before is over
 	now := cl.composing(cmd.Signer, func(account [16]byte) (uint64, bool, error) {
 		a, err := c.Account(ctx, hex.EncodeToString(account[:]))
-		if cmd.Action == address.ActionOpenLoan && IsCode(err, "UNKNOWN_ACCOUNT") {
+		if opensLoan(cmd.Action) && IsCode(err, "UNKNOWN_ACCOUNT") {
 			return 0, false, nil
 		}
 		if err != nil {
@@ -244,6 +244,16 @@ type LoanTerms struct {
 
 // PrepareLoan prepares Open loan for the signer's next free loan.
 func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanTerms) (Action, error) {
+	return c.prepareLoan(ctx, address.Command{Action: address.ActionOpenLoan, Signer: signer, CollateralPool: t.CollateralPool}, t)
+}
+
+// opensLoan reports whether an action opens an account of its own for one loan.
+func opensLoan(action string) bool {
+	return action == address.ActionOpenLoan || action == address.ActionOpenEscrow
+}
+
+// prepareLoan completes Open loan or Open escrow with the terms that both have.
+func (c *Client) prepareLoan(ctx context.Context, cmd address.Command, t LoanTerms) (Action, error) {
 	g, err := c.Grammar(ctx)
 	if err != nil {
 		return Action{}, err
@@ -256,7 +266,7 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 		return Action{}, refused
 	}
 	if t.FeeOnTop || typed.NamesAmount(t.To, to.Chain()) {
-		if t.Amount, t.MaxFee, err = c.addFee(ctx, address.ActionOpenLoan, t.Pool, to, t.Amount, t.MaxFee, t.FeeOnTop); err != nil {
+		if t.Amount, t.MaxFee, err = c.addFee(ctx, cmd.Action, t.Pool, to, t.Amount, t.MaxFee, t.FeeOnTop); err != nil {
 			return Action{}, err
 		}
 	}
@@ -267,11 +277,8 @@ func (c *Client) PrepareLoan(ctx context.Context, signer address.CAIP10, t LoanT
 		}
 		t.MaxFee = quote.Suggested
 	}
-	cmd := address.Command{
-		Action: address.ActionOpenLoan, Signer: signer, To: to,
-		Collateral: g.Amount(t.CollateralPool, t.Collateral), CollateralPool: t.CollateralPool,
-		Amount: g.Amount(t.Pool, t.Amount), Pool: t.Pool, MaxFee: g.Amount(t.Pool, t.MaxFee),
-	}
+	cmd.Collateral, cmd.To = g.Amount(t.CollateralPool, t.Collateral), to
+	cmd.Amount, cmd.Pool, cmd.MaxFee = g.Amount(t.Pool, t.Amount), t.Pool, g.Amount(t.Pool, t.MaxFee)
 	var back error
 	if cmd.RefundTo, back = c.destination(ctx, t.RefundTo, t.CollateralPool, ""); cmd.RefundTo == (address.CAIP10{}) {
 		return Action{}, back

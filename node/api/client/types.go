@@ -77,7 +77,7 @@ type Finds struct {
 
 // Find is one thing that a query stands for.
 type Find struct {
-	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored,loan" doc:"The type of the result. A loan is a simple loan of a wallet that has no other account. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited."`
+	Kind    string `json:"kind" enum:"account,address,wallet,inflow,outflow,request,member,liquidation,ignored,loan,escrow" doc:"The type of the result. A loan is a simple loan of a wallet that has no other account. An escrow is an escrow loan, found by such a wallet, or by its address, a coin or its collection. An inflow is a deposit and an outflow is a payout. ignored is a transaction that reached a deposit address but will not be credited."`
 	ID      string `json:"id"`
 	Account string `json:"account,omitempty" doc:"The account that the result belongs to. Absent if it belongs to the cluster."`
 	Chain   string `json:"chain,omitempty"`

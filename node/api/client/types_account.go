@@ -100,6 +100,7 @@ type Account struct {
 	Outflows    uint64      `json:"openOutflows"`
 	PayoutList  *PayoutList `json:"payoutList,omitempty" doc:"The account's list of allowed payout addresses. If it is absent, payouts can go to any address."`
 	Loan        *Loan       `json:"loan,omitempty" doc:"The terms and progress of the account's simple loan."`
+	Escrow      *Escrow     `json:"escrow,omitempty" doc:"Present if the account is an escrow loan. Such an account cannot borrow again and has no supply address: its collateral goes to the escrow's address."`
 	Offers      []Offer     `json:"offers,omitempty" doc:"The account's open offers to repay with collateral, oldest first."`
 	Health      Health      `json:"health"`
 	Addresses   []Address   `json:"addresses,omitempty" doc:"The account's deposit addresses. Absent until the cluster has generated its keys."`
@@ -243,6 +244,7 @@ type Inflows struct {
 type AtRisk struct {
 	Meta
 	Accounts []AtRiskAccount `json:"accounts"`
+	Escrows  []AtRiskEscrow  `json:"escrows,omitempty" doc:"The escrow loans on this page that are unhealthy or due. They are liquidated whole, and are never among accounts."`
 	Next     string          `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 
@@ -337,6 +339,7 @@ type WalletAccounts struct {
 	Wallet   string   `json:"wallet" doc:"The wallet's address, in CAIP-10 form."`
 	Accounts []string `json:"accounts" doc:"The IDs of the accounts that the wallet controls: the one that it is linked to, and the one that it opened."`
 	Loans    []string `json:"loans" doc:"The account IDs of the simple loans that the wallet signed, in the order of their nonces. The search ends after 1,024 consecutive unused nonces, or at nonce 8,192."`
+	Escrows  []string `json:"escrows,omitempty" doc:"The account IDs of the escrow loans that the wallet signed, found in the same way."`
 }
 
 // SolanaBlockhash holds the blockhash that a wallet needs in order to build a Solana transaction.

@@ -41,9 +41,9 @@ type RenderRequest struct {
 	Pool           string    `json:"pool,omitempty"`
 	To             string    `json:"to,omitempty" doc:"The destination, as a CAIP-10 address."`
 	MaxFee         string    `json:"maxFee,omitempty" doc:"The maximum fee, in base units. For Liquidate, it is in the collateral asset. The default is the node's suggestion."`
-	Collateral     string    `json:"collateral,omitempty" doc:"For Open loan, the collateral, in base units."`
+	Collateral     string    `json:"collateral,omitempty" doc:"For Open loan and Open escrow, the collateral, in base units."`
 	CollateralPool string    `json:"collateralPool,omitempty" doc:"For Open loan, Liquidate, Repay with collateral and Fill offer, the ID of the collateral's pool."`
-	RefundTo       string    `json:"refundTo,omitempty" doc:"For Open loan, the collateral return address, in CAIP-10 form."`
+	RefundTo       string    `json:"refundTo,omitempty" doc:"For Open loan, the collateral return address, in CAIP-10 form. For Open escrow, the Bitcoin address for the surplus of a liquidation."`
 	AutoReturn     bool      `json:"autoReturn,omitempty" doc:"For Open loan, return the collateral to refundTo once the debt is repaid. Requires protocol version 3."`
 	OverpaymentTo  string    `json:"overpaymentTo,omitempty" doc:"With autoReturn, the CAIP-10 address to which an overpayment is returned. By default, an overpayment stays in the account."`
 	Borrower       string    `json:"borrower,omitempty" doc:"For Liquidate and Fill offer, the ID of the borrower's account."`
@@ -53,12 +53,15 @@ type RenderRequest struct {
 	Wallet         string    `json:"wallet,omitempty" doc:"For Unlink wallet, the wallet to unlink, as a CAIP-10 address."`
 	On             bool      `json:"on,omitempty" doc:"For Require payout list, whether the list is required."`
 	Signer         string    `json:"signer" doc:"The wallet that will sign, as a CAIP-10 address."`
-	Account        string    `json:"account,omitempty" doc:"The account ID. The default is the account that the signer opens. For Open loan, the ID is always derived from the signer and the nonce."`
-	Nonce          *uint64   `json:"nonce,omitempty" doc:"The nonce. The default is the account's next nonce. For Open loan, it is the signer's first nonce that has no account yet."`
+	Account        string    `json:"account,omitempty" doc:"The account ID. The default is the account that the signer opens. For Open loan and Open escrow, the ID is always derived from the signer and the nonce."`
+	Nonce          *uint64   `json:"nonce,omitempty" doc:"The nonce. The default is the account's next nonce. For Open loan and Open escrow, it is the signer's first nonce that has no account yet."`
 	Expires        time.Time `json:"expires,omitzero" doc:"The request's expiry. The default is 5 minutes after the current ledger time."`
 	Scheme         string    `json:"scheme,omitempty" doc:"The signature scheme that the signer will use. With eip712, the response includes typedData." example:"eip712"`
 
-	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw and Open loan, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
+	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw, Open loan and Open escrow, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
+
+	Key    string `json:"key,omitempty" doc:"For Open escrow, the borrower's untweaked public key in hex, x-only or compressed."`
+	Blocks uint64 `json:"blocks,omitempty" doc:"For Open escrow, the number of Bitcoin blocks until the loan is due, from 4320 to 48240."`
 
 	From  string `json:"from,omitempty" doc:"For Return token, the account's deposit or repayment address that holds the token. It is on the network of pool, which pays the fee."`
 	Token string `json:"token,omitempty" doc:"For Return token, the token's contract."`
@@ -114,6 +117,9 @@ type Preview struct {
 	LiquidationPenalty *uint64 `json:"liquidationPenaltyBps,omitempty" doc:"The collateral that a liquidation takes beyond the debt that it repays, in basis points of that debt: 500 is 5%. This is the largest value among the account's collateral assets. Absent if there is no debt."`
 
 	Loan *Loan `json:"loan,omitempty" doc:"The terms that Open loan would set."`
+
+	Escrow     *EscrowPreview `json:"escrow,omitempty" doc:"The loan that Open escrow would give. It takes the place of after."`
+	Collection *Collection    `json:"collection,omitempty" doc:"The collection that the liquidation of an escrow loan would record."`
 
 	Offer *Offer `json:"offer,omitempty" doc:"The offer that Repay with collateral would place, with the result of filling it now."`
 

@@ -28,12 +28,21 @@ const (
 // Every ID is derived here from the cluster's name and the wallet, so a node can omit a loan but
 // cannot name another wallet's. The cluster's name is the pinned one if the client has a pin.
 func (c *Client) LoansOf(ctx context.Context, wallet string) (ids []string, err error) {
+	return c.ofWallet(ctx, wallet, c.loansOf)
+}
+
+// EscrowsOf is LoansOf for escrow loans.
+func (c *Client) EscrowsOf(ctx context.Context, wallet string) (ids []string, err error) {
+	return c.ofWallet(ctx, wallet, c.escrowsOf)
+}
+
+func (c *Client) ofWallet(ctx context.Context, wallet string, find func(context.Context, address.CAIP10) ([]string, error)) (ids []string, err error) {
 	g, err := c.Grammar(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, signer := range typed.Addresses(wallet, slices.Concat(g.Chains, g.Wallets)...) {
-		own, err := c.loansOf(ctx, signer)
+		own, err := find(ctx, signer)
 		if err != nil {
 			return nil, err
 		}
@@ -55,17 +64,38 @@ func (c *Client) loansOf(ctx context.Context, signer address.CAIP10) (ids []stri
 	if older {
 		return c.probeLoans(ctx, cl.Cluster, signer)
 	}
+	return derivedIDs(listed.Loans, func(nonce uint64) [16]byte { return address.LoanID(cl.Cluster, signer, nonce) }), nil
+}
+
+func (c *Client) escrowsOf(ctx context.Context, signer address.CAIP10) ([]string, error) {
+	listed, err := get[WalletAccounts](ctx, c, "/v1/wallets/"+url.PathEscape(signer.String()))
+	if IsCode(err, "UNKNOWN_PATH") {
+		return nil, nil
+	}
+	if err != nil || len(listed.Escrows) == 0 {
+		return nil, err
+	}
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return derivedIDs(listed.Escrows, func(nonce uint64) [16]byte { return address.EscrowID(cl.Cluster, signer, nonce) }), nil
+}
+
+// derivedIDs returns those of the listed IDs that a nonce gives, in the order of the nonces.
+func derivedIDs(listed []string, derive func(nonce uint64) [16]byte) (ids []string) {
 	unchecked := map[string]bool{}
-	for _, id := range listed.Loans {
+	for _, id := range listed {
 		unchecked[id] = true
 	}
 	for nonce := uint64(0); nonce < maxLoanNonce && len(unchecked) > 0; nonce++ {
-		if id := loanID(cl.Cluster, signer, nonce); unchecked[id] {
+		raw := derive(nonce)
+		if id := hex.EncodeToString(raw[:]); unchecked[id] {
 			ids = append(ids, id)
 			delete(unchecked, id)
 		}
 	}
-	return ids, nil
+	return ids
 }
 
 // probeLoans finds loans on a node that cannot list them, by trying ascending nonces.
@@ -98,9 +128,11 @@ func (a *Account) HasDebt() bool {
 }
 
 // InUse reports whether the account waits for a simple loan's collateral, or has debt, supply,
-// suspended coins or a payout in progress. A simple loan is open while its account is in use.
+// suspended coins or a payout in progress. A simple loan is open while its account is in use. An escrow
+// loan is in use until it has ended and its coins have left.
 func (a *Account) InUse() bool {
 	return a.Loan != nil && a.Loan.Phase == "WAITING" && a.Loan.Status != "expired" || a.Outflows > 0 || a.HasDebt() ||
+		a.Escrow != nil && (a.Escrow.Open() || nonzero(a.Escrow.Balance)) ||
 		slices.ContainsFunc(a.Health.Positions, func(p Position) bool {
 			return nonzero(p.Supplied) && !a.returned(p.Pool) || p.Suspense != nil && nonzero(p.Suspense.Amount)
 		})

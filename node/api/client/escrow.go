@@ -1,0 +1,122 @@
+package client
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/ledger/escrow"
+)
+
+// EscrowPool is the pool whose price values an escrow's coins. A liquidation names it as its collateral pool.
+const EscrowPool = address.ChainBTC
+
+// EscrowRequest is what Open escrow asks for. Amounts are base units.
+type EscrowRequest struct {
+	Collateral string // the least that will be sent, in satoshi
+	Amount     string
+	Pool       string // a stablecoin
+	To         string // CAIP-10, or an address of the pool's chain
+	MaxFee     string // of the payout, in the borrowed asset; empty for the node's suggestion
+	RefundTo   string // a Bitcoin address for the surplus of a liquidation
+	Key        string // the borrower's untweaked public key in hex, x-only or compressed
+	Blocks     uint64 // until the loan is due
+
+	// FeeOnTop adds the maximum fee to Amount, so that To receives at least Amount. A payment link
+	// with an amount implies it.
+	FeeOnTop bool
+}
+
+// ParseEscrowKey reads a public key in hex, x-only or compressed. The ledger checks that it is on the curve.
+func ParseEscrowKey(text string) ([32]byte, error) {
+	if b, err := typed.Hex(text, 33); err == nil && (b[0] == 2 || b[0] == 3) {
+		return [32]byte(b[1:]), nil
+	}
+	b, err := typed.Hex(text, 32)
+	if err != nil { // Its message would quote the text, which may be a private key.
+		return [32]byte{}, errors.New("expected a public key of 64 or 66 hex digits, not an address or a private key")
+	}
+	return [32]byte(b), nil
+}
+
+// PrepareEscrow prepares Open escrow for the signer's next free escrow loan. Its account is Command.Account.
+func (c *Client) PrepareEscrow(ctx context.Context, signer address.CAIP10, r EscrowRequest) (Action, error) {
+	key, err := ParseEscrowKey(r.Key)
+	if err != nil {
+		return Action{}, fmt.Errorf("the escrow's key: %w", err)
+	}
+	cmd := address.Command{Action: address.ActionOpenEscrow, Signer: signer, Key: key, Blocks: r.Blocks}
+	return c.prepareLoan(ctx, cmd, LoanTerms{
+		Collateral: r.Collateral, CollateralPool: EscrowPool, Amount: r.Amount, Pool: r.Pool, To: r.To, MaxFee: r.MaxFee,
+		RefundTo: r.RefundTo, FeeOnTop: r.FeeOnTop,
+	})
+}
+
+// PrepareEscrowLiquidation prepares the liquidation of a whole escrow loan that borrowed from pool. The collection
+// pays the Bitcoin address payee. An empty account is the one that the signer opens.
+func (c *Client) PrepareEscrowLiquidation(ctx context.Context, signer address.CAIP10, account, borrower, pool, payee string) (Action, error) {
+	if payee == "" {
+		return Action{}, errors.New("the liquidation of an escrow loan needs a Bitcoin address for the collateral")
+	}
+	return c.PrepareLiquidation(ctx, signer, account, Liquidation{
+		Borrower: borrower, Debt: pool, Amount: typed.Max, Collateral: EscrowPool, AutoWithdrawTo: payee, MaxFee: "0",
+	})
+}
+
+// Escrows reads the conditions of escrow loans, and a page of the loans. An empty cursor selects the first page.
+// A node of an earlier release offers none.
+func (c *Client) Escrows(ctx context.Context, cursor string, limit int) (*Escrows, error) {
+	out, err := getPage[Escrows](ctx, c, "/v1/escrows", cursor, max(limit, 1))
+	if IsCode(err, "UNKNOWN_PATH") {
+		return &Escrows{}, nil
+	}
+	return out, err
+}
+
+// Escrow reads an account's escrow loan. The error has the code UNKNOWN_ACCOUNT if there is none. The terms are
+// well-formed and name that account, but are otherwise only the node's word: package escrowwallet verifies them.
+func (c *Client) Escrow(ctx context.Context, account string) (*EscrowDetail, error) {
+	e, err := get[EscrowDetail](ctx, c, "/v1/accounts/"+url.PathEscape(account)+"/escrow")
+	if err != nil {
+		return nil, err
+	}
+	if err := e.Terms.Check(); err != nil {
+		return nil, fmt.Errorf("node %s returned invalid terms: %w", c.name, err)
+	}
+	if id, err := AccountID(account); err == nil && id != e.Account || e.Account != e.Terms.Account {
+		return nil, fmt.Errorf("node %s returned the escrow of another account: do not use this node", c.name)
+	}
+	return e, nil
+}
+
+// PostEscrowSignatures relays a guardian's acknowledgment or its signatures of a collection. Repeating it is harmless.
+func (c *Client) PostEscrowSignatures(ctx context.Context, s EscrowSignatures) (*EscrowSignaturesReceipt, error) {
+	var r EscrowSignaturesReceipt
+	if _, err := c.post(ctx, "/v1/escrows/signatures", s, &r); err != nil {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// BroadcastRelease has the node broadcast a signed release. Any Bitcoin node can do the same.
+func (c *Client) BroadcastRelease(ctx context.Context, transaction []byte) (*EscrowReleaseReceipt, error) {
+	var r EscrowReleaseReceipt
+	if _, err := c.post(ctx, "/v1/escrows/releases", EscrowRelease{Transaction: hex.EncodeToString(transaction)}, &r); err != nil {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// Permitted returns the coins that can be released, with one permit for each.
+func (e *EscrowDetail) Permitted() (coins []escrow.Coin, permits []escrow.Signature) {
+	for _, k := range e.Coins {
+		if k.Permit != nil {
+			coins, permits = append(coins, k.Coin), append(permits, *k.Permit)
+		}
+	}
+	return coins, permits
+}
