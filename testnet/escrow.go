@@ -140,7 +140,7 @@ func (n *Network) configureGuardian(dir string) error {
 }
 
 func (n *Network) startGuardian(ctx context.Context, g *EscrowGuardian) error {
-	args := []string{"guardian", "watch", "--every", guardianEvery.String(), "--dir", filepath.Join(n.Dir, g.Name)}
+	args := []string{"guardian", "watch", "--cosign", "--every", guardianEvery.String(), "--dir", filepath.Join(n.Dir, g.Name)}
 	p, err := StartProc(ctx, ProcConfig{Name: g.Name, Path: n.Self, Dir: n.Dir, Args: args})
 	if err == nil {
 		g.proc.Store(p)
