@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
@@ -25,6 +26,8 @@ type app struct {
 	archive *logArchive    // nil in offline tools
 	records *archive.Store // what the ledger has archived; nil in a replay whose result is discarded
 	log     *slog.Logger
+
+	escrowUndone atomic.Uint64 // ledger time at which the liquidation of an escrow loan was last undone
 
 	mu      sync.Mutex
 	view    *ledger.State
@@ -101,6 +104,9 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 		}
 		for _, text := range r.Panics {
 			a.log.Error("a log entry triggered a bug in the ledger and was rolled back", slog.Uint64("height", r.Header.Height), slog.String("panic", text))
+		}
+		if undoesLiquidation(r) {
+			a.escrowUndone.Store(a.state.Millis)
 		}
 		if r.Archived != nil { // before the state is published, so that no reader misses a record
 			a.records.Add(archived, r.Archived, a.state.Millis)

@@ -88,11 +88,11 @@ var (
 )
 
 func (collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{
+	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
 		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
-	} {
+	}, escrowDescs...) {
 		ch <- d
 	}
 }
@@ -162,6 +162,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDisputed, one(v.Disputed(own[a.ID])), a.ID)
 	}
 	ofLedger(v, st.Gone, gauge)
+	ofEscrows(v, c.n.app.escrowUndone.Load(), gauge)
 }
 
 // units is of display only: what a float cannot hold exactly decides nothing.

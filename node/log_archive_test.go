@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -154,5 +155,18 @@ func TestLogArchiveShrinksBeforeTheDiskIsLow(t *testing.T) {
 		if got := disk.archiveBudget(400 * config.MiB); got != wantMiB*config.MiB {
 			t.Errorf("with %d MiB free, the budget is %d MiB, want %d", freeMiB, got/config.MiB, wantMiB)
 		}
+	}
+}
+
+func TestLogIsArchivedForEscrowGuardians(t *testing.T) {
+	named := running(t).s
+	named.Params.EscrowGuardians = []string{"guardian"}
+	if !guarded(named) {
+		t.Error("the log is not archived where only escrow guardians are named")
+	}
+	replaced := plantest.ActiveEscrow(t).State
+	replaced.Params.EscrowGuardians = nil
+	if !guarded(replaced) {
+		t.Error("the log is not archived for the former guardians of an open escrow")
 	}
 }

@@ -186,7 +186,13 @@ func (e *Engine) everybody(w *watch, v *ledger.State) {
 			delete(w.below, id)
 		}
 	}
-	for _, r := range v.AtRisk("", maxBelow) {
+	atRisk := v.AtRisk("", maxBelow)
+	for _, id := range v.EscrowsAtRisk() {
+		if h, code := v.Health(id); code == ledger.OK {
+			atRisk = append(atRisk, ledger.AtRisk{Account: id, HF: h.HF})
+		}
+	}
+	for _, r := range atRisk {
 		if r.HF == nil || !r.HF.Less(w.limit) || w.below[r.Account] {
 			continue
 		}

@@ -320,6 +320,43 @@ groups:
         annotations:
           summary: "The external bond of {{ $labels.member }} stops counting in less than 14 days."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#bondends
+      - alert: EscrowUnliquidated
+        expr: coffer_escrow_unliquidated > 0
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "An escrow loan is unhealthy or due, and nobody has liquidated it."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowunliquidated
+      - alert: EscrowGuardiansSilent
+        expr: coffer_escrow_liquidation_age_seconds{phase="SEIZED"} > 1200
+        labels: {severity: page}
+        annotations:
+          summary: "The guardians have not signed the collection of an escrow for 20 minutes."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowguardianssilent
+      - alert: EscrowLiquidationUndone
+        expr: coffer_escrow_undone_age_seconds < 3600
+        labels: {severity: ticket}
+        annotations:
+          summary: "The liquidation of an escrow loan was undone, and its liquidator was refunded."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowliquidationundone
+      - alert: EscrowCollectionStuck
+        expr: coffer_escrow_liquidation_age_seconds{phase="COLLECTING"} > 14400
+        labels: {severity: page}
+        annotations:
+          summary: "The collection of an escrow is not final four hours after its liquidation."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowcollectionstuck
+      - alert: EscrowNearExit
+        expr: coffer_escrow_exit_blocks < 2016
+        labels: {severity: page}
+        annotations:
+          summary: "In less than two weeks, a borrower can take the collateral of an open escrow loan."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrownearexit
+      - alert: EscrowPermitOld
+        expr: coffer_escrow_permit_age_seconds > 1800
+        labels: {severity: ticket}
+        annotations:
+          summary: "A borrower has waited for more than 30 minutes for the permit that releases their coins."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowpermitold
       - alert: DiskShort
         expr: coffer_disk_free_bytes < 4294967296
         for: 5m

@@ -37,7 +37,7 @@ func New(r prometheus.Registerer, signerChecks ...string) *Counters {
 			Name: "coffer_attestation_refusals_total", Help: "Attestations of this node that the ledger rejected, by code.",
 		}, []string{"code"}),
 		unsigned: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "coffer_signer_refusals_total", Help: "Attempts that this node refused to sign, by failed check: transaction, timely, chain, fence, solvency, caps, limit or screening.",
+			Name: "coffer_signer_refusals_total", Help: "Attempts that this node refused to sign, by failed check: transaction, timely, chain, fence, collection, solvency, caps, limit or screening.",
 		}, []string{"check"}),
 		sessions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "coffer_session_total", Help: "Signing sessions joined, by curve and outcome.",

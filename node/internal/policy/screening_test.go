@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -36,5 +37,33 @@ func TestTheRecipientOfAReturnIsScreened(t *testing.T) {
 	defer service.Close()
 	if why := NewScreening(service.URL).AskPayouts(t.Context(), c.State, b); why != "screening refuses: sanctioned" {
 		t.Errorf("the verdict is %q", why)
+	}
+}
+
+func TestEscrowIsScreenedAtItsLoansPayout(t *testing.T) {
+	l := plantest.ActiveEscrow(t)
+	e, b := l.Record(), l.Payment()
+	id := fmt.Sprint(e.Outflow)
+	questions := []screened{
+		{"out", ledger.Ethereum, "usdt.eth", plantest.Payee, "25000000000", id},
+		{"in", ledger.Bitcoin, "btc", e.Address, "60000000", e.Counted[0].Outpoint},
+		{"in", ledger.Bitcoin, "btc", e.Address, "40000000", e.Counted[1].Outpoint},
+		{"out", ledger.Bitcoin, "btc", e.Contract.Terms.RefundAddress(), "100000000", id + "/refund"},
+	}
+	for _, refused := range append(questions, screened{}) {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var got screened
+			if err := json.NewDecoder(r.Body).Decode(&got); err != nil || !slices.Contains(questions, got) {
+				t.Errorf("the service received %+v: %v", got, err)
+			}
+			_, _ = fmt.Fprintf(w, `{"allow":%t}`, got != refused)
+		}))
+		s := NewScreening(service.URL)
+		for range 2 { // A partial verdict must not be remembered as a whole one.
+			if why := s.AskPayouts(t.Context(), l.State, b); (why == "") != (refused == screened{}) {
+				t.Errorf("the service refuses %+v, and the verdict is %q", refused, why)
+			}
+		}
+		service.Close()
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/coffer-network/coffer/node/plan"
 )
 
-// checkCollection fails unless this node has a current view of Bitcoin in which the collection's coins are unspent.
+// checkEscrowCoins fails unless this node has a current view of Bitcoin in which the collection's coins are unspent.
 // The other checks of a payout do not apply. A collection takes nothing out of custody, the guardians have checked
 // its prices, and lenders lose while it waits.
-func (w *Signer) checkCollection(ctx context.Context, coins []string) error {
+func (w *Signer) checkEscrowCoins(ctx context.Context, coins []string) error {
 	if why := w.Observer.Blind(ledger.Bitcoin); why != "" {
 		return &refusal{checkChain, fmt.Errorf("refusing to sign: this node's view of chain %s is not current: %s", ledger.Bitcoin, why)}
 	}
@@ -26,7 +26,8 @@ func (w *Signer) checkCollection(ctx context.Context, coins []string) error {
 		return &refusal{checkChain, fmt.Errorf("this node does not follow chain %q", ledger.Bitcoin)}
 	}
 	if err := checkUnspent(ctx, ledger.Bitcoin, chain, coins); err != nil {
-		return &refusal{checkFence, err}
+		// This is not checkFence, whose alert means an outdated ledger. An exit or a fork can take a coin too.
+		return &refusal{checkCollection, err}
 	}
 	return nil
 }

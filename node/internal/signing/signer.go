@@ -221,11 +221,12 @@ const (
 	checkTimely      = "timely"      // S3
 	checkChain       = "chain"       // the chain view is not current (outflows R-3)
 	checkFence       = "fence"       // the chain is ahead of the ledger (outflows C10)
+	checkCollection  = "collection"  // the chain lacks a coin of an escrow's collection
 	checkSolvency    = "solvency"    // S5: custody is not known to hold what is owed
 )
 
 // Checks lists the names of the checks under which the metrics count refusals to sign.
-var Checks = []string{checkTransaction, checkTimely, checkChain, checkFence, checkSolvency, "caps", "limit", "screening"}
+var Checks = []string{checkTransaction, checkTimely, checkChain, checkFence, checkCollection, checkSolvency, "caps", "limit", "screening"}
 
 // signAttempt runs the checks in the specified order (spec: signing §2.1), and then the sessions. It is the only
 // path by which a transaction reaches package tss.
@@ -275,7 +276,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 		}
 	}
 	if signrules.Collects(j.Attempt) {
-		if err := w.checkCollection(ctx, spends); err != nil {
+		if err := w.checkEscrowCoins(ctx, spends); err != nil {
 			return err
 		}
 	}

@@ -307,6 +307,12 @@ func (c *Cluster) Ask(w Wallet, cmd address.Command) {
 func (c *Cluster) Intent(w Wallet, cmd address.Command) ledger.Command {
 	c.T.Helper()
 	cmd.Account = address.AccountID(c.State.Genesis.ClusterName(), w.ID)
+	return c.signed(w, cmd)
+}
+
+// signed is Intent for a command that names its account.
+func (c *Cluster) signed(w Wallet, cmd address.Command) ledger.Command {
+	c.T.Helper()
 	a, _ := c.State.Accounts.Get(hex.EncodeToString(cmd.Account[:]))
 	cmd.Signer, cmd.Cluster, cmd.Nonce, cmd.Expires = w.ID, c.State.Genesis.ClusterName(), a.Nonce, int64(c.State.Time()+300)
 	text := c.State.Grammar().Render(&cmd)
