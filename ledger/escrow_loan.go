@@ -64,7 +64,11 @@ func (h *lendingHost) Escrowed(id AccountID) lending.Escrowed {
 		return lending.Escrowed{Account: true}
 	}
 	t := &e.Contract.Terms
-	return lending.Escrowed{Account: true, Secures: true, Sats: t.Collateral(e.Counted), LTV: e.MaxLTV, LT: t.Threshold}
+	found := lending.Escrowed{Account: true, Secures: true, Sats: t.Collateral(e.Counted), LTV: e.MaxLTV, LT: t.Threshold, Bonus: t.Bonus}
+	if e.Phase == escrows.Active {
+		found.Backs = t.Asset
+	}
+	return found
 }
 
 func (h *lendingHost) SuspendsSupply(id AccountID) bool {
@@ -155,6 +159,13 @@ func (x *execution) lookAtEscrows() {
 type escrowsHost State
 
 func (h *escrowsHost) Quenching() bool { return (*State)(h).quenching() }
+
+func (h *escrowsHost) MayLackPayouts(pool string) bool {
+	s := (*State)(h)
+	return s.quenching() || s.LostHistory != nil && s.haltedFor(pool)
+}
+
+func (h *escrowsHost) AwaitsDebit(id AccountID) bool { return (*State)(h).AwaitsDebit(id) }
 
 func (h *escrowsHost) SparesDue(id AccountID, pool string) bool {
 	s := (*State)(h)

@@ -331,6 +331,7 @@ func TestEscrow09_RepaymentWhileSeized(t *testing.T) {
 	l := seizedEscrow(t)
 	l.repay(25_100)
 	l.wantPhase(ledger.EscrowSeized)
+	l.price(60_000) // The suspended balance of an unhealthy loan would be applied anyway.
 	l.RunFor(3700)
 	l.want("ending", l.Escrow(l.id).Ending, ledger.EscrowEndRepaid)
 	l.about("what is left to claim", inDollars(l.suspended(USDTPool)), 100)
@@ -681,11 +682,7 @@ func TestEscrow15_DisasterRecovery(t *testing.T) {
 	l.cosign()
 	l.Tick(1000)
 
-	cert := ledger.Certificate{Approval: l.State.QuenchApproval(Must(l.State.AfterQuench(nil)))}
-	for _, k := range l.Keys[:3] {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, cert.Approval))
-	}
-	Must(l.State.Quench(cert, nil))
+	l.adoptState()
 	attempt := func() ledger.Attempt { return At(&l.State.Batches, l.Escrow(l.id).Batch).Newest() }
 	l.want("the waiting escrow", l.Escrow(waiting.id).Ending, ledger.EscrowEndCancelled)
 	l.want("the old attempt is superseded", l.State.Superseded(attempt()), true)

@@ -185,6 +185,7 @@ func (x *execution) debit(a OutflowAct) Code {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
+	x.escrows().Reinstate(a.Account, a.Asset)
 	return x.payouts().Debit(a)
 }
 

@@ -151,7 +151,7 @@ func (s *State) affordsGrace(legs []lending.Leg, b lending.Backing) bool {
 	var repayable fixed.Int // what liquidators would repay for all of the supply
 	for i := range legs {
 		l := &legs[i]
-		repayable = c.Add(repayable, c.MulDivFloor(c.Int(l.CollValue(l.Supply)), fixed.Bps, fixed.New(s.Pools.rw.Row(l.Pool).Param.Bonus)))
+		repayable = c.Add(repayable, c.MulDivFloor(c.Int(l.CollValue(l.Supply)), fixed.Bps, fixed.New(lendingOf(s).BonusOf(l))))
 	}
 	return !repayable.Less(c.MulDivCeil(b.Debt, fixed.New(graceMarginBps), fixed.Bps))
 }

@@ -9,7 +9,7 @@
 //
 // Invariants:
 //
-//   - A permit is planned only for a CLOSED escrow, and a CLOSED escrow never opens again.
+//   - A permit is planned only for a CLOSED escrow, and an escrow that may have a permit never opens again.
 //   - The cluster signs a collection only after the guardians have, and refunds its liquidator only if the
 //     cluster has not signed it or it can no longer confirm.
 //   - Escrow coins are in no pool and not in custody. Package lending sees them only as collateral.

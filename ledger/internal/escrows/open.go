@@ -1,7 +1,9 @@
 package escrows
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -62,6 +64,8 @@ func (s *State) Draft(c *address.Command, refused bool) (Escrow, *Rejection) {
 		return Escrow{}, reject(core.BorrowCap, "Escrow loans are limited to $%d in total, of which $%d are lent.", p.EscrowDebtCap, *s.Lent)
 	case s.Payouts.Pools.Row(custody.BtcAsset).Paused:
 		return Escrow{}, reject(core.Paused, "Loans against bitcoin are paused.")
+	case s.Payouts.Pools.Row(custody.BtcAsset).Frozen:
+		return Escrow{}, reject(core.Frozen, "The cluster accepts no new bitcoin as collateral.")
 	case s.tip() == 0 || s.Host.Quenching() || rotated && !rotation.Proven:
 		return Escrow{}, reject(core.Halted, "The cluster is starting, recovering or changing its keys. Try again later.")
 	}
@@ -175,4 +179,27 @@ func (x *Execution) CancelWaiting() {
 			x.close(e, EndCancelled)
 		}
 	}
+}
+
+// Reinstate is called before an account is debited for a payout of a lost history. If that payout was the loan of a
+// cancelled escrow, the escrow becomes ACTIVE, unless the cluster may have signed a permit since.
+func (x *Execution) Reinstate(id core.AccountID, pool string) {
+	s := x.State
+	e, coins := s.Escrows.At(id), s.CoinsAt(id)
+	t := e.Contract.Terms
+	if e.Ending != EndCancelled || pool != t.Asset || len(coins) == 0 || e.Batch != 0 || slices.ContainsFunc(coins, func(k Coin) bool { return k.Permit != nil }) {
+		return
+	}
+	e.Phase, e.Ending, e.Counted, e.Look, e.Wake = Active, "", counted(t, coins), 0, nextWake(t, s.tip())
+	s.put(e)
+	x.Emit(core.Event{Name: EventGranted, Account: id, Asset: t.Asset, Amount: t.Amount.String()})
+}
+
+// counted returns the coins that count as collateral, with the oldest as the anchor.
+func counted(t escrow.Terms, recorded []Coin) []escrow.Coin {
+	var coins []escrow.Coin
+	for _, k := range recorded {
+		coins = append(coins, k.Coin)
+	}
+	return t.Counted(slices.MinFunc(recorded, func(a, b Coin) int { return cmp.Compare(a.Height, b.Height) }).Coin, coins)
 }

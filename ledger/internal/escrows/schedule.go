@@ -92,7 +92,9 @@ func (x *Execution) Look(id core.AccountID) {
 		x.lookAtWaiting(e)
 		return
 	case Seized:
-		if e.Look = e.Collection.Deadline; e.Look <= s.Millis {
+		if s.Host.Quenching() { // A lost history may have completed the collection.
+			e.Look = s.Millis + retryMillis
+		} else if e.Look = e.Collection.Deadline; e.Look <= s.Millis {
 			x.undo(e)
 			return
 		}

@@ -24,11 +24,14 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	if e.Phase != Active || tip >= t.Exit {
 		return Collection{}, core.NotAllowed
 	}
-	due := tip >= t.Due()
+	if s.Host.MayLackPayouts(t.Asset) { // The liquidator's supply may have been paid out already.
+		return Collection{}, core.Halted
+	}
+	due, overdue := tip >= t.Due(), tip >= t.Due()+dueGraceBlocks
 	if code := l.SparesEscrow(e.ID(), t.Asset, due); code != core.OK {
 		return Collection{}, code
 	}
-	if due && tip < t.Due()+dueGraceBlocks && s.Host.SparesDue(e.ID(), t.Asset) {
+	if due && !overdue && s.Host.SparesDue(e.ID(), t.Asset) {
 		return Collection{}, core.Grace
 	}
 	asset := l.EmptyLeg(t.Asset, lending.AsClosed)
@@ -45,7 +48,7 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	case err != nil:
 		return c, core.Arith
 	}
-	if coming := l.OnTheWay(e.ID(), t.Asset); !coming.IsZero() {
+	if coming := l.OnTheWay(e.ID(), t.Asset); !coming.IsZero() && !overdue {
 		rest, _ := fixed.Sub(c.Debt, coming.Min(c.Debt))
 		if _, err := t.Seize(c.Coins, rest, tip, c.Prices); errors.Is(err, escrow.ErrHealthy) {
 			return c, core.Grace

@@ -113,7 +113,7 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 		}
 	} else if plan.Coins = s.unpermitted(e.ID()); len(plan.Coins) == 0 {
 		return false
-	} else if s.permitBatches() >= maxPermitBatches {
+	} else if s.permitBatches() >= maxPermitBatches || s.mayHaveLent(*e) {
 		return true
 	}
 	e.Batch = *s.Payouts.NextBatch
@@ -121,6 +121,11 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 	b := batches.Batch{ID: e.Batch, Kind: batches.BatchEscrow, Key: e.Contract.Terms.KeyID()}
 	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Escrow: &plan})
 	return false
+}
+
+// mayHaveLent reports whether members may yet find that a lost history has paid out a cancelled loan.
+func (s *State) mayHaveLent(e Escrow) bool {
+	return e.Ending == EndCancelled && (s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()))
 }
 
 func (s *State) unpermitted(id core.AccountID) (outpoints []string) {

@@ -33,6 +33,11 @@ type State struct {
 type Host interface {
 	// Quenching reports whether a disaster recovery is in progress.
 	Quenching() bool
+	// MayLackPayouts reports whether a history that was lost in a disaster may have made payouts from a pool that the
+	// members have not voted on yet. They do so before they lift the halt that such a payout causes.
+	MayLackPayouts(pool string) bool
+	// AwaitsDebit reports whether members are voting to charge an account for such a payout.
+	AwaitsDebit(id core.AccountID) bool
 	// SparesDue reports whether a due loan is about to be repaid, or an outage has kept its borrower from repaying.
 	SparesDue(id core.AccountID, pool string) bool
 }

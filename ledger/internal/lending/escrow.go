@@ -2,6 +2,7 @@ package lending
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
@@ -17,7 +18,30 @@ type Escrowed struct {
 	Account bool // the account belongs to an escrow loan, whatever its phase
 	Secures bool // the coins are collateral, and the other fields are set
 	Sats    uint64
-	LTV, LT uint64 // bps
+	Backs   string // the pool whose debt a collection could still repay, or ""
+
+	LTV, LT, Bonus uint64 // bps
+}
+
+// owesBesideEscrow reports whether an escrow loan's account has debt for which its coins cannot be collected, such
+// as that of a reversed deposit, or what a liquidation has left.
+func (s *State) owesBesideEscrow(a accounts.Account) bool {
+	e := s.Host.Escrowed(a.ID)
+	return e.Account && slices.ContainsFunc(a.Positions, func(at accounts.Position) bool { return !at.Debt.IsZero() && at.Pool != e.Backs })
+}
+
+// payFromSuspense takes a fee from an account that cannot have supply.
+func (s *State) payFromSuspense(id core.AccountID, pool string, fee fixed.Int) core.Code {
+	if s.BarsClaims(id) {
+		return core.HasDebt
+	}
+	switch taken, code := s.ClaimUpTo(id, pool, fee); {
+	case code != core.OK:
+		return code
+	case taken != fee:
+		return core.InsufficientBalance
+	}
+	return s.OutflowDone(pool, fee)
 }
 
 // escrowPool is the pool whose price values the coins of an escrow.
@@ -30,8 +54,16 @@ func (s *State) withEscrow(id core.AccountID, legs []Leg, how pricing) []Leg {
 		return legs
 	}
 	l := s.EmptyLeg(escrowPool, how)
-	l.Supply, l.Collateral, l.LTV, l.LT = fixed.New(e.Sats), fixed.New(e.Sats), e.LTV, e.LT
+	l.Supply, l.Collateral, l.LTV, l.LT, l.escrowBonus = fixed.New(e.Sats), fixed.New(e.Sats), e.LTV, e.LT, e.Bonus
 	return append(legs, l)
+}
+
+// BonusOf returns the bonus, in bps, at which a leg's supply would be liquidated.
+func (s *State) BonusOf(l *Leg) uint64 {
+	if l.escrowBonus != 0 {
+		return l.escrowBonus
+	}
+	return s.Pools.Row(l.Pool).Param.Bonus
 }
 
 // pricedPools returns the pools whose prices decide an account's health.

@@ -18,6 +18,8 @@ type Leg struct {
 	Collateral fixed.Int // the part that counts as collateral, rounded down
 	Debt       fixed.Int // rounded up
 	LT, LTV    uint64    // bps
+
+	escrowBonus uint64 // bps; set only in the leg of an escrow
 }
 
 // CollValue is ⌊collateral·low/10^dec⌋.

@@ -253,6 +253,8 @@ func (s *State) PayFromSupply(id core.AccountID, pool string, fee fixed.Int) cor
 		return code
 	case p.Paused:
 		return core.Paused
+	case s.Host.Escrowed(id).Account:
+		return s.payFromSuspense(id, pool, fee)
 	}
 	if _, code := s.withdraw(a, p, pool, fee, false); code != core.OK {
 		return code

@@ -122,7 +122,7 @@ func (s *State) BarsClaims(id core.AccountID) bool {
 	}
 	legs, code := s.Legs(a, Generous)
 	b, err := BackingOf(legs)
-	return code == core.OK && err == nil && b.Supply.Less(b.Debt)
+	return code == core.OK && err == nil && b.Supply.Less(b.Debt) || s.owesBesideEscrow(a)
 }
 
 // Recalls reports whether a payout should come back, because it covers debt or a booked loss.
