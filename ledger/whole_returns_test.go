@@ -305,7 +305,9 @@ func (w *wholeWorld) followTokenReturns(r Result) {
 			w.reached[returnEnded(o.Return.Result)] = true
 			w.reached[reachedHeldReturn] = w.reached[reachedHeldReturn] || At(&w.s.Batches, o.Batch).Held != 0
 		case e.Name == "outflow" && o.Kind == OutflowGas && w.returns.open[address.OnNetwork(a.Chain, o.To)] != 0:
-			w.fail("a return gets gas that was not prepaid", "%+v", o)
+			if At(&w.s.Outflows, w.returns.open[address.OnNetwork(a.Chain, o.To)]).State != Cancelling { // Fees may outgrow the prepayment.
+				w.fail("a return gets gas that was not prepaid", "%+v", o)
+			}
 		case e.Name == "outflow" && o.Kind == OutflowSweep && w.returns.open[at] != 0:
 			w.fail("an address is swept during a return", "%+v", o)
 		case e.Name == "outflow-state" && e.Note == Paid.String() && o.Kind == OutflowSweep && a.Token != "":
