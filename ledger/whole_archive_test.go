@@ -67,6 +67,9 @@ func (w *wholeWorld) unarchived() *State {
 	s.ArchiveDue = math.MaxUint64
 	p := PayoutsOf(s)
 	*p.Custody.Tombstones = storage.Tombstones{}
+	for _, key := range w.escrowTombstones() {
+		p.Custody.Tombstones.Add(key)
+	}
 	for _, in := range w.archive.Inflows {
 		p.Inflows.Put(in.ID, in)
 	}

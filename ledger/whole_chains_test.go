@@ -135,6 +135,7 @@ func (w *wholeWorld) progress(ms uint64) {
 	for _, b := range w.payments() {
 		w.confirm(b, true)
 	}
+	w.serveEscrows()
 	w.heights[Bitcoin] += 6
 	w.reportBlocks()
 }
@@ -192,6 +193,10 @@ func (w *wholeWorld) transfer(to Watch, asset string, amount fixed.Int) {
 func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.Int) {
 	w.note("   %s %s arrive at %.12s (account %.6s, purpose %d)", amount, asset, to.Address, to.Account, to.Purpose)
 	w.heights[to.Chain]++
+	if to.Purpose == PurposeEscrow {
+		w.escrowCoinArrives(id, to.Address, amount)
+		return
+	}
 	if a, _ := w.s.Asset(asset); a.IsNative() {
 		at := address.OnNetwork(to.Chain, to.Address)
 		w.received[at] = Must(fixed.Add(w.received[at], amount))
@@ -539,6 +544,10 @@ func (w *wholeWorld) spendUnplanned() {
 func (w *wholeWorld) reorganise() {
 	r := pickOne(w, w.s.RecentInflows(Bitcoin)...)
 	if r.ID == "" {
+		return
+	}
+	if k, ok := pickWhere(w, w.escrows.coins, func(k *escrowCoin) bool { return k.fact.ID == r.ID }); ok {
+		w.reverseCoin(k)
 		return
 	}
 	in := At(&w.s.Inflows, r.ID)

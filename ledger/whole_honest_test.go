@@ -196,6 +196,9 @@ func (w *wholeWorld) serveHonestUsers() {
 	})
 	w.returnHonestLoan(loan.id)
 	w.returnHonestTokens(users)
+	if w.escrows.enabled {
+		w.serveHonestEscrow()
+	}
 }
 
 // ampleDeposit is so large that liquidity and outflow caps suffice for the honest users and for

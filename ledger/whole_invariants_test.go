@@ -80,6 +80,7 @@ func (w *wholeWorld) checkInvariants() {
 	w.checkDefects()
 	w.checkReturns()
 	w.checkReturningAddresses()
+	w.checkEscrowCoins()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}

@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"maps"
 	"slices"
+	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -56,7 +57,7 @@ func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
 			if _, err := ExplainLiquidation(Must(ParseLiquidation(e.Note))); err != nil {
 				w.fail("a liquidation cannot be explained", "%v", err)
 			}
-			w.checkNothingLeftToBook(e.Account)
+			w.checkNothingLeftToBook(e.Account, booked[e.Account], before)
 		case EventLossRecovered:
 			if !slices.Contains(w.defaulted, e.Account) || At(&w.s.Accounts, e.Account).Indebted() {
 				w.fail("funds are recovered without a loss, or before the debt", "%+v", e)
@@ -101,9 +102,14 @@ func (w *wholeWorld) usd(pool string, amount fixed.Int) fixed.Int {
 }
 
 // transitValue returns the value of an account's funds in transit: of those that must cover its debt,
-// and of all that may. The two differ by the deposits that may not be worth their sweep.
-func (w *wholeWorld) transitValue(id AccountID) (least, most fixed.Int) {
+// and of all that may. The two differ by the deposits that may not be worth their sweep. An escrow's account
+// has no supply, so only the assets that it owes or has just lost count.
+func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fixed.Int) {
 	add := func(pool string, amount fixed.Int, certain bool) {
+		owed := !At(&w.s.Accounts, id).Position(pool).Debt.IsZero() || slices.ContainsFunc(lost, func(bad BadDebt) bool { return bad.Pool == pool })
+		if !owed && Has(&w.s.Escrows, id) {
+			return
+		}
 		if most = AddCapped(most, w.usd(pool, amount)); certain {
 			least = AddCapped(least, w.usd(pool, amount))
 		}
@@ -153,15 +159,16 @@ func (w *wholeWorld) checkBooking(id AccountID, lost []BadDebt) {
 	if queued := QueuedOf(&lending.QueuedPayouts{}, w.s, At(&w.s.Accounts, id)); len(queued) > 0 {
 		w.fail("a loss is booked before a queued payout is refunded", "%+v", queued)
 	}
-	if least, _ := w.transitValue(id); withSlack(w.debtValue(id)).Less(least) {
+	if least, _ := w.transitValue(id, lost...); withSlack(w.debtValue(id)).Less(least) {
 		w.fail("debt that funds in transit cover is booked", "%s owes %s and awaits %s", id, w.debtValue(id), least)
 	}
 	w.reached[reachedCoveredDebt] = w.reached[reachedCoveredDebt] || At(&w.s.Accounts, id).Indebted()
 }
 
 // checkNothingLeftToBook is the rest of laws 1 and 2: once the last supply is seized, funds in transit
-// postpone only their own value, at the prices of their first assessment.
-func (w *wholeWorld) checkNothingLeftToBook(id AccountID) {
+// postpone only their own value, at the prices of their first assessment. Supply that is not final counts
+// with its value before the booking, because what it loses with the other lenders is left to the next assessment.
+func (w *wholeWorld) checkNothingLeftToBook(id AccountID, lost []BadDebt, before map[string]Pool) {
 	if w.hasCollateral(id, fixed.Int{}) {
 		return
 	}
@@ -170,9 +177,32 @@ func (w *wholeWorld) checkNothingLeftToBook(id AccountID) {
 		p := At(&w.s.Prices, e.Pool)
 		return !e.High.IsZero() && (p.Low != e.Low || p.High != e.High || p.Suspect != 0)
 	})
-	if _, most := w.transitValue(id); withSlack(most).Less(w.debtValue(id)) && (!repriced || most.IsZero()) {
+	_, most := w.transitValue(id)
+	for _, bad := range lost {
+		fall := LessOrZero(before[bad.Pool].SupplyIndex, At(&w.s.Pools, bad.Pool).SupplyIndex)
+		most = AddCapped(most, w.usd(bad.Pool, Must(fixed.MulDivCeil(LendingOf(w.s).SupplyShares(id, bad.Pool), fall, fixed.Ray))))
+	}
+	if withSlack(most).Less(w.debtValue(id)) && (!repriced || most.IsZero()) {
 		w.fail("a loss is not booked with the last seizure", "%s owes %s and awaits %s", id, w.debtValue(id), most)
 	}
+}
+
+// A borrower's deposit that is not final covers debt, and loses value when the rest of that debt is shared.
+func TestLossOfABorrowersOwnSupplyIsBookedNext(t *testing.T) {
+	NeedsRules(t, 4)
+	playFailingLoan(t, custody.BtcAsset, "eth", func(l failingLoan) {
+		l.fallTo(10)
+		l.send(l.debt, 50_000)
+		l.accepted("liquidation", l.seize(l.collateral))
+		uncovered := func() fixed.Int {
+			return LessOrZero(l.debtValue(l.borrower.id), l.usd(l.debt, l.balance(l.borrower.id, l.debt)))
+		}
+		left := uncovered()
+		l.pass(16_000)
+		if dollar := fixed.New(1e8); left.Less(Must(fixed.Mul(dollar, fixed.New(300)))) || Must(fixed.Mul(dollar, fixed.New(5))).Less(uncovered()) {
+			l.fail("the rest of a loss is not booked", "%s were left, and %s are", left, uncovered())
+		}
+	})
 }
 
 // checkPayers is law 2: lenders pay last, by the index, and nothing is left for a later deposit to bear.

@@ -302,7 +302,7 @@ func (w *wholeWorld) advanceEpoch() {
 	}
 	for _, id := range Keys(&s.Live) {
 		b := At(&s.Batches, id)
-		if b.Kind == BatchPay || b.Done {
+		if b.MovesFunds() || b.Done {
 			continue
 		}
 		speakers := []MemberID{w.member()}

@@ -128,7 +128,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	if r.frozenRules != 0 {
 		version, check = r.frozenRules, (*wholeWorld).checkDefects
 	}
-	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))])
+	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))], r.seed%5 < 2)
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -182,6 +182,9 @@ func (w *wholeWorld) drawOperations() []wholeOperation {
 	operations := slices.Clone(wholeTopics[0])
 	if w.network.kind != "" {
 		operations = append(operations, wholeNetworkTopic...)
+	}
+	if w.escrows.enabled {
+		operations = append(operations, wholeEscrowTopic...)
 	}
 	for _, i := range w.rng.Perm(len(wholeTopics) - 1)[:pickOne(w, 2, 3, 3, 5)] {
 		for _, op := range wholeTopics[1+i] {

@@ -52,6 +52,7 @@ type wholeWorld struct {
 
 	network wholeNetwork
 	returns wholeReturns
+	escrows wholeEscrows
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
@@ -88,11 +89,12 @@ var wholeSigner = Cluster{ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)),
 
 // newWholeWorld draws a genesis under the given rules.
 func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
-	return newWholeWorldWith(rng, version, reached, "")
+	return newWholeWorldWith(rng, version, reached, "", false)
 }
 
-// newWholeWorldWith is newWholeWorld with a further EVM network in the catalog, unless its kind is empty.
-func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string) *wholeWorld {
+// newWholeWorldWith is newWholeWorld with a further EVM network in the catalog, unless its kind is empty, and
+// perhaps with escrow loans.
+func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string, escrows bool) *wholeWorld {
 	version = InitialRules(version)
 	w := &wholeWorld{
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
@@ -106,6 +108,9 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 	}
 	g := w.catalog
 	g.Version = version
+	if escrows {
+		w.addEscrows(&g)
+	}
 	g.Chains = slices.DeleteFunc(slices.Clone(g.Chains), func(c ChainParam) bool {
 		return Numbered(c.Name) && (version < 2 || w.oneIn(3)) || c.Kind != "" && (version < EVMNetworks.Since() || w.oneIn(4))
 	})
@@ -133,6 +138,9 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 		w.assets = append(w.assets, g.Assets[i].ID)
 	}
 	w.preferNetworks()
+	if escrows {
+		w.preferEscrowAssets()
+	}
 	w.note("genesis: rules %d, %d members, %d chains, network %q; users deal in %v", version, g.Epoch.N(), len(g.Chains), kind, w.assets)
 	return w
 }
@@ -223,7 +231,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
-	complete := w.unarchived()
+	complete, checkEscrows := w.unarchived(), w.watchEscrows()
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
@@ -233,6 +241,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	w.checkArchiving(complete, raw, r)
 	w.checkPlans(r)
 	w.followTokenReturns(r)
+	checkEscrows(r)
 	if books {
 		w.checkLosses(pools, r)
 	}
@@ -311,7 +320,8 @@ func (w *wholeWorld) attest(kind Kind, body any) {
 // intent completes a user's request with its account, signer, nonce and expiry.
 func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 	c.Account, c.Signer, c.Cluster, c.Expires = Must(core.HexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
-	if a := At(&w.s.Accounts, u.id); c.Action != address.ActionOpenAccount && c.Action != address.ActionOpenLoan && len(a.Wallets) > 0 {
+	opens := []string{address.ActionOpenAccount, address.ActionOpenLoan, address.ActionOpenEscrow}
+	if a := At(&w.s.Accounts, u.id); !slices.Contains(opens, c.Action) && len(a.Wallets) > 0 {
 		c.Nonce, c.Signer = a.Nonce, Must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
 	}
 	scheme := func(wallet address.CAIP10) string {
