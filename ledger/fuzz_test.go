@@ -2,6 +2,7 @@ package ledger_test
 
 import (
 	"encoding/hex"
+	"slices"
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
@@ -78,11 +79,16 @@ func FuzzApply(f *testing.F) {
 			f.Add(Marshal(Command{Attestation: NewAttestation(c.Keys[0], s.Cluster, 1<<40, fact.kind, fact.body)}), uint8(stage))
 		}
 	}
+	stages = append(stages, escrowStages(f, len(stages))...)
+	earliest := map[Hash]*State{}
+	for _, s := range slices.Backward(stages) {
+		earliest[s.Cluster] = s
+	}
 	f.Fuzz(func(t *testing.T, raw []byte, stage uint8) {
 		was := stages[int(stage)%len(stages)]
 		s, again := was.View(), was.View()
 		r := s.ExecuteWith(raw, always(true))
-		if other := again.ExecuteDecoded(raw, stages[0].Decode(raw), always(true)); other.Header != r.Header || s.Head != again.Head {
+		if other := again.ExecuteDecoded(raw, earliest[was.Cluster].Decode(raw), always(true)); other.Header != r.Header || s.Head != again.Head {
 			t.Fatalf("two answers: %s and %s", r.Code, other.Code)
 		}
 		if r.Code == Broken || s.OutflowsHalt != was.OutflowsHalt {
@@ -109,4 +115,43 @@ func FuzzApply(f *testing.F) {
 			t.Fatalf("%s changed more than a number", r.Code)
 		}
 	})
+}
+
+// escrowStages takes an escrow loan from its opening to a permit after its collection. It returns the states on the
+// way, and adds the entries that they await as seeds, with stage numbers from first on.
+func escrowStages(f *testing.F, first int) (stages []*State) {
+	c, lender, borrower := Lent(f, Soon, WithEscrows)
+	if !c.State.OffersEscrow() {
+		return nil
+	}
+	l := &escrowLoan{Cluster: c, id: EscrowOf(c, borrower, 0), lender: lender, borrower: borrower}
+	seed := func(commands ...Command) {
+		for _, cmd := range commands {
+			f.Add(Marshal(cmd), uint8(first+len(stages)))
+		}
+		stages = append(stages, c.State.Frozen())
+	}
+	attested := func(kind Kind, body any) Command {
+		return Command{Attestation: NewAttestation(c.Keys[0], c.State.Cluster, 1<<40, kind, body)}
+	}
+	signed := func() Command {
+		c.Tick(1000)
+		return attested(KindEscrowSigned, Must(c.EscrowSignatures(l.id)))
+	}
+	seed(Command{Intent: borrower.Sign(c.EscrowText(borrower, 0))})
+	l.wantCode(l.open(0), OK)
+	seed(attested(KindInflow, c.EscrowCoin(l.id, 1e8)), attested(KindCosign, c.Acknowledgment(l.id, 0)))
+	l.grant()
+	l.price(33_000)
+	seed(Command{Intent: lender.Sign(c.Text(lender, c.LiquidateEscrow(l.id)))}, attested(KindReversed, ReversedFact{ID: l.anchor.ID, Block: l.anchor.Block}))
+	l.wantCode(l.liquidate(), OK)
+	l.fund(200_000)
+	c.Some(1, KindCosign, c.Cosignature(l.id, 1))
+	seed(attested(KindCosign, c.Cosignature(l.id, 2)))
+	l.cosign()
+	txid := c.Escrow(l.id).Collection.TxID
+	seed(signed(), attested(KindForeign, ForeignFact{Chain: Bitcoin, Resource: l.anchor.ID, TxID: txid, Height: l.tip(), Block: "b"}))
+	l.spend(l.anchor.ID, txid)
+	seed(signed())
+	return stages
 }

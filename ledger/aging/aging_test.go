@@ -14,7 +14,7 @@ import (
 )
 
 func funded(t *testing.T) (*ledgertest.Cluster, ledger.AccountID) {
-	c := ledgertest.Running(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules })
+	c := ledgertest.Running(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules }, ledgertest.WithEscrows)
 	donor := c.Open(ledgertest.ETHWallet(1))
 	c.Deposit(donor, "btc", ledger.PurposeSupply, "100000000")
 	c.Mine(ledger.Bitcoin, 12)
@@ -49,6 +49,30 @@ func TestGeneratedAccountsLoadAndCanWithdraw(t *testing.T) {
 	}
 	c.Refresh()
 	c.Accepts(user, c.Payout(address.ActionWithdraw, "btc", "1000000", ledgertest.PayeeBTC(1), "10000"))
+}
+
+func TestAnAgedStateGrantsAnEscrowLoan(t *testing.T) {
+	c, donor := funded(t)
+	c.Deposit(donor, ledgertest.USDTPool, ledger.PurposeSupply, "100000000000")
+	borrower := ledgertest.BTCWallet(2)
+	if err := errors.Join(aging.AddAccounts(c.State, donor, []address.CAIP10{borrower.ID}), aging.AddArchived(c.State, 1_000)); err != nil {
+		t.Fatal(err)
+	}
+	c.Restart()
+	c.Refresh()
+	if code := c.Run(ledger.Command{Intent: borrower.Sign(c.EscrowText(borrower, 0))}); code != ledger.OK {
+		t.Fatal(code)
+	}
+	id := ledgertest.EscrowOf(c, borrower, 0)
+	c.All(ledger.KindInflow, c.EscrowCoin(id, 100_000_000))
+	for i := range 2 {
+		c.Some(1, ledger.KindCosign, c.Acknowledgment(id, i))
+	}
+	c.Tick(1_000)
+	c.Settle()
+	if e := c.Escrow(id); e.Phase != ledger.EscrowActive || c.StateOf(e.Outflow) != ledger.Paid {
+		t.Errorf("the escrow is %s %s, and its payout %s", e.Phase, e.Code, c.StateOf(e.Outflow))
+	}
 }
 
 func TestAnExistingAccountIsNotOverwritten(t *testing.T) {

@@ -62,13 +62,16 @@ func (c *coverage) add(s *ledger.State, st Step, res ledger.Result) {
 }
 
 // planned describes the payments that the newest log entry planned: the chain, the kind of attempt and the kind of
-// outflow. Only transactions that a member would sign count.
+// outflow, or what is signed for an escrow. Only transactions that a member would sign count.
 func planned(s *ledger.State, plans []Plan) (attempts []string) {
 	for _, p := range plans {
+		b, _ := s.Batches.Get(p.Batch)
+		if b.Kind == ledger.BatchEscrow && !p.Refused {
+			attempts = append(attempts, map[bool]string{true: "escrow permit", false: "escrow collection"}[b.Newest().Escrow.TxID == ""])
+		}
 		if len(p.Bytes) == 0 || p.Refused {
 			continue
 		}
-		b, _ := s.Batches.Get(p.Batch)
 		o, _ := s.Outflows.Get(b.Outflows[0])
 		a := b.Newest()
 		attempts = append(attempts, b.Chain+" "+a.Kind.String(), b.Chain+" "+o.Kind.String())
@@ -172,11 +175,11 @@ var versions = map[uint64]known{
 	},
 	// Version 4 is open. Add what it introduces here; its logs are recorded when it is released.
 	4: {
-		actions:   []string{address.ActionRefillFloat, address.ActionReturnToken},
+		actions:   []string{address.ActionRefillFloat, address.ActionReturnToken, address.ActionOpenEscrow},
 		schemes:   []string{address.SchemeICDelegation},
-		kinds:     []ledger.Kind{ledger.KindKeyNotice, ledger.KindConflict},
+		kinds:     []ledger.Kind{ledger.KindKeyNotice, ledger.KindConflict, ledger.KindCosign, ledger.KindEscrowSigned},
 		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury, ledger.ProposeDebit},
-		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return"},
+		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return", "escrow permit", "escrow collection"},
 		upgrades:  []uint64{1, 2, 3},
 	},
 }

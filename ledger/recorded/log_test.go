@@ -51,9 +51,9 @@ type Step struct {
 type Plan struct {
 	Batch   uint64   `cbor:"1,keyasint"`
 	Attempt uint64   `cbor:"2,keyasint"`
-	Bytes   []byte   `cbor:"3,keyasint"`           // unsigned transaction; empty for a test signature or if unbuildable
+	Bytes   []byte   `cbor:"3,keyasint"`           // unsigned transaction; empty for a test signature, an escrow, or if unbuildable
 	Digests [][]byte `cbor:"4,keyasint"`           // what each key signs: a digest, or the whole message on Solana and ICP
-	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend rejects it
+	Refused bool     `cbor:"5,keyasint,omitempty"` // VerifySpend or VerifyEscrow rejects it
 }
 
 // place is the position after a number of entries of a log.

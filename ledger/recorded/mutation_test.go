@@ -21,6 +21,7 @@ var mutation = flag.Bool("mutation", false, "measure which version checks the di
 // mustNotice are version checks that decide amounts of money and that the recorded logs miss. Each
 // feature must be noticed too.
 var mustNotice = []string{
+	"escrow_loan.go escrowAttestation: x.s.Has(core.Escrows)",          // the attestations of escrow loans
 	"inflow.go inflow: s.Version >= 3",                                 // the credited account
 	"internal/lending/health.go Leg: s.Version >= 3",                   // collateral value
 	"internal/lending/health.go Quote: s.Version >= 3",                 // collateral value

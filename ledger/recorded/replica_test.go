@@ -84,13 +84,20 @@ func (r *replica) plans() []Plan {
 	for id, planned := range r.s.Live.All() {
 		b, _ := r.s.Batches.Get(id)
 		a := b.Newest()
-		if planned != r.s.Height || b.Kind != ledger.BatchPay && b.Kind != ledger.BatchTest {
+		if planned != r.s.Height || !b.MovesFunds() && b.Kind != ledger.BatchTest {
 			continue
 		}
 		p := Plan{Batch: b.ID, Attempt: a.K}
-		if b.Kind == ledger.BatchTest {
+		switch b.Kind {
+		case ledger.BatchTest:
 			p.Digests = [][]byte{slices.Clone(b.Digest[:])}
-		} else {
+		case ledger.BatchEscrow:
+			signing, err := r.s.VerifyEscrow(b.ID, a.K)
+			p.Refused = err != nil
+			for _, d := range signing.Digests {
+				p.Digests = append(p.Digests, d[:])
+			}
+		default:
 			r.build(&p, b.Chain, a)
 		}
 		plans = append(plans, p)
