@@ -144,7 +144,16 @@ func (a *auditor) chains() error {
 	}
 	for _, c := range a.s.listing.Chains {
 		a.read(c.Name, a.s.chain(c.Name).Payments())
+	}
+	escrowed, err := a.escrowSpends()
+	if err != nil {
+		return err
+	}
+	for _, c := range a.s.listing.Chains {
 		for id, t := range a.txs[c.Name] {
+			if escrowed[id] {
+				continue
+			}
 			for _, p := range t.pays {
 				if why, ours := a.own[c.Name+"/"+p.To]; ours {
 					if c.Name == ledger.Bitcoin && why != ledger.PurposeVault {
@@ -725,7 +734,7 @@ func (a *auditor) atRest() error {
 			return fmt.Errorf("%s received %s, PAID %s", to, got, owed)
 		}
 	}
-	wrong := []error{a.custody(ledger.Bitcoin, "btc"), a.coins(), a.vaults(), a.returnsEnded()}
+	wrong := []error{a.custody(ledger.Bitcoin, "btc"), a.coins(), a.vaults(), a.returnsEnded(), a.escrowsAtRest()}
 	for _, chain := range a.s.networks() {
 		wrong = append(wrong, a.custody(chain, tokenOf(chain)), a.floats(chain))
 	}

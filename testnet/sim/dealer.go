@@ -53,6 +53,9 @@ func (d *dealer) sign(r tss.Request) tss.Signature {
 	child.SetBytes(&secret)
 	tweak.SetBytes(&r.Tweak)
 	child.Add(&tweak)
+	if r.Kind == tss.Frost {
+		return signSchnorr(&child, r.Digest)
+	}
 	z.SetByteSlice(r.Digest)
 	for i := 0; ; i++ {
 		nonce := sha256.Sum256(fmt.Appendf(nil, "nonce %x %d %d", secret, d.drawn, i))

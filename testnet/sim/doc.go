@@ -11,6 +11,9 @@
 // A run can also have a rollup, whose token has the same address as the one on Ethereum. Its data fee
 // moves and its sequencer has outages. Clients then also ask for unlisted tokens to be returned.
 //
+// In a run with escrow loans, clients also borrow against coins at addresses of their own, and release them with
+// permits. Three guardians co-sign collections, and fall silent at times. These transactions pass Bitcoin's script engine.
+//
 // Runs are deterministic. The same seed produces the same log, so a seed and a step number identify
 // a failure. After every log entry and every block, an auditor compares the chains and the ledger
 // with its own records. The run also fails if one replica differs from the others by a single byte.

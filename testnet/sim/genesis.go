@@ -125,6 +125,9 @@ func (s *sim) found() {
 		Params: p,
 	}
 	s.genesis.Chains[0].Taproot = s.genesis.Version >= 2 && s.cfg.Seed%3 != 1
+	if s.cfg.Escrows {
+		s.offerEscrows()
+	}
 	twoChains := s.genesis
 	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
 		s.listNumbered(eth)

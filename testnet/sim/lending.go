@@ -31,21 +31,22 @@ func (s *sim) runLiquidator() {
 	if !holds {
 		collateral.Pool = debt.Pool // The request can only write the debt off.
 	}
-	var (
-		richest *client
-		most    fixed.Int
-	)
-	for _, c := range s.clients {
-		acc, _ := m.state.Accounts.Get(c.account)
-		idle := c.until <= s.step || acc.Nonce > c.nonce
-		if own := positionIn(m.state, c.account, debt.Pool); idle && c.account != borrower && most.Less(own.Supplied) {
-			richest, most = c, own.Supplied
-		}
-	}
-	if richest != nil {
+	if richest, most := s.richestIdle(m.state, debt.Pool, borrower); richest != nil {
 		acc, _ := m.state.Accounts.Get(richest.account)
 		richest.liquidate(s, m.state, acc, borrower, debt, collateral, most)
 	}
+}
+
+// richestIdle returns the largest supplier of a pool that awaits no answer and is not the borrower, or nil.
+func (s *sim) richestIdle(v *ledger.State, pool string, borrower ledger.AccountID) (richest *client, most fixed.Int) {
+	for _, c := range s.clients {
+		acc, _ := v.Accounts.Get(c.account)
+		idle := c.until <= s.step || acc.Nonce > c.nonce
+		if own := positionIn(v, c.account, pool); idle && c.account != borrower && most.Less(own.Supplied) {
+			richest, most = c, own.Supplied
+		}
+	}
+	return richest, most
 }
 
 // anyPosition picks one of an account's positions for which amount is not zero.

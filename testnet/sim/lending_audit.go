@@ -43,12 +43,18 @@ func (a *auditor) observe(raw []byte) *observed {
 	return &observed{Command: r.Command, account: id, before: a.s.reference.View()}
 }
 
-// lending audits the liquidations, bonds and simple loans in the result of a command.
+// lending audits the liquidations, bonds, simple loans and escrow loans in the result of a command.
 func (a *auditor) lending(o *observed, r ledger.Result) (err error) {
 	if o != nil && r.Code == ledger.OK {
 		switch o.Action {
 		case address.ActionLiquidate:
-			err = a.liquidated(o, r.Events)
+			if a.escrowLoan(hex.EncodeToString(o.Borrower[:])) != nil {
+				err = a.escrowSeized(o)
+			} else {
+				err = a.liquidated(o, r.Events)
+			}
+		case address.ActionOpenEscrow:
+			err = a.escrowOpened(o)
 		case address.ActionLockBond:
 			err = a.bondLocked(o)
 		case address.ActionReleaseBond:
@@ -58,7 +64,7 @@ func (a *auditor) lending(o *observed, r ledger.Result) (err error) {
 		}
 	}
 	for _, e := range r.Events {
-		err = errors.Join(err, a.loanEvent(e))
+		err = errors.Join(err, a.loanEvent(e), a.escrowEvent(e))
 	}
 	return err
 }

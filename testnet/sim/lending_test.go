@@ -8,21 +8,23 @@ import (
 )
 
 // Every lending action succeeds at least once and passes the audit. The first run lists Solana
-// and the Internet Computer by vote.
+// and the Internet Computer by vote, and has escrow loans.
 func TestLending(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("a write-off needs a run of full length")
 	}
-	configs := []Config{{Seed: 2, Steps: *steps, lending: true}}
+	configs := []Config{{Seed: 2, Steps: *steps, Escrows: true, lending: true}}
 	for i := range uint64(max(*seeds-2, 0)) { // only when more seeds than the default are requested
 		configs = append(configs, Config{Seed: *first + 200 + i, Steps: *steps, lending: true})
 	}
 	cover(t, configs, func(all Totals) map[string]int {
+		t.Logf("%+v", all.Escrows)
 		return map[string]int{
 			"liquidation": all.Liquidations, "write-off": all.WriteOffs, "locked bond": all.BondsLocked, "listing": all.Listed,
 			"opened loan": all.LoansOpened, "granted loan": all.LoansGranted, "returned loan": all.LoansReturned,
 			"request beyond the maximum LTV": all.Codes[ledger.MaxLTV],
+			"repaid escrow loan":             all.EscrowsRepaid, "release": all.Releases, "collection": all.Collections,
 		}
 	})
 }

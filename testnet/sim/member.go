@@ -81,6 +81,7 @@ type memory struct {
 	gaveUp   []ledger.GaveUp
 	proven   []ledger.Blame // what it verified against traitors
 	unshared []*share
+	relaying []ledger.Cosign // what guardians have handed to it
 	raws     map[inputKey]chains.Raw
 	free     map[ledger.Generation]uint64 // height since which the ledger lets it be wiped
 }
@@ -259,7 +260,7 @@ func (m *member) attest() {
 	w := plan.World{
 		Self: m.id, Clock: m.clock(), Prices: m.prices, Seen: m.seen, Ready: m.disk.ready, Tests: m.tests(), GaveUp: m.gaveUp,
 		FeeEveryMillis: 20_000, Said: m.disk.said, Wiped: m.disk.wiped, CaughtUp: m.s.log.size()-int(m.state.Height) < 8, Vouched: true,
-		Balances: m.weighed, Blames: m.proven,
+		Balances: m.weighed, Blames: m.proven, EscrowSigned: m.escrowSignatures(),
 	}
 	if o := m.state.Opening; o != nil {
 		w.Flip = m.certificateOf(o.Height)
@@ -280,7 +281,7 @@ func (m *member) attest() {
 	if m.liar && m.seated() && m.state.Epoch().Number > 0 {
 		said = m.lie(said)
 	}
-	said = append(said, m.decide()...)
+	said = slices.Concat(said, m.decide(), m.relay())
 	for _, st := range plan.Bundle(m.state, said) {
 		m.disk.seq = max(m.disk.seq, seat.Seq) + 1
 		a := ledger.NewAttestation(m.key, m.state.Cluster, m.disk.seq, st.Kind, st.Body)

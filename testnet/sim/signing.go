@@ -300,6 +300,11 @@ func (m *member) request(b ledger.Batch, a ledger.Attempt, at inputKey, turn uin
 		}
 		r.Tweak = child.Delta
 	}
+	if b.Kind == ledger.BatchEscrow {
+		if err := m.forEscrow(&r, b, in[at.input], spends); err != nil {
+			return r, err
+		}
+	}
 	if in[at.input].Message != nil {
 		r.Digest = in[at.input].Message
 	}
@@ -376,6 +381,11 @@ func (s *sim) finish(ss *session) {
 		s.rep.Aborted++
 		lucky.kill()
 		return
+	}
+	if b, _ := s.reference.Batches.Get(ss.key.batch); b.Kind == ledger.BatchEscrow {
+		if err := s.auditor.escrowSigned(b); err != nil {
+			s.fail("auditor: %w", err)
+		}
 	}
 	sig := signature{ss.key, s.dealer.sign(ss.req)}
 	s.rep.Signatures++
@@ -500,6 +510,10 @@ func (m *member) takeSignature(sig signature) bool {
 	if !ok {
 		return false
 	}
+	if b.Kind == ledger.BatchEscrow {
+		m.takeEscrowSignature(b, a, sig)
+		return true
+	}
 	curve, digest, pub := ledger.CurveSecp256k1, b.Digest, []byte(nil)
 	if b.Kind == ledger.BatchTest {
 		if b.Key == ledger.KeyEd255191 {
@@ -550,6 +564,7 @@ func (m *member) broadcast() {
 	if !m.s.chance(20) {
 		return
 	}
+	m.broadcastCollections()
 	for _, b := range plan.Broadcasts(m.state) {
 		for _, a := range b.Attempts {
 			if !m.up {

@@ -33,11 +33,14 @@ type Config struct {
 	// Only the runs that have one return unlisted tokens, so the others keep their logs.
 	Rollup string
 
+	Escrows bool // the genesis offers escrow loans, and clients take them
+
 	votes    float64  // how often members vote, percent of steps; 0: now and then
 	patience int      // calm steps to come to rest in; 0: restSteps
 	lending  bool     // faults are rare, clients are busy, and Bitcoin crashes for the last 40 % of the steps
 	untold   bool     // no member's chain tells what custody holds
 	robbed   bool     // a test takes coins away: an asset may be halted for it
+	refusing bool     // the guardians sign no collection
 	mistakes mistakes // planted ones, for proving that they are found
 
 	at func(p point, m *member, batch uint64) // a test that kills at a point of a payment; nil: none does
@@ -100,6 +103,7 @@ type Report struct {
 	Twice, Vanished                            int // payouts that the chains show more often than the ledger calls PAID, or less often
 	Lending
 	Networks
+	Escrows
 	Listed int // chains and assets that votes listed
 	Codes  map[ledger.Code]int
 	Head   ledger.Hash
@@ -135,6 +139,7 @@ type Totals struct {
 // Add takes in one run more.
 func (t *Totals) Add(r Report) {
 	t.Runs++
+	t.add(r.Escrows)
 	if t.Codes == nil {
 		t.Codes = map[ledger.Code]int{}
 	}
@@ -214,6 +219,7 @@ type sim struct {
 	numbered  []*numbered // Solana and the Internet Computer, where the run has them
 	pools     []string    // in the order of the ledger's
 	world     world
+	escrows   escrowWorld
 	clients   []*client
 	auditor   *auditor
 	weighed   map[string]uint64 // by asset: when the newest balance that counted was asked for
@@ -297,6 +303,7 @@ func (s *sim) turn() {
 	}
 	s.runKeygens()
 	s.runSessions()
+	s.runEscrows()
 	if !s.rest {
 		s.runClients()
 		if s.cfg.lending {
