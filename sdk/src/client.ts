@@ -9,9 +9,9 @@ import { type Asset, inCoins } from './coins.js'
 import { maxFeeOnTop } from './fee.js'
 import { noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
-import { allAddresses, isEvm, isFurtherNetwork } from './networks.js'
+import { isEvm, isFurtherNetwork } from './networks.js'
 import { signerOn, withScheme } from './signer.js'
-import { type Action, accountId, type Command, type Fields, type Grammar, loanId, render, textId } from './text.js'
+import { type Action, accountId, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
 import { type Turn, Turns } from './turns.js'
 
@@ -291,7 +291,7 @@ export function vouch(c: Coffer, node: string): Promise<void> {
 const maxRetrySeconds = 5
 
 /** Calls the nodes, and retries once after the wait that an overloaded node requests. */
-async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
+export async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
   try {
     return await askInTurn(c, path, call)
   } catch (e) {
@@ -394,7 +394,7 @@ export async function confirmAsset(c: Coffer, asset: Asset): Promise<void> {
  * Fails if a node denies that an account has an address, unless two nodes confirm it. An address can be derived correctly and still be
  * unwatched: the account may never have been opened, or the cluster may not use Taproot. Nodes that are down do not delay a repayment.
  */
-export async function confirmWatched(c: Coffer, id: string, isAddress: (named: Schemas['Address']) => boolean): Promise<void> {
+export async function confirmWatched(c: Coffer, id: string, hasAddress: (account: Schemas['Account']) => boolean): Promise<void> {
   if (c.nodes.length === 1) return
   for (let tries = 0; ; tries++) {
     let [confirming, denying] = [0, 0]
@@ -402,7 +402,7 @@ export async function confirmWatched(c: Coffer, id: string, isAddress: (named: S
       await vouch(c, node)
       // Without minIndex, because a node that reported a false log index could silence the others with it.
       const known = await found(fetchOnce<Schemas['Account']>(c.link, node, `/v1/accounts/${id}`, {}))
-      if (known && allAddresses(known).some(isAddress)) confirming++
+      if (known && hasAddress(known)) confirming++
       else denying++
       if (confirming < 2) throw new Error('not confirmed yet')
     })
@@ -417,6 +417,7 @@ export async function confirmWatched(c: Coffer, id: string, isAddress: (named: S
 interface Listed {
   accounts: string[]
   loans?: string[]
+  escrows?: string[]
 }
 
 const accountIds = (ids: unknown): string[] =>
@@ -426,7 +427,7 @@ const accountIds = (ids: unknown): string[] =>
 async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
   const [wallet, since] = [encodeURIComponent(signer), `minIndex=${c.link.seen}`]
   const list = (await found(get(`/v1/wallets/${wallet}?${since}`), 'UNKNOWN_PATH')) as Listed | undefined
-  if (list) return { accounts: accountIds(list.accounts), loans: accountIds(list.loans) }
+  if (list) return { accounts: accountIds(list.accounts), loans: accountIds(list.loans), escrows: accountIds(list.escrows) }
   const search = (await found(get(`/v1/search?q=${wallet}&${since}`), 'UNKNOWN_PATH')) as Schemas['Finds'] | undefined
   return { accounts: accountIds(search?.finds.filter(f => f.kind === 'wallet' && f.id === signer).map(f => f.account)) }
 }
@@ -437,6 +438,8 @@ export interface WalletAccounts {
   accounts: string[]
   /** Its simple loans, in the order of their nonces. Undefined if the node is too old to list them: use `loansOf` then. */
   loans: string[] | undefined
+  /** Its escrow loans, in the order of their nonces. It is absent if there are none. */
+  escrows?: string[]
 }
 
 /** The most nonces among which a node looks for a wallet's loans. */
@@ -449,18 +452,22 @@ const maxLoanNonce = 8192
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
   const own = accountOf(c, wallet)
-  const { accounts, loans } = await listed(c, wallet, path => ask(c, path, { signal }))
+  const { accounts, loans, escrows = [] } = await listed(c, wallet, path => ask(c, path, { signal }))
   const linked = accounts.find(id => id !== own)
   if (linked) await confirmLink(c, wallet, linked, accounts.includes(own), signal)
-  return { accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])], loans: loans && derivable(c, wallet, loans) }
+  return {
+    accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])],
+    loans: loans && derivable(c, wallet, loans),
+    ...(escrows.length > 0 && { escrows: derivable(c, wallet, escrows, escrowId) }),
+  }
 }
 
 /** Returns the IDs that belong to the wallet's loans, in the order of their nonces. */
-function derivable(c: Coffer, wallet: string, ids: string[]): string[] {
+function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanId): string[] {
   const unchecked = new Set(ids)
   const derived: string[] = []
   for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
-    const id = loanId(c.pin.cluster, wallet, BigInt(nonce))
+    const id = idOf(c.pin.cluster, wallet, BigInt(nonce))
     if (unchecked.delete(id)) derived.push(id)
   }
   return derived
@@ -563,8 +570,8 @@ export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & 
   /** Another program's request that precedes this one and is still pending. The SDK tracks its own requests. */
   after?: Prepared
   /**
-   * For Borrow, Withdraw and Open loan: adds the maximum fee to the amount, so that the recipient gets at least `amount`. They also get
-   * the part of the maximum fee that is not needed. A payment link with an amount implies this.
+   * For Borrow, Withdraw, Open loan and Open escrow: adds the maximum fee to the amount, so that the recipient gets at least `amount`.
+   * They also get the part of the maximum fee that is not needed. A payment link with an amount implies this.
    */
   feeOnTop?: boolean
 }
@@ -597,22 +604,26 @@ export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSi
   }
 }
 
+/** Whether an action opens a loan with an account of its own. */
+const opensLoan = (action: Action): boolean => action === 'Open loan' || action === 'Open escrow'
+
 async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSignal): Promise<Omit<Prepared, 'preview'> & { turn: Turn }> {
   const { after, account: named, ...rest } = asked
   await settle(c, signer, asked.action, signal)
-  const opens = asked.action === 'Open account' || asked.action === 'Open loan'
+  const opens = asked.action === 'Open account' || opensLoan(asked.action)
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
   const { seen } = c.link
   const [fields, cluster, wallet] = await Promise.all([
     completed(c, rest as unknown as Record<string, unknown>, owner, signal),
     ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
-    asked.action === 'Open loan' ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
+    opensLoan(asked.action) ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
   ])
   const several = /^bip122:[^:]+:(bc|tb|bcrt)1q[a-z0-9]{58}$/.test(signer) // P2WSH
   const void_ = Date.parse((several ? cluster.expireAfterOfSeveral : cluster.expireAfter) ?? '') || 0
   const now = Date.parse(cluster.ledgerTime)
   const expires = new Date(Math.max(now + lifetime, void_ + 1000))
-  const loans = seen === c.link.seen ? wallet?.loans : undefined // A request that was applied meanwhile may have opened another.
+  // A request that was applied meanwhile may have opened another.
+  const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
   const hold = { until: Date.now() + Number(expires) - now, ...(signal && { signal }) }
   const turn = await turnOf(c, asked.action, signer, { id: owner, loans }, after, hold)
   try {
@@ -654,12 +665,12 @@ function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
 async function completed(c: Coffer, asked: Record<string, unknown>, owner: string, signal?: AbortSignal): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
   const action = asked.action as Action
-  const hasAmount = ['Borrow', 'Withdraw', 'Open loan'].includes(action)
+  const hasAmount = ['Borrow', 'Withdraw'].includes(action) || opensLoan(action)
   let onTop = feeOnTop === true
   const chainOf = (pool: unknown): string | undefined => (typeof pool === 'string' ? poolOf(c, pool).chain : undefined)
   const pays = {
     to: asked.pool,
-    refundTo: asked.collateralPool,
+    refundTo: action === 'Open escrow' ? 'btc' : asked.collateralPool,
     overpaymentTo: asked.pool,
     autoWithdrawTo: asked.collateralPool,
   }
@@ -681,7 +692,7 @@ async function completed(c: Coffer, asked: Record<string, unknown>, owner: strin
     const known = await found(read(c, '/v1/accounts/{id}', { id: owner }, signal))
     if (known) out.amount = resolveMax(known.health, action, pool)
   }
-  const payout = ['Borrow', 'Withdraw', 'Claim', 'Open loan', 'Liquidate'].includes(action)
+  const payout = hasAmount || ['Claim', 'Liquidate'].includes(action)
   if (payout && out.maxFee === undefined)
     out.maxFee = to ? await fee(c, action, pool, to, out.amount as string | undefined, owner, onTop, signal) : '0'
   if (onTop) {
@@ -767,10 +778,10 @@ async function turnOf(
 ): Promise<Turn> {
   const { turns } = c.link
   if (action === 'Open account') return { ...hold, account: accountOf(c, signer), nonce: 0n, behind: false, text: '', sent: false }
-  if (action === 'Open loan') {
+  if (opensLoan(action)) {
     // A loan's account ID is derived from the nonce, so each loan has its own and none waits for another.
     for (let nonce = after?.command.action === action ? after.command.nonce + 1n : 0n; ; nonce++) {
-      const loan = loanId(c.pin.cluster, signer, nonce)
+      const loan = (action === 'Open loan' ? loanId : escrowId)(c.pin.cluster, signer, nonce)
       const known =
         loans && nonce < maxLoanNonce ? loans.includes(loan) : await found(read(c, '/v1/accounts/{id}', { id: loan }, hold.signal))
       if (!known && !turns.holds(loan)) return turns.take(loan, nonce, nonce, hold)

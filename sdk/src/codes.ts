@@ -18,6 +18,8 @@ const own = {
   NOT_SENT: 'the wallet did not send the transfer',
   SEND_UNKNOWN: "the wallet may have sent the transfer: check the wallet's activity before you send again",
   FEE_DOUBTFUL: 'the suggested fee is more than 5% of the amount: set maxFee to accept it',
+  ESCROW_MISMATCH: 'the escrow is not the one that you agreed to: do not send bitcoin to it',
+  CANNOT_SIGN_ESCROW: 'the wallet cannot sign for an escrow',
   PROOF_INVALID: 'the proof is invalid',
 } as const
 

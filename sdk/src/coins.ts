@@ -38,6 +38,7 @@ const coins = new Map<string, readonly string[]>([
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
   ...words('treasuryBalance interestIncome feeIncome gasCosts losses insuranceShare').map(f => [f, ['pool']] as [string, string[]]),
   ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
+  ...words('ceiling ceilingAtDue').map(f => [f, []] as [string, string[]]),
   ['fee', ['feePool', 'pool', 'asset', 'id']],
   ['minNet', ['pool']],
   ['cost', ['coinPool']],
@@ -46,9 +47,13 @@ const coins = new Map<string, readonly string[]>([
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
 ])
 
+/** The fields that are in satoshis where they describe an escrow or its liquidation. */
+const satoshis = words('signedCollateral missing balance releasable collateral feeReserve minCoin seized surplus fee')
+
 /**
  * Converts a response's integers in base units, USD · 10⁸, WAD and RAY to decimal strings in whole coins, dollars and
  * rates, with the decimals of `assets`. `limit` and `found` are not converted, because their unit depends on the code.
+ * Nor are an escrow's `terms`, because its address commits to them.
  */
 export function inCoins<T>(assets: Readonly<Record<string, Asset>>, answer: T): T {
   return convert(assets, answer, undefined) as T
@@ -64,7 +69,9 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
   }
   const decimals = (names: readonly string[]): number | undefined => asset(names)?.decimals
   const own = asset(['pool', 'asset', 'id'])
-  const inner = own?.decimals ?? (typeof of.decimals === 'number' ? of.decimals : outer)
+  const ofEscrow = 'feeReserve' in of || 'surplus' in of
+  const lent = ofEscrow ? assets[Object(of.terms).asset] : undefined
+  const inner = (own ?? lent)?.decimals ?? (typeof of.decimals === 'number' ? of.decimals : outer)
   const out: Record<string, unknown> = {}
   for (const [name, x] of Object.entries(of)) {
     if (own && (name === 'decimals' || name === 'symbol')) {
@@ -72,8 +79,9 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
       continue
     }
     const named = name === 'found' && 'minimum' in of ? ['pool'] : coins.get(name)
-    const scale = scales.get(name) ?? (named && (decimals(named) ?? inner))
-    out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
+    const scale = ofEscrow && satoshis.includes(name) ? 8 : (scales.get(name) ?? (named && (decimals(named) ?? inner)))
+    if (ofEscrow && name === 'terms') out[name] = x
+    else out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
   }
   // The displayed factor is recomputed, so that a node cannot show another number than the one that is checked.
   if ('healthFactorShown' in of && /^\d+$/.test(String(of.healthFactor)))

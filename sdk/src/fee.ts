@@ -14,7 +14,7 @@ const withMargin = (fee: bigint): bigint => (fee * 5n + 3n) / 4n
 export async function maxFeeOnTop(action: Action, to: string, amount: bigint, quote: Quote): Promise<bigint> {
   const first = await quote(to, amount)
   const fixedFee = to.startsWith('icp:')
-  if (action === 'Open loan' && !fixedFee) return BigInt(first.suggestedMaxFee) // The payout may be a day away.
+  if ((action === 'Open loan' || action === 'Open escrow') && !fixedFee) return BigInt(first.suggestedMaxFee) // The payout may be a day away.
   const fee = BigInt(first.fee)
   // On Bitcoin, the larger amount may need another coin. Elsewhere, the ledger accepts no maximum below the usual fee.
   const second = BigInt((await (to.startsWith('bip122:') ? quote(to, amount + withMargin(fee)) : quote())).fee)

@@ -39,6 +39,21 @@ export interface Fields {
     /** With `autoReturn`, the address for an overpayment. If it is absent, the overpayment stays in the account. */
     overpaymentTo?: string
   }
+  /** Borrows a stablecoin against bitcoin that stays in an escrow. From protocol version 4 on. See `coffer-sdk/escrow`. */
+  'Open escrow': {
+    /** In BTC. */
+    collateral: string
+    amount: string
+    pool: string
+    to: string
+    maxFee: string
+    /** The Bitcoin address that receives the surplus of a liquidation. */
+    refundTo: string
+    /** The borrower's untweaked x-only key, in lowercase hex. */
+    key: string
+    /** The Bitcoin blocks until the loan is due, from 4,320 to 48,240. */
+    blocks: number
+  }
   'Cancel outflow': { outflow: number }
   'Link wallet': { newWallet: string }
   'Unlink wallet': { wallet: string }
@@ -101,12 +116,13 @@ export interface Tail {
 export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
 
 type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time' | 'units'
-type Line = readonly [key: string, field: string, kind: Kind, pool?: 'pool' | 'collateralPool']
+type Line = readonly [key: string, field: string, kind: Kind, pool?: 'pool' | 'collateralPool' | 'btc']
 
 const amount: Line = ['Amount', 'amount', 'amount', 'pool']
 const pool: Line = ['Pool', 'pool', 'pool']
 const to: Line = ['To', 'to', 'address']
 const maxFee: Line = ['Max fee', 'maxFee', 'amount', 'pool']
+const refundTo: Line = ['Refund to', 'refundTo', 'address']
 const member: Line = ['Member', 'member', 'account']
 const offer: Line = ['Offer', 'offer', 'number']
 const collateralPool: Line = ['Collateral pool', 'collateralPool', 'pool']
@@ -127,14 +143,16 @@ const lines: Record<Action, readonly Line[]> = {
   ],
   Claim: [pool, to, maxFee],
   'Cover deficit': [amount, pool],
-  'Open loan': [
-    ['Collateral', 'collateral', 'amount', 'collateralPool'],
-    collateralPool,
+  'Open loan': [['Collateral', 'collateral', 'amount', 'collateralPool'], collateralPool, amount, pool, to, maxFee, refundTo],
+  'Open escrow': [
+    ['Collateral', 'collateral', 'amount', 'btc'],
     amount,
     pool,
     to,
     maxFee,
-    ['Refund to', 'refundTo', 'address'],
+    refundTo,
+    ['Key', 'key', 'account'],
+    ['Blocks', 'blocks', 'number'],
   ],
   'Cancel outflow': [['Outflow', 'outflow', 'number']],
   'Link wallet': [['New wallet', 'newWallet', 'address']],
@@ -208,8 +226,9 @@ function written(g: Grammar, values: Record<string, unknown>, field: string, kin
   if (kind === 'units' && !(/^[1-9]\d{0,38}$/.test(String(value)) && BigInt(String(value)) < 2n ** 128n))
     throw new CofferError('MALFORMED', 'the base units must be a whole number above 0 and below 2^128')
   if (kind !== 'amount') return String(value)
-  const p = g.pools[String(values[of!])]
-  if (!p) throw new CofferError('UNKNOWN_POOL', `unknown pool ${JSON.stringify(values[of!])}`)
+  const id = of === 'btc' ? of : values[of!]
+  const p = g.pools[String(id)]
+  if (!p) throw new CofferError('UNKNOWN_POOL', `unknown pool ${JSON.stringify(id)}`)
   return `${value === 'max' ? 'max' : toDecimal(toUnits(String(value), p.decimals), p.decimals, true)} ${p.symbol}`
 }
 
@@ -269,4 +288,9 @@ export function accountId(cluster: string, signer: string): string {
 /** The account of the loan that a wallet opens with this nonce. */
 export function loanId(cluster: string, signer: string, nonce: bigint): string {
   return textId(`coffer/loan\0${cluster}\0${signer}\0${nonce}`).slice(0, 32)
+}
+
+/** The account of the escrow loan that a wallet opens with this nonce. */
+export function escrowId(cluster: string, signer: string, nonce: bigint): string {
+  return textId(`coffer/escrow-loan\0${cluster}\0${signer}\0${nonce}`).slice(0, 32)
 }

@@ -82,9 +82,10 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   // A wallet sends on the asset's network, which must be the one that the chain's name stands for.
   if (Object.entries(c.pin.chains).some(([name, caip2]) => (name === asset.chain) !== (caip2 === asset.caip2)))
     throw new CofferError('PIN_MISMATCH', `a node places the asset ${asset.id} on another network than the pinned one: do not use it`)
-  const named = allAddresses(await read(c, '/v1/accounts/{id}', { id: of.account })).find(
-    a => a.chain === asset.chain && a.purpose === of.purpose,
-  )
+  const account = await read(c, '/v1/accounts/{id}', { id: of.account })
+  if (account.escrow && (of.purpose === 'supply' || of.asset !== account.escrow.terms.asset))
+    throw new CofferError('NOT_ALLOWED', 'this account is an escrow loan, which takes only repayments: collateral goes to its escrow')
+  const named = allAddresses(account).find(a => a.chain === asset.chain && a.purpose === of.purpose)
   if (!named) throw new CofferError('NO_KEYS', 'the account has no deposit address on this chain yet: try again in a moment')
   if (Number(String(named.key).split('-')[1]) > pinnedGeneration(c.pin)) await followKeys(c)
   const pin = { ...c.pin, chains: { [asset.chain]: asset.caip2, ...c.pin.chains } } // A vote may have added the chain.
@@ -95,7 +96,7 @@ export async function depositAddress(c: Coffer, of: { account: string; asset: st
   )
   const isOwn = (a: typeof named): boolean => Object.entries(own).every(([field, value]) => a[field as keyof typeof a] === value)
   if (!isOwn(named)) throw new CofferError('ADDRESS_MISMATCH')
-  await confirmWatched(c, of.account, isOwn)
+  await confirmWatched(c, of.account, known => allAddresses(known).some(isOwn))
   // Tokens on the Internet Computer do not support 64-digit account identifiers.
   return asset.token && own.icrc1 ? { ...own, address: own.icrc1 } : own
 }
@@ -155,16 +156,19 @@ const hrps: Record<string, string> = {
   '000000000933ea01ad0ee984209779ba': 'tb', // testnet3
 }
 
-export function p2wpkh(caip2: string, pub: Uint8Array): string {
+/** The prefix of SegWit addresses on a Bitcoin network. */
+export function hrpOf(caip2: string): string {
   const hrp = hrps[caip2.replace('bip122:', '')]
   if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)
-  return bech32.encode(hrp, [0, ...bech32.toWords(ripemd160(sha256(pub)))])
+  return hrp
+}
+
+export function p2wpkh(caip2: string, pub: Uint8Array): string {
+  return bech32.encode(hrpOf(caip2), [0, ...bech32.toWords(ripemd160(sha256(pub)))])
 }
 
 /** Returns the Taproot address of a key, with the BIP-341 tweak for an output without scripts (BIP-86). */
 export function p2tr(caip2: string, pub: Uint8Array): string {
-  const hrp = hrps[caip2.replace('bip122:', '')]
-  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)
   const { Point } = secp256k1
   const x = pub.slice(1)
   const tag = sha256(utf8ToBytes('TapTweak'))
@@ -173,7 +177,7 @@ export function p2tr(caip2: string, pub: Uint8Array): string {
     .add(Point.BASE.multiply(tweak))
     .toBytes(true)
     .slice(1)
-  return bech32m.encode(hrp, [1, ...bech32m.toWords(shown)])
+  return bech32m.encode(hrpOf(caip2), [1, ...bech32m.toWords(shown)])
 }
 
 export function ethereum(pub: Uint8Array): string {

@@ -87,3 +87,14 @@ export async function repin(c: Coffer, fingerprint: string): Promise<void> {
     throw new CofferError('MALFORMED', `the fingerprint belongs to key generation ${n.generation}, which is not newer than the pinned one`)
   advance(c, n)
 }
+
+/** The secp256k1 master key of a generation, in hex. It is a pinned key, or an older one that enough genesis members have signed. */
+export async function masterKeyOf(c: Coffer, generation: number): Promise<string> {
+  if (generation > pinnedGeneration(c.pin)) await followKeys(c)
+  const pinned = [...c.pin.keys, ...(c.pin.rotated?.keys ?? [])].find(({ key }) => key === `ecdsa-${generation}`)
+  if (pinned) return pinned.masterPub
+  const [named, signers] = await Promise.all([notices(c), founders(c)])
+  const notice = named.find(n => n.generation === generation && isConfirmed(c.pin, n, signers))
+  if (!notice) throw new CofferError('KEYS_UNCONFIRMED', `too few founding members have signed the keys of generation ${generation}`)
+  return notice.ecdsa
+}

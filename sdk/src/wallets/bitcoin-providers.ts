@@ -1,7 +1,8 @@
-import { utf8ToBytes } from '@noble/hashes/utils.js'
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { base64 } from '@scure/base'
 import { CofferError } from '../index.js'
 import { switchNetwork } from './errors.js'
+import type { EscrowSigner } from './wallet.js'
 
 /** The calls of a Bitcoin wallet in one form. Addresses are written as the wallet writes them, and amounts are in satoshis. */
 export interface Driver {
@@ -11,6 +12,8 @@ export interface Driver {
   /** The scheme of the signatures of an address. */
   scheme(address: string): 'bip322' | 'bip137'
   sign(address: string, text: string): Promise<{ signature: string; scheme?: 'bip137' }>
+  /** The key is as the wallet writes it. This throws if the wallet cannot sign Taproot scripts. */
+  escrowSigner(address: string): Promise<EscrowSigner>
   /** Fails unless the wallet is on the network. It is absent if the wallet's network cannot change, or is named in every call. */
   requireNetwork?(offerSwitch: boolean): Promise<void>
   balance?(): Promise<{ total: bigint; available: bigint }>
@@ -44,21 +47,37 @@ function subscription<T>(provider: Emitter<T>, pick: (accounts: T[]) => string |
 
 const isSegwit = (address: string): boolean => /^(bc|tb|bcrt)1/.test(address)
 
+const indexes = (count: number): number[] => [...Array(count).keys()]
+
+function unsuitable(why: string): never {
+  throw new CofferError('CANNOT_SIGN_ESCROW', `${why}: use Xverse, UniSat, OKX Wallet or Bitcoin Core for an escrow loan`)
+}
+
 /** The calls that OKX copied from UniSat. */
 interface UniSatLike extends Emitter<string> {
   getAccounts?(): Promise<string[]>
   signMessage(text: string, type: 'bip322-simple' | 'ecdsa'): Promise<string>
+  signPsbt(hex: string, options: { autoFinalized: false; toSignInputs: object[] }): Promise<string>
   getBalance(): Promise<{ confirmed: number; total: number }>
   sendBitcoin(to: string, satoshis: number): Promise<string>
   disconnect?(): Promise<unknown>
 }
 
-function uniSatLike(provider: UniSatLike, sends: boolean): Omit<Driver, 'connect'> {
+function uniSatLike(provider: UniSatLike, sends: boolean, publicKey: () => Promise<string>): Omit<Driver, 'connect'> {
   return {
     ...(provider.getAccounts && { current: async () => (await provider.getAccounts?.())?.[0] }),
     // These wallets refuse BIP-322 for addresses that begin with 1 or 3.
     scheme: address => (isSegwit(address) ? 'bip322' : 'bip137'),
     sign: async (address, text) => ({ signature: await provider.signMessage(text, isSegwit(address) ? 'bip322-simple' : 'ecdsa') }),
+    escrowSigner: async address => ({
+      key: await publicKey(),
+      signPsbt: (psbt, inputs) =>
+        provider.signPsbt(bytesToHex(base64.decode(psbt)), {
+          autoFinalized: false,
+          // By default these wallets tweak the key. OKX and older releases of UniSat know only the second option.
+          toSignInputs: indexes(inputs).map(index => ({ index, address, useTweakedSigner: false, disableTweakSigner: true })),
+        }),
+    }),
     subscribe: subscription(provider, accounts => accounts[0]),
     disconnect: async () => provider.disconnect?.(),
     ...(sends && {
@@ -73,6 +92,7 @@ function uniSatLike(provider: UniSatLike, sends: boolean): Omit<Driver, 'connect
 
 export interface UniSat extends UniSatLike {
   requestAccounts(): Promise<string[]>
+  getPublicKey(): Promise<string>
   getChain?(): Promise<{ enum: string }>
   switchChain(chain: string): Promise<unknown>
   getBalanceV2?(): Promise<{ available: number; total: number }>
@@ -80,13 +100,14 @@ export interface UniSat extends UniSatLike {
 
 export function uniSat(provider: UniSat, { name, unisat: chain }: Network): Driver {
   const connect = async (): Promise<string | undefined> => (await provider.requestAccounts())[0]
+  const publicKey = (): Promise<string> => provider.getPublicKey()
   // Fractal Bitcoin has the same addresses as Bitcoin, and only getChain tells the two apart.
-  if (!chain || !provider.getChain) return { ...uniSatLike(provider, false), connect }
+  if (!chain || !provider.getChain) return { ...uniSatLike(provider, false, publicKey), connect }
   const isOn = async (): Promise<boolean> => (await provider.getChain?.())?.enum === chain
   const requireNetwork = (offerSwitch: boolean): Promise<void> =>
     switchNetwork(name, isOn, offerSwitch ? () => provider.switchChain(chain) : undefined)
   return {
-    ...uniSatLike(provider, true),
+    ...uniSatLike(provider, true, publicKey),
     requireNetwork,
     async connect() {
       await connect()
@@ -104,12 +125,12 @@ export function uniSat(provider: UniSat, { name, unisat: chain }: Network): Driv
 }
 
 export interface Okx extends UniSatLike {
-  connect(): Promise<{ address: string }>
+  connect(): Promise<{ address: string; publicKey: string }>
 }
 
 /** OKX has one provider for each network, and only the one for the main network sends. */
 export const okx = (provider: Okx, { prefix }: Network): Driver => ({
-  ...uniSatLike(provider, prefix === 'bc'),
+  ...uniSatLike(provider, prefix === 'bc', async () => (await provider.connect()).publicKey),
   connect: async () => (await provider.connect()).address,
 })
 
@@ -134,6 +155,11 @@ function preferred({ addresses }: Addresses): string | undefined {
   return all.find(a => /^(bc|tb|bcrt)1q/.test(a)) ?? all.find(a => /^(bc|tb|bcrt)1p/.test(a)) ?? all.find(a => /^[123mn]/.test(a))
 }
 
+interface XverseAccount {
+  addresses: { address: string; publicKey: string; addressType: string }[]
+  walletType?: string
+}
+
 export interface Xverse extends Rpc {
   addListener?(listener: { eventName: 'accountChange' | 'networkChange' | 'disconnect'; cb(): void }): () => void
 }
@@ -155,6 +181,16 @@ export function xverse(provider: Xverse, { name, xverse: network }: Network): Dr
         protocol: 'BIP322',
       })
       return { signature, ...(protocol === 'ECDSA' && { scheme: 'bip137' }) }
+    },
+    async escrowSigner() {
+      const { addresses, walletType = 'software' } = await ask<XverseAccount>('wallet_getAccount')
+      if (walletType !== 'software') unsuitable('a hardware account in Xverse cannot sign the scripts of an escrow')
+      const { address, publicKey } = addresses.find(a => a.addressType === 'p2tr') ?? unsuitable('Xverse shared no Taproot address')
+      return {
+        key: publicKey,
+        signPsbt: async (psbt, inputs) =>
+          (await ask<{ psbt: string }>('signPsbt', { psbt, signInputs: { [address]: indexes(inputs) }, broadcast: false })).psbt,
+      }
     },
     requireNetwork: offerSwitch =>
       switchNetwork(name, isOn, offerSwitch ? () => ask('wallet_changeNetwork', { name: network }) : undefined),
@@ -185,6 +221,7 @@ export const leather = (provider: Rpc, { leather: network }: Network): Driver =>
       throw new CofferError('NOT_SIGNED', `Leather signed with ${signed.address}: select the account with the address ${address}`)
     return { signature: signed.signature }
   },
+  escrowSigner: async () => unsuitable('Leather has had faults in signing Taproot scripts, which could lock your coins'),
   ...(network && {
     send: async (address, satoshis) =>
       (await call<{ txid: string }>(provider, 'sendTransfer', { recipients: [{ address, amount: String(satoshis) }], network })).txid,
@@ -211,6 +248,7 @@ export function phantom(provider: Phantom): Driver {
       await provider.requestAccounts() // After a reload, this restores the connection.
       return { signature: base64.encode(Uint8Array.from((await provider.signMessage(address, utf8ToBytes(text))).signature)) }
     },
+    escrowSigner: async () => unsuitable('Phantom has no documented way to sign Taproot scripts with an untweaked key'),
     subscribe: subscription(provider, payment),
   }
 }

@@ -3,7 +3,7 @@ import { type Coffer, CofferError, read } from '../index.js'
 import * as providers from './bitcoin-providers.js'
 import { accountChanged, after, type Discovery, foundOf, poll, recipientOf, requireChain } from './connector.js'
 import { broadcast, step } from './errors.js'
-import { type Found, type Wallet, walletOf } from './wallet.js'
+import { asked, type Found, type Wallet, walletOf } from './wallet.js'
 
 const networks: Record<string, providers.Network> = {
   'bip122:000000000019d6689c085ae165831e93': {
@@ -116,7 +116,15 @@ const maxSatoshis = 21_000_000n * 100_000_000n
 const reservedBytes = 500n
 
 function wallet(c: Coffer, chain: string, network: providers.Network, driver: providers.Driver, address: string): Wallet {
-  const signing = walletOf(`${chain}:${signerAddress(address, network)}`, driver.scheme(address), text => driver.sign(address, text))
+  const signing: Wallet = {
+    ...walletOf(`${chain}:${signerAddress(address, network)}`, driver.scheme(address), text => driver.sign(address, text)),
+    escrowSigner: () =>
+      step('NOT_CONNECTED', async () => {
+        const { key, signPsbt } = await driver.escrowSigner(address)
+        if (!/^(0[23])?[0-9a-f]{64}$/i.test(key)) throw new CofferError('CANNOT_SIGN_ESCROW', 'the wallet shared no public key')
+        return { key: key.slice(-64).toLowerCase(), signPsbt: (psbt, inputs) => asked(signPsbt(psbt, inputs)) }
+      }),
+  }
   const { balance, send, current, requireNetwork } = driver
   if (!belongsTo(address, network)) return signing
   const check = async (offerSwitch: boolean): Promise<void> => {

@@ -6,7 +6,7 @@ export { cancelled } from './errors.js'
 export { walletLinks } from './links.js'
 export { paste } from './paste.js'
 export { type TypedData, typedData } from './typed-data.js'
-export { asked, type Balance, type Found, type Wallet, walletOf } from './wallet.js'
+export { asked, type Balance, type EscrowSigner, type Found, type Wallet, walletOf } from './wallet.js'
 
 /** The families of wallets by CAIP-2 namespace. Each is loaded only if the cluster accepts its signatures. */
 const families: Record<string, (c: Coffer, chain: string) => Promise<Discovery>> = {

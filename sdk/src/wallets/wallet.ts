@@ -15,9 +15,21 @@ export interface Wallet {
    * After the error SEND_UNKNOWN the transfer may have been sent, so it must not be retried without the user.
    */
   send?(asset: Asset, to: string, units: bigint): Promise<string>
+  /** Returns the key for an escrow loan. Only Bitcoin wallets have this. It fails with CANNOT_SIGN_ESCROW and the reason if the wallet is unsuitable. */
+  escrowSigner?(): Promise<EscrowSigner>
   /** Reports the wallet's new account after a change, or undefined after a disconnection. Call the result to stop. */
   onChange?(listener: (next: Wallet | undefined) => void): () => void
   disconnect?(): Promise<void>
+}
+
+/** Holds the borrower's key of an escrow loan. The SDK verifies whatever it returns. */
+export interface EscrowSigner {
+  /** The untweaked x-only key, in lowercase hex. */
+  key: string
+  /**
+   * Signs every input of a PSBT in base64, and returns the PSBT in base64, in hex or as the bytes of a file.
+   */
+  signPsbt(psbt: string, inputs: number): Promise<string | Uint8Array>
 }
 
 /** Amounts in base units. */
