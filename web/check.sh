@@ -97,4 +97,11 @@ wait "$net" || true
 start_testnet --chains btc,eth,base --dir "$tmp/rollup"
 await_testnet $((SECONDS + 240))
 (cd web && ONLY=networks COFFER_APP=$link COFFER_TESTNET=$tmp/rollup npm run -s browser)
+
+step "test the app against a testnet with escrow loans"
+kill "$net"
+wait "$net" || true
+start_testnet --escrow --chains btc,eth --dir "$tmp/escrow"
+await_testnet $((SECONDS + 240))
+(cd web && ONLY=escrow COFFER_APP=$link npm run -s browser)
 step "all checks passed"

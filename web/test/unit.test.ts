@@ -163,9 +163,10 @@ test('what a phone has to load stays small', async () => {
   const size = async (name: string) => gzipSync(await readFile(new URL(name, dist))).length
   assert.ok((await size('app.js')) <= 61_000, `app.js is ${await size('app.js')} bytes`)
   assert.ok((await size('app.css')) <= 10_000)
-  assert.ok((await size('keys.js')) <= 40_000)
+  assert.ok((await size('keys.js')) + (await size('wallets.js')) <= 40_000)
+  assert.ok((await size('escrow.js')) <= 25_000)
   const all = await Promise.all((await readdir(dist)).map(async name => (await stat(new URL(name, dist))).size))
-  assert.ok(all.reduce((a, b) => a + b, 0) <= 530_000)
+  assert.ok(all.reduce((a, b) => a + b, 0) <= 600_000)
 })
 
 test('a payout is paid as soon as its payee has it for good, whatever the books still wait for', () => {

@@ -12,11 +12,15 @@ export function worse(told: Factor | undefined, own: Factor): string | null {
     : own.healthFactorShown
 }
 
+/** Whether an account's collateral is in an escrow, and so in none of its positions. */
+export const isEscrowed = (told: Schemas['Health']) =>
+  Number(told.collateralValue) > 0 && !told.positions.some(p => Number(p.supplied) > 0 || Number(p.collateral) > 0)
+
 export function healthOf(told: Schemas['Health'], pools: Pool[]): string | null {
   const held = (part: 'collateral' | 'owed'): Holding[] =>
     told.positions.flatMap(p => {
       const pool = pools.find(x => x.id === p.pool)
       return pool && Number(p[part]) > 0 ? [{ pool, amount: p[part] }] : []
     })
-  return told.unknown ? told.healthFactorShown : worse(told, health(held('collateral'), held('owed')))
+  return told.unknown || isEscrowed(told) ? told.healthFactorShown : worse(told, health(held('collateral'), held('owed')))
 }

@@ -74,9 +74,12 @@ async function readHoldings(c: Coffer, ids: string[], withActivities: boolean): 
   return all.filter(held => held !== undefined)
 }
 
-const loanIds = async (c: Coffer, signer: string) => (await walletAccounts(c, signer)).loans ?? probedLoans(c, signer)
+async function loanIds(c: Coffer, signer: string): Promise<string[]> {
+  const { loans, escrows = [] } = await walletAccounts(c, signer)
+  return [...(loans ?? (await probedLoans(c, signer))), ...escrows]
+}
 
-/** A wallet's simple loans, without their activities. */
+/** A wallet's simple loans and escrow loans, without their activities. */
 export const readLoans = async (c: Coffer, signer: string) => readHoldings(c, await loanIds(c, signer), false)
 
 export const isWallet = (subject: string) => subject.includes(':')

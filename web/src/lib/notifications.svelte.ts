@@ -7,7 +7,7 @@ import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk
 import { net } from './cluster.svelte.ts'
 import { short } from './format.ts'
 import { healthOf } from './health.ts'
-import { type Observed, type Told, warnings } from './warnings.ts'
+import { escrowNews, type Observed, type Told, warnings } from './warnings.ts'
 
 const storageKey = 'coffer.warnings'
 /** Browsers slow the timers of hidden tabs to about one a minute. */
@@ -46,7 +46,8 @@ async function observe(c: Coffer, id: string): Promise<Observed | undefined> {
   return {
     factor: healthOf(a.health, all),
     loss: list.activities.find(x => x.kind === 'liquidated' || x.kind === 'repay-with-collateral')?.id ?? '',
-    suspended: a.health.positions.some(p => p.suspense),
+    suspended: a.health.positions.some(p => p.suspense) && a.escrow?.ending !== 'repaid', // A full repayment always leaves some excess.
+    escrow: a.escrow && escrowNews(a.escrow),
   }
 }
 

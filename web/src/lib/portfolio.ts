@@ -23,7 +23,9 @@ export const hasDebt = (account: Account) => account.health.positions.some(p => 
 export function totals(holdings: Holding[], pools: Pool[]) {
   const positions = holdings.flatMap(h => h.account.health.positions)
   const sum = (field: 'suppliedValue' | 'owedValue') => positions.reduce((n, p) => n + toUnits(p[field] || '0', usdDecimals), 0n)
-  const [supplied, owed] = [sum('suppliedValue'), sum('owedValue')]
+  const price = toUnits(pools.find(p => p.id === 'btc')?.price?.low ?? '0', usdDecimals)
+  const escrowed = holdings.reduce((n, h) => n + (toUnits(h.account.escrow?.balance ?? '0', 8) * price) / 10n ** 8n, 0n)
+  const [supplied, owed] = [sum('suppliedValue') + escrowed, sum('owedValue')]
   const factors = holdings.flatMap(h => healthOf(h.account.health, pools) ?? [])
   return {
     supplied: toDecimal(supplied, usdDecimals),
@@ -49,8 +51,11 @@ export function claimables({ account, activities }: Holding, pools: Pool[]): Cla
     const position = positionIn(account, pool.id)
     if (!loan && position?.suspense) {
       const { amount, reason, tooSmall } = position.suspense
-      const row = { id: `suspended ${pool.id}`, name: 'Suspended deposit', pool, amount, most: amount }
-      if (tooSmall) rows.push({ ...row, advice: 'It was not credited, and is too small to claim at the current network fee.' })
+      const overpaid = account.escrow?.ending === 'repaid' && account.escrow.terms.asset === pool.id
+      const row = { id: `suspended ${pool.id}`, name: overpaid ? 'Overpayment' : 'Suspended deposit', pool, amount, most: amount }
+      if (tooSmall)
+        rows.push({ ...row, advice: `It ${overpaid ? '' : 'was not credited, and '}is too small to claim at the current network fee.` })
+      else if (account.escrow) rows.push({ ...row, advice: 'It is not collateral, and earns no interest.', action: 'Claim' })
       else rows.push({ ...row, advice: `It was not credited. ${refusal(reason)}`, action: 'Claim' })
     }
     const id = `supplied ${pool.id}`
@@ -91,8 +96,22 @@ export interface LoanSummary {
   closed: boolean
 }
 
+function escrowSummary(account: Account, escrow: Schemas['Escrow']): LoanSummary {
+  const { phase, terms, balance } = escrow
+  const take = positionIn(account, terms.asset)
+  const held = coins(phase === 'WAITING' ? escrow.signedCollateral : balance, { symbol: 'BTC', decimals: 8 })
+  const owed = take && positive(take.owed) ? `${coins(take.owed, take, 'up')}${which(take)}` : 'Loan'
+  const line = { account, title: `${owed} against ${held} in escrow`, next: 'View loan', closed: false }
+  if (phase === 'WAITING') return { ...line, state: escrow.missing ? 'Waiting for your bitcoin' : 'Not granted yet' }
+  if (phase === 'ACTIVE') return { ...line, state: 'Active', next: 'Repay or manage' }
+  if (phase === 'SEIZED' || phase === 'COLLECTING') return { ...line, state: 'Being liquidated' }
+  if (positive(escrow.releasable)) return { ...line, title: `${held} in escrow`, state: 'Ended', next: 'Release your bitcoin' }
+  return { ...line, state: 'Ended', closed: !positive(balance) }
+}
+
 export function summary(account: Account): LoanSummary | undefined {
   const { loan, health } = account
+  if (account.escrow) return escrowSummary(account, account.escrow)
   if (!loan) return undefined
   const coin = (pool: string) => positionIn(account, pool) ?? { pool, symbol: pool, decimals: 8 }
   const give = coin(loan.collateralPool)

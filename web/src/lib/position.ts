@@ -1,6 +1,7 @@
 /** What an action would do to an account, and which of its coins need attention. Amounts are decimal text in whole coins. */
 import { type Holding, health, type Pool, toDecimal, toUnits } from 'coffer-sdk'
 import { exact, mistyped, health as shownHealth, typed } from './format.ts'
+import { isEscrowed } from './health.ts'
 import type { Schemas } from './types.ts'
 
 type Account = Schemas['Account']
@@ -27,7 +28,10 @@ export function healthAfter(told: Schemas['Health'], pools: Pool[], changes: Cha
         const units = applied.reduce((sum, change) => sum + (change.pool === pool.id ? (change[part] ?? 0n) : 0n), now)
         return units > 0n ? [{ pool, amount: toDecimal(units, pool.decimals) }] : []
       })
-    const estimate = health(held('collateral'), held('owed')).healthFactor
+    const { healthFactor: estimate, debtValue } = health(held('collateral'), held('owed'))
+    // Only the debt of an escrow loan changes here, so the factor changes in inverse proportion to it.
+    if (estimate !== null && isEscrowed(told))
+      return (toUnits(told.healthFactor ?? '0', 18) * toUnits(told.debtValue, 8)) / toUnits(debtValue, 8)
     return estimate === null ? undefined : toUnits(estimate, 18)
   }
   const [before, after] = [factor([]), factor(changes)]

@@ -1,4 +1,5 @@
 /** Decides when a change of an account deserves a notification. */
+import type { Schemas } from './types.ts'
 
 /** The default warning levels of `coffer notify`. */
 export const levels = [1.5, 1.2, 1.05, 1]
@@ -16,11 +17,31 @@ export interface Told {
   /** The ID of the newest liquidation or sale of collateral. */
   loss: string
   suspended: boolean
+  /** The newest message about an escrow loan. */
+  escrow?: string | undefined
 }
 
 export interface Observed extends Omit<Told, 'level'> {
   /** The health factor, or null without debt. */
   factor: string | null
+}
+
+/** The distances from an escrow loan's due height at which the ledger warns, in blocks. */
+const dueWarnings = [
+  [144, 'one day'],
+  [1008, 'one week'],
+  [2016, 'two weeks'],
+] as const
+
+/** What the borrower of an escrow loan needs to hear. The text changes only when there is something new. */
+export function escrowNews(escrow: Pick<Schemas['Escrow'], 'phase' | 'height' | 'dueHeight' | 'releasable'>): string | undefined {
+  if (escrow.phase === 'SEIZED' || escrow.phase === 'COLLECTING') return 'Your escrow loan is being liquidated.'
+  if (Number(escrow.releasable) > 0) return 'Your escrow loan has ended. Release your bitcoin now.'
+  if (escrow.phase !== 'ACTIVE') return undefined
+  const left = escrow.dueHeight - escrow.height
+  if (left <= 0) return 'Your escrow loan is due, so it can be liquidated even if it is healthy. Repay it now.'
+  const within = dueWarnings.find(([blocks]) => left <= blocks)?.[1]
+  return within && `Your escrow loan is due within about ${within}. After that, it can be liquidated even if it is healthy.`
 }
 
 /** The messages that an observation calls for, and what the user knows after them. */
@@ -33,5 +54,6 @@ export function warnings(told: Told, now: Observed): { told: Told; messages: str
   } else if (level !== told.level && now.factor !== null) messages.push(`Your health factor has recovered to ${now.factor}.`)
   if (now.loss !== '' && now.loss !== told.loss) messages.push('Some of your collateral was sold to repay your debt.')
   if (now.suspended && !told.suspended) messages.push('A deposit was suspended instead of credited.')
-  return { told: { level, loss: now.loss || told.loss, suspended: now.suspended }, messages }
+  if (now.escrow && now.escrow !== told.escrow) messages.push(now.escrow)
+  return { told: { level, loss: now.loss || told.loss, suspended: now.suspended, ...(now.escrow && { escrow: now.escrow }) }, messages }
 }

@@ -178,6 +178,11 @@ function next() {
           {/await}
         </section>
       {/if}
+      {#if give.id === 'btc'}
+        {#await later then m}
+          <m.LoanKind />
+        {/await}
+      {/if}
       <form
         class="two form"
         onsubmit={e => {

@@ -12,6 +12,7 @@ import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, count, refusal, which } from '../lib/words.ts'
 import Chart from '../parts/Chart.svelte'
 import Coin from '../parts/Coin.svelte'
+import EscrowExposure from '../parts/EscrowExposure.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Happened from '../parts/Happened.svelte'
 import PayOut from '../parts/PayOut.svelte'
@@ -96,6 +97,7 @@ function open() {
             You can reuse this address. Supplied assets are lent to borrowers. If you borrow, they are also your collateral and can be
             liquidated.
           </p>
+          <EscrowExposure pool={pool.id} />
         {:else}
           <PayOut action="Withdraw" account={v.id} health={v.account.health} {pool} most={position?.maxWithdraw ?? '0'} />
           {#if pool.queuedPayouts > 0}

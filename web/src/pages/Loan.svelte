@@ -44,6 +44,9 @@ $effect(() => {
   const { link, nodes } = data.value.c
   link.at = (untrack(() => link.at) + 1) % nodes.length
 })
+$effect(() => {
+  if (data.value?.account.escrow) location.replace(`#/escrow/${id}`)
+})
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
 const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
 const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
@@ -60,7 +63,9 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
 {/if}
 <Fresh of={data} rows={5}>
   {#snippet children(v)}
-    {#if !view}
+    {#if v.account.escrow}
+      <h1>Escrow <b>loan</b></h1>
+    {:else if !view}
       <h1>This account is <b>not a simple loan</b>.</h1>
       <section class="part">
         <p>Account {id} has no loan terms. Its positions are on the account page.</p>

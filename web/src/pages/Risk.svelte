@@ -3,6 +3,7 @@ import { read } from 'coffer-sdk'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, short, usd, when } from '../lib/format.ts'
 import { count, failure, refusal, which } from '../lib/words.ts'
+import EscrowExposure from '../parts/EscrowExposure.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
 import Tx from '../parts/Tx.svelte'
@@ -33,6 +34,13 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
   </header>
   <Fresh of={risk}>
     {#snippet children(v)}
+      {#each v.escrows ?? [] as e (e.id)}
+        <p class="item">
+          <a href="#/escrow/{e.id}">Escrow loan {short(e.id)}</a>
+          {e.due ? 'is due, and has' : 'has'} a health factor of {e.healthFactorShown ?? '–'}.
+          {e.code === 'OK' ? 'It can be liquidated only as a whole.' : refusal(e.code)}
+        </p>
+      {/each}
       {#if v.accounts.length === 0}
         <p>An account appears here when its health factor falls below 1.</p>
       {:else}
@@ -104,6 +112,7 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
           </p>
         {/if}
       </article>
+      <EscrowExposure />
       {#if v.bonds.length > 0}
         <table>
           <thead>

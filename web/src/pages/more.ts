@@ -2,6 +2,7 @@
 import Account from './Account.svelte'
 import Committee from './Committee.svelte'
 import Earn from './Earn.svelte'
+import Escrow from './Escrow.svelte'
 import Loan from './Loan.svelte'
 import Market from './Market.svelte'
 import Nothing from './Nothing.svelte'
@@ -21,6 +22,7 @@ export const pages = {
   account: Account,
   committee: Committee,
   earn: Earn,
+  escrow: Escrow,
   loan: Loan,
   market: Market,
   payout: Payout,

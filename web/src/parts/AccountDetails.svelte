@@ -65,7 +65,7 @@ const repayFromSupply = (pool: string) =>
   {/if}
   {#if held.length === 0}
     <p>Nothing is supplied or borrowed yet.</p>
-    {#if own}
+    {#if own && !account.escrow}
       <a class="button main" href="#/earn">Supply</a>
     {/if}
   {:else}
@@ -121,15 +121,21 @@ const repayFromSupply = (pool: string) =>
   {/if}
   <Proof {c} id={account.id} />
 </section>
-<Manage {c} {account} activities={holding.activities} {pools} />
+{#if account.escrow}
+  <p class="says">
+    This account is an escrow loan. <a href="#/escrow/{account.id}">Its own page</a> shows the collateral and what you can do.
+  </p>
+{:else}
+  <Manage {c} {account} activities={holding.activities} {pools} />
+{/if}
 {#if hasDebt(account)}
-  <Warnings {c} account={account.id} shown={healthOf(health, pools)} />
+  <Warnings {c} account={account.id} shown={healthOf(health, pools)} escrow={account.escrow !== undefined} />
 {/if}
 <div class="two even">
   <section class="part">
     <h2>Activity</h2>
     <Happened rows={holding.activities} />
-    {#if cluster.value?.chains.some(chain => chain.tokenReturns)}
+    {#if cluster.value?.chains.some(chain => chain.tokenReturns) && !account.escrow}
       <p class="does"><a class="button" href="#/return/{account.id}">Return an unlisted token</a></p>
     {/if}
     <Statement {c} id={account.id} />

@@ -28,7 +28,7 @@ const signer = $derived(wallet.current?.signer ?? '')
 const own = $derived(ofWallet ? subject === signer : first?.controllers.includes(signer))
 const who = $derived(own ? 'You have' : ofWallet ? 'This wallet has' : 'This account has')
 /** On a wallet's dashboard, a simple loan is one line that leads to its own page. */
-const detailed = $derived(holdings.filter(h => !(ofWallet && h.account.loan)))
+const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || h.account.escrow))))
 </script>
 
 {#if ofWallet}

@@ -8,7 +8,7 @@ import { failure } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 const pages = [
-  ['', 'Borrow', ['loan', 'sign']],
+  ['', 'Borrow', ['escrow', 'loan', 'sign']],
   ['earn', 'Earn', []],
   ['account', 'Account', []],
   ['committee', 'Committee', []],

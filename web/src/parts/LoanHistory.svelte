@@ -9,7 +9,9 @@ import Statement from './Statement.svelte'
 const { c, holdings }: { c: Coffer; holdings: Holding[] } = $props()
 
 const key = $props.id()
-const loans = $derived(holdings.filter(h => h.account.loan).sort((a, b) => Date.parse(b.account.opened) - Date.parse(a.account.opened)))
+const loans = $derived(
+  holdings.filter(h => h.account.loan || h.account.escrow).sort((a, b) => Date.parse(b.account.opened) - Date.parse(a.account.opened)),
+)
 let chosen = $state('')
 const shown = $derived(loans.find(h => h.account.id === chosen) ?? loans[0])
 </script>

@@ -1,7 +1,7 @@
 <script lang="ts">
-// The simple loans that are not closed, with the least healthy first.
+// The simple loans and escrow loans that are not closed, with the least healthy first.
 import { net } from '../lib/cluster.svelte.ts'
-import { percent, price, short, ticker } from '../lib/format.ts'
+import { day, percent, price, short, ticker } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { type Holding, summary } from '../lib/portfolio.ts'
 import { unseenCollateral } from '../lib/transfers.svelte.ts'
@@ -29,7 +29,7 @@ const loans = $derived(
   <section class="part">
     <h2>{title}</h2>
     {#each loans as loan (loan.account.id)}
-      {const { id, health } = $derived(loan.account)}
+      {const { id, health, escrow } = $derived(loan.account)}
       {const collateral = $derived(health.positions.find(p => p.pool === loan.account.loan?.collateralPool))}
       {const debt = $derived(health.positions.find(p => Number(p.owed) > 0))}
       <Entry>
@@ -39,6 +39,9 @@ const loans = $derived(
           {#if debt && collateral?.liquidationPrice}
             · {ticker(collateral)} liquidation price {price(collateral.liquidationPrice, 'up')}
           {/if}
+          {#if escrow?.phase === 'ACTIVE'}
+            · {escrow.height < escrow.dueHeight ? `due around ${day(escrow.dueAt)}` : 'due now'}
+          {/if}
           {#if debt}
             · {percent(debt.borrowApy, 'up')} APY
           {/if}
@@ -47,7 +50,7 @@ const loans = $derived(
           <p class="risk" role="alert">This loan is at risk of liquidation. Add collateral or repay part of the debt.</p>
         {/if}
         {#snippet action()}
-          <a class="button" href="#/loan/{id}">{loan.next}<span class="out">: loan {short(id)}</span></a>
+          <a class="button" href="#/{escrow ? 'escrow' : 'loan'}/{id}">{loan.next}<span class="out">: loan {short(id)}</span></a>
         {/snippet}
       </Entry>
     {/each}

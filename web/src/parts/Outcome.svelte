@@ -1,7 +1,7 @@
 <script lang="ts">
 // The fee of a quoted request, and the health factor before and after it.
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins, exact, when } from '../lib/format.ts'
+import { bps, coins, day, exact, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
@@ -18,7 +18,7 @@ const payout = $derived.by(() => {
 })
 const factor = (h: Schemas['Health'] | undefined) => (h?.unknown ? 'Unknown' : ((h && healthOf(h, quote.pools)) ?? 'No debt'))
 const before = $derived(factor(preview.before))
-const after = $derived(preview.after && factor(preview.after))
+const after = $derived(preview.escrow?.healthFactorShown ?? (preview.after && factor(preview.after)))
 </script>
 
 <dl class="rows">
@@ -60,6 +60,10 @@ const after = $derived(preview.after && factor(preview.after))
       <span aria-hidden="true">→</span><span class="out">before, and afterwards</span> <strong>{after}</strong>
     {/if}
   </dd>
+  {#if preview.escrow}
+    <dt>Due</dt>
+    <dd>around {day(preview.escrow.dueAt)}<small>then even a healthy loan can be liquidated</small></dd>
+  {/if}
   {#if preview.liquidationPenaltyBps !== undefined}
     <dt>Liquidation penalty</dt>
     <dd>{bps(preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>

@@ -39,12 +39,14 @@ const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
-  const interest = quote
-    ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
-    : 'The full amount includes interest for the next hour.'
+  const interest = account.escrow
+    ? 'The full amount includes an extra day’s interest, because even the smallest remaining debt keeps all of your bitcoin locked.'
+    : quote
+      ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
+      : 'The full amount includes interest for the next hour.'
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
-    : 'You can withdraw any overpayment.'
+    : `You can ${account.escrow ? 'claim' : 'withdraw'} any overpayment.`
   const asset = c.assets[pool.id]
   const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)
   return `${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`

@@ -6,7 +6,7 @@ import { check, notifications, permitted, switchOff, switchOn } from '../lib/not
 import { levelOf, levels } from '../lib/warnings.ts'
 import { failure } from '../lib/words.ts'
 
-const { c, account, shown }: { c: Coffer; account: string; shown: string | null } = $props()
+const { c, account, shown, escrow = false }: { c: Coffer; account: string; shown: string | null; escrow?: boolean } = $props()
 
 let problem = $state('')
 const on = $derived(notifications.accounts.includes(account) && permitted())
@@ -39,6 +39,7 @@ async function toggle(box: HTMLInputElement) {
   <p class="small">
     You are warned when the health factor falls below {levels.slice(0, -1).join(', ')} or {levels.at(-1)}, when collateral is sold, and when
     a deposit is suspended.
+    {escrow ? 'You are also warned two weeks, one week and one day before the loan is due, and when you can release your bitcoin.' : ''}
     <b>This works only while a Coffer page is open and your device is awake.</b>
     To be warned by ntfy, Telegram or email, run <code>coffer notify {account}</code> on a machine that stays on.
   </p>

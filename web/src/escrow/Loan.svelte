@@ -1,0 +1,145 @@
+<script lang="ts">
+// The page of an escrow loan, from funding to release.
+import { account, activities, pools } from 'coffer-sdk'
+import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
+import { live, net } from '../lib/cluster.svelte.ts'
+import { draft } from '../lib/draft.svelte.ts'
+import { clock, coins, day, percent, short, when } from '../lib/format.ts'
+import { route } from '../lib/route.svelte.ts'
+import Claimables from '../parts/Claimables.svelte'
+import Fresh from '../parts/Fresh.svelte'
+import Health from '../parts/Health.svelte'
+import LowHealth from '../parts/LowHealth.svelte'
+import Repay from '../parts/Repay.svelte'
+import Transfers from '../parts/Transfers.svelte'
+import Warnings from '../parts/Warnings.svelte'
+import Funding from './Funding.svelte'
+import Liquidation from './Liquidation.svelte'
+import Release from './Release.svelte'
+import Terms from './Terms.svelte'
+import { blocksPerDay, duration, headline, viewOf } from './view.ts'
+
+const id = route.id
+const data = live([`account:${id}`, 'markets'], async c => {
+  const [list, all, loan] = await Promise.all([activities(c, id), pools(c), readEscrow(c, id)])
+  // The account is read last, so that its amount to repay allows for every transfer that the page lists.
+  return { c, loan, pools: all, activities: [...(list.local ?? []), ...list.activities], account: await account(c, id) }
+})
+const view = $derived(data.value && viewOf(data.value.loan, data.value.pools))
+const [before, emphasized, after, explanation] = $derived(view ? headline(view) : ['Your ', 'escrow loan', '', ''])
+/** Other terms have another address, so funding starts again. */
+const terms = $derived(JSON.stringify(view?.loan.terms))
+/** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
+const lied = $derived(/_MISMATCH$/.test(Object(data.failed).code))
+const chosen = draft(`manage ${id}`, { topUp: false as boolean })
+</script>
+
+<svelte:head><title>Escrow loan · Coffer</title></svelte:head>
+
+{#if view}
+  <p class="ref">Escrow loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
+{/if}
+<h1>{before}<b>{emphasized}</b>{after}</h1>
+{#if explanation}
+  <p class="lead">{explanation}</p>
+{/if}
+
+<Fresh of={data} rows={5}>
+  {#snippet children(v)}
+    {#if lied || !view}
+      <p class="risk" role="alert">
+        A node has reported an escrow that this page cannot verify. Do not send anything, and try another node.
+      </p>
+    {:else}
+      {const { loan, bitcoin, take, blocksLeft } = $derived(view)}
+      {#if view.active}
+        <LowHealth account={id} shown={view.health} delay={v.account.health.liquidationDelay} />
+        {#if blocksLeft <= 14 * blocksPerDay}
+          <p class={blocksLeft <= 7 * blocksPerDay ? 'risk' : 'notice'} role="alert">
+            {blocksLeft > 0
+              ? `Repay within about ${duration(blocksLeft)}. After that, the loan can be liquidated even if it is healthy.`
+              : 'The loan is due, so it can be liquidated even if it is healthy. Repay it now.'}
+          </p>
+        {/if}
+      {/if}
+      <div class="two">
+        <div>
+          <Transfers c={v.c} account={id} activities={v.activities} />
+          {#if view.waits && (loan.missing || loan.waits === 'MAX_LTV' || loan.waits === 'HEALTH_FACTOR')}
+            <section class="part">
+              <header>
+                <h2>Fund the escrow</h2>
+                <small>Your transfer must be final by {when(loan.until)}</small>
+              </header>
+              {#key terms}
+                <Funding c={v.c} {loan} opened={v.account.opened} amount={loan.missing} />
+              {/key}
+            </section>
+          {:else if view.active}
+            <section class="part">
+              <h2>Manage your loan</h2>
+              <p class="does actions">
+                <button type="button" aria-pressed={!chosen.topUp} onclick={() => (chosen.topUp = false)}>Repay</button>
+                <button type="button" aria-pressed={chosen.topUp} onclick={() => (chosen.topUp = true)}>Add collateral</button>
+              </p>
+              {#if chosen.topUp}
+                <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
+                {#key terms}
+                  <Funding c={v.c} {loan} opened={v.account.opened} />
+                {/key}
+              {:else}
+                <Repay c={v.c} account={v.account} activities={v.activities} pools={v.pools} pool={take} />
+              {/if}
+            </section>
+          {:else if Number(loan.releasable) > 0}
+            <Release c={v.c} {loan} />
+          {/if}
+          {#if loan.collection}
+            <Liquidation {view} collection={loan.collection} chain={v.c.assets.btc?.caip2 ?? ''} />
+          {/if}
+          <Claimables c={v.c} pools={v.pools} holdings={[v]} />
+          <p class="small more"><a href="#/account/{id}">All activity and account settings</a></p>
+        </div>
+        <aside>
+          {#if view.waits || view.active}
+            <section class="part">
+              <Health shown={view.health} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={view.sold} />
+              {#if view.waits}
+                <p class="small">These figures are estimates until the loan is granted.</p>
+              {/if}
+              <dl class="rows">
+                <dt>Due</dt>
+                <dd>
+                  around {day(net.now + blocksLeft * 600_000)}{#if view.active}
+                    <small>at Bitcoin block {dueHeight(loan.terms)}</small>
+                  {/if}
+                </dd>
+                <dt>In escrow</dt>
+                <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
+                <dt>Interest</dt>
+                <dd>{percent(take.borrowApy, 'up')} APY<small>variable</small></dd>
+              </dl>
+            </section>
+            <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
+          {/if}
+          <Terms {view} />
+        </aside>
+      </div>
+    {/if}
+  {/snippet}
+</Fresh>
+
+<style>
+.actions,
+.more {
+  margin-block: var(--s3);
+}
+.risk {
+  margin-top: var(--s3);
+}
+[aria-pressed="true"] {
+  color: var(--paper);
+  background: var(--ink);
+  border-color: var(--ink);
+}
+</style>

@@ -1,0 +1,142 @@
+/** An escrow loan from the form to the release. It needs `coffer testnet --escrow`, and ONLY=escrow runs it. */
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { test } from 'node:test'
+import { secp256k1 } from '@noble/curves/secp256k1.js'
+import { bytesToHex } from '@noble/hashes/utils.js'
+import { accountOf, prepare, submit } from 'coffer-sdk'
+import { escrowOffer } from 'coffer-sdk/escrow'
+import { depositAddress } from 'coffer-sdk/keys'
+import type { Page } from 'playwright-core'
+import { signPsbt } from '../../sdk/test/psbt-wallet.ts'
+import { assertAccessible, button, cluster, command, heading, origin, picture, visit } from './browser.ts'
+import { ethereumKey, personalSign } from './wallets.ts'
+
+const secret = secp256k1.utils.randomSecretKey()
+/** The wallet ignores the request to use its untweaked key. */
+let tweaks = false
+
+async function uniSat(page: Page) {
+  await page.exposeFunction('signPsbt', (hex: string, { toSignInputs }: { toSignInputs: { useTweakedSigner?: boolean }[] }) =>
+    signPsbt(Buffer.from(hex, 'hex'), secret, tweaks || toSignInputs.some(input => input.useTweakedSigner !== false)).toString('hex'),
+  )
+  await page.addInitScript(
+    key => {
+      const unisat = {
+        requestAccounts: async () => ['bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'],
+        getPublicKey: async () => key,
+        signPsbt: (...call: unknown[]) => Object(window).signPsbt(...call),
+      }
+      Object.assign(window, { unisat })
+    },
+    bytesToHex(secp256k1.getPublicKey(secret)),
+  )
+}
+
+async function supplyLiquidity() {
+  const c = await cluster()
+  const { address: signer, privateKey } = ethereumKey()
+  const opening = await prepare(c, { action: 'Open account', signer })
+  await submit(c, opening, personalSign(privateKey, `0x${Buffer.from(opening.text).toString('hex')}`))
+  const { address } = await depositAddress(c, { account: accountOf(c, signer), asset: 'usdt.eth', purpose: 'supply' })
+  await command('faucet', { asset: 'USDT', address, amount: '40000' })
+}
+
+async function assertNoAddress(page: Page) {
+  assert.equal(await page.locator('[data-address], .qr').count(), 0)
+}
+
+async function confirmTerms(page: Page, height: number, guardians: string[]) {
+  await page.getByLabel('I have read these risks').check()
+  await page.getByLabel(/block height/).fill(String(height))
+  await page.getByLabel(/Public keys of the/).fill(guardians.join('\n'))
+  await button(page, 'Check the terms').click()
+}
+
+async function saveKit(page: Page): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent('download'), button(page, /^Download the recovery kit/).click()])
+  return readFile(await download.path(), 'utf8')
+}
+
+const alert = (page: Page, text: RegExp) => page.getByRole('alert').filter({ hasText: text }).waitFor()
+
+test('a borrower opens, proves, funds, repays and releases an escrow loan', { timeout: 600_000 }, async () => {
+  await supplyLiquidity()
+  const { page, done } = await visit('', {}, uniSat)
+  page.setDefaultTimeout(60_000)
+  await page.getByRole('radio', { name: 'Escrow loan' }).click()
+  await button(page, 'Use UniSat').click()
+  await page.getByText(/^You use UniSat/).waitFor()
+  await picture(page, 'escrow-open', true)
+  await assertAccessible(page)
+  await button(page, 'Review escrow loan').click()
+  await button(page, 'Sign').click({ timeout: 120_000 })
+  await heading(page, /^The escrow is waiting for 0\.5\sBTC/)
+  const path = new URL(page.url()).hash
+  const offer = await escrowOffer(await cluster())
+  assert.ok(offer)
+
+  await confirmTerms(page, offer.height, offer.guardians.slice(1))
+  await alert(page, /lacks 1 of the escrow's 3 guardians/)
+  await picture(page, 'escrow-confirm', true)
+  await assertAccessible(page)
+  await confirmTerms(page, offer.height, offer.guardians)
+  tweaks = true
+  await button(page, 'Sign with UniSat').click()
+  await alert(page, /untweaked/)
+  await assertNoAddress(page)
+  tweaks = false
+  await button(page, 'Sign with UniSat').click()
+  await button(page, 'I have saved the kit').waitFor()
+  await page.reload()
+  assert.ok(await button(page, 'I have saved the kit').isDisabled())
+  await assertNoAddress(page)
+  const kit = await saveKit(page)
+  await picture(page, 'escrow-kit')
+  await button(page, 'I have saved the kit').click()
+  const address = await page.locator('[data-address]').getAttribute('data-address')
+  assert.match(kit, new RegExp(`Escrow address: +${address}\n`))
+  await picture(page, 'escrow-address')
+  await button(page, 'Send test coins').click()
+  await heading(page, /^You owe 12,000(\.\d+)?\sUSDT against 0\.5\sBTC in escrow/, 240_000)
+  await page.locator('[data-address^="0x"]').waitFor()
+  await picture(page, 'escrow-active', true)
+  await assertAccessible(page)
+  assert.equal(await saveKit(page), kit)
+
+  // On another device, a top-up takes all three steps again. This time the wallet is outside the browser.
+  const other = await visit(path)
+  other.page.setDefaultTimeout(60_000)
+  await button(other.page, 'Add collateral').click()
+  await other.page.getByLabel(/those that I signed/).check()
+  await assertNoAddress(other.page)
+  await confirmTerms(other.page, offer.height, offer.guardians)
+  await button(other.page, 'Sign with another wallet').click()
+  const psbt = Buffer.from((await other.page.locator('[data-psbt]').textContent()) ?? '', 'base64')
+  await other.page.getByLabel('Or paste the signed PSBT').fill(psbt.toString('base64'))
+  await button(other.page, 'Submit the signature').click()
+  await alert(other.page, /no signature/)
+  await picture(other.page, 'escrow-psbt', true)
+  await other.page.getByLabel('Signed PSBT file').setInputFiles({ name: 'signed.psbt', mimeType: '', buffer: signPsbt(psbt, secret) })
+  await button(other.page, 'I have saved the kit').waitFor()
+  assert.equal(await saveKit(other.page), kit)
+  await button(other.page, 'I have saved the kit').click()
+  assert.equal(await other.page.locator('[data-address]').getAttribute('data-address'), address)
+  await other.page.goto(`${origin}/${path.replace('escrow', 'account')}`)
+  await other.page.getByRole('link', { name: 'Its own page' }).waitFor()
+  await assertNoAddress(other.page)
+  await other.page.goto(`${origin}/#/account`)
+  await other.page.locator(`a.button[href="${path}"]`).waitFor()
+  await picture(other.page, 'escrow-dashboard', true)
+  await other.page.goto(`${origin}/#/risk`)
+  await other.page.getByRole('heading', { name: 'What lenders risk through escrow loans' }).waitFor()
+  await other.done()
+
+  await button(page, 'Send test coins').click()
+  await heading(page, /^Repaid\. Release your 0\.5\sBTC/, 240_000)
+  await button(page, 'Release with UniSat').waitFor()
+  await picture(page, 'escrow-release', true)
+  await button(page, 'Release with UniSat').click()
+  await heading(page, /^Repaid\. The loan is closed/, 240_000)
+  await done()
+})

@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import type { Coffer, Pool } from 'coffer-sdk'
+import { type EscrowLoan, keySigner } from 'coffer-sdk/escrow'
+import { heightIn, keysIn, resume, reviewed } from '../src/escrow/progress.ts'
+import { headline, viewOf } from '../src/escrow/view.ts'
+import { healthOf } from '../src/lib/health.ts'
+import { healthAfter } from '../src/lib/position.ts'
+import type { Schemas } from '../src/lib/types.ts'
+import { escrowNews, type Told, warnings } from '../src/lib/warnings.ts'
+
+const [vector] = JSON.parse(readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'))
+const pools = [
+  { id: 'btc', symbol: 'BTC', decimals: 8, ltvBps: 7500, liquidationThresholdBps: 8000, price: { low: '80000', high: '80000' } },
+  { id: 'usdt.eth', symbol: 'USDT', decimals: 6, stable: true, price: { low: '1', high: '1' } },
+] as unknown as Pool[]
+const loanWith = (fields: object) =>
+  ({
+    terms: vector.terms,
+    masterKey: vector.masterKey,
+    coins: [],
+    height: 500,
+    signedCollateral: '0.5',
+    ...fields,
+  }) as unknown as EscrowLoan
+const shown = (fields: object) => {
+  const view = viewOf(loanWith({ debt: '0', balance: '0', releasable: '0', healthFactor: null, ...fields }), pools)
+  assert.ok(view)
+  return { ...view, text: headline(view).join('').replaceAll('\u00a0', ' ') }
+}
+
+test('escrow 05: after a reload, the address needs the same terms, a valid proof and a saved kit', async () => {
+  const c = { nodes: ['http://127.0.0.1'], pin: {}, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
+  const loan = loanWith({ phase: 'WAITING' })
+  const confirmed = { ...reviewed(c, loan), height: 500, guardians: vector.terms.guardians }
+  const reached = async (progress: object, of = loan) => Object.keys(await resume(c, of, progress)).at(-1)
+  const { verified } = await resume(c, loan, confirmed)
+  const proof = (await verified?.prove(keySigner(new Uint8Array(32).fill(1))))?.proof ?? ''
+  const done = { ...confirmed, proof, kitSaved: true }
+  assert.equal((await resume(c, loan, done)).address, vector.address)
+  assert.equal(await reached({}), undefined)
+  assert.equal(await reached({ ...done, guardians: undefined }), undefined)
+  assert.equal(await reached({ ...done, proof: undefined }), 'verified')
+  assert.equal(await reached({ ...done, kitSaved: false }), 'proven')
+
+  const changed = (lie: object) => loanWith({ phase: 'WAITING', terms: { ...vector.terms, ...lie } })
+  await assert.rejects(resume(c, changed({ amount: '1' }), done), { code: 'ESCROW_MISMATCH' })
+  // A height within the tolerance gives another address, for which neither the proof nor the kit is valid.
+  assert.equal(await reached(done, changed({ openedHeight: 501, exitHeight: 9141 })), 'verified')
+})
+
+test('heights and keys are read as people paste them', () => {
+  assert.deepEqual(['912,345', ' #912 345 ', '912.345', '', '0', 'abc'].map(heightIn), [
+    912_345,
+    912_345,
+    912_345,
+    undefined,
+    undefined,
+    undefined,
+  ])
+  const [a, b] = vector.terms.guardians
+  assert.deepEqual(keysIn(`First guardian: ${a},\n"02${b}" and ${a.slice(1)}`), [a, `02${b}`])
+})
+
+test('health follows the escrow’s own threshold and fee, and a node cannot improve it', () => {
+  const coins = [
+    { sats: 50_049_200, counted: true },
+    { sats: 100_000_000, counted: false },
+  ]
+  const view = shown({ phase: 'ACTIVE', debt: '20000', balance: '1.500492', coins, healthFactor: '9', healthFactorShown: '9.00' })
+  assert.deepEqual([view.health, Math.round(Number(view.sold?.price))], ['1.40', 57_143])
+  assert.match(view.text, /^You owe 20,000 USDT against 1.500492 BTC in escrow.The loan is due in about 30 days/)
+
+  const positions = [{ pool: 'usdt.eth', owed: '20000', supplied: '0', collateral: '0' }]
+  const told = {
+    positions,
+    collateralValue: '40000',
+    debtValue: '20000',
+    healthFactor: '1.4',
+    healthFactorShown: '1.40',
+  } as Schemas['Health']
+  assert.equal(healthOf(told, pools), '1.40')
+  assert.equal(healthAfter(told, pools, [{ pool: 'usdt.eth', owed: -10_000_000_000n }]), '2.80')
+})
+
+test('the heading says what the loan waits for, or how it has ended', () => {
+  for (const [fields, text] of [
+    [{ phase: 'WAITING', waits: 'INSUFFICIENT_BALANCE', missing: '0.2' }, /^The escrow is waiting for 0.2 BTC/],
+    [{ phase: 'WAITING', waits: 'NOT_ARRIVED', acknowledged: ['a'] }, /^Waiting for the guardians.*1 of the 2/],
+    [{ phase: 'WAITING', waits: 'NO_LIQUIDITY' }, /not granted yet.*liquidity/],
+    [{ phase: 'WAITING', status: 'expired' }, /^Not granted.*Do not send/],
+    [{ phase: 'SEIZED' }, /being liquidated.*undone/],
+    [{ phase: 'CLOSED', ending: 'repaid', balance: '0.5' }, /^Repaid. Waiting for the permit/],
+    [{ phase: 'CLOSED', ending: 'collected', balance: '0.1', releasable: '0.1' }, /^Liquidated. Release your 0.1 BTC/],
+    [{ phase: 'EXPIRED', ending: 'exit' }, /^Expired.*recovery kit.*block 9140/],
+  ] as const)
+    assert.match(shown(fields).text, text)
+})
+
+test('each warning of the due date is given once', () => {
+  let told: Told = { level: 0, loss: '', suspended: false }
+  const heard = [2017, 2016, 1500, 1008, 144, 100, 0, -5].map(left => {
+    const escrow = escrowNews({ phase: 'ACTIVE', height: 5000 - left, dueHeight: 5000, releasable: '0' })
+    const result = warnings(told, { factor: '2.00', loss: '', suspended: false, escrow })
+    told = result.told
+    return /two weeks|one week|one day|Repay it now/.exec(result.messages.join())?.[0] ?? ''
+  })
+  assert.deepEqual(heard, ['', 'two weeks', '', 'one week', 'one day', '', 'Repay it now', ''])
+})
