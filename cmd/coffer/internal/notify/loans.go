@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Each node is asked about the simple loans that it lists itself, in addition to the configured
+// Each node is asked about the simple and escrow loans that it lists itself, in addition to the configured
 // accounts. A dishonest node can therefore empty or fill only its own watch list.
 
 const (
@@ -26,7 +26,7 @@ const (
 	lookupTimeout = time.Minute
 )
 
-// HasNoLoans reports whether some node answered, and no node lists a simple loan of the wallets.
+// HasNoLoans reports whether some node answered, and no node lists a loan of the wallets.
 func (c Config) HasNoLoans(ctx context.Context, wallets ...string) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -52,11 +52,15 @@ func loansOf(ctx context.Context, node *client.Client, wallets []string) (ids []
 	for _, wallet := range wallets {
 		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 		own, err := node.LoansOf(ctx, wallet)
+		var escrows []string
+		if err == nil {
+			escrows, err = node.EscrowsOf(ctx, wallet)
+		}
 		cancel()
 		if err != nil {
 			return nil, err
 		}
-		ids = append(ids, own...)
+		ids = slices.Concat(ids, own, escrows)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), nil

@@ -115,7 +115,9 @@ func (n *notifier) update(change func(*tracker) []Message) {
 	for _, m := range messages {
 		if m.Account != "" {
 			m.Text += "\nAccount " + m.Account
-			if !slices.Contains(n.Accounts, m.Account) {
+			if n.tracker.isEscrow(m) {
+				m.Text = forEscrow(m.Text)
+			} else if !slices.Contains(n.Accounts, m.Account) {
 				m.Text += "\nThis is a simple loan, so pass its account to coffer commands with --account."
 			}
 		}
@@ -193,7 +195,7 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 	if err != nil {
 		return s, err
 	}
-	s = snapshot{height: pools.AsOf, market: market{}, accounts: map[string]*client.Health{}}
+	s = snapshot{height: pools.AsOf, market: market{}, accounts: map[string]*client.Health{}, escrows: map[string]*client.Escrow{}}
 	for _, p := range pools.Pools {
 		s.market[p.ID] = p
 	}
@@ -208,7 +210,7 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 		case err != nil:
 			return s, err
 		default:
-			s.accounts[id] = &a.Health
+			s.accounts[id], s.escrows[id] = &a.Health, a.Escrow
 		}
 	}
 	s.complete = true

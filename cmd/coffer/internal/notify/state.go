@@ -41,7 +41,8 @@ type nodeState struct {
 	advanced, answered, streamed time.Time
 	stalePrices, lookupFailed    bool
 	market                       market
-	readings                     map[string]reading // by account
+	readings                     map[string]reading        // by account
+	escrows                      map[string]*client.Escrow // by account, from the last poll
 }
 
 // accountState is the state of an account that was last reported to the user.

@@ -54,6 +54,7 @@ type snapshot struct {
 	height   uint64
 	market   market
 	accounts map[string]*client.Health // nil for an account that the node does not know
+	escrows  map[string]*client.Escrow // of the accounts that are escrow loans
 	complete bool                      // Every request was answered.
 }
 
@@ -100,12 +101,20 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 	if s.complete {
 		n.answered = now
 	}
+	if s.complete || n.escrows == nil {
+		n.escrows = s.escrows
+	}
 	for _, id := range t.watched(node) {
 		h, answered := s.accounts[id]
 		if !answered {
 			continue
 		}
 		r, valued := s.market.read(h)
+		if e := s.escrows[id]; e != nil {
+			out = append(out, t.polledEscrow(node, id, e, &r, now)...)
+			price := s.market[client.EscrowPool].Price // The positions do not include the escrow's bitcoin.
+			n.stalePrices = n.stalePrices || r.healthFactor != nil && (price == nil || price.Stale)
+		}
 		n.stalePrices = n.stalePrices || !valued || r.healthFactor != nil && s.market.stale(h)
 		previous, known := n.Levels[id]
 		if !valued || known && !advanced { // A stalled node has nothing new to say.
@@ -168,6 +177,7 @@ func (t *tracker) events(node string, f client.LedgerFrame, now time.Time) (out 
 		if t.Accounts[e.Account] == nil {
 			continue
 		}
+		out = append(out, t.escrowEvent(node, f, e, now)...)
 		if m, ok := t.Nodes[node].market.eventMessage(f, e); ok {
 			out = append(out, t.once(node, m, fmt.Sprint(f.LogIndex), now)...)
 		}
