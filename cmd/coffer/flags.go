@@ -19,7 +19,7 @@ import (
 var pathFlags = map[string]bool{
 	"dir": true, "file": true, "new-file": true, "out": true, "verify": true, "from": true, "backup": true, "config": true, "pin": true, "state": true, "secret-file": true,
 	"passphrase-file": true, "new-passphrase-file": true, "backup-passphrase-file": true, "identity-file": true,
-	"genesis": true, "gas": true, "html": true,
+	"genesis": true, "gas": true, "html": true, "kit": true, "psbt": true, "signed": true, "key-file": true, "export-key": true, "cookie-file": true,
 }
 
 // pathVariables are the environment variables that name files.
@@ -54,7 +54,7 @@ func expandPaths(cmd *cobra.Command) error {
 }
 
 // payingCommands are the commands in which a user names a payee.
-var payingCommands = []string{"borrow", "withdraw", "claim", "return-token", "open-loan", "liquidate", "liquidator", "payout-list add"}
+var payingCommands = []string{"borrow", "withdraw", "claim", "return-token", "open-loan", "escrow open", "liquidate", "liquidator", "payout-list add"}
 
 // addPayeeFlags gives every paying command the consent flag, and has it explain that a payout
 // cannot carry a memo.

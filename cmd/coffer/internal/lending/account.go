@@ -83,7 +83,10 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 		}
 		a.Addresses = nil
 	}
-	if len(a.Addresses) > 0 {
+	view.HideEscrowAddresses(a)
+	if len(a.Addresses) > 0 && a.Escrow != nil {
+		s.Warn("These addresses only repay the escrow loan. Before you send coins, run coffer repay ASSET.")
+	} else if len(a.Addresses) > 0 {
 		s.Warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
 	}
 	return s.Show(a, func(p *cli.Printer) {
@@ -152,6 +155,9 @@ also the ICRC-1 form of the same account for wallets.`,
 		asset, err := c.AssetNamed(ctx, a[0])
 		if err != nil {
 			return err
+		}
+		if acc, err := c.Account(ctx, id); err == nil && acc.Escrow != nil && purpose == client.Supply { // DepositAddress reports an error.
+			return fmt.Errorf("this account is an escrow loan, whose collateral counts only at the escrow's own address: run %s", s.EscrowCommand(id, "show"))
 		}
 		others := make([]*client.Client, len(also))
 		for i, url := range also {

@@ -2,13 +2,16 @@
 // loans, withdrawals and repayments.
 package lending
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/coffer-network/coffer/cmd/coffer/internal/escrowloan"
+	"github.com/spf13/cobra"
+)
 
 // Commands returns the top-level commands of this group.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newReturnTokenCmd(),
-		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(),
+		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), escrowloan.Command(),
 		newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
 	}
 }

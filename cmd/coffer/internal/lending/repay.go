@@ -33,8 +33,9 @@ Without AMOUNT, it shows the amount that clears the debt, less any repayments th
 their way. The amount allows for network fees, and for interest at the pool's highest rate during
 the hour in which you can send it and until it is credited. Any surplus is supplied.
 
-To repay a simple loan, pass its ID to --account. Otherwise the command lists the wallet's open
-simple loans on standard error, with the command that repays each.
+To repay a simple or escrow loan, pass its ID to --account. Otherwise the command lists the wallet's
+open loans on standard error, with the command that repays each. For an escrow loan, the amount
+includes an extra day's interest, and you can claim the surplus with coffer claim.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
@@ -64,6 +65,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				out.Owed, out.Send, out.Quote = p.Owed, p.FullRepay, p.Repayment
 			}
 		}
+		if e := acc.Escrow; e != nil && e.Phase != client.EscrowActive {
+			return fmt.Errorf("this escrow loan cannot be repaid now, because it is %s.\n%s", view.EscrowState(*e), s.EscrowStep(*e))
+		}
 		if cli.IsZero(out.Owed) {
 			return fmt.Errorf("the account owes no %s", asset.Symbol)
 		}
@@ -84,7 +88,11 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				p.Row("send", send+" within an hour to clear the debt")
 			default:
 				view.QuoteRows(p, "send", "to clear the debt", out.Quote, asset.Decimals, asset.Symbol)
-				if !session.OnItsWayInFull(out.Quote) {
+				switch {
+				case session.OnItsWayInFull(out.Quote):
+				case acc.Escrow != nil:
+					p.Row("  interest", "included, with an extra day so that no debt remains")
+				default:
 					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}
 			}

@@ -24,6 +24,10 @@ The repayment comes from your account's supply and no coins move on a chain, so 
 asset first. With --to, the same request also withdraws the collateral that you receive. If that
 withdrawal is not possible, the whole request is rejected.
 
+An escrow loan can also be liquidated once it is due. It needs max and --to with a Bitcoin address.
+You pay at once, and receive the bitcoin after the guardians have signed. If they have not signed
+within an hour, your supply is refunded.
+
 The request is shown before it is signed. On a terminal, you are asked to confirm it unless you
 pass --yes or --json.`
 
@@ -52,11 +56,14 @@ func liquidate(ctx context.Context, o *session.Payout, s *session.Session, a []s
 		return err
 	}
 	l := client.Liquidation{Borrower: a[3], Debt: debt.ID, Collateral: coll.ID, Amount: a[0]}
-	if _, err := client.ParseAccount(l.Borrower); err != nil {
+	if l.Borrower, err = client.AccountID(l.Borrower); err != nil {
 		return cli.UsageError(err)
 	}
 	if l.Amount, err = cli.UnitsOrMax(l.Amount, debt); err != nil {
 		return err
+	}
+	if borrower, err := c.Account(ctx, l.Borrower); err == nil && borrower.Escrow != nil { // The request reports any other error.
+		return liquidateEscrow(ctx, o, s, c, signer, account, borrower.Escrow, l)
 	}
 	switch {
 	case o.To != "":

@@ -1,6 +1,7 @@
 package liquidation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,11 +49,17 @@ forgets what was still to be withdrawn, so the bot reports that amount when it s
 From protocol version 4 on, the bot takes an insolvent borrower's last collateral (below $1,000)
 regardless of --least if it loses at most a cent, because the loss is not booked until then.
 
+With --escrow, the bot also liquidates escrow loans that are unhealthy or due, after its other work.
+It repays the whole debt at once, and the bitcoin goes to --escrow-to after the guardians have
+signed. For that wait, it values the bitcoin lower by --escrow-margin. If the guardians do not sign
+within an hour, your supply is refunded. The bot then leaves the loan alone for an hour, and for
+twice as long after each further refund, up to a day.
+
 The bot runs until you interrupt it. If the node does not respond, it reports the error and keeps
 trying. It reports a skipped borrower once, and again if the reason changes.
 
 With --json, each line of standard output is one event: watching, fund, liquidated, filled,
-refilled, withdrawn, unwithdrawn, skipped, warning, error or stopped.`
+refilled, withdrawn, unwithdrawn, seized, collected, refunded, skipped, warning, error or stopped.`
 
 // botEvent is one line of the liquidator's output. Kind determines which other fields are set.
 type botEvent struct {
@@ -71,6 +78,7 @@ type botEvent struct {
 	Withdrawn   *client.Withdrawn `json:"withdrawn,omitempty"`
 	Unwithdrawn []botSupply       `json:"unwithdrawn,omitempty"` // seized collateral that the bot leaves supplied when it stops
 	Warning     string            `json:"warning,omitempty"`
+	Escrow      *botEscrow        `json:"escrow,omitempty"` // seized, collected, refunded
 }
 
 // botSupply is the account's supply in one pool, in base units.
@@ -96,6 +104,8 @@ type bot struct {
 
 	reserves []string // --reserve
 	venues   []*venues.Venue
+	escrowTo string     // --escrow-to
+	escrows  *escrowBot // nil without --escrow
 
 	watching bool   // said so, and the last round was good
 	unfed    bool   // said where to supply
@@ -106,13 +116,13 @@ type bot struct {
 func newLiquidatorCmd() *cobra.Command {
 	var w session.Who
 	b := &bot{}
-	var fund, noOffers bool
-	var minDiscount string
+	var fund, noOffers, escrow bool
+	var minDiscount, margin string
 	var least string
 	var sources []string
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "liquidator", Short: "Run a bot that liquidates unhealthy loans and fills offers", Long: liquidatorHelp,
-		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000",
+		Example: "  coffer liquidator --fund --file bot.json\n  coffer liquidator --file bot.json --least 5 --json\n  coffer liquidator --file bot.json --withdraw-to btc=bcrt1q… --every 2s\n  coffer liquidator --file bot.json --venues kraken,coinbase,bitstamp --reserve usdt.eth=20000\n  coffer liquidator --file bot.json --escrow --escrow-to bcrt1q…",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
 		b.Session = s
@@ -133,6 +143,15 @@ func newLiquidatorCmd() *cobra.Command {
 			if asset, amount, ok := strings.Cut(x, "="); !ok || asset == "" || amount == "" {
 				return cli.Usagef("--reserve %q: must have the form ASSET=AMOUNT", x)
 			}
+		}
+		if escrow && !fund {
+			bps, err := typed.Percent(margin)
+			if err != nil || bps >= 10_000 {
+				return cli.Usagef("--escrow-margin must be a percentage below 100%%, such as 2%%")
+			}
+			b.escrows = newEscrowBot(b, bps)
+		} else if !escrow && (b.escrowTo != "" || s.Cmd.Flags().Changed("escrow-margin")) {
+			return cli.Usagef("--escrow-to and --escrow-margin require --escrow")
 		}
 		if b.venues, err = openVenues(sources); err != nil {
 			return err
@@ -167,6 +186,9 @@ func newLiquidatorCmd() *cobra.Command {
 	f.StringArrayVar(&b.to, "withdraw-to", nil, "withdraw collateral from liquidations and offers, given as ASSET=ADDRESS; repeat for each asset")
 	f.StringArrayVar(&b.reserves, "reserve", nil, "supply that only liquidations may spend, given as ASSET=AMOUNT; repeat for each asset (default: none)")
 	f.StringSliceVar(&sources, "venues", nil, "price sources for valuing profit: names of exchanges, URLs of price servers with {asset} for the symbol, or @FILE")
+	f.BoolVar(&escrow, "escrow", false, "also liquidate escrow loans")
+	f.StringVar(&b.escrowTo, "escrow-to", "", "Bitcoin address for the collateral of escrow loans (default: the address for btc in --withdraw-to)")
+	f.StringVar(&margin, "escrow-margin", "2%", "fall in the price of bitcoin to allow for until an escrow's coins arrive")
 	f.Lookup("timeout").Usage = "maximum duration of one round"
 	return cmd
 }
@@ -256,6 +278,11 @@ func (b *bot) round(ctx context.Context) error {
 	err := b.Round(ctx,
 		func(l client.Liquidated) { b.say(botEvent{Event: "liquidated", Liquidated: &l}) },
 		func(s client.Skipped) { b.say(botEvent{Event: "skipped", Skipped: &s}) })
+	if b.escrows != nil && !hopeless(err) { // It also follows the liquidations that have spent all of the supply.
+		if failed := b.escrows.round(ctx); failed != nil && (err == nil || errors.Is(err, client.ErrNothingSupplied)) {
+			return failed
+		}
+	}
 	if !errors.Is(err, client.ErrNothingSupplied) {
 		b.unfed = false
 		return err
@@ -289,6 +316,15 @@ func (b *bot) learn(ctx context.Context) error {
 			return err
 		}
 		if err := b.CheckPayee(b.Liquidator.Client, to[asset.ID]); err != nil {
+			return err
+		}
+	}
+	if b.escrows != nil {
+		payee := cmp.Or(b.escrowTo, to[client.EscrowPool])
+		if payee == "" {
+			return cli.Usagef("--escrow needs a Bitcoin address for the collateral: pass --escrow-to ADDRESS")
+		}
+		if b.escrows.payee, err = cli.PayTo("--escrow-to", payee, assets[client.EscrowPool], ""); err != nil {
 			return err
 		}
 	}
@@ -402,6 +438,8 @@ func (b *bot) words(e botEvent) string {
 			left[i] = cli.Exact(x.Amount, b.assets[x.Pool].Decimals, b.assets[x.Pool].Symbol)
 		}
 		return "seized collateral that stays supplied: " + strings.Join(left, ", ") + ". The next run will not withdraw it, so use coffer withdraw"
+	case "seized", "collected", "refunded":
+		return escrowWords(e.Event, e.Escrow, cost(e.Escrow.Debt, e.Escrow.Repaid))
 	case "skipped":
 		return skippedWords(e.Skipped)
 	case "warning":

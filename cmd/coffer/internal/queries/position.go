@@ -23,12 +23,13 @@ func newPositionCmd() *cobra.Command {
 		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
 		Use:        "position", Short: "Show your balances, health factor, limits and liquidation prices",
 		Long: `Shows the position of your account, with a row for each asset that it holds or owes. Each simple
-loan has its own account, so the command also lists the open simple loans of all your wallet's keys
-on standard error, with the command that shows each.
+or escrow loan has its own account, so the command also lists the open loans of all your wallet's
+keys on standard error, with the command that shows each.
 
 Nodes see a transfer only once it is in a block. If the account already has collateral and no
 deposit is pending, --wait watches for a new one for ten seconds. To wait for a transfer that may
-take longer to appear, pass its transaction ID with --deposit.`,
+take longer to appear, pass its transaction ID with --deposit. For an escrow loan, --wait waits
+until the loan is granted.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, w.NamingLoans("position", func(ctx context.Context, s *session.Session, _ []string) error {
@@ -39,7 +40,13 @@ take longer to appear, pass its transaction ID with --deposit.`,
 		if _, err := c.Cluster(ctx); err != nil {
 			return err
 		}
+		a, err := c.Account(ctx, id)
+		if err != nil {
+			return err
+		}
 		switch {
+		case a.Escrow != nil && (wait || deposit != ""):
+			err = awaitEscrow(ctx, s, c, id, deposit)
 		case deposit != "":
 			err = awaitDeposit(ctx, s, c, id, deposit)
 		case wait:
@@ -48,10 +55,12 @@ take longer to appear, pass its transaction ID with --deposit.`,
 		if err != nil {
 			return cli.Pending(err)
 		}
-		a, err := c.Account(ctx, id)
-		if err != nil {
-			return err
+		if wait || deposit != "" {
+			if a, err = c.Account(ctx, id); err != nil {
+				return err
+			}
 		}
+		view.HideEscrowAddresses(a)
 		err = s.Show(a.Health, func(p *cli.Printer) {
 			view.LoanRows(p, a)
 			view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))

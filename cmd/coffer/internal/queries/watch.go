@@ -170,6 +170,14 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			name, kind, note, outflow = outflow+" queued:", view.PayoutKinds.Of(kind), "", "" // The note repeats the kind.
 		case "outflow-state":
 			name, kind, note, outflow = outflow+" "+view.PayoutStates.Of(note)+":", view.PayoutKinds.Of(kind), "", ""
+		case ledger.EventEscrowDue:
+			if note = "within " + note + " blocks: repay before then"; e.Note == "0" {
+				note = "now: it can be liquidated even if it is healthy"
+			}
+		case ledger.EventEscrowClosed, ledger.EventEscrowExpired:
+			note = "(" + view.EscrowEndings.Of(note) + ")"
+		case ledger.EventEscrowPermitted:
+			note = "(run coffer escrow release promptly)"
 		case "loan-over":
 			note = view.Reason(note)
 		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:

@@ -29,7 +29,7 @@ func newShowCmd() *cobra.Command {
 		Long: `Finds what QUERY refers to, and shows the account that it belongs to. QUERY can be an account ID,
 an address, a wallet, a transaction ID, a request hash, a payout number or a member name. A Solana
 signature, an ICP block index or the URL of a block explorer page works too. For a wallet, the
-command also lists its open simple loans.
+command also lists its open simple and escrow loans.
 
 The command is read-only and signs nothing. It does not list the account's deposit addresses. Use
 "coffer deposit-address" for those, because it verifies them.`,
@@ -51,6 +51,7 @@ The command is read-only and signs nothing. It does not list the account's depos
 				return err
 			}
 			out.Account.Addresses = nil // not checked against pinned keys
+			view.HideEscrowAddresses(out.Account)
 		}
 		return s.Show(out, func(p *cli.Printer) {
 			several := map[string]bool{}

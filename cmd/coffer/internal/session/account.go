@@ -146,6 +146,8 @@ func (s *Session) AccountNamed(ctx context.Context, c *client.Client, text strin
 	if err == nil && (len(f.Finds) == 0 || f.Finds[0].Kind == "loan") {
 		if loans, _ := c.LoansOf(ctx, text); len(loans) > 0 {
 			why = ErrOnlyLoans
+		} else if loans, _ := c.EscrowsOf(ctx, text); len(loans) > 0 {
+			why = ErrOnlyLoans
 		}
 	}
 	return "", cli.UsageError(why)

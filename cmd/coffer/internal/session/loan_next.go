@@ -33,7 +33,7 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 		}
 		value := f.Value.String()
 		switch {
-		case name == "api" && strings.Contains(value, "@"): // The URL holds a password.
+		case name == "api" && strings.Contains(value, "@"), name == "bitcoin" && !strings.HasPrefix(value, "@"): // The URL may hold a password.
 			value = "URL"
 		case !plainWord.MatchString(value):
 			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
@@ -43,9 +43,12 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 	return line
 }
 
-// ShowNextStep prints the next step of an account's simple loan. It prints nothing for other accounts, and
+// ShowNextStep prints the next step of a simple or escrow loan. It prints nothing for other accounts, and
 // nothing with --json. warned indicates that the collateral's network has been named already.
 func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
+	if a.Escrow != nil {
+		s.Note("\n%s", s.EscrowStep(*a.Escrow))
+	}
 	if a.Loan == nil || s.JSON {
 		return nil
 	}
@@ -137,8 +140,11 @@ func (s *Session) takeOut(a *client.Account, pool, to string) string {
 	return lines
 }
 
-// ShowAfterRepayment prints what follows the repayment of a simple loan.
+// ShowAfterRepayment prints what follows the repayment of a simple or escrow loan.
 func (s *Session) ShowAfterRepayment(a *client.Account, q *client.DepositQuote) {
+	if a.Escrow != nil {
+		s.Note("\nOnce the whole debt is repaid, take your bitcoin back promptly:\n  %s\nYou can claim any overpayment with coffer claim.", s.EscrowCommand(a.ID, "release"))
+	}
 	if a.Loan == nil {
 		return
 	}

@@ -166,14 +166,19 @@ func (s *Session) Quote(ctx context.Context, c *client.Client, a client.Action, 
 	return func() error {
 		preview, err := c.Preview(ctx, a)
 		if err == nil {
-			if OnNetwork(ctx, c, paid) != "" && len(a.Command.Payees()) > 0 {
-				s.PreviewLine("Network", address.NetworkTitle(paid.Chain, paid.CAIP2))
-			}
-			s.showFeeOnTop(a.Command, paid)
-			s.ShowPreview(preview, paid)
+			s.ShowQuote(ctx, c, a, preview, paid)
 		}
 		return err
 	}
+}
+
+// ShowQuote shows the preview of a request.
+func (s *Session) ShowQuote(ctx context.Context, c *client.Client, a client.Action, preview *client.Preview, paid client.Asset) {
+	if OnNetwork(ctx, c, paid) != "" && len(a.Command.Payees()) > 0 {
+		s.PreviewLine("Network", address.NetworkTitle(paid.Chain, paid.CAIP2))
+	}
+	s.showFeeOnTop(a.Command, paid)
+	s.ShowPreview(preview, paid)
 }
 
 // PreviewLine prints one labeled line of the preview that precedes signing.

@@ -93,6 +93,20 @@ func (s *Session) settleSent(ctx context.Context, c *client.Client, next address
 	return r, len(list), errors.Join(err, unread)
 }
 
+// ForgetSent drops a saved request whose result the caller has learned in another way.
+func (s *Session) ForgetSent(ctx context.Context, text string) error {
+	name, err := s.WalletFile()
+	if err != nil {
+		return err
+	}
+	done, err := s.alone(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return sentBeside(name).forget(text)
+}
+
 // alone waits for an exclusive lock on the wallet file. Two commands that send at the same time would
 // overwrite each other's saved requests.
 func (s *Session) alone(ctx context.Context, wallet string) (done func(), err error) {
@@ -213,7 +227,7 @@ func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next
 		switch {
 		case err != nil:
 			s.Note("The earlier request was rejected: %v\n", err)
-		case asksSame(*old, next):
+		case AsksSame(*old, next):
 			s.Note("The earlier request was executed once, and nothing new was signed.\nRun the command again only if you want to make a second request.\n")
 			if withoutFee { // Scripts get this warning too.
 				fmt.Fprintln(s.Cmd.ErrOrStderr(), "That request deducted the fee from the amount, so the payee receives less than the link asks for.")
@@ -242,9 +256,9 @@ func counted(ctx context.Context, c *client.Client, x client.Submission, account
 	return nil, err
 }
 
-// asksSame compares two requests, apart from the fields that are regenerated for each.
-func asksSame(a, b address.Command) bool {
-	if a.Action == address.ActionOpenLoan {
+// AsksSame compares two requests, apart from the fields that are regenerated for each.
+func AsksSame(a, b address.Command) bool {
+	if a.Action == address.ActionOpenLoan || a.Action == address.ActionOpenEscrow {
 		a.Account = b.Account // Each loan has a new account.
 	}
 	a.Nonce, a.Expires, a.MaxFee = b.Nonce, b.Expires, b.MaxFee

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// Each simple loan has its own account. This file leads from a wallet to those accounts.
+// Each simple loan and each escrow loan has its own account. This file leads from a wallet to those accounts.
 
 const (
 	// LoanHintTimeout bounds the delay that naming the loans adds to a command.
@@ -21,8 +21,8 @@ const (
 	loanReadEvery = 25 * time.Millisecond
 )
 
-// ErrOnlyLoans is the error for a wallet whose only accounts are those of simple loans.
-var ErrOnlyLoans = errors.New("this wallet has simple loans but no other account: pass a loan's ID to --account")
+// ErrOnlyLoans is the error for a wallet whose only accounts are those of simple or escrow loans.
+var ErrOnlyLoans = errors.New("this wallet has simple or escrow loans but no other account: pass a loan's ID to --account")
 
 // WalletKey is a wallet's address, with its name for --with if it is a key of the wallet file.
 type WalletKey struct{ Address, with string }
@@ -37,31 +37,42 @@ func WalletKeys(wallet *client.Wallet) (keys []WalletKey) {
 	return keys
 }
 
-// WalletLoan is an open simple loan, with the name of the key that signed it if that is known.
+// WalletLoan is an open simple or escrow loan, with the name of the key that signed it if that is known.
 type WalletLoan struct {
 	*client.Account
 	with string
 }
 
-// OpenLoans returns the open simple loans of the keys, each key's newest first. With an error, it
-// returns those that it has found so far.
+// OpenLoans returns the open simple and escrow loans of the keys, each kind's newest first. With an
+// error, it returns those that it has found so far.
 func OpenLoans(ctx context.Context, c *client.Client, keys ...WalletKey) (loans []WalletLoan, err error) {
+	for _, key := range keys {
+		for _, list := range []func(context.Context, string) ([]string, error){c.LoansOf, c.EscrowsOf} {
+			ids, err := list(ctx, key.Address)
+			if err != nil {
+				return loans, err
+			}
+			own, err := InUse(ctx, c, key, ids)
+			if loans = append(loans, own...); err != nil {
+				return loans, err
+			}
+		}
+	}
+	return loans, nil
+}
+
+// InUse reads a key's loans, and returns the open ones in reverse order.
+func InUse(ctx context.Context, c *client.Client, key WalletKey, ids []string) (loans []WalletLoan, err error) {
 	pace := time.NewTicker(loanReadEvery)
 	defer pace.Stop()
-	for _, key := range keys {
-		ids, err := c.LoansOf(ctx, key.Address)
-		if err != nil {
+	for _, id := range slices.Backward(ids) {
+		<-pace.C
+		switch a, err := c.Account(ctx, id); {
+		case client.IsCode(err, "UNKNOWN_ACCOUNT"): // It was pruned a moment ago.
+		case err != nil:
 			return loans, err
-		}
-		for _, id := range slices.Backward(ids) {
-			<-pace.C
-			switch a, err := c.Account(ctx, id); {
-			case client.IsCode(err, "UNKNOWN_ACCOUNT"): // It was pruned a moment ago.
-			case err != nil:
-				return loans, err
-			case a.InUse():
-				loans = append(loans, WalletLoan{a, key.with})
-			}
+		case a.InUse():
+			loans = append(loans, WalletLoan{a, key.with})
 		}
 	}
 	return loans, nil
@@ -117,8 +128,11 @@ func (w *Who) nameLoans(s *Session, words string, outcome error) {
 
 // HintLoans prints the result of OpenLoans on standard error.
 func (s *Session) HintLoans(loans []WalletLoan, err error, command func(WalletLoan) string) {
-	if len(loans) > 0 {
-		s.hint("this wallet has %s. Each simple loan has its own account:%s", cli.Counting(len(loans), "open simple loan"), listLoans(loans, command))
+	for _, kind := range []string{"simple loan", "escrow loan"} {
+		own := slices.DeleteFunc(slices.Clone(loans), func(l WalletLoan) bool { return (l.Escrow != nil) != (kind == "escrow loan") })
+		if len(own) > 0 {
+			s.hint("this wallet has %s. Each %s has its own account:%s", cli.Counting(len(own), "open "+kind), kind, listLoans(own, command))
+		}
 	}
 	if err != nil {
 		s.hint("the wallet's simple loans could not all be looked up: %s", oneLine(err.Error()))
@@ -158,6 +172,9 @@ func (l WalletLoan) summary() string {
 	var parts []string
 	if l.Loan != nil && l.Loan.Phase != "GRANTED" {
 		parts = append(parts, view.LoanPhases.Of(l.Loan.Phase))
+	}
+	if e := l.Escrow; e != nil {
+		parts = append(parts, view.EscrowState(*e), view.Bitcoin(e.Balance)+" in the escrow")
 	}
 	for _, p := range l.Health.Positions {
 		if !cli.IsZero(p.Owed) {

@@ -189,6 +189,9 @@ var eventLabels = Labels{
 	"payout-list": "payout list set", "objection": "veto vote", "covered": "deficit covered", "insured": "insurance share",
 	"socialised": "loss socialized", "socialised-loss": "socialized loss", "bond-owes": "bond charged",
 	"bad-debt-shared": "bad debt charged to lenders", "loss-recovered": "taken for written-off debt",
+	"escrow-coin": "escrow funded", "escrow-coin-gone": "escrow coin spent", "escrow-seized": "escrow liquidated",
+	"escrow-seizes": "paid for an escrow", "escrow-collecting": "guardians signed", "escrow-undone": "liquidation undone",
+	"escrow-refunded": "liquidation refunded", "escrow-permitted": "release permitted",
 
 	"attempt": "payout attempt planned", "batch": "payout batch", "hold": "payout batch on hold", "halt": "payouts halted",
 	"paused": "payouts paused", "resumed": "payouts resumed", "signer-refuses": "member refused to sign",

@@ -10,8 +10,11 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// LoanRows shows the progress of an account's simple loan, if it has one.
+// LoanRows shows the progress of an account's simple or escrow loan, if it has one.
 func LoanRows(p *cli.Printer, a *client.Account) {
+	if a.Escrow != nil {
+		escrowStateRows(p, *a.Escrow)
+	}
 	if a.Loan == nil {
 		return
 	}

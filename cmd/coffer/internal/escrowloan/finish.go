@@ -1,0 +1,181 @@
+package escrowloan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger/escrow"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
+)
+
+// finish takes an escrow that the ledger has opened through the verification, the probe and the kit, and then
+// shows its address. Each step can be repeated.
+func (o *opener) finish(ctx context.Context, account string) error {
+	if exists(o.store.kitFile(account)) {
+		return o.show(ctx, account)
+	}
+	saved, err := o.store.opening(account)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the escrow loan %s was not opened with this wallet file, so its terms cannot be verified here: continue where you opened it, or open a new loan", account)
+	}
+	if err != nil {
+		return err
+	}
+	again := o.s.EscrowCommand(account, "open")
+	kit, err := o.verify(ctx, account, saved)
+	if client.Retryable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return fmt.Errorf("%w\nSend no coins yet. To continue, run %s", err, again)
+	}
+	if err != nil {
+		return err
+	}
+	if err := o.s.ForgetSent(ctx, saved.Request); err != nil {
+		return err
+	}
+	saved.KitCopy = cmp.Or(o.kitCopy, saved.KitCopy)
+	if o.signed == "" && kit.Contract.Terms.Key != escrowwallet.PublicKey(o.wallet.BitcoinKey()) {
+		return errors.Join(o.store.saveOpening(account, saved), o.askForProbe(kit.Contract, again))
+	}
+	if err := o.probe(kit.Contract); err != nil {
+		return fmt.Errorf("%w\nSend no coins, because this wallet could not take them back", err)
+	}
+	for _, file := range []string{saved.KitCopy, o.store.kitFile(account)} { // The store's copy unlocks the address, so it is last.
+		if file == "" {
+			continue
+		}
+		if err := saveNew(file, []byte(kit.Text())); err != nil {
+			return fmt.Errorf("the recovery kit is not saved: %w\nSend no coins yet. To continue, run %s --kit NEW_FILE", err, again)
+		}
+	}
+	_ = os.Remove(o.store.openingFile(account)) // The kit takes precedence over these files.
+	_ = os.Remove(o.probeFile(account))
+	o.kitCopy = saved.KitCopy
+	return o.show(ctx, account)
+}
+
+func (o *opener) show(ctx context.Context, account string) error {
+	l, err := readLoan(ctx, o.s, o.node, account, nil)
+	if err != nil {
+		return err
+	}
+	if o.kitCopy != "" && l.verified {
+		if err := saveNew(o.kitCopy, []byte(l.kit.Text())); err != nil {
+			return err
+		}
+	}
+	return showLoan(ctx, o.s, l)
+}
+
+// verify returns the kit of an escrow that can still be granted, and whose terms are the ones that were confirmed.
+func (o *opener) verify(ctx context.Context, account string, saved opening) (kit escrowwallet.Kit, err error) {
+	g, err := o.node.Grammar(ctx)
+	if err != nil {
+		return kit, err
+	}
+	request, err := g.Parse(saved.Request)
+	if err != nil {
+		return kit, fmt.Errorf("%s: %w", o.store.openingFile(account), err)
+	}
+	e, err := o.node.Escrow(ctx, account)
+	if err != nil {
+		return kit, err
+	}
+	pin := o.node.Pin()
+	if !view.Grantable(e.Escrow) || e.Terms.Generation < pin.Generation() {
+		return kit, errors.New("this escrow loan can no longer be granted, so its address is not shown: open a new loan")
+	}
+	kit, err = escrowwallet.Verify(e.Terms, escrowwallet.Expected{
+		Request: *request, Generation: pin.Generation(), MasterKey: pinnedKey(pin, e.Terms), Height: saved.Height, Guardians: saved.Guardians,
+		Quorum: saved.Quorum, Threshold: saved.Threshold, Bonus: saved.Bonus, RateLimit: saved.RateLimit, FeeRate: saved.FeeRate,
+	})
+	if err != nil {
+		return kit, fmt.Errorf("%w\nSend no coins. The node is dishonest, or a vote has just changed the conditions. To start over, delete %s and use another node",
+			err, o.store.openingFile(account))
+	}
+	if kit.Contract.Address() != e.Address {
+		return kit, errWrongAddress
+	}
+	return kit, o.compareNodes(ctx, e)
+}
+
+// compareNodes fails unless the nodes of --also report the same terms.
+func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail) error {
+	for i, url := range o.also {
+		other, err := client.New(cli.NodeURL(url), o.node.Pin())
+		if err != nil {
+			return cli.UsageError(err)
+		}
+		other.SawWrite(e.AsOf) // It then waits until it has applied the opening.
+		theirs, err := other.Escrow(ctx, e.Account)
+		if err != nil {
+			return fmt.Errorf("node %d of --also: %w", i+1, err)
+		}
+		if theirs.Terms.Hash() != e.Terms.Hash() {
+			return fmt.Errorf("node %d of --also reports other terms, so one of the nodes is dishonest: send no coins", i+1)
+		}
+	}
+	return nil
+}
+
+// probe checks that the escrow's key signs a release.
+func (o *opener) probe(c escrow.Contract) (err error) {
+	var sigs []escrow.Signature
+	if o.signed == "" {
+		sigs, err = escrowwallet.Sign(c.Probe(), o.wallet.BitcoinKey())
+	} else if signed, unread := readSigned(o.signed); unread != nil {
+		err = unread
+	} else {
+		sigs, err = signed.Signatures(c.Probe())
+	}
+	if err != nil {
+		return err
+	}
+	return escrowwallet.CheckProbe(c, sigs)
+}
+
+func (o *opener) probeFile(account string) string {
+	return filepath.Join(string(o.store), account+".psbt")
+}
+
+// awaitedProbe is the output of an opening that waits for an outside wallet.
+type awaitedProbe struct {
+	Account string `json:"account"`
+	PSBT    string `json:"psbt"` // in base64
+	File    string `json:"psbtFile"`
+}
+
+func (o *opener) askForProbe(c escrow.Contract, again string) error {
+	out := awaitedProbe{Account: c.Terms.Account, File: cmp.Or(o.psbt, o.probeFile(c.Terms.Account))}
+	var err error
+	if out.PSBT, err = savePSBT(out.File, c.Probe()); err != nil {
+		return fmt.Errorf("%w\nTo continue, run %s --psbt NEW_FILE", err, again)
+	}
+	defer o.s.Note("\nSend no coins yet. Next: have your wallet sign the test transaction, which spends\n"+
+		"a coin that does not exist. Do not broadcast it. Then run:\n  %s --signed SIGNED_FILE", again)
+	return o.s.Show(out, func(p *cli.Printer) {
+		p.Row("account", out.Account)
+		p.Row("test transaction", out.File)
+	})
+}
+
+// fundingStep returns the next step of a loan whose address is shown for its collateral.
+func fundingStep(s *session.Session, l *loan, address string, now time.Time) string {
+	text := fmt.Sprintf("Next: copy the recovery kit to another place. Then send %s in one transfer to\n  %s\n"+
+		"If you have sent it already, do not send it again: it shows here only once it is final.\n"+
+		"The loan is paid out if the collateral is final by %s. Follow it with:\n  %s",
+		view.Bitcoin(l.Missing), address, l.Until.UTC().Format(time.RFC3339), s.EscrowCommand(l.Account, "show"))
+	if l.Until.Sub(now) < 2*time.Hour {
+		text += "\nThat leaves little time. If you have not sent the coins yet, open a new loan instead."
+	}
+	return text
+}

@@ -1,0 +1,265 @@
+package liquidation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+const (
+	// escrowsPerRound is the size of the page of loans at risk that one round reads.
+	escrowsPerRound = 200
+	// After a refund, the bot leaves a loan alone for firstRest, and for twice as long after each further one. Every
+	// attempt ties up its supply for an hour. It never gives up, because lenders lose a loan that is not collected.
+	firstRest, longestRest = time.Hour, 24 * time.Hour
+	// refundsCountFor is how long a refund lengthens the rest.
+	refundsCountFor = 7 * 24 * time.Hour
+	// rejectedRest follows a request that the preview accepted and the ledger rejected.
+	rejectedRest = time.Minute
+
+	skipGuardians = "GUARDIANS_REFUSED"
+)
+
+// botEscrow is the bot's liquidation of an escrow loan. Amounts are base units.
+type botEscrow struct {
+	Borrower string `json:"borrower"`
+	Debt     string `json:"debt"` // the pool
+	Repaid   string `json:"repaid"`
+	Sats     string `json:"sats"`
+	Profit   string `json:"profit"` // USD · 10⁸ at the liquidation, after the margin
+	TxID     string `json:"txid"`
+}
+
+// escrowBot liquidates escrow loans after the bot's other work, and follows each until it is collected or refunded.
+type escrowBot struct {
+	*bot
+	payee     string // CAIP-10
+	marginBps uint64
+
+	cursor   string
+	now      time.Time              // ledger time
+	open     map[string]botEscrow   // by borrower, like the other maps
+	refunds  map[string][]time.Time // those that the bot has seen itself
+	resting  map[string]time.Time
+	reported map[string]string // the last reason for skipping
+	listed   map[string]bool   // in this pass through the list
+}
+
+func newEscrowBot(b *bot, marginBps uint64) *escrowBot {
+	return &escrowBot{
+		bot: b, marginBps: marginBps, open: map[string]botEscrow{}, refunds: map[string][]time.Time{},
+		resting: map[string]time.Time{}, reported: map[string]string{}, listed: map[string]bool{},
+	}
+}
+
+func (b *escrowBot) round(ctx context.Context) error {
+	c := b.Liquidator.Client
+	cluster, err := c.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	b.now = cluster.LedgerTime
+	if err := b.follow(ctx); err != nil {
+		return err
+	}
+	page, err := c.AtRisk(ctx, b.cursor, escrowsPerRound)
+	if err != nil {
+		return err
+	}
+	worthwhile, err := b.weighAll(ctx, page.Escrows[:min(len(page.Escrows), escrowsPerRound)])
+	if err != nil {
+		return err
+	}
+	for _, e := range worthwhile {
+		code, err := b.liquidate(ctx, e)
+		if err != nil {
+			return err
+		}
+		b.skip(e.ID, code)
+	}
+	if b.cursor = page.Next; b.cursor == "" {
+		maps.DeleteFunc(b.reported, func(id, _ string) bool { return !b.listed[id] })
+		clear(b.listed)
+	}
+	maps.DeleteFunc(b.resting, func(_ string, until time.Time) bool { return !b.now.Before(until) })
+	maps.DeleteFunc(b.refunds, func(_ string, at []time.Time) bool { return b.now.Sub(at[len(at)-1]) > refundsCountFor })
+	return nil
+}
+
+// follow reports the bot's liquidations that have been collected or refunded.
+func (b *escrowBot) follow(ctx context.Context) error {
+	for _, id := range slices.Sorted(maps.Keys(b.open)) {
+		own := b.open[id]
+		e, err := b.Liquidator.Client.Escrow(ctx, id)
+		switch {
+		case client.IsCode(err, "UNKNOWN_ACCOUNT"):
+			b.say(botEvent{Event: "warning", Warning: "the node no longer knows the escrow loan " + id + ": check coffer history for its result"})
+		case err != nil:
+			return err
+		case e.Collection == nil || e.Collection.Liquidator != b.Account:
+			b.refunds[id] = append(b.refunds[id], b.now)
+			b.say(botEvent{Event: "refunded", Escrow: &own})
+		case e.Collection.Final:
+			own.Repaid, own.Sats, own.TxID = e.Collection.Repaid, e.Collection.Seized, e.Collection.TxID
+			b.say(botEvent{Event: "collected", Escrow: &own})
+		default:
+			continue
+		}
+		delete(b.open, id)
+	}
+	return nil
+}
+
+// weighAll returns the loans whose quotes are profitable, the most profitable first.
+func (b *escrowBot) weighAll(ctx context.Context, list []client.AtRiskEscrow) (worthwhile []client.AtRiskEscrow, err error) {
+	profits := map[string]*big.Int{}
+	for _, e := range list {
+		b.listed[e.ID] = true
+		if _, open := b.open[e.ID]; open || b.now.Before(b.resting[e.ID]) || e.Code == "HEALTHY" {
+			continue
+		}
+		if e.Code != "OK" || e.Quote == nil {
+			b.skip(e.ID, e.Code)
+			continue
+		}
+		if profits[e.ID], err = b.profit(ctx, e.Pool, *e.Quote); err != nil {
+			return nil, err
+		}
+		if profits[e.ID].Cmp(b.Least) < 0 {
+			b.skip(e.ID, client.SkipUnprofitable)
+			continue
+		}
+		worthwhile = append(worthwhile, e)
+	}
+	slices.SortStableFunc(worthwhile, func(x, y client.AtRiskEscrow) int { return profits[y.ID].Cmp(profits[x.ID]) })
+	return worthwhile, nil
+}
+
+// profit values a liquidation in USD · 10⁸, as if bitcoin fell by the margin before the coins arrive.
+func (b *escrowBot) profit(ctx context.Context, pool string, q client.CollectionAmounts) (*big.Int, error) {
+	received, err := b.value(ctx, client.EscrowPool, q.Seized, func(p *client.Price) string { return p.Low })
+	if err != nil {
+		return nil, err
+	}
+	paid, err := b.value(ctx, pool, q.Repaid, func(p *client.Price) string { return p.High })
+	if err != nil {
+		return nil, err
+	}
+	received.Mul(received, new(big.Int).SetUint64(10_000-b.marginBps)).Quo(received, big.NewInt(10_000))
+	return received.Sub(received, paid), nil
+}
+
+// value prices an amount at the venues, or else at one side of the oracle's price.
+func (b *escrowBot) value(ctx context.Context, id, units string, side func(*client.Price) string) (*big.Int, error) {
+	pool, err := b.Liquidator.Client.Pool(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	var price *big.Int
+	if b.VenuePrice != nil {
+		price = b.VenuePrice(ctx, b.assets[id].PriceSymbol())
+	}
+	if price == nil && pool.Price != nil {
+		price, _ = new(big.Int).SetString(side(pool.Price), 10)
+	}
+	amount, ok := new(big.Int).SetString(units, 10)
+	if price == nil || !ok {
+		return nil, fmt.Errorf("the node's quote for an escrow loan has no amount or price for %s", id)
+	}
+	return amount.Mul(amount, price).Quo(amount, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(pool.Decimals)), nil)), nil
+}
+
+// liquidate returns the reason why the loan was left alone, or "".
+func (b *escrowBot) liquidate(ctx context.Context, e client.AtRiskEscrow) (code string, err error) {
+	c := b.Liquidator.Client
+	if until := restUntil(b.refundsOf(ctx, e.ID)); b.now.Before(until) {
+		b.resting[e.ID] = until
+		return skipGuardians, nil
+	}
+	action, err := c.PrepareEscrowLiquidation(ctx, b.Signer.ID(), b.Account, e.ID, e.Pool, b.payee)
+	if err != nil {
+		return "", err
+	}
+	p, err := c.Preview(ctx, action)
+	switch {
+	case err != nil:
+		return "", err
+	case p.Code != "OK":
+		return p.Code, nil
+	case p.Collection == nil:
+		return "", errors.New("the node previews the liquidation of an escrow loan without its amounts")
+	}
+	profit, err := b.profit(ctx, e.Pool, p.Collection.CollectionAmounts)
+	if err != nil || profit.Cmp(b.Least) < 0 {
+		return client.SkipUnprofitable, err
+	}
+	_, err = c.Submit(ctx, b.Signer, action)
+	if rejected, ok := errors.AsType[*client.Problem](err); ok && rejected.LogIndex != 0 {
+		b.resting[e.ID] = b.now.Add(rejectedRest)
+		return rejected.Code, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	own := botEscrow{e.ID, e.Pool, p.Collection.Repaid, p.Collection.Seized, profit.String(), p.Collection.TxID}
+	b.open[e.ID] = own
+	b.say(botEvent{Event: "seized", Escrow: &own})
+	return "", nil
+}
+
+// refundsOf returns the times of a loan's recent refunds. The node's history has those of earlier runs and of other
+// liquidators too, but may be short.
+func (b *escrowBot) refundsOf(ctx context.Context, id string) (times []time.Time) {
+	if h, err := b.Liquidator.Client.History(ctx, id, "", 50); err == nil {
+		for _, row := range h.Rows {
+			if row.Kind == ledger.EventEscrowUndone && b.now.Sub(row.Time) < refundsCountFor {
+				times = append(times, row.Time)
+			}
+		}
+	}
+	times = slices.CompactFunc(times, time.Time.Equal) // A refund has a row for the event, and one for the debt.
+	if len(b.refunds[id]) > len(times) {
+		return b.refunds[id]
+	}
+	return times
+}
+
+func restUntil(refunds []time.Time) time.Time {
+	if len(refunds) == 0 {
+		return time.Time{}
+	}
+	return slices.MaxFunc(refunds, time.Time.Compare).Add(min(firstRest<<min(len(refunds)-1, 8), longestRest))
+}
+
+// skip reports a loan that is left alone, if the reason is new.
+func (b *escrowBot) skip(id, code string) {
+	if code != "" && code != b.reported[id] {
+		s := client.Skipped{Borrower: id, Code: code}
+		if code == skipGuardians {
+			s.Detail = "the guardians did not sign its last liquidation, so the next attempt is at " + b.resting[id].UTC().Format(time.RFC3339)
+		}
+		b.say(botEvent{Event: "skipped", Skipped: &s})
+	}
+	b.reported[id] = code
+}
+
+// escrowWords describes an event of an escrow loan. repaid is its formatted amount.
+func escrowWords(event string, e *botEscrow, repaid string) string {
+	switch event {
+	case "seized":
+		return fmt.Sprintf("liquidated the escrow loan %s: repaid %s, to receive %s once the guardians sign, expected profit %s",
+			e.Borrower, repaid, view.Bitcoin(e.Sats), cli.USD(e.Profit))
+	case "collected":
+		return fmt.Sprintf("received %s from the escrow loan %s in transaction %s", view.Bitcoin(e.Sats), e.Borrower, e.TxID)
+	}
+	return fmt.Sprintf("the liquidation of the escrow loan %s was undone, and %s is back in your supply", e.Borrower, repaid)
+}
