@@ -84,7 +84,8 @@ func TestAnswersAsWalletsWriteThem(t *testing.T) {
 	for name, file := range map[string]string{
 		"binary": string(raw), "base64": text + "\n", "wrapped": wrapped(text), "UTF-16": utf16(text), "quoted": `"` + text + `"`,
 		"base64url": base64.RawURLEncoding.EncodeToString(raw), "hex": strings.ToUpper(hex.EncodeToString(raw)), "finalized": string(finalized),
-		"JSON": `{"psbt": "` + text + `", "complete": false}`, "transaction": string(tx), "JSON with a transaction": `{"hex":"` + hex.EncodeToString(tx) + `"}`,
+		"pasted": "$ bitcoin-cli walletprocesspsbt\n{\n  \"psbt\": \"" + text + "\",\n",
+		"JSON":   `{"psbt": "` + text + `", "complete": false}`, "transaction": string(tx), "JSON with a transaction": `{"hex":"` + hex.EncodeToString(tx) + `"}`,
 	} {
 		signed, err := ReadSigned([]byte(file))
 		if err != nil {

@@ -2,12 +2,11 @@ package escrowwallet
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -60,6 +59,9 @@ func ReadSigned(file []byte) (*Signed, error) {
 	return nil, errors.New("the file is not a PSBT or a transaction in binary, base64 or hex")
 }
 
+// jsonField finds the result in the output of bitcoin-cli, also if it was pasted with other text.
+var jsonField = regexp.MustCompile(`"(?:psbt|hex)":"([^"]+)"`)
+
 // decodings returns the bytes that a file may stand for.
 func decodings(file []byte) [][]byte {
 	all := [][]byte{file}
@@ -68,9 +70,8 @@ func decodings(file []byte) [][]byte {
 		return all
 	}
 	text := strings.Trim(squeeze(string(utf8)), `"'`)
-	var answer struct{ PSBT, Hex string }
-	if json.Unmarshal(utf8, &answer) == nil {
-		text = cmp.Or(answer.PSBT, answer.Hex)
+	if field := jsonField.FindStringSubmatch(text); field != nil {
+		text = strings.ReplaceAll(field[1], `\/`, "/")
 	}
 	if raw, err := hex.DecodeString(strings.TrimPrefix(text, "0x")); err == nil {
 		return append(all, raw)
