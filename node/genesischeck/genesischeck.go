@@ -44,7 +44,7 @@ func Check(g ledger.Genesis, now time.Time) error {
 	if err := checkAsVotes(g); err != nil {
 		return errors.Join(append(errs, err)...)
 	}
-	errs = append(errs, checkNetworkMix(g.Chains), checkWalletChain(g))
+	errs = append(errs, checkNetworkMix(g.Chains), checkWalletChain(g), checkEscrows(g))
 	for _, c := range g.Chains {
 		if err := cmp.Or(checkChain(c, g.Listing()), checkSolanaRent(c, g.Version)); err != nil {
 			errs = append(errs, fmt.Errorf("chain %s: %w", c.Name, err))

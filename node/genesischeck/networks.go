@@ -100,7 +100,7 @@ func Warnings(g ledger.Genesis) (warnings []string) {
 				"Keep its SupplyCap below a value of 100,000 USD", a.ID, a.PricedAs))
 		}
 	}
-	return warnings
+	return append(warnings, escrowWarnings(g)...)
 }
 
 // hasHighCap reports whether a pool's supply cap is missing or high. Without a rough price, a coin counts as 1 USD.

@@ -188,6 +188,7 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 		fmt.Fprintf(out, "         any %d of these guardians can take the external bonds:\n", p.GuardianQuorum)
 		fmt.Fprintf(out, "         %s\n", strings.Join(p.Guardians, "\n         "))
 	}
+	describeEscrows(out, g)
 	fmt.Fprintf(out, "delays   higher caps and ratios take effect %s after the vote, lower ratios after %s\n", span(g.Params.SetSeconds), span(g.Params.LowerSeconds))
 	fmt.Fprintf(out, "         a halt or freeze is lifted %s after the vote\n", span(g.Params.LiftSeconds))
 	fmt.Fprintf(out, "         a new member gets key shares after %s, and stays in quarantine for another %s\n", span(g.Params.AdmitSeconds), span(g.Params.SeatSeconds))

@@ -76,12 +76,7 @@ func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (le
 			g.Params.Insurance[i] = hex.EncodeToString(b)
 		}
 	}
-	if len(g.Params.Guardians) > 0 {
-		var wrong error
-		if g.Params.Guardians, wrong = guardianKeys(g.Params.Guardians); wrong != nil {
-			err = errors.Join(err, fmt.Errorf("the list Params.Guardians: %w", wrong))
-		}
-	}
+	err = errors.Join(err, readGuardians("Guardians", &g.Params.Guardians), readGuardians("EscrowGuardians", &g.Params.EscrowGuardians))
 	if whole {
 		err = errors.Join(err, badParams(g.Params))
 	}
@@ -89,6 +84,17 @@ func readEntries(path string, whole bool, edit func([]byte) ([]byte, error)) (le
 		return g, fmt.Errorf("genesis %s: %w", path, err)
 	}
 	return g, nil
+}
+
+// readGuardians brings a list of guardians' keys into its canonical form, unless it is empty.
+func readGuardians(name string, keys *[]string) (err error) {
+	if len(*keys) == 0 {
+		return nil
+	}
+	if *keys, err = guardianKeys(*keys); err != nil {
+		return fmt.Errorf("the list Params.%s: %w", name, err)
+	}
+	return nil
 }
 
 // inOrder sorts a list, and rejects an entry that it contains twice.
@@ -108,7 +114,7 @@ func badParams(p ledger.Params) error {
 	var errs []error
 	given := reflect.ValueOf(p)
 	for i := range given.NumField() {
-		if given.Field(i).Kind() != reflect.Uint64 || given.Type().Field(i).Name == "GuardianQuorum" { // It is valid only with its guardians.
+		if given.Field(i).Kind() != reflect.Uint64 || strings.HasSuffix(given.Type().Field(i).Name, "Quorum") { // A quorum is valid only with its guardians.
 			continue
 		}
 		good := ledger.DefaultParams()
@@ -132,14 +138,16 @@ func badParams(p ledger.Params) error {
 var ratioKeys = []string{
 	"base", "opt", "s1", "s2", "rf", "ltv", "lt", "bonus", "liqfee", "caphourbps", "capdaybps",
 	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps", "theftcoverbps", "losscoverbps",
-	"floatdiscountbps",
+	"floatdiscountbps", "escrowltv", "escrowlt", "escrowbonus", "escrowratebps",
 }
 
 // isRatio reports whether a key is in basis points. It also accepts the names that votes use, such as
 // cap_hour_bps.
 func isRatio(key string) bool {
-	return slices.Contains(ratioKeys, strings.ToLower(strings.ReplaceAll(key, "_", "")))
+	return slices.Contains(ratioKeys, plainKey(key))
 }
+
+func plainKey(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
 
 // ratios rewrites the percentages in a TOML text as basis points, such as "75 %" as 7500.
 func ratios(b []byte) ([]byte, error) {
@@ -192,6 +200,8 @@ func (r *rewriter) walk(n *unstable.Node) error {
 	parse := basisPoints
 	if strings.EqualFold(key, "start") {
 		parse = blockHeight
+	} else if inDollars(key) {
+		parse = wholeDollars
 	} else if !isRatio(key) {
 		parse = nil
 	}
@@ -243,7 +253,7 @@ func basisPoints(key, text string) (uint64, error) {
 		return 0, errors.New("the percentage is too large")
 	}
 	const whole = 10_000
-	if strings.EqualFold(key, "bonus") {
+	if strings.HasSuffix(plainKey(key), "bonus") {
 		switch {
 		case n == whole:
 			return 0, fmt.Errorf("%s is ambiguous: write 10000 for no bonus, or 20000 for a bonus of 100%%", typed.Shown(text))

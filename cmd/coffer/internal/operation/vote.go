@@ -64,7 +64,7 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 func newVoteParamCmd() *cobra.Command {
 	var chain string
 	cmd := proposeCmd(&cobra.Command{
-		Use: "param NAME=VALUE...", Short: "Propose to change one or more parameters",
+		Use: "param NAME=VALUE...", Aliases: []string{"set"}, Short: "Propose to change one or more parameters",
 		Long: `Proposes new values for parameters of one pool (--pool), of one chain (--chain) or of the whole
 cluster. Give the values in basis points, base units or seconds, as "coffer votes --settings" shows
 them. You can also write a ratio as a percentage, such as ltv=74%.
@@ -76,6 +76,18 @@ A chain has these parameters, which require protocol version 4. Bitcoin has only
   min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
   float               the size to which fees refill each gas float, in wei or lamports
 
+Escrow loans have these parameters of the cluster, which require protocol version 4. Set all of them
+in one proposal to enable escrow loans. An open escrow keeps its guardians and ratios.
+
+  escrow_guardians    the guardians' public keys, separated by commas, or none
+  escrow_quorum       how many of them sign a liquidation, which must be more than half
+  escrow_debt_cap     the limit on all open loans, in whole dollars; 0 allows no new loan
+  escrow_max_loan     the limit on one loan, in whole dollars
+  escrow_ltv          the LTV limit, such as 60%
+  escrow_lt           the liquidation threshold, such as 70%
+  escrow_bonus        the liquidation bonus, such as 8%
+  escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
+
 The delay depends on the change. If a proposal has several changes, the longest delay applies to
 all.
 
@@ -83,6 +95,7 @@ all.
   a lower cap_hour_floor or cap_day_floor          none
   a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
   guardians, guardian_quorum                       7 days
+  escrow_guardians, escrow_quorum                  7 days
   a lower theft_cover_bps                          7 days (2 days before protocol version 4)
   anything else, such as higher caps and rates     2 days`,
 		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1\n  coffer vote param max_rate=1000000000000 --chain eth --text 'allow 1,000 gwei' --dir ./n1",
@@ -94,12 +107,9 @@ all.
 			if !ok || name == "" {
 				return p, cli.Usagef("%q: expected NAME=VALUE", x)
 			}
-			if isRatio(name) && strings.HasSuffix(typed.Clean(value), "%") {
-				points, err := basisPoints(name, value)
-				if err != nil {
-					return p, cli.Usagef("%s: %w", name, err)
-				}
-				value = strconv.FormatUint(points, 10)
+			value, err := settingValue(name, value)
+			if err != nil {
+				return p, cli.Usagef("%s: %w", name, err)
 			}
 			switch ofChain := isChainSetting(name); {
 			case chain != "" && pool != "":
