@@ -371,7 +371,14 @@ func headersTo(last, from uint64, header func(uint64) (ledger.Header, error)) (h
 // Sightings are what this node saw at an account's addresses and the ledger has
 // not counted.
 func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
-	return n.observer.Sightings(account)
+	v, all := n.View(), n.observer.Sightings(account)
+	e, _ := v.Escrows.Get(account)
+	for i, x := range all {
+		if bitcoin, _ := v.Chain(ledger.Bitcoin); x.Address == e.Address { // An escrow's coin counts only once it is final.
+			all[i].Required = max(x.Required, bitcoin.Final)
+		}
+	}
+	return all
 }
 
 // AddressesShown implements api.AddressObserver.

@@ -57,7 +57,7 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 	out := &client.Account{
 		ID: a.ID, Controllers: list(a.Wallets), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a, seen...), Results: []client.Result{},
-		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Escrow: v.escrowOf(a.ID), Offers: v.offers(a.ID),
+		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Escrow: v.escrowOf(a.ID, seen), Offers: v.offers(a.ID),
 	}
 	for _, at := range v.addresses(a.ID) {
 		if address.IsFurtherNetwork(at.Chain) { // Earlier clients reject an account with an address that they cannot derive.

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -14,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
+	"github.com/coffer-network/coffer/node/internal/archive"
 )
 
 // Kinds of activities that are neither a deposit's nor a payout's.
@@ -88,6 +90,13 @@ func (r records) activitiesOf(ctx context.Context, a ledger.Account, seen []Sigh
 	if loan := r.loan(a, seen...); loan != nil {
 		l.kept = append(l.kept, r.loanActivity(a, loan))
 	}
+	if e := r.escrowOf(a.ID, seen); e != nil {
+		x, err := r.escrowActivity(a, e)
+		if err != nil && !errors.Is(err, archive.ErrGap) { // An open loan is shown without the archive.
+			return l, err
+		}
+		l.kept = append(l.kept, x)
+	}
 	l.sources = []source[client.Activity]{ // The history comes last, so that the others limit how far back it is read.
 		converted(deposits.sources[0], func(in ledger.Inflow) (client.Activity, error) { return r.inflowActivity(in, seen), nil }),
 		converted(payouts.sources[0], r.outflowActivity),
@@ -147,7 +156,7 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired && v.TooSmallToClaim(f.Account, f.Asset):
 		x.Detail = tooSmallToClaim
 	case f.State == ledger.InflowSuspense && x.Status == actionRequired:
-		x.Detail = "you can claim this deposit back. It was not credited because " + advice[ledger.Code(in.Reason)]
+		x.Detail = "you can claim this deposit back. It was not credited because " + v.whySuspended(f.Account, in.Reason)
 	case f.MergedInto != "":
 		x.Detail = merged + f.MergedInto
 	case f.State == ledger.InflowSmall:
@@ -212,7 +221,9 @@ func (v view) seenActivity(x Sighting) client.Activity {
 		Confirmations: x.Confirmations, Required: x.Required, TxID: x.TxID,
 	}
 	if w, ok := v.Watched.Get(x.Chain + "/" + x.Address); ok {
-		out.Kind = purposeWord(w.Purpose)
+		if out.Kind = purposeWord(w.Purpose); w.Purpose == ledger.PurposeEscrow {
+			out.Kind = ledger.EventEscrowCoin
+		}
 	}
 	switch out.Shortfall = x.Shortfall; {
 	case x.Token != "":
@@ -315,7 +326,7 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		txid := depositTxID(e.Inflow)
 		x.ID, x.Kind, x.State, x.Reason, x.Inflow, x.TxID = "inflow:"+e.Inflow, in.Purpose, in.State, in.Reason, e.Inflow, txid
 	default:
-		return x, false
+		return v.toldEscrowActivity(x, r, e)
 	}
 	return v.named(x), true
 }

@@ -37,7 +37,7 @@ func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.C
 		Version: v.Version, Keys: v.keys(), Epoch: e.Number, N: e.N(), M: e.M, F: e.F, Q: e.Q(), FactQuorum: e.FactQuorum,
 		Members: v.members(st), Chains: v.chains(nil), Wallets: append([]string{}, v.Wallets...), Schemes: v.schemes(), LedgerTime: v.now(), LogIndex: v.Height, Head: v.Head.String(),
 		CatchingUp: v.Catching, Lag: v.lag(st), Halted: v.stopped(), Paused: v.paused(), BorrowOff: v.BorrowOff,
-		ExpireAfter: atOrNil(v.VoidUntil(false)), ExpireAfterSeveral: atOrNil(v.VoidUntil(true)),
+		ExpireAfter: atOrNil(v.VoidUntil(false)), ExpireAfterSeveral: atOrNil(v.VoidUntil(true)), Escrows: v.offeredEscrows(),
 	}, nil
 }
 
@@ -214,7 +214,7 @@ func (s *server) statusOf(v view) client.Status {
 		Members: v.members(st), Chains: v.chains(st.Chains), Prices: map[string]*client.Price{}, Open: map[string]uint64{},
 		OpenSince: map[string]time.Time{}, Caps: v.capsLeft(), Custody: v.custody(), BorrowOff: v.BorrowOff,
 		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(),
-		Rotation: v.rotation(), Local: st.LocalStatus,
+		Rotation: v.rotation(), Escrows: v.offeredEscrows(), Local: st.LocalStatus,
 	}
 	out.Local.Sessions, out.Local.Started, out.Local.Keys = len(s.b.Sessions()), st.Started.UTC(), list(st.Keys)
 	out.Pin = st.Pin

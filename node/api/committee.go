@@ -77,10 +77,16 @@ func (v view) rotation() *client.Rotation {
 	if !ok {
 		return nil
 	}
-	return &client.Rotation{
+	out := &client.Rotation{
 		Generation: v.KeyGeneration(), Fingerprint: v.KeyFingerprint(), Epoch: r.Epoch, Proven: r.Proven,
 		Unmoved: list(v.Unmoved()), Completed: atOrNil(r.Moved),
 	}
+	for e := range v.LentEscrows() {
+		if v.Retired(e.Contract.Terms.KeyID()) {
+			out.Escrows++
+		}
+	}
+	return out
 }
 
 // NotReady names the members of the epoch that is being prepared that have not said

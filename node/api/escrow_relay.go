@@ -35,8 +35,9 @@ type ReleaseRefused struct {
 
 func (r *ReleaseRefused) Error() string { return "the Bitcoin node rejected the release: " + r.Reason }
 
-// maxReleaseBody holds a release of escrow.MaxInputs coins, each of which takes 616 hex digits.
-const maxReleaseBody = 320 << 10
+// maxReleaseBody holds a release of 24 coins, each of which takes 616 hex digits. It must stay below the 16 KiB of
+// a body that package admission keeps.
+const maxReleaseBody = 15 << 10
 
 func (s *server) escrowRelays(api huma.API) {
 	huma.Register(api, huma.Operation{
@@ -48,7 +49,7 @@ func (s *server) escrowRelays(api huma.API) {
 	huma.Register(api, huma.Operation{
 		OperationID: "post-escrow-release", Method: http.MethodPost, Path: "/v1/escrows/releases",
 		Summary:      "Broadcast a transaction that releases an escrow's coins",
-		Description:  "Every input must be a coin with a permit, signed for the release script. This endpoint is a convenience: any Bitcoin node accepts the same transaction.",
+		Description:  "Every input must be a coin with a permit, signed for the release script. The body has room for 24 inputs. This endpoint is a convenience: any Bitcoin node accepts the same transaction.",
 		MaxBodyBytes: maxReleaseBody, Errors: []int{400, 401, 403, 413, 503},
 	}, s.postRelease)
 }

@@ -42,7 +42,7 @@ func (s *server) escrowList(ctx context.Context, v view, in *listInput) (*client
 		if err := admission.Yield(ctx); err != nil {
 			return nil, err
 		}
-		out.Escrows = append(out.Escrows, v.escrowLoan(e))
+		out.Escrows = append(out.Escrows, v.escrowLoan(e, nil))
 	}
 	return out, nil
 }
@@ -58,6 +58,14 @@ func (v view) blockTime(height uint64) time.Time {
 }
 
 func satoshi(n uint64) string { return strconv.FormatUint(n, 10) }
+
+// offeredEscrows returns the settings of escrow loans, or nil if the cluster neither offers nor has any.
+func (v view) offeredEscrows() *client.EscrowSettings {
+	if !v.OffersEscrow() && v.Escrows.Len() == 0 {
+		return nil
+	}
+	return new(v.escrowSettings())
+}
 
 func (v view) escrowSettings() client.EscrowSettings {
 	p := v.Params
@@ -90,12 +98,17 @@ func (s *server) escrow(_ context.Context, _ view, in *accountInput) (*client.Es
 	if !ok {
 		return nil, s.noEscrow(in.ID)
 	}
-	out := &client.EscrowDetail{Escrow: v.escrowLoan(e), Coins: v.escrowCoins(e)}
+	out := &client.EscrowDetail{Escrow: v.escrowLoan(e, seen), Coins: v.escrowCoins(e)}
 	if more := len(out.Coins) - escrow.MaxInputs; more > 0 {
 		out.Coins, out.MoreCoins = out.Coins[:escrow.MaxInputs], uint64(more)
 	}
 	if e.Phase == ledger.EscrowActive {
 		out.Repayment = v.repayment(in.ID, e.Contract.Terms.Asset, v.sighted(seen))
+	}
+	for _, x := range seen {
+		if x.Address == e.Address {
+			out.Local = append(out.Local, sighting(x))
+		}
 	}
 	out.SetAsOf(v.Height)
 	return out, nil
@@ -129,14 +142,25 @@ func (v view) escrowCoins(e ledger.Escrow) []client.EscrowCoin {
 }
 
 // escrowOf returns an account's escrow loan, or nil if it is another kind of account.
-func (v view) escrowOf(id ledger.AccountID) *client.Escrow {
+func (v view) escrowOf(id ledger.AccountID, seen []Sighting) *client.Escrow {
 	if e, ok := v.Escrows.Get(id); ok {
-		return new(v.escrowLoan(e))
+		return new(v.escrowLoan(e, seen))
 	}
 	return nil
 }
 
-func (v view) escrowLoan(e ledger.Escrow) client.Escrow {
+// incomingCoins returns the transfers that this node has seen, and that will be recorded once they are final.
+func incomingCoins(e ledger.Escrow, seen []Sighting) (coins []escrow.Coin) {
+	for _, x := range seen {
+		sats, err := strconv.ParseUint(x.Amount, 10, 64)
+		if err == nil && x.Address == e.Address && x.Ignored == "" && sats >= escrow.MinCoin {
+			coins = append(coins, escrow.Coin{Outpoint: x.TxID, Sats: sats})
+		}
+	}
+	return coins
+}
+
+func (v view) escrowLoan(e ledger.Escrow, seen []Sighting) client.Escrow {
 	t, height := e.Contract.Terms, v.bitcoinHeight()
 	var balance, releasable uint64
 	for _, k := range v.CoinsOfEscrow(e.ID()) {
@@ -152,10 +176,15 @@ func (v view) escrowLoan(e ledger.Escrow) client.Escrow {
 		Balance: satoshi(balance), Releasable: satoshi(releasable), Collateral: satoshi(collateral), FeeReserve: satoshi(counted - collateral),
 		Debt: v.EscrowDebt(e).String(), Ceiling: t.Ceiling(height).String(), Collection: collectionOf(e),
 	}
+	incoming := incomingCoins(e, seen)
+	out.Incoming = unlessZero(fixed.New(escrow.Sum(incoming)))
+	out.Status, out.Detail = v.escrowStatus(e, balance, releasable)
 	switch e.Phase {
 	case ledger.EscrowWaiting:
-		if out.Waits = string(escrowWaits(e)); counted < e.Collateral {
-			out.Missing = satoshi(missingCoin(e))
+		if out.Waits = string(escrowWaits(e)); v.Millis <= e.Until {
+			missing := missingCoin(e, incoming)
+			out.Missing = unlessZero(fixed.New(missing))
+			out.Status, out.Detail = v.waitingStatus(e, missing)
 		}
 	case ledger.EscrowActive:
 		out.HealthFactor, out.HealthShown = v.healthFactor(e.ID())
@@ -163,7 +192,7 @@ func (v view) escrowLoan(e ledger.Escrow) client.Escrow {
 			out.LiquidationPrice = price.String()
 		}
 	}
-	out.Status, out.Detail = v.escrowStatus(e, balance, releasable)
+	out.Warnings = v.escrowWarnings(e, out)
 	return out
 }
 
@@ -181,14 +210,20 @@ func escrowWaits(e ledger.Escrow) ledger.Code {
 }
 
 // missingCoin returns the smallest further coin that counts, and brings the counted coins to the signed collateral.
-func missingCoin(e ledger.Escrow) uint64 {
-	t, kept := e.Contract.Terms, escrow.Sum(e.Counted)
-	if len(e.Counted) == 0 {
+// It is 0 if the incoming coins do that.
+func missingCoin(e ledger.Escrow, incoming []escrow.Coin) uint64 {
+	t, all := e.Contract.Terms, slices.Concat(e.Counted, incoming)
+	if len(all) == 0 {
 		return e.Collateral
 	}
+	counted := t.Counted(all[0], all)
+	kept := escrow.Sum(counted)
+	if kept >= e.Collateral {
+		return 0
+	}
 	least := max(escrow.MinCoin, t.CollectionFee(2)) // A further coin counts only if it is worth its part of the fee.
-	if len(e.Counted) == escrow.MaxCoins {           // It takes the place of the smallest one.
-		kept -= slices.MinFunc(e.Counted[1:], func(a, b escrow.Coin) int { return cmp.Compare(a.Sats, b.Sats) }).Sats
+	if len(counted) == escrow.MaxCoins {             // It takes the place of the smallest one.
+		kept -= slices.MinFunc(counted[1:], func(a, b escrow.Coin) int { return cmp.Compare(a.Sats, b.Sats) }).Sats
 	}
 	return max(least, e.Collateral-kept)
 }
@@ -200,15 +235,13 @@ func (v view) healthFactor(id ledger.AccountID) (wad, shown *string) {
 	return nil, nil
 }
 
-// escrowStatus returns the status of an escrow loan with its explanation.
+// escrowStatus returns the status of an escrow loan with its explanation, unless it can still be granted.
 func (v view) escrowStatus(e ledger.Escrow, balance, releasable uint64) (status, detail string) {
 	t := e.Contract.Terms
 	bitcoin := func(sats uint64) string { return v.plainCoins(client.EscrowPool, fixed.New(sats)) }
 	switch {
-	case e.Phase == ledger.EscrowWaiting && v.Millis > e.Until:
-		return expired, "The loan was not granted in time. Send nothing more to the escrow."
 	case e.Phase == ledger.EscrowWaiting:
-		return v.waitingStatus(e)
+		return expired, "The loan was not granted in time. Send nothing more to the escrow."
 	case e.Phase == ledger.EscrowActive && v.bitcoinHeight() >= t.Due():
 		return actionRequired, "The loan is due, so it can be liquidated even if it is healthy. Repay it now."
 	case e.Phase == ledger.EscrowActive:
@@ -238,11 +271,15 @@ func (v view) escrowStatus(e ledger.Escrow, balance, releasable uint64) (status,
 	return failed, "A transaction that the ledger did not plan has spent a coin of the escrow." + kit
 }
 
-func (v view) waitingStatus(e ledger.Escrow) (status, detail string) {
+// waitingStatus is escrowStatus for a loan that can still be granted.
+func (v view) waitingStatus(e ledger.Escrow, missing uint64) (status, detail string) {
 	switch code := escrowWaits(e); code {
 	case ledger.InsufficientBalance:
+		if missing == 0 {
+			return confirming, "The collateral is in a block, and counts once that block is final."
+		}
 		return actionRequired, fmt.Sprintf("The escrow needs %s in one transfer, unless you have sent it already. A transfer counts once it is final.",
-			v.plainCoins(client.EscrowPool, fixed.New(missingCoin(e))))
+			v.plainCoins(client.EscrowPool, fixed.New(missing)))
 	case ledger.NotArrived:
 		return processing, fmt.Sprintf("The collateral has arrived. The loan needs %d acknowledgments from guardians, and has %d.", e.Contract.Terms.Quorum, len(e.Acknowledged))
 	case ledger.MaxLTV, ledger.HealthFactor:

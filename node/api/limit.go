@@ -103,7 +103,7 @@ func hasLimits(ctx context.Context) bool { return admission.Caller(ctx) != "" }
 // returns the problem if the caller has opened too many.
 func (s *server) limitOpens(ctx context.Context, action string) *client.Problem {
 	who := admission.Caller(ctx)
-	if who == "" || action != address.ActionOpenAccount && action != address.ActionOpenLoan && action != address.ActionOpenEscrow {
+	if who == "" || action != address.ActionOpenAccount && !opensLoan(action) {
 		return nil
 	}
 	if after, ok := s.opens.take(who, time.Now()); !ok {

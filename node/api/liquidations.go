@@ -11,7 +11,7 @@ import (
 )
 
 func (s *server) liquidations(api huma.API) {
-	route(s, api, "get-liquidations", "/v1/liquidations", "List the accounts with a health factor below 1, ordered by account ID", s.atRisk)
+	route(s, api, "get-liquidations", "/v1/liquidations", "List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID", s.atRisk)
 	route(s, api, "get-offers", "/v1/offers", "List the offers that can be filled now, ordered by account ID", s.fillableOffers)
 	route(s, api, "get-past-liquidations", "/v1/liquidations/past", "List past liquidations, newest first", s.pastLiquidations)
 	route(s, api, "get-liquidation", "/v1/liquidations/{id}", "Get a liquidation with its amounts and the health factor before and after", s.liquidation)
@@ -72,6 +72,9 @@ func badDebtShare(before, after view, at ledger.Position) fixed.Int {
 func (v view) liquidationPenalty(a ledger.Account) *uint64 {
 	if !indebted(a) {
 		return nil
+	}
+	if e, ok := v.Escrows.Get(a.ID); ok && e.Secures() {
+		return new(e.Contract.Terms.Bonus - 10_000)
 	}
 	var largest *uint64
 	for _, at := range a.Positions {

@@ -640,7 +640,7 @@ func (s *server) previewRequest(ctx context.Context, in *previewInput) (*reply[c
 	}
 	if code != ledger.OK {
 		p := s.refusal(v, c, refused, "")
-		out.Detail, out.Accepted = p.Detail, p.Accepted
+		out.Detail, out.Accepted, out.Limit, out.Found = p.Detail, p.Accepted, p.Limit, p.Found
 	} else if e, ok := after.Escrows.Get(account); ok && c.Action == address.ActionOpenEscrow {
 		out.Escrow, out.LiquidationPenalty = after.previewedEscrow(e), new(e.Contract.Terms.Bonus-10_000)
 	} else if acc, ok := after.account(account); ok {
@@ -716,6 +716,9 @@ func (s *server) refusal(v view, q ledger.Request, x ledger.RefusalRecord, about
 	if why := v.because(c, x); why != "" && about == "" {
 		p.Detail = why
 	}
+	if about == "" {
+		v.explainEscrow(p, q, code)
+	}
 	if p.Pool = c.Pool; code == ledger.SupplyCap {
 		p.Pool = c.CollateralPool
 	}
@@ -761,7 +764,7 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 func (v view) lacksCash(c *address.Command, x ledger.RefusalRecord) bool {
 	pool, _ := v.Pools.Get(c.Pool)
 	asked, err := fixed.Parse(x.Found)
-	return x.Code == ledger.OutflowCap && (c.Action == address.ActionBorrow || c.Action == address.ActionOpenLoan) && err == nil && pool.Cash.Less(asked)
+	return x.Code == ledger.OutflowCap && (c.Action == address.ActionBorrow || opensLoan(c.Action)) && err == nil && pool.Cash.Less(asked)
 }
 
 // because is the cause of a refusal where its code stands for several, "" where the
@@ -797,7 +800,10 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 		}
 	}
 	to := c.To
-	if c.Action == address.ActionOpenLoan && v.ours(to) == "" {
+	if c.Action == address.ActionLiquidate {
+		to = c.AutoWithdrawTo
+	}
+	if opensLoan(c.Action) && v.ours(to) == "" {
 		if to = c.RefundTo; v.ours(c.OverpaymentTo) != "" {
 			to = c.OverpaymentTo
 		}
@@ -823,11 +829,18 @@ func (v view) ours(to address.CAIP10) string {
 		}
 		if w, ok := v.WatchedAt(c.Name, to.Address); ok && w.Account != "" {
 			return "a deposit address of this cluster"
+		} else if w.Purpose == ledger.PurposeEscrow {
+			return "the address of an escrow loan"
 		} else if ok {
 			return "one of the cluster's own addresses"
 		}
 	}
 	return ""
+}
+
+// opensLoan reports whether an action opens an account of its own for one loan.
+func opensLoan(action string) bool {
+	return action == address.ActionOpenLoan || action == address.ActionOpenEscrow
 }
 
 func accountID(c *address.Command) ledger.AccountID { return hex.EncodeToString(c.Account[:]) }

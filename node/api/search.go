@@ -68,6 +68,7 @@ func (s *server) search(ctx context.Context, v view, in *searchInput) (*client.F
 	}
 	v.findAddress(q, add)
 	for _, name := range v.spellings(q) {
+		v.findEscrows(name, add)
 		unread = cmp.Or(unread, s.findHash(v, name, add))
 	}
 	if len(out.Finds) == 0 {
@@ -113,7 +114,7 @@ func (v view) findAddress(q string, add func(client.Find)) {
 			case !ok || c.CAIP2 != a.Chain():
 			case w.Purpose == ledger.PurposeEscrow:
 				if e, ok := v.EscrowAt(a.Address); ok {
-					add(client.Find{Kind: "escrow", ID: e.ID(), Account: e.ID(), Chain: c.Name, Wallet: e.Signer})
+					add(foundEscrow(e.ID()))
 				}
 			default:
 				add(client.Find{Kind: "address", ID: a.Address, Account: w.Account, Chain: c.Name, Purpose: purposeWord(w.Purpose), Retired: v.Retired(w.Key)})
@@ -130,7 +131,7 @@ func (v view) findAddress(q string, add func(client.Find)) {
 			add(client.Find{Kind: "loan", ID: id, Account: id, Wallet: a.String()})
 		}
 		for _, id := range v.escrowsOf(a) {
-			add(client.Find{Kind: "escrow", ID: id, Account: id, Wallet: a.String()})
+			add(client.Find{Kind: kindEscrow, ID: id, Account: id, Wallet: a.String()})
 		}
 	}
 }
@@ -179,6 +180,8 @@ func (s *server) findHash(v view, q string, add func(client.Find)) error {
 	for _, r := range rs {
 		for _, e := range r.Entries {
 			switch {
+			case e.TxID == q && (e.Event.Name == ledger.EventEscrowSeized || e.Event.Name == ledger.EventEscrowCoin):
+				add(foundEscrow(e.Event.Account))
 			case e.TxID == q && e.Event.Outflow != 0:
 				payouts = append(payouts, e.Event.Outflow)
 				o, _, _ := s.records(v).payout(e.Event.Outflow) // Only the payout names the account of a return.
@@ -263,6 +266,8 @@ func (s *server) findSighted(v view, q string, add func(client.Find)) {
 	for _, x := range s.b.SightingsOf(q) {
 		w, ok := v.WatchedAt(x.Chain, x.Address)
 		switch {
+		case w.Purpose == ledger.PurposeEscrow:
+			add(foundEscrow(w.Escrow))
 		case !ok || w.Account == "":
 		case x.Ignored != "":
 			add(client.Find{Kind: "ignored", ID: x.TxID, Account: w.Account, Chain: x.Chain, Detail: x.Ignored})

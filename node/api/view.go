@@ -95,6 +95,9 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 		Collateral: h.CollValue.String(), Debt: h.DebtValue.String(), Borrowable: h.Borrowable.String(),
 		MaxLTV: small(h.MaxLTV), LiquidationLTV: small(h.LiquidationLTV), Positions: []client.Position{},
 	}
+	if _, escrowed := v.Escrows.Get(a.ID); escrowed {
+		out.Borrowable = "0"
+	}
 	if h.Code != ledger.OK {
 		out.Unknown = string(h.Code)
 	}
@@ -147,6 +150,8 @@ func purposeWord(p ledger.Purpose) string {
 		return client.Supply
 	case ledger.PurposeRepay:
 		return client.Repay
+	case ledger.PurposeEscrow:
+		return kindEscrow
 	}
 	return "vault"
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -214,7 +215,7 @@ func (v view) effects(p ledger.Proposal) []string {
 		}
 		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, old, c.Value))
 	}
-	return out
+	return append(out, v.escrowEffects(p.Changes)...)
 }
 
 // actEffect is what a proposal about outflows or coins does, in a line.
@@ -430,7 +431,7 @@ func (v view) mayPropose(p ledger.Proposal) error {
 			return errors.New(v.requires("changing "+c.Name, c.Since()))
 		}
 	}
-	return v.MaySetFeeLimits(p.Changes)
+	return cmp.Or(v.maySetEscrows(p.Changes), v.MaySetFeeLimits(p.Changes))
 }
 
 func (c control) pause(ctx context.Context, in *struct{ Body client.Pause }) (*said, error) {

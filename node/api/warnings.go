@@ -97,6 +97,9 @@ func (v view) healthFrame(id ledger.AccountID) (frame client.HealthFrame, health
 	}
 	exact, shown := h.HF.String(), ledger.DisplayHF(h.HF)
 	frame.HealthFactor, frame.HealthFactorShown = &exact, &shown
+	if price := v.EscrowLiquidationPrice(id); price != nil {
+		frame.LiquidationPrices = []client.LiquidationPrice{{Pool: client.EscrowPool, Price: price.String(), Side: "below"}}
+	}
 	for _, p := range positions {
 		if p.LiquidationPrice != nil {
 			side := client.Position{Collateral: p.Collateral.String(), Owed: p.Owed.String()}.LiquidationSide()

@@ -88,7 +88,13 @@ func (s *server) tell(v view, old history.Record, out *client.RequestWhy) {
 	x, _ := refusalIn(old)
 	out.Limit, out.Found = x.Limit, x.Found
 	out.Accepted = accepted(old.Code, out)
+	if _, escrowed := v.Escrows.Get(old.Account); escrowed && old.Code == ledger.NotAllowed && barredByEscrow(old.Action) {
+		out.Detail, out.Accepted = noSecondLoan, noSecondLoan
+		return
+	}
 	switch old.Action {
+	case address.ActionOpenEscrow:
+		out.Detail = cmp.Or(escrowAdvice[old.Code], out.Detail)
 	case address.ActionRefillFloat:
 		out.Detail = refillAdvice(old.Code)
 	case address.ActionReturnToken:
@@ -118,7 +124,7 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 	if w.Action == address.ActionRefillFloat {
 		return refillAdvice(code)
 	}
-	if words := acceptedOffer(code, w); words != "" {
+	if words := cmp.Or(acceptedOffer(code, w), acceptedEscrow(code, w)); words != "" {
 		return words
 	}
 	amount := func(units string) string { return plainAmount(units, w.Decimals, w.Symbol) }
@@ -434,7 +440,7 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 			out.Detail = tooSmallToClaim
 			break
 		}
-		out.Detail = "the deposit is suspended, and you can claim it back. It was not credited because " + advice[ledger.Code(f.Reason)]
+		out.Detail = "the deposit is suspended, and you can claim it back. It was not credited because " + v.whySuspended(f.Account, f.Reason)
 		wait("claim", f.Reason, "a Claim request for "+f.Asset)
 	case ledger.InflowSmall:
 		out.Detail = "the deposit is worth less than the network fee to spend it, so it is not credited"

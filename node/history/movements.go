@@ -110,9 +110,9 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested, ledger.EventEscrowSeizes:
 		a.spread(i, negated(amount), Supplied)
-	case ledger.EventTreasuryPaid, ledger.EventTokensBought:
+	case ledger.EventTreasuryPaid, ledger.EventTokensBought, ledger.EventEscrowRefunded:
 		a.spread(i, amount, Supplied)
 	case "bond-released", "bond-deposit-forwarded":
 		a.spread(i, amount, Suspense, Supplied)
@@ -137,7 +137,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case ledger.EventPayoutDebited:
 		a.spread(i, negated(amount), Suspense, Supplied, Debt)
-	case ledger.EventWrittenOff:
+	case ledger.EventWrittenOff, ledger.EventEscrowSeized:
 		a.spread(i, amount, Debt)
 	case ledger.EventLossRecovered:
 		from := Supplied
@@ -145,7 +145,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			from = Suspense
 		}
 		a.spread(i, negated(amount), from)
-	case ledger.EventReinstated, ledger.EventClaimOverpaid:
+	case ledger.EventReinstated, ledger.EventClaimOverpaid, ledger.EventEscrowUndone:
 		a.spread(i, negated(amount), Debt)
 	case ledger.EventLiquidated:
 		l := a.record.Liquidation()
@@ -158,6 +158,8 @@ func (a *attribution) event(i int, e Entry) bool {
 		l := a.record.Liquidation()
 		a.book(Movement{Kind: KindLiquidationPayment, Asset: l.DebtPool, Amount: negated(number(l.Seizure.Repaid.String())), Price: legPrice(l, l.DebtPool)})
 		a.spread(i, amount, Supplied)
+	case ledger.EventEscrowOpened, ledger.EventEscrowCoin, ledger.EventEscrowCoinGone, ledger.EventEscrowGranted,
+		ledger.EventEscrowPermitted, ledger.EventEscrowCollected: // An escrow's coins are in no balance, and its loan has a payout.
 	default:
 		return false
 	}

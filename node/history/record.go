@@ -41,7 +41,7 @@ type Entry struct {
 	Net      string       `cbor:"5,keyasint,omitempty"`
 	Gross    string       `cbor:"6,keyasint,omitempty"`
 	Kind     string       `cbor:"7,keyasint,omitempty"` // of the outflow; purpose of the inflow
-	TxID     string       `cbor:"8,keyasint,omitempty"` // of the outflow's final spend
+	TxID     string       `cbor:"8,keyasint,omitempty"` // of the outflow's final spend, or of an escrow's coin or collection
 	Inflow   string       `cbor:"9,keyasint,omitempty"`
 	Outflows []uint64     `cbor:"10,keyasint,omitempty"` // of the event's batch
 
@@ -97,6 +97,11 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 				out.DepositFee = in.Fee.String()
 			}
 		}
+	case ledger.EventEscrowCoin, ledger.EventEscrowCoinGone:
+		out.TxID = ledger.DepositTransaction(e.Note)
+	case ledger.EventEscrowSeized, ledger.EventEscrowSeizes, ledger.EventEscrowCollecting, ledger.EventEscrowCollected,
+		ledger.EventEscrowUndone, ledger.EventEscrowRefunded:
+		out.TxID = e.Note
 	case eventSocialised, ledger.EventBadDebtShared:
 		p, _ := s.Pools.Get(e.Asset)
 		out.PoolShares = new(big.Int).Add(number(p.SupplyShares.String()), number(p.TreasuryShares.String())).String()

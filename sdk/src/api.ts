@@ -412,7 +412,7 @@ export interface paths {
         put?: never;
         /**
          * Broadcast a transaction that releases an escrow's coins
-         * @description Every input must be a coin with a permit, signed for the release script. This endpoint is a convenience: any Bitcoin node accepts the same transaction.
+         * @description Every input must be a coin with a permit, signed for the release script. The body has room for 24 inputs. This endpoint is a convenience: any Bitcoin node accepts the same transaction.
          */
         post: operations["post-escrow-release"];
         delete?: never;
@@ -561,7 +561,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the accounts with a health factor below 1, ordered by account ID */
+        /** List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID */
         get: operations["get-liquidations"];
         put?: never;
         post?: never;
@@ -1126,10 +1126,10 @@ export interface components {
             /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
             /**
-             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received.
+             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name.
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return" | "escrow" | "escrow-coin" | "escrow-coin-gone" | "escrow-seized" | "escrow-undone" | "escrow-seizes" | "escrow-collected" | "escrow-refunded";
             /**
              * Format: int64
              * @description The liquidation's ID, which is its log index.
@@ -1725,6 +1725,8 @@ export interface components {
              * @description The epoch number.
              */
             epoch: number;
+            /** @description The conditions and the total of escrow loans. Absent if the cluster neither offers nor has any. */
+            escrows?: components["schemas"]["EscrowSettings"];
             /**
              * Format: date-time
              * @description A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction.
@@ -2022,11 +2024,13 @@ export interface components {
              * @description The attested Bitcoin height.
              */
             height: number;
+            /** @description The value of the coins that this node has seen in a block and that are not final yet, in satoshi. The list of all escrows leaves it out. */
+            incoming?: string;
             /** @description The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals. */
             liquidationPrice?: string;
             /** @description The maximum fee of the loan's payout, in base units of the borrowed asset. */
             maxFee: string;
-            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. Transfers that are not final yet are not deducted. */
+            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. It allows for incoming, but not for transfers that are in no block yet. */
             missing?: string;
             /**
              * Format: int64
@@ -2062,6 +2066,8 @@ export interface components {
              * @enum {string}
              */
             waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description What the borrower should attend to, the most urgent first. */
+            warnings?: components["schemas"]["EscrowWarning"][];
             /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
             watched: boolean;
         };
@@ -2138,11 +2144,15 @@ export interface components {
              * @description The attested Bitcoin height.
              */
             height: number;
+            /** @description The value of the coins that this node has seen in a block and that are not final yet, in satoshi. The list of all escrows leaves it out. */
+            incoming?: string;
             /** @description The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals. */
             liquidationPrice?: string;
+            /** @description Transfers to the escrow's address that this node has seen in a block, and that the ledger has not recorded. */
+            local?: components["schemas"]["Sighting"][];
             /** @description The maximum fee of the loan's payout, in base units of the borrowed asset. */
             maxFee: string;
-            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. Transfers that are not final yet are not deducted. */
+            /** @description While WAITING, the amount of the coin that is still needed, in satoshi. It allows for incoming, but not for transfers that are in no block yet. */
             missing?: string;
             /**
              * Format: int64
@@ -2185,6 +2195,8 @@ export interface components {
              * @enum {string}
              */
             waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            /** @description What the borrower should attend to, the most urgent first. */
+            warnings?: components["schemas"]["EscrowWarning"][];
             /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
             watched: boolean;
         };
@@ -2239,6 +2251,83 @@ export interface components {
             /** @description The transaction ID on the chain. */
             txid: string;
         };
+        EscrowSettings: {
+            /**
+             * Format: int64
+             * @description The limit on the sum of the open loans' amounts, in whole US dollars.
+             */
+            debtCapUsd: number;
+            /**
+             * Format: int64
+             * @description The fixed fee rate of a new loan's collection, in sat/kvB.
+             */
+            feeRate: number;
+            /** @description The fee of collecting one coin, in satoshi. It does not count as collateral, and is paid only in a liquidation. */
+            feeReserve: string;
+            /** @description The escrow guardians' x-only keys in hex, ascending. Confirm them with a source other than the operators. */
+            guardians: string[];
+            /**
+             * Format: int64
+             * @description The sum of the open loans' amounts, in whole US dollars.
+             */
+            lentUsd: number;
+            /**
+             * Format: int64
+             * @description The collateral that a liquidator receives, in basis points of the repaid debt's value. 10800 includes a bonus of 8%.
+             */
+            liquidationBonusBps: number;
+            /**
+             * Format: int64
+             * @description The liquidation threshold: the ratio of debt to this asset's value above which an account can be liquidated, in basis points.
+             */
+            liquidationThresholdBps: number;
+            /**
+             * Format: int64
+             * @description The loan-to-value limit: the most that can be borrowed against this asset, in basis points of its value.
+             */
+            ltvBps: number;
+            /**
+             * Format: int64
+             * @description The longest term of a loan, in Bitcoin blocks.
+             */
+            maxBlocks: number;
+            /**
+             * Format: int64
+             * @description The limit on one loan, in whole US dollars.
+             */
+            maxLoanUsd: number;
+            /**
+             * Format: int64
+             * @description The shortest term of a loan, in Bitcoin blocks.
+             */
+            minBlocks: number;
+            /** @description The smallest coin that the ledger records, in satoshi. A smaller one can be recovered only after the exit height. */
+            minCoin: string;
+            /** @description True if the cluster offers escrow loans. The caps may still leave no room. */
+            offered: boolean;
+            /**
+             * Format: int64
+             * @description The number of loans that have been granted and have not ended.
+             */
+            openLoans: number;
+            /** @description The IDs of the stablecoin pools from which an escrow loan can borrow. */
+            pools: string[];
+            /**
+             * Format: int64
+             * @description The number of guardians that must acknowledge a loan, and sign its liquidation.
+             */
+            quorum: number;
+            /**
+             * Format: int64
+             * @description The yearly rate at which a loan's ceiling grows, in basis points. No liquidation collects more debt than the ceiling.
+             */
+            rateLimitBps: number;
+            /**
+             * Format: int64
+             * @description The amount that can still be lent under debtCapUsd, in whole US dollars.
+             */
+            roomUsd: number;
+        };
         EscrowSignatures: {
             /** @description The account ID: 32 hex digits. */
             account: string;
@@ -2260,6 +2349,15 @@ export interface components {
              * @enum {string}
              */
             phase: "WAITING" | "ACTIVE" | "SEIZED" | "COLLECTING" | "CLOSED" | "EXPIRED";
+        };
+        EscrowWarning: {
+            /**
+             * @description due: the loan has reached its due height. health: its health factor is below 1.2. due-soon: at most 2,016 blocks are left. release: coins have a permit and should be moved. claim: an overpayment or another deposit can be claimed.
+             * @enum {string}
+             */
+            kind: "due" | "health" | "due-soon" | "release" | "claim";
+            /** @description The warning for people, with the next step. */
+            message: string;
         };
         Escrows: {
             /**
@@ -4140,7 +4238,7 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
-            /** @description The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply. */
+            /** @description The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply, or can be claimed if the account is an escrow loan. */
             fullRepay?: string;
             /** @description The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals. */
             liquidationPrice?: string;
@@ -4812,6 +4910,11 @@ export interface components {
              * @description The generation of the newest keys. The first keys are generation 1.
              */
             generation: number;
+            /**
+             * Format: int64
+             * @description The number of open escrow loans under retired keys. Their coins cannot be moved, so Bitcoin stays unmoved until they have ended.
+             */
+            openEscrowLoans?: number;
             /** @description True once they have made their test signatures. No funds move before that. */
             proven: boolean;
             /** @description The chains on which retired keys control funds that are worth their network fee. */
@@ -5162,6 +5265,8 @@ export interface components {
              * @description The epoch number.
              */
             epoch: number;
+            /** @description The conditions and the total of escrow loans. Absent if the cluster neither offers nor has any. */
+            escrows?: components["schemas"]["EscrowSettings"];
             /**
              * Format: int64
              * @description The number of Byzantine members that the cluster tolerates.

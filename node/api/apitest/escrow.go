@@ -194,10 +194,19 @@ func (c *Cluster) MoveBitcoinPrice(usd uint64) {
 	}
 }
 
-// RelayCosign implements api.EscrowRelay.
+// RelayCosign implements api.EscrowRelay. Hold and Stall apply to it.
 func (c *Cluster) RelayCosign(ctx context.Context, cosign ledger.Cosign) (api.Outcome, error) {
 	if c.leader != nil {
 		return c.leader.RelayCosign(ctx, cosign)
+	}
+	c.mu.Lock()
+	s := c.stop
+	c.mu.Unlock()
+	if s != nil && s.err != nil {
+		return api.Outcome{}, s.err
+	}
+	if s != nil {
+		<-s.until
 	}
 	return c.Member(0).Say(ctx, ledger.KindCosign, cosign)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -105,7 +106,11 @@ func (c *Client) PostEscrowSignatures(ctx context.Context, s EscrowSignatures) (
 // BroadcastRelease has the node broadcast a signed release. Any Bitcoin node can do the same.
 func (c *Client) BroadcastRelease(ctx context.Context, transaction []byte) (*EscrowReleaseReceipt, error) {
 	var r EscrowReleaseReceipt
-	if _, err := c.post(ctx, "/v1/escrows/releases", EscrowRelease{Transaction: hex.EncodeToString(transaction)}, &r); err != nil {
+	status, err := c.post(ctx, "/v1/escrows/releases", EscrowRelease{Transaction: hex.EncodeToString(transaction)}, &r)
+	if status == http.StatusRequestEntityTooLarge {
+		return nil, fmt.Errorf("a node relays a release of at most 24 coins, so send this one through a Bitcoin node: %w", err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &r, nil

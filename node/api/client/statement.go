@@ -27,6 +27,7 @@ var StatementColumns = []string{"time", "type", "symbol", "amount", "value_usd",
 var statementTypes = map[string]string{
 	"supply": "deposit", "suspense": "deposit", "repay": "repayment", "withdraw": "withdrawal", "reversed": "deposit-reversed",
 	"liquidated": "liquidation-repayment", "liquidates": "collateral-received", "token-return": "token-return-fee",
+	"escrow-seized": "liquidation-repayment", "escrow-undone": "liquidation-undone", "escrow-seizes": "liquidation-payment", "escrow-refunded": "liquidation-refund",
 }
 
 var statementNotes = map[string]string{
@@ -34,6 +35,8 @@ var statementNotes = map[string]string{
 	"accrued-interest":  "Interest since the last balance change; a later statement replaces this row",
 	"pending-payout":    "Debited and not paid yet; a later statement replaces this row",
 	"refund-adjustment": "The fee of a payout that failed, or interest that was waived",
+	"escrow-seized":     "The transaction takes bitcoin from the escrow, which is not a balance of this account",
+	"escrow-seizes":     "The transaction pays bitcoin to the liquidator's own address, which is not a balance of this account",
 }
 
 // Statement returns the lines that a row contributes to a statement, with the cells that

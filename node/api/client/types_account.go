@@ -41,7 +41,7 @@ type Position struct {
 	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"The price at which the account can be liquidated if other prices stay the same, in USD with 8 decimals."`
 	MaxBorrow        string  `json:"maxBorrow" doc:"The largest amount that Borrow would accept now, in base units. The fee is deducted from this amount."`
 	MaxWithdraw      string  `json:"maxWithdraw" doc:"The largest amount that Withdraw would accept now, in base units."`
-	FullRepay        string  `json:"fullRepay,omitempty" doc:"The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply."`
+	FullRepay        string  `json:"fullRepay,omitempty" doc:"The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply, or can be claimed if the account is an escrow loan."`
 	SupplyAPY        string  `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
 	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals)."`
 	Suspense         *Claims `json:"suspense,omitempty"`
@@ -283,7 +283,7 @@ type Activities struct {
 // Activity is one operation of an account, with its status.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received."`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return,escrow,escrow-coin,escrow-coin-gone,escrow-seized,escrow-undone,escrow-seizes,escrow-collected,escrow-refunded" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name."`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
 	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
 	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`

@@ -119,6 +119,8 @@ type Cluster struct {
 	Paused     *Paused   `json:"paused,omitempty" doc:"Present while a member has paused all payouts."`
 	BorrowOff  bool      `json:"borrowDisabled"`
 
+	Escrows *EscrowSettings `json:"escrows,omitempty" doc:"The conditions and the total of escrow loans. Absent if the cluster neither offers nor has any."`
+
 	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction."`
 	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"The same as expireAfter, for multisig (P2WSH) signers."`
 }
@@ -172,6 +174,7 @@ type Status struct {
 	Changes    []PendingChange      `json:"changes" doc:"Committee changes that have been approved but have not started."`
 	Next       *NextEpoch           `json:"nextEpoch,omitempty" doc:"The epoch that is being prepared or activated."`
 	Dropped    *DroppedEpoch        `json:"droppedEpoch,omitempty" doc:"The most recent epoch whose preparation was abandoned."`
+	Escrows    *EscrowSettings      `json:"escrows,omitempty" doc:"The conditions and the total of escrow loans. Absent if the cluster neither offers nor has any."`
 	Rotation   *Rotation            `json:"keyRotation,omitempty" doc:"The latest key rotation. Absent while the cluster has its first keys."`
 	Drilled    *time.Time           `json:"drilled,omitempty" doc:"The time at which the last recovery drill with the current key shares was recorded. Absent if there has been none."`
 	DrillDue   *time.Time           `json:"drillDue,omitempty" doc:"The time at which the next recovery drill is due. Absent until the cluster has keys."`
@@ -225,6 +228,8 @@ type PendingChange struct {
 
 // Rotation is the progress of a key rotation.
 type Rotation struct {
+	Escrows uint64 `json:"openEscrowLoans,omitempty" doc:"The number of open escrow loans under retired keys. Their coins cannot be moved, so Bitcoin stays unmoved until they have ended."`
+
 	Generation  uint64     `json:"generation" doc:"The generation of the newest keys. The first keys are generation 1."`
 	Epoch       uint64     `json:"epoch" doc:"The epoch that introduced them."`
 	Fingerprint string     `json:"fingerprint" doc:"Their fingerprint, which operators publish. A user must not take it from a node."`

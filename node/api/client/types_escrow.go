@@ -60,8 +60,11 @@ type Escrow struct {
 	Detail  string       `json:"detail" doc:"The state in a sentence or two, with the borrower's next step."`
 	Watched bool         `json:"watched" doc:"True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them."`
 
+	Warnings []EscrowWarning `json:"warnings,omitempty" doc:"What the borrower should attend to, the most urgent first."`
+
 	SignedCollateral string    `json:"signedCollateral" doc:"The least that the counted coins must add up to before the loan is granted, in satoshi."`
-	Missing          string    `json:"missing,omitempty" doc:"While WAITING, the amount of the coin that is still needed, in satoshi. Transfers that are not final yet are not deducted."`
+	Missing          string    `json:"missing,omitempty" doc:"While WAITING, the amount of the coin that is still needed, in satoshi. It allows for incoming, but not for transfers that are in no block yet."`
+	Incoming         string    `json:"incoming,omitempty" doc:"The value of the coins that this node has seen in a block and that are not final yet, in satoshi. The list of all escrows leaves it out."`
 	To               string    `json:"to" doc:"The recipient of the loan, in CAIP-10 form."`
 	MaxFee           string    `json:"maxFee" doc:"The maximum fee of the loan's payout, in base units of the borrowed asset."`
 	Until            time.Time `json:"until" doc:"The ledger time until which the loan can be granted."`
@@ -85,6 +88,21 @@ type Escrow struct {
 	Collection *Collection `json:"collection,omitempty" doc:"The liquidation, while the escrow is SEIZED or COLLECTING and after it is final."`
 }
 
+// EscrowWarning is something about an escrow loan that needs the borrower's attention.
+type EscrowWarning struct {
+	Kind    string `json:"kind" enum:"due,health,due-soon,release,claim" doc:"due: the loan has reached its due height. health: its health factor is below 1.2. due-soon: at most 2,016 blocks are left. release: coins have a permit and should be moved. claim: an overpayment or another deposit can be claimed."`
+	Message string `json:"message" doc:"The warning for people, with the next step."`
+}
+
+// The kinds of an EscrowWarning.
+const (
+	EscrowWarningDue     = "due"
+	EscrowWarningHealth  = "health"
+	EscrowWarningDueSoon = "due-soon"
+	EscrowWarningRelease = "release"
+	EscrowWarningClaim   = "claim"
+)
+
 // Open reports whether the loan waits to be granted, or has been granted and has not ended.
 func (e Escrow) Open() bool { return e.Phase != EscrowClosed && e.Phase != EscrowExpired }
 
@@ -95,6 +113,7 @@ type EscrowDetail struct {
 	Coins     []EscrowCoin  `json:"coins" doc:"Up to 500 recorded coins: the counted ones in the order of a collection, then those with a permit, then the others, largest first. A coin is recorded once it is final, and until its spend is final."`
 	MoreCoins uint64        `json:"moreCoins,omitempty" doc:"The number of recorded coins that are not listed."`
 	Repayment *DepositQuote `json:"repayment,omitempty" doc:"While ACTIVE, what to send to the account's repay address. It includes an extra day's interest, and any excess can be claimed."`
+	Local     []Sighting    `json:"local,omitempty" doc:"Transfers to the escrow's address that this node has seen in a block, and that the ledger has not recorded."`
 }
 
 // EscrowCoin is a final coin at an escrow's address.

@@ -397,7 +397,8 @@ func (n *Observer) Forget(chain string) {
 // Sightings returns the transfers to an account's addresses that this node has seen and the ledger has not counted.
 func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	v := n.View()
-	ours := map[string]bool{}
+	e, escrowed := v.Escrows.Get(account)
+	ours := map[string]bool{ledger.Bitcoin + "/" + e.Address: escrowed}
 	for _, c := range v.Chains {
 		for _, p := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
 			for _, w := range v.AllAddressesOf(account, c.Name, p) {
