@@ -46,6 +46,16 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 		}
 	}
 	holding := "?chain=eth&token=" + apitest.UnlistedToken + "&address=" + w.SendUnlisted(borrower, "eth", 1)
+	w.Params(func(p *ledger.Params) {
+		g := ledger.Genesis{Params: *p}
+		apitest.WithEscrows(&g)
+		*p = g.Params
+	})
+	escrowed := &escrowWorld{world: w}
+	w.Wait(0)
+	small := escrowed.ask()
+	small.Amount = "100000000"
+	escrowed.open(small)
 	w.FoldRoot()                // a proof is under one
 	paths := map[string]string{ // a route to a path that answers 200
 		"/healthz": "/healthz", "/readyz": "/readyz",
@@ -62,6 +72,7 @@ func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
 		"/v1/accounts/{id}/unlisted-tokens": account + "/unlisted-tokens", "/v1/accounts/{id}/token-balance": account + "/token-balance" + holding,
 		"/v1/accounts/{id}/token-return": account + "/token-return" + holding,
 		"/v1/treasury":                   "/v1/treasury", "/v1/float-offers": "/v1/float-offers",
+		"/v1/escrows": "/v1/escrows", "/v1/accounts/{id}/escrow": "/v1/accounts/" + escrowed.id + "/escrow",
 		"/v1/wallets/{wallet}": "/v1/wallets/" + w.wallet.SignerBTC().ID().String(),
 	}
 	_, _, doc := w.get("/openapi.json")
