@@ -28,6 +28,18 @@ type deduction struct {
 	planned uint64 // all planned payouts, which is the most that any guardian can deduct
 }
 
+// with returns the deduction with one more payout.
+func (d deduction) with(sats uint64, status payoutStatus) deduction {
+	d.planned += sats
+	if status >= payoutWithheld {
+		d.current += sats
+	}
+	if status == payoutPaid {
+		d.paid += sats
+	}
+	return d
+}
+
 // payoutRecord holds the guardian's own timing of the payouts that the snapshot has not finished.
 type payoutRecord struct {
 	Since map[uint64]time.Time `json:"since"` // by payout: when this guardian first saw it planned
@@ -120,8 +132,9 @@ func (g *Guardian) recordPayouts() error {
 			r.Since[id] = since
 		}
 	}
-	if len(r.Since) == 0 && len(old.Since) == 0 {
-		return nil
+	collections, err := g.recordCollections(latest.State)
+	if err != nil || len(r.Since) == 0 && len(old.Since) == 0 && !collections {
+		return err
 	}
 	// A deduction that returns with a missing segment has not risen, and must not be waived.
 	if err := writeJSON(g.at(payoutsFile), r); err != nil || g.checkDeductible(latest) != nil {
@@ -154,7 +167,7 @@ func (r payoutRecord) status(sound *ledger.State, b ledger.Batch, shown payoutSt
 	return payoutWithheld
 }
 
-// deductions returns the deductions of the accounts that have payouts after the closing snapshot.
+// deductions returns the deductions of the accounts that have payouts or collections after the closing snapshot.
 // latest must have the records that were archived since then.
 func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.AccountID]deduction, error) {
 	record, err := g.knownPayouts()
@@ -177,18 +190,10 @@ func (g *Guardian) deductions(closing, latest *ledger.State) (map[ledger.Account
 		if before, ok := closing.Outflows.Get(id); !ledger.ReducesClaim(o) || ok && !before.Reserves() {
 			continue
 		}
-		sats, d := closing.ClaimSats(o.Asset, o.Gross), all[o.Account]
-		d.planned += sats
-		if status >= payoutWithheld {
-			d.current += sats
-		}
-		if status == payoutPaid {
-			d.paid += sats
-		}
-		all[o.Account] = d
+		all[o.Account] = all[o.Account].with(closing.ClaimSats(o.Asset, o.Gross), status)
 	}
-	if len(all) == 0 {
-		return all, nil
+	if err := g.deductCollections(all, closing, latest); err != nil || len(all) == 0 {
+		return all, err
 	}
 	for id, sats := range offsets(closing, latest) {
 		if d, ok := all[id]; ok {

@@ -20,18 +20,19 @@ const historyKept = time.Hour
 const deepestReorganization = 72
 
 // fact is a statement about a chain that the ledger has counted, and that the guardian's own chain
-// node has yet to confirm. Exactly one of Deposit, Reversed and Outcome is set.
+// node has yet to confirm. Exactly one of Deposit, Reversed, Outcome and Spend is set.
 //
 // A deposit that is credited only after its sweep needs no fact of its own. It gives no claim before
 // then, and the outcome of the sweep proves that the amount was at its address. Bitcoin is the
 // exception, because a transaction names neither the amount nor the address of an input.
 type fact struct {
-	Height   uint64             `json:"height"` // of the log entry that counted it
-	Time     time.Time          `json:"time"`   // of that entry
-	Chain    string             `json:"chain"`
-	Deposit  *ledger.InflowFact `json:"deposit,omitempty"` // also an external bond or a float
-	Reversed string             `json:"reversed,omitempty"`
-	Outcome  *ledger.FinalFact  `json:"outcome,omitempty"`
+	Height   uint64              `json:"height"` // of the log entry that counted it
+	Time     time.Time           `json:"time"`   // of that entry
+	Chain    string              `json:"chain"`
+	Deposit  *ledger.InflowFact  `json:"deposit,omitempty"` // also an external bond, a float or an escrow's coin
+	Reversed string              `json:"reversed,omitempty"`
+	Outcome  *ledger.FinalFact   `json:"outcome,omitempty"`
+	Spend    *ledger.ForeignFact `json:"spend,omitempty"` // of an escrow's coin, which ends a loan or a liquidator's claim
 
 	Missed       bool `json:"missed,omitempty"` // it was counted long ago, while the guardian was not running
 	Contradicted bool `json:"contradicted,omitempty"`
@@ -46,6 +47,8 @@ func (f fact) String() string {
 		return fmt.Sprintf("deposit %q on %s", f.Deposit.ID, f.Chain)
 	case f.Outcome != nil:
 		return fmt.Sprintf("the outcome of batch %d on %s", f.Outcome.Batch, f.Chain)
+	case f.Spend != nil:
+		return fmt.Sprintf("the spend of escrow coin %q on %s", f.Spend.Resource, f.Chain)
 	}
 	return fmt.Sprintf("the reversal of deposit %q on %s", f.Reversed, f.Chain)
 }
@@ -74,9 +77,9 @@ func watchFact(s *ledger.State, command []byte) func() *fact {
 
 // trace holds the ledger's records under a deposit's ID, and the suspended total of its pool.
 type trace struct {
-	state      ledger.InflowState
-	coin, bond bool
-	suspended  fixed.Int
+	state              ledger.InflowState
+	coin, bond, escrow bool
+	suspended          fixed.Int
 }
 
 func traceOf(s *ledger.State, deposit *ledger.InflowFact) trace {
@@ -86,8 +89,9 @@ func traceOf(s *ledger.State, deposit *ledger.InflowFact) trace {
 	in, _ := s.Inflows.Get(deposit.ID)
 	_, coin := s.Coins.Get(deposit.ID)
 	_, bond := s.External.Get(deposit.ID)
+	_, escrow := s.EscrowCoins.Get(deposit.ID)
 	pool, _ := s.Pools.Get(deposit.Asset)
-	return trace{in.State, coin, bond, pool.Suspended}
+	return trace{in.State, coin, bond, escrow, pool.Suspended}
 }
 
 // statement decodes an attestation about a chain. holds reports whether s has taken it as true, and
@@ -97,7 +101,12 @@ func statement(s *ledger.State, a *ledger.Attestation) (_ fact, holds func() boo
 		deposit  ledger.InflowFact
 		reversed ledger.ReversedFact
 		outcome  ledger.FinalFact
+		spend    ledger.ForeignFact
 	)
+	escrowed := func(outpoint string) bool {
+		_, ok := s.EscrowCoins.Get(outpoint)
+		return ok
+	}
 	switch {
 	case a.Kind == ledger.KindInflow && ledger.Unmarshal(a.Body, &deposit) == nil:
 		return fact{Chain: deposit.Chain, Deposit: &deposit}, func() bool {
@@ -106,7 +115,12 @@ func statement(s *ledger.State, a *ledger.Attestation) (_ fact, holds func() boo
 			credited := in.State == ledger.InflowCredited || in.State == ledger.InflowSuspense
 			return credited || archived || s.Unspent(deposit.ID) || in.Chain == ledger.Bitcoin && in.Incoming()
 		}
+	case a.Kind == ledger.KindForeign && ledger.Unmarshal(a.Body, &spend) == nil && escrowed(spend.Resource):
+		return fact{Chain: ledger.Bitcoin, Spend: &spend}, func() bool { return !escrowed(spend.Resource) }
 	case a.Kind == ledger.KindReversed && ledger.Unmarshal(a.Body, &reversed) == nil:
+		if escrowed(reversed.ID) {
+			return fact{Chain: ledger.Bitcoin, Reversed: reversed.ID}, func() bool { return !escrowed(reversed.ID) }
+		}
 		in, _ := s.Inflows.Get(reversed.ID)
 		return fact{Chain: in.Chain, Reversed: reversed.ID}, func() bool { return !s.Counted(reversed.ID) }
 	case a.Kind == ledger.KindFinal && ledger.Unmarshal(a.Body, &outcome) == nil:
@@ -175,15 +189,16 @@ type picture struct {
 	chains.Observations
 	inflows map[string]ledger.InflowFact
 	spends  map[uint64]chains.SeenSpend // by batch
+	spent   map[string]chains.SeenSpend // by coin or nonce
 }
 
 func newPicture(o chains.Observations) *picture {
-	p := &picture{Observations: o, inflows: map[string]ledger.InflowFact{}, spends: map[uint64]chains.SeenSpend{}}
+	p := &picture{Observations: o, inflows: map[string]ledger.InflowFact{}, spends: map[uint64]chains.SeenSpend{}, spent: map[string]chains.SeenSpend{}}
 	for _, in := range o.Inflows {
 		p.inflows[in.Fact.ID] = in.Fact
 	}
 	for _, s := range o.Spends {
-		p.spends[s.Batch] = s
+		p.spends[s.Batch], p.spent[s.Anchor] = s, s
 	}
 	return p
 }
@@ -226,6 +241,9 @@ func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *
 	if f.Outcome != nil {
 		return compareOutcome(v, f, p)
 	}
+	if f.Spend != nil {
+		return compareSpend(*f.Spend, p)
+	}
 	if f.Deposit == nil {
 		if _, shown := p.inflows[f.Reversed]; shown {
 			return contradicted
@@ -248,7 +266,7 @@ func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *
 	return confirmed
 }
 
-// asset returns the asset of a deposit or payout. It is empty for a reversal, which only Bitcoin has.
+// asset returns the asset of a deposit or payout. It is empty for the other facts, which only Bitcoin has.
 func (f fact) asset(v *ledger.State) string {
 	if f.Deposit != nil {
 		return f.Deposit.Asset
@@ -260,6 +278,18 @@ func (f fact) asset(v *ledger.State) string {
 		}
 	}
 	return ""
+}
+
+func compareSpend(want ledger.ForeignFact, p *picture) comparison {
+	switch seen, shown := p.spent[want.Resource]; {
+	case !shown:
+		return p.missing(want.Height)
+	case seen.TxID != want.TxID:
+		return contradicted
+	case !seen.Final:
+		return undecided
+	}
+	return confirmed
 }
 
 func compareOutcome(v *ledger.State, f fact, p *picture) comparison {

@@ -88,8 +88,8 @@ func (g *Guardian) unsound(c snapshot) string {
 	return ""
 }
 
-// excessOfClaims returns by how much all claims exceed the coins that back them, and their total,
-// both in satoshi. An excess comes from bad debt, from a booked loss or from fees beyond the floats.
+// excessOfClaims returns by how much all claims exceed the coins and the escrow loans that back them, and their
+// total, both in satoshi. An excess comes from bad debt, from a booked loss or from fees beyond the floats.
 func excessOfClaims(s *ledger.State) (excess, claims uint64, err error) {
 	list, err := s.Claims()
 	if err != nil {
@@ -104,7 +104,8 @@ func excessOfClaims(s *ledger.State) (excess, claims uint64, err error) {
 		held[id] = p.Cash
 	}
 	for _, o := range s.Outflows.All() {
-		if o.Reserves() && o.Kind != ledger.OutflowRefund {
+		// An escrow loan has no claim to its payout, and its debt counts below.
+		if _, escrowed := s.Escrows.Get(o.Account); o.Reserves() && o.Kind != ledger.OutflowRefund && !escrowed {
 			held[o.Asset] = c.Add(held[o.Asset], o.Gross)
 		}
 	}
@@ -127,5 +128,8 @@ func excessOfClaims(s *ledger.State) (excess, claims uint64, err error) {
 		}
 	}
 	custody, _ := c.MulDivCeil(value, c.Pow10(8), bitcoin).Uint64()
+	for e := range s.LentEscrows() {
+		custody += s.EscrowBacking(e)
+	}
 	return claims - min(claims, custody), claims, c.Err()
 }

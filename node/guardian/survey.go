@@ -140,7 +140,8 @@ func (s *survey) view() chains.View {
 		reversible[in.ID] = true
 	}
 	view.Counted = func(id string) bool { return s.books.Counted(id) && !reversible[id] }
-	view.Obsolete = plan.ChainView(s.books, s.chain).Obsolete // The replayed state may have counted what is not checked yet.
+	obsolete := plan.ChainView(s.books, s.chain).Obsolete // The replayed state may have counted what is not checked yet.
+	view.Obsolete = func(f ledger.InflowFact) bool { return obsolete(f) && !reversible[f.ID] }
 	if next := view.Sequence; ledger.IsEVM(s.chain) {
 		view.Sequence = func(sender string) (uint64, bool) {
 			n, ours := next(sender)
@@ -168,7 +169,8 @@ func (s *survey) view() chains.View {
 	if followed := view.Coin; followed != nil {
 		inCustody := s.inCustody()
 		view.Coin = func(coin string) bool {
-			return followed(coin) || inCustody(coin) || !s.books.Counted(coin) && !s.stale[coin]
+			_, escrowed := s.books.EscrowCoins.Get(coin)
+			return followed(coin) || inCustody(coin) || escrowed || !s.books.Counted(coin) && !s.stale[coin]
 		}
 	}
 	return view
@@ -191,9 +193,15 @@ func staleSpends(last chains.Observations) map[string]bool {
 // inCustody returns a test for the Bitcoin outputs that depositors own. These include the change of
 // payouts that are not final, and exclude external bonds and uncredited deposits at retired addresses.
 func (s *survey) inCustody() func(coin string) bool {
+	pooled := s.pooled()
+	return func(coin string) bool { return pooled(coin) || s.suspected[coin] }
+}
+
+// pooled is inCustody for the outputs that one of the two states still has.
+func (s *survey) pooled() func(coin string) bool {
 	all := ledger.Check{Coins: math.MaxUint64}
 	before, now := s.books.Ours(all), s.state.Ours(all)
-	return func(coin string) bool { return before(coin) || now(coin) || s.suspected[coin] }
+	return func(coin string) bool { return before(coin) || now(coin) }
 }
 
 // readToTip reads a chain to its tip. It returns the newest cursor even if it fails.
@@ -350,8 +358,14 @@ func (s *survey) findSpends(view chains.View) {
 	}
 	isLoss := s.nonceIsLoss(view)
 	if s.chain == ledger.Bitcoin {
-		inCustody := s.inCustody()
-		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool { return !inCustody(p.Anchor) })
+		pooled, escrows := s.pooled(), s.escrowsByCoin()
+		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool {
+			// An earlier suspicion does not count here: a release looks like a theft until the log shows the repayment.
+			if id, ok := escrows[p.Anchor]; ok && !pooled(p.Anchor) {
+				return !s.robsEscrow(id, p)
+			}
+			return !pooled(p.Anchor) && !s.suspected[p.Anchor]
+		})
 		planned := s.plannedSpenders(foreign)
 		isLoss = func(p chains.SeenSpend) bool { return !planned[p.TxID] && !s.state.ArchivedTransaction(p.TxID) }
 	}
