@@ -22,8 +22,9 @@ const escrowsFile = "escrows.json"
 // escrowFollower is the Bitcoin adapter of an escrow guardian. That of the look follows the ledger's addresses and
 // forgets what the ledger has settled, so the members could influence what it shows.
 type escrowFollower struct {
-	chain chains.Chain
-	start uint64
+	chain  chains.Chain
+	start  uint64
+	cursor chains.Cursor // If the stored one differs, the adapter may know other addresses under the same numbers.
 }
 
 // escrowScan is the progress of an escrowFollower. It implements chains.Watched.
@@ -103,7 +104,7 @@ func (g *Guardian) followEscrows(ctx context.Context, v *ledger.State, served []
 	listed := slices.Concat(v.Genesis.Chains, v.Chains)
 	i := slices.IndexFunc(listed, func(p ledger.ChainParam) bool { return p.Name == ledger.Bitcoin }) // contractOf has found it.
 	p := listed[i]
-	if p.Start = scan.Start; follower.chain == nil || follower.start != p.Start || len(from) == 0 {
+	if p.Start = scan.Start; follower.chain == nil || follower.start != p.Start || !slices.Equal(follower.cursor, from) {
 		chain, ok := g.injected[ledger.Bitcoin]
 		if !ok {
 			var err error
@@ -111,11 +112,11 @@ func (g *Guardian) followEscrows(ctx context.Context, v *ledger.State, served []
 				return escrowCoins{}, err
 			}
 		}
-		*follower = escrowFollower{chain, p.Start}
+		*follower = escrowFollower{chain: chain, start: p.Start}
 	}
 	// Nothing is reported as counted and every coin is of interest, so the follower forgets no spend.
 	seen, cursor, err := readToTip(ctx, follower.chain, ledger.Bitcoin, chains.View{Watched: scan, Coin: func(string) bool { return true }}, from)
-	if scan.Cursor = cursor; !slices.Equal(cursor, from) || !maps.Equal(known, scan.Escrows) {
+	if scan.Cursor, follower.cursor = cursor, cursor; !slices.Equal(cursor, from) || !maps.Equal(known, scan.Escrows) {
 		err = errors.Join(err, writeJSON(g.at(escrowsFile), scan))
 	}
 	switch {

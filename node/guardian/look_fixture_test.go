@@ -36,6 +36,8 @@ type servedCluster struct {
 	chains  map[string]*chaintest.Fake
 	cursors map[string]chains.Cursor
 	url     string
+	// bitcoin, if set, replaces that chain in memory. It mines, and returns what the members see.
+	bitcoin func() chains.Observations
 
 	signers []ed25519.PrivateKey // who certifies new pages
 	oracle  map[string]uint64    // what the members report, in USD by asset
@@ -221,6 +223,9 @@ func (c *servedCluster) round() {
 			seen[name], c.cursors[name], err = chain.Watch(c.t.Context(), plan.ChainView(c.State, name), c.cursors[name])
 			c.ok(err)
 		}
+	}
+	if c.bitcoin != nil {
+		seen[ledger.Bitcoin] = c.bitcoin()
 	}
 	var reports []ledger.PriceReport
 	for _, a := range c.State.Assets {

@@ -66,6 +66,10 @@ func (n *notes) addLiquidation(s *ledger.State, e ledger.Event) {
 			assets = append(assets, p.Pool)
 		}
 	}
+	if e.Name == ledger.EventEscrowSeized {
+		btc, _ := s.Native(ledger.Bitcoin)
+		assets = append(assets, btc.ID)
+	}
 	if recovery, ok := s.Recoveries.Get(e.Account); ok && (e.Name == ledger.EventLiquidated || e.Name == ledger.EventWrittenOff) {
 		for _, entry := range recovery.Entries {
 			// A stale price is known to be wrong.
