@@ -122,7 +122,9 @@ func (w *wholeWorld) offerEscrows() {
 		}
 	}
 	slices.SortFunc(p.Changes, func(a, b Change) int { return strings.Compare(a.Name, b.Name) })
-	w.carry(p)
+	if len(p.Changes) > 0 {
+		w.carry(p)
+	}
 }
 
 func (w *wholeWorld) changeEscrowSetting() {

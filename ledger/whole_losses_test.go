@@ -72,7 +72,9 @@ func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
 		}
 	}
 	for id := range w.s.Recoveries.All() {
-		if !At(&w.s.Accounts, id).Indebted() && LendingOf(w.s).HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && At(&w.s.Recoveries, id).Millis == w.s.Millis {
+		// A price that becomes reliable later in the same millisecond takes effect at the next accrual.
+		assessed := At(&w.s.Recoveries, id).Millis == w.s.Millis && slices.ContainsFunc(r.Events, func(e Event) bool { return e.Account == id })
+		if !At(&w.s.Accounts, id).Indebted() && LendingOf(w.s).HoldsRecoverable(id) && w.reliablePrices() && r.Code == OK && assessed {
 			w.fail("recoverable funds stay with the borrower", "%s: %+v", id, At(&w.s.Recoveries, id))
 		}
 	}

@@ -170,7 +170,11 @@ func (w *wholeWorld) askReturn(u wholeUser, from Watch, c address.Command) Code 
 }
 
 // supplyNow returns an account's supply with the interest up to now.
+// supplyNow returns the balance that pays an account's fees. That of an escrow loan is suspended.
 func (w *wholeWorld) supplyNow(id AccountID, pool string) fixed.Int {
+	if Has(&w.s.Escrows, id) {
+		return At(&w.s.Suspense, id+"/"+pool).Amount
+	}
 	positions, _ := w.s.PositionOf(id)
 	if i := slices.IndexFunc(positions, func(p PositionView) bool { return p.Pool == pool }); i >= 0 {
 		return positions[i].Supplied
