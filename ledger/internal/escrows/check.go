@@ -65,6 +65,8 @@ func (s *State) CheckEscrow(id core.AccountID) error {
 		fault = "has an ending, a deadline or collateral that does not fit"
 	case (e.Collection != nil) != (e.Liquidating() || e.Ending == EndCollected):
 		fault = "has a collection that does not fit"
+	case e.Permitted && e.Phase != Closed:
+		fault = "may have a permit"
 	case e.Phase == Collecting && uint64(len(e.Collection.Guardians)) != e.Contract.Terms.Quorum:
 		fault = "lacks the guardians' signatures"
 	case e.Phase == Active && s.Payouts.Accounts.At(id).Position(e.Contract.Terms.Asset).Debt.IsZero():

@@ -187,7 +187,7 @@ func (x *Execution) Reinstate(id core.AccountID, pool string) {
 	s := x.State
 	e, coins := s.Escrows.At(id), s.CoinsAt(id)
 	t := e.Contract.Terms
-	if e.Ending != EndCancelled || pool != t.Asset || len(coins) == 0 || e.Batch != 0 || slices.ContainsFunc(coins, func(k Coin) bool { return k.Permit != nil }) {
+	if e.Ending != EndCancelled || pool != t.Asset || len(coins) == 0 || e.Permitted {
 		return
 	}
 	e.Phase, e.Ending, e.Counted, e.Look, e.Wake = Active, "", counted(t, coins), 0, nextWake(t, s.tip())

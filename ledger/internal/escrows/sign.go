@@ -116,7 +116,7 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 	} else if s.permitBatches() >= maxPermitBatches || s.mayHaveLent(*e) {
 		return true
 	}
-	e.Batch = *s.Payouts.NextBatch
+	e.Batch, e.Permitted = *s.Payouts.NextBatch, e.Permitted || plan.TxID == ""
 	*s.Payouts.NextBatch++
 	b := batches.Batch{ID: e.Batch, Kind: batches.BatchEscrow, Key: e.Contract.Terms.KeyID()}
 	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Escrow: &plan})
