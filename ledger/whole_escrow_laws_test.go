@@ -19,6 +19,7 @@ import (
 
 const (
 	reachedEscrowReopened = "a pruned escrow account is opened again"
+	reachedReinstated     = "a debit makes a cancelled escrow loan ACTIVE"
 	reachedCeiling        = "the ceiling limits a collection"
 	reachedShortfall      = "a collection leaves a loss"
 	reachedSecondSeizure  = "an escrow loan is liquidated after a refund"
@@ -37,7 +38,7 @@ func reversedIn(p EscrowPhase) string          { return fmt.Sprint("a coin is re
 // escrowGoals must be reached, so that no law holds only because its case never came up.
 var escrowGoals = []string{
 	reachedEscrowReopened, reachedCeiling, reachedShortfall, reachedSecondSeizure, reachedHaltedSigning, reachedRetiredSigning,
-	reachedLatePermit, reachedStrayDeposit,
+	reachedLatePermit, reachedStrayDeposit, reachedReinstated,
 	moved(EscrowWaiting, EscrowClosed, EscrowEndLapsed), moved(EscrowWaiting, EscrowClosed, EscrowEndCancelled),
 	moved(EscrowActive, EscrowClosed, EscrowEndRepaid), moved(EscrowSeized, EscrowActive, ""), moved(EscrowCollecting, EscrowClosed, EscrowEndCollected),
 	moved(EscrowActive, EscrowExpired, EscrowEndExit), moved(EscrowSeized, EscrowExpired, EscrowEndExit), moved(EscrowCollecting, EscrowExpired, EscrowEndExit),
@@ -200,12 +201,14 @@ func (w *wholeWorld) checkEscrowEvents(l *escrowLife, before *State, r Result) {
 		case !ours:
 		case e.Name == EventEscrowUndone:
 			w.checkRefund(l, before, r)
+		case e.Name == EventEscrowGranted && e.Outflow == 0:
+			w.checkReinstatement(l, r)
 		case e.Name == EventEscrowGranted:
 			w.checkGrant(l, e)
 		case e.Name == EventWrittenOff && e.Asset == l.request.Pool:
 			l.lost = AddCapped(l.lost, Num(e.Amount))
 			w.checkEscrowLoss(l)
-		case e.Name == EventPayoutDebited:
+		case e.Name == EventPayoutDebited && e.Asset == l.request.Pool:
 			l.debited = true
 		case e.Name == "credited" && e.Asset != l.request.Pool && Has(&w.s.Suspense, l.id+"/"+e.Asset):
 			w.reached[reachedStrayDeposit] = true
@@ -233,6 +236,18 @@ func (w *wholeWorld) checkGrant(l *escrowLife, e Event) {
 		w.fail("an escrow loan pays what was not signed", "%+v", o)
 	}
 	l.index = At(&w.s.Pools, l.request.Pool).BorrowIndex
+}
+
+// checkReinstatement verifies the one way in which an ended escrow opens again: a disaster recovery has cancelled it,
+// no permit can exist, and members find that the lost history paid its loan.
+func (w *wholeWorld) checkReinstatement(l *escrowLife, r Result) {
+	debit := func(e Event) bool {
+		return e.Name == EventPayoutDebited && e.Account == l.id && e.Asset == l.request.Pool
+	}
+	if l.permitted || !l.index.IsZero() || l.was.Ending != EscrowEndCancelled || !slices.ContainsFunc(r.Events, debit) {
+		w.fail("an escrow is reinstated after a permit, or without a debit", "%+v", l.was)
+	}
+	l.index, l.was.Ending, l.lost, w.reached[reachedReinstated] = At(&w.s.Pools, l.request.Pool).BorrowIndex, "", fixed.Int{}, true
 }
 
 // checkRefund verifies that a liquidator is refunded once and in full, and cannot get the coins too.
@@ -319,8 +334,9 @@ func (w *wholeWorld) checkEscrowRecord(l *escrowLife) {
 // when the borrower owes nothing that coins could still pay.
 func (w *wholeWorld) checkSigning(l *escrowLife, plan EscrowSigning, account Account) {
 	if plan.TxID == "" {
-		repaid := l.claim == nil && l.lost.IsZero() && !account.Indebted()
-		if !l.index.IsZero() && !repaid && !l.collected() && !(l.debited && l.was.Phase == EscrowClosed) {
+		repaid := l.claim == nil && l.lost.IsZero() && account.Position(l.request.Pool).Debt.IsZero()
+		debitedLater := l.debited && l.was.Phase == EscrowClosed
+		if !l.index.IsZero() && !repaid && !l.collected() && !debitedLater {
 			w.fail("a permit precedes the end of the debt or of a collection", "%.6s has %+v, the claim %+v and a loss of %s", l.id, account.Positions, l.claim, l.lost)
 		}
 		l.permitted, w.reached[reachedLatePermit] = true, w.reached[reachedLatePermit] || l.collected()

@@ -23,7 +23,7 @@ var wholeEscrowTopic = []wholeOperation{
 	(*wholeWorld).changeEscrowSetting, (*wholeWorld).openEscrow, (*wholeWorld).lendOnEscrow, (*wholeWorld).fundEscrow,
 	(*wholeWorld).repayEscrow, (*wholeWorld).repayEscrow, (*wholeWorld).liquidateEscrow, (*wholeWorld).liquidateEscrow,
 	(*wholeWorld).spendEscrowCoin, (*wholeWorld).spendEscrowCoin, (*wholeWorld).reverseEscrowCoin, (*wholeWorld).reverseEscrowCoin,
-	(*wholeWorld).reachEscrowDeadline, (*wholeWorld).reachEscrowDeadline, (*wholeWorld).disturbEscrow,
+	(*wholeWorld).reachEscrowDeadline, (*wholeWorld).reachEscrowDeadline, (*wholeWorld).disturbEscrow, (*wholeWorld).loseEscrowGrant,
 	(*wholeWorld).relayEscrowSignatures, (*wholeWorld).actAsEscrow, (*wholeWorld).actAsEscrow, (*wholeWorld).disturbEscrow,
 }
 
@@ -292,6 +292,23 @@ func (w *wholeWorld) disturbEscrow() {
 		func() { w.carry(StopProposal("", FlagHalt)) })()
 	l.stall = pickOne(w, stallNothing, stallNothing, w.rng.IntN(stallStages))
 	w.settle()
+}
+
+// loseEscrowGrant has a disaster recovery cancel a funded escrow, whose loan members then find in the lost history.
+// They may vote so late that its coins have permits, or have had them.
+func (w *wholeWorld) loseEscrowGrant() {
+	l := w.escrowIn(w.openEscrow, EscrowWaiting)
+	if l == nil || !w.oneIn(2) { // A recovery keeps many other operations from succeeding.
+		return
+	}
+	w.sendToEscrow(l, fixed.New(l.was.Collateral))
+	w.note("   the operators recover from a disaster")
+	w.recoverFromDisaster()
+	if w.losses = true; w.oneIn(2) && w.finishRecovery() {
+		w.settle()
+		w.reverseCoin(pickOne(w, w.coinsOf(l, w.reversible)...))
+	}
+	w.carry(ActProposal(ProposeDebit, OutflowAct{Account: l.id, Asset: l.request.Pool, Amount: l.amount(), TxID: w.txID()}))
 }
 
 // Liquidators.

@@ -78,7 +78,11 @@ func TestWholeLedger(t *testing.T) {
 	}
 	for ; time.Now().Before(deadline) || !t.Failed() && (runs < leastWholeRuns || runs < mostWholeRuns && len(missing()) > 0); runs++ {
 		// Reloading takes most of the time, so the runs that only complete the coverage do less of it.
-		play(wholeRun{seed: first + runs, quick: runs >= leastWholeRuns && *wholeFor == 0})
+		// Those with escrow loans are slower too, and are made only for their own goals.
+		r := wholeRun{seed: first + runs, quick: runs >= leastWholeRuns && *wholeFor == 0}
+		if !r.quick || !r.hasEscrows() || slices.ContainsFunc(escrowGoals, func(goal string) bool { return !reached[goal] }) {
+			play(r)
+		}
 	}
 	t.Logf("%d runs from seed %d", runs, first)
 	if names := missing(); len(names) > 0 && !t.Failed() {

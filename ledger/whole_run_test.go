@@ -116,6 +116,8 @@ type wholeRun struct {
 	extra []wholeOperation // operations beside those that the run draws
 }
 
+func (r wholeRun) hasEscrows() bool { return r.seed%5 < 2 }
+
 // play makes the run, and returns its trace and its failure, if any.
 func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFailure) {
 	source := func(stream int) *rand.Rand { return rand.New(rand.NewPCG(r.seed, uint64(stream))) }
@@ -128,7 +130,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	if r.frozenRules != 0 {
 		version, check = r.frozenRules, (*wholeWorld).checkDefects
 	}
-	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))], r.seed%5 < 2)
+	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))], r.hasEscrows())
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
