@@ -132,8 +132,9 @@ func (w *sweep) run(s *session.Session, from source, send func(raw []byte) error
 		return fmt.Errorf("%w\nTo replace an earlier transaction, raise --fee-rate by at least 1. To send this one another way, pass --print", err)
 	}
 	out.Sent = true
+	s.PreviewLine("Transaction", out.TxID)
 	s.Note("\nThe transaction was sent. If it does not confirm, run the command again with a\nhigher --fee-rate.")
-	return s.Show(out, func(p *cli.Printer) { p.Row("transaction", out.TxID) })
+	return s.Show(out, func(*cli.Printer) {})
 }
 
 func allowance(highFee bool) string {

@@ -96,6 +96,10 @@ func TestAWalletsEscrowLoanIsWatched(t *testing.T) {
 
 func TestEscrowEventsNeedTheBorrowersAttention(t *testing.T) {
 	s := newScene(t)
+	overpaid := client.LedgerFrame{Events: []client.Event{{Name: "credited", Account: account, Note: "tx:0 NOT_ALLOWED"}}}
+	if got := s.events("a", overpaid, s.now); len(got) != 1 || got[0].Urgent || !strings.Contains(got[0].Text, "coffer claim") {
+		t.Errorf("an overpayment gives %+v, want one calm message", got)
+	}
 	for name, want := range map[string]string{
 		ledger.EventEscrowSeized: "being liquidated", ledger.EventEscrowCollecting: "was liquidated", ledger.EventEscrowUndone: "undone",
 		ledger.EventEscrowPermitted: "release your bitcoin", ledger.EventEscrowExpired: "expired", ledger.EventEscrowDue: "due now",

@@ -170,6 +170,9 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 	amount := m.amount(e.Asset, e.Amount)
 	out := Message{Kind: e.Name, Account: e.Account}
 	switch reason := client.SetAsideReason(e.Name, e.Note); {
+	case reason == string(ledger.NotAllowed): // Nearly every repayment of an escrow loan leaves such a remainder.
+		out.Kind, out.Title = "set-aside", "you can claim an overpayment"
+		out.Text = fmt.Sprintf(`%s was not needed to repay your escrow loan, and is not collateral. "coffer claim" sends it back.`, amount)
 	case reason != "":
 		because := ""
 		if words, ok := setAsideReasons[ledger.Code(reason)]; ok {

@@ -123,7 +123,7 @@ func accountOrOwn(ctx context.Context, s *session.Session, of session.Who) (*cli
 func what(x client.HistoryRow) (name, why string) {
 	switch {
 	case x.Kind == "suspense":
-		return view.EventLabel(x.Kind), view.Reason(x.Note)
+		return view.EventLabel(x.Kind), view.SuspenseReason(x.Note)
 	case x.Kind == "request" && x.Code != "OK":
 		return x.Kind + " " + x.Note, view.Verdict(x.Code)
 	case x.Kind == "request":

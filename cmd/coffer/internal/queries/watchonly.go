@@ -110,6 +110,9 @@ func oneReference(cmd *cobra.Command, a []string) error {
 
 func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
 	p.Row("account", a.ID)
+	if a.Escrow != nil {
+		view.LoanRows(p, a)
+	}
 	view.HealthRows(p, a.Health)
 	p.Row("open payouts", a.Outflows)
 	view.AssetTable(p, a.Health, pools)

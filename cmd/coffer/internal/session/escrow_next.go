@@ -14,6 +14,16 @@ func (s *Session) EscrowCommand(account, subcommand string) string {
 	return "coffer escrow " + subcommand + " --account " + account + s.ChosenFlags("file", "dir", "api")
 }
 
+// claimsOf returns the commands that pay out an escrow loan's overpayments, each on a new line.
+func (s *Session) claimsOf(a *client.Account) (lines string) {
+	for _, p := range a.Health.Positions {
+		if p.Suspense != nil && !p.Suspense.TooSmall && plainWord.MatchString(p.Pool) {
+			lines += "\nTo get back the suspended " + oneLine(p.Symbol) + ":\n  " + s.LoanCommand(a.ID, "claim "+p.Pool+" --to ADDRESS")
+		}
+	}
+	return lines
+}
+
 // EscrowStep returns the borrower's next step. It names no address, and none of the node's own text.
 func (s *Session) EscrowStep(e client.Escrow) string {
 	follow := "\n  " + s.EscrowCommand(e.Account, "show")

@@ -47,7 +47,7 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 // nothing with --json. warned indicates that the collateral's network has been named already.
 func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
 	if a.Escrow != nil {
-		s.Note("\n%s", s.EscrowStep(*a.Escrow))
+		s.Note("\n%s%s", s.EscrowStep(*a.Escrow), s.claimsOf(a))
 	}
 	if a.Loan == nil || s.JSON {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -34,6 +35,14 @@ func EscrowState(e client.Escrow) string {
 // Grantable reports whether an escrow loan waits to be granted, and its deadline has not passed.
 func Grantable(e client.Escrow) bool {
 	return e.Phase == client.EscrowWaiting && e.Status != "expired" && e.Height < e.Terms.Due()
+}
+
+// SuspenseReason explains why a deposit was suspended. Only an escrow loan's account gives the code NOT_ALLOWED.
+func SuspenseReason(code string) string {
+	if code == string(ledger.NotAllowed) {
+		return "an escrow loan keeps nothing beyond its repayment (" + code + ")"
+	}
+	return Reason(code)
 }
 
 // Bitcoin formats an amount in satoshi exactly.

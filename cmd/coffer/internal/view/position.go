@@ -162,9 +162,9 @@ func assetRemarks(p *cli.Printer, x client.Position, pool client.Pool) {
 	switch c := x.Suspense; {
 	case c == nil:
 	case c.TooSmall:
-		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + Reason(c.Reason) + ".")
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " is too small to claim. It was suspended because " + SuspenseReason(c.Reason) + ".")
 	default:
-		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + Reason(c.Reason) + ".")
+		p.Remark(cli.Human(c.Amount, x.Decimals, x.Symbol) + " was suspended because " + SuspenseReason(c.Reason) + ".")
 		p.Under("To get it back, run coffer claim " + x.Pool + " --to ADDRESS")
 	}
 }
