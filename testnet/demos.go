@@ -19,6 +19,7 @@ type (
 
 	Reconciled = demo.Reconciled // of the networks demo
 	Holding    = demo.Holding    // one asset in the ledger and on its chain
+	Escrowed   = demo.Escrowed   // of the escrow demo
 )
 
 // Demo makes loans across the network's chains, checks every step on the chain nodes, and prints it to say.
@@ -41,6 +42,11 @@ func (n *Network) DemoNetworks(ctx context.Context, say io.Writer) (Reconciled, 
 	return demo.Networks(ctx, n.forDemo(), say)
 }
 
+// DemoEscrow shows four endings of an escrow loan. It needs Options.Escrow, and leaves no node running.
+func (n *Network) DemoEscrow(ctx context.Context, say io.Writer) (Escrowed, error) {
+	return demo.Escrow(ctx, n.forDemo(), say)
+}
+
 // MakeGuardians creates the guardians' keys that DemoTheft needs in Options.Guardians.
 func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
 
@@ -49,7 +55,11 @@ func (n *Network) forDemo() *demo.Network {
 		Dir: n.Dir, PassphraseFile: filepath.Join(n.Dir, passphraseFile), M: n.M, Built: n.Built, Genesis: n.Genesis,
 		Nodes: n.Nodes, Venues: venueURLs(n.Prices.URL()), Bitcoin: n.Bitcoin, Ethereum: n.Ethereum,
 		ChainURLs: n.chainURLs(), Fund: n.Fund, StartNode: n.StartNode,
-		WaitReady: func(ctx context.Context) error { return n.until(ctx, takesRequests) },
+		WaitReady: func(ctx context.Context) error { return n.until(ctx, takesRequests) }, SetPrice: n.SetPrice,
+		Price: func(asset string) string { price, _ := n.Prices.Get(asset); return price },
+	}
+	for _, g := range n.EscrowGuardians {
+		d.EscrowGuardians = append(d.EscrowGuardians, g.Proc())
 	}
 	if n.Solana != nil {
 		d.SolanaUSDC = n.Solana.Mint

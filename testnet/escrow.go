@@ -14,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/coffer-network/coffer/node/guardian"
 )
 
@@ -165,5 +166,25 @@ func (n *Network) describeEscrows(w io.Writer) {
 	for _, g := range n.EscrowGuardians {
 		fmt.Fprintf(w, "  %s  key %s  log %s\n", g.Name, g.Key, g.Proc().LogPath())
 	}
-	fmt.Fprintln(w)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if offer, err := n.Nodes[0].Client.Escrows(ctx, "", 1); err == nil && !offer.Offered {
+		fmt.Fprint(w, "\nThis network does not offer escrow loans yet. To enable them, vote for them:\n\n")
+		for _, np := range n.Nodes[:min(len(n.Nodes), n.Genesis.Epoch.Q())] {
+			fmt.Fprintf(w, "  coffer vote param %s --text 'offer escrow loans' --dir %s/%s\n", strings.Join(n.EscrowSettings(), " "), n.Dir, np.Name)
+		}
+	}
+	height, _ := n.Bitcoin.RPC().Height(ctx) // Without it, the user takes the height from the next command.
+	fmt.Fprintf(w, `
+Once Bob has supplied USDT, you can open an escrow loan. The height must be at most %[1]d blocks old,
+and "coffer testnet mine --dir %[2]s" prints the current one.
+
+  coffer wallet new --file alice.json
+  coffer escrow open 10000 usdt.eth --collateral 1 --height %[3]d --file alice.json \
+    --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --refund-to bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080 \
+    --guardian %[4]s
+  coffer testnet faucet BTC ESCROW_ADDRESS 1 --dir %[2]s
+  coffer escrow show --file alice.json
+
+`, escrowwallet.MaxHeightGap, n.Dir, height, strings.Join(n.escrowKeys(), ","))
 }

@@ -41,21 +41,25 @@ type change struct {
 // deposited starts a network of four nodes from program and deposits 1 BTC. The nodes receive pre-parameters for all
 // keys that a test generates, which halves the time of key generation. TestDemo covers nodes that generate their own.
 func deposited(t *testing.T, program string, chains ...string) *change {
-	return depositedIn(t, func(ctx context.Context, dir string) {
-		made := 0
-		n, err := testnet.Start(ctx, testnet.Options{
-			Dir: dir, N: 4, M: 3, F: 1, Chains: append([]string{ledger.Bitcoin, ledger.Ethereum}, chains...), Self: program, Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
-			Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
-				id, err := node.InitDrawn(dir, passphrase)
-				made++
-				return id, errors.Join(err, givePrimes(dir, passphrase, id, made))
-			},
-		})
-		if err != nil {
-			t.Fatalf("%v\n%s", err, logs(dir))
-		}
-		t.Cleanup(func() { n.Stop() })
+	return depositedIn(t, func(ctx context.Context, dir string) { startPrimed(t, ctx, program, dir, chains...) })
+}
+
+// startPrimed starts the network of deposited, and stops it at the end of the test.
+func startPrimed(t *testing.T, ctx context.Context, program, dir string, chains ...string) *testnet.Network {
+	made := 0
+	n, err := testnet.Start(ctx, testnet.Options{
+		Dir: dir, N: 4, M: 3, F: 1, Chains: append([]string{ledger.Bitcoin, ledger.Ethereum}, chains...), Self: program, Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
+		Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
+			id, err := node.InitDrawn(dir, passphrase)
+			made++
+			return id, errors.Join(err, givePrimes(dir, passphrase, id, made))
+		},
 	})
+	if err != nil {
+		t.Fatalf("%v\n%s", err, logs(dir))
+	}
+	t.Cleanup(func() { n.Stop() })
+	return n
 }
 
 // givePrimes stores the i-th of eight batches of public pre-parameters in the keystore of a stopped node.

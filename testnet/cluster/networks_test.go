@@ -29,6 +29,8 @@ func TestNetworks(t *testing.T) {
 		{"rekey", rekey},
 		{"overlap", rotationDuringRecovery},
 		{"theft", theft},
+		{"escrow", escrowDemo},
+		{"escrow-faults", escrowsUnderFaults},
 		{"floats", feesRefillTheFloat},
 		{"base", networksDemo("base")},
 		{"arbitrum", networksDemo("arbitrum")},

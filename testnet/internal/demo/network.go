@@ -1,6 +1,6 @@
-// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey] and [Networks]. Each drives a
-// running [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that prints a
-// summary.
+// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey], [Networks] and [Escrow]. Each
+// drives a running [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that
+// prints a summary.
 package demo
 
 import (
@@ -25,6 +25,10 @@ type Network struct {
 	Genesis        ledger.Genesis
 	Nodes          []*host.NodeProc
 	Venues         []string // URLs of the price feed
+
+	EscrowGuardians []*host.Proc
+	Price           func(asset string) string
+	SetPrice        func(asset, price string) error // for the members and the escrow guardians
 
 	Bitcoin    Bitcoin
 	Ethereum   Ethereum

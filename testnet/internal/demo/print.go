@@ -71,6 +71,7 @@ Try next:
   go run ./cmd/coffer testnet --demo=insurance   See a theft by operators, and the compensation.
   go run ./cmd/coffer testnet --demo=rekey       See all funds move to new keys after a leak.
   go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
+  go run ./cmd/coffer testnet --demo=escrow      See loans against bitcoin that thieves cannot take.
   docs/tutorial.md                               Make your first loan on the command line.
 `)
 }
@@ -129,6 +130,20 @@ func (r Reconciled) Print(w io.Writer) {
 Read next:
   docs/networks.md   How to list an EVM network, and how to return a token.
   docs/testnet.md    What the simulated rollup cannot prove.
+`)
+}
+
+// Print writes the summary of the escrow demo and what to read next.
+func (r Escrowed) Print(w io.Writer) {
+	if !r.printOutcome(w) {
+		return
+	}
+	paragraph(w, "", "The demo showed that the cluster's keys alone cannot move an escrow's coins, and that a borrower can recover them without the cluster. "+
+		"The cluster and a quorum of guardians together can take them, and payouts and repayments remain in the cluster's custody.")
+	fmt.Fprint(w, `
+Read next:
+  docs/escrow.md      What an escrow loan protects against, and what lenders risk.
+  docs/guardians.md   How to run a guardian that co-signs.
 `)
 }
 

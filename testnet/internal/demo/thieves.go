@@ -28,13 +28,16 @@ type conspiracy struct {
 }
 
 // conspire kills the first m nodes and reconstructs the keys from their keystores.
-func (n *Network) conspire() (c conspiracy, err error) {
+func (n *Network) conspire() (conspiracy, error) { return n.conspireWith(n.M) }
+
+// conspireWith is conspire for any number of nodes.
+func (n *Network) conspireWith(nodes int) (c conspiracy, err error) {
 	if c.passphrase, err = os.ReadFile(n.PassphraseFile); err != nil {
 		return c, err
 	}
 	c.passphrase = bytes.TrimSpace(c.passphrase)
 	members := n.Genesis.Epoch.Members
-	for i, np := range n.Nodes[:n.M] {
+	for i, np := range n.Nodes[:nodes] {
 		np.Proc().Kill()
 		<-np.Proc().Done()
 		seat := slices.IndexFunc(members, func(m ledger.Member) bool { return m.Name == np.Name })

@@ -53,7 +53,9 @@ gets the guardians too, and prints the vote that enables escrow loans.
 every step was confirmed on the chains. With --demo=insurance, three of four operators steal all
 funds, and guardians pay the depositors from the operators' bonds. With --demo=rekey, the cluster
 moves all funds to new keys while a loan is running. With --demo=networks, it lends USDC on a
-rollup, credits a deposit that was sent over the other network, and returns a stray token.`,
+rollup, credits a deposit that was sent over the other network, and returns a stray token. With
+--demo=escrow, escrow loans are repaid, liquidated, attacked with all key shares, and recovered
+without the cluster.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --escrow
@@ -87,6 +89,11 @@ rollup, credits a deposit that was sent over the other network, and returns a st
 					return err
 				}
 			}
+			if demo == demoEscrow {
+				if o.Escrow = true; o.Chains == nil {
+					o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
+				}
+			}
 			if demo == demoNetworks {
 				if o.Chains == nil {
 					o.Chains = []string{ledger.Bitcoin, ledger.Ethereum}
@@ -98,6 +105,9 @@ rollup, credits a deposit that was sent over the other network, and returns a st
 			o.Progress = testnet.NewProgress(cmd.ErrOrStderr())
 			if demo == demoLending {
 				o.Progress.Say("The demo takes about two minutes on two cores.")
+			}
+			if demo == demoEscrow {
+				o.Progress.Say("The demo takes about three minutes on two cores.")
 			}
 			o.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 			n, err := testnet.Start(cmd.Context(), o)
@@ -134,6 +144,13 @@ rollup, credits a deposit that was sent over the other network, and returns a st
 				} else {
 					r.Print(out)
 				}
+			case demoEscrow:
+				var r testnet.Escrowed
+				if r, err = n.DemoEscrow(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
 			default:
 				var r testnet.Result
 				if r, err = n.Demo(cmd.Context(), say); asJSON {
@@ -158,7 +175,7 @@ rollup, credits a deposit that was sent over the other network, and returns a st
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, and --demo=networks a rollup")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, and --demo=escrow escrow loans")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
@@ -173,18 +190,19 @@ const (
 	demoInsurance demoFlag = "insurance"
 	demoRekey     demoFlag = "rekey"
 	demoNetworks  demoFlag = "networks"
+	demoEscrow    demoFlag = "escrow"
 )
 
 func (d *demoFlag) String() string { return cmp.Or(string(*d), "false") }
 func (d *demoFlag) Type() string   { return "bool" }
 func (d *demoFlag) Set(text string) error {
 	*d = demoFlag(strings.ToLower(typed.Clean(text)))
-	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks {
+	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks || *d == demoEscrow {
 		return nil
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("expected --demo, --demo=insurance, --demo=rekey or --demo=networks")
+		return errors.New("expected --demo, --demo=insurance, --demo=rekey, --demo=networks or --demo=escrow")
 	}
 	if *d = ""; on {
 		*d = demoLending
