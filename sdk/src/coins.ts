@@ -48,7 +48,7 @@ const coins = new Map<string, readonly string[]>([
 ])
 
 /** The fields that are in satoshis where they describe an escrow or its liquidation. */
-const satoshis = words('signedCollateral missing balance releasable collateral feeReserve minCoin seized surplus fee')
+const satoshis = words('signedCollateral missing incoming balance releasable collateral feeReserve minCoin seized surplus fee')
 
 /**
  * Converts a response's integers in base units, USD · 10⁸, WAD and RAY to decimal strings in whole coins, dollars and

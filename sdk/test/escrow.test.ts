@@ -128,12 +128,13 @@ test('amounts are in whole coins, except in the terms', async t => {
     ceiling: '12100000000',
     collateral: '49950800',
     missing: '100000',
+    incoming: '200000',
     collection,
   })
   const loan = await escrow.readEscrow(c, id)
   assert.deepEqual(
-    [loan.terms.amount, loan.debt, loan.ceiling, loan.collateral, loan.missing, loan.feeReserve],
-    ['12000000000', '12000.5', '12100', '0.499508', '0.001', '0.000492'],
+    [loan.terms.amount, loan.debt, loan.ceiling, loan.collateral, loan.missing, loan.incoming, loan.feeReserve],
+    ['12000000000', '12000.5', '12100', '0.499508', '0.001', '0.002', '0.000492'],
   )
   assert.deepEqual(loan.collection, { repaid: '12000', seized: '0.25', surplus: '0.249508', fee: '0.000492' })
 })

@@ -27,7 +27,7 @@ export async function cluster(): Promise<Coffer> {
 }
 
 /** Runs one of the testnet's controls, as the page and the command line do. */
-export async function command(path: 'stop' | 'start' | 'mine' | 'faucet' | 'stray' | 'outage', body: object) {
+export async function command(path: 'stop' | 'start' | 'mine' | 'faucet' | 'price' | 'stray' | 'outage', body: object) {
   const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${link.split('?t=')[1]}` }
   const answer = await fetch(`${origin}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
   const text = await answer.text()

@@ -1,11 +1,15 @@
-/** An escrow loan from the form to the release. It needs `coffer testnet --escrow`, and ONLY=escrow runs it. */
+/**
+ * An escrow loan from the form to the release, and one that is liquidated.
+ * It needs `coffer testnet --escrow`, and ONLY=escrow runs it.
+ */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
-import { accountOf, prepare, submit } from 'coffer-sdk'
-import { escrowOffer } from 'coffer-sdk/escrow'
+import { accountOf, type Coffer, type Prepared, prepare, submit } from 'coffer-sdk'
+import { escrowOffer, keySigner, prepareEscrowLiquidation, readEscrow, verifyEscrow } from 'coffer-sdk/escrow'
 import { depositAddress } from 'coffer-sdk/keys'
 import type { Page } from 'playwright-core'
 import { signPsbt } from '../../sdk/test/psbt-wallet.ts'
@@ -13,6 +17,7 @@ import { assertAccessible, button, cluster, command, heading, origin, picture, v
 import { ethereumKey, personalSign } from './wallets.ts'
 
 const secret = secp256k1.utils.randomSecretKey()
+const walletAddress = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
 /** The wallet ignores the request to use its untweaked key. */
 let tweaks = false
 
@@ -21,23 +26,24 @@ async function uniSat(page: Page) {
     signPsbt(Buffer.from(hex, 'hex'), secret, tweaks || toSignInputs.some(input => input.useTweakedSigner !== false)).toString('hex'),
   )
   await page.addInitScript(
-    key => {
+    ({ address, key }) => {
       const unisat = {
-        requestAccounts: async () => ['bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'],
+        requestAccounts: async () => [address],
         getPublicKey: async () => key,
         signPsbt: (...call: unknown[]) => Object(window).signPsbt(...call),
       }
       Object.assign(window, { unisat })
     },
-    bytesToHex(secp256k1.getPublicKey(secret)),
+    { address: walletAddress, key: bytesToHex(secp256k1.getPublicKey(secret)) },
   )
 }
 
+const lender = ethereumKey()
+const signAsLender = (c: Coffer, p: Prepared) => submit(c, p, personalSign(lender.privateKey, `0x${Buffer.from(p.text).toString('hex')}`))
+
 async function supplyLiquidity() {
-  const c = await cluster()
-  const { address: signer, privateKey } = ethereumKey()
-  const opening = await prepare(c, { action: 'Open account', signer })
-  await submit(c, opening, personalSign(privateKey, `0x${Buffer.from(opening.text).toString('hex')}`))
+  const [c, signer] = [await cluster(), lender.address]
+  await signAsLender(c, await prepare(c, { action: 'Open account', signer }))
   const { address } = await depositAddress(c, { account: accountOf(c, signer), asset: 'usdt.eth', purpose: 'supply' })
   await command('faucet', { asset: 'USDT', address, amount: '40000' })
 }
@@ -138,5 +144,36 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await picture(page, 'escrow-release', true)
   await button(page, 'Release with UniSat').click()
   await heading(page, /^Repaid\. The loan is closed/, 240_000)
+  await button(page, 'Claim USDT').click()
+  await button(page, 'Review claim').click()
+  await page.getByLabel(/I accept a network fee/).check()
+  await button(page, 'Sign').click()
+  await page.waitForURL(/#\/payout\//)
+  await done()
+})
+
+test('the page shows what a liquidation took and returned', { timeout: 600_000 }, async () => {
+  const [c, signer, holder] = [await cluster(), lender.address, keySigner(secret)]
+  const accepted = await escrowOffer(c)
+  const loan = { collateral: '0.1', amount: '2900', pool: 'usdt.eth', to: signer, refundTo: walletAddress, key: holder.key, blocks: 4320 }
+  const opening = await prepare(c, { action: 'Open escrow', signer, ...loan })
+  const signed = opening.command
+  assert.ok(accepted && signed.action === 'Open escrow')
+  await signAsLender(c, opening)
+  const { height, guardians } = accepted
+  const verified = await verifyEscrow(c, await readEscrow(c, signed.account), { signed, accepted, height, guardians })
+  await command('faucet', { asset: 'BTC', address: await (await verified.prove(holder)).address(() => true), amount: '0.1' })
+  const { page, done } = await visit(`#/loan/${signed.account}`)
+  await heading(page, /^You owe 2,900/, 240_000)
+
+  await command('price', { asset: 'BTC', price: '40500' })
+  await page.getByText('This loan is at risk of liquidation now.').waitFor({ timeout: 240_000 })
+  const liquidate = () => prepareEscrowLiquidation(c, { signer, borrower: signed.account, payTo: walletAddress })
+  let liquidation = await liquidate()
+  for (let tries = 0; tries < 200 && liquidation.preview.code !== 'OK'; tries++) liquidation = await setTimeout(1000).then(liquidate)
+  await signAsLender(c, liquidation)
+  await heading(page, /^Liquidated\. The loan is closed/, 240_000)
+  assert.match(await page.locator('dt:text("Back to you") + dd').innerText(), /^0\.022\d*\sBTC/)
+  await picture(page, 'escrow-liquidated', true)
   await done()
 })

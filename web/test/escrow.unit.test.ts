@@ -87,6 +87,7 @@ test('health follows the escrow’s own threshold and fee, and a node cannot imp
 test('the heading says what the loan waits for, or how it has ended', () => {
   for (const [fields, text] of [
     [{ phase: 'WAITING', waits: 'INSUFFICIENT_BALANCE', missing: '0.2' }, /^The escrow is waiting for 0.2 BTC/],
+    [{ phase: 'WAITING', waits: 'INSUFFICIENT_BALANCE', incoming: '0.5' }, /^Your transfer is confirming/],
     [{ phase: 'WAITING', waits: 'NOT_ARRIVED', acknowledged: ['a'] }, /^Waiting for the guardians.*1 of the 2/],
     [{ phase: 'WAITING', waits: 'NO_LIQUIDITY' }, /not granted yet.*liquidity/],
     [{ phase: 'WAITING', status: 'expired' }, /^Not granted.*Do not send/],

@@ -66,7 +66,7 @@ function saveKit({ fileName, text }: Kit) {
 
 async function faucet(address: string) {
   sent = 'Sending test coins.'
-  sent = await send(c, 'btc', address, amount ?? '0.1').then(() => 'Sent. The transfer appears here once it is final.', failure)
+  sent = await send(c, 'btc', address, amount ?? '0.1').then(() => 'Sent. The transfer appears here once it is in a block.', failure)
 }
 </script>
 
@@ -100,7 +100,7 @@ async function faucet(address: string) {
   </div>
   <p class="small" aria-live="polite">{sent}</p>
   <p class="says">
-    This page shows your transfer only once it is final, which takes an hour or more. <b>Do not send it twice.</b> A transfer of less than
+    Your transfer appears here once it is in a block, and counts about an hour later. <b>Do not send it twice.</b> A transfer of less than
     {exact(toDecimal(BigInt(minCoinSats), 8), bitcoin)} does not count, and is locked until block {loan.terms.exitHeight}.
   </p>
   <p class="small">

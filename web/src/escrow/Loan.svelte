@@ -64,6 +64,11 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
       {/if}
       <div class="two">
         <div>
+          {#if loan.incoming && !(view.waits && !loan.missing)}
+            <p class="says" role="status">
+              A transfer of {coins(loan.incoming, bitcoin)} to the escrow is not final yet. Do not send it again.
+            </p>
+          {/if}
           <Transfers c={v.c} account={id} activities={v.activities} />
           {#if view.waits && (loan.missing || loan.waits === 'MAX_LTV' || loan.waits === 'HEALTH_FACTOR')}
             <section class="part">

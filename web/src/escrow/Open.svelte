@@ -9,6 +9,7 @@ import { bps, coins, day, editable, exact, misread, mistyped, percent, ticker, t
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { least } from '../lib/position.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
+import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, failure, onNetwork } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
@@ -165,6 +166,9 @@ function next(e: Event) {
             </div>
             <p class="under small"><span>on {chainName(take.chain)}</span><span>Max {editable(f.most, take)}</span></p>
             {@render note('get-why', f.wantProblem || quote.rejection || (quote.failed ? failure(quote.failed) : misread(form.want)))}
+            {#if testnet.token && quote.rejection && Number(take.cash) < Number(f.borrowed)}
+              <p class="small">On a testnet, <a href="#/earn">supply test coins</a> to the pool first.</p>
+            {/if}
           </div>
           <div class="field">
             <label for="blocks">Duration</label>
@@ -181,7 +185,7 @@ function next(e: Event) {
           <Health shown={f.h.healthFactorShown} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={f.sold} />
           <dl class="rows">
             <dt>Interest</dt>
-            <dd>{percent(take.borrowApy, 'up')} APY<small>variable</small></dd>
+            <dd>{percent(take.borrowApy, 'up')} APY<small>variable, and it rises as more is borrowed</small></dd>
             <dt>Due</dt>
             <dd>around {day(net.now + blocks * 600_000)}<small>then even a healthy loan can be liquidated</small></dd>
             <dt>Recovery without Coffer</dt>
@@ -211,8 +215,8 @@ function next(e: Event) {
           />
           <h2>Wallet that holds the escrow’s key</h2>
           <p class="small">
-            You need this wallet to get your bitcoin back. Xverse, UniSat, OKX Wallet and Bitcoin Core are supported. Yours is tested before
-            you send anything.
+            You need this wallet to get your bitcoin back. Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Yours is tested before you send
+            anything.
           </p>
           {#if form.key}
             <p class="says">You use {form.holder || 'another wallet'}, with the key <code>{form.key}</code>.</p>

@@ -35,8 +35,8 @@ function saveKit() {
     <dd>{bps(terms.bonusBps - 10_000)} of the debt<small>and a network fee at {terms.feeRate / 1000} sat/vB</small></dd>
     <dt>Ceiling</dt>
     <dd>The loan plus {bps(terms.rateLimitBps)} a year<small>no liquidation collects more debt</small></dd>
-    <dt>Surplus of a liquidation</dt>
-    <dd><code>{bare(terms.refundTo)}</code></dd>
+    <dt>Refund address</dt>
+    <dd><code>{bare(terms.refundTo)}</code><small>for the surplus of a liquidation</small></dd>
     <dt>Guardians</dt>
     <dd>{terms.quorum} of {terms.guardians.length}</dd>
     <dt>Your key</dt>

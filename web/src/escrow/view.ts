@@ -47,8 +47,10 @@ export function headline({ loan, bitcoin, take, amount, waits, active, blocksLef
   const { terms } = loan
   const held = coins(loan.balance, bitcoin)
   const released = 'If the loan is not granted in time, you can release your bitcoin.'
-  if (waits && loan.waits === 'INSUFFICIENT_BALANCE') {
-    const missing = coins(loan.missing ?? loan.signedCollateral, bitcoin, 'up')
+  if (waits && loan.waits === 'INSUFFICIENT_BALANCE' && !loan.missing)
+    return ['Your transfer is ', 'confirming', '.', 'It is in a block, and counts once that block is final. Do not send it again.']
+  if (waits && loan.missing) {
+    const missing = coins(loan.missing, bitcoin, 'up')
     return [
       'The escrow is waiting for ',
       missing,

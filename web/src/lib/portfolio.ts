@@ -77,6 +77,7 @@ export function transfers({ activities }: Holding): Schemas['Activity'][] {
   return activities.filter(
     a =>
       a.kind !== 'loan' &&
+      !/^escrow/.test(a.kind) &&
       a.state !== 'SUSPENSE' &&
       (unfinished.includes(a.status) || isOnItsWay(a) || isStuck(a)) &&
       !a.paid &&

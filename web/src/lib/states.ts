@@ -119,6 +119,14 @@ const kinds: Record<string, string> = {
   liquidated: 'Collateral liquidated',
   liquidates: 'Liquidation of another account',
   loan: 'Simple loan',
+  escrow: 'Escrow loan',
+  'escrow-coin': 'Bitcoin added to the escrow',
+  'escrow-coin-gone': 'Bitcoin left the escrow',
+  'escrow-seized': 'Escrow loan liquidated',
+  'escrow-undone': 'Liquidation undone',
+  'escrow-seizes': 'Liquidation of an escrow loan',
+  'escrow-collected': 'Bitcoin received for a liquidation',
+  'escrow-refunded': 'Liquidation refunded',
   other: 'Request',
 }
 

@@ -89,9 +89,11 @@ export function refusal(code: string, accepted?: string): string {
   return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(accepted)}` : why
 }
 
-/** Why a previewed request would be rejected. The general explanations speak of payouts, so a return has only the node's sentence. */
-export const rejection = ({ command, preview: { code, accepted } }: Prepared) =>
-  command.action === 'Return token' && accepted ? sentence(accepted) : refusal(code, accepted)
+/** Why a previewed request would be rejected. The general explanations speak of payouts, so a return or an escrow has the node's sentence. */
+export function rejection({ command: { action }, preview: { code, accepted, detail } }: Prepared): string {
+  const own = action === 'Return token' ? accepted : action === 'Open escrow' && !accepted && detail
+  return own ? sentence(own) : refusal(code, accepted)
+}
 
 /** Describes a failed call to the user. */
 export function failure(error: unknown): string {

@@ -8,7 +8,7 @@ import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import type { Pool } from '../lib/types.ts'
 import Entry from './Entry.svelte'
 
-const { pools, holdings, title = 'Simple loans' }: { pools: Pool[]; holdings: Holding[]; title?: string } = $props()
+const { pools, holdings, title }: { pools: Pool[]; holdings: Holding[]; title?: string } = $props()
 
 /** The same level as in the banner of the loan page. */
 const warnBelow = 1.2
@@ -27,7 +27,7 @@ const loans = $derived(
 
 {#if loans.length > 0}
   <section class="part">
-    <h2>{title}</h2>
+    <h2>{title ?? (loans.some(loan => loan.account.escrow) ? 'Loans' : 'Simple loans')}</h2>
     {#each loans as loan (loan.account.id)}
       {const { id, health, escrow } = $derived(loan.account)}
       {const collateral = $derived(health.positions.find(p => p.pool === loan.account.loan?.collateralPool))}

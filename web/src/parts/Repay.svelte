@@ -26,6 +26,7 @@ const inPart = $derived(form.inPart)
 const deposits = $derived(activities.filter(a => a.kind === 'repay' && a.pool === pool.id))
 const much = $derived(pendingAmount(form, () => deposits))
 
+const escrow = $derived(account.escrow !== undefined)
 const position = $derived(positionIn(account, pool.id))
 /** Nodes of earlier releases give no quote. */
 const quote = $derived(position?.repayment)
@@ -39,14 +40,14 @@ const incoming = $derived(credited(quote?.incoming ?? '0', fee, pool.decimals))
 const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
-  const interest = account.escrow
+  const interest = escrow
     ? 'The full amount includes an extra day’s interest, because even the smallest remaining debt keeps all of your bitcoin locked.'
     : quote
       ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
       : 'The full amount includes interest for the next hour.'
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
-    : `You can ${account.escrow ? 'claim' : 'withdraw'} any overpayment.`
+    : `You can ${escrow ? 'claim' : 'withdraw'} any overpayment.`
   const asset = c.assets[pool.id]
   const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)
   return `${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`
@@ -87,9 +88,20 @@ const note = $derived.by(() => {
   {/if}
   {#if amount}
     {#if inPart}
-      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} least={minimum} label="Amount to send" {outcome} />
+      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} least={minimum} label="Amount to send" {outcome} {escrow} />
     {:else}
-      <Slip {c} account={account.id} pool={pool.id} purpose="repay" {amount} {quote} label="Amount to repay in full" {outcome} {note} />
+      <Slip
+        {c}
+        account={account.id}
+        pool={pool.id}
+        purpose="repay"
+        {amount}
+        {quote}
+        label="Amount to repay in full"
+        {outcome}
+        {note}
+        {escrow}
+      />
     {/if}
   {/if}
 {/if}

@@ -31,6 +31,7 @@ const {
   gift = '1',
   outcome,
   note,
+  escrow = false,
 }: {
   c: Coffer
   account: string
@@ -49,6 +50,8 @@ const {
   outcome?: Snippet<[amount: string]>
   /** What the amount includes, how long it holds and what becomes of any excess. */
   note?: string
+  /** The account is an escrow loan, which has no supply to pay for the return of a token. */
+  escrow?: boolean
 } = $props()
 
 const asset = $derived(c.assets[pool])
@@ -192,7 +195,7 @@ async function faucet(address: string) {
               A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
             {/if}
           </p>
-          <p class="small mistakes">{mistakes(asset, Object.values(c.assets), network?.tokenReturns === true)}</p>
+          <p class="small mistakes">{mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow)}</p>
         </Send>
       {/key}
     {/if}
