@@ -119,7 +119,7 @@ type path struct {
 func simulated(t *testing.T, version uint64) path {
 	t.Helper()
 	const length = ledger.RootInterval + 100
-	g, log, err := sim.Log(sim.Config{Seed: 3, Steps: 800, Rules: version, Chains: 4})
+	g, log, err := sim.Log(sim.Config{Seed: 3, Steps: 1_200, Rules: version, Chains: 4, Escrows: version >= ledger.Escrows.Since()})
 	if err != nil || len(log) < length {
 		t.Fatalf("simulator: %d commands: %v", len(log), err)
 	}
