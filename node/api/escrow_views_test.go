@@ -185,6 +185,13 @@ func TestBothPartiesSeeAnUndoneAndACollectedLiquidation(t *testing.T) {
 	wantRows(t, w.activityKinds(w.lender), "escrow-seizes completed", "escrow-refunded", "escrow-collected")
 	wantRows(t, w.explainedStatement(w.id), "liquidation-repayment debt 25000.", "liquidation-undone debt -25000.")
 	wantRows(t, w.explainedStatement(w.lender), "liquidation-payment supplied -25000.", "liquidation-refund supplied 25000.")
+	for _, id := range []string{w.id, w.lender} {
+		for _, line := range check(w.client.Statement(w.ctx, id, client.Period{}))(t) {
+			if txid := line[slices.Index(client.StatementColumns, "txid")]; strings.HasPrefix(line[1], "liquidation-") && txid == "" {
+				t.Errorf("the row %v does not name its collection", line)
+			}
+		}
+	}
 }
 
 func TestTheStatementsOfAnExpiredEscrowAddUp(t *testing.T) {
