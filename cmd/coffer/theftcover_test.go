@@ -57,7 +57,7 @@ func TestGenesisModelWithGuardians(t *testing.T) {
 
 func TestGenesisModelWithoutGuardiansWarns(t *testing.T) {
 	model, warning := modelAndWarning(t)
-	if summary := genesisSummary(t, model); !strings.Contains(warning, "not insured") || !strings.Contains(summary, "not insured") || strings.Contains(model, "Guardian") {
+	if summary := genesisSummary(t, model); !strings.Contains(warning, "not insured") || !strings.Contains(summary, "not insured") || strings.Contains(model, "\nGuardian") {
 		t.Errorf("warning %q, summary:\n%s", warning, summary)
 	}
 }

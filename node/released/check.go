@@ -52,6 +52,9 @@ func check(t *testing.T, area, now string, compare func(old string) ([]Break, er
 	for _, d := range files {
 		release := filepath.Base(d)
 		old, err := os.ReadFile(filepath.Join(d, area+".txt"))
+		if errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(area, "go.ledger.") { // That release's client did not refer to it. The area "go" covers it.
+			continue
+		}
 		if err != nil {
 			t.Errorf("the record of release %s lacks an area: %v", release, err)
 			continue
