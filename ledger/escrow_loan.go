@@ -167,13 +167,15 @@ func (h *escrowsHost) MayLackPayouts(pool string) bool {
 
 func (h *escrowsHost) AwaitsDebit(id AccountID) bool { return (*State)(h).AwaitsDebit(id) }
 
-func (h *escrowsHost) SparesDue(id AccountID, pool string) bool {
+func (h *escrowsHost) HoldsRepayment(id AccountID, pool string) bool {
 	s := (*State)(h)
-	a := s.Accounts.at(id)
-	if held := s.heldFor(new(fixed.Calc), a, s.incomingFor(id), &lending.QueuedPayouts{}); !held[pool].Less(lendingOf(s).Owed(id, pool)) {
-		return true
-	}
-	legs, code := lendingOf(s).Legs(a, lending.Generous)
+	held := s.heldFor(new(fixed.Calc), s.Accounts.at(id), s.incomingFor(id), &lending.QueuedPayouts{})
+	return !held[pool].Less(lendingOf(s).Owed(id, pool))
+}
+
+func (h *escrowsHost) InGrace(id AccountID) bool {
+	s := (*State)(h)
+	legs, code := lendingOf(s).Legs(s.Accounts.at(id), lending.Generous)
 	b, err := lending.BackingOf(legs)
 	return code == OK && err == nil && s.affordsGrace(legs, b) && s.Time() < s.graceEnd(legs, b)
 }

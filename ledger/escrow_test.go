@@ -524,7 +524,7 @@ func TestRepaymentInTransitProtectsAnEscrowLoan(t *testing.T) {
 	}
 	l.All(ledger.KindInflow, l.InflowTo(l.id, USDTPool, ledger.PurposeRepay, "20100000000"))
 	l.wantCode(l.liquidate(), ledger.Grace)
-	l.mineTo(l.terms().Due() + 144)
+	l.mineTo(l.terms().Due() + 2_160)
 	l.wantCode(l.liquidate(), ledger.OK)
 
 	l = activeEscrow(t) // Bitcoin at the account's pool address is no collateral, and earns no delay.

@@ -185,7 +185,7 @@ func (x *execution) debit(a OutflowAct) Code {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
-	x.escrows().Reinstate(a.Account, a.Asset)
+	x.escrows().BeforeDebit(a.Account, a.Asset)
 	return x.payouts().Debit(a)
 }
 
@@ -209,6 +209,10 @@ func (h *payoutsHost) LostHistoryUsedNonces() bool {
 }
 
 func (h *payoutsHost) InDoubt(o Outflow) bool { return (*State)(h).InDoubt(o) }
+
+func (h *payoutsHost) Revoked(o Outflow) bool {
+	return (*State)(h).mayBeLost(o) && o.Kind == core.OutflowBorrow && h.Escrows.has(o.Account)
+}
 
 func (h *payoutsHost) AwaitsDebit(id AccountID) bool { return (*State)(h).AwaitsDebit(id) }
 

@@ -109,6 +109,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	}
 	out = append(out, Scanned(v, w)...)
 	var deposits []ledger.InflowFact
+	var releases []Statement // Anybody can cause any number of them, so they come last.
 	for _, c := range v.Chains {
 		o, ok := w.Seen[c.Name]
 		if !ok {
@@ -126,9 +127,13 @@ func Attestations(v *ledger.State, w World) []Statement {
 			}
 		}
 		for _, f := range planFacts(v, c, o, w) {
-			if deposit, ok := f.Body.(ledger.InflowFact); ok {
+			switch deposit, isDeposit := f.Body.(ledger.InflowFact); {
+			case isDeposit:
 				deposits = append(deposits, deposit)
-			} else if !v.Heard(w.Self, f.Kind, f.Body) {
+			case v.Heard(w.Self, f.Kind, f.Body):
+			case isRelease(v, f):
+				releases = append(releases, f)
+			default:
 				out = append(out, f)
 			}
 		}
@@ -136,6 +141,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	for _, f := range largestByTurns(v, w.Self, deposits) {
 		say(ledger.KindInflow, f)
 	}
+	out = append(out, releases...)
 	if awaitsClock(v, seat, w, out) {
 		return nil
 	}

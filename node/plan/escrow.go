@@ -31,6 +31,17 @@ func atEscrow(v *ledger.State, f ledger.InflowFact) bool {
 	return w.Purpose == ledger.PurposeEscrow
 }
 
+// isRelease reports whether a statement is about the spend of a coin whose loan has ended.
+func isRelease(v *ledger.State, s Statement) bool {
+	f, isSpend := s.Body.(ledger.ForeignFact)
+	if !isSpend {
+		return false
+	}
+	k, _ := v.EscrowCoins.Get(f.Resource)
+	e, _ := v.Escrows.Get(k.Account)
+	return e.Phase == ledger.EscrowClosed
+}
+
 // escrowWorkDue reports whether the next tick grants an escrow loan, undoes a liquidation or plans signatures.
 func escrowWorkDue(v *ledger.State) bool {
 	for _, id := range v.EscrowLooks.All() { // The earliest comes first.

@@ -36,7 +36,11 @@ func (s *State) WantsCosign(c Cosign) (bool, core.Code) {
 	case !escrow.VerifyAll(c.Guardian, storage.Must(e.Spend()).Digests(), c.Signatures):
 		return false, core.BadSignature
 	}
-	return e.Phase == Seized && !e.Collection.SignedBy(c.Guardian), core.OK
+	wanted := e.Phase == Seized && !e.Collection.SignedBy(c.Guardian)
+	if wanted && s.standsStill(e) {
+		return false, core.Halted
+	}
+	return wanted, core.OK
 }
 
 // Cosign records a guardian's signatures. With those of a quorum, a collection can no longer be undone, so the

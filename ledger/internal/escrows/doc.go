@@ -6,6 +6,7 @@
 //   - Liquidation: seize.go, and the guardians' signatures in cosign.go.
 //   - The cluster's signatures of permits and collections: sign.go.
 //   - Work that waits for a time or a height: schedule.go.
+//   - Disaster recoveries: lost_history.go.
 //
 // Invariants:
 //

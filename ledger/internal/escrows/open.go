@@ -1,9 +1,7 @@
 package escrows
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -170,36 +168,4 @@ func (x *Execution) CloseRepaid(id core.AccountID) {
 	if e := s.Escrows.Row(id); e != nil && e.Phase == Active && s.Payouts.Accounts.At(id).Position(e.Contract.Terms.Asset).Debt.IsZero() {
 		x.close(*e, EndRepaid)
 	}
-}
-
-// CancelWaiting closes every WAITING escrow in a disaster recovery, because a lost history may have permitted its coins.
-func (x *Execution) CancelWaiting() {
-	for _, id := range x.State.Escrows.Keys() {
-		if e := x.State.Escrows.At(id); e.Phase == Waiting {
-			x.close(e, EndCancelled)
-		}
-	}
-}
-
-// Reinstate is called before an account is debited for a payout of a lost history. If that payout was the loan of a
-// cancelled escrow, the escrow becomes ACTIVE, unless the cluster may have signed a permit since.
-func (x *Execution) Reinstate(id core.AccountID, pool string) {
-	s := x.State
-	e, coins := s.Escrows.At(id), s.CoinsAt(id)
-	t := e.Contract.Terms
-	if e.Ending != EndCancelled || pool != t.Asset || len(coins) == 0 || e.Permitted {
-		return
-	}
-	e.Phase, e.Ending, e.Counted, e.Look, e.Wake = Active, "", counted(t, coins), 0, nextWake(t, s.tip())
-	s.put(e)
-	x.Emit(core.Event{Name: EventGranted, Account: id, Asset: t.Asset, Amount: t.Amount.String()})
-}
-
-// counted returns the coins that count as collateral, with the oldest as the anchor.
-func counted(t escrow.Terms, recorded []Coin) []escrow.Coin {
-	var coins []escrow.Coin
-	for _, k := range recorded {
-		coins = append(coins, k.Coin)
-	}
-	return t.Counted(slices.MinFunc(recorded, func(a, b Coin) int { return cmp.Compare(a.Height, b.Height) }).Coin, coins)
 }

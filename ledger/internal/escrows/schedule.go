@@ -63,7 +63,9 @@ func (x *Execution) Wake(id core.AccountID) {
 			x.Emit(core.Event{Name: EventDue, Account: id, Asset: t.Asset, Note: strconv.FormatUint(slices.Min(passed), 10)})
 		}
 		e.Wake = nextWake(t, tip)
-		s.put(e)
+		if s.put(e); tip >= t.Due() && e.Phase == Active {
+			x.applySuspense(e)
+		}
 	case e.Phase == Collecting && (tip < t.Exit+escrow.ExitDelay || s.hasAll(e.Collection.Coins)):
 		// It stays open until a coin is spent. Only a coin that a deep fork has removed may never be.
 		e.Wake = tip + escrow.ExitDelay
@@ -92,7 +94,7 @@ func (x *Execution) Look(id core.AccountID) {
 		x.lookAtWaiting(e)
 		return
 	case Seized:
-		if s.Host.Quenching() { // A lost history may have completed the collection.
+		if s.standsStill(e) {
 			e.Look = s.Millis + retryMillis
 		} else if e.Look = e.Collection.Deadline; e.Look <= s.Millis {
 			x.undo(e)

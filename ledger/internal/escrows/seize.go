@@ -14,8 +14,11 @@ import (
 const (
 	// CosignMillis is how long the guardians have to sign a collection before the liquidation is undone.
 	CosignMillis = core.HourMillis
-	// dueGraceBlocks bounds how long a repayment in transit or an outage delays the liquidation of a due loan.
+	// dueGraceBlocks bounds how long an outage, or a repayment that is not final, delays the liquidation of a due loan.
 	dueGraceBlocks = 144
+	// heldGraceBlocks is the bound for a final repayment that the cluster has not credited yet. It leaves liquidators
+	// the other half of the time before the exit.
+	heldGraceBlocks = escrow.ExitDelay / 2
 )
 
 // Quote computes the liquidation of an escrow loan, without its liquidator and payee. The pools must be synced.
@@ -24,14 +27,14 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	if e.Phase != Active || tip >= t.Exit {
 		return Collection{}, core.NotAllowed
 	}
-	if s.Host.MayLackPayouts(t.Asset) { // The liquidator's supply may have been paid out already.
+	if s.standsStill(e) {
 		return Collection{}, core.Halted
 	}
 	due, overdue := tip >= t.Due(), tip >= t.Due()+dueGraceBlocks
 	if code := l.SparesEscrow(e.ID(), t.Asset, due); code != core.OK {
 		return Collection{}, code
 	}
-	if due && !overdue && s.Host.SparesDue(e.ID(), t.Asset) {
+	if due && (!overdue && s.Host.InGrace(e.ID()) || tip < t.Due()+heldGraceBlocks && s.Host.HoldsRepayment(e.ID(), t.Asset)) {
 		return Collection{}, core.Grace
 	}
 	asset := l.EmptyLeg(t.Asset, lending.AsClosed)
@@ -103,8 +106,13 @@ func (x *Execution) undo(e Escrow) {
 	s.put(e)
 	x.Emit(core.Event{Name: EventUndone, Account: e.ID(), Asset: asset, Amount: c.Repaid.String(), Note: c.TxID})
 	x.Emit(core.Event{Name: EventRefunded, Account: c.Liquidator, Asset: asset, Amount: c.Repaid.String(), Note: c.TxID})
-	if s.Payouts.Suspense.Has(e.ID() + "/" + asset) {
-		x.lending().Pledge(e.ID(), asset, s.Millis)
+	x.applySuspense(e)
+}
+
+// applySuspense repays a loan with the account's claimable balance of the borrowed asset.
+func (x *Execution) applySuspense(e Escrow) {
+	if asset := e.Contract.Terms.Asset; x.State.Payouts.Suspense.Has(e.ID() + "/" + asset) {
+		x.lending().Pledge(e.ID(), asset, x.State.Millis)
 	}
 }
 

@@ -103,9 +103,6 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 	if e.Batch != 0 || e.Broadcastable() {
 		return false
 	}
-	if s.Stopped(e.Phase == Collecting) != "" {
-		return true
-	}
 	if e.Phase == Collecting {
 		plan.TxID = e.Collection.TxID
 		for _, k := range e.Collection.Coins {
@@ -113,7 +110,10 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 		}
 	} else if plan.Coins = s.unpermitted(e.ID()); len(plan.Coins) == 0 {
 		return false
-	} else if s.permitBatches() >= maxPermitBatches || s.mayHaveLent(*e) {
+	} else if s.permitBatches() >= maxPermitBatches || s.standsStill(*e) {
+		return true
+	}
+	if s.Stopped(e.Phase == Collecting) != "" {
 		return true
 	}
 	e.Batch, e.Permitted = *s.Payouts.NextBatch, e.Permitted || plan.TxID == ""
@@ -121,11 +121,6 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 	b := batches.Batch{ID: e.Batch, Kind: batches.BatchEscrow, Key: e.Contract.Terms.KeyID()}
 	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Escrow: &plan})
 	return false
-}
-
-// mayHaveLent reports whether members may yet find that a lost history has paid out a cancelled loan.
-func (s *State) mayHaveLent(e Escrow) bool {
-	return e.Ending == EndCancelled && (s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()))
 }
 
 func (s *State) unpermitted(id core.AccountID) (outpoints []string) {

@@ -38,8 +38,10 @@ type Host interface {
 	MayLackPayouts(pool string) bool
 	// AwaitsDebit reports whether members are voting to charge an account for such a payout.
 	AwaitsDebit(id core.AccountID) bool
-	// SparesDue reports whether a due loan is about to be repaid, or an outage has kept its borrower from repaying.
-	SparesDue(id core.AccountID, pool string) bool
+	// HoldsRepayment reports whether attested funds that have not been credited yet cover an account's debt in a pool.
+	HoldsRepayment(id core.AccountID, pool string) bool
+	// InGrace reports whether the grace period after an outage protects an account.
+	InGrace(id core.AccountID) bool
 }
 
 // Execution is a log entry that is being applied to a State.

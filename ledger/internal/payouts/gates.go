@@ -13,6 +13,10 @@ func (x *Execution) refused(o core.Outflow) bool {
 	if x.State.Host.InDoubt(o) || x.State.Host.AwaitsDebit(o.Account) {
 		return true
 	}
+	if x.State.Host.Revoked(o) {
+		x.Refund(o, fixed.Int{}, false)
+		return true
+	}
 	code := x.State.PlanGates(o)
 	if failsForGood(code) {
 		x.Refund(o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.

@@ -103,6 +103,8 @@ type Host interface {
 	ForgetUnplanned(o core.Outflow)
 	// InDoubt reports whether members may yet record that a lost history has made a queued payout.
 	InDoubt(o core.Outflow) bool
+	// Revoked reports whether a queued payout is an escrow loan whose coins a lost history may have released.
+	Revoked(o core.Outflow) bool
 	// AwaitsDebit reports whether the payouts of an account wait for a vote to debit it.
 	AwaitsDebit(id core.AccountID) bool
 	// MayRecordPaid returns why a queued payout cannot be recorded as paid, or nil if it can.
