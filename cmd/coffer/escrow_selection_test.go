@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/escrow"
+)
+
+func TestEscrowKitIsThatOfTheOpenLoan(t *testing.T) {
+	c := newEscrowCLI(t)
+	lapsed := c.accountOf(c.openLine())
+	c.Wait(25 * time.Hour)
+	open := c.grantedEscrow()
+	if err := os.Remove("wallet.json.escrows/" + open + ".txt"); err != nil {
+		t.Fatal(err)
+	}
+	c.prints("escrow show", open)
+	c.succeeds("escrow kit --out backup.txt")
+	if kit := readFile(t, "backup.txt"); !strings.Contains(kit, c.Escrow(open).Address) {
+		t.Errorf("the backup is not the kit of the open loan (it is that of the lapsed one: %t)", strings.Contains(kit, lapsed))
+	}
+}
+
+// Only the exit moves these coins, so the kit is all that the borrower has.
+func TestEscrowKitIsRebuiltForCoinsThatTheLedgerDoesNotList(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.accountOf(c.openLine())
+	c.FundEscrow(id, 49_000_000) // less than the signed collateral
+	c.Wait(25 * time.Hour)
+	c.Mine(ledger.Bitcoin, escrow.MinBlocks+escrow.ExitDelay+200)
+	c.Wait(0)
+	if err := os.RemoveAll("wallet.json.escrows"); err != nil {
+		t.Fatal(err)
+	}
+	c.prints("escrow show --account "+id, "coffer escrow exit recovers")
+	c.succeeds("escrow kit --out kit.txt --account " + id)
+}
+
+func TestEscrowReleaseKeepsItsFlagsWhenItAsksForTheLoan(t *testing.T) {
+	c := newEscrowCLI(t)
+	c.grantedEscrow()
+	repaid := c.grantedEscrow()
+	c.RepayEscrow(repaid)
+	_, _, err := c.run("escrow release --print --to " + otherBitcoinAddress)
+	if err == nil {
+		return
+	}
+	for line := range strings.Lines(err.Error()) {
+		if command, found := strings.CutPrefix(line, "  coffer "); found && strings.Contains(line, repaid) {
+			if stdout, _ := c.succeeds(command); !strings.Contains(stdout, otherBitcoinAddress) || len(c.Releases()) > 0 {
+				t.Errorf("the suggested command %q drops --to and --print:\n%s", command, stdout)
+			}
+		}
+	}
+}
+
+func TestWalletWithOnlyEscrowLoansLeadsToThem(t *testing.T) {
+	c := newEscrowCLI(t)
+	c.accountOf(c.openLine())
+	c.Wait(25 * time.Hour)
+	open := c.grantedEscrow()
+	wallet := c.Escrow(open).Signer
+	for _, command := range []string{"position", "history", "repay usdt.eth"} {
+		c.fails(command+" --account "+wallet, "escrow loans but no other account")
+	}
+	if stdout, _ := c.succeeds("show " + wallet); !strings.Contains(stdout, "liquidation price") {
+		t.Errorf("coffer show displays the lapsed loan instead of the open one:\n%s", stdout)
+	}
+}
