@@ -27,4 +27,5 @@ fuzz ./ledger/address/typed FuzzAddress=15000 FuzzCause=2500
 fuzz ./ledger FuzzCommandDecode=60000 FuzzApply=10000
 fuzz ./chains/icp/wire FuzzCandid=25000 FuzzCertificate=25000
 fuzz ./chains/icp FuzzBlocks=25000
+fuzz ./node/api/client/escrowwallet FuzzFiles=8000
 wait "$beside"

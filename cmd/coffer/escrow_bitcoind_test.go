@@ -154,7 +154,7 @@ func TestEscrow06_WithBitcoinCore(t *testing.T) {
 
 	// Bitcoin Core signs the probe and a release with a descriptor, and the release is replaced.
 	key, _ := btcec.PrivKeyFromBytes([]byte{42})
-	asked := c.prints(c.openLine() + " --psbt probe.psbt --key " + escrowwallet.PublicKey(key))
+	asked := c.prints(c.openLine() + " --psbt probe.psbt --key 02" + escrowwallet.PublicKey(key))
 	id := regexp.MustCompile(`--account (\w+)`).FindStringSubmatch(asked)[1]
 	byDescriptor := func(file string) string {
 		descriptor := strings.ReplaceAll(c.Escrow(id).Contract.Descriptor(), escrowwallet.PublicKey(key), escrowwallet.WIF(key, "regtest"))

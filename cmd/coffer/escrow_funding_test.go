@@ -1,10 +1,15 @@
 package main
 
 import (
+	"encoding/hex"
+	"errors"
 	"fmt"
+	"maps"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/btcsuite/btcd/btcec/v2"
@@ -108,4 +113,104 @@ func TestEscrow05_ARebuiltKitDoesNotUnlockTheAddress(t *testing.T) {
 	if shown := taprootAddress.FindString(fmt.Sprint(stdout, stderr, err)); shown != "" && shown != c.Escrow(id).Address {
 		t.Errorf("an address whose key is a stranger's is offered for top-ups:\n%s", stdout)
 	}
+}
+
+// replaceTexts changes each string in a decoded answer. The path names its field.
+func replaceTexts(path string, value any, change func(path, text string) string) any {
+	switch v := value.(type) {
+	case string:
+		return change(path, v)
+	case []any:
+		for i := range v {
+			v[i] = replaceTexts(path, v[i], change)
+		}
+	case jsonObject:
+		for key := range v {
+			v[key] = replaceTexts(path+"."+key, v[key], change)
+		}
+	}
+	return value
+}
+
+// The node replaces each text about a loan in turn.
+func TestNoTextOfANodeNamesAnAddressInALoansInstructions(t *testing.T) {
+	c := newEscrowCLI(t)
+	const openLoan = "open-loan 10000 usdt.eth --collateral 0.5 --to " + ethPayee + " --return-to " + btcPayee
+	waiting, simple, granted := c.accountOf(c.openLine()), c.accountOf(openLoan), c.grantedEscrow()
+	var mu sync.Mutex
+	var target string
+	fields := map[string]bool{}
+	c.editAnswers(func(path string, answer jsonObject) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !strings.HasPrefix(path, "/v1/accounts/") {
+			return
+		}
+		replaceTexts("", answer, func(field, text string) string {
+			if fields[field] = true; field == target {
+				return "1\n" + otherBitcoinAddress + "\x1b[8m"
+			}
+			return text
+		})
+	})
+	aim := func(field string) (seen []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		target, seen = field, slices.Sorted(maps.Keys(fields))
+		clear(fields)
+		return seen
+	}
+	for _, line := range []string{"escrow show --account " + waiting, "escrow show --account " + granted, "position --account " + waiting, "position --account " + simple} {
+		aim("")
+		c.succeeds(line)
+		for _, field := range aim("") {
+			aim(field)
+			if stdout, stderr, _ := c.run(line); strings.Contains(stdout+stderr, otherBitcoinAddress) || strings.Contains(stdout+stderr, "\x1b") {
+				t.Errorf("%s prints the node's %s", line, field)
+			}
+		}
+	}
+}
+
+func TestEscrow05_AContradictionHidesAVerifiedAddress(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.accountOf(c.openLine())
+	c.prints("escrow open --account "+id+" --also "+c.secondNode(), c.Escrow(id).Address)
+	first := os.Getenv("COFFER_API")
+	c.editAnswers(func(_ string, answer jsonObject) {
+		if terms, ok := answer["terms"].(jsonObject); ok {
+			terms["feeRate"] = 1234
+		}
+	})
+	second := os.Getenv("COFFER_API")
+	t.Setenv("COFFER_API", first)
+	c.fails("escrow open --account "+id+" --also "+second, "reports other terms")
+	c.hidesAddress(id)
+}
+
+func TestEscrow05_AKitFromElsewhereDoesNotUnlockTheAddress(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.grantedEscrow()
+	address, files := c.Escrow(id).Address, "wallet.json.escrows/"+id
+	if err := errors.Join(os.Remove(files+".txt"), os.Remove(files+".opening")); err != nil {
+		t.Fatal(err)
+	}
+	c.prints("escrow kit --json --out "+files+".txt", "compare", address[len(address)-24:])
+	c.lie.Store(new(func(e *client.EscrowDetail) { e.Local = []client.Sighting{{Address: address}} }))
+	c.hidesAddress(id)
+}
+
+func TestEscrowOpenRefusesPrivateKeysAndWorseConditions(t *testing.T) {
+	c := newEscrowCLI(t)
+	wallet, err := client.LoadWallet("wallet.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.fails(c.openLine()+" --key "+hex.EncodeToString(wallet.BitcoinKey().Serialize()), "may be a private key")
+	saved := c.prints("escrow show --conditions --json")
+	c.fails(c.openLine()+" --conditions "+tempFile(t, "better.json", strings.Replace(saved, "10800", "10700", 1)), "worse than")
+	if n := c.View().Escrows.Len(); n != 0 {
+		t.Errorf("%d loans were signed", n)
+	}
+	c.prints(c.openLine()+" --conditions "+tempFile(t, "same.json", saved), escrowwallet.PublicKey(wallet.BitcoinKey()))
 }

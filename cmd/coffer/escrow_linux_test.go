@@ -12,7 +12,7 @@ func TestEscrowOpenAsksForTheHeightAndTheGuardians(t *testing.T) {
 	c := newEscrowCLI(t)
 	user, program := terminal(t)
 	g := apitest.EscrowGuardians()
-	if _, err := fmt.Fprintf(user, "#%d\n%s\nnot a key\n%s\n0x%s, %s\ny\n", c.height(), g[2], g[2], strings.ToUpper(g[0]), g[1]); err != nil {
+	if _, err := fmt.Fprintf(user, "#%d\n%s\nnot a key\n%s\n0x%s, %s\n\ny\n", c.height(), g[2], g[2], strings.ToUpper(g[0]), g[1]); err != nil {
 		t.Fatal(err)
 	}
 	var out strings.Builder

@@ -65,3 +65,15 @@ func TestLiquidatorCollectsEscrowsWithinANodesRateLimit(t *testing.T) {
 }
 
 const escrowsOnAPage = 200
+
+func TestLiquidatorRestsOnlyAnHourNearTheExitBlock(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.grantedEscrow()
+	c.Mine(ledger.Bitcoin, escrow.MinBlocks+escrow.ExitDelay-300)
+	c.Wait(0)
+	for range 3 {
+		c.prints("liquidator --with eth --once --escrow --escrow-to "+btcPayee, "liquidated the escrow loan "+id)
+		c.Wait(time.Hour + time.Minute)
+		c.Wait(time.Hour + time.Minute)
+	}
+}

@@ -71,3 +71,20 @@ func TestWalletWithOnlyEscrowLoansLeadsToThem(t *testing.T) {
 		t.Errorf("coffer show displays the lapsed loan instead of the open one:\n%s", stdout)
 	}
 }
+
+func TestEscrowReleaseWithAKitIgnoresTheWalletOfAnotherCluster(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.grantedEscrow()
+	c.RepayEscrow(id)
+	t.Setenv("COFFER_WALLET", tempFile(t, "other.json", strings.ReplaceAll(readFile(t, "wallet.json"), c.View().ClusterName(), "other/"+strings.Repeat("1", 32))))
+	c.prints("escrow release --psbt release.psbt --print --kit wallet.json.escrows/"+id+".txt", "--print --signed")
+}
+
+func TestEscrowShowWarnsOfATopUpThatWouldNotCount(t *testing.T) {
+	c := newEscrowCLI(t)
+	id := c.grantedEscrow()
+	for i := range uint64(escrow.MaxCoins - 1) {
+		c.FundEscrow(id, 200_000+i)
+	}
+	c.prints("escrow show", "only if it exceeds\n0.002 BTC")
+}

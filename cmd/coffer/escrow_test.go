@@ -350,7 +350,7 @@ func TestEscrowThatCannotBeGrantedShowsNoAddress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newEscrowCLI(t)
 			verified := c.accountOf(c.openLine())
-			unfinished := c.accountOf(c.openLine() + " --key " + escrowwallet.PublicKey(new(btcec.PrivateKey{Key: *new(btcec.ModNScalar).SetInt(5)})))
+			unfinished := c.accountOf(c.openLine() + " --key 02" + escrowwallet.PublicKey(new(btcec.PrivateKey{Key: *new(btcec.ModNScalar).SetInt(5)})))
 			end(c)
 			c.hidesAddress(verified)
 			c.fails("escrow open --account "+unfinished, "can no longer be granted")

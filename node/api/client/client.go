@@ -261,6 +261,11 @@ func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	if requested, err := AccountID(id); err == nil {
 		a.ID = requested
 	}
+	if a.Escrow != nil {
+		if err := a.Escrow.check(id, nil); err != nil {
+			return nil, fmt.Errorf("node %s returned %w: do not use this node", c.name, err)
+		}
+	}
 	a.Addresses, a.NetworkAddresses = append(a.Addresses, a.NetworkAddresses...), nil
 	return a, nil
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -78,20 +80,44 @@ func (c *Client) Escrows(ctx context.Context, cursor string, limit int) (*Escrow
 	return out, err
 }
 
-// Escrow reads an account's escrow loan. The error has the code UNKNOWN_ACCOUNT if there is none. The terms are
-// well-formed and name that account, but are otherwise only the node's word: package escrowwallet verifies them.
+// Escrow reads an account's escrow loan. The error has the code UNKNOWN_ACCOUNT if there is none. The terms and
+// figures are well-formed and are that account's, but are otherwise only the node's word: package escrowwallet verifies them.
 func (c *Client) Escrow(ctx context.Context, account string) (*EscrowDetail, error) {
 	e, err := get[EscrowDetail](ctx, c, "/v1/accounts/"+url.PathEscape(account)+"/escrow")
 	if err != nil {
 		return nil, err
 	}
-	if err := e.Terms.Check(); err != nil {
-		return nil, fmt.Errorf("node %s returned invalid terms: %w", c.name, err)
-	}
-	if id, err := AccountID(account); err == nil && id != e.Account || e.Account != e.Terms.Account {
-		return nil, fmt.Errorf("node %s returned the escrow of another account: do not use this node", c.name)
+	if err := e.check(account, e.Coins); err != nil {
+		return nil, fmt.Errorf("node %s returned %w: do not use this node", c.name, err)
 	}
 	return e, nil
+}
+
+var (
+	optionalAmount = regexp.MustCompile(`^[0-9]{0,78}$`)
+	shownFactor    = regexp.MustCompile(`^[0-9]+\.[0-9]{2}$`)
+	bitcoinTxID    = regexp.MustCompile(`^[0-9a-f]{64}$`)
+)
+
+// check rejects an escrow loan that is not the account's, or that has other text in place of a figure or an ID.
+// Callers print those next to the escrow's address. No error quotes the node, which could name its own address.
+func (e *Escrow) check(account string, coins []EscrowCoin) error {
+	amounts := []string{e.SignedCollateral, e.Missing, e.Incoming, e.MaxFee, e.Balance, e.Releasable, e.Collateral, e.FeeReserve, e.Debt, e.Ceiling, e.LiquidationPrice}
+	c := e.Collection
+	if c != nil {
+		amounts = append(amounts, c.Repaid, c.Seized, c.Surplus, c.Fee, c.Price)
+	}
+	switch id, err := AccountID(account); {
+	case e.Terms.Check() != nil:
+		return errors.New("invalid terms of an escrow")
+	case err == nil && id != e.Account || e.Account != e.Terms.Account:
+		return errors.New("the escrow of another account")
+	case slices.ContainsFunc(amounts, func(a string) bool { return !optionalAmount.MatchString(a) }), e.HealthShown != nil && !shownFactor.MatchString(*e.HealthShown):
+		return errors.New("an escrow with a figure that is not a number")
+	case slices.ContainsFunc(coins, func(k EscrowCoin) bool { return k.Check() != nil }), c != nil && !bitcoinTxID.MatchString(c.TxID):
+		return errors.New("an escrow with an invalid coin or transaction ID")
+	}
+	return nil
 }
 
 // PostEscrowSignatures relays a guardian's acknowledgment or its signatures of a collection. Repeating it is harmless.

@@ -129,12 +129,12 @@ func (a *Account) HasDebt() bool {
 
 // InUse reports whether the account waits for a simple loan's collateral, or has debt, supply,
 // suspended coins or a payout in progress. A simple loan is open while its account is in use. An escrow
-// loan is in use until it has ended and its coins have left.
+// loan is in use until it has ended, its coins have left, and nothing is worth a claim.
 func (a *Account) InUse() bool {
 	return a.Loan != nil && a.Loan.Phase == "WAITING" && a.Loan.Status != "expired" || a.Outflows > 0 || a.HasDebt() ||
 		a.Escrow != nil && (a.Escrow.Open() || nonzero(a.Escrow.Balance)) ||
 		slices.ContainsFunc(a.Health.Positions, func(p Position) bool {
-			return nonzero(p.Supplied) && !a.returned(p.Pool) || p.Suspense != nil && nonzero(p.Suspense.Amount)
+			return nonzero(p.Supplied) && !a.returned(p.Pool) || p.Suspense != nil && nonzero(p.Suspense.Amount) && (a.Escrow == nil || !p.Suspense.TooSmall)
 		})
 }
 

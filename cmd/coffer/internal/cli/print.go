@@ -7,8 +7,10 @@ import (
 	"math/big"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/display"
 )
 
@@ -37,9 +39,30 @@ func (p *Printer) Row(cells ...any) {
 	}
 	parts := make([]string, len(cells))
 	for i, c := range cells {
-		parts[i] = fmt.Sprint(c)
+		parts[i] = printable(fmt.Sprint(c))
 	}
 	p.lines = append(p.lines, printed{cells: parts})
+}
+
+// printable keeps a node's text from moving the cursor, and from beginning a row of its own.
+func printable(text string) string { return typed.Printable(strings.ReplaceAll(text, "\n", " ")) }
+
+// shortestAddress is the length of the shortest address on any chain, which is Bitcoin's.
+const shortestAddress = 26
+
+// Name returns a code, a symbol or another name that a node has sent, unless it is long enough to hold an address.
+// Such names are printed next to addresses that the reader pays.
+func Name(text string) string {
+	var length int
+	for _, r := range text {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			length++
+		}
+	}
+	if length >= shortestAddress {
+		return "unknown"
+	}
+	return printable(text)
 }
 
 // Optional adds a row with a label and a text, unless the text is empty.
@@ -70,7 +93,7 @@ func (p *Printer) Remark(sentence string) {
 func (p *Printer) Under(parts ...string) {
 	text := ""
 	for _, part := range parts {
-		switch {
+		switch part = printable(part); {
 		case part == "":
 		case text == "":
 			text = "  " + part
@@ -147,13 +170,11 @@ func Exact(units string, decimals uint8, symbol string) string {
 }
 
 func readable(units string, decimals uint8, symbol string, r display.Rounding) string {
-	if units == "" {
-		return "–"
+	symbol = Name(symbol)
+	if units == typed.Max {
+		return strings.TrimSpace(units + " " + symbol)
 	}
-	if text, ok := display.Amount(units, decimals, symbol, r); ok {
-		return text
-	}
-	return strings.TrimSpace(units + " " + symbol) // "max"
+	return textOrDash(display.Amount(units, decimals, symbol, r))
 }
 
 // USD formats a value in USD · 10⁸ with cents, rounded down.

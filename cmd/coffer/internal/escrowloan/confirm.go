@@ -2,6 +2,7 @@ package escrowloan
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
@@ -19,23 +21,27 @@ import (
 // independent holds the facts that the borrower takes from sources other than the operators, as they were typed.
 // The node's values are not offered for confirmation, because a borrower would agree without looking.
 type independent struct {
-	height    string
-	guardians []string
+	height     string
+	guardians  []string
+	conditions string // a file
 }
 
 // confirm asks for the facts that no flag has given, and compares them with the node's. It returns an opening
 // without its request.
 func (f independent) confirm(s *session.Session, offer *client.Escrows) (o opening, err error) {
 	if !s.Asks(false) && (f.height == "" || len(f.guardians) == 0) {
-		return o, cli.Usagef("pass --height with Bitcoin's current block height, and --guardian with each of the %d guardians' keys. "+
-			"Take the height from your own Bitcoin node or a block explorer, and the keys from the guardians themselves. A dishonest node could falsify both", len(offer.Guardians))
+		return o, cli.Usagef("pass --height with Bitcoin's current block height, and --guardian with each guardian's key. " +
+			"Take the height from your own Bitcoin node or a block explorer, and the keys from the guardians themselves. A dishonest node could falsify both")
+	}
+	if err := f.checkConditions(offer.EscrowSettings); err != nil {
+		return o, err
 	}
 	o = opening{Quorum: offer.Quorum, Threshold: offer.Threshold, Bonus: offer.Bonus, RateLimit: offer.RateLimit, FeeRate: offer.FeeRate}
 	in := bufio.NewReader(s.Cmd.InOrStdin())
 	if f.height == "" {
 		s.Note("Look up Bitcoin's current block height on your own node or a block explorer.")
-		if f.height, err = ask(s, in, "Block height: "); err != nil {
-			return o, err
+		if f.height, err = ask(s, in, "Block height: "); err != nil || f.height == "" {
+			return o, cmp.Or(err, errCanceled)
 		}
 	}
 	if o.Height, err = parseHeight(f.height); err != nil {
@@ -48,15 +54,8 @@ func (f independent) confirm(s *session.Session, offer *client.Escrows) (o openi
 		return o, err
 	}
 	if len(f.guardians) == 0 {
-		s.Note("Paste the keys that the %d guardians publish themselves. Do not take them from\nthe cluster's operators or nodes.", len(offer.Guardians))
-	}
-	for len(f.guardians) == 0 && len(o.Guardians) < len(offer.Guardians) {
-		line, err := ask(s, in, fmt.Sprintf("Guardian %d: ", len(o.Guardians)+1))
-		if err != nil {
+		if o.Guardians, err = askGuardians(s, in); err != nil {
 			return o, err
-		}
-		if o.Guardians, err = addKeys(o.Guardians, line); err != nil {
-			s.Note("%v", err)
 		}
 	}
 	if err := escrowwallet.CheckGuardians(offer.Guardians, o.Guardians); err != nil {
@@ -64,6 +63,43 @@ func (f independent) confirm(s *session.Session, offer *client.Escrows) (o openi
 	}
 	return o, nil
 }
+
+// checkConditions fails if the node's conditions are worse for the borrower than those in --conditions.
+func (f independent) checkConditions(now client.EscrowSettings) error {
+	if f.conditions == "" {
+		return nil
+	}
+	var saved client.EscrowSettings
+	if err := userfile.ReadJSON(f.conditions, userfile.MaxSettings, &saved); err != nil {
+		return fmt.Errorf("--conditions: %w", err)
+	}
+	if saved.Quorum == 0 || saved.Threshold == 0 {
+		return cli.Usagef("--conditions: expected the output of coffer escrow show --conditions --json")
+	}
+	if now.Quorum < saved.Quorum || now.Threshold < saved.Threshold || now.Bonus > saved.Bonus || now.RateLimit > saved.RateLimit || now.FeeRate > saved.FeeRate {
+		return fmt.Errorf("the node's conditions are worse than those in %s. Nothing was signed. Read them with coffer escrow show --conditions", f.conditions)
+	}
+	return nil
+}
+
+// askGuardians lets the borrower decide when the list is complete, because the node could leave out honest guardians.
+func askGuardians(s *session.Session, in *bufio.Reader) (keys []string, err error) {
+	s.Note("Paste the key of every guardian, as they publish it themselves, and then an empty line.\nDo not take the keys from the cluster's operators or nodes.")
+	for {
+		line, err := ask(s, in, fmt.Sprintf("Guardian %d: ", len(keys)+1))
+		switch {
+		case err != nil || line == "" && len(keys) == 0:
+			return nil, cmp.Or(err, errCanceled)
+		case line == "":
+			return keys, nil
+		}
+		if keys, err = addKeys(keys, line); err != nil {
+			s.Note("%v", err)
+		}
+	}
+}
+
+var errCanceled = errors.New("canceled: nothing was signed")
 
 func ask(s *session.Session, in *bufio.Reader, prompt string) (string, error) {
 	if _, err := fmt.Fprint(s.Cmd.OutOrStdout(), prompt); err != nil {
@@ -73,10 +109,10 @@ func ask(s *session.Session, in *bufio.Reader, prompt string) (string, error) {
 	if _, interrupted := errors.AsType[*cli.ExitError](err); interrupted {
 		return "", err
 	}
-	if err != nil || strings.TrimSpace(line) == "" {
-		return "", errors.New("canceled: nothing was signed")
+	if err != nil {
+		return "", errCanceled
 	}
-	return line, nil
+	return strings.TrimSpace(line), nil
 }
 
 // parseHeight accepts a height as block explorers print it, such as #912,345.

@@ -1,7 +1,7 @@
 // Package escrowloan implements coffer escrow, with which a borrower opens, follows and leaves an escrow loan.
 //
-// An escrow's address is shown only from a kit in the wallet's store, and only coffer escrow open puts one there:
-// after the terms are verified and the borrower's key has signed the probe.
+// An escrow's address is shown only if the wallet's store records that coffer escrow open has verified the terms,
+// that the borrower's key has signed the probe, and that the kit is saved.
 package escrowloan
 
 import (

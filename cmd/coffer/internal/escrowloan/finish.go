@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -21,15 +22,21 @@ import (
 // finish takes an escrow that the ledger has opened through the verification, the probe and the kit, and then
 // shows its address. Each step can be repeated.
 func (o *opener) finish(ctx context.Context, account string) error {
-	if exists(o.store.kitFile(account)) {
-		return o.show(ctx, account)
-	}
 	saved, err := o.store.opening(account)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the escrow loan %s was not opened with this wallet file, so its terms cannot be verified here: continue where you opened it, or open a new loan", account)
 	}
 	if err != nil {
 		return err
+	}
+	if len(o.also) > 0 {
+		saved.Also = slices.Compact(slices.Sorted(slices.Values(append(saved.Also, o.also...))))
+		if err := o.store.saveOpening(account, saved); err != nil {
+			return err
+		}
+	}
+	if saved.Address != "" && exists(o.store.kitFile(account)) {
+		return o.show(ctx, account, saved)
 	}
 	again := o.s.EscrowCommand(account, "open")
 	kit, err := o.verify(ctx, account, saved)
@@ -42,6 +49,7 @@ func (o *opener) finish(ctx context.Context, account string) error {
 	if err := o.s.ForgetSent(ctx, saved.Request); err != nil {
 		return err
 	}
+	saved.Also = nil
 	saved.KitCopy = cmp.Or(o.kitCopy, saved.KitCopy)
 	if o.signed == "" && kit.Contract.Terms.Key != escrowwallet.PublicKey(o.wallet.BitcoinKey()) {
 		return errors.Join(o.store.saveOpening(account, saved), o.askForProbe(kit.Contract, again))
@@ -49,7 +57,7 @@ func (o *opener) finish(ctx context.Context, account string) error {
 	if err := o.probe(kit.Contract); err != nil {
 		return fmt.Errorf("%w\nSend no coins, because this wallet could not take them back", err)
 	}
-	for _, file := range []string{saved.KitCopy, o.store.kitFile(account)} { // The store's copy unlocks the address, so it is last.
+	for _, file := range []string{saved.KitCopy, o.store.kitFile(account)} {
 		if file == "" {
 			continue
 		}
@@ -57,18 +65,31 @@ func (o *opener) finish(ctx context.Context, account string) error {
 			return fmt.Errorf("the recovery kit is not saved: %w\nSend no coins yet. To continue, run %s --kit NEW_FILE", err, again)
 		}
 	}
-	_ = os.Remove(o.store.openingFile(account)) // The kit takes precedence over these files.
-	_ = os.Remove(o.probeFile(account))
-	o.kitCopy = saved.KitCopy
-	return o.show(ctx, account)
+	o.kitCopy, saved.KitCopy, saved.Address = saved.KitCopy, "", kit.Contract.Address()
+	if err := o.store.saveOpening(account, saved); err != nil {
+		return err
+	}
+	_ = os.Remove(o.probeFile(account)) // Only an outside wallet has one.
+	return o.show(ctx, account, saved)
 }
 
-func (o *opener) show(ctx context.Context, account string) error {
+// show shows a verified loan, once any further nodes have reported the same terms.
+func (o *opener) show(ctx context.Context, account string, saved opening) error {
 	l, err := readLoan(ctx, o.s, o.node, account, nil)
 	if err != nil {
 		return err
 	}
-	if o.kitCopy != "" && l.verified {
+	if !saved.finished() {
+		if err := o.compareNodes(ctx, l.EscrowDetail, saved.Also); err != nil {
+			return err
+		}
+		saved.Also = nil
+		if err := o.store.saveOpening(account, saved); err != nil {
+			return err
+		}
+		return o.show(ctx, account, saved)
+	}
+	if o.kitCopy != "" && l.verified() {
 		if err := saveNew(o.kitCopy, []byte(l.kit.Text())); err != nil {
 			return err
 		}
@@ -105,12 +126,12 @@ func (o *opener) verify(ctx context.Context, account string, saved opening) (kit
 	if kit.Contract.Address() != e.Address {
 		return kit, errWrongAddress
 	}
-	return kit, o.compareNodes(ctx, e)
+	return kit, o.compareNodes(ctx, e, saved.Also)
 }
 
 // compareNodes fails unless the nodes of --also report the same terms.
-func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail) error {
-	for i, url := range o.also {
+func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail, urls []string) error {
+	for _, url := range urls {
 		other, err := client.New(cli.NodeURL(url), o.node.Pin())
 		if err != nil {
 			return cli.UsageError(err)
@@ -118,10 +139,10 @@ func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail) error
 		other.SawWrite(e.AsOf) // It then waits until it has applied the opening.
 		theirs, err := other.Escrow(ctx, e.Account)
 		if err != nil {
-			return fmt.Errorf("node %d of --also: %w", i+1, err)
+			return fmt.Errorf("a node of --also: %w\nEvery later run asks it again. If its URL is wrong, remove it from %s", err, o.store.openingFile(e.Account))
 		}
 		if theirs.Terms.Hash() != e.Terms.Hash() {
-			return fmt.Errorf("node %d of --also reports other terms, so one of the nodes is dishonest: send no coins", i+1)
+			return errors.New("a node of --also reports other terms, so one of the nodes is dishonest: send no coins")
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/spf13/cobra"
 )
@@ -16,9 +17,13 @@ type savedKit struct {
 	Account    string `json:"account"`
 	ExitHeight uint64 `json:"exitHeight"`
 	Kit        string `json:"kit"`
-	Rebuilt    bool   `json:"rebuilt,omitempty"` // from a node's terms
+	Rebuilt    bool   `json:"rebuilt,omitempty"`    // from a node's terms
+	AddressEnd string `json:"addressEnd,omitempty"` // of a rebuilt kit
 	KeyFile    string `json:"keyFile,omitempty"`
 }
+
+// comparedCharacters of an address are too many to forge, and too few to send coins to.
+const comparedCharacters = 24
 
 func newKitCmd() *cobra.Command {
 	var c choice
@@ -29,8 +34,9 @@ func newKitCmd() *cobra.Command {
 it and your key, you can take the coins after the exit block, even if the cluster has vanished.
 The kit holds no secret.
 
-This command shows where the kit is, and --out saves a copy. If the kit is lost and the escrow has
-been funded, --out rebuilds it from a node's terms.
+This command shows where the kit is, and --out saves a copy. If the kit is lost, --out rebuilds
+it from a node's terms, unless the loan still waits for its first coin. Without a node, select the
+loan with --account or --kit.
 
 The kit's commands need your private key in wallet import format (WIF). --export-key saves your
 wallet file's Bitcoin key in that format. Whoever reads that file can spend your bitcoin.`,
@@ -55,7 +61,12 @@ wallet file's Bitcoin key in that format. Whoever reads that file can spend your
 			return err
 		}
 		if out.Rebuilt {
-			s.Warn("This kit was rebuilt from a node's terms. It is right only if its address is the one\nto which you sent the collateral, so compare the two. Do not send coins on its word.")
+			address := kit.Contract.Address()
+			out.AddressEnd = address[len(address)-comparedCharacters:]
+			if _, err := fmt.Fprintf(s.Cmd.ErrOrStderr(), "This kit was rebuilt from a node's terms. Its address ends with %s.\n"+ // --json does not hide it.
+				"The kit is right only if you sent the collateral to that address, so compare the two.\nDo not send coins on its word.\n", out.AddressEnd); err != nil {
+				return err
+			}
 		}
 		return s.Show(out, func(p *cli.Printer) {
 			p.Row("account", out.Account)
@@ -73,9 +84,6 @@ wallet file's Bitcoin key in that format. Whoever reads that file can spend your
 // findKit returns the selected kit with its file, which is "" if the kit was rebuilt. It asks a node only if it must.
 func findKit(ctx context.Context, s *session.Session, c choice) (kit *escrowwallet.Kit, file string, err error) {
 	d, _ := storeOf(s) // local reports the error if the store is needed.
-	if own := d.accounts(".txt"); c == (choice{}) && len(own) == 1 {
-		c.account = own[0]
-	}
 	account, kit, err := c.local(s)
 	if err != nil || c.kit != "" {
 		return kit, c.kit, err
@@ -86,10 +94,10 @@ func findKit(ctx context.Context, s *session.Session, c choice) (kit *escrowwall
 	l, err := c.read(ctx, s)
 	switch {
 	case err != nil:
-		return nil, "", fmt.Errorf("%w\nThe kits that were saved with this wallet file are in %s", err, d)
-	case l.verified:
-		return l.kit, d.kitFile(l.Account), nil
-	case len(l.Coins) == 0 && l.Outflow == 0: // A kit names the address.
+		return nil, "", fmt.Errorf("%w\nThe kits that were saved with this wallet file are in %s, and --kit selects one without a node", err, d)
+	case l.kitFile != "":
+		return l.kit, l.kitFile, nil
+	case view.Grantable(l.Escrow) && len(l.Coins) == 0: // A kit names the address.
 		return nil, "", errors.New("this escrow has not been funded, so only coffer escrow open saves its kit, after it has verified the terms and your key")
 	}
 	kit, err = l.anyKit(ctx)

@@ -14,15 +14,20 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // loan is an escrow loan as a node reports it.
 type loan struct {
 	*client.EscrowDetail
-	node     *client.Client
-	kit      *escrowwallet.Kit // from --kit or the store, or nil; its terms are the node's
-	verified bool              // whether the store has the kit
+	node    *client.Client
+	kit     *escrowwallet.Kit // from --kit or the store, or nil; its terms are the node's
+	kitFile string            // in the store, or ""
+	opening opening           // empty if the loan was opened elsewhere
 }
+
+// verified reports whether the loan's opening was finished with this wallet file, and its kit is still there.
+func (l *loan) verified() bool { return l.opening.finished() && l.kitFile != "" }
 
 // choice holds the flags that select a loan.
 type choice struct{ account, kit string }
@@ -64,7 +69,7 @@ func (c choice) read(ctx context.Context, s *session.Session) (*loan, error) {
 		return nil, err
 	}
 	wallet, node, err := s.Wallet()
-	if file, _ := s.WalletFile(); err != nil && account != "" && !exists(file) {
+	if file, _ := s.WalletFile(); err != nil && account != "" && !exists(file) || err == nil && c.kit != "" && wallet.Pin().Cluster != kit.Contract.Terms.Cluster {
 		node, err = s.Client(nil)
 	}
 	if err == nil {
@@ -94,6 +99,15 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 		if stored, err = d.kit(account); err != nil && kit == nil {
 			return nil, err
 		}
+		if stored != nil {
+			l.kitFile = d.kitFile(account)
+		}
+		if l.opening, err = d.opening(account); err != nil {
+			l.opening = opening{} // The loan is then not verified, which does not prevent its release.
+		}
+	}
+	if a := l.opening.Address; a != "" && a != l.Address {
+		return nil, errors.New("the node reports other terms or another address than at the opening: do not use this node")
 	}
 	for _, k := range []*escrowwallet.Kit{kit, stored} {
 		if k == nil {
@@ -103,11 +117,13 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 			return nil, errors.New("the node reports other terms or another address than your recovery kit has: do not use this node")
 		}
 	}
-	l.verified = stored != nil
+	if most := fmt.Sprint(max(l.opening.Collateral, escrow.MinCoin, l.Terms.CollectionFee(2))); l.verified() && cli.IsLess(most, l.Missing) {
+		l.Missing = most
+	}
 	return l, nil
 }
 
-// onlyLoan returns the wallet's one escrow loan that is in use, or else its newest.
+// onlyLoan returns the wallet's one escrow loan that is open or has coins, or else its newest.
 func onlyLoan(ctx context.Context, s *session.Session, node *client.Client, wallet *client.Wallet) (string, error) {
 	var newest string
 	var open []string
@@ -121,7 +137,9 @@ func onlyLoan(ctx context.Context, s *session.Session, node *client.Client, wall
 			return "", err
 		}
 		for _, l := range loans {
-			open = append(open, l.ID)
+			if e := l.Escrow; e != nil && (e.Open() || !cli.IsZero(e.Balance)) { // An unclaimed overpayment is not in the escrow.
+				open = append(open, l.ID)
+			}
 		}
 		if len(ids) > 0 {
 			newest = ids[len(ids)-1]
@@ -131,9 +149,11 @@ func onlyLoan(ctx context.Context, s *session.Session, node *client.Client, wall
 	case len(open) == 1:
 		return open[0], nil
 	case len(open) > 1:
+		var flags []string
+		s.Cmd.Flags().Visit(func(f *pflag.Flag) { flags = append(flags, f.Name) })
 		lines := make([]string, len(open))
 		for i, id := range open {
-			lines[i] = s.EscrowCommand(id, s.Cmd.Name())
+			lines[i] = s.Cmd.CommandPath() + s.ChosenFlags(flags...) + " --account " + id
 		}
 		return "", cli.Usagef("this wallet has %d open escrow loans, so select one:\n  %s", len(open), strings.Join(lines, "\n  "))
 	case newest == "":

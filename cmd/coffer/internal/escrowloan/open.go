@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -72,9 +73,10 @@ func newOpenCmd() *cobra.Command {
 	f.BoolVar(&o.feeOnTop, "fee-on-top", false, session.FeeOnTopUsage)
 	f.StringVar(&o.height, "height", "", "Bitcoin's current block height, from your own node or a block explorer")
 	f.StringArrayVar(&o.guardians, "guardian", nil, "public key that a guardian has published; repeat for each, or separate them with commas")
-	f.StringSliceVar(&o.also, "also", nil, "URLs of additional nodes that must report the same terms")
+	f.StringVar(&o.conditions, "conditions", "", "file with the worst conditions that you accept, as coffer escrow show --conditions --json prints them")
+	f.StringSliceVar(&o.also, "also", nil, "URLs of additional nodes that must report the same terms; later runs remember them")
 	f.StringVar(&o.kitCopy, "kit", "", "new file for a second copy of the recovery kit")
-	f.StringVar(&o.key, "key", "", "untweaked public key of an outside wallet, in hex (default: your wallet file's Bitcoin key)")
+	f.StringVar(&o.key, "key", "", "untweaked public key of an outside wallet, as 66 hex digits (default: your wallet file's Bitcoin key)")
 	f.StringVar(&o.psbt, "psbt", "", "new file for the test transaction of an outside wallet (default: a file next to your wallet file)")
 	f.StringVar(&o.signed, "signed", "", "file with the test transaction as the outside wallet has signed it")
 	f.StringVar(&o.account, "account", "", "continue opening the escrow loan with this account ID")
@@ -95,6 +97,11 @@ func (o *opener) run(ctx context.Context, s *session.Session, args []string) (er
 	}
 	if o.store, err = storeOf(s); err != nil {
 		return err
+	}
+	for _, url := range o.also { // They are saved, so a malformed one would fail every later run.
+		if _, err := client.New(cli.NodeURL(url), nil); err != nil {
+			return cli.Usagef("--also: %w", err)
+		}
 	}
 	if o.kitCopy != "" {
 		if o.kitCopy, err = filepath.Abs(o.kitCopy); err != nil {
@@ -159,7 +166,10 @@ func (o *opener) request(ctx context.Context, amount, assetName string) (string,
 	if action, err = o.withUnusedAccount(ctx, action); err != nil {
 		return "", err
 	}
-	confirmed.Request, confirmed.KitCopy = action.Text, o.kitCopy
+	confirmed.Request, confirmed.KitCopy, confirmed.Also = action.Text, o.kitCopy, o.also
+	if confirmed.Collateral, err = strconv.ParseUint(r.Collateral, 10, 64); err != nil {
+		return "", cli.Usagef("--collateral must be an amount of bitcoin")
+	}
 	result, err := s.Send(ctx, o.node, signer, nil, action, func() error {
 		if err := o.preview(ctx, action, asset, confirmed); err != nil {
 			return err
@@ -212,7 +222,7 @@ func (o *opener) readRequest(ctx context.Context, amount string, asset client.As
 		}
 	}
 	if o.s.Cmd.Flags().Changed("key") {
-		if r.Key, err = escrowwallet.ParsePublicKey(o.key); err != nil {
+		if r.Key, err = o.outsideKey(); err != nil {
 			return r, cli.Usagef("--key: %w", err)
 		}
 	}
@@ -220,6 +230,20 @@ func (o *opener) readRequest(ctx context.Context, amount string, asset client.As
 		return r, err
 	}
 	return r, o.s.NoteFeeOnTop(o.feeOnTop, o.to, &r.To, r.Amount, asset)
+}
+
+// outsideKey reads --key. It requires the compressed form, because an x-only key cannot be told from a private key,
+// which the preview and the request would publish.
+func (o *opener) outsideKey() (string, error) {
+	if _, err := typed.Hex(o.key, 32); err == nil {
+		return "", errors.New("64 hex digits may be a private key, which this command would publish. Pass the public key with its 66 digits. " +
+			"If you are sure that this is an x-only public key, put 02 before it")
+	}
+	key, err := escrowwallet.ParsePublicKey(o.key)
+	if key == hex.EncodeToString(o.wallet.BitcoinKey().Serialize()) || key == hex.EncodeToString(o.wallet.EthereumKey().Serialize()) {
+		return "", errors.New("this is a private key of your wallet file: leave out --key to use that wallet")
+	}
+	return key, err
 }
 
 func (o *opener) duration() (uint64, error) {
@@ -237,18 +261,18 @@ func (o *opener) duration() (uint64, error) {
 	return blocks, nil
 }
 
-// unfinished returns the account of a loan that asks for the same as an action and still waits for its kit, or "".
+// unfinished returns the account of a loan that asks for the same as an action and is not finished, or "".
 func (o *opener) unfinished(ctx context.Context, next client.Action) (string, error) {
 	g, err := o.node.Grammar(ctx)
 	if err != nil {
 		return "", err
 	}
-	for _, account := range o.store.accounts(openingSuffix) {
+	for _, account := range o.store.accounts() {
 		saved, err := o.store.opening(account)
 		if err != nil {
 			return "", err
 		}
-		if old, err := g.Parse(saved.Request); err != nil || !session.AsksSame(*old, next.Command) {
+		if old, err := g.Parse(saved.Request); err != nil || saved.finished() || !session.AsksSame(*old, next.Command) {
 			continue
 		}
 		switch e, err := o.node.Escrow(ctx, account); {
@@ -299,9 +323,10 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	if err != nil {
 		return err
 	}
+	p.Code, p.Detail = cli.Name(p.Code), "" // The address to fund follows, so the node adds no text of its own.
 	s.ShowQuote(ctx, o.node, action, p, asset)
 	if e := p.Escrow; e != nil {
-		s.PreviewLine("Health factor", fmt.Sprintf("%s (LTV %s)", e.HealthShown, cli.Bps(e.LTV)))
+		s.PreviewLine("Health factor", fmt.Sprintf("%s (LTV %s)", cli.Name(e.HealthShown), cli.Bps(e.LTV)))
 		s.PreviewLine("Liquidation price", "BTC falls to "+cli.LiquidationPrice(e.LiquidationPrice, "below"))
 	}
 	if p.PoolAfter != nil {
@@ -320,6 +345,7 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	s.PreviewLine("Liquidation", "of the whole loan, above an LTV of "+cli.Bps(c.Threshold)+" or once it is due")
 	s.PreviewLine("Liquidation penalty", fmt.Sprintf("%s of the debt, plus a network fee of %s", cli.Bps(c.Bonus-10_000), btc(t.CollectionFee(1))))
 	s.PreviewLine("Debt ceiling", fmt.Sprintf("grows by %s a year, to %s when due", cli.Bps(c.RateLimit), cli.HumanUp(t.Ceiling(t.Due()).String(), asset.Decimals, asset.Symbol)))
+	s.PreviewLine("Your public key", hex.EncodeToString(cmd.Key[:]))
 	s.PreviewLine("Guardians", fmt.Sprintf("%d of %d must sign a liquidation", c.Quorum, len(c.Guardians)))
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -81,17 +82,19 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 	if err != nil {
 		return err
 	}
-	out := shownLoan{EscrowDetail: l.EscrowDetail}
-	d, _ := storeOf(s) // Without a store, nothing is verified or unfinished.
-	if l.verified {
-		out.Kit = d.kitFile(l.Account)
-	}
+	out := shownLoan{EscrowDetail: l.EscrowDetail, Kit: l.kitFile}
 	if out.Address, err = l.fundingAddress(ctx); s.WarnOfNewKeys(err) != nil {
 		return err
+	}
+	for i := range l.Local {
+		l.Local[i].Address = out.Address
 	}
 	if out.Address != "" {
 		s.WarnDeposit(ctx, l.node, client.Asset{Chain: client.EscrowPool, Symbol: "BTC", CAIP2: bitcoinChain(l.Terms)}, "escrow's")
 		s.Warn("A transfer below %s does not count, and is locked until the exit block.\n", btc(escrow.MinCoin))
+		if sats := l.displaced(); sats > 0 {
+			s.Warn("Only %d transfers count as collateral. A further one counts only if it exceeds\n%s, and it then replaces the coin of that value.\n", escrow.MaxCoins, btc(sats))
+		}
 	}
 	err = s.Show(out, func(p *cli.Printer) {
 		p.Row("account", l.Account)
@@ -101,11 +104,11 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 		coinTable(p, l.EscrowDetail)
 	})
 	switch waiting := view.Grantable(l.Escrow); {
-	case waiting && !l.verified && exists(d.openingFile(l.Account)):
+	case l.Open() && len(l.opening.Also) > 0, waiting && !l.verified() && l.opening.Request != "":
 		s.Note("\nSend no coins yet. Next: finish opening the loan:\n  %s", s.EscrowCommand(l.Account, "open"))
 	case waiting && l.Missing != "" && out.Address != "":
 		s.Note("\n%s", fundingStep(s, l, out.Address, cluster.LedgerTime))
-	case waiting && l.Missing != "" && l.verified:
+	case waiting && l.Missing != "" && l.verified():
 		s.Note("\nThe cluster has changed its keys, so this loan will not be granted. Send no coins.")
 	case waiting && l.Missing != "":
 		s.Note("\nThe address is not shown, because it was not verified with this wallet file.\nContinue where you opened the loan.")
@@ -118,7 +121,7 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 // fundingAddress returns the escrow's address if it is verified and a new coin would help the loan, or else "".
 func (l *loan) fundingAddress(ctx context.Context) (string, error) {
 	switch {
-	case !l.verified || l.node.Pin() == nil:
+	case !l.verified() || l.node.Pin() == nil:
 		return "", nil
 	case view.Grantable(l.Escrow):
 		if err := l.node.FollowKeys(ctx); err != nil || l.Terms.Generation != l.node.Pin().Generation() {
@@ -128,6 +131,20 @@ func (l *loan) fundingAddress(ctx context.Context) (string, error) {
 		return "", nil
 	}
 	return l.kit.Contract.Address(), nil
+}
+
+// displaced returns the value of the coin that a larger one would replace as collateral, or 0 if there is room.
+func (l *loan) displaced() uint64 {
+	var counted []uint64
+	for _, k := range l.Coins {
+		if k.Counted {
+			counted = append(counted, k.Sats)
+		}
+	}
+	if len(counted) < escrow.MaxCoins {
+		return 0
+	}
+	return slices.Min(counted[1:]) // The first coin always counts.
 }
 
 // bitcoinChain returns the CAIP-2 ID of an escrow's network.

@@ -15,8 +15,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 )
 
-// store is a directory beside the wallet file. It holds an opening for each escrow that is not verified yet, and
-// a kit for each that is.
+// store is a directory beside the wallet file. It holds an opening for each escrow that the wallet has requested,
+// and a kit for each that it has verified. A kit alone proves nothing, because anybody can put one there.
 type store string
 
 func storeOf(s *session.Session) (store, error) {
@@ -26,16 +26,23 @@ func storeOf(s *session.Session) (store, error) {
 
 // opening is what the borrower signed and confirmed, against which a later run verifies the node's terms.
 type opening struct {
-	Request   string   `json:"request"`
-	Height    uint64   `json:"height"`
-	Guardians []string `json:"guardians"`
-	Quorum    uint64   `json:"quorum"`
-	Threshold uint64   `json:"thresholdBps"`
-	Bonus     uint64   `json:"bonusBps"`
-	RateLimit uint64   `json:"rateLimitBps"`
-	FeeRate   uint64   `json:"feeRate"`
-	KitCopy   string   `json:"kitCopy,omitempty"` // --kit, as an absolute path
+	Request    string   `json:"request"`
+	Collateral uint64   `json:"collateral"` // signed, in satoshi
+	Height     uint64   `json:"height"`
+	Guardians  []string `json:"guardians"`
+	Quorum     uint64   `json:"quorum"`
+	Threshold  uint64   `json:"thresholdBps"`
+	Bonus      uint64   `json:"bonusBps"`
+	RateLimit  uint64   `json:"rateLimitBps"`
+	FeeRate    uint64   `json:"feeRate"`
+	KitCopy    string   `json:"kitCopy,omitempty"` // --kit, as an absolute path
+
+	Also    []string `json:"also,omitempty"`    // the nodes of --also, until all have reported the same terms
+	Address string   `json:"address,omitempty"` // set once the terms and the key are verified, and the kit is saved
 }
+
+// finished reports whether the escrow's address may be shown.
+func (o opening) finished() bool { return o.Address != "" && len(o.Also) == 0 }
 
 const openingSuffix = ".opening"
 
@@ -64,7 +71,7 @@ func (d store) opening(account string) (o opening, err error) {
 	return o, err
 }
 
-// kit returns nil if the escrow has not been verified with this wallet.
+// kit returns nil if the escrow has no kit in the store.
 func (d store) kit(account string) (*escrowwallet.Kit, error) {
 	k, err := readKit(d.kitFile(account))
 	switch {
@@ -76,11 +83,11 @@ func (d store) kit(account string) (*escrowwallet.Kit, error) {
 	return k, err
 }
 
-// accounts returns the accounts that have a file with a suffix.
-func (d store) accounts(suffix string) (ids []string) {
+// accounts returns the accounts that have an opening.
+func (d store) accounts() (ids []string) {
 	entries, _ := os.ReadDir(string(d)) // A wallet without escrows has no store.
 	for _, e := range entries {
-		if id := e.Name(); filepath.Ext(id) == suffix && len(id) == 32+len(suffix) {
+		if id := e.Name(); filepath.Ext(id) == openingSuffix && len(id) == 32+len(openingSuffix) {
 			ids = append(ids, id[:32])
 		}
 	}

@@ -110,7 +110,7 @@ func (w *sweep) run(s *session.Session, from source, send func(raw []byte) error
 		if out.PSBT, err = savePSBT(w.psbt, spend); err != nil {
 			return err
 		}
-		s.Note("\nNext: have your wallet sign %s. Then run:\n  %s%s --signed SIGNED_FILE", w.psbt, from.again, allowance(w.highFee))
+		s.Note("\nNext: have your wallet sign %s. Then run:\n  %s%s --signed SIGNED_FILE", w.psbt, from.again, s.ChosenFlags("to", "print", "allow-high-fee"))
 		return s.Show(out, func(*cli.Printer) {})
 	}
 	all := escrow.Signatures{Borrower: sigs}
@@ -135,13 +135,6 @@ func (w *sweep) run(s *session.Session, from source, send func(raw []byte) error
 	s.PreviewLine("Transaction", out.TxID)
 	s.Note("\nThe transaction was sent. If it does not confirm, run the command again with a\nhigher --fee-rate.")
 	return s.Show(out, func(*cli.Printer) {})
-}
-
-func allowance(highFee bool) string {
-	if highFee {
-		return " --allow-high-fee"
-	}
-	return ""
 }
 
 // rateOf returns the fee rate of a sweep. Its fee at 1 sat/vB is its size.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -18,12 +19,16 @@ import (
 const (
 	// escrowsPerRound is the size of the page of loans at risk that one round reads.
 	escrowsPerRound = 200
+	// A node allows 150 calls in the default interval. An attempt takes up to six, and following a liquidation one.
+	attemptsPerRound, followedPerRound = 10, 20
+	// In the last three days before the exit block, the rest does not grow, so that it cannot outlast the loan.
+	lastChanceBlocks = 3 * 144
 	// After a refund, the bot leaves a loan alone for firstRest, and for twice as long after each further one. Every
 	// attempt ties up its supply for an hour. It never gives up, because lenders lose a loan that is not collected.
 	firstRest, longestRest = time.Hour, 24 * time.Hour
 	// refundsCountFor is how long a refund lengthens the rest.
 	refundsCountFor = 7 * 24 * time.Hour
-	// rejectedRest follows a request that the preview accepted and the ledger rejected.
+	// rejectedRest follows a request that the ledger rejected, and a failed attempt for which other loans had to wait.
 	rejectedRest = time.Minute
 
 	skipGuardians = "GUARDIANS_REFUSED"
@@ -46,12 +51,19 @@ type escrowBot struct {
 	marginBps uint64
 
 	cursor   string
+	prices   map[string]price       // of this round, by pool
 	now      time.Time              // ledger time
 	open     map[string]botEscrow   // by borrower, like the other maps
 	refunds  map[string][]time.Time // those that the bot has seen itself
 	resting  map[string]time.Time
 	reported map[string]string // the last reason for skipping
 	listed   map[string]bool   // in this pass through the list
+}
+
+// price is the range of a whole token's value, in USD · 10⁸.
+type price struct {
+	low, high *big.Int
+	decimals  uint8
 }
 
 func newEscrowBot(b *bot, marginBps uint64) *escrowBot {
@@ -67,7 +79,7 @@ func (b *escrowBot) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.now = cluster.LedgerTime
+	b.now, b.prices = cluster.LedgerTime, map[string]price{}
 	if err := b.follow(ctx); err != nil {
 		return err
 	}
@@ -79,10 +91,13 @@ func (b *escrowBot) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range worthwhile {
+	for _, e := range worthwhile[:min(len(worthwhile), attemptsPerRound)] {
 		code, err := b.liquidate(ctx, e)
 		if err != nil {
 			return err
+		}
+		if code != "" && len(worthwhile) > attemptsPerRound && !b.now.Before(b.resting[e.ID]) {
+			b.resting[e.ID] = b.now.Add(rejectedRest)
 		}
 		b.skip(e.ID, code)
 	}
@@ -97,7 +112,9 @@ func (b *escrowBot) round(ctx context.Context) error {
 
 // follow reports the bot's liquidations that have been collected or refunded.
 func (b *escrowBot) follow(ctx context.Context) error {
-	for _, id := range slices.Sorted(maps.Keys(b.open)) {
+	ids := slices.Collect(maps.Keys(b.open))
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	for _, id := range ids[:min(len(ids), followedPerRound)] {
 		own := b.open[id]
 		e, err := b.Liquidator.Client.Escrow(ctx, id)
 		switch {
@@ -146,11 +163,11 @@ func (b *escrowBot) weighAll(ctx context.Context, list []client.AtRiskEscrow) (w
 
 // profit values a liquidation in USD · 10⁸, as if bitcoin fell by the margin before the coins arrive.
 func (b *escrowBot) profit(ctx context.Context, pool string, q client.CollectionAmounts) (*big.Int, error) {
-	received, err := b.value(ctx, client.EscrowPool, q.Seized, func(p *client.Price) string { return p.Low })
+	received, err := b.value(ctx, client.EscrowPool, q.Seized, func(p price) *big.Int { return p.low })
 	if err != nil {
 		return nil, err
 	}
-	paid, err := b.value(ctx, pool, q.Repaid, func(p *client.Price) string { return p.High })
+	paid, err := b.value(ctx, pool, q.Repaid, func(p price) *big.Int { return p.high })
 	if err != nil {
 		return nil, err
 	}
@@ -158,30 +175,44 @@ func (b *escrowBot) profit(ctx context.Context, pool string, q client.Collection
 	return received.Sub(received, paid), nil
 }
 
-// value prices an amount at the venues, or else at one side of the oracle's price.
-func (b *escrowBot) value(ctx context.Context, id, units string, side func(*client.Price) string) (*big.Int, error) {
-	pool, err := b.Liquidator.Client.Pool(ctx, id)
+// value prices an amount at one side of its pool's price.
+func (b *escrowBot) value(ctx context.Context, id, units string, side func(price) *big.Int) (*big.Int, error) {
+	p, err := b.priceOf(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	var price *big.Int
-	if b.VenuePrice != nil {
-		price = b.VenuePrice(ctx, b.assets[id].PriceSymbol())
-	}
-	if price == nil && pool.Price != nil {
-		price, _ = new(big.Int).SetString(side(pool.Price), 10)
-	}
 	amount, ok := new(big.Int).SetString(units, 10)
-	if price == nil || !ok {
+	if side(p) == nil || !ok {
 		return nil, fmt.Errorf("the node's quote for an escrow loan has no amount or price for %s", id)
 	}
-	return amount.Mul(amount, price).Quo(amount, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(pool.Decimals)), nil)), nil
+	return amount.Mul(amount, side(p)).Quo(amount, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(p.decimals)), nil)), nil
+}
+
+// priceOf returns the venues' price, or else the oracle's. It reads each once in a round.
+func (b *escrowBot) priceOf(ctx context.Context, id string) (price, error) {
+	if p, known := b.prices[id]; known {
+		return p, nil
+	}
+	pool, err := b.Liquidator.Client.Pool(ctx, id)
+	if err != nil {
+		return price{}, err
+	}
+	p := price{decimals: pool.Decimals}
+	if b.VenuePrice != nil {
+		p.low = b.VenuePrice(ctx, b.assets[id].PriceSymbol())
+	}
+	if p.high = p.low; p.low == nil && pool.Price != nil {
+		p.low, _ = new(big.Int).SetString(pool.Price.Low, 10)
+		p.high, _ = new(big.Int).SetString(pool.Price.High, 10)
+	}
+	b.prices[id] = p
+	return p, nil
 }
 
 // liquidate returns the reason why the loan was left alone, or "".
 func (b *escrowBot) liquidate(ctx context.Context, e client.AtRiskEscrow) (code string, err error) {
 	c := b.Liquidator.Client
-	if until := restUntil(b.refundsOf(ctx, e.ID)); b.now.Before(until) {
+	if until := b.restUntil(ctx, e.ID); b.now.Before(until) {
 		b.resting[e.ID] = until
 		return skipGuardians, nil
 	}
@@ -233,11 +264,17 @@ func (b *escrowBot) refundsOf(ctx context.Context, id string) (times []time.Time
 	return times
 }
 
-func restUntil(refunds []time.Time) time.Time {
+// restUntil returns the end of the rest after a loan's last refund.
+func (b *escrowBot) restUntil(ctx context.Context, id string) time.Time {
+	refunds := b.refundsOf(ctx, id)
 	if len(refunds) == 0 {
 		return time.Time{}
 	}
-	return slices.MaxFunc(refunds, time.Time.Compare).Add(min(firstRest<<min(len(refunds)-1, 8), longestRest))
+	rest := min(firstRest<<min(len(refunds)-1, 8), longestRest)
+	if e, err := b.Liquidator.Client.Escrow(ctx, id); err == nil && e.Height+lastChanceBlocks >= e.Terms.Exit {
+		rest = firstRest
+	}
+	return slices.MaxFunc(refunds, time.Time.Compare).Add(rest)
 }
 
 // skip reports a loan that is left alone, if the reason is new.

@@ -154,7 +154,7 @@ func waitingRows(p *cli.Printer, list []client.Waiting) {
 			what += " (" + x.Peer + ")"
 		}
 		if x.Have != "" {
-			what += ": " + view.Reason(x.Have) // This may be a code.
+			what += ": " + view.ReasonOrText(x.Have)
 		}
 		if x.Need != "" {
 			what += "; needs " + x.Need

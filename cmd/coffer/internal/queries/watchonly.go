@@ -20,7 +20,7 @@ import (
 type found struct {
 	Finds   []client.Find   `json:"finds"`
 	Account *client.Account `json:"account,omitempty"`
-	Loans   []string        `json:"loans,omitempty"` // the IDs of a wallet's open simple loans
+	Loans   []string        `json:"loans,omitempty"` // the IDs of a wallet's open simple and escrow loans
 }
 
 func newShowCmd() *cobra.Command {
@@ -118,10 +118,10 @@ func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
 	view.AssetTable(p, a.Health, pools)
 }
 
-// addLoans adds the open simple loans of a wallet to the results of a search for its address. It
+// addLoans adds the open loans of a wallet to the results of a search for its address. It
 // returns a function that names them on standard error.
 func (f *found) addLoans(ctx context.Context, s *session.Session, c *client.Client, query string) (hint func()) {
-	if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind != "wallet" && x.Kind != "loan" }) {
+	if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind != "wallet" && !session.IsLoan(x) }) {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout/2, session.LoanHintTimeout))
@@ -131,12 +131,15 @@ func (f *found) addLoans(ctx context.Context, s *session.Session, c *client.Clie
 	if len(f.Finds) > 0 {
 		find = f.Finds[0]
 	}
+	onlyLoans := session.IsLoan(find)
 	var open []client.Find
 	for _, l := range loans {
-		find.ID, find.Account = l.ID, l.ID
+		if find.Kind, find.ID, find.Account = "loan", l.ID, l.ID; l.Escrow != nil {
+			find.Kind = "escrow"
+		}
 		f.Loans, open = append(f.Loans, l.ID), append(open, find)
 	}
-	if len(open) > 0 && find.Kind == "loan" { // The wallet has no other account to show.
+	if len(open) > 0 && onlyLoans {
 		f.Finds = open
 	}
 	return func() {

@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -128,7 +127,7 @@ func (s *Session) theirs(ctx context.Context, c *client.Client, wallet *client.W
 	}
 	if len(ids) > 1 {
 		others := slices.DeleteFunc(slices.Clone(ids), func(x string) bool { return x == id })
-		fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this wallet controls several accounts. Using %s. To select another, pass --account %s\n", id, strings.Join(others, " or --account "))
+		s.hint("this wallet controls several accounts. Using %s. To select another, pass --account %s", id, strings.Join(others, " or --account "))
 	}
 	return id, nil
 }
@@ -143,7 +142,7 @@ func (s *Session) AccountNamed(ctx context.Context, c *client.Client, text strin
 	if err == nil && len(f.Finds) == 1 && f.Finds[0].Kind == "wallet" {
 		return f.Finds[0].Account, nil
 	}
-	if err == nil && (len(f.Finds) == 0 || f.Finds[0].Kind == "loan") {
+	if err == nil && (len(f.Finds) == 0 || IsLoan(f.Finds[0])) {
 		if loans, _ := c.LoansOf(ctx, text); len(loans) > 0 {
 			why = ErrOnlyLoans
 		} else if loans, _ := c.EscrowsOf(ctx, text); len(loans) > 0 {
@@ -162,7 +161,7 @@ func (s *Session) HintOthers(ctx context.Context, c *client.Client, wallet *clie
 			continue
 		}
 		if ids, err := c.AccountsOf(ctx, other.ID()); err == nil && len(ids) > 0 {
-			fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: the selected key has no account, but this wallet's %s key controls account %s. Pass --with %s to use that account, or run coffer account link to let both keys control it\n", with, ids[0], with)
+			s.hint("the selected key has no account, but this wallet's %s key controls account %s. Pass --with %s to use that account, or run coffer account link to let both keys control it", with, ids[0], with)
 			return
 		}
 	}

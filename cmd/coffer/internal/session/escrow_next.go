@@ -18,7 +18,7 @@ func (s *Session) EscrowCommand(account, subcommand string) string {
 func (s *Session) claimsOf(a *client.Account) (lines string) {
 	for _, p := range a.Health.Positions {
 		if p.Suspense != nil && !p.Suspense.TooSmall && plainWord.MatchString(p.Pool) {
-			lines += "\nTo get back the suspended " + oneLine(p.Symbol) + ":\n  " + s.LoanCommand(a.ID, "claim "+p.Pool+" --to ADDRESS")
+			lines += "\nTo get back the suspended " + cli.Name(p.Symbol) + ":\n  " + s.LoanCommand(a.ID, "claim "+p.Pool+" --to ADDRESS")
 		}
 	}
 	return lines
@@ -61,11 +61,11 @@ func stepOfWaitingEscrow(e client.Escrow) string {
 	until := e.Until.UTC().Format(time.RFC3339)
 	switch e.Waits {
 	case "INSUFFICIENT_BALANCE":
-		return "The escrow needs " + view.Bitcoin(e.Missing) + " by " + until + ". A transfer shows only once it\nis final. This command tells you where to send it:"
+		return "The escrow needs collateral by " + until + ". A transfer shows only once it\nis final. This command tells you how much to send, and where:"
 	case "NOT_ARRIVED", "":
 		return "Next: wait. The loan is paid out once enough guardians have acknowledged it:"
 	case "MAX_LTV", "HEALTH_FACTOR":
 		return "The price of bitcoin has fallen since you signed. Next: send more to the escrow, or wait.\nIf the loan is not granted by " + until + ", you can release your coins:"
 	}
-	return "The loan cannot be granted yet, because " + oneLine(view.Reason(e.Waits)) + ".\nNext: wait. If it is not granted by " + until + ", you can release your coins:"
+	return "The loan cannot be granted yet, because " + view.Reason(e.Waits) + ".\nNext: wait. If it is not granted by " + until + ", you can release your coins:"
 }

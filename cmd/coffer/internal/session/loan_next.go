@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/pflag"
 )
 
 // This file tells the owner of a simple loan what to do next, with commands that can be pasted.
@@ -31,14 +32,25 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 		if f == nil || !f.Changed {
 			continue
 		}
-		value := f.Value.String()
-		switch {
-		case name == "api" && strings.Contains(value, "@"), name == "bitcoin" && !strings.HasPrefix(value, "@"): // The URL may hold a password.
-			value = "URL"
-		case !plainWord.MatchString(value):
-			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
 		}
-		line += " --" + name + " " + value
+		for _, value := range values {
+			switch {
+			case f.NoOptDefVal != "" && value == f.NoOptDefVal:
+				value = ""
+			case f.NoOptDefVal != "":
+				value = "=" + value
+			case name == "api" && strings.Contains(value, "@"), name == "bitcoin" && !strings.HasPrefix(value, "@"): // The URL may hold a password.
+				value = " URL"
+			case plainWord.MatchString(value):
+				value = " " + value
+			default:
+				value = " '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+			}
+			line += " --" + name + value
+		}
 	}
 	return line
 }

@@ -179,14 +179,14 @@ func (s *Session) Show(v any, text func(p *cli.Printer)) error {
 // Note prints a line on standard output, except with --json.
 func (s *Session) Note(format string, args ...any) {
 	if !s.JSON {
-		fmt.Fprintf(s.Cmd.OutOrStdout(), format+"\n", args...)
+		fmt.Fprintln(s.Cmd.OutOrStdout(), typed.Printable(fmt.Sprintf(format, args...)))
 	}
 }
 
 // Warn prints a line for people on standard error, where it does not disturb scripts.
 func (s *Session) Warn(format string, args ...any) {
 	if !s.JSON {
-		fmt.Fprintf(s.Cmd.ErrOrStderr(), format+"\n", args...)
+		fmt.Fprintln(s.Cmd.ErrOrStderr(), typed.Printable(fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -196,7 +196,7 @@ func (s *Session) WarnOfNewKeys(err error) error {
 	if !errors.Is(err, client.ErrKeysUnconfirmed) {
 		return err
 	}
-	fmt.Fprintln(s.Cmd.ErrOrStderr(), "coffer:", err)
+	s.hint("%v", err)
 	return nil
 }
 

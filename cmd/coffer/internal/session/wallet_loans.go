@@ -24,6 +24,9 @@ const (
 // ErrOnlyLoans is the error for a wallet whose only accounts are those of simple or escrow loans.
 var ErrOnlyLoans = errors.New("this wallet has simple or escrow loans but no other account: pass a loan's ID to --account")
 
+// IsLoan reports whether a search result is a simple or escrow loan of a wallet that has no other account.
+func IsLoan(f client.Find) bool { return f.Kind == "loan" || f.Kind == "escrow" }
+
 // WalletKey is a wallet's address, with its name for --with if it is a key of the wallet file.
 type WalletKey struct{ Address, with string }
 

@@ -15,6 +15,14 @@ import (
 
 // Reason explains a code in a clause, followed by the code itself for searching the manual.
 func Reason(code string) string {
+	if _, known := CodeTexts[ledger.Code(code)]; !known {
+		return cli.Name(code)
+	}
+	return ReasonOrText(code)
+}
+
+// ReasonOrText is Reason for a field that holds either a code or a node's own words.
+func ReasonOrText(code string) string {
 	if text, ok := CodeTexts[ledger.Code(code)]; ok {
 		return text + " (" + code + ")"
 	}
@@ -113,7 +121,7 @@ func ResultRows(p *cli.Printer, code string, logIndex uint64) {
 type Labels map[string]string
 
 // Of returns the label of a value, or the value itself if it has none.
-func (l Labels) Of(value string) string { return cmp.Or(l[value], value) }
+func (l Labels) Of(value string) string { return cmp.Or(l[value], cli.Name(value)) }
 
 // PayoutStates labels the states of a payout.
 var PayoutStates = Labels{

@@ -176,7 +176,7 @@ func QuoteRows(p *cli.Printer, label, result string, q *client.DepositQuote, dec
 		p.Row(label, "nothing more: enough is already on its way")
 	} else {
 		if q.Network != "" {
-			result = "on " + q.Network + " " + result
+			result = "on " + cli.Name(q.Network) + " " + result
 		}
 		p.Row(label, cli.Exact(q.Amount, decimals, symbol)+" "+result)
 		p.Row(indent+"valid until", q.ValidUntil.Format(time.RFC3339))
