@@ -207,3 +207,45 @@ func TestCollectionCannotOutrunADebitDuringTheRecovery(t *testing.T) {
 	l.price(27_500)
 	l.wantCode(l.Ask(w, l.LiquidateEscrow(l.id)), ledger.OK)
 }
+
+// In the lost history the borrower repaid the loan, received a permit and released the coin. After the recovery
+// begins, the members attest the release before the repayment.
+func TestRepaymentOfALostHistoryIsNotReturnedAfterItsRelease(t *testing.T) {
+	l := activeEscrow(t)
+	lost := l.lostHistory()
+	lost.repay(25_100)
+	lost.want("permits of the lost history", lost.permitsIfAsked(), 1)
+
+	l.beginRecovery()
+	l.spend(l.anchor.ID, "release")
+	l.RunFor(600)
+	l.All(ledger.KindInflow, l.InflowTo(l.id, USDTPool, ledger.PurposeRepay, "25100000000"))
+	halt := l.State.OutflowsHalt
+	lift := LiftProposal("", ledger.FlagHalt)
+	lift.Halt = halt
+	l.Carried(lift)
+	l.finishRecovery()
+	l.RunFor(60)
+	l.RefreshFees()
+	l.Settle()
+	l.want("the loan is open", l.Escrow(l.id).Lent(), false)
+	if has := l.lenderHas(); has < 99_900 {
+		t.Errorf("the loan was repaid in full, but the lender has %d of 100,000 USDT, and the borrower can claim %d (halt: %q)",
+			has, inDollars(l.suspended(USDTPool)), halt)
+	}
+}
+
+func TestLoanWhoseCoinALostHistorySpentExpiresAfterTheHalt(t *testing.T) {
+	l := activeEscrow(t)
+	l.beginRecovery()
+	l.spend(l.anchor.ID, "collection")
+	l.RunFor(600)
+	l.wantPhase(ledger.EscrowActive)
+	lift := LiftProposal("", ledger.FlagHalt)
+	lift.Halt = l.State.OutflowsHalt
+	l.Carried(lift)
+	l.finishRecovery()
+	l.RunFor(60)
+	l.wantPhase(ledger.EscrowExpired)
+	l.about("written off", inDollars(l.writtenOff(l.id, USDTPool)), 25_000)
+}

@@ -129,6 +129,9 @@ func (x *Execution) Spent(outpoint, txid string, height uint64) (misused bool) {
 	case e.Phase == Waiting:
 		x.close(e, EndSpent)
 	case e.Phase == Collecting && !e.Collection.spends(outpoint): // The collection can still confirm.
+	case e.Phase == Active && misused && s.standsStill(e): // The repayment that a lost history took may be attested later.
+		e.Spent, e.Look = true, s.Millis
+		s.put(e)
 	case e.Lent() && misused:
 		x.expire(e, EndSpent)
 	case e.Lent():
