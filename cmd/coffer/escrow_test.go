@@ -215,6 +215,7 @@ func TestEscrow05_ALyingNodeShowsNoAddress(t *testing.T) {
 		"duration": func(t *terms, _ *[]byte) { t.Exit++ },
 		"asset":    func(t *terms, _ *[]byte) { t.Asset = "eth" },
 		"amount":   func(t *terms, _ *[]byte) { t.Amount = fixed.New(10_000_000_001) },
+		"decimals": func(t *terms, _ *[]byte) { t.Decimals-- },
 		"refund address": func(t *terms, _ *[]byte) {
 			t.RefundTo = strings.Replace(t.RefundTo, btcPayee, "mipcBbFg9gMiCh81Kj8tqqdgoZub1ZJRfn", 1)
 		},

@@ -27,7 +27,7 @@ func testContract() Contract {
 	master, _ := testKey(1)
 	t := Terms{
 		Cluster: "test/" + strings.Repeat("0", 32), Generation: 1, Account: strings.Repeat("a", 32), Quorum: 2, Opened: 900_000,
-		Exit: 900_000 + MinBlocks + ExitDelay, Asset: "usdt.eth", Amount: fixed.New(25_000e6),
+		Exit: 900_000 + MinBlocks + ExitDelay, Asset: "usdt.eth", Amount: fixed.New(25_000e6), Decimals: 6,
 		RefundTo: "bip122:000000000019d6689c085ae165831e93:" + testAddress, Threshold: 7000, Bonus: 10800, RateLimit: 3000, FeeRate: 200_000,
 	}
 	_, t.Key = testKey(2)

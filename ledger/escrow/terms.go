@@ -50,11 +50,12 @@ type Terms struct {
 	Exit       uint64    `cbor:"8,keyasint" json:"exitHeight"`
 	Asset      string    `cbor:"9,keyasint" json:"asset"`     // the borrowed asset
 	Amount     fixed.Int `cbor:"10,keyasint" json:"amount"`   // base units
-	RefundTo   string    `cbor:"11,keyasint" json:"refundTo"` // CAIP-10, which also names the Bitcoin network
-	Threshold  uint64    `cbor:"12,keyasint" json:"thresholdBps"`
-	Bonus      uint64    `cbor:"13,keyasint" json:"bonusBps"` // includes the repaid amount, so 10800 is 8%
-	RateLimit  uint64    `cbor:"14,keyasint" json:"rateLimitBps"`
-	FeeRate    uint64    `cbor:"15,keyasint" json:"feeRate"` // of a collection, in sat/kvB
+	Decimals   uint8     `cbor:"11,keyasint" json:"decimals"` // of the borrowed asset
+	RefundTo   string    `cbor:"12,keyasint" json:"refundTo"` // CAIP-10, which also names the Bitcoin network
+	Threshold  uint64    `cbor:"13,keyasint" json:"thresholdBps"`
+	Bonus      uint64    `cbor:"14,keyasint" json:"bonusBps"` // includes the repaid amount, so 10800 is 8%
+	RateLimit  uint64    `cbor:"15,keyasint" json:"rateLimitBps"`
+	FeeRate    uint64    `cbor:"16,keyasint" json:"feeRate"` // of a collection, in sat/kvB
 }
 
 // Check returns an error if no escrow can have these terms. The other methods need terms that pass it.
@@ -106,7 +107,7 @@ func (t Terms) refund() address.CAIP10 { return storage.Must(address.SplitCAIP10
 func (t Terms) Hash() [32]byte {
 	return sha256.Sum256(append([]byte("coffer/escrow/1"), storage.Marshal([]any{
 		t.Cluster, t.Generation, t.Account, t.Key, t.Guardians, t.Quorum, t.Opened, t.Exit,
-		t.Asset, t.Amount.String(), t.RefundTo, t.Threshold, t.Bonus, t.RateLimit, t.FeeRate,
+		t.Asset, t.Amount.String(), t.Decimals, t.RefundTo, t.Threshold, t.Bonus, t.RateLimit, t.FeeRate,
 	})...))
 }
 

@@ -5391,6 +5391,11 @@ export interface components {
             /** @description The cluster's identifier as it appears in signed messages. */
             cluster: string;
             /**
+             * Format: int32
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
+             */
+            decimals: number;
+            /**
              * Format: int64
              * @description The Bitcoin height after which the borrower can spend the coins alone. The loan is due 4,320 blocks earlier.
              */

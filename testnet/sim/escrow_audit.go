@@ -91,7 +91,7 @@ func (a *auditor) escrowOpened(o *observed) error {
 	l.contract = must(escrow.New(escrow.Terms{
 		Cluster: s.genesis.ClusterName(), Generation: 1, Account: l.id, Key: xOnly(l.client.key), Guardians: s.genesis.Params.EscrowGuardians, Quorum: escrowQuorum,
 		Opened: tip.Height, Exit: tip.Height + l.request.Blocks + escrow.ExitDelay, Asset: escrowAsset, Amount: fixed.MustParse(l.request.Amount.Units),
-		RefundTo: l.request.RefundTo.String(), Threshold: escrowThreshold, Bonus: escrowBonus, RateLimit: escrowRateBps, FeeRate: chain.MaxRate,
+		Decimals: l.request.Amount.Decimals, RefundTo: l.request.RefundTo.String(), Threshold: escrowThreshold, Bonus: escrowBonus, RateLimit: escrowRateBps, FeeRate: chain.MaxRate,
 	}, s.dealer.public(ledger.Generation{Key: k.ID, Epoch: k.Epoch, Try: k.Try})))
 	l.at = l.contract.Address()
 	a.ownAccount(o.Account)

@@ -70,7 +70,7 @@ func (s *State) Draft(c *address.Command, refused bool) (Escrow, *Rejection) {
 	terms := escrow.Terms{
 		Cluster: s.ClusterName(), Generation: s.Payouts.Custody.KeyGeneration(), Account: id, Key: core.Hash(c.Key).String(),
 		Guardians: p.EscrowGuardians, Quorum: p.EscrowQuorum, Opened: s.tip(), Exit: s.tip() + c.Blocks + escrow.ExitDelay,
-		Asset: c.Pool, Amount: amount, RefundTo: c.RefundTo.String(),
+		Asset: c.Pool, Amount: amount, Decimals: asset.Decimals, RefundTo: c.RefundTo.String(),
 		Threshold: p.EscrowLT, Bonus: p.EscrowBonus, RateLimit: p.EscrowRateBps, FeeRate: chain.MaxRate,
 	}
 	contract, err := escrow.New(terms, s.Payouts.Committee.Keys.At(terms.KeyID()).Pub)

@@ -44,7 +44,7 @@ func testKit(network string, guardians int, opened uint64) Kit {
 	t := escrow.Terms{
 		Cluster: "test/" + strings.Repeat("0", 32), Generation: 1, Account: strings.Repeat("a", 32), Key: PublicKey(borrower),
 		Quorum: uint64(guardians/2 + 1), Opened: opened, Exit: opened + escrow.MinBlocks + escrow.ExitDelay,
-		Asset: "usdt.eth", Amount: fixed.New(20_000_000_000), RefundTo: must(address.BitcoinChain(network)) + ":" + addressOf(network, borrower),
+		Asset: "usdt.eth", Amount: fixed.New(20_000_000_000), Decimals: 6, RefundTo: must(address.BitcoinChain(network)) + ":" + addressOf(network, borrower),
 		Threshold: 7000, Bonus: 10800, RateLimit: 3000, FeeRate: 200_000,
 	}
 	for i := range guardians {

@@ -51,6 +51,7 @@ func Verify(t escrow.Terms, want Expected) (Kit, error) {
 		{"borrower's key", t.Key, hex.EncodeToString(r.Key[:]), signed},
 		{"borrowed asset", t.Asset, r.Pool, signed},
 		{"amount in base units", t.Amount.String(), r.Amount.Units, signed},
+		{"number of decimals of the borrowed asset", t.Decimals, r.Amount.Decimals, signed},
 		{"refund address", t.RefundTo, r.RefundTo.String(), signed},
 		{"duration in blocks", t.Due() - t.Opened, r.Blocks, signed},
 		{"key generation", t.Generation, want.Generation, "the pinned one is"},

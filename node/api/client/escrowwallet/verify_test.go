@@ -21,7 +21,7 @@ func expectedOf(k Kit) Expected {
 	return Expected{
 		Request: address.Command{
 			Action: address.ActionOpenEscrow, Cluster: t.Cluster, Account: [16]byte(must(hex.DecodeString(t.Account))), Key: [32]byte(must(hex.DecodeString(t.Key))),
-			Pool: t.Asset, Amount: address.Amount{Units: t.Amount.String()}, RefundTo: must(address.SplitCAIP10(t.RefundTo)), Blocks: t.Due() - t.Opened,
+			Pool: t.Asset, Amount: address.Amount{Units: t.Amount.String(), Decimals: t.Decimals}, RefundTo: must(address.SplitCAIP10(t.RefundTo)), Blocks: t.Due() - t.Opened,
 		},
 		Generation: 1, MasterKey: k.MasterKey, Height: t.Opened + 3, Guardians: guardians,
 		Quorum: t.Quorum, Threshold: t.Threshold, Bonus: t.Bonus, RateLimit: t.RateLimit, FeeRate: t.FeeRate,
@@ -54,6 +54,7 @@ func TestEscrow05_EveryTermIsVerified(t *testing.T) {
 		{"Exit", "duration", func(t *escrow.Terms) { t.Exit++ }},
 		{"Asset", "asset", func(t *escrow.Terms) { t.Asset = "usdc.eth" }},
 		{"Amount", "amount", func(t *escrow.Terms) { t.Amount = fixed.New(20_000_000_001) }},
+		{"Decimals", "decimals", func(t *escrow.Terms) { t.Decimals-- }},
 		{"RefundTo", "refund", func(t *escrow.Terms) {
 			t.RefundTo = strings.Replace(t.RefundTo, t.RefundAddress(), addressOf(address.Regtest, testKey(99)), 1)
 		}},
