@@ -18,7 +18,7 @@ const own = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
 const stranger = 'bcrt1q0xcqpzrky6eff2g52qdye53xkk9jxkvrl4xfg5'
 const terms = {
   ...{ cluster: pin.cluster, generation: 1, account: id, key: keyOf(1), guardians: [2, 3, 4].map(keyOf).sort(), quorum: 2 },
-  ...{ openedHeight: 500, exitHeight: 9140, asset: 'usdt.eth', amount: '12000000000', refundTo: `${pin.chains.btc}:${own}` },
+  ...{ openedHeight: 500, exitHeight: 9140, asset: 'usdt.eth', amount: '12000000000', decimals: 6, refundTo: `${pin.chains.btc}:${own}` },
   ...{ thresholdBps: 7000, bonusBps: 10_800, rateLimitBps: 3000, feeRate: 200_000 },
 }
 const expected: escrow.Expected = {
@@ -85,6 +85,7 @@ test('escrow 05: a node that changes any term gets no address shown, even with t
     exitHeight: { exitHeight: 9141 },
     asset: { asset: 'usdc.eth' },
     amount: { amount: '12000000001' },
+    decimals: { decimals: 5 },
     refundTo: { refundTo: `${pin.chains.btc}:${stranger}` },
     thresholdBps: { thresholdBps: 1 },
     bonusBps: { bonusBps: 20_000 },

@@ -50,12 +50,15 @@ function refuse(why: string): never {
 }
 
 function compare(c: Coffer, t: Terms, { signed, accepted, height, guardians }: Expected): void {
-  const units = String(toUnits(signed.amount, c.assets[signed.pool]?.decimals ?? refuse(`the asset ${signed.pool} is unknown`)))
+  // The signed message has the amount with these decimals.
+  const decimals = c.assets[signed.pool]?.decimals ?? refuse(`the asset ${signed.pool} is unknown`)
+  const units = String(toUnits(signed.amount, decimals))
   for (const [name, found, agreed] of [
     ['account', t.account, signed.account],
     ["borrower's key", t.key, signed.key],
     ['borrowed asset', t.asset, signed.pool],
     ['amount in base units', t.amount, units],
+    ['number of decimals', t.decimals, decimals],
     ['refund address', t.refundTo, signed.refundTo],
     ['duration in blocks', dueHeight(t) - t.openedHeight, signed.blocks],
     ['quorum of guardians', t.quorum, accepted.quorum],

@@ -24,6 +24,8 @@ export interface Terms {
   asset: string
   /** In base units, unlike other amounts in the SDK, because the address commits to this text. */
   amount: string
+  /** The decimals of the borrowed asset. */
+  decimals: number
   /** The CAIP-10 address that receives the surplus of a liquidation. It also names the Bitcoin network. */
   refundTo: string
   thresholdBps: number
@@ -87,15 +89,17 @@ export function validTerms(untrusted: unknown): Terms {
   need(between(t.openedHeight, 0, maxHeight) && between(t.exitHeight, 0, maxHeight), 'heights')
   need(between(t.exitHeight - exitDelay - t.openedHeight, minBlocks, maxBlocks), 'duration')
   need(matches(t.asset, /^[\w.-]{1,64}$/) && matches(t.amount, /^[1-9]\d{0,38}$/), 'amount')
+  need(between(t.decimals, 0, 255), 'decimals')
   need(between(t.thresholdBps, 1, 10_000) && between(t.bonusBps, 10_000, 20_000) && between(t.rateLimitBps, 0, 100_000), 'risk parameters')
   need(between(t.feeRate, 1, maxFeeRate), 'fee rate')
   need(matches(t.refundTo, /^bip122:[0-9a-f]{32}:\w+$/), 'refund address')
   scriptOf(networkOf(t), t.refundTo)
-  const { cluster, generation, account, key, quorum, openedHeight, exitHeight, asset, amount, refundTo } = t
+  const { cluster, generation, account, key, quorum, openedHeight, exitHeight, asset, amount, decimals, refundTo } = t
   const { thresholdBps, bonusBps, rateLimitBps, feeRate } = t
   // The order of these fields is that of the hash.
   const parties = { cluster, generation, account, key, guardians, quorum }
-  return Object.freeze({ ...parties, openedHeight, exitHeight, asset, amount, refundTo, thresholdBps, bonusBps, rateLimitBps, feeRate })
+  const loan = { openedHeight, exitHeight, asset, amount, decimals }
+  return Object.freeze({ ...parties, ...loan, refundTo, thresholdBps, bonusBps, rateLimitBps, feeRate })
 }
 
 function cbor(value: unknown): Uint8Array {
