@@ -175,6 +175,8 @@ type View struct {
 	// KeepSpendsFrom makes a follower remember the spends from this height on, even if nothing else in the view
 	// asks for them, so that a later view can name their anchors. With 0, it remembers only recent ones.
 	KeepSpendsFrom uint64
+	// MinSats makes a follower skip smaller outputs and their spends (Bitcoin). It must not change for a cursor.
+	MinSats uint64
 }
 
 // KeepsSpendsAt reports whether KeepSpendsFrom covers a height.

@@ -318,6 +318,15 @@ func (c *Chain) Best(ctx context.Context) (uint64, error) {
 	return uint64(header.Height), nil
 }
 
+// BlockTime returns the time in a block's header.
+func (c *Chain) BlockTime(ctx context.Context, hash string) (time.Time, error) {
+	var header struct {
+		Time int64 `json:"time"`
+	}
+	err := c.rpc.call(ctx, &header, "getblockheader", hash, true)
+	return time.Unix(header.Time, 0), err
+}
+
 // HashAt implements follow.Source.
 func (c *Chain) HashAt(ctx context.Context, height uint64) (string, error) {
 	var hash string
@@ -468,7 +477,7 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 				continue
 			}
 			f.Parties = append(f.Parties, follow.Party(program))
-			if !c.ours.has(program) {
+			if !c.ours.has(program) || w.Skips(uint64(o.Value)) {
 				continue
 			}
 			script := o.PkScript

@@ -47,6 +47,8 @@ type audit struct {
 	Trusted  *ledger.Epoch `json:"trusted,omitempty"`
 	Accepted time.Time     `json:"accepted,omitzero"` // when Accept last ran
 
+	Recovery seenRecovery `json:"recovery,omitzero"` // the last disaster recovery
+
 	HadLog   bool      `json:"hadLog,omitempty"` // a log page was replayed at some time
 	LastLook time.Time `json:"lastLook,omitzero"`
 	Away     bool      `json:"away,omitempty"`    // the guardian was not running, and has not caught up since

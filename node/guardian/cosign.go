@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 
@@ -65,8 +66,11 @@ func (r *EscrowReport) alarm() string {
 
 // cosigner is the state of a guardian that serves escrows.
 type cosigner struct {
-	key      string
-	follower escrowFollower
+	key           string
+	follower      escrowFollower
+	best          string    // the hash of the best Bitcoin block
+	bestSince     time.Time // the earlier of that block's time and when this process first saw it
+	steadyRegtest bool      // false except in tests: a regtest chain can stall like any other
 }
 
 // cosignedRecord is what an escrow guardian must never forget.
@@ -74,14 +78,9 @@ type cosignedRecord struct {
 	// Anchors holds the first input of the signed collections, by escrow address. All collections with the same
 	// anchor conflict, so only one of them can confirm.
 	Anchors map[string]string `json:"anchors"`
-	// Assets holds the meaning of each borrowed asset's ID. The terms have only the ID, and members who later
-	// changed the decimals or the price could make any loan look unhealthy.
-	Assets map[string]borrowedAsset `json:"assets"`
-}
-
-type borrowedAsset struct {
-	Symbol   string `json:"symbol"` // under which venues quote it
-	Decimals uint8  `json:"decimals"`
+	// Counted holds the largest anchor that the ledger has counted, by escrow address. Members could otherwise push
+	// one of eight coins out of the collateral by making a small coin the anchor.
+	Counted map[string]escrow.Coin `json:"counted"`
 }
 
 // EnableCosigning makes this guardian serve the escrow loans that name its key. Every later look acknowledges those
@@ -122,30 +121,31 @@ func (g *Guardian) answerEscrows(ctx context.Context, v *ledger.State, r *Escrow
 			asking = append(asking, e)
 		}
 	}
-	if r.Followed = len(served); !g.upToDate() {
-		if len(served) > 0 { // An old state may ask for a collection whose liquidator has been refunded.
-			err = fmt.Errorf("this guardian's copy of the ledger is more than %s old", upToDateWithin)
+	// An old state may ask for a collection whose liquidator has been refunded, and a future date would hide its age.
+	if r.Followed = len(served); g.now().Sub(ledgerTime(v)).Abs() > upToDateWithin {
+		if len(served) > 0 {
+			err = fmt.Errorf("this guardian's copy of the ledger is more than %s behind or ahead of its clock", upToDateWithin)
 		}
 		return nil, err
 	}
-	record := cosignedRecord{Anchors: map[string]string{}, Assets: map[string]borrowedAsset{}}
+	record := cosignedRecord{Anchors: map[string]string{}, Counted: map[string]escrow.Coin{}}
 	if err := readJSON(g.at(cosignedFile), &record); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if record.pinAssets(v, served) {
-		if err := writeJSON(g.at(cosignedFile), record); err != nil {
-			return nil, err
-		}
-	}
 	seen, err := g.followEscrows(ctx, v, served)
+	if err == nil && record.noteAnchors(served, seen) {
+		err = writeJSON(g.at(cosignedFile), record)
+	}
 	if err != nil || len(asking) == 0 {
 		return nil, err
 	}
 	// Collections come first, because they have a deadline.
 	slices.SortStableFunc(asking, func(a, b ledger.Escrow) int { return cmp.Compare(b.Phase, a.Phase) })
 	symbols := []string{bitcoinSymbol}
-	for _, a := range record.Assets {
-		symbols = append(symbols, a.Symbol)
+	for _, e := range asking {
+		if symbol, ok := stablecoinSymbol(v, e.Contract.Terms.Asset); ok {
+			symbols = append(symbols, symbol)
+		}
 	}
 	quoted := g.quoteAll(ctx, symbols)
 	for _, e := range asking {
@@ -172,18 +172,28 @@ func (g *Guardian) answerEscrows(ctx context.Context, v *ledger.State, r *Escrow
 	return signed, nil
 }
 
-// pinAssets records the borrowed assets that are new, and reports whether there were any. The genesis decides if it
-// lists the asset, because the guardian has its hash.
-func (r cosignedRecord) pinAssets(v *ledger.State, served []ledger.Escrow) (changed bool) {
-	listed := slices.Concat(v.Genesis.Assets, v.Assets)
+// noteAnchors records the ledger's anchors that the guardian's own node shows, and reports whether any was new. A
+// larger anchor replaces a smaller one, because the members may show the small one first.
+func (r cosignedRecord) noteAnchors(served []ledger.Escrow, seen escrowCoins) (changed bool) {
 	for _, e := range served {
-		id := e.Contract.Terms.Asset
-		i := slices.IndexFunc(listed, func(a ledger.AssetParam) bool { return a.ID == id })
-		if _, pinned := r.Assets[id]; !pinned && i >= 0 && listed[i].Stable {
-			r.Assets[id], changed = borrowedAsset{listed[i].PriceSymbol(), listed[i].Decimals}, true
+		for _, o := range seen.at[e.Address] {
+			if len(e.Counted) > 0 && o.Coin == e.Counted[0] && o.Final && o.Sats > r.Counted[e.Address].Sats {
+				r.Counted[e.Address], changed = o.Coin, true
+			}
 		}
 	}
 	return changed
+}
+
+// stablecoinSymbol returns the symbol under which venues quote a stablecoin. The genesis decides if it lists the
+// asset, because the guardian has its hash. Otherwise the members do, so package cosign limits the price.
+func stablecoinSymbol(v *ledger.State, id string) (symbol string, ok bool) {
+	for _, a := range slices.Concat(v.Genesis.Assets, v.Assets) {
+		if a.ID == id {
+			return a.PriceSymbol(), a.Stable
+		}
+	}
+	return "", false
 }
 
 // knowledgeOf gathers what the guardian itself knows about an escrow. An acknowledgment needs the prices too,
@@ -192,20 +202,20 @@ func (g *Guardian) knowledgeOf(v *ledger.State, e ledger.Escrow, r cosignedRecor
 	if k.Contract, err = contractOf(v, e.Contract.Terms); err != nil {
 		return k, err
 	}
-	asset, ok := r.Assets[e.Contract.Terms.Asset]
+	stablecoin, ok := stablecoinSymbol(v, e.Contract.Terms.Asset)
 	if !ok {
 		return k, fmt.Errorf("the borrowed asset %.40q is not a listed stablecoin", e.Contract.Terms.Asset)
 	}
-	for _, symbol := range []string{bitcoinSymbol, asset.Symbol} {
+	for _, symbol := range []string{bitcoinSymbol, stablecoin} {
 		if answered, listing := len(quoted[symbol]), g.venuesListing(symbol); 2*answered <= listing {
 			return k, fmt.Errorf("this guardian has no price of %s: %d of its %d venues that list it have answered, and more than half must", symbol, answered, listing)
 		}
 	}
 	// Of two middle prices, the one that favors the borrower counts.
-	bitcoin, borrowed := quoted[bitcoinSymbol], quoted[asset.Symbol]
-	k.Prices = escrow.Prices{Bitcoin: bitcoin[len(bitcoin)/2], Asset: borrowed[(len(borrowed)-1)/2], Decimals: asset.Decimals}
+	bitcoin, borrowed := quoted[bitcoinSymbol], quoted[stablecoin]
+	k.BitcoinPrice, k.AssetPrice = bitcoin[len(bitcoin)/2], borrowed[(len(borrowed)-1)/2]
 	at := k.Contract.Address()
-	k.Outputs, k.Height, k.Anchor = seen.at[at], seen.height, r.Anchors[at]
+	k.Outputs, k.Height, k.Anchor, k.CountedAnchor = seen.at[at], seen.height, r.Anchors[at], r.Counted[at]
 	_, err = os.Stat(g.at(theftFile))
 	k.Theft = !errors.Is(err, fs.ErrNotExist)
 	return k, nil

@@ -8,10 +8,12 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/bitcoin"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/node/guardian/internal/cosign"
 )
@@ -19,12 +21,17 @@ import (
 // escrowsFile only saves time. Without it, the guardian reads Bitcoin again from the opening of its oldest escrow.
 const escrowsFile = "escrows.json"
 
+// stalledAfter is the age of the best block from which the guardian assumes that its node misses blocks. With one
+// block in ten minutes, a gap of this length has a probability of e⁻¹⁸.
+const stalledAfter = 3 * time.Hour
+
 // escrowFollower is the Bitcoin adapter of an escrow guardian. That of the look follows the ledger's addresses and
 // forgets what the ledger has settled, so the members could influence what it shows.
 type escrowFollower struct {
-	chain  chains.Chain
+	chain  *bitcoin.Chain
 	start  uint64
-	cursor chains.Cursor // If the stored one differs, the adapter may know other addresses under the same numbers.
+	cursor chains.Cursor   // If the stored one differs, the adapter may know other addresses under the same numbers.
+	stale  map[string]bool // the spent coins of escrows that had ended at the last complete reading
 }
 
 // escrowScan is the progress of an escrowFollower. It implements chains.Watched.
@@ -105,17 +112,20 @@ func (g *Guardian) followEscrows(ctx context.Context, v *ledger.State, served []
 	i := slices.IndexFunc(listed, func(p ledger.ChainParam) bool { return p.Name == ledger.Bitcoin }) // contractOf has found it.
 	p := listed[i]
 	if p.Start = scan.Start; follower.chain == nil || follower.start != p.Start || !slices.Equal(follower.cursor, from) {
-		chain, ok := g.injected[ledger.Bitcoin]
-		if !ok {
-			var err error
-			if chain, err = bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie}); err != nil {
-				return escrowCoins{}, err
-			}
+		chain, err := bitcoin.New(bitcoin.Config{Chain: p, URL: g.Bitcoin, Cookie: g.Cookie})
+		if err != nil {
+			return escrowCoins{}, err
 		}
 		*follower = escrowFollower{chain: chain, start: p.Start}
 	}
-	// Nothing is reported as counted and every coin is of interest, so the follower forgets no spend.
-	seen, cursor, err := readToTip(ctx, follower.chain, ledger.Bitcoin, chains.View{Watched: scan, Coin: func(string) bool { return true }}, from)
+	// Nothing is reported as counted, so the follower keeps every coin of a served escrow and its spend. It finds the
+	// spends of an added escrow before their coins, so none is stale until that escrow has been read.
+	stale := follower.stale
+	if follower.stale = nil; !maps.Equal(known, scan.Escrows) {
+		stale = nil
+	}
+	view := chains.View{Watched: scan, MinSats: escrow.MinCoin, Coin: func(coin string) bool { return !stale[coin] }}
+	seen, cursor, err := readToTip(ctx, follower.chain, ledger.Bitcoin, view, from)
 	if scan.Cursor, follower.cursor = cursor, cursor; !slices.Equal(cursor, from) || !maps.Equal(known, scan.Escrows) {
 		err = errors.Join(err, writeJSON(g.at(escrowsFile), scan))
 	}
@@ -125,7 +135,30 @@ func (g *Guardian) followEscrows(ctx context.Context, v *ledger.State, served []
 	case seen.Forked:
 		return escrowCoins{}, errors.New("the Bitcoin chain has recently reorganized beyond finality")
 	}
-	return escrowCoinsIn(seen, p.Final), nil
+	follower.stale = staleSpends(seen)
+	return escrowCoinsIn(seen, p.Final), g.checkBestBlock(ctx, v, seen.Head.Hash)
+}
+
+// checkBestBlock returns an error if the guardian's Bitcoin node has stalled, because it may then miss a top-up. A
+// regtest network mines on demand, so the age of its blocks means nothing.
+func (g *Guardian) checkBestBlock(ctx context.Context, v *ledger.State, hash string) error {
+	c := g.cosigner
+	if network, err := bitcoinNetwork(v); err != nil || network == address.Regtest && !c.steadyRegtest {
+		return err
+	}
+	if hash != c.best {
+		mined, err := c.follower.chain.BlockTime(ctx, hash)
+		if err != nil {
+			return fmt.Errorf("read the time of the best Bitcoin block: %w", err)
+		}
+		if c.best, c.bestSince = hash, g.now(); mined.Before(c.bestSince) { // A block's time can be two hours ahead.
+			c.bestSince = mined
+		}
+	}
+	if g.now().Sub(c.bestSince) > stalledAfter {
+		return fmt.Errorf("this guardian's Bitcoin node has had no new block since %s", c.bestSince.UTC().Format(time.RFC3339))
+	}
+	return nil
 }
 
 func escrowCoinsIn(o chains.Observations, final uint64) escrowCoins {

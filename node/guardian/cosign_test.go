@@ -162,6 +162,8 @@ func TestARefusalEndsWithItsCause(t *testing.T) {
 
 	g.clock = func() time.Time { return c.now().Add(ledger.CosignMillis * time.Millisecond) }
 	c.declines(g, "copy of the ledger is more than")
+	g.clock = func() time.Time { return c.now().Add(-ledger.CosignMillis * time.Millisecond) }
+	c.declines(g, "ahead of its clock")
 	g.clock = c.now
 
 	// Neither a node that drops what it accepts nor a dispute holds up the collection.
@@ -188,22 +190,6 @@ func TestOneVenueOfTwoIsNoPrice(t *testing.T) {
 	g.Venues, g.sources = nil, nil
 	if err := g.EnableCosigning(); err == nil || !strings.Contains(err.Error(), "--venues") {
 		t.Errorf("co-signing without venues: %v", err)
-	}
-}
-
-func TestTheMembersCannotRedefineTheBorrowedAsset(t *testing.T) {
-	served := []ledger.Escrow{{Contract: escrow.Contract{Terms: escrow.Terms{Asset: usdt}}}}
-	honest := []ledger.AssetParam{{ID: usdt, Symbol: "USDT", Decimals: 6, Stable: true}}
-	forged := &ledger.State{}
-	forged.Assets = []ledger.AssetParam{{ID: usdt, Symbol: "USDT", PricedAs: "ETH", Decimals: 2, Stable: true}}
-	listedLater, inGenesis := &ledger.State{}, &ledger.State{}
-	listedLater.Assets, inGenesis.Assets, inGenesis.Genesis.Assets = honest, forged.Assets, honest
-	for _, first := range []*ledger.State{listedLater, inGenesis} {
-		r := cosignedRecord{Assets: map[string]borrowedAsset{}}
-		r.pinAssets(first, served)
-		if r.pinAssets(forged, served); r.Assets[usdt] != (borrowedAsset{"USDT", 6}) {
-			t.Errorf("the guardian uses %+v", r.Assets[usdt])
-		}
 	}
 }
 

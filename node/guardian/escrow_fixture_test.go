@@ -41,7 +41,7 @@ type escrowCluster struct {
 	opened           uint64
 }
 
-func newEscrowCluster(t *testing.T) *escrowCluster {
+func newEscrowCluster(t *testing.T, change ...func(*ledger.Genesis)) *escrowCluster {
 	t.Helper()
 	c := &escrowCluster{chain: newScriptChain(), borrower: plantest.WalletOf(t, plantest.HolderSeed)}
 	var dirs, keys []string
@@ -58,6 +58,9 @@ func newEscrowCluster(t *testing.T) *escrowCluster {
 		p.EscrowGuardians, p.EscrowQuorum, p.EscrowDebtCap, p.EscrowMaxLoan = slices.Sorted(slices.Values(keys)), 2, 90_000, 50_000
 		p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps = 6_000, 7_000, 10_800, 3_000
 		p.LowerSeconds = 60 // the delay of a vote for other guardians
+		for _, f := range change {
+			f(g)
+		}
 	})
 	node, api := httptest.NewServer(c.chain), httptest.NewServer(c.withSignatures(c.handler()))
 	t.Cleanup(node.Close)
@@ -149,13 +152,18 @@ func (c *escrowCluster) wantPhase(phase ledger.EscrowPhase) {
 // open asks for 25,000 USDT against one bitcoin.
 func (c *escrowCluster) open() {
 	c.t.Helper()
+	c.openIn(usdt)
+}
+
+func (c *escrowCluster) openIn(asset string) {
+	c.t.Helper()
 	g, cluster := c.State.Grammar(), c.State.ClusterName()
 	payee, err := address.ParseCAIP10(plantest.EVMCAIP2 + ":" + plantest.Payee)
 	c.ok(err)
 	id := address.EscrowID(cluster, c.borrower.ID, c.opened)
 	text := g.Render(&address.Command{
-		Action: address.ActionOpenEscrow, Collateral: g.Amount("btc", oneBitcoin), Amount: g.Amount(usdt, "25000000000"), Pool: usdt,
-		To: payee, MaxFee: g.Amount(usdt, "10000000"), RefundTo: c.borrower.ID, Key: [32]byte(schnorr.SerializePubKey(c.borrower.Key.PubKey())),
+		Action: address.ActionOpenEscrow, Collateral: g.Amount("btc", oneBitcoin), Amount: g.Amount(asset, "25000000000"), Pool: asset,
+		To: payee, MaxFee: g.Amount(asset, "10000000"), RefundTo: c.borrower.ID, Key: [32]byte(schnorr.SerializePubKey(c.borrower.Key.PubKey())),
 		Blocks: escrow.MinBlocks, Account: id, Signer: c.borrower.ID, Cluster: cluster, Nonce: c.opened, Expires: int64(c.State.Time() + 300),
 	})
 	sig, err := address.SignBIP322Simple(c.borrower.Key, address.Regtest, c.borrower.ID.Address, []byte(text))
@@ -230,12 +238,12 @@ func (c *escrowCluster) prices(attested, market uint64) {
 // liquidate has the lender liquidate the loan as soon as the ledger allows it. The watchers look meanwhile.
 func (c *escrowCluster) liquidate(watchers ...*Guardian) {
 	c.t.Helper()
-	g, code := c.State.Grammar(), ledger.OK
+	g, code, asset := c.State.Grammar(), ledger.OK, c.escrow().Contract.Terms.Asset
 	id, err := hex.DecodeString(c.id)
 	c.ok(err)
 	for range 30 {
 		if code = c.Run(c.Intent(c.lender, address.Command{
-			Action: address.ActionLiquidate, Amount: g.MaxAmount(usdt), Pool: usdt, CollateralPool: "btc", Borrower: [16]byte(id),
+			Action: address.ActionLiquidate, Amount: g.MaxAmount(asset), Pool: asset, CollateralPool: "btc", Borrower: [16]byte(id),
 			AutoWithdrawTo: c.lender.ID, MaxFee: g.Amount("btc", "0"),
 		})); code == ledger.OK {
 			c.Tick(1000)

@@ -25,13 +25,10 @@ func (s *survey) escrowsByCoin() map[string]ledger.AccountID {
 // payouts, applied whether or not the members attest the spend: the coin was collateral of an open loan, the exit
 // was not possible yet, and the transaction is not the loan's collection.
 //
-// The ledger expires a loan when it learns of such a spend. The loss therefore stays until the snapshot has that expiry.
+// The ledger expires a loan when it learns of such a spend. The loss therefore stays until the snapshot has that spend.
 func (s *survey) robsEscrow(id ledger.AccountID, p chains.SeenSpend) bool {
 	before, _ := s.books.Escrows.Get(id)
-	e, ok := s.state.Escrows.Get(id)
-	if !ok {
-		e = before
-	}
+	e := s.escrow(id)
 	switch {
 	case !s.books.Counted(p.Anchor) && !s.state.Counted(p.Anchor), p.Height > e.Contract.Terms.Exit:
 		return false
@@ -39,4 +36,32 @@ func (s *survey) robsEscrow(id ledger.AccountID, p chains.SeenSpend) bool {
 		return p.TxID != e.Collection.TxID
 	}
 	return e.Lent() || e.Phase == ledger.EscrowExpired && before.Phase != ledger.EscrowExpired
+}
+
+// escrow returns the newest record of an escrow.
+func (s *survey) escrow(id ledger.AccountID) ledger.Escrow {
+	e, ok := s.state.Escrows.Get(id)
+	if !ok {
+		e, _ = s.books.Escrows.Get(id)
+	}
+	return e
+}
+
+// seenRecovery is a disaster recovery. The ledger forgets one after a month, but a permit or a collection of the
+// lost history never expires, because a recovery cannot spend an escrow's coins as it spends those of the pools.
+type seenRecovery struct {
+	Epoch   uint64 `json:"epoch"`
+	Bitcoin uint64 `json:"bitcoin"` // the attested height when the guardian first saw the recovery
+}
+
+func (r *seenRecovery) note(v *ledger.State) {
+	if h := v.LostHistory; h != nil && h.Epoch != r.Epoch {
+		tip, _ := v.Tips.Get(ledger.Bitcoin)
+		*r = seenRecovery{h.Epoch, tip.Height}
+	}
+}
+
+// predatesRecovery reports whether a lost history may have signed for an escrow.
+func (s *survey) predatesRecovery(id ledger.AccountID) bool {
+	return s.recovery.Epoch != 0 && s.escrow(id).Contract.Terms.Opened <= s.recovery.Bitcoin
 }

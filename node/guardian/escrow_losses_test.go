@@ -258,3 +258,59 @@ func TestALiquidatorIsCompensatedOnlyForACollectionThatFails(t *testing.T) {
 		})
 	}
 }
+
+// A permit or a collection of a lost history stays valid after the recovery, because the recovery cannot spend an
+// escrow's coins as it spends those of the pools.
+func TestEscrow15_ASpendThatALostHistoryMayHaveSignedIsUnproven(t *testing.T) {
+	for name, openedBefore := range map[string]bool{"opened before the recovery": true, "opened after it": false} {
+		t.Run(name, func(t *testing.T) {
+			c := newEscrowCluster(t)
+			g := c.watcher()
+			seeRecovery := func() {
+				recovered := c.State.Frozen()
+				recovered.LostHistory = &ledger.LostHistory{Epoch: 2, Ended: c.State.Millis}
+				_, err := g.inspect(t.Context(), recovered, "")
+				c.ok(err)
+			}
+			if !openedBefore {
+				seeRecovery()
+				c.minute()
+			}
+			coin := c.lend()
+			if openedBefore {
+				seeRecovery()
+			}
+			c.advances(g) // The ledger has forgotten the recovery.
+			g = c.reopen(g)
+			c.sweep(escrow.Release, coin)
+			c.chain.mine(6)
+			r := c.look(g)
+			if !strings.Contains(r.Alarm, coin.Outpoint) || openedBefore != (r.Theft == nil) || openedBefore != strings.Contains(r.Alarm, "disaster recovery") {
+				t.Errorf("the report is %+v", r)
+			}
+		})
+	}
+}
+
+// A loan can outlast an unplanned spend, while its collection can still confirm or while a recovery holds it still.
+func TestAnAcceptedSpendOfAnOpenLoanIsNoLongerALoss(t *testing.T) {
+	c := newEscrowCluster(t)
+	c.lend()
+	g := c.watcher()
+	c.prices(33_000, 33_000)
+	c.liquidate(g)
+	c.cosign()
+	late := c.fund(1_000_000)
+	c.quietly(g, 2)
+	c.sweep(escrow.Release, late)
+	c.minutes(2)
+	c.wantPhase(ledger.EscrowCollecting)
+	if r := c.look(g); r.Theft == nil {
+		t.Fatalf("no theft: %+v", r)
+	}
+	c.ok(g.Accept(t.Context(), c.State.Root))
+	c.minute()
+	if r := c.look(g); r.Theft != nil {
+		t.Fatalf("the evidence stays: %+v", r)
+	}
+}

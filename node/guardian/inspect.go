@@ -71,6 +71,7 @@ func (g *Guardian) inspect(ctx context.Context, v *ledger.State, excuse string) 
 	if err != nil {
 		return finding{}, err
 	}
+	g.audit.Recovery.note(v)
 	evidence, _ := g.Theft() // reviewEvidence reports a file that cannot be read.
 	surveys, err := g.surveyChains(ctx, books, full, record.suspectedCoins(books, v, evidence), record.established())
 	if err != nil {
@@ -117,7 +118,7 @@ func (g *Guardian) surveyChains(ctx context.Context, books *ledger.State, v full
 		s := &survey{
 			chain: p.Name, adapter: adapter, cursorFile: g.at(cursorFileOf(p.Name)),
 			books: books, state: v.State, suspected: suspected, established: established,
-			lacksBatches: !v.complete, stale: staleSpends(g.observed[p.Name]),
+			lacksBatches: !v.complete, stale: staleSpends(g.observed[p.Name]), recovery: g.audit.Recovery,
 		}
 		surveys = append(surveys, s)
 		if err != nil {

@@ -28,6 +28,9 @@ const (
 	tenEther   = "10000000000000000000"
 )
 
+// listedLater is a token that exists on the chain, but not in the genesis.
+var listedLater = ledger.AssetParam{ID: "usdc.eth", Chain: ledger.Ethereum, Token: "0x1111111111111111111111111111111111111111"}
+
 // servedCluster is a real ledger on two chains in memory, whose members attest what they see. An
 // HTTP server offers its log, its snapshots and the market's prices.
 type servedCluster struct {
@@ -75,7 +78,7 @@ func newServedCluster(t *testing.T, change ...func(*ledger.Genesis)) *servedClus
 	c.dropLog()
 	for _, p := range c.State.Chains {
 		c.chains[p.Name] = chaintest.NewFake(chaintest.FakeConfig{
-			Chain: p, Assets: c.State.Assets, Lag: 2, Verify: func(chains.ToSign, chains.Signature) bool { return true },
+			Chain: p, Assets: append([]ledger.AssetParam{listedLater}, c.State.Assets...), Lag: 2, Verify: func(chains.ToSign, chains.Signature) bool { return true },
 		})
 		c.chains[p.Name].Mine(200)
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/btcsuite/btcd/blockchain"
 	"github.com/btcsuite/btcd/btcutil"
@@ -23,6 +24,7 @@ import (
 // scriptChain is a Bitcoin node for tests of orders. It mines valid regtest blocks, and confirms a
 // transaction at once if btcd's script engine accepts its witnesses.
 type scriptChain struct {
+	time    atomic.Int64 // that it reports for every block, in Unix seconds
 	mu      sync.Mutex
 	blocks  []*wire.MsgBlock
 	heights map[string]int
@@ -179,7 +181,7 @@ func (c *scriptChain) answer(method string, params []any) (any, error) {
 	case "getbestblockhash":
 		return c.blocks[len(c.blocks)-1].BlockHash().String(), nil
 	case "getblockheader":
-		return map[string]int{"height": c.heights[params[0].(string)]}, nil
+		return map[string]int{"height": c.heights[params[0].(string)], "time": int(c.time.Load())}, nil
 	case "getblockhash":
 		if height := int(params[0].(float64)); height < len(c.blocks) {
 			return c.blocks[height].BlockHash().String(), nil

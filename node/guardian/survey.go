@@ -64,6 +64,7 @@ type survey struct {
 	// lacksBatches means that some of the segments since the snapshot are missing.
 	lacksBatches bool
 	stale        map[string]bool // see staleSpends
+	recovery     seenRecovery
 
 	read     bool // the chain was read to its tip, and seen is valid
 	seen     chains.Observations
@@ -356,12 +357,13 @@ func (s *survey) findSpends(view chains.View) {
 	if len(foreign) == 0 {
 		return
 	}
-	isLoss := s.nonceIsLoss(view)
+	isLoss, lostHistory := s.nonceIsLoss(view), map[string]bool{}
 	if s.chain == ledger.Bitcoin {
 		pooled, escrows := s.pooled(), s.escrowsByCoin()
 		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool {
 			// An earlier suspicion does not count here: a release looks like a theft until the log shows the repayment.
 			if id, ok := escrows[p.Anchor]; ok && !pooled(p.Anchor) {
+				lostHistory[p.Anchor] = s.predatesRecovery(id)
 				return !s.robsEscrow(id, p)
 			}
 			return !pooled(p.Anchor) && !s.suspected[p.Anchor]
@@ -377,6 +379,8 @@ func (s *survey) findSpends(view chains.View) {
 		switch sender := senderOf(p.Anchor); {
 		case !p.Final:
 			found.inconclusive = "the transaction is not final"
+		case lostHistory[p.Anchor]:
+			found.inconclusive = "the escrow predates a disaster recovery, and the abandoned history may have released or collected it"
 		case s.lacksBatches && s.state.RetiredAt(s.chain, sender): // The view asks for its nonces since the snapshot.
 			found.inconclusive = "its batch may be in a part of the archive that this guardian lacks"
 		}

@@ -215,6 +215,9 @@ func (w Want) Resource(name string) bool {
 // Coin reports whether the picture has an output as one at a script of ours.
 func (w Want) Coin(txid [32]byte, output uint32) bool { return w.state.Coins.has(txid, output) }
 
+// Skips reports whether an output is too small to be followed.
+func (w Want) Skips(sats uint64) bool { return sats < w.view.MinSats }
+
 // Limits bound one step.
 type Limits struct {
 	Start uint64 // first height of interest

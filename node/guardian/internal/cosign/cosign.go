@@ -18,6 +18,10 @@ import (
 // the guardian's check, and the members use other venues.
 const priceSlackBps = 300
 
+// maxAssetPrice is 1.02 USD, the most at which the guardian values a stablecoin. The members name the symbol of one
+// that a vote lists, and could otherwise have a debt valued at the price of ether.
+const maxAssetPrice = 102_000_000
+
 // Output is a coin that the guardian's own Bitcoin node shows at an escrow's address.
 type Output struct {
 	escrow.Coin
@@ -30,9 +34,12 @@ type Knowledge struct {
 	Contract escrow.Contract // derived from the terms
 	Outputs  []Output        // all that have ever arrived at the contract's address
 	Height   uint64          // of the best block
-	Prices   escrow.Prices   // needed only for a collection
 	Theft    bool            // the guardian holds evidence of a theft
 	Anchor   string          // of the collections that it has signed for this address, or ""
+
+	// These are needed only for a collection.
+	BitcoinPrice, AssetPrice fixed.Int   // in USD · 10⁸ per whole coin
+	CountedAnchor            escrow.Coin // the largest anchor that the guardian has seen the ledger count
 }
 
 // Approval is what a guardian may sign.
@@ -72,9 +79,9 @@ func Decide(e ledger.Escrow, k Knowledge) (Approval, error) {
 	return k.collection(*e.Collection)
 }
 
-// counted checks the coins that the ledger counts, and returns those that the guardian counts with the same anchor.
-// Further coins are no reason to refuse, or anybody could prevent a collection by sending one. They only add to
-// the collateral.
+// counted checks the coins that the ledger counts, and returns those that the guardian counts. Further coins are no
+// reason to refuse, or anybody could prevent a collection by sending one. They only add to the collateral. Neither
+// is another anchor, which can follow a fork or a disaster recovery, but it never lowers the collateral.
 func (k Knowledge) counted(claimed []escrow.Coin) ([]escrow.Coin, error) {
 	t := k.Contract.Terms
 	var final []escrow.Coin
@@ -95,7 +102,11 @@ func (k Knowledge) counted(claimed []escrow.Coin) ([]escrow.Coin, error) {
 			return nil, fmt.Errorf("this guardian's Bitcoin node does not show %.80q as a final coin of %d sat in the escrow", coin.Outpoint, coin.Sats)
 		}
 	}
-	return t.Counted(claimed[0], final), nil
+	own := t.Counted(claimed[0], final)
+	if earlier := t.Counted(k.CountedAnchor, final); slices.Contains(final, k.CountedAnchor) && t.Collateral(earlier) > t.Collateral(own) {
+		return earlier, nil
+	}
+	return own, nil
 }
 
 func (k Knowledge) collection(c ledger.Collection) (Approval, error) {
@@ -106,12 +117,12 @@ func (k Knowledge) collection(c ledger.Collection) (Approval, error) {
 	if err != nil {
 		return Approval{}, err
 	}
-	anchor := own[0].Outpoint
+	anchor := c.Coins[0].Outpoint
 	if k.Anchor != "" && k.Anchor != anchor {
 		return Approval{}, fmt.Errorf("its anchor is %s, but this guardian has signed a collection with the anchor %s", anchor, k.Anchor)
 	}
-	prices := k.Prices
-	if prices.Bitcoin, err = fixed.MulDivFloor(prices.Bitcoin, fixed.New(10_000-priceSlackBps), fixed.Bps); err != nil {
+	prices := escrow.Prices{Asset: k.AssetPrice.Min(fixed.New(maxAssetPrice)), Decimals: k.Contract.Terms.Decimals}
+	if prices.Bitcoin, err = fixed.MulDivFloor(k.BitcoinPrice, fixed.New(10_000-priceSlackBps), fixed.Bps); err != nil {
 		return Approval{}, fmt.Errorf("lower the price of bitcoin: %w", err)
 	}
 	allowed, err := k.Contract.Terms.Seize(own, c.Debt, k.Height, prices)

@@ -46,7 +46,7 @@ func usd(dollars uint64) escrow.Prices {
 
 var contract = must(escrow.New(escrow.Terms{
 	Cluster: "coffer-test/" + strings.Repeat("0", 32), Generation: 1, Account: strings.Repeat("a", 32), Key: xOnly(1), Guardians: []string{xOnly(2)}, Quorum: 1,
-	Opened: opened, Exit: opened + escrow.MinBlocks + escrow.ExitDelay, Asset: "usdt.eth", Amount: fixed.New(25_000_000_000),
+	Opened: opened, Exit: opened + escrow.MinBlocks + escrow.ExitDelay, Asset: "usdt.eth", Amount: fixed.New(25_000_000_000), Decimals: 6,
 	RefundTo: "bip122:0f9188f13cb7b2c71f2a335e3a4fc328:" + addressOf(3), Threshold: 7_000, Bonus: 10_800, RateLimit: 3_000, FeeRate: 200_000,
 }, keyOf(4).SerializeCompressed()))
 
@@ -58,11 +58,14 @@ type scene struct {
 }
 
 func newScene() *scene {
-	s := &scene{Knowledge: Knowledge{Contract: contract, Height: opened + 100, Prices: usd(33_000)}, address: contract.Address()}
+	s := &scene{Knowledge: Knowledge{Contract: contract, Height: opened + 100}, address: contract.Address()}
+	s.quote(usd(33_000))
 	s.Collection = ledger.Collection{Coins: []escrow.Coin{s.send(bitcoin).Coin}, Payee: addressOf(5), Debt: contract.Terms.Amount, Height: opened + 100}
 	s.Sats = must(contract.Terms.Seize(s.Coins, s.Debt, s.Collection.Height, usd(33_000))).Sats
 	return s
 }
+
+func (s *scene) quote(p escrow.Prices) { s.BitcoinPrice, s.AssetPrice = p.Bitcoin, p.Asset }
 
 // send adds a final coin on the guardian's node.
 func (s *scene) send(sats uint64) *Output {
@@ -83,25 +86,27 @@ func TestDecideOnACollection(t *testing.T) {
 		change  func(*scene)
 		refusal string
 	}{
-		"as it stands":                    {func(*scene) {}, ""},
-		"the price has risen by 3%":       {func(s *scene) { s.Knowledge.Prices = usd(34_000) }, ""},
-		"the price has risen by 4%":       {func(s *scene) { s.Knowledge.Prices = usd(34_300) }, "more than the debt"},
-		"the stablecoin has lost its peg": {func(s *scene) { s.Knowledge.Prices.Asset = fixed.New(80_000_000) }, "healthy"},
-		"a top-up cures the loan":         {func(s *scene) { s.send(bitcoin) }, "healthy"},
-		"a top-up is not final":           {func(s *scene) { s.send(bitcoin).Final = false }, ""},
-		"a coin precedes the opening":     {func(s *scene) { s.send(bitcoin).Height = opened }, ""},
-		"another coin has been spent":     {func(s *scene) { s.send(1_000).Spent = true }, "has been spent"},
-		"the input is not final":          {func(s *scene) { s.Outputs[0].Final = false }, "does not show"},
-		"the input is worth more":         {func(s *scene) { s.Outputs[0].Sats++ }, "does not show"},
-		"there is no input":               {func(s *scene) { s.Coins = nil }, "by the rules"},
-		"dust inflates the fee":           {func(s *scene) { s.Coins = append(s.Coins, s.send(600).Coin) }, "by the rules"},
-		"the node lags":                   {func(s *scene) { s.Knowledge.Height-- }, "has not reached"},
-		"another transaction is named":    {func(s *scene) { s.TxID = strings.Repeat("0", 64) }, "does not follow from the terms"},
-		"the payee is no address":         {func(s *scene) { s.Payee = "x" }, "build the transaction"},
-		"the address is another":          {func(s *scene) { s.address = addressOf(6) }, "which the terms give"},
-		"there is evidence of a theft":    {func(s *scene) { s.Theft = true }, "evidence"},
-		"the anchor was signed before":    {func(s *scene) { s.Anchor = s.Coins[0].Outpoint }, ""},
-		"another anchor was signed":       {func(s *scene) { s.Anchor = s.send(escrow.MinCoin).Outpoint }, "with the anchor"},
+		"as it stands":                      {func(*scene) {}, ""},
+		"the price has risen by 3%":         {func(s *scene) { s.quote(usd(34_000)) }, ""},
+		"the price has risen by 4%":         {func(s *scene) { s.quote(usd(34_300)) }, "more than the debt"},
+		"the stablecoin has lost its peg":   {func(s *scene) { s.AssetPrice = fixed.New(80_000_000) }, "healthy"},
+		"the stablecoin is priced as ether": {func(s *scene) { s.quote(usd(50_000)); s.AssetPrice = fixed.New(2_500e8) }, "healthy"},
+		"the earlier anchor is gone":        {func(s *scene) { s.CountedAnchor = escrow.Coin{Outpoint: "gone", Sats: bitcoin} }, ""},
+		"a top-up cures the loan":           {func(s *scene) { s.send(bitcoin) }, "healthy"},
+		"a top-up is not final":             {func(s *scene) { s.send(bitcoin).Final = false }, ""},
+		"a coin precedes the opening":       {func(s *scene) { s.send(bitcoin).Height = opened }, ""},
+		"another coin has been spent":       {func(s *scene) { s.send(1_000).Spent = true }, "has been spent"},
+		"the input is not final":            {func(s *scene) { s.Outputs[0].Final = false }, "does not show"},
+		"the input is worth more":           {func(s *scene) { s.Outputs[0].Sats++ }, "does not show"},
+		"there is no input":                 {func(s *scene) { s.Coins = nil }, "by the rules"},
+		"dust inflates the fee":             {func(s *scene) { s.Coins = append(s.Coins, s.send(600).Coin) }, "by the rules"},
+		"the node lags":                     {func(s *scene) { s.Knowledge.Height-- }, "has not reached"},
+		"another transaction is named":      {func(s *scene) { s.TxID = strings.Repeat("0", 64) }, "does not follow from the terms"},
+		"the payee is no address":           {func(s *scene) { s.Payee = "x" }, "build the transaction"},
+		"the address is another":            {func(s *scene) { s.address = addressOf(6) }, "which the terms give"},
+		"there is evidence of a theft":      {func(s *scene) { s.Theft = true }, "evidence"},
+		"the anchor was signed before":      {func(s *scene) { s.Anchor = s.Coins[0].Outpoint }, ""},
+		"another anchor was signed":         {func(s *scene) { s.Anchor = s.send(escrow.MinCoin).Outpoint }, "with the anchor"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene()
@@ -125,7 +130,8 @@ func TestEscrow03_TheCeilingLimitsAnInflatedDebt(t *testing.T) {
 	terms := contract.Terms
 	at := func(height, sats uint64) error {
 		s := newScene()
-		s.Knowledge.Height, s.Knowledge.Prices, s.Debt, s.Sats = height, usd(50_000), fixed.New(1<<60), sats
+		s.quote(usd(50_000))
+		s.Knowledge.Height, s.Debt, s.Sats = height, fixed.New(1<<60), sats
 		_, err := s.decide()
 		return err
 	}
@@ -141,7 +147,8 @@ func TestEscrow03_TheCeilingLimitsAnInflatedDebt(t *testing.T) {
 	}
 }
 
-// Whatever coins arrive after the liquidation of a due loan, and whoever is paid, the guardian signs.
+// Whatever coins arrive after the liquidation of a due loan, whichever was the anchor before, and whoever is paid,
+// the guardian signs.
 func TestNoCoinAndNoPayeePreventsTheCollectionOfADueLoan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, terms := newScene(), contract.Terms
@@ -151,8 +158,10 @@ func TestNoCoinAndNoPayeePreventsTheCollectionOfADueLoan(t *testing.T) {
 			recorded = append(recorded, s.send(sats).Coin)
 		}
 		prices := usd(rapid.Uint64Range(1_000, 200_000).Draw(t, "price"))
-		s.Coins = terms.Counted(s.Coins[0], recorded)
-		s.Knowledge.Height, s.Knowledge.Prices = terms.Due(), prices
+		recorded = slices.DeleteFunc(append(recorded, s.Coins[0]), func(k escrow.Coin) bool { return k.Sats < 2*escrow.MinCoin })
+		s.Coins = terms.Counted(rapid.SampledFrom(recorded).Draw(t, "anchor"), recorded)
+		s.quote(prices)
+		s.Knowledge.Height, s.CountedAnchor = terms.Due(), rapid.SampledFrom(s.Outputs).Draw(t, "earlier anchor").Coin
 		s.Sats = must(terms.Seize(s.Coins, s.Debt, terms.Due(), prices)).Sats
 		s.Payee = rapid.SampledFrom([]string{addressOf(5), terms.RefundAddress(), contract.Address()}).Draw(t, "payee")
 		for _, sats := range amounts.Draw(t, "after") {
