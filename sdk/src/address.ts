@@ -12,7 +12,11 @@ export function checksummed(digits: string): string {
 }
 
 const refuse = (typed: string, why: string): never => {
-  throw new CofferError('MALFORMED', `${JSON.stringify(typed.slice(0, 100))} ${why}`)
+  // A private key in wallet import format must not be quoted.
+  const quoted = /\b[59KLc][1-9A-HJ-NP-Za-km-z]{50,51}\b/.test(typed)
+    ? 'this looks like a private key, and'
+    : JSON.stringify(typed.slice(0, 100))
+  throw new CofferError('MALFORMED', `${quoted} ${why}`)
 }
 
 /** Normalizes an address to the CAIP-10 form that messages use. A plain address is placed on `chain`. */

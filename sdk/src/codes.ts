@@ -6,6 +6,7 @@ type Problem = components['schemas']['Problem']
 /** The SDK's own error codes, in addition to those of nodes. */
 const own = {
   NO_ANSWER: 'no node responded: you can safely retry the same call',
+  INVALID_ANSWER: 'a node returned an invalid response: do not rely on it, and use another node',
   NO_KEYS: "the members are still generating the cluster's keys: try again in a few minutes",
   PIN_MISMATCH: 'a node does not belong to the pinned cluster: do not use it',
   ADDRESS_MISMATCH: 'a node reported a deposit address that does not match the pinned keys: do not use this node or the address',
@@ -26,8 +27,12 @@ const own = {
 /** An error code of a node or of the SDK. */
 export type Code = Problem['code'] | keyof typeof own
 
+/** Whether a value has the form of a code. It may be one of a later release. */
+export const isCode = (code: unknown): boolean => typeof code === 'string' && /^[A-Z_]{1,40}$/.test(code)
+
 /** Returns an English explanation of a code. */
 export function wordsOf(code: string): string {
+  if (!isCode(code)) return 'the node returned an invalid error code'
   return (own as Record<string, string>)[code] ?? (words as Record<string, string>)[code] ?? `the node returned the error code ${code}`
 }
 
@@ -58,7 +63,7 @@ export class CofferError extends Error {
   constructor(code: Code, message?: string, more: Details = {}) {
     super(message ?? wordsOf(code), more.cause === undefined ? undefined : { cause: more.cause })
     this.code = code
-    this.retryable = more.retryable ?? code === 'NO_ANSWER'
+    this.retryable = more.retryable ?? (code === 'NO_ANSWER' || code === 'INVALID_ANSWER')
     for (const field of ['limit', 'found', 'accepted', 'pool', 'requestId', 'logIndex', 'node', 'retryAfter', 'reason'] as const) {
       const value = more[field]
       if (value !== undefined) Object.assign(this, { [field]: value })

@@ -1,4 +1,5 @@
 import { shownFactor, toDecimal } from './amount.js'
+import { CofferError } from './codes.js'
 
 /** A listed asset. */
 export interface Asset {
@@ -53,11 +54,15 @@ const satoshis = words('signedCollateral missing incoming balance releasable col
 /**
  * Converts a response's integers in base units, USD · 10⁸, WAD and RAY to decimal strings in whole coins, dollars and
  * rates, with the decimals of `assets`. `limit` and `found` are not converted, because their unit depends on the code.
- * Nor are an escrow's `terms`, because its address commits to them.
+ * Nor are an escrow's `terms`, because its address commits to them. It throws if an amount is not a number, because
+ * pages show amounts beside addresses and put them in payment links.
  */
 export function inCoins<T>(assets: Readonly<Record<string, Asset>>, answer: T): T {
   return convert(assets, answer, undefined) as T
 }
+
+/** Whether a value would be shown as anything but a whole number or "max". */
+const isText = (x: unknown): boolean => (Array.isArray(x) ? x.some(isText) : typeof x === 'string' && !/^(-?\d+|max|)$/.test(x))
 
 function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: number | undefined): unknown {
   if (Array.isArray(v)) return v.map(x => convert(assets, x, outer))
@@ -80,12 +85,15 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
     }
     const named = name === 'found' && 'minimum' in of ? ['pool'] : coins.get(name)
     const scale = ofEscrow && satoshis.includes(name) ? 8 : (scales.get(name) ?? (named && (decimals(named) ?? inner)))
+    const listsMembers = name === 'missing' && scale === undefined && Array.isArray(x)
+    if ((scale !== undefined || named) && !listsMembers && isText(x))
+      throw new CofferError('INVALID_ANSWER', `a node returned text in place of the amount "${name}": use another node`)
     if (ofEscrow && name === 'terms') out[name] = x
     else out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)
   }
   // The displayed factor is recomputed, so that a node cannot show another number than the one that is checked.
-  if ('healthFactorShown' in of && /^\d+$/.test(String(of.healthFactor)))
-    out.healthFactorShown = shownFactor(BigInt(String(of.healthFactor)))
+  if ('healthFactorShown' in of)
+    out.healthFactorShown = /^\d+$/.test(String(of.healthFactor)) ? shownFactor(BigInt(String(of.healthFactor))) : null
   return out
 }
 

@@ -225,6 +225,9 @@ function written(g: Grammar, values: Record<string, unknown>, field: string, kin
   if (kind === 'time') return time(value, field)
   if (kind === 'units' && !(/^[1-9]\d{0,38}$/.test(String(value)) && BigInt(String(value)) < 2n ** 128n))
     throw new CofferError('MALFORMED', 'the base units must be a whole number above 0 and below 2^128')
+  // The value is not quoted, because it may be a private key.
+  if (field === 'key' && !/^[0-9a-f]{64}$/.test(String(value)))
+    throw new CofferError('MALFORMED', "the escrow's key must be an x-only public key in lowercase hex, and never a private key")
   if (kind !== 'amount') return String(value)
   const id = of === 'btc' ? of : values[of!]
   const p = g.pools[String(id)]

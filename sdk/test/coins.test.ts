@@ -68,3 +68,10 @@ test('the health that people read is the one that programs judge by', () => {
   const said = { healthFactor: '9', healthFactorShown: '9.99' }
   assert.deepEqual(inCoins({}, said), { healthFactor: '0.000000000000000009', healthFactorShown: '0.00' })
 })
+
+test('text in place of an amount is refused, even if its asset is unknown', () => {
+  for (const amount of ['0.5&r=https://pay.invalid/1', '1 to another address', ['1 to another address']])
+    assert.throws(() => inCoins({}, { deposit: { amount } }), /text in place of the amount/)
+  const valid = { requested: 'max', nextKey: { missing: ['node1'] } }
+  assert.deepEqual(inCoins({}, valid), valid)
+})

@@ -5,7 +5,7 @@ import test from 'node:test'
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { scriptOf } from '../src/escrow/bitcoin.js'
 import { contractOf } from '../src/escrow/contract.js'
-import { collectionFee, keySigner, prepareExit, psbtSigner, xOnlyKey } from '../src/escrow/index.js'
+import { collectionFee, keySigner, pastedKey, prepareExit, psbtSigner, recoveryKit, xOnlyKey } from '../src/escrow/index.js'
 import { kitOf, readKit } from '../src/escrow/kit.js'
 import { encodePsbt, signaturesIn } from '../src/escrow/psbt.js'
 import { borrowerSignatures, digests, finish, probe, sweep, txidOf } from '../src/escrow/spend.js'
@@ -17,7 +17,6 @@ const vectors: Json[] = JSON.parse(
   readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'),
 )
 const [first] = vectors
-const merkleRoot = 0x18
 
 for (const v of vectors) {
   const contract = contractOf(validTerms(v.terms), v.masterKey)
@@ -40,7 +39,7 @@ for (const v of vectors) {
       assert.deepEqual([txidOf(spend), spend.feeSats, digests(spend).map(bytesToHex)], [want.txid, want.fee, want.digests])
       assert.equal(finish(spend, want.signatures.map(hexToBytes)), want.transaction)
       const psbt = Buffer.from(want.psbt, 'base64')
-      assert.equal(encodePsbt(spend), psbtOf(mapsOf(psbt).map(map => map.filter(([key]) => key[0] !== merkleRoot))).toString('base64'))
+      assert.equal(encodePsbt(spend), want.psbt)
       assert.equal(borrowerSignatures(spend, signaturesIn(spend, signPsbt(psbt, hexToBytes(v.borrowerPrivateKey)))).length, coins.length)
     }
     assert.equal(txidOf(probe(contract)), v.probe.txid)
@@ -63,12 +62,23 @@ test('a kit and a key make an exit, and a signed PSBT is read in every usual for
     psbt => psbt.toString('hex').toUpperCase(),
     psbt => ` ${psbt.toString('base64').replace(/.{64}/g, '$&\r\n')}\n`,
     psbt => Buffer.from(JSON.stringify({ psbt: psbt.toString('base64'), complete: false }, null, 2)),
+    psbt => Buffer.from(`\ufeff${psbt.toString('base64')}\r\n`, 'utf16le'),
+    psbt => Buffer.from(`\ufeff${psbt.toString('base64')}`, 'utf16le').swap16(),
     finalized,
   ]
   const transactions = [await exit.sign(keySigner(secret))]
   for (const form of forms) transactions.push(await signedBy(psbt => form(signPsbt(psbt, secret))))
   const unsigned = (hex: string) => hex.replace(/0340[0-9a-f]{128}(?=2620)/g, '')
   for (const hex of transactions) assert.equal(unsigned(hex), unsigned(first.exit.transaction))
+})
+
+test('a valid permit unlocks the kit, and a kit that names its wallet is still read', () => {
+  const coins = [{ ...first.release.coins[0], permit: first.release.permits[0] }]
+  const contract = readKit(recoveryKit({ ...first, coins }).text)
+  assert.equal(contract.address, first.address)
+  const { text } = kitOf(contract, 'UniSat\n-----BEGIN COFFER ESCROW-----')
+  assert.match(text, /^Your wallet: +UniSat /m)
+  assert.equal(readKit(text).address, first.address)
 })
 
 test('a PSBT that is unsigned, changed or cut short is refused with its cause', async () => {
@@ -115,4 +125,11 @@ test('legacy addresses and pasted keys are understood', () => {
   assert.equal(script('3J98t1WpEZ73CNmQviecrnyiWrnqRhWNLy'), 'a914b472a266d0bd89c13706a4132ccfb16f7c3b9fcb87')
   assert.equal(xOnlyKey(` 03${first.terms.key.toUpperCase()}\n`), first.terms.key)
   assert.throws(() => xOnlyKey('f'.repeat(64)), /not a Bitcoin public key/)
+  assert.equal(pastedKey(` 0x02${first.terms.key}\n`), first.terms.key)
+  assert.throws(() => pastedKey(first.terms.key), /could be a private key/)
+  const wif = `L${'V'.repeat(51)}`
+  assert.throws(
+    () => script(`p2wpkh:${wif}`),
+    (error: Error) => !error.message.includes(wif),
+  )
 })

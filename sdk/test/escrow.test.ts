@@ -22,14 +22,21 @@ const terms = {
   ...{ thresholdBps: 7000, bonusBps: 10_800, rateLimitBps: 3000, feeRate: 200_000 },
 }
 const expected: escrow.Expected = {
-  signed: { account: id, key: terms.key, pool: 'usdt.eth', amount: '12000', refundTo: terms.refundTo, blocks: 4320 },
+  signed: { account: id, key: terms.key, collateral: '0.5', pool: 'usdt.eth', amount: '12000', refundTo: terms.refundTo, blocks: 4320 },
   accepted: { quorum: 2, liquidationThresholdBps: 7000, liquidationBonusBps: 10_800, rateLimitBps: 3000, feeRate: 200_000 },
   height: 503,
   guardians: [4, 2, 3].map(keyOf),
 }
 const masterKey: string = pin.keys.find((key: Json) => key.scheme === 'ecdsa').masterPub
 const addressOf = (of: object, master = masterKey) => contractOf(of as escrow.Terms, master).address
-const honest = { terms, address: addressOf(validTerms(terms)), phase: 'WAITING', coins: [], feeReserve: '49200' }
+const honest = {
+  terms,
+  address: addressOf(validTerms(terms)),
+  phase: 'WAITING',
+  coins: [],
+  signedCollateral: '50000000',
+  feeReserve: '49200',
+}
 const wallet = (tweak: boolean) => escrow.psbtSigner(terms.key, async psbt => signPsbt(Buffer.from(psbt, 'base64'), secretOf(1), tweak))
 
 /** Connects to one node for each of these versions of the loan. */
@@ -68,7 +75,7 @@ test('the address comes after the terms, the proof and the kit, and from nowhere
   const verified = await escrow.verifyEscrow(c, loan, expected)
   const proven = await verified.prove(escrow.keySigner(secretOf(1)))
   assert.ok(!JSON.stringify([loan, verified, proven]).includes(honest.address))
-  assert.throws(() => escrow.recoveryKit(loan), /not funded yet/)
+  assert.throws(() => escrow.recoveryKit(loan), /no coin has a permit/)
   await assert.rejects(depositAddress(c, { account: id, asset: 'btc', purpose: 'supply' }), /escrow loan/)
   assert.equal(await fund(t, [honest], proven.proof), honest.address)
 })

@@ -22,6 +22,7 @@ const loanWith = (fields: object) =>
     coins: [],
     height: 500,
     signedCollateral: '0.5',
+    feeReserve: '0',
     ...fields,
   }) as unknown as EscrowLoan
 const shown = (fields: object) => {
@@ -41,13 +42,13 @@ test('escrow 05: after a reload, the address needs the same terms, a valid proof
   assert.equal((await resume(c, loan, done)).address, vector.address)
   assert.equal(await reached({}), undefined)
   assert.equal(await reached({ ...done, guardians: undefined }), undefined)
-  assert.equal(await reached({ ...done, proof: undefined }), 'verified')
+  assert.equal(await reached(confirmed), 'verified')
   assert.equal(await reached({ ...done, kitSaved: false }), 'proven')
 
   const changed = (lie: object) => loanWith({ phase: 'WAITING', terms: { ...vector.terms, ...lie } })
   await assert.rejects(resume(c, changed({ amount: '1' }), done), { code: 'ESCROW_MISMATCH' })
-  // A height within the tolerance gives another address, for which neither the proof nor the kit is valid.
-  assert.equal(await reached(done, changed({ openedHeight: 501, exitHeight: 9141 })), 'verified')
+  // A height within the tolerance gives another address, for which the proof is not valid.
+  assert.equal(await reached({ ...done, kitSaved: false }, changed({ openedHeight: 501, exitHeight: 9141 })), 'verified')
 })
 
 test('heights and keys are read as people paste them', () => {

@@ -5,12 +5,14 @@ import { type Coffer, confirmWatched } from '../client.js'
 import { CofferError } from '../codes.js'
 import { pinnedGeneration } from '../keys/rotation.js'
 import type { Fields } from '../text.js'
+import type { Contract } from './contract.js'
 import { dueHeight } from './figures.js'
 import { type Kit, kitOf } from './kit.js'
 import { contractOfLoan, type EscrowLoan } from './loan.js'
 import type { EscrowOffer } from './offer.js'
+import { checkReport } from './report.js'
 import { type Signer, signaturesBy } from './signer.js'
-import { probe } from './spend.js'
+import { digests, probe, verifies } from './spend.js'
 import { type Terms, xOnlyKey } from './terms.js'
 
 /** How far the opening height may be from the borrower's. It allows for a day, and a node can shift the due height by no more. */
@@ -19,16 +21,23 @@ export const maxHeightGap = 144
 /** What the borrower knows about an escrow without believing the terms that a node reports. */
 export interface Expected {
   /** The request that the borrower signed, which is the `command` of the prepared request. */
-  signed: Pick<Fields['Open escrow'], 'amount' | 'pool' | 'refundTo' | 'key' | 'blocks'> & { account: string }
+  signed: Pick<Fields['Open escrow'], 'collateral' | 'amount' | 'pool' | 'refundTo' | 'key' | 'blocks'> & { account: string }
   /** The result of `escrowOffer` that the borrower saw and accepted. */
   accepted: Pick<EscrowOffer, 'quorum' | 'liquidationThresholdBps' | 'liquidationBonusBps' | 'rateLimitBps' | 'feeRate'>
   /** Bitcoin's height when the request was signed, from a source other than the cluster's operators. */
   height: number
   /** The public keys of all guardians in any order, from the guardians themselves. */
   guardians: readonly string[]
+  /** The `proof` of an earlier verification. A top-up needs it once the cluster has rotated its keys. */
+  proof?: string | undefined
 }
 
 export interface VerifiedEscrow {
+  /**
+   * Returns the BTC that this or a later reading of the loan still needs, if any. It throws if the reading contradicts the signed
+   * collateral, so use it in place of `loan.missing` wherever you show the address.
+   */
+  amountToSend(loan: EscrowLoan): string | undefined
   /**
    * Has the wallet sign the release of a coin that does not exist, which authorizes nothing. Instead of a signer, it also accepts
    * the `proof` of an earlier call.
@@ -39,11 +48,14 @@ export interface VerifiedEscrow {
 export interface ProvenEscrow {
   /** The wallet's signature in hex. It is no secret. */
   proof: string
-  /** Passes the recovery kit to `save`, and returns the address if that resolves to true. */
-  address(save: (kit: Kit) => boolean | Promise<boolean>): Promise<string>
+  /** Passes the recovery kit to `save`, and returns the address if that resolves to true. The kit names `wallet` as the key's holder. */
+  address(save: (kit: Kit) => boolean | Promise<boolean>, wallet?: string): Promise<string>
 }
 
 const takesCoins = ({ phase }: { phase: string }): boolean => phase === 'WAITING' || phase === 'ACTIVE'
+
+const isProof = (contract: Contract, proof = ''): boolean =>
+  /^[0-9a-f]{128}$/.test(proof) && verifies(hexToBytes(proof), digests(probe(contract))[0]!, contract.terms.key)
 
 function refuse(why: string): never {
   throw new CofferError('ESCROW_MISMATCH', `${why}: do not send bitcoin to this escrow`)
@@ -85,18 +97,30 @@ export async function verifyEscrow(c: Coffer, loan: EscrowLoan, expected: Expect
   const contract = contractOfLoan(loan)
   const { terms } = contract
   compare(c, terms, expected)
+  const { collateral } = expected.signed
+  function amountToSend(reading: EscrowLoan): string | undefined {
+    checkReport(reading, terms)
+    if (toUnits(reading.signedCollateral, 8) !== toUnits(collateral, 8))
+      refuse(`the escrow's collateral is ${reading.signedCollateral} BTC, but you agreed to ${collateral}`)
+    return reading.missing
+  }
+  amountToSend(loan)
   if (!takesCoins(loan))
     throw new CofferError('NOT_ALLOWED', 'the loan has ended or is being liquidated: do not send bitcoin to its escrow')
-  if (loan.phase === 'WAITING' && terms.generation < pinnedGeneration(c.pin)) refuse('the escrow uses keys that the cluster has retired')
+  // Only a node says that a loan is active, so a top-up under retired keys needs the proof from a time when they were current.
+  const provenBefore = () => loan.phase === 'ACTIVE' && isProof(contract, expected.proof)
+  if (terms.generation < pinnedGeneration(c.pin) && !provenBefore()) refuse('the escrow uses keys that the cluster has retired')
   await confirmWatched(c, terms.account, ({ escrow }) => escrow?.address === contract.address && takesCoins(escrow))
   return {
+    amountToSend,
     async prove(by) {
       const signer = typeof by === 'string' ? { key: terms.key, signDigest: () => hexToBytes(by) } : by
       const [signature] = await signaturesBy(signer, probe(contract))
       return {
         proof: bytesToHex(signature!),
-        async address(save) {
-          if ((await save(kitOf(contract))) !== true) throw new CofferError('NOT_ALLOWED', 'save the recovery kit before you send bitcoin')
+        async address(save, wallet) {
+          if ((await save(kitOf(contract, wallet))) !== true)
+            throw new CofferError('NOT_ALLOWED', 'save the recovery kit before you send bitcoin')
           return contract.address
         },
       }

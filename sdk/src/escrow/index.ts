@@ -17,4 +17,4 @@ export {
 export { type EscrowOffer, escrowOffer } from './offer.js'
 export { type DigestSigner, keySigner, psbtSigner, type Signer } from './signer.js'
 export type { Coin } from './spend.js'
-export { type Terms, xOnlyKey } from './terms.js'
+export { pastedKey, type Terms, xOnlyKey } from './terms.js'

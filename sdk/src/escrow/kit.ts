@@ -20,11 +20,13 @@ export interface Kit {
   text: string
 }
 
-export function kitOf({ terms, masterKey, address, descriptor }: Contract): Kit {
+/** `wallet` says where the borrower's key is. */
+export function kitOf({ terms, masterKey, address, descriptor }: Contract, wallet?: string): Kit {
   const { account, key, exitHeight } = terms
   const network = networks[networkOf(terms)]!
   const flag = network === 'mainnet' ? '' : ` -${network.replace(/3$/, '')}`
   const data = [begin, JSON.stringify({ version: 1, terms, masterKey, address }, null, 2), end].join('\n')
+  const holder = wallet ? `\nYour wallet:     ${wallet.replace(/[^\w ,.()]/g, ' ').slice(0, 160)}` : ''
   const text = `COFFER ESCROW RECOVERY KIT
 
 Keep this file until the escrow is empty, and keep a copy in another place. It
@@ -33,7 +35,7 @@ holds no secret. Without it and your key, the coins may be lost.
 Loan account:    ${account}
 Bitcoin network: ${network}
 Escrow address:  ${address}
-Your public key: ${key}
+Your public key: ${key}${holder}
 Due at block:    ${dueHeight(terms)}
 Exit at block:   ${exitHeight}
 
@@ -62,7 +64,8 @@ bitcoin-cli${flag} descriptorprocesspsbt 'UNSIGNED_PSBT' '["${descriptor.replace
 
    If your wallet cannot export the key, put your public key in place of
    YOUR_WIF_KEY, have the wallet sign the resulting "psbt", and pass that to
-   the command finalizepsbt.
+   the command finalizepsbt. A browser wallet cannot open a PSBT by itself, so
+   export its key, or derive the key from the wallet's recovery phrase.
 
 4. Send it. SIGNED_HEX is "hex" from step 3. The error "non-final" means that
    block ${exitHeight} does not exist yet.
@@ -73,7 +76,7 @@ The rest of this file holds the terms of the loan, which Coffer reads.
 
 ${data}
 `
-  return { fileName: `coffer-escrow-${account}.txt`, text }
+  return { fileName: `coffer-escrow-${account}-${address.slice(-8)}.txt`, text }
 }
 
 /** Reads a kit, also after its line breaks have changed. It derives the address again, and so detects damaged terms. */

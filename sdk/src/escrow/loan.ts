@@ -1,11 +1,11 @@
 /** Reads escrow loans from the nodes, and ends them. Nothing here returns an address to send bitcoin to. */
 import { payee } from '../address.js'
-import type { components } from '../api.js'
 import { accountsOf, ask, type Coffer, type Prepared, prepare, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { masterKeyOf } from '../keys/rotation.js'
 import { type Contract, contractOf } from './contract.js'
 import { type Kit, kitOf, readKit } from './kit.js'
+import { checkReport, type Report } from './report.js'
 import { type Signer, signaturesBy } from './signer.js'
 import { type Coin, finish, maxInputs, permitOf, type Spend, sweep, txidOf } from './spend.js'
 import { networkOf, type Terms, validTerms } from './terms.js'
@@ -13,19 +13,20 @@ import { networkOf, type Terms, validTerms } from './terms.js'
 /** The IDs of the escrow loans that a wallet has opened. They are verified, but the node that answers could omit one. */
 export const escrowsOf = async (c: Coffer, signer: string): Promise<string[]> => (await accountsOf(c, signer)).escrows ?? []
 
-/** An escrow loan as one node reports it, without its address. */
-export interface EscrowLoan extends Omit<components['schemas']['EscrowDetail'], 'address' | 'terms'> {
+/** An escrow loan as one node reports it, without its address and the node's own sentences. */
+export interface EscrowLoan extends Report {
   terms: Terms
   /** The cluster's master key for these terms. It comes from the pin, and not from the node. */
   masterKey: string
 }
 
-/** Reads an escrow loan. It throws unless the terms are valid, and the node's address is the one that the pinned keys give for them. */
+/** Reads an escrow loan. It throws unless the answer is valid, and the node's address is the one that the pinned keys give for them. */
 export async function readEscrow(c: Coffer, id: string): Promise<EscrowLoan> {
-  const { address, ...loan } = await read(c, '/v1/accounts/{id}/escrow', { id })
+  const { address, detail: _, warnings: __, ...loan } = await read(c, '/v1/accounts/{id}/escrow', { id })
   const terms = validTerms(loan.terms)
   if (terms.account !== id || terms.cluster !== c.pin.cluster || networkOf(terms) !== (c.pin.chains.btc ?? c.assets.btc?.caip2))
     throw new CofferError('ESCROW_MISMATCH', 'a node returned the escrow of another account, cluster or network: do not use this node')
+  checkReport(loan, terms)
   const masterKey = await masterKeyOf(c, terms.generation)
   if (contractOf(terms, masterKey).address !== address) throw new CofferError('ADDRESS_MISMATCH')
   return { ...loan, account: id, terms, masterKey }
@@ -33,11 +34,17 @@ export async function readEscrow(c: Coffer, id: string): Promise<EscrowLoan> {
 
 export const contractOfLoan = (loan: EscrowLoan): Contract => contractOf(validTerms(loan.terms), loan.masterKey)
 
-/** Returns the recovery kit again. A kit contains the address, so the first one comes from `verifyEscrow`. */
+/**
+ * Returns the recovery kit of a loan that has ended. It needs a valid permit, which proves that the cluster itself has these terms.
+ * Until then, a node could invent the terms and so the kit's address, and the kit comes only from `verifyEscrow`.
+ */
 export function recoveryKit(loan: EscrowLoan): Kit {
-  if (loan.phase === 'WAITING' && loan.coins.length === 0)
-    throw new CofferError('NOT_ALLOWED', 'the escrow is not funded yet: verify it and prove that your wallet can sign for it first')
-  return kitOf(contractOfLoan(loan))
+  const coin = loan.coins.find(coin => coin.permit)
+  if (!coin)
+    throw new CofferError('NOT_ALLOWED', 'no coin has a permit: verify the escrow and prove that your wallet can sign for it first')
+  const contract = contractOfLoan(loan)
+  permitOf(contract, coin)
+  return kitOf(contract)
 }
 
 export interface SweepOptions {
@@ -45,6 +52,8 @@ export interface SweepOptions {
   to: string
   /** In sat/kvB, so 2 sat/vB is 2000. To replace a transaction that is stuck, make another with a higher rate. */
   feeRate: number
+  /** Allows a rate above 1,000 sat/vB, or a fee above a tenth of the coins. Otherwise, these fail with FEE_DOUBTFUL. */
+  allowHighFee?: boolean
 }
 
 /** A transaction that has yet to be signed. Show its amounts to the user first. */
@@ -57,21 +66,25 @@ export interface UnsignedSweep {
   sign(signer: Signer): Promise<string>
 }
 
-const unsigned = (spend: Spend): UnsignedSweep => ({
-  txid: txidOf(spend),
-  sats: spend.coins.reduce((sum, coin) => sum + coin.sats, -spend.feeSats),
-  feeSats: spend.feeSats,
-  sign: async signer => finish(spend, await signaturesBy(signer, spend)),
-})
+/** In sat/kvB. A higher rate is more likely a mistake or a node's lie than a wish. */
+const highFeeRate = 1_000_000
+
+function unsigned(spend: Spend, { feeRate, allowHighFee }: SweepOptions): UnsignedSweep {
+  const { coins, feeSats } = spend
+  const total = coins.reduce((sum, coin) => sum + coin.sats, 0)
+  if (!allowHighFee && (feeRate > highFeeRate || feeSats > total / 10))
+    throw new CofferError('FEE_DOUBTFUL', `a fee of ${feeSats} is unusually high for ${total} satoshis: lower feeRate, or set allowHighFee`)
+  return { txid: txidOf(spend), sats: total - feeSats, feeSats, sign: async signer => finish(spend, await signaturesBy(signer, spend)) }
+}
 
 /** Builds the release of the coins that have a permit. The permits are verified first, which also confirms the coins' values. */
-export function prepareRelease(loan: EscrowLoan, { to, feeRate }: SweepOptions): UnsignedSweep {
+export function prepareRelease(loan: EscrowLoan, options: SweepOptions): UnsignedSweep {
   const coins = loan.coins.filter(coin => coin.permit).slice(0, maxInputs)
   if (coins.length === 0)
     throw new CofferError('NOT_ALLOWED', 'no coin has a permit: the cluster signs permits shortly after the loan has ended')
-  const spend = sweep(contractOfLoan(loan), 'release', coins, to, feeRate)
+  const spend = sweep(contractOfLoan(loan), 'release', coins, options.to, options.feeRate)
   for (const coin of spend.coins) permitOf(spend.contract, coin)
-  return unsigned(spend)
+  return unsigned(spend, options)
 }
 
 /** Has a node broadcast a signed release. Doing so twice is harmless. */
@@ -83,8 +96,8 @@ export async function broadcastRelease(c: Coffer, transaction: string): Promise<
  * Builds an exit from the text of a recovery kit, without any node. Take the coins from a Bitcoin node or a block explorer. The
  * transaction is valid once the block at the exit height exists.
  */
-export const prepareExit = (kit: string, { coins, to, feeRate }: SweepOptions & { coins: readonly Coin[] }): UnsignedSweep =>
-  unsigned(sweep(readKit(kit), 'exit', coins, to, feeRate))
+export const prepareExit = (kit: string, options: SweepOptions & { coins: readonly Coin[] }): UnsignedSweep =>
+  unsigned(sweep(readKit(kit), 'exit', options.coins, options.to, options.feeRate), options)
 
 /**
  * Prepares the liquidation of a whole escrow loan with the signer's supply, for `submit`. The preview's `collection` has the amounts.

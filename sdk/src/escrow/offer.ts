@@ -1,14 +1,27 @@
+import { toDecimal } from '../amount.js'
 import { type Answer, type Coffer, read } from '../client.js'
 import { CofferError } from '../codes.js'
+import { collectionFee, minCoinSats } from './figures.js'
 
 /** The conditions of new escrow loans, as one node reports them. */
 export type EscrowOffer = Omit<Answer<'/v1/escrows'>, 'escrows' | 'next'>
+
+/** Computes the amounts from the conditions, because only the conditions are later compared with the loan's terms. */
+function checked(offer: EscrowOffer): EscrowOffer {
+  const { quorum, feeRate, liquidationThresholdBps, liquidationBonusBps, rateLimitBps, guardians } = offer
+  if (
+    ![quorum, feeRate, liquidationThresholdBps, liquidationBonusBps, rateLimitBps].every(Number.isSafeInteger) ||
+    !Array.isArray(guardians)
+  )
+    throw new CofferError('INVALID_ANSWER', 'a node returned invalid conditions for escrow loans')
+  return { ...offer, feeReserve: toDecimal(BigInt(collectionFee(offer, 1)), 8), minCoin: toDecimal(BigInt(minCoinSats), 8) }
+}
 
 /** Returns undefined if the cluster does not offer escrow loans. */
 export async function escrowOffer(c: Coffer): Promise<EscrowOffer | undefined> {
   try {
     const { escrows: _, next: __, ...offer } = await read(c, '/v1/escrows', { limit: 1 })
-    return offer.offered ? offer : undefined
+    return offer.offered ? checked(offer) : undefined
   } catch (e) {
     if (e instanceof CofferError && e.code === 'UNKNOWN_PATH') return undefined // The node runs an earlier release.
     throw e

@@ -42,11 +42,17 @@ export function encodePsbt(s: Spend): string {
   return base64.encode(concatBytes(hexToBytes(magic), entry(type.transaction, serialize(s)), end, ...inputs, end))
 }
 
+/** Windows PowerShell saves a command's output in UTF-16, with a byte order mark. */
+function textOf(file: Uint8Array): string {
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytesToHex(file.subarray(0, 2))]
+  return new TextDecoder(encoding).decode(file)
+}
+
 /** Accepts a binary file, base64, hex, or the JSON that bitcoin-cli prints. */
 function bytesOf(psbt: string | Uint8Array): Uint8Array {
   if (psbt.length > maxBytes) throw new CofferError('MALFORMED', 'the PSBT is too large')
   if (typeof psbt !== 'string' && bytesToHex(psbt.subarray(0, 5)) === magic) return psbt
-  const whole = (typeof psbt === 'string' ? psbt : new TextDecoder().decode(psbt)).replace(/[\s"']/g, '')
+  const whole = (typeof psbt === 'string' ? psbt : textOf(psbt)).replace(/[\s"']/g, '')
   const text = /^\{psbt:([^,}]*)/.exec(whole)?.[1] ?? whole
   try {
     const bytes = text.toLowerCase().startsWith(magic) ? hexToBytes(text) : base64.decode(text)

@@ -54,7 +54,7 @@ export function isKey(key: unknown): key is string {
   }
 }
 
-/** Reads an x-only or compressed public key as people paste it, and returns it in the form that terms use. */
+/** Returns an x-only or compressed public key in the form that terms use. Read the borrower's own input with `pastedKey`. */
 export function xOnlyKey(typed: string): string {
   const key = typed
     .trim()
@@ -64,6 +64,17 @@ export function xOnlyKey(typed: string): string {
   // The input is not quoted, because it may be a private key.
   if (!isKey(key)) throw new CofferError('MALFORMED', 'this is not a Bitcoin public key: enter its 64 or 66 hex digits, not an address')
   return key
+}
+
+/** Reads the key that a borrower enters for a new escrow. It must be compressed, because half of all private keys pass as x-only keys. */
+export function pastedKey(typed: string): string {
+  if (/^(0x)?0[23][0-9a-f]{64}$/i.test(typed.trim())) return xOnlyKey(typed)
+  throw new CofferError(
+    'MALFORMED',
+    /^(0x)?[0-9a-f]{64}$/i.test(typed.trim())
+      ? '64 hex digits could be a private key, which you must never enter: if this is an x-only public key, put 02 before it'
+      : 'this is not a Bitcoin public key: enter its 66 hex digits, and not an address or a private key',
+  )
 }
 
 /** The CAIP-2 ID of the escrow's Bitcoin network. */

@@ -188,6 +188,7 @@ export function xverse(provider: Xverse, { name, xverse: network }: Network): Dr
       const { address, publicKey } = addresses.find(a => a.addressType === 'p2tr') ?? unsuitable('Xverse shared no Taproot address')
       return {
         key: publicKey,
+        address,
         signPsbt: async (psbt, inputs) =>
           (await ask<{ psbt: string }>('signPsbt', { psbt, signInputs: { [address]: indexes(inputs) }, broadcast: false })).psbt,
       }

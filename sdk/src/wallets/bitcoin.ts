@@ -120,9 +120,9 @@ function wallet(c: Coffer, chain: string, network: providers.Network, driver: pr
     ...walletOf(`${chain}:${signerAddress(address, network)}`, driver.scheme(address), text => driver.sign(address, text)),
     escrowSigner: () =>
       step('NOT_CONNECTED', async () => {
-        const { key, signPsbt } = await driver.escrowSigner(address)
+        const { key, signPsbt, address: own = address } = await driver.escrowSigner(address)
         if (!/^(0[23])?[0-9a-f]{64}$/i.test(key)) throw new CofferError('CANNOT_SIGN_ESCROW', 'the wallet shared no public key')
-        return { key: key.slice(-64).toLowerCase(), signPsbt: (psbt, inputs) => asked(signPsbt(psbt, inputs)) }
+        return { key: key.slice(-64).toLowerCase(), address: own, signPsbt: (psbt, inputs) => asked(signPsbt(psbt, inputs)) }
       }),
   }
   const { balance, send, current, requireNetwork } = driver

@@ -26,6 +26,8 @@ export interface Wallet {
 export interface EscrowSigner {
   /** The untweaked x-only key, in lowercase hex. */
   key: string
+  /** The wallet's own address for this key, if it is known. It helps the borrower to find the key again. */
+  address?: string
   /**
    * Signs every input of a PSBT in base64, and returns the PSBT in base64, in hex or as the bytes of a file.
    */

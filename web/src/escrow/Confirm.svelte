@@ -11,10 +11,10 @@ import ConnectOwner from '../parts/ConnectOwner.svelte'
 import { heightIn, keysIn, progressOf, reviewed } from './progress.ts'
 import Risks from './Risks.svelte'
 
-const { c, loan, opened, verify }: { c: Coffer; loan: EscrowLoan; opened: string; verify(expected: Expected): Promise<void> } = $props()
+const { c, loan, verify }: { c: Coffer; loan: EscrowLoan; verify(expected: Expected): Promise<void> } = $props()
 
 const { terms } = $derived(loan)
-const { signed, accepted } = $derived(progressOf(loan.account))
+const { signed, accepted, signedAt } = $derived(progressOf(loan.account))
 const form = $derived(draft(`confirm ${loan.account}`, { height: '', guardians: '' }))
 let understands = $state(false)
 let recognizes = $state(false)
@@ -64,8 +64,9 @@ async function submit(e: Event) {
       <label for="height">Bitcoin’s block height when you opened the loan</label>
       <input id="height" inputmode="numeric" autocomplete="off" aria-describedby="height-hint" bind:value={form.height}>
       <p id="height-hint" class="under small">
-        You opened it at {when(opened)}. Look the height up in a block explorer or on your own Bitcoin node. A false height would move the
-        due date, and the date from which you can recover your bitcoin.
+        {signedAt ? `You opened it at ${when(signedAt)}.` : 'Take the time of the opening from your own records, and not from a node.'}
+        Look the height up in a block explorer or on your own Bitcoin node. A false height would move the due date, and the date from which
+        you can recover your bitcoin.
       </p>
     </div>
     <div class="field">
@@ -85,7 +86,7 @@ async function submit(e: Event) {
     </div>
     <p class="does">
       <button type="submit" class="main" disabled={busy}>Check the terms</button>
-      {#if testnet.token}
+      {#if testnet.confirmed}
         <button
           type="button"
           onclick={() => Object.assign(form, { height: String(terms.openedHeight), guardians: terms.guardians.join('\n') })}

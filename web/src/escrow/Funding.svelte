@@ -1,10 +1,11 @@
 <script lang="ts">
 // The three steps that lead to the escrow's address, and then the address. The loan's terms must not change while it is shown.
 import { type Coffer, toDecimal } from 'coffer-sdk'
-import { type EscrowLoan, type Expected, type Kit, maxCoins, minCoinSats, type Signer, verifyEscrow } from 'coffer-sdk/escrow'
+import { type EscrowLoan, type Kit, maxCoins, minCoinSats, type Signer } from 'coffer-sdk/escrow'
 import { onMount } from 'svelte'
 import { exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
+import { paymentText } from '../lib/payment.ts'
 import { qr } from '../lib/qr.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import { failure } from '../lib/words.ts'
@@ -15,48 +16,56 @@ import { download } from './download.ts'
 import { type Progress, progressOf, remember, resume, type Steps } from './progress.ts'
 import Wallets from './Wallets.svelte'
 
-/** `amount` is what the loan still needs. A top-up has none. */
-const { c, loan, opened, amount }: { c: Coffer; loan: EscrowLoan; opened: string; amount?: string | undefined } = $props()
+const { c, loan, topUp = false }: { c: Coffer; loan: EscrowLoan; topUp?: boolean } = $props()
 
 const bitcoin = { symbol: 'BTC', decimals: 8 }
+let progress = $state.raw<Progress>({})
 let steps = $state.raw<Steps>()
 let failed = $state('')
-let offered = $state.raw<{ kit: Kit; confirm(saved: true): void }>()
+let offered = $state.raw<Kit>()
 let taken = $state(false)
 let sent = $state('')
 
-const note = (change: Progress) => remember(loan.account, { ...progressOf(loan.account), ...change })
-
-onMount(async () => {
+/** The loan is read again while its address is shown, so each reading is compared with the signed collateral. */
+const { amount, problem } = $derived.by((): { amount?: string | undefined; problem?: string } => {
   try {
-    steps = await resume(c, loan, progressOf(loan.account))
+    const missing = steps?.verified?.amountToSend(loan)
+    return topUp ? {} : { amount: missing }
   } catch (error) {
-    failed = failure(error)
-    steps = {}
+    return { problem: failure(error) }
   }
-  void offerKit()
 })
 
-async function verify(expected: Expected) {
+/** Verifies and records a step. Once an address has been shown, also in another tab, the record stays as it is. */
+async function advance(step: Progress) {
+  const stored = progressOf(loan.account)
+  const next = stored.kitSaved ? stored : { ...stored, ...progress, ...step }
+  const reached = await resume(c, loan, next)
+  remember(loan.account, next)
+  progress = next
+  steps = reached
   failed = ''
-  steps = { verified: await verifyEscrow(c, loan, expected) }
-  remember(loan.account, expected)
+  if (reached.address) return
+  // The borrower has yet to save the kit, so this call is left waiting and never returns the address.
+  void reached.proven?.address(kit => new Promise(() => (offered = kit)), next.wallet)
 }
 
-async function prove(signer: Signer) {
-  const verified = steps?.verified
-  if (!verified) return
-  const proven = await verified.prove(signer)
-  steps = { verified, proven }
-  note({ proof: proven.proof, kitSaved: false })
-  void offerKit()
+async function attempt(step: Progress = {}) {
+  try {
+    await advance(step)
+  } catch (error) {
+    failed = failure(error)
+    progress = { ...progress, ...progressOf(loan.account) }
+    steps ??= {}
+  }
 }
 
-async function offerKit() {
-  if (!steps?.proven || steps.address) return
-  const address = await steps.proven.address(kit => new Promise(confirm => (offered = { kit, confirm })))
-  steps = { ...steps, address }
-  note({ kitSaved: true })
+onMount(() => void attempt())
+
+async function prove(signer: Signer, name: string) {
+  const proven = await steps?.verified?.prove(signer)
+  const address = 'address' in signer ? `, address ${signer.address}` : ''
+  if (proven) await advance({ proof: proven.proof, wallet: name && name + address })
 }
 
 function saveKit({ fileName, text }: Kit) {
@@ -72,10 +81,13 @@ async function faucet(address: string) {
 
 {#if !steps}
   <p aria-busy="true">Checking the terms…</p>
-{:else if steps.address}
+{:else if problem || (failed && progress.kitSaved)}
+  <p class="risk anywhere" role="alert">{problem || failed}</p>
+  <button type="button" onclick={() => attempt()}>Check again</button>
+{:else if steps.address && c.assets.btc}
   {const address = $derived(steps.address)}
   <div class="slip">
-    <Qr text="bitcoin:{address}{amount ? `?amount=${amount}` : ''}" by={qr} />
+    <Qr text={paymentText(c.assets.btc, address, amount)} by={qr} />
     <dl>
       {#if amount}
         <dt>Amount, in one transfer</dt>
@@ -88,11 +100,11 @@ async function faucet(address: string) {
         {/each}
       </dd>
       <dd class="does">
-        <Copy main={!testnet.token} text={address} what="Copy address" />
+        <Copy main={!testnet.confirmed} text={address} what="Copy address" />
         {#if amount}
           <Copy text={amount} what="Copy amount" />
         {/if}
-        {#if testnet.token}
+        {#if testnet.confirmed}
           <button type="button" class="main" onclick={() => faucet(address)}>Send test coins</button>
         {/if}
       </dd>
@@ -108,7 +120,7 @@ async function faucet(address: string) {
     address is the one in your recovery kit.
   </p>
 {:else if steps.proven && offered}
-  {const { kit, confirm } = $derived(offered)}
+  {const kit = $derived(offered)}
   <h3>Step 3 of 3: Save the recovery kit</h3>
   <p>
     Your wallet has signed correctly. If Coffer disappears, you need this file and your wallet to recover your bitcoin. The file holds no
@@ -116,7 +128,7 @@ async function faucet(address: string) {
   </p>
   <p class="does">
     <button type="button" class={{ main: !taken }} onclick={() => saveKit(kit)}>Download the recovery kit</button>
-    <button type="button" class="main" disabled={!taken} onclick={() => confirm(true)}>I have saved the kit</button>
+    <button type="button" class="main" disabled={!taken} onclick={() => attempt({ kitSaved: true, kit })}>I have saved the kit</button>
   </p>
   <details ontoggle={() => (taken = true)}>
     <summary>If your browser cannot download files</summary>
@@ -133,10 +145,10 @@ async function faucet(address: string) {
 {:else}
   <h3>Step 1 of 3: Confirm the terms</h3>
   <p>The address appears after you have confirmed the terms, tested your wallet and saved the recovery kit.</p>
-  {#if failed}
-    <p class="says anywhere" role="alert">{failed}</p>
-  {/if}
-  <Confirm {c} {loan} {opened} {verify} />
+  <Confirm {c} {loan} verify={advance} />
+{/if}
+{#if failed && !progress.kitSaved}
+  <p class="says anywhere" role="alert">{failed}</p>
 {/if}
 
 <style>

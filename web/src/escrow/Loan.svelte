@@ -1,6 +1,6 @@
 <script lang="ts">
 // The page of an escrow loan, from funding to release.
-import { account, activities, pools } from 'coffer-sdk'
+import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk'
 import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
@@ -20,17 +20,22 @@ import Terms from './Terms.svelte'
 import { blocksPerDay, duration, headline, viewOf } from './view.ts'
 
 const id = route.id
-const data = live([`account:${id}`, 'markets'], async c => {
+async function snapshot(c: Coffer) {
   const [list, all, loan] = await Promise.all([activities(c, id), pools(c), readEscrow(c, id)])
   // The account is read last, so that its amount to repay allows for every transfer that the page lists.
   return { c, loan, pools: all, activities: [...(list.local ?? []), ...list.activities], account: await account(c, id) }
-})
+}
+/** A node writes the message of its error, so only the code is shown on a page with an address. */
+function withoutText(error: unknown): never {
+  throw error instanceof CofferError ? new CofferError(error.code) : error
+}
+const data = live([`account:${id}`, 'markets'], c => snapshot(c).catch(withoutText))
 const view = $derived(data.value && viewOf(data.value.loan, data.value.pools))
 const [before, emphasized, after, explanation] = $derived(view ? headline(view) : ['Your ', 'escrow loan', '', ''])
-/** Other terms have another address, so funding starts again. */
+/** Other terms have another address, so they are verified again. */
 const terms = $derived(JSON.stringify(view?.loan.terms))
 /** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
-const lied = $derived(/_MISMATCH$/.test(Object(data.failed).code))
+const lied = $derived(/_MISMATCH$|^INVALID_ANSWER$/.test(Object(data.failed).code))
 const chosen = draft(`manage ${id}`, { topUp: false as boolean })
 </script>
 
@@ -69,7 +74,10 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
               A transfer of {coins(loan.incoming, bitcoin)} to the escrow is not final yet. Do not send it again.
             </p>
           {/if}
-          <Transfers c={v.c} account={id} activities={v.activities} />
+          <!-- These rows hold a node's text, which must not stand beside the escrow's address. -->
+          {#if !view.waits && !(view.active && chosen.topUp)}
+            <Transfers c={v.c} account={id} activities={v.activities} />
+          {/if}
           {#if view.waits && (loan.missing || loan.waits === 'MAX_LTV' || loan.waits === 'HEALTH_FACTOR')}
             <section class="part">
               <header>
@@ -77,7 +85,7 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
                 <small>Your transfer must be final by {when(loan.until)}</small>
               </header>
               {#key terms}
-                <Funding c={v.c} {loan} opened={v.account.opened} amount={loan.missing} />
+                <Funding c={v.c} {loan} />
               {/key}
             </section>
           {:else if view.active}
@@ -90,7 +98,7 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
               {#if chosen.topUp}
                 <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
                 {#key terms}
-                  <Funding c={v.c} {loan} opened={v.account.opened} />
+                  <Funding c={v.c} {loan} topUp />
                 {/key}
               {:else}
                 <Repay c={v.c} account={v.account} activities={v.activities} pools={v.pools} pool={take} />

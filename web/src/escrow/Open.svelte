@@ -96,8 +96,8 @@ function next(e: Event) {
     says: `borrow ${exact(ask.amount, take)}${onNetwork(take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, bitcoin)} in escrow`,
     next({ command }) {
       if (command.action === 'Open escrow') {
-        const { account, amount, pool, refundTo, key, blocks } = command
-        remember(account, { signed: { account, amount, pool, refundTo, key, blocks }, accepted })
+        const { account, collateral, amount, pool, to, refundTo, key, blocks } = command
+        remember(account, { signed: { account, collateral, amount, pool, refundTo, key, blocks }, accepted, to, signedAt: Date.now() })
       }
       discard('borrow')
       discard('borrow addresses')
@@ -194,7 +194,9 @@ function next(e: Event) {
             <dd>{bps(offer.liquidationThresholdBps)}<small>the whole loan is liquidated at once</small></dd>
             <dt>Liquidation costs</dt>
             <dd>
-              {bps(offer.liquidationBonusBps - 10_000)} of the debt<small>and a network fee from {coins(offer.feeReserve, bitcoin)}</small>
+              {bps(offer.liquidationBonusBps - 10_000)} of the debt<small
+                >and a network fee from {coins(offer.feeReserve, bitcoin)}, at {offer.feeRate / 1000} sat/vB</small
+              >
             </dd>
             <dt>Guardians</dt>
             <dd>{offer.quorum} of {offer.guardians.length}<small>must approve a liquidation</small></dd>
@@ -217,6 +219,10 @@ function next(e: Event) {
           <p class="small">
             You need this wallet to get your bitcoin back. Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Yours is tested before you send
             anything.
+          </p>
+          <p class="small">
+            If Coffer disappears, a browser wallet cannot recover the coins by itself. You then need its private key, so check now that you
+            can export the key or derive it from your recovery phrase.
           </p>
           {#if form.key}
             <p class="says">You use {form.holder || 'another wallet'}, with the key <code>{form.key}</code>.</p>

@@ -25,7 +25,9 @@ const form = $derived(
 )
 const to = $derived(form.to ?? bare(loan.terms.refundTo))
 const payee = livePayee(() => ({ text: to, asset: c.assets.btc, whole: true }))
-const signed = $derived(form.spends === coins)
+const signed = $derived(coins !== '' && form.spends === coins)
+/** The rate at which the borrower has accepted an unusually high fee. */
+let acceptedRate = $state('')
 
 onMount(async () => {
   const chains = await read(c, '/v1/chains').then(
@@ -36,12 +38,15 @@ onMount(async () => {
   form.rate ||= String(Math.ceil(Math.min(Math.max(rate, 2000), maxSuggestedRate) / 1000))
 })
 
-const plan = $derived.by((): { sweep?: UnsignedSweep; problem?: string } => {
+const plan = $derived.by((): { sweep?: UnsignedSweep; problem?: string; high?: boolean } => {
   const rate = typed(form.rate, 3)
   if (!rate || !Number(rate)) return { problem: mistyped(form.rate, 3) || 'Enter the fee rate.' }
   try {
-    return payee.address ? { sweep: prepareRelease(loan, { to: payee.address, feeRate: Number(toUnits(rate, 3)) }) } : {}
+    const fee = { feeRate: Number(toUnits(rate, 3)), allowHighFee: acceptedRate === form.rate }
+    return payee.address ? { sweep: prepareRelease(loan, { to: payee.address, ...fee }) } : {}
   } catch (error) {
+    if (Object(error).code === 'FEE_DOUBTFUL')
+      return { high: true, problem: 'The fee is above 1,000 sat/vB or a tenth of your bitcoin. Check the fee rate.' }
     return { problem: failure(error) }
   }
 })
@@ -52,6 +57,12 @@ async function release(sweep: UnsignedSweep, signer: Signer) {
   Object.assign(form, { spends, hex, txid: sweep.txid, problem: await broadcast(hex) })
 }
 const broadcast = (hex: string) => broadcastRelease(c, hex).then(() => '', failure)
+
+/** Bitcoin nodes accept a replacement only if its rate is at least 1 sat/vB higher. */
+function replace() {
+  form.rate = String(Math.ceil(Number(typed(form.rate, 3) ?? 0) * 1.25) + 1)
+  form.spends = ''
+}
 </script>
 
 <section class="part">
@@ -71,7 +82,7 @@ const broadcast = (hex: string) => broadcastRelease(c, hex).then(() => '', failu
         <button type="button" class="main" onclick={async () => (form.problem = await broadcast(form.hex))}>Send again</button>
       {/if}
       <Copy text={form.hex} what="Copy the transaction" />
-      <button type="button" onclick={() => (form.spends = '')}>Replace it with a higher fee</button>
+      <button type="button" onclick={replace}>Replace it with a higher fee</button>
     </p>
   {:else}
     <p class="says">
@@ -99,6 +110,9 @@ const broadcast = (hex: string) => broadcastRelease(c, hex).then(() => '', failu
       {/key}
     {:else if plan.problem}
       <p class="says anywhere" role="status">{plan.problem}</p>
+      {#if plan.high}
+        <button type="button" onclick={() => (acceptedRate = form.rate)}>Continue with this fee rate</button>
+      {/if}
     {/if}
   {/if}
 </section>

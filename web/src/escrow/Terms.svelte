@@ -1,20 +1,17 @@
 <script lang="ts">
-// The terms that the escrow's address commits to, and the recovery kit once the escrow is funded.
-import { dueHeight, recoveryKit } from 'coffer-sdk/escrow'
-import { bare, bps, coins } from '../lib/format.ts'
+// The terms that the escrow's address commits to, and the recovery kit if its terms are verified.
+import { dueHeight } from 'coffer-sdk/escrow'
+import { bare, bps, coins, short } from '../lib/format.ts'
 import { onNetwork } from '../lib/words.ts'
 import { download } from './download.ts'
+import { kitFor, progressOf } from './progress.ts'
 import { duration, type View } from './view.ts'
 
 const { view }: { view: View } = $props()
-const { loan, take } = $derived(view)
+const { loan, take, bitcoin } = $derived(view)
 const { terms } = $derived(loan)
-const hasKit = $derived(loan.phase !== 'WAITING' || loan.coins.length > 0)
-
-function saveKit() {
-  const { fileName, text } = recoveryKit(loan)
-  download(fileName, text)
-}
+const kit = $derived(kitFor(loan))
+const signedTo = $derived(progressOf(loan.account).to)
 </script>
 
 <section class="part">
@@ -22,11 +19,13 @@ function saveKit() {
   <dl class="rows">
     <dt>Loan</dt>
     <dd>
-      {coins(view.amount, take)}{onNetwork(take)}<small>to <code>{bare(loan.to)}</code></small>
+      {coins(view.amount, take)}{onNetwork(take)}<small>to <code>{signedTo ? bare(signedTo) : short(bare(loan.to))}</code></small>
       {#if loan.outflow}
         <a class="small" href="#/payout/{loan.outflow}">Track the payout</a>
       {/if}
     </dd>
+    <dt>Signed collateral</dt>
+    <dd>{coins(loan.signedCollateral, bitcoin)}</dd>
     <dt>Duration</dt>
     <dd>About {duration(dueHeight(terms) - terms.openedHeight)}</dd>
     <dt>Liquidation threshold</dt>
@@ -42,12 +41,15 @@ function saveKit() {
     <dt>Your key</dt>
     <dd><code>{terms.key}</code></dd>
   </dl>
-  {#if hasKit}
-    <p class="does"><button type="button" onclick={saveKit}>Download the recovery kit again</button></p>
+  {#if kit}
+    <p class="does"><button type="button" onclick={() => download(kit.fileName, kit.text)}>Download the recovery kit again</button></p>
     <p class="small">
       Once block {terms.exitHeight} exists, the kit and your key recover the bitcoin without the cluster. Run
-      <code>coffer escrow exit</code>, or follow the instructions in the kit. Keep your first copy too, because you checked its terms.
+      <code>coffer escrow exit</code>, or follow the instructions in the kit. This app cannot do that. If your key is in a browser wallet,
+      you must export it, or derive it from your recovery phrase.
     </p>
+  {:else if view.active}
+    <p class="small">To get the recovery kit again, choose “Add collateral” and complete its three steps. You need not send anything.</p>
   {/if}
 </section>
 

@@ -1,6 +1,6 @@
 <script lang="ts">
 // Lets the borrower choose the wallet that holds the escrow's key, and passes it to `use`. It also exchanges PSBTs with an outside wallet.
-import { type EscrowSigner, keySigner, psbtSigner, type Signer } from 'coffer-sdk/escrow'
+import { type EscrowSigner, keySigner, pastedKey, psbtSigner, type Signer } from 'coffer-sdk/escrow'
 import { type Found, watchWallets } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { iconOf } from '../lib/connection.ts'
@@ -69,6 +69,14 @@ async function useFiles(publicKey: string) {
   if (failed && answered) await useFiles(publicKey)
 }
 
+function useEntered() {
+  try {
+    void useFiles(pastedKey(entered))
+  } catch (error) {
+    failed = failure(error)
+  }
+}
+
 function openOutside() {
   failed = ''
   outside = true
@@ -86,7 +94,7 @@ async function upload(input: HTMLInputElement) {
   {#each found as f (f.name)}
     <button type="button" onclick={() => choose(f.name, () => installed(f))}><WalletIcon icon={iconOf(f)} />{verb} {f.name}</button>
   {/each}
-  {#if testnet.token}
+  {#if testnet.confirmed}
     <button type="button" onclick={() => choose('the test key', testKey)}>{verb} a test key</button>
   {/if}
   <button type="button" aria-expanded={outside} onclick={openOutside}>{verb} another wallet</button>
@@ -123,10 +131,10 @@ async function upload(input: HTMLInputElement) {
   <label for="{id}-key">Public key</label>
   <input id="{id}-key" class="mono" autocomplete="off" spellcheck="false" aria-describedby="{id}-hint" bind:value={entered}>
   <p id="{id}-hint" class="small">
-    Enter the untweaked public key as 64 or 66 hex digits, and <b>never a private key</b>. The wallet must sign Taproot scripts in a PSBT,
-    as Bitcoin Core 26 does. Sparrow, Ledger and Coldcard are not supported.
+    Enter the untweaked public key as 66 hex digits, and <b>never a private key</b>. The wallet must sign Taproot scripts in a PSBT, as
+    Bitcoin Core 26 does. Sparrow, Ledger and Coldcard are not supported.
   </p>
-  <p class="does"><button type="button" class="main" onclick={() => useFiles(entered)}>Use this key</button></p>
+  <p class="does"><button type="button" class="main" onclick={useEntered}>Use this key</button></p>
 {/if}
 {#if failed}
   <p class="says anywhere" role="alert">{failed}</p>

@@ -9,7 +9,11 @@ import { pace } from './words.ts'
 
 const kept = 'coffer.testnet'
 
-export const testnet = $state({ token: sessionStorage.getItem(kept) ?? '' })
+export const testnet = $state({
+  token: sessionStorage.getItem(kept) ?? '',
+  /** The page's server has accepted the token. Any link can carry a token, so a shortcut that skips a safeguard needs this. */
+  confirmed: false,
+})
 
 const given = /\?t=([0-9a-f]+)$/.exec(location.hash)?.[1]
 if (given) {
@@ -41,6 +45,7 @@ export const startNode = (node: string) => command('/start', { node })
 /** Returns one wallet for each key in the testnet's wallet.json. The command line uses the same accounts. */
 export async function testWallets(): Promise<Wallet[]> {
   const { signers } = await command<{ signers: { signer: string; scheme: Signed['scheme'] }[] }>('/wallet')
+  testnet.confirmed = signers.length > 0
   return signers.map(({ signer, scheme }) => ({
     name: 'Test wallet',
     signer,

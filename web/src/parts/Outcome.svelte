@@ -18,7 +18,8 @@ const payout = $derived.by(() => {
 })
 const factor = (h: Schemas['Health'] | undefined) => (h?.unknown ? 'Unknown' : ((h && healthOf(h, quote.pools)) ?? 'No debt'))
 const before = $derived(factor(preview.before))
-const after = $derived(preview.escrow?.healthFactorShown ?? (preview.after && factor(preview.after)))
+const escrow = $derived(command.action === 'Open escrow' ? preview.escrow : undefined)
+const after = $derived(escrow?.healthFactorShown ?? (preview.after && factor(preview.after)))
 </script>
 
 <dl class="rows">
@@ -60,9 +61,9 @@ const after = $derived(preview.escrow?.healthFactorShown ?? (preview.after && fa
       <span aria-hidden="true">→</span><span class="out">before, and afterwards</span> <strong>{after}</strong>
     {/if}
   </dd>
-  {#if preview.escrow}
+  {#if escrow}
     <dt>Due</dt>
-    <dd>around {day(preview.escrow.dueAt)}<small>then even a healthy loan can be liquidated</small></dd>
+    <dd>around {day(escrow.dueAt)}<small>then even a healthy loan can be liquidated</small></dd>
   {/if}
   {#if preview.liquidationPenaltyBps !== undefined}
     <dt>Liquidation penalty</dt>

@@ -12,7 +12,8 @@ import (
 )
 
 // PSBT returns a probe, a release or an exit as a binary PSBT (BIP-174 and BIP-371) for the borrower's wallet. It
-// names only the script that is spent, and holds no permit.
+// names only the script that is spent, and holds no permit. It has no Merkle root, because OKX Wallet takes one as a
+// request to sign with a tweaked key.
 func PSBT(s escrow.Spend) ([]byte, error) {
 	c := s.Contract
 	key, err := hex.DecodeString(c.Terms.Key)
@@ -23,7 +24,7 @@ func PSBT(s escrow.Spend) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	control, leaf, root := c.ControlBlock(s.Leaf), c.LeafHash(s.Leaf), c.Root()
+	control, leaf := c.ControlBlock(s.Leaf), c.LeafHash(s.Leaf)
 	for i, coin := range s.Coins {
 		packet.Inputs[i] = psbt.PInput{
 			WitnessUtxo:       wire.NewTxOut(int64(coin.Sats), c.OutputScript()),
@@ -31,7 +32,6 @@ func PSBT(s escrow.Spend) ([]byte, error) {
 			// The key's origin is unknown, but Bitcoin Core's wallet looks only for keys that are listed here.
 			TaprootBip32Derivation: []*psbt.TaprootBip32Derivation{{XOnlyPubKey: key, LeafHashes: [][]byte{leaf[:]}}},
 			TaprootInternalKey:     control[1:33],
-			TaprootMerkleRoot:      root[:],
 		}
 	}
 	var raw bytes.Buffer
