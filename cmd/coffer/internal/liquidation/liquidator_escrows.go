@@ -91,6 +91,11 @@ func (b *escrowBot) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(worthwhile) > attemptsPerRound {
+		if worthwhile, err = b.affordableFirst(ctx, worthwhile); err != nil {
+			return err
+		}
+	}
 	for _, e := range worthwhile[:min(len(worthwhile), attemptsPerRound)] {
 		code, err := b.liquidate(ctx, e)
 		if err != nil {
@@ -159,6 +164,27 @@ func (b *escrowBot) weighAll(ctx context.Context, list []client.AtRiskEscrow) (w
 	}
 	slices.SortStableFunc(worthwhile, func(x, y client.AtRiskEscrow) int { return profits[y.ID].Cmp(profits[x.ID]) })
 	return worthwhile, nil
+}
+
+// affordableFirst moves the loans that exceed the bot's supply to the end, where they do not use up a round's attempts.
+func (b *escrowBot) affordableFirst(ctx context.Context, list []client.AtRiskEscrow) ([]client.AtRiskEscrow, error) {
+	own, err := b.Liquidator.Client.Account(ctx, b.Account)
+	if err != nil {
+		return nil, err
+	}
+	supplied := map[string]*big.Int{}
+	for _, p := range own.Health.Positions {
+		supplied[p.Pool], _ = new(big.Int).SetString(p.Supplied, 10)
+	}
+	var affordable, others []client.AtRiskEscrow
+	for _, e := range list {
+		if cost, ok := new(big.Int).SetString(e.Quote.Repaid, 10); ok && supplied[e.Pool] != nil && cost.Cmp(supplied[e.Pool]) <= 0 {
+			affordable = append(affordable, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	return append(affordable, others...), nil
 }
 
 // profit values a liquidation in USD · 10⁸, as if bitcoin fell by the margin before the coins arrive.
