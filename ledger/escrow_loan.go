@@ -107,10 +107,22 @@ func (x *execution) escrowCoinReversed(m MemberID, f ReversedFact) Code {
 // escrowCoinSpent counts an attestation of the final spend of an escrow's coin. That may be a collection, a
 // release, an exit or a theft.
 func (x *execution) escrowCoinSpent(m MemberID, f ForeignFact) Code {
-	if x.committee().CountFact(m, KindForeign, f, x.s.Epoch().Q()) && x.escrows().Spent(f.Resource, f.TxID, f.Height) {
+	if !x.committee().CountFact(m, KindForeign, f, x.s.Epoch().Q()) {
+		return OK
+	}
+	misused := escrowsOf(x.s).Misuses(f.Resource, f.TxID, f.Height)
+	if misused { // The halt comes first, because it can postpone the write-off.
 		x.payouts().Halt(custodyOf(x.s).Cause(CauseUnplanned, f.TxID, f.Resource))
 	}
+	x.escrows().Spent(f.Resource, f.TxID, misused)
 	return OK
+}
+
+// mayLackRepayment reports whether an escrow loan has expired while members may yet attest a repayment that a lost
+// history has received. Its write-off waits, or the borrower could claim that repayment.
+func (s *State) mayLackRepayment(id AccountID) bool {
+	e := s.Escrows.row(id)
+	return e != nil && e.Phase == escrows.Expired && (*escrowsHost)(s).MayLackPayouts(e.Contract.Terms.Asset)
 }
 
 // closeRepaidEscrows runs after every log entry and task, so it does not matter how a debt has ended.

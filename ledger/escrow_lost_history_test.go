@@ -208,44 +208,81 @@ func TestCollectionCannotOutrunADebitDuringTheRecovery(t *testing.T) {
 	l.wantCode(l.Ask(w, l.LiquidateEscrow(l.id)), ledger.OK)
 }
 
-// In the lost history the borrower repaid the loan, received a permit and released the coin. After the recovery
-// begins, the members attest the release before the repayment.
-func TestRepaymentOfALostHistoryIsNotReturnedAfterItsRelease(t *testing.T) {
-	l := activeEscrow(t)
+// attestLostRepayment attests a full repayment, lifts any halt and ends the recovery. Lenders must then be whole.
+func (l *escrowLoan) attestLostRepayment() {
+	l.T.Helper()
+	l.RunFor(600)
+	l.All(ledger.KindInflow, l.InflowTo(l.id, USDTPool, ledger.PurposeRepay, "25100000000"))
+	if halt := l.State.OutflowsHalt; halt != "" {
+		lift := LiftProposal("", ledger.FlagHalt)
+		lift.Halt = halt
+		l.Carried(lift)
+	}
+	l.finishRecovery()
+	l.RunFor(3700)
+	l.RefreshFees()
+	l.Settle()
+	l.RunFor(90_000) // The repayment is swept and credited.
+	l.RefreshFees()
+	l.Settle()
+	if has := l.lenderHas(); has < 99_900 || inDollars(l.suspended(USDTPool)) > 100 {
+		l.T.Errorf("the loan was repaid in full, but %d USDT were written off, the lender has %d, and the borrower can claim %d",
+			inDollars(l.writtenOff(l.id, USDTPool)), has, inDollars(l.suspended(USDTPool)))
+	}
+}
+
+// The chosen history ends while the escrow is SEIZED. In the lost history the liquidation timed out, and the borrower
+// repaid the loan and released the coin.
+func TestLostRepaymentOfASeizedLoanIsNotReturnedAfterItsRelease(t *testing.T) {
+	l := seizedEscrow(t)
 	lost := l.lostHistory()
+	lost.RunFor(3700)
 	lost.repay(25_100)
 	lost.want("permits of the lost history", lost.permitsIfAsked(), 1)
 
 	l.beginRecovery()
 	l.spend(l.anchor.ID, "release")
-	l.RunFor(600)
-	l.All(ledger.KindInflow, l.InflowTo(l.id, USDTPool, ledger.PurposeRepay, "25100000000"))
-	halt := l.State.OutflowsHalt
-	lift := LiftProposal("", ledger.FlagHalt)
-	lift.Halt = halt
-	l.Carried(lift)
-	l.finishRecovery()
-	l.RunFor(60)
-	l.RefreshFees()
-	l.Settle()
-	l.want("the loan is open", l.Escrow(l.id).Lent(), false)
-	if has := l.lenderHas(); has < 99_900 {
-		t.Errorf("the loan was repaid in full, but the lender has %d of 100,000 USDT, and the borrower can claim %d (halt: %q)",
-			has, inDollars(l.suspended(USDTPool)), halt)
-	}
+	l.attestLostRepayment()
 }
 
-func TestLoanWhoseCoinALostHistorySpentExpiresAfterTheHalt(t *testing.T) {
+// The members attest the release only after the recovery has ended, so it is the release that halts payouts.
+func TestLostRepaymentIsNotReturnedIfItsReleaseCausesTheHalt(t *testing.T) {
+	l := activeEscrow(t)
+	l.beginRecovery()
+	l.finishRecovery()
+	l.spend(l.anchor.ID, "release")
+	l.want("payouts are halted", l.State.OutflowsHalt != "", true)
+	l.attestLostRepayment()
+}
+
+// Bitcoin passes the exit height during the recovery, before the members have attested the repayment.
+func TestLostRepaymentIsNotReturnedAtTheExitHeight(t *testing.T) {
+	l := activeEscrow(t)
+	l.beginRecovery()
+	l.spend(l.anchor.ID, "release")
+	tip, _ := l.State.Tips.Get(ledger.Bitcoin)
+	l.Mine(ledger.Bitcoin, l.Escrow(l.id).Contract.Terms.Exit-tip.Height)
+	l.attestLostRepayment()
+}
+
+func TestLostRepaymentOfAnActiveLoanReachesItsLenders(t *testing.T) {
+	l := activeEscrow(t)
+	l.beginRecovery()
+	l.spend(l.anchor.ID, "release")
+	l.attestLostRepayment()
+}
+
+func TestLoanWhoseCoinALostHistorySpentIsWrittenOffAfterTheHalt(t *testing.T) {
 	l := activeEscrow(t)
 	l.beginRecovery()
 	l.spend(l.anchor.ID, "collection")
 	l.RunFor(600)
-	l.wantPhase(ledger.EscrowActive)
+	l.wantPhase(ledger.EscrowExpired)
+	l.about("the debt", l.debt(), 25_000)
 	lift := LiftProposal("", ledger.FlagHalt)
 	lift.Halt = l.State.OutflowsHalt
 	l.Carried(lift)
 	l.finishRecovery()
-	l.RunFor(60)
-	l.wantPhase(ledger.EscrowExpired)
+	l.price(50_000)
 	l.about("written off", inDollars(l.writtenOff(l.id, USDTPool)), 25_000)
 }

@@ -31,7 +31,7 @@ const (
 // dueForAssessment reports whether an account has debt and no supply that a liquidator could take.
 func (s *State) dueForAssessment(id AccountID) bool {
 	a := s.Accounts.at(id)
-	return s.Has(core.BookedLosses) && a.Indebted() && !lendingOf(s).HasSeizableSupply(a)
+	return s.Has(core.BookedLosses) && a.Indebted() && !lendingOf(s).HasSeizableSupply(a) && !s.mayLackRepayment(id)
 }
 
 // assess applies the held funds of an account that is dueForAssessment, and books the debt that its

@@ -104,14 +104,19 @@ func (x *Execution) Reverse(outpoint string) {
 	}
 }
 
-// Spent handles the final spend of a recorded coin. It reports whether the spend shows that the cluster's key has
-// been misused: the loan was open, the ledger had not asked for the transaction, and the exit was not possible yet.
-func (x *Execution) Spent(outpoint, txid string, height uint64) (misused bool) {
+// Misuses reports whether the spend of a recorded coin shows that the cluster's key has been misused: the loan is
+// open, the ledger has not asked for the transaction, and the exit was not possible yet.
+func (s *State) Misuses(outpoint, txid string, height uint64) bool {
+	e := s.Escrows.At(s.Coins.At(outpoint).Account)
+	return e.Lent() && height <= e.Contract.Terms.Exit && (e.Phase != Collecting || e.Collection.TxID != txid)
+}
+
+// Spent handles the final spend of a recorded coin.
+func (x *Execution) Spent(outpoint, txid string, misused bool) {
 	s := x.State
 	k := s.Coins.At(outpoint)
 	e := s.Escrows.At(k.Account)
 	ours := e.Liquidating() && e.Collection.TxID == txid
-	misused = e.Lent() && height <= e.Contract.Terms.Exit && !(ours && e.Phase == Collecting)
 
 	spent := []escrow.Coin{k.Coin}
 	if ours {
@@ -129,15 +134,11 @@ func (x *Execution) Spent(outpoint, txid string, height uint64) (misused bool) {
 	case e.Phase == Waiting:
 		x.close(e, EndSpent)
 	case e.Phase == Collecting && !e.Collection.spends(outpoint): // The collection can still confirm.
-	case e.Phase == Active && misused && s.standsStill(e): // The repayment that a lost history took may be attested later.
-		e.Spent, e.Look = true, s.Millis
-		s.put(e)
 	case e.Lent() && misused:
 		x.expire(e, EndSpent)
 	case e.Lent():
 		x.expire(e, EndExit)
 	}
-	return misused
 }
 
 // unwatch forgets the coins of an escrow that has ended. The borrower needs nothing more from the cluster for the exit.

@@ -26,8 +26,7 @@ func (x *Execution) CancelWaiting() {
 	}
 }
 
-// standsStill reports whether an escrow must get no permit, its debt must not be written off for a spend, and its
-// liquidation must not begin, be co-signed or time out.
+// standsStill reports whether an escrow must get no permit, and its liquidation must not begin, be co-signed or time out.
 func (s *State) standsStill(e Escrow) bool {
 	return s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()) || e.Phase == Seized && s.Host.AwaitsDebit(e.Collection.Liquidator)
 }

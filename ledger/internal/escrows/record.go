@@ -86,7 +86,6 @@ type Escrow struct {
 	Collection   *Collection   `cbor:"17,keyasint,omitempty"` // while SEIZED or COLLECTING, and after it is final
 	Batch        uint64        `cbor:"18,keyasint,omitempty"` // the open batch that signs for it
 	Permitted    bool          `cbor:"21,keyasint,omitempty"` // the cluster was asked for a permit, which outlives its coin's record
-	Spent        bool          `cbor:"22,keyasint,omitempty"` // an unplanned transaction spent a coin while the escrow stood still
 
 	Look uint64 `cbor:"19,keyasint,omitempty"` // ledger time, ms, of its next scheduled work, or 0
 	Wake uint64 `cbor:"20,keyasint,omitempty"` // Bitcoin height of its next deadline; 0 once it is no longer watched

@@ -93,13 +93,6 @@ func (x *Execution) Look(id core.AccountID) {
 	case Waiting:
 		x.lookAtWaiting(e)
 		return
-	case Active:
-		if e.Spent && s.standsStill(e) {
-			e.Look = s.Millis + retryMillis
-		} else if e.Spent {
-			x.expire(e, EndSpent)
-			return
-		}
 	case Seized:
 		if s.standsStill(e) {
 			e.Look = s.Millis + retryMillis

@@ -24,7 +24,7 @@ const (
 // Quote computes the liquidation of an escrow loan, without its liquidator and payee. The pools must be synced.
 func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	t, l, tip := e.Contract.Terms, s.lending(), s.tip()
-	if e.Phase != Active || e.Spent || tip >= t.Exit {
+	if e.Phase != Active || tip >= t.Exit {
 		return Collection{}, core.NotAllowed
 	}
 	if s.standsStill(e) {
