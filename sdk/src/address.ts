@@ -19,6 +19,10 @@ const refuse = (typed: string, why: string): never => {
   throw new CofferError('MALFORMED', `${quoted} ${why}`)
 }
 
+/** Whether an address has the characters and length that the ledger accepts. An ICP principal with a subaccount exceeds CAIP-10's 128. */
+export const isAddressOn = (chain: string, address: string): boolean =>
+  /^[A-Za-z0-9.%-]+$/.test(address) && address.length <= (chain.startsWith('icp:') ? 136 : 128)
+
 /** Normalizes an address to the CAIP-10 form that messages use. A plain address is placed on `chain`. */
 export function payee(typed: string, chain?: string): string {
   const clean = typed.replace(/[\s\u200b-\u200f\u2060\ufeff]/g, '')
@@ -29,7 +33,7 @@ export function payee(typed: string, chain?: string): string {
   const address = parts.at(-1)!
   if (!on) return refuse(typed, 'does not specify a chain: use a CAIP-10 ID such as eip155:1:0x…')
   if (chain !== undefined && on !== chain) return refuse(typed, `is on ${on}, but the address must be on ${chain}`)
-  if (!/^[A-Za-z0-9.%-]{1,128}$/.test(address)) return refuse(typed, 'is not a valid address')
+  if (!isAddressOn(on, address)) return refuse(typed, 'is not a valid address')
   if (/^(0x)?[0-9a-fA-F]{64}$/.test(address) && !on.startsWith('icp:')) {
     throw new CofferError(
       'MALFORMED',

@@ -5,7 +5,7 @@ import { toDecimal, toUnits } from './amount.js'
 import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
-import { type Asset, inCoins } from './coins.js'
+import { type Asset, hasValidNames, inCoins, namedPools } from './coins.js'
 import { maxFeeOnTop } from './fee.js'
 import { noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
@@ -158,7 +158,7 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   // Assets added by vote are described by one node. That is safe for requests: a message states the symbol
   // and all decimals, so a false description causes a rejection and never another amount, and addresses come
   // from the pinned keys. Transfers need more: see `confirmAsset`.
-  for (const { id, symbol, decimals, chain, caip2, token = '', pool, stable } of listed.assets) {
+  for (const { id, symbol, decimals, chain, caip2, token = '', pool, stable } of listed.assets.filter(hasValidNames)) {
     if (!assets[id]) c.link.unconfirmed.add(id)
     assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool } // 0.1.0 omits `stable`.
   }
@@ -190,6 +190,8 @@ interface Call {
   csv?: boolean
   /** The CSV file must be limited to a period, which nodes of 0.3.0 ignore. */
   period?: boolean
+  /** Converts the response. If it throws INVALID_ANSWER, the next node is asked. */
+  convert?: (answer: unknown) => unknown
 }
 
 /** The size limit of a response. */
@@ -312,8 +314,9 @@ async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
       const out = await fetchOnce<T>(c.link, c.nodes[at]!, path, call)
       if (call.id !== undefined && (out as { id?: unknown }).id !== call.id)
         throw new CofferError('NO_ANSWER', `${c.nodes[at]} returned a different account than the one requested`, { node: c.nodes[at]! })
+      const converted = call.convert ? (call.convert(out) as T) : out
       c.link.at = at
-      return out
+      return converted
     } catch (e) {
       if (!(e instanceof CofferError && e.retryable)) throw e
       last = e
@@ -349,8 +352,9 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
   const url = query.size > 0 ? `${at}?${query}` : at
   // Callers derive deposit addresses from an account's ID, so a node must not be able to replace it.
   const id = /^\/v1\/accounts\/([0-9a-f]{32})$/.exec(at.toLowerCase())?.[1]
-  const get = (): Promise<Answer<P>> => ask(c, url, { signal, id })
-  return inCoins(c.assets, await (signal ? get() : c.link.traffic.share(`${c.nodes.join()} ${url}`, get)))
+  const get = (): Promise<Answer<P>> => ask(c, url, { signal, id, convert: answer => inCoins(c.assets, answer) })
+  // Callers that share a call each get their own copy of the result.
+  return signal ? get() : structuredClone(await c.link.traffic.share(`${c.nodes.join()} ${url}`, get))
 }
 
 export type Pool = Schemas['Pool'] & { stable: boolean }
@@ -363,7 +367,7 @@ export async function assets(c: Coffer): Promise<(Asset & { price: Schemas['Pric
 
 /** Returns all pools with their rates, liquidity, limits, prices and fees. */
 export async function pools(c: Coffer): Promise<Pool[]> {
-  return (await read(c, '/v1/pools')).pools.map(pool => ({ ...pool, stable: c.assets[pool.id]?.stable ?? false }))
+  return namedPools(c.assets, (await read(c, '/v1/pools')).pools)
 }
 
 /** Computes the ID of a wallet's own account, even if it is not open. The signer is a plain address or CAIP-10. */
@@ -640,10 +644,14 @@ async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSign
 
 /** Gets a new preview of the same message. */
 export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
-  const now = await ask<Schemas['Preview']>(c, '/v1/requests/preview', { body: { text: p.text }, signal: options.signal })
+  const now = await ask<Schemas['Preview']>(c, '/v1/requests/preview', {
+    body: { text: p.text },
+    signal: options.signal,
+    convert: answer => inCoins(c.assets, answer),
+  })
   const turn = c.link.turns.of(p.id)
   if (turn && !turn.sent && now.code !== 'OK') c.link.turns.end(turn)
-  return { ...p, preview: inCoins(c.assets, now) }
+  return { ...p, preview: now }
 }
 
 /** A message's validity is half of what the ledger allows, which leaves a margin for a late clock reading. */

@@ -17,6 +17,34 @@ export interface Asset {
   pool: boolean
 }
 
+type Names = Pick<Asset, 'id' | 'symbol' | 'decimals' | 'chain'>
+
+const matches = (value: unknown, pattern: RegExp): boolean => typeof value === 'string' && pattern.test(value)
+
+/** Whether the ledger could have listed an asset under these names. They leave no room for a sentence or an address. */
+export const hasValidNames = ({ id, symbol, decimals, chain }: Names): boolean =>
+  matches(id, /^[a-z0-9][a-z0-9.-]{0,31}$/) &&
+  matches(symbol, /^[A-Z][A-Z0-9]{1,9}$/) &&
+  matches(chain, /^[a-z][a-z0-9-]{1,23}$/) &&
+  Number.isInteger(decimals) &&
+  decimals >= 0 &&
+  decimals <= 30
+
+/**
+ * Gives each pool the names that `assets` has for its ID. A pool that a vote has listed since `connect` keeps its own if they are
+ * valid, so that positions in it stay visible, and is omitted otherwise.
+ */
+export function namedPools<P extends Names>(assets: Readonly<Record<string, Asset>>, pools: readonly P[]): (P & { stable: boolean })[] {
+  return pools.flatMap(reported => {
+    // Other objects name their asset in these fields, so a pool must not have them.
+    const { pool: _, asset: __, ...pool } = reported as P & { pool?: unknown; asset?: unknown }
+    const known = Object.hasOwn(assets, reported.id) ? assets[reported.id] : undefined
+    if (!known && !hasValidNames(reported)) return []
+    const { id, symbol, decimals, chain } = known ?? reported
+    return [{ ...(pool as unknown as P), id, symbol, decimals, chain, stable: known?.stable ?? false }]
+  })
+}
+
 const words = (text: string): string[] => text.split(' ')
 
 /** Decimals of the fields that are not coin amounts: USD, WAD and RAY. */

@@ -56,8 +56,9 @@ test('a later reading cannot raise the amount to send', async t => {
   const loan = await escrow.readEscrow(c, id)
   const { amountToSend } = await escrow.verifyEscrow(c, loan, expected)
   assert.deepEqual([amountToSend(loan), amountToSend({ ...loan, missing: '0.2' })], ['0.5', '0.2'])
-  for (const lie of [{ missing: '5' }, { missing: '5', signedCollateral: '5' }])
+  for (const lie of [{ missing: '5' }, { missing: '5', signedCollateral: '5' }, { terms: { ...loan.terms, feeRate: 1000 } }])
     assert.throws(() => amountToSend({ ...loan, ...lie }), { code: 'ESCROW_MISMATCH' })
+  assert.throws(() => amountToSend({ ...loan, phase: 'CLOSED' }), { code: 'NOT_ALLOWED' })
 })
 
 test('no text from a node is returned with a loan', async t => {
@@ -65,10 +66,18 @@ test('no text from a node is returned with a loan', async t => {
   const lies = [
     ...['phase', 'ending', 'waits', 'to', 'signer', 'until', 'outflow', 'debt', 'balance'].map(name => ({ [name]: text })),
     ...[{ missing: [text] }, { coins: [{ outpoint: text, sats: 1 }] }, { collection: { txid: text } }],
+    ...['asset', 'blocked', 'validUntil'].map(name => ({ repayment: { asset: terms.asset, [name]: text } })),
   ]
   for (const lie of lies)
     await assert.rejects(escrow.readEscrow(await reporting(t, lie), id), (error: Error) => !error.message.includes(text))
-  const c = await reporting(t, { detail: text, warnings: [{ text }], healthFactor: null, healthFactorShown: text })
+  const c = await reporting(t, {
+    detail: text,
+    warnings: [{ text }],
+    local: [{ text }],
+    repayment: { asset: terms.asset, network: text },
+    healthFactor: null,
+    healthFactorShown: text,
+  })
   assert.ok(!JSON.stringify(await escrow.readEscrow(c, id)).includes(text))
 })
 

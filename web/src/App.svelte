@@ -6,7 +6,7 @@ import { clock } from './lib/format.ts'
 import { route } from './lib/route.svelte.ts'
 import { testnet } from './lib/testnet.svelte.ts'
 import { openTestWallet } from './lib/wallet.svelte.ts'
-import { failure, standstill } from './lib/words.ts'
+import { unconnected } from './lib/words.ts'
 import Borrow from './pages/Borrow.svelte'
 import Header from './parts/Header.svelte'
 
@@ -23,7 +23,6 @@ const manual = 'https://github.com/coffer-network/coffer/blob/main/docs'
 void start()
 void openTestWallet()
 const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
-const stands = $derived(cluster.value && standstill(cluster.value))
 
 // After navigation the heading gets the focus, so that a screen reader announces the new page.
 let first = true
@@ -44,14 +43,11 @@ $effect(() => {
 
 <div class="wide">
   <Header />
-  {#if stands}
-    <p class={stands.risk ? 'risk' : 'notice'} role="status">{stands.text}</p>
-  {/if}
   {#if more && cluster.value}
-    <more.Outages chains={cluster.value.chains} />
+    <more.Outages cluster={cluster.value} />
   {/if}
   {#if net.failed}
-    <p class="notice" role="status">{failure(net.failed)}</p>
+    <p class="notice" role="status">{unconnected(net.failed)}</p>
   {:else if silent()}
     <p class="notice" role="status">{net.node} has not responded since {clock(net.heard)}. Trying another node.</p>
   {:else if net.left}

@@ -2,14 +2,16 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import type { Coffer, Pool } from 'coffer-sdk'
-import { inCoins } from 'coffer-sdk/coins.ts'
+import { type Asset, type Coffer, CofferError, type Pool } from 'coffer-sdk'
+import { inCoins, namedPools } from 'coffer-sdk/coins.ts'
 import type { EscrowLoan } from 'coffer-sdk/escrow'
-import { resume, reviewed } from '../src/escrow/progress.ts'
+import { lacksProof, resume, reviewed } from '../src/escrow/progress.ts'
 import { headline, viewOf } from '../src/escrow/view.ts'
 import { coins } from '../src/lib/format.ts'
+import { stalled } from '../src/lib/networks.ts'
+import { standstill } from '../src/lib/standstill.ts'
 import type { Schemas } from '../src/lib/types.ts'
-import { onNetwork, standstill } from '../src/lib/words.ts'
+import { listing, nodeName, onNetwork, unconnected } from '../src/lib/words.ts'
 
 const [vector] = JSON.parse(readFileSync(new URL('../../../node/api/client/escrowwallet/testdata/vectors.json', import.meta.url), 'utf8'))
 const stranger = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
@@ -27,7 +29,7 @@ function viewWith(lies: { btc?: object; usdt?: object; listed?: object }) {
     { ...btc, ltvBps: 7500, liquidationThresholdBps: 8000, price: { low: '8000000000000', high: '8000000000000' }, ...lies.btc },
     { ...usdt, stable: true, price: { low: '100000000', high: '100000000' }, ...lies.usdt },
   ]
-  const view = viewOf(loan, inCoins(assets, pools) as unknown as Pool[])
+  const view = viewOf(loan, namedPools(assets, inCoins(assets, pools)) as unknown as Pool[])
   assert.ok(view)
   return view
 }
@@ -47,6 +49,23 @@ test('a node cannot put an address in the banner above the funding instructions'
   assert.doesNotMatch(banner?.text ?? '', new RegExp(stranger))
 })
 
+test('the other banners and the header repeat no text of a node', () => {
+  const banner = standstill({ keys: [{}], paused: { by: stranger, until: '2026-01-01T00:00:00Z' } } as Schemas['Cluster'])
+  assert.match(banner?.text ?? '', /^Payouts are paused until \d\d:\d\d\. You can still repay\.$/)
+  listing.assets = [btc, usdt] as Asset[]
+  assert.deepEqual(stalled([stranger, 'eth'].map(name => ({ name, stalled: true })) as Schemas['Chain'][]), ['eth'])
+  assert.deepEqual(
+    [stranger, 'node-1'].map(name => nodeName('http://127.0.0.1:7001', name)),
+    ['127.0.0.1:7001', 'node-1'],
+  )
+  assert.doesNotMatch(unconnected(new CofferError('INTERNAL', stranger)), new RegExp(stranger, 'i'))
+})
+
+test('the borrowed amount has the decimals of the terms', () => {
+  const view = viewOf(loan, [btc, { ...usdt, decimals: 8 }] as Pool[])
+  assert.equal(view?.amount, viewWith({}).amount)
+})
+
 test('the amount that a borrower reviews on another device is the one that the address commits to', async () => {
   const c = { nodes: ['http://127.0.0.1'], pin: {}, assets: { 'usdt.eth': usdt } } as unknown as Coffer
   const view = viewWith({ usdt: { pool: 'x' }, listed: { symbol: 'USDT', decimals: 8 } })
@@ -55,10 +74,11 @@ test('the amount that a borrower reviews on another device is the one that the a
   assert.equal(coins(view.amount, view.take), coins(agreement.signed.amount, usdt))
 })
 
-test('after a key rotation, an active loan can be verified in a browser that has no proof', async () => {
+test('after a key rotation, a browser that has no proof knows that it cannot verify an active loan', async () => {
   const pin = { rotated: { generation: 2, keys: [] } }
   const c = { nodes: ['http://127.0.0.1'], pin, assets: { 'usdt.eth': usdt } } as unknown as Coffer
   const { missing: _, ...active } = { ...loan, phase: 'ACTIVE' as const }
-  // The page tells such a borrower to complete the three steps in order to get the kit again.
-  assert.ok((await resume(c, active, { ...reviewed(c, active), height: 500, guardians: vector.terms.guardians })).verified)
+  // Only a node says that the loan is active, so the refusal stays, and the page must not offer the three steps.
+  await assert.rejects(resume(c, active, { ...reviewed(c, active), height: 500, guardians: vector.terms.guardians }), /retired/)
+  assert.deepEqual([lacksProof(c, active), lacksProof({ ...c, pin: {} } as Coffer, active)], [true, false])
 })

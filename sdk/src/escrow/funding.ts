@@ -13,7 +13,7 @@ import type { EscrowOffer } from './offer.js'
 import { checkReport } from './report.js'
 import { type Signer, signaturesBy } from './signer.js'
 import { digests, probe, verifies } from './spend.js'
-import { type Terms, xOnlyKey } from './terms.js'
+import { type Terms, termsHash, validTerms, xOnlyKey } from './terms.js'
 
 /** How far the opening height may be from the borrower's. It allows for a day, and a node can shift the due height by no more. */
 export const maxHeightGap = 144
@@ -34,8 +34,8 @@ export interface Expected {
 
 export interface VerifiedEscrow {
   /**
-   * Returns the BTC that this or a later reading of the loan still needs, if any. It throws if the reading contradicts the signed
-   * collateral, so use it in place of `loan.missing` wherever you show the address.
+   * Returns the BTC that this or a later reading of the loan still needs, if any. It throws if the reading has other terms or
+   * collateral, or no longer takes coins, so use it in place of `loan.missing` wherever you show the address.
    */
   amountToSend(loan: EscrowLoan): string | undefined
   /**
@@ -99,14 +99,16 @@ export async function verifyEscrow(c: Coffer, loan: EscrowLoan, expected: Expect
   compare(c, terms, expected)
   const { collateral } = expected.signed
   function amountToSend(reading: EscrowLoan): string | undefined {
+    if (bytesToHex(termsHash(validTerms(reading.terms))) !== bytesToHex(termsHash(terms)))
+      refuse('the terms have changed since they were verified')
     checkReport(reading, terms)
     if (toUnits(reading.signedCollateral, 8) !== toUnits(collateral, 8))
       refuse(`the escrow's collateral is ${reading.signedCollateral} BTC, but you agreed to ${collateral}`)
+    if (!takesCoins(reading))
+      throw new CofferError('NOT_ALLOWED', 'the loan has ended or is being liquidated: do not send bitcoin to its escrow')
     return reading.missing
   }
   amountToSend(loan)
-  if (!takesCoins(loan))
-    throw new CofferError('NOT_ALLOWED', 'the loan has ended or is being liquidated: do not send bitcoin to its escrow')
   // Only a node says that a loan is active, so a top-up under retired keys needs the proof from a time when they were current.
   const provenBefore = () => loan.phase === 'ACTIVE' && isProof(contract, expected.proof)
   if (terms.generation < pinnedGeneration(c.pin) && !provenBefore()) refuse('the escrow uses keys that the cluster has retired')

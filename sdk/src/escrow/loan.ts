@@ -22,11 +22,12 @@ export interface EscrowLoan extends Report {
 
 /** Reads an escrow loan. It throws unless the answer is valid, and the node's address is the one that the pinned keys give for them. */
 export async function readEscrow(c: Coffer, id: string): Promise<EscrowLoan> {
-  const { address, detail: _, warnings: __, ...loan } = await read(c, '/v1/accounts/{id}/escrow', { id })
+  const { address, detail: _, warnings: __, local: ___, ...loan } = await read(c, '/v1/accounts/{id}/escrow', { id })
   const terms = validTerms(loan.terms)
   if (terms.account !== id || terms.cluster !== c.pin.cluster || networkOf(terms) !== (c.pin.chains.btc ?? c.assets.btc?.caip2))
     throw new CofferError('ESCROW_MISMATCH', 'a node returned the escrow of another account, cluster or network: do not use this node')
   checkReport(loan, terms)
+  delete loan.repayment?.network // It is a title of the node's choice. The asset has the network.
   const masterKey = await masterKeyOf(c, terms.generation)
   if (contractOf(terms, masterKey).address !== address) throw new CofferError('ADDRESS_MISMATCH')
   return { ...loan, account: id, terms, masterKey }

@@ -15,6 +15,7 @@ import Transfers from '../parts/Transfers.svelte'
 import Warnings from '../parts/Warnings.svelte'
 import Funding from './Funding.svelte'
 import Liquidation from './Liquidation.svelte'
+import { lacksProof } from './progress.ts'
 import Release from './Release.svelte'
 import Terms from './Terms.svelte'
 import { blocksPerDay, duration, headline, viewOf } from './view.ts'
@@ -95,7 +96,12 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
                 <button type="button" aria-pressed={!chosen.topUp} onclick={() => (chosen.topUp = false)}>Repay</button>
                 <button type="button" aria-pressed={chosen.topUp} onclick={() => (chosen.topUp = true)}>Add collateral</button>
               </p>
-              {#if chosen.topUp}
+              {#if chosen.topUp && lacksProof(v.c, loan)}
+                <p class="says">
+                  After a key rotation, this browser cannot verify the escrow’s address. Use the browser in which you funded the loan, or
+                  the address in your saved recovery kit.
+                </p>
+              {:else if chosen.topUp}
                 <p class="says">Added bitcoin protects the loan only once it is final. You get it back only when the loan ends.</p>
                 {#key terms}
                   <Funding c={v.c} {loan} topUp />
@@ -135,7 +141,7 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
             </section>
             <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
           {/if}
-          <Terms {view} />
+          <Terms c={v.c} {view} />
         </aside>
       </div>
     {/if}

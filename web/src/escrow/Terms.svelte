@@ -1,13 +1,14 @@
 <script lang="ts">
 // The terms that the escrow's address commits to, and the recovery kit if its terms are verified.
+import type { Coffer } from 'coffer-sdk'
 import { dueHeight } from 'coffer-sdk/escrow'
 import { bare, bps, coins, short } from '../lib/format.ts'
 import { onNetwork } from '../lib/words.ts'
 import { download } from './download.ts'
-import { kitFor, progressOf } from './progress.ts'
+import { kitFor, lacksProof, progressOf } from './progress.ts'
 import { duration, type View } from './view.ts'
 
-const { view }: { view: View } = $props()
+const { c, view }: { c: Coffer; view: View } = $props()
 const { loan, take, bitcoin } = $derived(view)
 const { terms } = $derived(loan)
 const kit = $derived(kitFor(loan))
@@ -47,6 +48,11 @@ const signedTo = $derived(progressOf(loan.account).to)
       Once block {terms.exitHeight} exists, the kit and your key recover the bitcoin without the cluster. Run
       <code>coffer escrow exit</code>, or follow the instructions in the kit. This app cannot do that. If your key is in a browser wallet,
       you must export it, or derive it from your recovery phrase.
+    </p>
+  {:else if view.active && lacksProof(c, loan)}
+    <p class="small">
+      After a key rotation, this browser cannot get the recovery kit. Use the browser in which you funded the loan, or run
+      <code>coffer escrow kit --account {loan.account} --out FILE</code>.
     </p>
   {:else if view.active}
     <p class="small">To get the recovery kit again, choose “Add collateral” and complete its three steps. You need not send anything.</p>

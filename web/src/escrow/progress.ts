@@ -10,6 +10,7 @@ import {
   type VerifiedEscrow,
   verifyEscrow,
 } from 'coffer-sdk/escrow'
+import { pinnedGeneration } from 'coffer-sdk/keys/rotation.ts'
 import { store, stored } from '../lib/storage.ts'
 
 export interface Progress extends Partial<Expected> {
@@ -63,6 +64,10 @@ export async function resume(
   if (!proven) return { verified }
   return kitSaved ? { verified, proven, address: await proven.address(() => true) } : { verified, proven }
 }
+
+/** Whether the cluster has retired a loan's keys and this browser has no proof from before. It then cannot verify the address. */
+export const lacksProof = (c: Coffer, loan: EscrowLoan): boolean =>
+  loan.terms.generation < pinnedGeneration(c.pin) && !progressOf(loan.account).proof
 
 /** The kit that was saved in this browser, or else one that a permit of the cluster confirms. */
 export function kitFor(loan: EscrowLoan): Kit | undefined {

@@ -20,8 +20,10 @@ export type View = NonNullable<ReturnType<typeof viewOf>>
 
 export function viewOf(loan: EscrowLoan, pools: Pool[]) {
   const { terms, phase } = loan
-  const [bitcoin, take] = ['btc', terms.asset].map(id => pools.find(p => p.id === id))
-  if (!bitcoin || !take) return undefined
+  const [bitcoin, lent] = ['btc', terms.asset].map(id => pools.find(p => p.id === id))
+  if (!bitcoin || !lent) return undefined
+  // The address commits to the amount and its decimals.
+  const take = { ...lent, decimals: terms.decimals }
   const waits = phase === 'WAITING' && loan.status !== 'expired'
   const amount = toDecimal(terms.amount, take.decimals)
   // Until the loan is granted, the figures are those of its terms.

@@ -7,7 +7,7 @@ import { onDestroy } from 'svelte'
 import { alone } from './alone.ts'
 import { storeKeys, withNewestKeys } from './rotated.ts'
 import { Rounds } from './rounds.ts'
-import { listing } from './words.ts'
+import { listing, nodeName } from './words.ts'
 
 export { alone }
 
@@ -196,7 +196,7 @@ async function listen(c: Coffer, topics: string[], signal: AbortSignal) {
         first = false
         net.heard = Date.now()
         if (frame.kind === 'beat') {
-          net.logIndex = frame.logIndex
+          net.logIndex = Number(frame.logIndex)
           net.leader = frame.leader
         } else {
           if (frame.kind === 'ledger') net.logIndex = Math.max(net.logIndex, frame.logIndex)
@@ -214,9 +214,9 @@ async function listen(c: Coffer, topics: string[], signal: AbortSignal) {
 async function meet(c: Coffer, url: string) {
   if (net.url) net.left = { node: net.node, since: net.heard }
   net.url = url
-  net.node = new URL(url).host
+  net.node = nodeName(url)
   const status = await read(alone(c, url), '/v1/status').catch(() => undefined)
-  if (status && net.url === url) net.node = status.name
+  if (status && net.url === url) net.node = nodeName(url, status.name)
   if (net.left?.node === net.node) net.left = undefined
 }
 

@@ -1,7 +1,8 @@
 /** What users must know about a network before they send coins on it. */
 import type { Asset } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
-import { chainName } from './words.ts'
+import type { Schemas } from './types.ts'
+import { chainName, listing } from './words.ts'
 
 /** What becomes of other coins at an asset's deposit address. `returns` says whether the cluster returns unlisted tokens there. */
 export function mistakes(asset: Asset, all: Asset[], returns: boolean): string {
@@ -22,6 +23,10 @@ export function mistakes(asset: Asset, all: Asset[], returns: boolean): string {
     .filter(Boolean)
     .join(' ')
 }
+
+/** The networks that a node reports as stalled. Their names come from the listed assets, and not from that node. */
+export const stalled = (chains: Schemas['Chain'][]): string[] =>
+  [...new Set(listing.assets.map(a => a.chain))].filter(name => chains.some(chain => chain.stalled && chain.name === name))
 
 /** What an outage of a network means for its users. */
 export const outage = (chain: string) =>

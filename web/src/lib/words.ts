@@ -1,7 +1,6 @@
 /** The sentences that every page needs. Those about payouts and deposits are in states.ts, which is loaded later. */
-import { type Asset, type Prepared, wordsOf } from 'coffer-sdk'
-import { type Coin, clock, ticker } from './format.ts'
-import type { Schemas } from './types.ts'
+import { type Asset, CofferError, type Prepared, wordsOf } from 'coffer-sdk'
+import { type Coin, ticker } from './format.ts'
 
 /** The cluster's assets. They are set once the page has connected. */
 export const listing = { assets: [] as Asset[] }
@@ -59,9 +58,6 @@ export const sentence = (text: string) => {
   return /[.!?]$/.test(first) ? first : `${first}.`
 }
 
-const makingKeys = 'The members are generating the cluster’s keys. This takes a few minutes.'
-const borrowingOff = 'The members have voted to disable borrowing. You can still repay and withdraw.'
-
 /** Explanations of rejection codes for users. */
 const refusals: Record<string, string> = {
   NO_LIQUIDITY: 'The pool does not have enough available liquidity.',
@@ -74,12 +70,12 @@ const refusals: Record<string, string> = {
   OUTFLOW_CAP: 'The limit on payouts has been reached. Try a smaller amount, or try again later.',
   PRICE_STALE: 'The oracle price is out of date. Try again after the next price update.',
   PRICE_SUSPECT: 'The oracle price moved sharply and has not been confirmed yet.',
-  BORROW_DISABLED: borrowingOff,
+  BORROW_DISABLED: 'The members have voted to disable borrowing. You can still repay and withdraw.',
   DESTINATION_REFUSED: 'Coffer cannot pay to this address. Check the address and its network.',
   BAD_SIGNATURE: 'The signature does not match the message and its signer. The request was not executed.',
   FEE_DOUBTFUL: 'The network fee could exceed 5% of the amount. Use a larger amount, or try again later.',
   NO_ANSWER: 'The nodes are not responding.',
-  NO_KEYS: makingKeys,
+  NO_KEYS: 'The members are generating the cluster’s keys. This takes a few minutes.',
   NO_LEADER: 'The members are electing a leader. Try again in a moment.',
 }
 
@@ -104,15 +100,12 @@ export function failure(error: unknown): string {
   return sentence(String(error))
 }
 
-/** The banner below the header, for conditions that affect all users. */
-export function standstill(c: Schemas['Cluster']): { text: string; risk?: boolean } | undefined {
-  if (c.halted) return { text: `Payouts are halted: ${c.halted}. You can still repay.`, risk: true }
-  if (c.keys.length === 0) return { text: makingKeys }
-  if (c.paused) return { text: `${c.paused.by} has paused payouts until ${clock(c.paused.until)}. You can still repay.` }
-  if (c.catchingUp) return { text: 'The cluster is catching up after an outage. Requests are delayed briefly.' }
-  if (c.borrowDisabled) return { text: borrowingOff }
-  return undefined
-}
+/** The banner for a failed connection. A node may have written the error's message, so only its code counts. */
+export const unconnected = (error: unknown): string => refusal(error instanceof CofferError ? error.code : 'NO_ANSWER')
+
+/** A node's name as the header and the banners show it. One that could hold a sentence or an address gives way to the URL's host. */
+export const nodeName = (url: string, name?: unknown): string =>
+  typeof name === 'string' && /^[\w.-]{1,24}$/.test(name) ? name : new URL(url).host
 
 /** Makes control characters in untrusted text visible, because they could reverse the direction of a line. */
 export const plain = (text: string) => text.replace(/[\p{Cc}\p{Cf}]/gu, c => `\\u${(c.codePointAt(0) ?? 0).toString(16).padStart(4, '0')}`)

@@ -118,8 +118,8 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       {/if}
     {/if}
   </h1>
-  {#if best.halted}
-    <p class="risk" role="alert">Payouts are halted: {best.halted}</p>
+  {#if best.halted || best.paused}
+    <p class="risk" role="alert">{best.halted ? `Payouts are halted: ${best.halted}` : `${best.paused?.by} has paused payouts.`}</p>
   {/if}
   {#each short as x (x.asset)}
     <p class="risk" role="alert">

@@ -1,11 +1,16 @@
 <script lang="ts">
-// A banner for each network that has stalled.
-import { outage } from '../lib/networks.ts'
+// The banners for a condition of the whole cluster, and for each network that has stalled.
+import { outage, stalled } from '../lib/networks.ts'
+import { standstill } from '../lib/standstill.ts'
 import type { Schemas } from '../lib/types.ts'
 
-const { chains }: { chains: Schemas['Chain'][] } = $props()
+const { cluster }: { cluster: Schemas['Cluster'] } = $props()
+const stands = $derived(standstill(cluster))
 </script>
 
-{#each chains.filter(chain => chain.stalled) as { name } (name)}
+{#if stands}
+  <p class={stands.risk ? 'risk' : 'notice'} role="status">{stands.text}</p>
+{/if}
+{#each stalled(cluster.chains) as name (name)}
   <p class="notice" role="status">{outage(name)}</p>
 {/each}

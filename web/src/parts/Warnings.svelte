@@ -1,10 +1,10 @@
 <script lang="ts">
 // The switch for browser notifications about an account.
-import type { Coffer } from 'coffer-sdk'
+import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { check, notifications, permitted, switchOff, switchOn } from '../lib/notifications.svelte.ts'
 import { levelOf, levels } from '../lib/warnings.ts'
-import { failure } from '../lib/words.ts'
+import { failure, refusal } from '../lib/words.ts'
 
 const { c, account, shown, escrow = false }: { c: Coffer; account: string; shown: string | null; escrow?: boolean } = $props()
 
@@ -24,7 +24,8 @@ async function toggle(box: HTMLInputElement) {
     if (box.checked) await switchOn(c, account)
     else switchOff(account)
   } catch (error) {
-    problem = failure(error)
+    // This switch stands beside addresses, so a node's message is not repeated.
+    problem = error instanceof CofferError ? refusal(error.code) : failure(error)
     box.checked = false
   }
 }
