@@ -216,11 +216,13 @@ func (x *execution) guarded(f func(*execution) Code, panicked func()) (code Code
 			code = Broken
 		}
 	}()
+	postponing := x.s.postponingPools()
 	if code = f(x); code == OK {
 		x.recoverChanged(&before.s)
 	}
 	x.scheduleReturns(&before.s)
 	x.closeRepaidEscrows(&before.s)
+	x.bookPostponedLosses(postponing)
 	if err := x.s.checkTouched(&before.s); err != nil {
 		panic(err)
 	}

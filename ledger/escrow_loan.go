@@ -125,6 +125,34 @@ func (s *State) mayLackRepayment(id AccountID) bool {
 	return e != nil && e.Phase == escrows.Expired && (*escrowsHost)(s).MayLackPayouts(e.Contract.Terms.Asset)
 }
 
+// postponingPools returns the pools in which such write-offs wait.
+func (s *State) postponingPools() (pools []string) {
+	if s.LostHistory == nil {
+		return nil
+	}
+	for _, a := range s.Assets {
+		if (*escrowsHost)(s).MayLackPayouts(a.ID) {
+			pools = append(pools, a.ID)
+		}
+	}
+	return pools
+}
+
+// bookPostponedLosses writes off expired loans in the log entry or task that ends the wait of their pool. That also
+// reopens withdrawals, and no lender may leave at par before the loss is shared.
+func (x *execution) bookPostponedLosses(postponing []string) {
+	s := x.s
+	reopened := slices.DeleteFunc(postponing, (*escrowsHost)(s).MayLackPayouts)
+	if len(reopened) == 0 {
+		return
+	}
+	for _, id := range s.Escrows.keys() {
+		if s.Escrows.row(id).Phase == escrows.Expired {
+			x.containedTask("escrow", func(x *execution) { (*executionHost)(x).BookLoss(id) })
+		}
+	}
+}
+
 // closeRepaidEscrows runs after every log entry and task, so it does not matter how a debt has ended.
 func (x *execution) closeRepaidEscrows(before *State) {
 	s := x.s
@@ -179,10 +207,9 @@ func (h *escrowsHost) MayLackPayouts(pool string) bool {
 
 func (h *escrowsHost) AwaitsDebit(id AccountID) bool { return (*State)(h).AwaitsDebit(id) }
 
-func (h *escrowsHost) HoldsRepayment(id AccountID, pool string) bool {
+func (h *escrowsHost) Held(id AccountID, pool string) fixed.Int {
 	s := (*State)(h)
-	held := s.heldFor(new(fixed.Calc), s.Accounts.at(id), s.incomingFor(id), &lending.QueuedPayouts{})
-	return !held[pool].Less(lendingOf(s).Owed(id, pool))
+	return s.heldFor(new(fixed.Calc), s.Accounts.at(id), s.incomingFor(id), &lending.QueuedPayouts{})[pool]
 }
 
 func (h *escrowsHost) InGrace(id AccountID) bool {

@@ -32,12 +32,12 @@ func (s *State) standsStill(e Escrow) bool {
 }
 
 // BeforeDebit prepares the debit of an account for a payout of a lost history. It undoes the liquidations that the
-// account has begun with that asset. If the payout was the account's own escrow loan, the escrow becomes ACTIVE,
+// account has begun in any asset. If the payout was the account's own escrow loan, the escrow becomes ACTIVE,
 // unless the cluster may have signed a permit since.
 func (x *Execution) BeforeDebit(id core.AccountID, pool string) {
 	s := x.State
 	for _, key := range s.Collections.Keys() {
-		if e := s.Escrows.At(s.Collections.At(key)); e.Phase == Seized && e.Collection.Liquidator == id && e.Contract.Terms.Asset == pool {
+		if e := s.Escrows.At(s.Collections.At(key)); e.Phase == Seized && e.Collection.Liquidator == id {
 			x.undo(e)
 		}
 	}

@@ -70,6 +70,7 @@ func (x *Execution) Wake(id core.AccountID) {
 		// It stays open until a coin is spent. Only a coin that a deep fork has removed may never be.
 		e.Wake = tip + escrow.ExitDelay
 		s.put(e)
+	case e.Phase == Seized && s.standsStill(e): // PostponeWake has scheduled the next attempt.
 	case e.Lent():
 		x.expire(e, EndExit)
 	case e.Phase == Waiting:

@@ -19,7 +19,14 @@ const (
 	// heldGraceBlocks is the bound for a final repayment that the cluster has not credited yet. It leaves liquidators
 	// the other half of the time before the exit.
 	heldGraceBlocks = escrow.ExitDelay / 2
+	// heldShareBps is the part of the debt that such a repayment must cover. The debt grows while the repayment waits,
+	// and the remaining 2% are the interest of those 15 days at 49% a year.
+	heldShareBps = 9_800
 )
+
+func (s *State) holdsRepayment(id core.AccountID, pool string) bool {
+	return !fixed.Product(s.Host.Held(id, pool), fixed.Bps).Less(fixed.Product(s.lending().Owed(id, pool), fixed.New(heldShareBps)))
+}
 
 // Quote computes the liquidation of an escrow loan, without its liquidator and payee. The pools must be synced.
 func (s *State) Quote(e Escrow) (Collection, core.Code) {
@@ -34,7 +41,7 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	if code := l.SparesEscrow(e.ID(), t.Asset, due); code != core.OK {
 		return Collection{}, code
 	}
-	if due && (!overdue && s.Host.InGrace(e.ID()) || tip < t.Due()+heldGraceBlocks && s.Host.HoldsRepayment(e.ID(), t.Asset)) {
+	if due && (!overdue && s.Host.InGrace(e.ID()) || tip < t.Due()+heldGraceBlocks && s.holdsRepayment(e.ID(), t.Asset)) {
 		return Collection{}, core.Grace
 	}
 	asset := l.EmptyLeg(t.Asset, lending.AsClosed)

@@ -3,6 +3,7 @@ package escrows
 import (
 	"fmt"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
@@ -38,8 +39,8 @@ type Host interface {
 	MayLackPayouts(pool string) bool
 	// AwaitsDebit reports whether members are voting to charge an account for such a payout.
 	AwaitsDebit(id core.AccountID) bool
-	// HoldsRepayment reports whether attested funds that have not been credited yet cover an account's debt in a pool.
-	HoldsRepayment(id core.AccountID, pool string) bool
+	// Held returns an account's funds in a pool that are attested, but have not been credited yet.
+	Held(id core.AccountID, pool string) fixed.Int
 	// InGrace reports whether the grace period after an outage protects an account.
 	InGrace(id core.AccountID) bool
 }
