@@ -79,10 +79,9 @@ func TestEscrow05_ANodeCannotRaiseTheCollateralToSend(t *testing.T) {
 
 // An opening height that is one block off passes every local check, but the cluster never watches that address.
 func TestEscrow05_TermsThatAnotherNodeContradictsStayUnverified(t *testing.T) {
-	shift := func(e *client.EscrowDetail) { e.Terms.Opened, e.Terms.Exit = e.Terms.Opened-1, e.Terms.Exit-1 }
 	t.Run("following the next step", func(t *testing.T) {
 		c := newEscrowCLI(t)
-		c.misreportTerms(shift)
+		c.misreportTerms(openOneBlockEarlier)
 		c.fails(c.openLine()+" --also "+c.secondNode(), "reports other terms")
 		next := nextCommand(c.prints("escrow show", "finish opening"), "")
 		if stdout, _, _ := c.run(next); taprootAddress.MatchString(stdout) {
@@ -91,7 +90,7 @@ func TestEscrow05_TermsThatAnotherNodeContradictsStayUnverified(t *testing.T) {
 	})
 	t.Run("asking after the opening", func(t *testing.T) {
 		c := newEscrowCLI(t)
-		c.misreportTerms(shift)
+		c.misreportTerms(openOneBlockEarlier)
 		id := c.accountOf(c.openLine())
 		if stdout, _, err := c.run("escrow open --account " + id + " --also " + c.secondNode()); err == nil {
 			t.Errorf("--also is ignored: the command shows %s, but the escrow is at %s", taprootAddress.FindString(stdout), c.Escrow(id).Address)

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,6 +182,9 @@ func (c *Client) Grammar(ctx context.Context) (*address.Grammar, error) {
 	return g, err
 }
 
+// optionalToken matches a token's address on any chain, but no sentence. Callers print it beside deposit addresses.
+var optionalToken = regexp.MustCompile(`^[0-9A-Za-z-]{0,63}$`)
+
 // rules reads once what only a vote changes.
 func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset, error) {
 	c.mu.Lock()
@@ -205,6 +209,9 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 	for _, a := range list.Assets {
 		if listed := cl.Chain(a.Chain); listed.Name == "" || listed.CAIP2 != a.CAIP2 { // Cluster has compared the chains with the pin.
 			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, a.ID, a.Chain, a.CAIP2)
+		}
+		if !optionalToken.MatchString(a.Token) {
+			return nil, nil, fmt.Errorf("node %s lists a token whose address is invalid: do not use this node", c.name)
 		}
 		assets[a.ID] = a
 		if a.Pool {

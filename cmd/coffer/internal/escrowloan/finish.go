@@ -35,7 +35,7 @@ func (o *opener) finish(ctx context.Context, account string) error {
 			return err
 		}
 	}
-	if saved.Address != "" && exists(o.store.kitFile(account)) {
+	if saved.Proven && exists(o.store.kitFile(account)) {
 		return o.show(ctx, account, saved)
 	}
 	again := o.s.EscrowCommand(account, "open")
@@ -49,10 +49,12 @@ func (o *opener) finish(ctx context.Context, account string) error {
 	if err := o.s.ForgetSent(ctx, saved.Request); err != nil {
 		return err
 	}
-	saved.Also = nil
-	saved.KitCopy = cmp.Or(o.kitCopy, saved.KitCopy)
+	saved.Address, saved.Also, saved.KitCopy = kit.Contract.Address(), nil, cmp.Or(o.kitCopy, saved.KitCopy)
+	if err := o.store.saveOpening(account, saved); err != nil {
+		return err
+	}
 	if o.signed == "" && kit.Contract.Terms.Key != escrowwallet.PublicKey(o.wallet.BitcoinKey()) {
-		return errors.Join(o.store.saveOpening(account, saved), o.askForProbe(kit.Contract, again))
+		return o.askForProbe(kit.Contract, again)
 	}
 	if err := o.probe(kit.Contract); err != nil {
 		return fmt.Errorf("%w\nSend no coins, because this wallet could not take them back", err)
@@ -65,7 +67,7 @@ func (o *opener) finish(ctx context.Context, account string) error {
 			return fmt.Errorf("the recovery kit is not saved: %w\nSend no coins yet. To continue, run %s --kit NEW_FILE", err, again)
 		}
 	}
-	o.kitCopy, saved.KitCopy, saved.Address = saved.KitCopy, "", kit.Contract.Address()
+	o.kitCopy, saved.KitCopy, saved.Proven = saved.KitCopy, "", true
 	if err := o.store.saveOpening(account, saved); err != nil {
 		return err
 	}
@@ -107,9 +109,12 @@ func (o *opener) verify(ctx context.Context, account string, saved opening) (kit
 	if err != nil {
 		return kit, fmt.Errorf("%s: %w", o.store.openingFile(account), err)
 	}
-	e, err := o.node.Escrow(ctx, account)
+	e, err := readLoan(ctx, o.s, o.node, account, nil)
 	if err != nil {
 		return kit, err
+	}
+	if saved.Proven && e.Phase == client.EscrowActive {
+		return kit, fmt.Errorf("this loan is granted already: to see its address, copy its recovery kit back to %s", o.store.kitFile(account))
 	}
 	pin := o.node.Pin()
 	if !view.Grantable(e.Escrow) || e.Terms.Generation < pin.Generation() {
@@ -126,7 +131,7 @@ func (o *opener) verify(ctx context.Context, account string, saved opening) (kit
 	if kit.Contract.Address() != e.Address {
 		return kit, errWrongAddress
 	}
-	return kit, o.compareNodes(ctx, e, saved.Also)
+	return kit, o.compareNodes(ctx, e.EscrowDetail, saved.Also)
 }
 
 // compareNodes fails unless the nodes of --also report the same terms.
@@ -192,7 +197,7 @@ func (o *opener) askForProbe(c escrow.Contract, again string) error {
 // fundingStep returns the next step of a loan whose address is shown for its collateral.
 func fundingStep(s *session.Session, l *loan, address string, now time.Time) string {
 	text := fmt.Sprintf("Next: copy the recovery kit to another place. Then send %s in one transfer to\n  %s\n"+
-		"If you have sent it already, do not send it again: it shows here only once it is final.\n"+
+		"That amount allows for your transfers that are in a block. If another one is still\nunconfirmed, do not send it again.\n"+
 		"The loan is paid out if the collateral is final by %s. Follow it with:\n  %s",
 		view.Bitcoin(l.Missing), address, l.Until.UTC().Format(time.RFC3339), s.EscrowCommand(l.Account, "show"))
 	if l.Until.Sub(now) < 2*time.Hour {

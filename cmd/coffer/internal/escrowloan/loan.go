@@ -119,6 +119,8 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 	}
 	if most := fmt.Sprint(max(l.opening.Collateral, escrow.MinCoin, l.Terms.CollectionFee(2))); l.verified() && cli.IsLess(most, l.Missing) {
 		l.Missing = most
+	} else if least := fmt.Sprint(escrow.MinCoin); cli.IsLess(l.Missing, least) {
+		l.Missing = least
 	}
 	return l, nil
 }

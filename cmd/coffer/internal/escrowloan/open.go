@@ -323,8 +323,8 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	if err != nil {
 		return err
 	}
-	p.Code, p.Detail = cli.Name(p.Code), "" // The address to fund follows, so the node adds no text of its own.
-	s.ShowQuote(ctx, o.node, action, p, asset)
+	// The address to fund follows, so only the fields that are named here are shown, and none of them as free text.
+	s.ShowQuote(ctx, o.node, action, &client.Preview{Code: cli.Name(p.Code), Fee: p.Fee, Net: p.Net, ExpectedAfterCaps: p.ExpectedAfterCaps}, asset)
 	if e := p.Escrow; e != nil {
 		s.PreviewLine("Health factor", fmt.Sprintf("%s (LTV %s)", cli.Name(e.HealthShown), cli.Bps(e.LTV)))
 		s.PreviewLine("Liquidation price", "BTC falls to "+cli.LiquidationPrice(e.LiquidationPrice, "below"))

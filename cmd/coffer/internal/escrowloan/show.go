@@ -89,6 +89,9 @@ func showLoan(ctx context.Context, s *session.Session, l *loan) error {
 	for i := range l.Local {
 		l.Local[i].Address = out.Address
 	}
+	if l.Phase == client.EscrowActive && l.opening.finished() && !l.verified() {
+		s.Warn("The escrow's address is not shown, because its recovery kit is missing next to your wallet file.\n")
+	}
 	if out.Address != "" {
 		s.WarnDeposit(ctx, l.node, client.Asset{Chain: client.EscrowPool, Symbol: "BTC", CAIP2: bitcoinChain(l.Terms)}, "escrow's")
 		s.Warn("A transfer below %s does not count, and is locked until the exit block.\n", btc(escrow.MinCoin))

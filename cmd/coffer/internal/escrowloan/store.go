@@ -38,11 +38,12 @@ type opening struct {
 	KitCopy    string   `json:"kitCopy,omitempty"` // --kit, as an absolute path
 
 	Also    []string `json:"also,omitempty"`    // the nodes of --also, until all have reported the same terms
-	Address string   `json:"address,omitempty"` // set once the terms and the key are verified, and the kit is saved
+	Address string   `json:"address,omitempty"` // of the first terms that were verified; no later run accepts others
+	Proven  bool     `json:"proven,omitempty"`  // the key has signed the test transaction, and the kit was saved
 }
 
 // finished reports whether the escrow's address may be shown.
-func (o opening) finished() bool { return o.Address != "" && len(o.Also) == 0 }
+func (o opening) finished() bool { return o.Proven && len(o.Also) == 0 }
 
 const openingSuffix = ".opening"
 

@@ -21,6 +21,8 @@ const (
 	escrowsPerRound = 200
 	// A node allows 150 calls in the default interval. An attempt takes up to six, and following a liquidation one.
 	attemptsPerRound, followedPerRound = 10, 20
+	// Learning that a loan rests after a refund takes two calls, so it does not count as an attempt.
+	examinedPerRound = 30
 	// In the last three days before the exit block, the rest does not grow, so that it cannot outlast the loan.
 	lastChanceBlocks = 3 * 144
 	// After a refund, the bot leaves a loan alone for firstRest, and for twice as long after each further one. Every
@@ -96,7 +98,8 @@ func (b *escrowBot) round(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, e := range worthwhile[:min(len(worthwhile), attemptsPerRound)] {
+	var attempts int
+	for _, e := range worthwhile[:min(len(worthwhile), examinedPerRound)] {
 		code, err := b.liquidate(ctx, e)
 		if err != nil {
 			return err
@@ -104,7 +107,12 @@ func (b *escrowBot) round(ctx context.Context) error {
 		if code != "" && len(worthwhile) > attemptsPerRound && !b.now.Before(b.resting[e.ID]) {
 			b.resting[e.ID] = b.now.Add(rejectedRest)
 		}
-		b.skip(e.ID, code)
+		if b.skip(e.ID, code); code != skipGuardians {
+			attempts++
+		}
+		if attempts == attemptsPerRound {
+			break
+		}
 	}
 	if b.cursor = page.Next; b.cursor == "" {
 		maps.DeleteFunc(b.reported, func(id, _ string) bool { return !b.listed[id] })

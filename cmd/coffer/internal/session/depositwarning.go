@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -51,7 +52,7 @@ func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.As
 		}
 		chain.mistakes = evmMistakes(cluster, c.Pin(), a) + "\n" + chain.mistakes
 	}
-	s.Warn("Send only %s%s on %s to the %s address.\n%s", a.Symbol, token, networkName(a), what, chain.mistakes)
+	s.Warn("Send only %s%s on %s to the %s address.\n%s", cli.Name(a.Symbol), token, networkName(a), what, chain.mistakes)
 }
 
 // evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.

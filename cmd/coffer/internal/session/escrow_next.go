@@ -61,7 +61,10 @@ func stepOfWaitingEscrow(e client.Escrow) string {
 	until := e.Until.UTC().Format(time.RFC3339)
 	switch e.Waits {
 	case "INSUFFICIENT_BALANCE":
-		return "The escrow needs collateral by " + until + ". A transfer shows only once it\nis final. This command tells you how much to send, and where:"
+		if e.Missing == "" {
+			return "Your collateral is confirming, so send no more. Next: wait until it is final:"
+		}
+		return "The escrow needs collateral by " + until + ". A transfer shows only once it\nis in a block. This command tells you how much to send, and where:"
 	case "NOT_ARRIVED", "":
 		return "Next: wait. The loan is paid out once enough guardians have acknowledged it:"
 	case "MAX_LTV", "HEALTH_FACTOR":

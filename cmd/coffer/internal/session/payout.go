@@ -240,7 +240,7 @@ func (s *Session) showTerms(p *client.Preview) {
 		case x.Collateral == "0":
 			moves = "rises to"
 		}
-		sold = append(sold, x.Symbol+" "+moves+" "+cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
+		sold = append(sold, cli.Name(x.Symbol)+" "+moves+" "+cli.LiquidationPrice(x.LiquidationPrice, x.LiquidationSide()))
 	}
 	if len(sold) > 0 {
 		s.PreviewLine("Liquidation price", strings.Join(sold, ", or "))
@@ -251,7 +251,7 @@ func shownHealth(h *client.Health) string {
 	if h.HealthFactorShown == nil {
 		return "∞"
 	}
-	return *h.HealthFactorShown
+	return cli.Name(*h.HealthFactorShown)
 }
 
 // Explain adds the figures of a rejection to its error, in whole coins.

@@ -88,6 +88,9 @@ func EscrowRows(p *cli.Printer, e client.Escrow, asset client.Asset) {
 func escrowStateRows(p *cli.Printer, e client.Escrow) {
 	p.Row("escrow loan", EscrowState(e))
 	p.Row("in the escrow", Bitcoin(e.Balance))
+	if !cli.IsZero(e.Incoming) {
+		p.Row("confirming", Bitcoin(e.Incoming))
+	}
 	if Grantable(e) {
 		p.Row("collateral deadline", e.Until.UTC().Format(time.RFC3339))
 		p.Row("acknowledged by", fmt.Sprintf("%s (%d needed)", cli.Counting(len(e.Acknowledged), "guardian"), e.Terms.Quorum))
