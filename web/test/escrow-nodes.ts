@@ -70,6 +70,17 @@ test('a node cannot put its own address beside the escrow’s address', async ()
   assert.doesNotMatch(text, new RegExp(stranger))
 })
 
+test('claims, which repeat a node’s text, are not listed beside the escrow’s address', async () => {
+  const o = await opening
+  const { health } = await (await fetch(`${o.c.nodes[0]}/v1/accounts/${o.loan.account}`)).json()
+  const positions = [{ pool: 'btc', supplied: '0', owed: '0', suspense: { amount: '50000000', reason: 'NOT_ALLOWED' } }]
+  const { page, done } = await visitWith(o, o.done, '', { health: { ...health, positions } })
+  await page.locator('[data-address]').waitFor()
+  const claims = await page.getByText('Suspended deposit').count()
+  await done()
+  assert.equal(claims, 0)
+})
+
 test('a node cannot add a payment request to the QR code', async () => {
   const o = await opening
   const missing = '0.5&r=https://pay.invalid/1'

@@ -38,6 +38,8 @@ const terms = $derived(JSON.stringify(view?.loan.terms))
 /** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
 const lied = $derived(/_MISMATCH$|^INVALID_ANSWER$/.test(Object(data.failed).code))
 const chosen = draft(`manage ${id}`, { topUp: false as boolean })
+/** While the escrow's address can appear, the page leaves out the account's activities and claims, which hold a node's text. */
+const funding = $derived(view?.waits || (view?.active && chosen.topUp))
 </script>
 
 <svelte:head><title>Escrow loan · Coffer</title></svelte:head>
@@ -75,8 +77,7 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
               A transfer of {coins(loan.incoming, bitcoin)} to the escrow is not final yet. Do not send it again.
             </p>
           {/if}
-          <!-- These rows hold a node's text, which must not stand beside the escrow's address. -->
-          {#if !view.waits && !(view.active && chosen.topUp)}
+          {#if !funding}
             <Transfers c={v.c} account={id} activities={v.activities} />
           {/if}
           {#if view.waits && (loan.missing || loan.waits === 'MAX_LTV' || loan.waits === 'HEALTH_FACTOR')}
@@ -116,7 +117,9 @@ const chosen = draft(`manage ${id}`, { topUp: false as boolean })
           {#if loan.collection}
             <Liquidation {view} collection={loan.collection} chain={v.c.assets.btc?.caip2 ?? ''} />
           {/if}
-          <Claimables c={v.c} pools={v.pools} holdings={[v]} />
+          {#if !funding}
+            <Claimables c={v.c} pools={v.pools} holdings={[v]} />
+          {/if}
           <p class="small more"><a href="#/account/{id}">All activity and account settings</a></p>
         </div>
         <aside>
