@@ -138,8 +138,8 @@ func (s *State) postponingPools() (pools []string) {
 	return pools
 }
 
-// bookPostponedLosses writes off expired loans in the log entry or task that ends the wait of their pool. That also
-// reopens withdrawals, and no lender may leave at par before the loss is shared.
+// bookPostponedLosses writes off expired loans in the log entry or task that ends the wait of their pool. The end of
+// a halt also reopens withdrawals, which must not precede the write-off.
 func (x *execution) bookPostponedLosses(postponing []string) {
 	s := x.s
 	reopened := slices.DeleteFunc(postponing, (*escrowsHost)(s).MayLackPayouts)

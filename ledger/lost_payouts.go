@@ -185,7 +185,7 @@ func (x *execution) debit(a OutflowAct) Code {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
-	x.escrows().BeforeDebit(a.Account, a.Asset)
+	x.escrows().BeforeDebit(a)
 	return x.payouts().Debit(a)
 }
 

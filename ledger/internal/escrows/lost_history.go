@@ -31,11 +31,15 @@ func (s *State) standsStill(e Escrow) bool {
 	return s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()) || e.Phase == Seized && s.Host.AwaitsDebit(e.Collection.Liquidator)
 }
 
-// BeforeDebit prepares the debit of an account for a payout of a lost history. It undoes the liquidations that the
-// account has begun in any asset. If the payout was the account's own escrow loan, the escrow becomes ACTIVE,
-// unless the cluster may have signed a permit since.
-func (x *Execution) BeforeDebit(id core.AccountID, pool string) {
-	s := x.State
+// BeforeDebit prepares the debit of an account for a payout of a lost history. A debit that leaves no debt changes
+// nothing here, because the lost history may have completed the account's liquidations. Any other debit undoes them.
+// If the payout was the account's own escrow loan, the escrow becomes ACTIVE, unless the cluster may have signed a
+// permit since.
+func (x *Execution) BeforeDebit(debit core.OutflowAct) {
+	s, id, pool := x.State, debit.Account, debit.Asset
+	if !s.Payouts.Accounts.At(id).Indebted() && !s.lending().SuppliedIn(id, pool).Less(debit.Amount) {
+		return
+	}
 	for _, key := range s.Collections.Keys() {
 		if e := s.Escrows.At(s.Collections.At(key)); e.Phase == Seized && e.Collection.Liquidator == id {
 			x.undo(e)

@@ -107,7 +107,8 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 		}
 	}
 	if a := l.opening.Address; a != "" && a != l.Address {
-		return nil, errors.New("the node reports other terms or another address than at the opening: do not use this node")
+		return nil, errors.New("the node reports other terms or another address than at the opening, so one of those answers was false.\n" +
+			"Send no coins, and ask other nodes. If they agree with this one, open a new loan with a different amount")
 	}
 	for _, k := range []*escrowwallet.Kit{kit, stored} {
 		if k == nil {
