@@ -191,31 +191,58 @@ async function without(node: string, then: () => Promise<void>) {
       await pause(200)
 }
 
+/** Returns a node's view of a payout while members other than `absent` sign it, or nothing once it is paid. */
+async function whileSigned(c: Coffer, id: number, absent = '') {
+  const ask = async (url: string) => (await fetch(`${url}/v1/outflows/${id}`)).json()
+  for (;;) {
+    const answers = await Promise.all(c.nodes.map(url => ask(url).catch(() => undefined)))
+    const signer = answers.find(o => o?.local?.running[0]?.parties.includes(absent) === false)
+    if (signer || answers.some(o => o?.paid)) return signer?.local as { running: { parties: string[] }[] } | undefined
+    await pause(100)
+  }
+}
+
+/** Makes a payout and kills one of its signers. It returns nothing if the signature was complete before that. */
+async function killSigner(c: Coffer, page: Page) {
+  // Killing the leader would add the delay of an election.
+  const { leader } = await read(c, '/v1/status')
+  const id = Number((await payOut(page, 'Withdraw', 'USDT on Ethereum', '100')).split('/').at(-1))
+  const first = await whileSigned(c, id)
+  const node = first?.running[0]?.parties.find(name => name !== leader)
+  if (!first || !node) return undefined
+  let second: typeof first | undefined
+  await without(node, async () => {
+    second = await whileSigned(c, id, node)
+    await heading(page, /USDT on Ethereum: Paid/)
+  })
+  await page.goto(`${origin}/#/committee`)
+  await heading(page, /^All 4 nodes are online/)
+  return second && { id, node, first, second }
+}
+
 test('a member that dies while it signs is named, and the payout arrives', async () => {
   const c = await cluster()
-  const { page, done } = await visit()
-  const paid = page.getByRole('heading', { level: 1, name: /USDT on Ethereum: Paid/ })
-  const signed = page.getByText(/Being signed by node/).first()
-  // A signature may complete before its signer is killed. The test then tries again with another payout.
-  for (let tries = 1; ; tries++) {
-    await payOut(page, 'Withdraw', 'USDT on Ethereum', '100')
-    await signed.or(paid).first().waitFor({ timeout: 240_000 })
-    const parties = (await signed.textContent({ timeout: 500 }).catch(() => ''))?.match(/node-\d/g) ?? []
-    // Killing the leader would add the delay of an election.
-    const { leader } = await read(c, '/v1/status')
-    const node = parties.find(name => name !== leader)
-    let named = false
-    if (node) {
-      await without(node, async () => {
-        await paid.waitFor({ timeout: 240_000 })
-        named = await page.getByText(new RegExp(`Signing restarted without .*${node}`)).isVisible()
-      })
-      await page.goto(`${origin}/#/committee`)
-      await heading(page, /^All 4 nodes are online/)
-    }
-    if (named) break
-    assert.ok(tries < 8, 'eight payouts were signed before a signer was dead')
-  }
+  const payer = await visit()
+  let killed: Awaited<ReturnType<typeof killSigner>>
+  for (let tries = 0; tries < 8 && !killed; tries++) killed = await killSigner(c, payer.page)
+  assert.ok(killed, 'eight payouts were signed before a signer was dead')
+  await payer.done()
+
+  // A session can be shorter than the time between two readings of a page, so each is replayed until the page shows it.
+  const { id, node, first, second } = killed
+  let local = first
+  const { page, done } = await visit(`#/payout/${id}`, {}, async page => {
+    await page.route(
+      url => url.pathname === `/v1/outflows/${id}`,
+      async route => {
+        const response = await route.fetch()
+        await route.fulfill({ response, json: { ...(await response.json()), state: 'PLANNED', paid: false, local } })
+      },
+    )
+  })
+  await heading(page, new RegExp(`Being signed by .*${node}`))
+  local = second
+  await page.getByText(`Signing restarted without ${node}`).waitFor()
   await done()
 })
 
