@@ -32,8 +32,8 @@ const income = (t: Schemas['Treasury']) => toDecimal(toUnits(t.interestIncome, t
             <tr>
               <th>Pool</th>
               <th class="n">Balance</th>
-              <th class="n">Income</th>
-              <th class="n">Gas costs</th>
+              <th class="n roomy">Income</th>
+              <th class="n roomy">Gas costs</th>
               <th class="n desk">Losses</th>
               <th class="n desk">Paid by votes</th>
               <th class="n desk">Payable</th>
@@ -44,8 +44,8 @@ const income = (t: Schemas['Treasury']) => toDecimal(toUnits(t.interestIncome, t
               <tr>
                 <th><Coin symbol={ticker(t)} chain={asset(t.pool)?.chain ?? ''} /></th>
                 <td class="n">{amount(t.treasuryBalance, t)}</td>
-                <td class="n">{amount(income(t), t)}</td>
-                <td class="n">{amount(t.gasCosts, t)}</td>
+                <td class="n roomy">{amount(income(t), t)}</td>
+                <td class="n roomy">{amount(t.gasCosts, t)}</td>
                 <td class="n desk">{amount(t.losses, t)}</td>
                 <td class="n desk">{amount(t.paidByVotes, t)}</td>
                 <td class="n desk">{amount(t.blocked ? '0' : t.payable, t)}</td>
