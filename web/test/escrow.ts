@@ -147,7 +147,11 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await heading(page, /^Repaid\. The loan is closed/, 240_000)
   await button(page, 'Claim USDT').click()
   await button(page, 'Review claim').click()
-  await page.getByLabel(/I accept a network fee/).check()
+  // Whether the fee needs consent depends on the testnet's gas price.
+  const consent = page.getByLabel(/I accept a network fee/)
+  const ready = page.getByRole('button', { name: 'Sign', exact: true, disabled: false })
+  await consent.or(ready).first().waitFor()
+  if (await consent.isVisible()) await consent.check()
   await button(page, 'Sign').click()
   await page.waitForURL(/#\/payout\//)
   await done()

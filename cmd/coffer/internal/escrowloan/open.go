@@ -329,8 +329,8 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 		s.PreviewLine("Health factor", fmt.Sprintf("%s (LTV %s)", cli.Name(e.HealthShown), cli.Bps(e.LTV)))
 		s.PreviewLine("Liquidation price", "BTC falls to "+cli.LiquidationPrice(e.LiquidationPrice, "below"))
 	}
-	if p.PoolAfter != nil {
-		s.PreviewLine("Borrow APY", cli.Percent(p.PoolAfter.BorrowAPY)+", variable")
+	if p.PoolBefore != nil {
+		s.PreviewLine("Borrow APY", cli.Percent(p.PoolBefore.BorrowAPY)+" before your loan; it rises as more is borrowed")
 	}
 	amount, err := fixed.Parse(cmd.Amount.Units)
 	if err != nil {
