@@ -12,9 +12,9 @@ const { quorum, guardians, bonusBps, rateLimitBps }: { quorum: number; guardians
   <dt>If thieves control enough nodes, or the operators collude</dt>
   <dd>
     They can take nothing until the loan is due, or is unhealthy at its ceiling by the guardians’ own prices. The ceiling is the amount that
-    you borrow plus {bps(rateLimitBps)} a year. They can then take the ceiling, the bonus of {bps(bonusBps - 10_000)}, price margins of 3%
-    for bitcoin and up to 2% for the stablecoin, and the network fee, <b>even if you have repaid the loan or never received it</b>. So
-    release your bitcoin promptly after you repay.
+    you borrow plus {bps(rateLimitBps)} a year. They can then take the ceiling, the bonus of {bps(bonusBps - 10_000)}, a price margin of
+    about 5% and the network fee, <b>even if you have repaid the loan or never received it</b>. So release your bitcoin promptly after you
+    repay.
   </dd>
   <dt>If fewer than {quorum} of the {guardians} guardians join them</dt>
   <dd>They can take that amount at most once for each honest guardian.</dd>
