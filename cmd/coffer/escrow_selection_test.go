@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -40,22 +41,22 @@ func TestEscrowKitIsRebuiltForCoinsThatTheLedgerDoesNotList(t *testing.T) {
 	c.succeeds("escrow kit --out kit.txt --account " + id)
 }
 
-func TestEscrowReleaseKeepsItsFlagsWhenItAsksForTheLoan(t *testing.T) {
+// A suggested command would either drop --to, or repeat a value that has not been checked and may be a secret.
+func TestEscrowReleaseAsksForTheLoanWithoutRepeatingItsFlags(t *testing.T) {
 	c := newEscrowCLI(t)
-	c.grantedEscrow()
-	repaid := c.grantedEscrow()
+	active, repaid := c.grantedEscrow(), c.grantedEscrow()
 	c.RepayEscrow(repaid)
-	_, _, err := c.run("escrow release --print --to " + otherBitcoinAddress)
-	if err == nil {
-		return
-	}
-	for line := range strings.Lines(err.Error()) {
-		if command, found := strings.CutPrefix(line, "  coffer "); found && strings.Contains(line, repaid) {
-			if stdout, _ := c.succeeds(command); !strings.Contains(stdout, otherBitcoinAddress) || len(c.Releases()) > 0 {
-				t.Errorf("the suggested command %q drops --to and --print:\n%s", command, stdout)
-			}
+	pasted := strings.Repeat("5a", 32)
+	for _, flag := range []string{"--to", "--signed", "--coin"} {
+		_, _, err := c.run("escrow release " + flag + " " + pasted)
+		switch message := fmt.Sprint(err); {
+		case strings.Contains(message, pasted):
+			t.Errorf("the error repeats the value of %s", flag)
+		case strings.Contains(message, "escrow release"), !strings.Contains(message, "--account "+active), !strings.Contains(message, "--account "+repaid):
+			t.Errorf("%s: want only the two choices of --account, got: %s", flag, message)
 		}
 	}
+	c.prints("escrow release --print --to "+otherBitcoinAddress+" --account "+repaid, otherBitcoinAddress)
 }
 
 func TestWalletWithOnlyEscrowLoansLeadsToThem(t *testing.T) {

@@ -184,7 +184,7 @@ func TestEscrowLoanFromOpeningToRelease(t *testing.T) {
 		t.Error("the rebuilt kit differs")
 	}
 	second := c.accountOf(c.openLine())
-	c.fails("escrow show", "coffer escrow show --account "+second)
+	c.fails("escrow show", "--account "+second)
 }
 
 func TestEscrow05_ALyingNodeShowsNoAddress(t *testing.T) {

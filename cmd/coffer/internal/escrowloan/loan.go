@@ -14,7 +14,6 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 )
 
 // loan is an escrow loan as a node reports it.
@@ -76,7 +75,7 @@ func (c choice) read(ctx context.Context, s *session.Session) (*loan, error) {
 		_, err = node.Cluster(ctx) // This checks the pin.
 	}
 	if err == nil && account == "" {
-		account, err = onlyLoan(ctx, s, node, wallet)
+		account, err = onlyLoan(ctx, node, wallet)
 	}
 	if err != nil {
 		return nil, err
@@ -127,7 +126,7 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 }
 
 // onlyLoan returns the wallet's one escrow loan that is open or has coins, or else its newest.
-func onlyLoan(ctx context.Context, s *session.Session, node *client.Client, wallet *client.Wallet) (string, error) {
+func onlyLoan(ctx context.Context, node *client.Client, wallet *client.Wallet) (string, error) {
 	var newest string
 	var open []string
 	for _, key := range session.WalletKeys(wallet) {
@@ -151,14 +150,9 @@ func onlyLoan(ctx context.Context, s *session.Session, node *client.Client, wall
 	switch {
 	case len(open) == 1:
 		return open[0], nil
-	case len(open) > 1:
-		var flags []string
-		s.Cmd.Flags().Visit(func(f *pflag.Flag) { flags = append(flags, f.Name) })
-		lines := make([]string, len(open))
-		for i, id := range open {
-			lines[i] = s.Cmd.CommandPath() + s.ChosenFlags(flags...) + " --account " + id
-		}
-		return "", cli.Usagef("this wallet has %d open escrow loans, so select one:\n  %s", len(open), strings.Join(lines, "\n  "))
+	case len(open) > 1: // The message leaves out the other flags, which are unchecked and may hold a pasted secret.
+		const option = "\n  --account "
+		return "", cli.Usagef("this wallet has %d open escrow loans, so add one of these to the command:%s", len(open), option+strings.Join(open, option))
 	case newest == "":
 		return "", errNoLoan
 	}
