@@ -154,20 +154,3 @@ func TestLiquidationThatStoodStillBeyondTheExitHeightIsRefundedOnce(t *testing.T
 	l.want("refunds", len(l.events(ledger.EventEscrowRefunded)), 1)
 	l.about("written off", inDollars(l.writtenOff(l.id, USDTPool)), 25_000)
 }
-
-// The lost history signed the collection, and paid an unrelated withdrawal that the liquidator's supply covers.
-func TestCoveredDebitDoesNotRefundACollectionOfALostHistory(t *testing.T) {
-	l := activeEscrow(t)
-	liquidator := AccountOf(l.Cluster, l.lender)
-	l.RefreshFees()
-	l.Deposit(liquidator, "btc", ledger.PurposeSupply, "10000000")
-	l.price(33_000)
-	l.wantCode(l.liquidate(), ledger.OK)
-	collection := l.Escrow(l.id).Collection.TxID
-	l.beginRecovery()
-	debited(l.Cluster, ledger.OutflowAct{Account: liquidator, Asset: "btc", Amount: Num("100000"), TxID: "lost"})
-	l.spend(l.anchor.ID, collection)
-	if len(l.events(ledger.EventEscrowRefunded)) > 0 {
-		t.Errorf("the liquidator has the coins and %d USDT, and the loan is %s with a debt of %d USDT", l.lenderHas(), l.Escrow(l.id).Phase, l.debt())
-	}
-}

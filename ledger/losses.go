@@ -79,6 +79,10 @@ func (s *State) inTransit(id AccountID) map[string]fixed.Int {
 	for _, o := range s.openPayouts(id) {
 		funds[o.Asset] = addCapped(funds[o.Asset], o.Gross)
 	}
+	for _, e := range escrowsOf(s).LiquidatedBy(id) {
+		asset := e.Contract.Terms.Asset
+		funds[asset] = addCapped(funds[asset], e.Collection.Repaid)
+	}
 	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		funds[pool] = addCapped(funds[pool], s.Suspense.at(id+"/"+pool).Amount)
 	}
@@ -156,7 +160,8 @@ func (x *execution) recoverLoss(id AccountID) {
 	s := x.s
 	r := s.Recoveries.at(id)
 	awaited := slices.ContainsFunc(append(s.incomingFor(id), custodyOf(s).Undone(id)...), func(in Inflow) bool { return in.Millis <= r.Millis }) ||
-		slices.ContainsFunc(s.openPayouts(id), func(o Outflow) bool { return o.ID < r.NextOutflow })
+		slices.ContainsFunc(s.openPayouts(id), func(o Outflow) bool { return o.ID < r.NextOutflow }) ||
+		slices.ContainsFunc(escrowsOf(s).LiquidatedBy(id), escrowsOf(s).ServesLoss)
 	x.lending().Recover(id, awaited || s.dueForAssessment(id))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -185,8 +186,22 @@ func (x *execution) debit(a OutflowAct) Code {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
-	x.escrows().BeforeDebit(a)
+	if !x.affordsDebit(a) { // Otherwise the lost history may have completed them too, and a refund would pay twice.
+		x.escrows().UndoLiquidationsBy(a.Account)
+	}
+	x.escrows().Reinstate(a.Account, a.Asset)
 	return x.payouts().Debit(a)
+}
+
+// affordsDebit reports whether an account would be healthy after a debit.
+func (x *execution) affordsDebit(a OutflowAct) bool {
+	trial := x.trial()
+	if trial.payouts().Debit(a) != OK {
+		return false
+	}
+	after := trial.s.Accounts.at(a.Account)
+	health, code := lendingOf(trial.s).WeighAccount(after, lending.AsClosed)
+	return !after.Indebted() || code == OK && health.Healthy()
 }
 
 // WhyNotAct explains why a vote on the outcome of a payout is impossible. It returns nil if the vote is

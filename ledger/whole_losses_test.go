@@ -130,6 +130,11 @@ func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fi
 			add(o.Asset, o.Gross, true)
 		}
 	}
+	for _, e := range w.s.Escrows.All() {
+		if e.Liquidating() && e.Collection.Liquidator == id {
+			add(e.Contract.Terms.Asset, e.Collection.Repaid, true)
+		}
+	}
 	for _, pool := range LendingOf(w.s).Pools.Keys() {
 		add(pool, AddCapped(w.balance(id, pool), At(&w.s.Suspense, id+"/"+pool).Amount), true)
 	}

@@ -12,7 +12,7 @@ import (
 //
 //   - A loan that was not paid out before the recovery never is, because its coins may have a permit.
 //   - An escrow stands still until the members have had the chance to vote on the lost payouts.
-//   - A debit comes before what the account did afterwards with the same funds.
+//   - If an account cannot afford both a debit and its liquidations, the debit comes first.
 //
 // No rule can revoke a collection that only the lost history has signed. The protocol states that limit.
 
@@ -31,20 +31,19 @@ func (s *State) standsStill(e Escrow) bool {
 	return s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()) || e.Phase == Seized && s.Host.AwaitsDebit(e.Collection.Liquidator)
 }
 
-// BeforeDebit prepares the debit of an account for a payout of a lost history. A debit that leaves no debt changes
-// nothing here, because the lost history may have completed the account's liquidations. Any other debit undoes them.
-// If the payout was the account's own escrow loan, the escrow becomes ACTIVE, unless the cluster may have signed a
-// permit since.
-func (x *Execution) BeforeDebit(debit core.OutflowAct) {
-	s, id, pool := x.State, debit.Account, debit.Asset
-	if !s.Payouts.Accounts.At(id).Indebted() && !s.lending().SuppliedIn(id, pool).Less(debit.Amount) {
-		return
-	}
-	for _, key := range s.Collections.Keys() {
-		if e := s.Escrows.At(s.Collections.At(key)); e.Phase == Seized && e.Collection.Liquidator == id {
+// UndoLiquidationsBy undoes an account's SEIZED liquidations.
+func (x *Execution) UndoLiquidationsBy(id core.AccountID) {
+	for _, e := range x.State.LiquidatedBy(id) {
+		if e.Phase == Seized {
 			x.undo(e)
 		}
 	}
+}
+
+// Reinstate makes an account's escrow ACTIVE before it is debited for a loan that a lost history has paid out, unless
+// the cluster may have signed a permit since.
+func (x *Execution) Reinstate(id core.AccountID, pool string) {
+	s := x.State
 	e := s.Escrows.At(id)
 	t := e.Contract.Terms
 	if e.Phase != Closed || e.Ending == EndCollected || !e.Watched() || e.Permitted || pool != t.Asset {

@@ -103,10 +103,30 @@ func (x *Execution) Seize(r *address.Command, refused bool) core.Code {
 	return s.lending().RefreshRates()
 }
 
+// LiquidatedBy returns the SEIZED and COLLECTING escrows whose liquidator is the given account.
+func (s *State) LiquidatedBy(liquidator core.AccountID) (open []Escrow) {
+	for _, id := range s.Collections.All() {
+		if e := s.Escrows.At(id); e.Collection.Liquidator == liquidator {
+			open = append(open, e)
+		}
+	}
+	return open
+}
+
+// ServesLoss reports whether an escrow's collection was open when its liquidator's own debt was assessed. A loss
+// that was booked then has a claim on its refund.
+func (s *State) ServesLoss(e Escrow) bool {
+	r := s.lending().Recoveries.Row(e.Collection.Liquidator)
+	return r != nil && e.Collection.Deadline-CosignMillis <= r.Millis
+}
+
 // undo refunds the liquidator of a collection that will not confirm, and restores the debt. Repayments that have
 // arrived in the meantime pay that debt first.
 func (x *Execution) undo(e Escrow) {
 	s, c, asset := x.State, e.Collection, e.Contract.Terms.Asset
+	if s.ServesLoss(e) {
+		defer s.lending().ExpectArrival(c.Liquidator, asset)()
+	}
 	s.lending().UndoRepayment(c.Liquidator, e.ID(), asset, c.Repaid, c.Impairment)
 	s.dropBatch(&e)
 	e.Phase, e.Collection, e.Look = Active, nil, 0
@@ -129,6 +149,7 @@ func (x *Execution) collected(e Escrow) {
 	c.Guardians, c.Cluster, e.Collection = nil, nil, &c
 	x.Emit(core.Event{Name: EventCollected, Account: c.Liquidator, Asset: custody.BtcAsset, Amount: fixed.New(c.Sats).String(), Note: c.TxID})
 	x.close(e, EndCollected)
+	x.Host.Keep(c.Liquidator) // Writing the account ends the wait of a loss that this collection served.
 	x.Host.BookLoss(e.ID())
 }
 
