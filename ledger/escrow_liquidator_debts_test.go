@@ -75,16 +75,31 @@ func defaultingLiquidator(t *testing.T, price uint64) (*escrowLoan, ledger.Accou
 	return l, id
 }
 
-func TestDebtThatAnOpenCollectionCoversIsWrittenOffOnlyWhenItIsFinal(t *testing.T) {
-	l, id := defaultingLiquidator(t, 60_000)
-	owed := LendingOf(l.State).OwedIn(id, "btc")
+// The loss is booked in the same log entry, so that no lender can withdraw before it.
+func TestDebtThatAnOpenCollectionCoversIsWrittenOffOnceItIsSigned(t *testing.T) {
+	for name, sign := range map[string]func(*escrowLoan){
+		"by the guardians":  (*escrowLoan).cosign,
+		"in a lost history": func(l *escrowLoan) { l.spend(l.anchor.ID, l.Escrow(l.id).Collection.TxID) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, id := defaultingLiquidator(t, 60_000)
+			l.price(60_000)
+			owed := LendingOf(l.State).OwedIn(id, "btc")
+			l.want("the debt remains", !owed.IsZero() && l.writtenOff(id, "btc").IsZero(), true)
+			sign(l)
+			l.want("the debt is written off", !l.writtenOff(id, "btc").Less(owed), true)
+		})
+	}
+}
+
+func TestRefundOfASignedCollectionServesItsLiquidatorsLoss(t *testing.T) {
+	l, id := defaultingLiquidator(t, 100_000)
 	l.cosign()
-	l.price(60_000)
-	l.want("written off while the collection is open", l.writtenOff(id, "btc").String(), "0")
-	l.collect()
-	l.price(60_000)
-	l.want("the debt is written off afterwards", !owed.IsZero() && !l.writtenOff(id, "btc").Less(owed), true)
-	l.want("the account awaits funds", LendingOf(l.State).AwaitsRecovery(id), false)
+	l.mineTo(l.terms().Exit + 1)
+	l.spend(l.anchor.ID, "exit")
+	l.price(100_000)
+	l.want("refunds", len(l.events(ledger.EventEscrowRefunded)), 1)
+	l.want("the liquidator's USDT", inDollars(LendingOf(l.State).SuppliedIn(id, USDTPool)), uint64(0))
 }
 
 // The liquidator repays the covered debt, so the loss has the only claim on what the collection may return.

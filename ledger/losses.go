@@ -80,8 +80,9 @@ func (s *State) inTransit(id AccountID) map[string]fixed.Int {
 		funds[o.Asset] = addCapped(funds[o.Asset], o.Gross)
 	}
 	for _, e := range escrowsOf(s).LiquidatedBy(id) {
-		asset := e.Contract.Terms.Asset
-		funds[asset] = addCapped(funds[asset], e.Collection.Repaid)
+		if asset := e.Contract.Terms.Asset; e.Phase == EscrowSeized { // Once guardians have signed, a refund is unlikely.
+			funds[asset] = addCapped(funds[asset], e.Collection.Repaid)
+		}
 	}
 	for _, pool := range storage.KeysBelow(suspendedByNameRows(&s.Suspense), id+"/", s.Pools.Len()) {
 		funds[pool] = addCapped(funds[pool], s.Suspense.at(id+"/"+pool).Amount)

@@ -131,7 +131,7 @@ func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fi
 		}
 	}
 	for _, e := range w.s.Escrows.All() {
-		if e.Liquidating() && e.Collection.Liquidator == id {
+		if e.Phase == EscrowSeized && e.Collection.Liquidator == id {
 			add(e.Contract.Terms.Asset, e.Collection.Repaid, true)
 		}
 	}

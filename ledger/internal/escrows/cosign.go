@@ -67,5 +67,6 @@ func (x *Execution) Cosign(_ core.MemberID, c Cosign) core.Code {
 	s.put(e)
 	x.Emit(core.Event{Name: EventCollecting, Account: c.Account, Note: c.TxID})
 	x.Host.BookLoss(c.Account)
+	x.Host.BookLoss(signed.Liquidator)
 	return core.OK
 }

@@ -151,6 +151,7 @@ func (x *Execution) collected(e Escrow) {
 	x.close(e, EndCollected)
 	x.Host.Keep(c.Liquidator) // Writing the account ends the wait of a loss that this collection served.
 	x.Host.BookLoss(e.ID())
+	x.Host.BookLoss(c.Liquidator)
 }
 
 // expire ends a loan whose coins can no longer be collected. It refunds a liquidator and writes off the debt.
