@@ -186,7 +186,7 @@ func (x *execution) debit(a OutflowAct) Code {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
-	if !x.affordsDebit(a) { // Otherwise the lost history may have completed them too, and a refund would pay twice.
+	if !x.affordsDebit(a) { // Otherwise the lost history may have completed its liquidations too, and a refund would pay twice.
 		x.escrows().UndoLiquidationsBy(a.Account)
 	}
 	x.escrows().Reinstate(a.Account, a.Asset)

@@ -57,6 +57,9 @@ func TestEscrowReleaseAsksForTheLoanWithoutRepeatingItsFlags(t *testing.T) {
 		}
 	}
 	c.prints("escrow release --print --to "+otherBitcoinAddress+" --account "+repaid, otherBitcoinAddress)
+	if len(c.Releases()) > 0 {
+		t.Error("--print has sent the release")
+	}
 }
 
 func TestWalletWithOnlyEscrowLoansLeadsToThem(t *testing.T) {
