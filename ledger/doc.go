@@ -36,7 +36,11 @@
 //	state.go              State and its copies
 //	subjects.go           the part of the state that each subject gets
 //	tables.go             read-only wrappers of the tables
+//	tables_generated.go   the generated part of those wrappers
 //	exports.go            exported names that are implemented in the packages below
+//	deprecated.go         exported names that remain for compatibility
+//	stress_exports.go     execution without hashes, for simulations
+//	testhook.go           access to internals for tests
 //	apply.go              Execute, Apply, rollback and the state root
 //	tick.go               scheduled work
 //	check.go              invariants
@@ -46,6 +50,7 @@
 //	conversion.go         converting the state to a newer version; rules3.go has the steps to version 3
 //	snapshot.go           snapshots
 //	certified_state.go    the certified state that guardians keep
+//	replay.go             resuming execution from a snapshot
 //
 // Requests:
 //
@@ -70,8 +75,10 @@
 //	scanned.go            how far members have read each chain
 //	inflow.go             crediting a deposit on any chain (inflow, then credit)
 //	reverse.go            reorganizations and unplanned spends
+//	conflict.go           transactions that make a reversed deposit impossible
 //	deposit_quote.go      how much to deposit for a repayment, a top-up or a loan
 //	solvency.go           reconciliation
+//	shortage.go           the balance checks that guardians repeat
 //
 // Loans:
 //
@@ -79,6 +86,7 @@
 //	escrow_loan.go        escrow loans in requests, attestations and the tick; escrow_queries.go reads them
 //	protection.go         grace periods and delays of liquidation
 //	rescue.go             funds that Coffer holds for a borrower at risk
+//	losses.go             held funds and funds in transit when bad debt is booked
 //	quote.go              scratch states for queries
 //
 // Governance:
@@ -86,12 +94,24 @@
 //	vote.go, veto.go      counting votes and depositors' vetoes
 //	proposal.go           the terms and effects of proposals
 //	listing.go            adding chains and assets
+//	fee_limits.go         votes on a chain's fee limits
+//	treasury.go           payments from a pool's treasury
 //	networks.go           queries about further EVM networks
 //	epoch.go              epoch activation
 //	rekey.go              key rotation
+//	rekey_ethereum.go     Ethereum addresses under retired keys
+//	key_notice.go         members' signatures of new keys
 //	equivocation.go       fines for members who approved conflicting heads
 //	external_bond.go      bonds on Bitcoin
-//	disaster_recovery.go  resuming after too many members lost their data
+//	cover_limit.go        limiting supply to what those bonds cover
+//	settlement.go         deducting the guardians' payments from accounts
+//
+// Disaster recovery:
+//
+//	disaster_recovery.go         resuming after too many members lost their data
+//	disaster_recovery_nonces.go  using up the nonces that a lost history may have signed
+//	disaster_recovery_losses.go  counting the bitcoin that a lost history spent
+//	lost_payouts.go              votes that record a lost history's payouts
 //
 // Identifiers use some older names: an Intent is a request, an Inflow is a deposit, an
 // Outflow is a payout, and the rules version is the protocol version.

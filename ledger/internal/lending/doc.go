@@ -1,12 +1,16 @@
 // Package lending implements pools, balances, interest and liquidation:
 //
-//   - Tables: pool.go, pool_table.go and account_table.go.
+//   - State and tables: state.go, pool.go, pool_table.go and account_table.go.
 //   - Operations: supply, borrow, repay and withdraw (operations.go), and interest (interest.go).
 //   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go)
 //     and deposits that are not final (unfinal.go).
 //   - Liquidation: liquidation.go, liquidation_record.go, grace periods (first_dip.go,
 //     repay_grace.go, delay.go) and the use of suspended deposits (rescue.go).
-//   - Losses: writeoff.go, reinstatement.go, deficit.go, insurance.go, bond.go and bond_debt.go.
+//   - Losses: bad debt (booking.go), funds that arrive after it is booked (recovery.go), deficits
+//     (deficit.go, deficit_charge.go) and their cover (insurance.go, bond.go, bond_debt.go).
+//   - Write-offs of protocol version 3, which later versions only complete: writeoff.go and
+//     reinstatement.go.
+//   - The treasury's income (treasury.go) and accounts that guardians have paid (settlement.go).
 //   - The collateral and the liquidator of an escrow loan: escrow.go.
 //   - Offers: offer.go, offer_fill.go and offer_view.go.
 //   - Queries: views.go, limits.go and the details of rejections (refusal.go).
