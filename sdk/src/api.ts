@@ -5626,7 +5626,7 @@ export interface components {
             paused?: components["schemas"]["Paused"];
             /** @description The pending proposals, oldest first. */
             proposals: components["schemas"]["Ballot"][];
-            /** @description The current values of the parameters that proposals can change. */
+            /** @description The current values of the parameters that proposals can change. repay_grace_sec is deprecated and has no effect. */
             settings: components["schemas"]["Setting"][];
         };
         Waiting: {

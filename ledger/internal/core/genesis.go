@@ -92,8 +92,12 @@ type Params struct {
 
 	// The policy layer (spec: lending §8.4). The zero value of each is off: the
 	// operation alone.
-	FirstDipSeconds  uint64      `cbor:"20,keyasint"` // most that a first dip below HF 1 is spared; 0 or 15 to 60
-	RepayGraceSec    uint64      `cbor:"21,keyasint"` // how long a repayment on its way protects its amount; at most 3600
+	FirstDipSeconds uint64 `cbor:"20,keyasint"` // most that a first dip below HF 1 is spared; 0 or 15 to 60
+
+	// RepayGraceSec is deprecated and has no effect, because no node attests the pending repayments
+	// that it would protect. It remains part of the genesis and its hash, and is at most 3600.
+	RepayGraceSec uint64 `cbor:"21,keyasint" comment:"RepayGraceSec is deprecated and has no effect."`
+
 	NotClosing       bool        `cbor:"22,keyasint"` // a liquidation that would lower HF must clear a leg
 	FreezeDeficitBps uint64      `cbor:"23,keyasint"` // Deficit beyond this share of the claims freezes a pool
 	TargetHF         fixed.Int   `cbor:"24,keyasint"` // WAD: a liquidation repays no more than leads there; 0 or at least 1

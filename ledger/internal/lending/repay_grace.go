@@ -7,7 +7,8 @@ import (
 
 // SeenRepay is a repayment that a quorum has seen with at least one confirmation, but that is not credited
 // yet. It never changes the debt or the health factor. While its grace window is open, it exempts its amount
-// of the debt from liquidation (spec: lending §8.4). Params.RepayGraceSec enables this.
+// of the debt from liquidation (spec: lending §8.4). Params.RepayGraceSec enables this, but is deprecated
+// and has no effect in practice, because no node sends a RepaySeenFact.
 type SeenRepay struct {
 	Asset  string    `cbor:"1,keyasint"`
 	Amount fixed.Int `cbor:"2,keyasint"` // base units

@@ -127,7 +127,7 @@ type Votes struct {
 	Paused        *Paused   `json:"paused,omitempty"`
 	Proposals     []Ballot  `json:"proposals" doc:"The pending proposals, oldest first."`
 	Decided       []Decided `json:"decided" doc:"The last 32 proposals that ended."`
-	Settings      []Setting `json:"settings" doc:"The current values of the parameters that proposals can change."`
+	Settings      []Setting `json:"settings" doc:"The current values of the parameters that proposals can change. repay_grace_sec is deprecated and has no effect."`
 }
 
 // Votes reads proposals and the parameters in force.

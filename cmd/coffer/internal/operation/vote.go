@@ -88,6 +88,8 @@ in one proposal to enable escrow loans. An open escrow keeps its guardians and r
   escrow_bonus        the liquidation bonus, such as 8%
   escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
 
+The parameter repay_grace_sec is deprecated and has no effect. It is still accepted.
+
 The delay depends on the change. If a proposal has several changes, the longest delay applies to
 all.
 
@@ -313,6 +315,9 @@ func settingRows(p *cli.Printer, v *client.Votes) {
 	for _, x := range v.Settings {
 		if isChainSetting(x.Name) {
 			x.Pool = "chain " + x.Pool
+		}
+		if x.Name == "repay_grace_sec" {
+			x.Value += " (deprecated, has no effect)"
 		}
 		p.Row(cli.OrDash(x.Pool), x.Name, cli.OrDash(x.Value))
 	}
