@@ -36,7 +36,7 @@ func records(s *State) int {
 }
 
 func TestFinishedRecordsLeaveAfterADay(t *testing.T) {
-	c, w := usedCluster(t, UnderRules(4))
+	c, w := usedCluster(t, UnderRules(NewestRules))
 	had := records(c.State)
 	c.Mine(Bitcoin, core.ReversalWindow+1)
 	if c.Later(core.DayMillis - core.HourMillis); records(c.State) != had {
@@ -62,7 +62,7 @@ func TestAnUpgradedClusterDrains(t *testing.T) {
 	}
 	copyRecords(c.State, 2*SegmentRecords)
 	c.Broken = true // Checking so many records after each log entry is slow.
-	c.VoteRules(4)
+	c.VoteRules(LatestRules())
 	for minute := 0; records(c.State) > 0; minute++ {
 		before := records(c.State)
 		if c.Tick(60_000); minute == 10 || before-records(c.State) > SegmentRecords+1 {
@@ -73,7 +73,7 @@ func TestAnUpgradedClusterDrains(t *testing.T) {
 }
 
 func TestAnArchivedDepositIsNeverCountedAgain(t *testing.T) {
-	c, lender, borrower := Lent(t, UnderRules(4), func(g *Genesis) { g.Params.RepayGraceSec = 600 })
+	c, lender, borrower := Lent(t, UnderRules(NewestRules), func(g *Genesis) { g.Params.RepayGraceSec = 600 })
 	id := AccountOf(c, borrower)
 	unseen := c.InflowTo(id, "btc", PurposeSupply, "7000000")
 	c.Seq++
@@ -123,7 +123,7 @@ func TestRecordsStayWhileTheyAreNeeded(t *testing.T) {
 }
 
 func TestAForkBelowArchivedRecordsHaltsPayouts(t *testing.T) {
-	c, _ := usedCluster(t, UnderRules(4))
+	c, _ := usedCluster(t, UnderRules(NewestRules))
 	archived(c)
 	if c.All(KindDeepFork, DeepForkFact{Chain: Bitcoin}); records(c.State) != 0 || c.State.OutflowsHalt == "" {
 		t.Errorf("%d records, halt %q", records(c.State), c.State.OutflowsHalt)
@@ -164,7 +164,7 @@ func TestAFailedReturnIsNotRepeatedAfterItIsArchived(t *testing.T) {
 }
 
 func TestAnArchivedPayoutIsNoReasonForADebit(t *testing.T) {
-	c, w := usedCluster(t, UnderRules(4))
+	c, w := usedCluster(t, UnderRules(NewestRules))
 	var paid Outflow
 	for _, o := range c.State.Outflows.All() {
 		if o.Kind == OutflowBorrow {
@@ -183,7 +183,7 @@ func TestAnArchivedPayoutIsNoReasonForADebit(t *testing.T) {
 }
 
 func TestPayeesNeedNoTable(t *testing.T) {
-	c, _, w := Lent(t, UnderRules(4))
+	c, _, w := Lent(t, UnderRules(NewestRules))
 	var numbers []uint64
 	for _, payee := range []int{1, 2, 1} {
 		c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "1000000", PayeeBTC(payee), "10000"))
@@ -197,7 +197,7 @@ func TestPayeesNeedNoTable(t *testing.T) {
 
 // No byte of the sections can change without an error or another root.
 func TestTheRootCoversTheSections(t *testing.T) {
-	c, w := usedCluster(t, UnderRules(4))
+	c, w := usedCluster(t, UnderRules(NewestRules))
 	archived(c)
 	c.Deposit(AccountOf(c, w), "btc", PurposeSupply, "1000000")
 	var file bytes.Buffer
@@ -225,7 +225,7 @@ func TestArchivingPassesOverBatchZero(t *testing.T) {
 	CommitteeOf(c.State).CloseBatch(0)
 	c.Restart()
 	c.Broken = true
-	c.VoteRules(4)
+	c.VoteRules(LatestRules())
 	archived(c)
 	c.Later(2 * core.HourMillis)
 	if c.State.Archive.Segments == 0 || c.State.Panics.Count > 0 {
@@ -234,7 +234,7 @@ func TestArchivingPassesOverBatchZero(t *testing.T) {
 }
 
 func TestABumpedPayoutLeavesOneTombstone(t *testing.T) {
-	c, w := usedCluster(t, UnderRules(4))
+	c, w := usedCluster(t, UnderRules(NewestRules))
 	archived(c)
 	c.Refresh()
 	before := c.State.Tombstones.Len()

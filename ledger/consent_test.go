@@ -15,7 +15,7 @@ func hasClaim(c *Cluster, id AccountID) bool {
 }
 
 func TestDepositorVotedIntoInsuranceLosesNothing(t *testing.T) {
-	c, lender, borrower, _, _ := bonded(t, "1000000", "", UnderRules(4))
+	c, lender, borrower, _, _ := bonded(t, "1000000", "", UnderRules(NewestRules))
 	depositor := ETHWallet(10)
 	id := c.Open(depositor)
 	c.Deposit(id, "usdt.eth", PurposeSupply, "20000000000")
@@ -46,7 +46,7 @@ func TestEarlierInsuranceAccountKeepsItsRole(t *testing.T) {
 	c, lender, borrower := Lent(t, UnderRules(3), quick)
 	earlier, later := AccountOf(c, lender), AccountOf(c, borrower)
 	c.Voted(SetProposal("", "insurance", earlier))
-	c.State.Version = 4
+	c.State.Version = LatestRules()
 	c.Voted(SetProposal("", "insurance", earlier+","+later))
 	if hasClaim(c, earlier) || !hasClaim(c, later) {
 		t.Errorf("the earlier account has a claim: %v; the later one: %v", hasClaim(c, earlier), hasClaim(c, later))
@@ -83,7 +83,7 @@ func bondWithTinyDebt(t *testing.T, version uint64) (c *Cluster, lender, borrowe
 }
 
 func TestBondWithTinyDebtStillPays(t *testing.T) {
-	for version, pays := range map[uint64]bool{3: false, 4: true} {
+	for version, pays := range map[uint64]bool{3: false, NewestRules: true} {
 		c, lender, borrower, _ := bondWithTinyDebt(t, version)
 		if cover := c.State.CoverBps(); (cover > 2_000) != pays {
 			t.Errorf("protocol version %d: the first-loss cover is %d", version, cover)
@@ -100,7 +100,7 @@ func TestBondWithTinyDebtStillPays(t *testing.T) {
 
 // A fine of the whole bond leaves what the debt needs, also when no price is fresh.
 func TestBondWithDebtPaysItsFine(t *testing.T) {
-	c, _, _, bond := bondWithTinyDebt(t, 4)
+	c, _, _, bond := bondWithTinyDebt(t, NewestRules)
 	c.Tick(130_000)
 	if code := c.Say(3, KindEvidence, contradiction(c, []int{0, 1, 2}, []int{0, 1, 3})); code != OK {
 		t.Fatal(code)

@@ -69,7 +69,7 @@ func TestOpenBallotGetsAVetoBaseline(t *testing.T) {
 		if b := At(&c.State.Ballots, key); !b.Deposits.IsZero() {
 			t.Errorf("protocol version %d stores a baseline of %s", from, b.Deposits)
 		}
-		c.VoteRules(4)
+		c.VoteRules(LatestRules())
 		if b := At(&c.State.Ballots, key); b.Deposits.IsZero() {
 			t.Errorf("after the vote from version %d, the open ballot has no baseline", from)
 		}

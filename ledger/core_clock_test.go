@@ -237,7 +237,7 @@ func TestKeygenWaitsForAll(t *testing.T) {
 // One member stops while its clock is eight hours ahead. Much later, another's clock has the same error.
 func TestClockOfASilentMemberIsBounded(t *testing.T) {
 	const hours = 8 * 3_600_000
-	for _, version := range []uint64{3, 4} {
+	for _, version := range []uint64{3, NewestRules} {
 		c := Running(t, UnderRules(version))
 		now := c.State.Millis
 		c.Say(3, KindClock, Clock{Millis: now + hours})

@@ -42,7 +42,7 @@ func wantFullCover(c *Cluster) {
 }
 
 func TestCoverRoomIsExactlyWhatCanBeSupplied(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	id, room := AccountOf(c, borrower), coverRoom(c, "btc")
 	if room.Less(fixed.New(19_900_000)) || fixed.New(20_000_000).Less(room) {
 		t.Fatalf("there is room for %s sat, want 10,000 USD", room)
@@ -63,7 +63,7 @@ func TestCoverRoomIsExactlyWhatCanBeSupplied(t *testing.T) {
 
 // Thieves could otherwise borrow the pool's cash and supply it again, any number of times.
 func TestBorrowingFreesNoCoverRoom(t *testing.T) {
-	for version, frees := range map[uint64]bool{3: true, 4: false} {
+	for version, frees := range map[uint64]bool{3: true, NewestRules: false} {
 		c, _, borrower := insured(t, version)
 		c.Accepts(borrower, c.BorrowUSDT("30000000000"))
 		c.Settle()
@@ -76,7 +76,7 @@ func TestBorrowingFreesNoCoverRoom(t *testing.T) {
 }
 
 func TestWithdrawalFreesCoverRoomOnlyWhenItIsPaid(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	room := coverRoom(c, "btc")
 	c.WithdrawBTC(borrower, "40000000")
 	c.Restart()
@@ -90,7 +90,7 @@ func TestWithdrawalFreesCoverRoomOnlyWhenItIsPaid(t *testing.T) {
 }
 
 func TestOverpaymentIsSubjectToTheCoverLimit(t *testing.T) {
-	for version, suspended := range map[uint64]bool{3: false, 4: true} {
+	for version, suspended := range map[uint64]bool{3: false, NewestRules: true} {
 		c, _, borrower := insured(t, version)
 		id := AccountOf(c, borrower)
 		c.Accepts(borrower, c.BorrowUSDT("100000000"))
@@ -103,7 +103,7 @@ func TestOverpaymentIsSubjectToTheCoverLimit(t *testing.T) {
 }
 
 func TestCanceledLoanThatWasRepaidIsSubjectToTheCoverLimit(t *testing.T) {
-	c, lender, _ := insured(t, 4)
+	c, lender, _ := insured(t, NewestRules)
 	id, payout := AccountOf(c, lender), c.State.NextOutflow
 	c.Accepts(lender, c.Payout(address.ActionBorrow, "btc", "90000000", PayeeBTC(1), "10000"))
 	c.All(KindInflow, c.InflowTo(id, "btc", PurposeRepay, "90000000"))
@@ -117,7 +117,7 @@ func TestCanceledLoanThatWasRepaidIsSubjectToTheCoverLimit(t *testing.T) {
 }
 
 func TestAssetWithoutAPriceDoesNotFitUnderTheCoverLimit(t *testing.T) {
-	c, lender, _ := insured(t, 4)
+	c, lender, _ := insured(t, NewestRules)
 	LendingOf(c.State).Prices.Delete("usdt.eth")
 	if why, _ := LendingOf(c.State).Supply(AccountOf(c, lender), "usdt.eth", Num("900000000000")); why != string(Uncovered) || !coverRoom(c, "usdt.eth").IsZero() {
 		t.Errorf("suspended for %q, with room for %s", why, coverRoom(c, "usdt.eth"))
@@ -126,7 +126,7 @@ func TestAssetWithoutAPriceDoesNotFitUnderTheCoverLimit(t *testing.T) {
 
 // The loan is saved, but the rest of a large deposit does not become a claim on the bonds.
 func TestRescueSuppliesOnlyWhatTheLoanNeedsBeyondTheCoverLimit(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	id := AccountOf(c, borrower)
 	c.Accepts(borrower, c.BorrowUSDT("37000000000"))
 	c.Settle()
@@ -142,7 +142,7 @@ func TestRescueSuppliesOnlyWhatTheLoanNeedsBeyondTheCoverLimit(t *testing.T) {
 }
 
 func TestSimpleLoanNeedsCoverRoomForItsCollateral(t *testing.T) {
-	c, lender, _ := insured(t, 4)
+	c, lender, _ := insured(t, NewestRules)
 	owner := BTCWallet(50)
 	text := c.LoanText(owner, 0)
 	if code := c.Run(Command{Intent: owner.Sign(text)}); code != Uncovered {
@@ -185,7 +185,7 @@ func TestLoweringTheCoverLimitWaitsAndCanBeVetoed(t *testing.T) {
 		delay     uint64
 		objection Code
 		decided   string
-	}{3: {5_000, NotAllowed, DecidedDone}, 4: {40_000, OK, DecidedVetoed}} {
+	}{3: {5_000, NotAllowed, DecidedDone}, NewestRules: {40_000, OK, DecidedVetoed}} {
 		c, lender, _ := insured(t, version)
 		c.State.Params.LowerSeconds = 40
 		p := SetProposal("", "theft_cover_bps", "0")
@@ -215,13 +215,13 @@ func fillCoverLimit(c *Cluster) {
 // health factor is 1.08 at btcSound and 0.93 at btcLow.
 func coveredLoans(t *testing.T, test func(t *testing.T, c *Cluster, lender Wallet, id AccountID)) {
 	t.Run("ordinary loan", func(t *testing.T) {
-		c, lender, borrower := insured(t, 4)
+		c, lender, borrower := insured(t, NewestRules)
 		c.Accepts(borrower, c.BorrowUSDT("37000000000"))
 		c.Settle()
 		test(t, c, lender, AccountOf(c, borrower))
 	})
 	t.Run("simple loan", func(t *testing.T) {
-		c, lender, _ := insured(t, 4)
+		c, lender, _ := insured(t, NewestRules)
 		vouch(c, 0, 125_000_000)
 		owner := BTCWallet(50)
 		text := c.LoanText(owner, 0, func(a *address.Command) { a.Amount = c.State.Grammar().Amount("usdt.eth", "37000000000") })

@@ -191,7 +191,7 @@ func runOnDeficit(t *testing.T, version uint64) (c *Cluster, runner, second Wall
 
 // What is left after a lender has withdrawn up to the limit is their part of the loss.
 func TestDeficitLimitCannotBeBypassed(t *testing.T) {
-	for version, want := range map[uint64][2]Code{2: {OK, OK}, 3: {DeficitLimit, NoCollateral}, 4: {DeficitLimit, NoCollateral}} {
+	for version, want := range map[uint64][2]Code{2: {OK, OK}, 3: {DeficitLimit, NoCollateral}, NewestRules: {DeficitLimit, NoCollateral}} {
 		c, runner, second, may := runOnDeficit(t, version)
 		c.Accepts(runner, c.Payout(address.ActionWithdraw, "usdt.eth", may.String(), PayeeETH, "10000000"))
 		if code := c.Apart().Ask(runner, liquidateCommand(c, second, "4000000000", "", "0")); code != want[0] {
@@ -214,7 +214,7 @@ func TestLiquidationCountsAgainstDeficitLimit(t *testing.T) {
 
 // The details of a rejection are under the head, so released versions keep the limit that their releases name.
 func TestRejectedBondNamesTheLimitOfItsVersion(t *testing.T) {
-	for version, wantZero := range map[uint64]bool{2: false, 3: false, 4: true} {
+	for version, wantZero := range map[uint64]bool{2: false, 3: false, NewestRules: true} {
 		c, lender, _ := Lent(t, UnderRules(version), Soon)
 		loseCustody(c, "usdt.eth", "30000000000")
 		r := Must(c.State.Read(c.Text(lender, lockCommand(c, 0, "usdt.eth", "90000000000"))))

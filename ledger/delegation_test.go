@@ -36,9 +36,9 @@ func TestDelegationNeedsVersionAndRootKey(t *testing.T) {
 	}{
 		"version 4":                     {4, ICPCAIP2, root, OK},
 		"version 3":                     {3, ICPCAIP2, root, SchemeUnsupported},
-		"no root key":                   {4, ICPCAIP2, "", SchemeUnsupported},
-		"another root key":              {4, ICPCAIP2, iccerttest.Subnet.Hex(), BadSignature},
-		"a listed key for the main net": {4, address.ICPMainnet, root, BadSignature},
+		"no root key":                   {NewestRules, ICPCAIP2, "", SchemeUnsupported},
+		"another root key":              {NewestRules, ICPCAIP2, iccerttest.Subnet.Hex(), BadSignature},
+		"a listed key for the main net": {NewestRules, address.ICPMainnet, root, BadSignature},
 	} {
 		c := Running(t, withRootKey(tc.version, tc.caip2, tc.rootKey))
 		in := delegatedIntent(c, tc.caip2, iccerttest.NewSession(c.State.Time()+3600), address.Command{Action: address.ActionOpenAccount})

@@ -298,7 +298,7 @@ func TestRecoveryUsesUpNoncesAcrossTheVoteForVersion4(t *testing.T) {
 		signedUpTo := CustodyOf(w.State).Senders.At(hot).Next + MaxHidden
 		w.State.OutflowsHalt = halt
 		w.beginRecovery()
-		w.VoteRules(4)
+		w.VoteRules(LatestRules())
 		w.Tick(1000)
 		w.Rekey()
 		if !slices.Contains(w.State.AwaitedVaults(), SequenceEnd{hot, signedUpTo}) {

@@ -351,7 +351,7 @@ func TestQuenchedSharesEndWithTheirEpochWithoutARotation(t *testing.T) {
 	var walk func(from *seats, path string, depth int)
 	walk = func(from *seats, path string, depth int) {
 		want := from.State.Epoch().Number == from.State.Quenched.Epoch
-		for _, version := range []uint64{3, 4} {
+		for _, version := range []uint64{3, NewestRules} {
 			s := from.State.View()
 			if s.Version = version; s.KeepsQuenchedShares() != want {
 				t.Fatalf("after %s, version %d finds the old key shares: %t", path, version, !want)

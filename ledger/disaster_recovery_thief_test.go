@@ -158,7 +158,7 @@ func TestOverlapOfRecoveryAndRotationSurvivesRestarts(t *testing.T) {
 
 // No reconciliation reads the balance of ether that is not an asset.
 func TestRecoveryUsesUpNoncesWithoutListedETH(t *testing.T) {
-	w := &evmWorld{Cluster: Running(t, UnderRules(4), Soon, func(g *Genesis) {
+	w := &evmWorld{Cluster: Running(t, UnderRules(NewestRules), Soon, func(g *Genesis) {
 		g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
 	})}
 	w.State.OutflowsHalt = "a precaution"

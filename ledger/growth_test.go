@@ -58,7 +58,7 @@ func addArchived(s *State, count int) {
 
 // withCoins returns a cluster with so many further coins, and 16 payouts whose fee limits are too low.
 func withCoins(t testing.TB, count int) *Cluster {
-	c, _, w := Lent(t, UnderRules(4))
+	c, _, w := Lent(t, UnderRules(NewestRules))
 	c.Broken = true
 	_, k, _ := CustodyOf(c.State).Coins.First()
 	for i := range count {
@@ -75,7 +75,7 @@ func withCoins(t testing.TB, count int) *Cluster {
 
 // withBacklog returns a cluster with so many queued payouts of USDT behind full slots.
 func withBacklog(t testing.TB, count int) *Cluster {
-	c, lender, _ := Lent(t, UnderRules(4))
+	c, lender, _ := Lent(t, UnderRules(NewestRules))
 	c.Broken = true
 	c.Accepts(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "10000000", PayeeETH, "5000000"))
 	model := At(&c.State.Outflows, c.State.NextOutflow-1)
@@ -104,7 +104,7 @@ func wantLevel(t *testing.T, what string, small, large func()) {
 
 func TestARootCostsWhatChanged(t *testing.T) {
 	root := func(count int) func() {
-		c, _ := usedCluster(t, UnderRules(4))
+		c, _ := usedCluster(t, UnderRules(NewestRules))
 		copyRecords(c.State, count)
 		addArchived(c.State, count)
 		return func() {
@@ -132,7 +132,7 @@ func TestABacklogIsNotPlannedAgain(t *testing.T) {
 
 func TestAFinishedTransferCostsFewBytes(t *testing.T) {
 	const count = 50_000
-	c, _ := usedCluster(t, UnderRules(4))
+	c, _ := usedCluster(t, UnderRules(NewestRules))
 	young := len(encoded(t, c.State))
 	addArchived(c.State, count)
 	if each := (len(encoded(t, c.State)) - young) / count; each > 64 {

@@ -97,7 +97,7 @@ func TestDebtWithoutCollateralIsWrittenOff(t *testing.T) {
 }
 
 func TestLiquidationThatRepaysNothingIsRefused(t *testing.T) {
-	for version, want := range map[uint64]Code{3: NoCollateral, 4: InsufficientBalance} { // From version 4 on it costs a base unit.
+	for version, want := range map[uint64]Code{3: NoCollateral, NewestRules: InsufficientBalance} { // From version 4 on it costs a base unit.
 		c, loan, code := liquidateDust(t, version)
 		if code != want || !LendingOf(c.State).SupplyShares(loan, "eth").IsZero() {
 			t.Errorf("rules %d: %s, and the empty account has %s wei", version, code, LendingOf(c.State).SupplyShares(loan, "eth"))

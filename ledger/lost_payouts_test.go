@@ -227,7 +227,7 @@ func TestLostPayoutsNeedADisasterRecovery(t *testing.T) {
 	if old.State.LostHistory != nil {
 		t.Error("version 3 has a new field in its state")
 	}
-	old.State.Version = 4
+	old.State.Version = LatestRules()
 	old.Tick(1_000)
 	check(old.Cluster, "after an upgrade", old.payout, OK, OK)
 

@@ -13,7 +13,7 @@ import (
 func bundled(kind Kind, body any) BundlePart { return BundlePart{Kind: kind, Body: Marshal(body)} }
 
 func TestABundleEqualsItsParts(t *testing.T) {
-	c := Running(t, UnderRules(4))
+	c := Running(t, UnderRules(NewestRules))
 	apart := c.Apart()
 	heights, clock := []HeightReport{{Chain: Bitcoin, Height: 300, Hash: "b"}}, Clock{Millis: c.State.Millis + 900}
 	unknown := []FeeReport{{Chain: "nowhere"}}
@@ -37,11 +37,11 @@ func TestBundlesThatAreRejected(t *testing.T) {
 		parts   []BundlePart
 	}{
 		"under version 3": {3, []BundlePart{clock}},
-		"empty":           {4, nil},
-		"two clocks":      {4, []BundlePart{clock, clock}},
-		"a pause":         {4, []BundlePart{clock, bundled(KindPause, Pause{Seconds: 60})}},
-		"nested":          {4, []BundlePart{clock, bundled(KindBundle, []BundlePart{height})}},
-		"too many":        {4, slices.Repeat([]BundlePart{height}, MaxBundleParts+1)},
+		"empty":           {NewestRules, nil},
+		"two clocks":      {NewestRules, []BundlePart{clock, clock}},
+		"a pause":         {NewestRules, []BundlePart{clock, bundled(KindPause, Pause{Seconds: 60})}},
+		"nested":          {NewestRules, []BundlePart{clock, bundled(KindBundle, []BundlePart{height})}},
+		"too many":        {NewestRules, slices.Repeat([]BundlePart{height}, MaxBundleParts+1)},
 	} {
 		c := Running(t, UnderRules(tc.version))
 		before := Frame(c.State)
@@ -52,7 +52,7 @@ func TestBundlesThatAreRejected(t *testing.T) {
 }
 
 func TestScannedIsTheSecondLowestOfFour(t *testing.T) {
-	c := Running(t, UnderRules(4))
+	c := Running(t, UnderRules(NewestRules))
 	for _, step := range []struct {
 		member       int
 		report, want uint64
@@ -73,8 +73,8 @@ func TestReconciliationAgreesDespiteAnOldGift(t *testing.T) {
 		strangers []string
 		want      string // "": no quorum
 	}{
-		{4, []string{"5000", "0", "5000"}, "5000"},
-		{4, []string{"0", "999999", "0"}, "0"},
+		{NewestRules, []string{"5000", "0", "5000"}, "5000"},
+		{NewestRules, []string{"0", "999999", "0"}, "0"},
 		{3, []string{"5000", "0", "5000"}, ""},
 	} {
 		c, _, _ := Lent(t, UnderRules(tc.version))
@@ -115,7 +115,7 @@ func TestOutdatedTalliesExpire(t *testing.T) {
 
 // Two members know an old gift and two do not. Which of them report first must not change the figure.
 func TestAnOldGiftIsAnnouncedOnce(t *testing.T) {
-	c, _, _ := Lent(t, UnderRules(4))
+	c, _, _ := Lent(t, UnderRules(NewestRules))
 	var figures []string
 	for _, members := range [][]int{{0, 1, 2}, {0, 2, 3}, {0, 1, 2}} {
 		k := c.Asked("btc")

@@ -531,7 +531,7 @@ func evmStuckRetiredSweeps(t *testing.T, w *evmWorld) {
 }
 
 func TestEthereumFloatIsUnmovedUntilETHIsListed(t *testing.T) {
-	c := Running(t, UnderRules(4), Soon, func(g *Genesis) {
+	c := Running(t, UnderRules(NewestRules), Soon, func(g *Genesis) {
 		g.Assets = slices.DeleteFunc(slices.Clone(g.Assets), func(a AssetParam) bool { return a.ID == "eth" })
 	})
 	c.Rekey()

@@ -100,7 +100,7 @@ func TestRekeyNumberedMovesDuringDisasterRecovery(t *testing.T) {
 func newUnlistedChains(t *testing.T) (*numberedChains, func(assets ...string)) {
 	t.Helper()
 	listed := newNumberedChains(t)
-	cluster, _, _ := Lent(t, UnderRules(4), Soon, func(g *Genesis) { g.Params.SetSeconds = 5 })
+	cluster, _, _ := Lent(t, UnderRules(NewestRules), Soon, func(g *Genesis) { g.Params.SetSeconds = 5 })
 	c := &numberedChains{
 		NumberedCluster: NumberedCluster{Cluster: cluster, Block: 1_000}, owner: ETHWallet(7),
 		balances: map[purse]uint64{}, frozen: map[purse]bool{}, landed: map[uint64]FinalFact{}, executed: map[uint64]int{},
@@ -201,7 +201,7 @@ func TestRepaymentQuoteIgnoresWhatStaysAtARetiredAddress(t *testing.T) {
 }
 
 func TestSimpleLoanIsGrantedForCollateralSentToItsRetiredAddress(t *testing.T) {
-	c, _, _ := Lent(t, UnderRules(4))
+	c, _, _ := Lent(t, UnderRules(NewestRules))
 	id := openLoan(c, BTCWallet(50), 0)
 	rekeyAccounts(c)
 	f := sendUnder(c, 1, id, "btc", PurposeSupply, c.Loan(id).Collateral)

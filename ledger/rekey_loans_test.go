@@ -17,7 +17,7 @@ import (
 // rotatedLoan is dipped with a pool of ether, after a rotation whose moves are final.
 func rotatedLoan(t *testing.T) (c *Cluster, lender, borrower Wallet) {
 	t.Helper()
-	c, lender, borrower = dipped(t, btcSound, UnderRules(4), Soon, withEtherPool)
+	c, lender, borrower = dipped(t, btcSound, UnderRules(NewestRules), Soon, withEtherPool)
 	rekeyAccounts(c)
 	c.Rounds(6)
 	return c, lender, borrower
@@ -102,7 +102,7 @@ func TestCollateralAtARetiredAddressLimitsALiquidation(t *testing.T) {
 
 // The borrower repays in full to the address that the cluster shows. The rotation cancels its sweep.
 func TestRepaymentProtectsALoanWhenARotationCancelsItsSweep(t *testing.T) {
-	c, lender, borrower := dipped(t, btcSound, UnderRules(4), Soon)
+	c, lender, borrower := dipped(t, btcSound, UnderRules(NewestRules), Soon)
 	f := c.InflowTo(AccountOf(c, borrower), "usdt.eth", PurposeRepay, "37100000000")
 	c.All(KindInflow, f)
 	c.Mine(Ethereum, 12)
@@ -255,7 +255,7 @@ func TestSimpleLoanIsFundedAfterARotation(t *testing.T) {
 	for asset, units := range map[string]string{"btc": "100000000", "eth": "20000000000000000000", "usdt.eth": "50000000000"} {
 		for _, late := range []bool{false, true} {
 			t.Run(fmt.Sprint(asset, ", window ends before the sweep: ", late), func(t *testing.T) {
-				c, _, _ := Lent(t, UnderRules(4), Soon, withEtherPool, func(g *Genesis) { g.Params.LoanWindowSeconds = 3_600 })
+				c, _, _ := Lent(t, UnderRules(NewestRules), Soon, withEtherPool, func(g *Genesis) { g.Params.LoanWindowSeconds = 3_600 })
 				owner := BTCWallet(50)
 				text := c.LoanText(owner, 0, func(a *address.Command) {
 					if asset == "usdt.eth" {

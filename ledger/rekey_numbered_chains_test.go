@@ -39,7 +39,7 @@ type numberedChains struct {
 func newNumberedChains(t *testing.T) *numberedChains {
 	t.Helper()
 	c := &numberedChains{
-		NumberedCluster: OnFourChains(t, UnderRules(4)), owner: ETHWallet(7),
+		NumberedCluster: OnFourChains(t, UnderRules(NewestRules)), owner: ETHWallet(7),
 		balances: map[purse]uint64{}, frozen: map[purse]bool{}, landed: map[uint64]FinalFact{}, executed: map[uint64]int{},
 	}
 	c.Broken = true // step runs Check

@@ -223,7 +223,7 @@ func TestDisasterRecoveryResharesTheKeysThatARotationRetired(t *testing.T) {
 // A replaced member without a bond still has shares of the first keys. That seat lowers the theft
 // cover until the funds have moved, and a later deposit to a retired address does not prolong this.
 func TestTheftCoverCountsEarlierMembersUntilTheRotationIsComplete(t *testing.T) {
-	c := seated(t, UnderRules(4), guarded)
+	c := seated(t, UnderRules(NewestRules), guarded)
 	id := c.Open(BTCWallet(2))
 	c.Deposit(id, "btc", PurposeSupply, "100000000")
 	out, in := c.State.Epoch().Members[3].ID, newcomer(7)

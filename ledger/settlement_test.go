@@ -37,7 +37,7 @@ func settled(c *Cluster, p Proposal) {
 }
 
 func TestSettlementTakesSupplyOnceAtTheClosingPrices(t *testing.T) {
-	c, lender, _ := insured(t, 4)
+	c, lender, _ := insured(t, NewestRules)
 	id := AccountOf(c, lender)
 	c.Deposit(id, "btc", PurposeSupply, "10000000")
 	c.Voted(StopProposal("", FlagHalt))
@@ -60,7 +60,7 @@ func TestSettlementTakesSupplyOnceAtTheClosingPrices(t *testing.T) {
 }
 
 func TestTwoProposalsForOneOrderSettleItOnce(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	id := AccountOf(c, borrower)
 	c.Voted(StopProposal("", FlagHalt))
 	first := settlement(1, Compensation{Account: id, Sats: 30_000_000})
@@ -77,7 +77,7 @@ func TestTwoProposalsForOneOrderSettleItOnce(t *testing.T) {
 
 // The depositor asked to withdraw, and then redeemed. The payout must not leave after the halt.
 func TestSettlementRefundsAQueuedWithdrawal(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	id, payout := AccountOf(c, borrower), c.WithdrawBTC(borrower, "40000000")
 	c.Voted(StopProposal("", FlagHalt))
 	settled(c, settlement(1, Compensation{Account: id, Sats: 100_000_000}))
@@ -90,7 +90,7 @@ func TestSettlementRefundsAQueuedWithdrawal(t *testing.T) {
 }
 
 func TestSettlementBooksAShortfallAsDebt(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	id, unknown := AccountOf(c, borrower), strings.Repeat("f", 32)
 	c.WithdrawBTC(borrower, "40000000")
 	c.Settle()
@@ -103,7 +103,7 @@ func TestSettlementBooksAShortfallAsDebt(t *testing.T) {
 
 // Depositors who did not redeem must not bear a loss that the guardians have made good.
 func TestSettlementReducesTheDeficit(t *testing.T) {
-	c, _, borrower := insured(t, 4)
+	c, _, borrower := insured(t, NewestRules)
 	saver := c.Open(BTCWallet(9))
 	stolen := c.Deposit(saver, "btc", PurposeSupply, "10000000")
 	c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: stolen.ID, TxID: "t", Height: At(&c.State.Tips, Bitcoin).Height, Block: "b"})
@@ -117,7 +117,7 @@ func TestSettlementReducesTheDeficit(t *testing.T) {
 }
 
 func TestSettlementRejections(t *testing.T) {
-	c, lender, _ := insured(t, 4)
+	c, lender, _ := insured(t, NewestRules)
 	pay := Compensation{Account: AccountOf(c, lender), Sats: 1_000_000}
 	c.Accepts(lender, lockCommand(c, 0, "usdt.eth", "1000000000"))
 	if code := c.Propose(0, settlement(1, pay)); code != BadParam {
@@ -149,7 +149,7 @@ func TestSettlementRejections(t *testing.T) {
 }
 
 func TestLargestSettlementFitsInALogEntry(t *testing.T) {
-	c, _, _ := insured(t, 4)
+	c, _, _ := insured(t, NewestRules)
 	c.Voted(StopProposal("", FlagHalt))
 	var payments []Compensation
 	for i := range MaxCompensations {

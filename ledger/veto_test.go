@@ -28,7 +28,7 @@ func TestEmptiedObjectionsKeepNobodyOut(t *testing.T) {
 
 // All depositors object to new guardians, and an operator deposits 3 BTC just before the decision.
 func TestLateDepositDoesNotOutvoteAVeto(t *testing.T) {
-	for version, want := range map[uint64]string{3: DecidedDone, 4: DecidedVetoed} {
+	for version, want := range map[uint64]string{3: DecidedDone, NewestRules: DecidedVetoed} {
 		c, lender, borrower := Lent(t, guarded, UnderRules(version), func(g *Genesis) { g.Params.LowerSeconds = 300 })
 		p := SetProposal("", "guardians", strings.Join(bondKeys[3:6], ","))
 		c.Carried(p)

@@ -173,7 +173,6 @@ var versions = map[uint64]known{
 		actions:  []string{address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer},
 		upgrades: []uint64{1, 2},
 	},
-	// Version 4 is open. Add what it introduces here; its logs are recorded when it is released.
 	4: {
 		actions:   []string{address.ActionRefillFloat, address.ActionReturnToken, address.ActionOpenEscrow},
 		schemes:   []string{address.SchemeICDelegation},
@@ -181,6 +180,10 @@ var versions = map[uint64]known{
 		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury, ledger.ProposeDebit},
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return", "escrow permit", "escrow collection"},
 		upgrades:  []uint64{1, 2, 3},
+	},
+	// Version 5 is open. Add what it introduces here; its logs are recorded when it is released.
+	5: {
+		upgrades: []uint64{1, 2, 3, 4},
 	},
 }
 

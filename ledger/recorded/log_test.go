@@ -21,10 +21,10 @@ import (
 )
 
 // released is the newest protocol version that a release contains. Its logs never change.
-const released = 3
+const released = 4
 
 // lastRelease is the commit of that release.
-const lastRelease = "67cac61eba96a08eda3dbcd46ff8b7b396b35081"
+const lastRelease = "691cf33ec9e1a396c2b923dd29f3e3b677d48c26"
 
 // stateEvery is the number of log entries between recorded states.
 const stateEvery = 100

@@ -38,6 +38,9 @@ func restored(snapshot []byte) (*replica, error) {
 // adapter returns a chain's adapter for the current listing, which votes can extend.
 func (r *replica) adapter(name string) (chains.Chain, error) {
 	c, _ := r.s.Chain(name)
+	if ledger.IsEVM(name) {
+		name = ledger.Ethereum
+	}
 	switch name {
 	case ledger.Bitcoin:
 		return bitcoin.New(bitcoin.Config{Chain: c, URL: nowhere})

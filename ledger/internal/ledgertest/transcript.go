@@ -27,6 +27,10 @@ var (
 
 func Transcribing() bool { return *transcriptFile != "" }
 
+// LatestRules returns the version to which a test upgrades its cluster. It is the newest one, or the last
+// release's in the differential test.
+func LatestRules() uint64 { return *TranscriptRules }
+
 // InitialRules returns the version with which a cluster begins whose test asks for the given one.
 func InitialRules(version uint64) uint64 {
 	if !Transcribing() {

@@ -108,14 +108,14 @@ func TestHeldBatchThatConfirmsIsNotPaidAgain(t *testing.T) {
 
 // A reversed deposit comes back, and somebody else spends it. No conflict will ever be attested.
 func TestReversedAnchorThatIsStolenEndsItsHold(t *testing.T) {
-	for _, version := range []uint64{3, 4} { // under which the theft is attested
+	for _, version := range []uint64{3, NewestRules} { // under which the theft is attested
 		c, _, w := Lent(t, Soon, UnderRules(version))
 		c.WithdrawBTC(w, "40000000")
 		c.Tick(1_000)
 		b := c.Payment()
 		c.ReverseAnchor(b)
 		c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "theft", Height: At(&c.State.Tips, Bitcoin).Height, Block: "other"})
-		c.State.Version = 4
+		c.State.Version = LatestRules()
 		if d := c.Agreed(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRefund, TxID: "theft"}); d.How != DecidedDone {
 			t.Errorf("version %d: %+v", version, d)
 		}
@@ -133,7 +133,7 @@ func TestConflictsBeginWithVersion4(t *testing.T) {
 		t.Errorf("version 3 answers a conflict with %s, and has the batch %+v", code, At(&c.State.Batches, b.ID))
 	}
 	holdVotes(c, b, "anything", "paid refund requeue resume")
-	c.State.Version = 4
+	c.State.Version = LatestRules()
 	holdVotes(c, b, "anything", "paid resume")
 	c.All(KindConflict, c.ConflictFact(b, "conflict"))
 	holdVotes(c, b, "conflict", "refund requeue")
@@ -148,7 +148,7 @@ func TestRequeueCannotNameTheTransactionThatPaid(t *testing.T) {
 	c.ReverseAnchor(b)
 	txid := b.Newest().Bitcoin.TxID()
 	c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: txid, Height: At(&c.State.Tips, Bitcoin).Height, Block: "other"})
-	c.State.Version = 4
+	c.State.Version = LatestRules()
 	if CheckProposal(c.State, ActProposal(ProposeLeaveHold, OutflowAct{Batch: b.ID, Outcome: VoteRequeue, TxID: txid})) == OK {
 		t.Error("a vote can requeue the payout, and name its own final transaction as the reason")
 	}

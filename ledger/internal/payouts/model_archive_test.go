@@ -26,7 +26,7 @@ func reloadedSize(t *testing.T, s *State) int {
 }
 
 func TestModelArchivesEveryAsset(t *testing.T) {
-	for _, version := range []uint64{3, 4} {
+	for _, version := range []uint64{3, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version), func(g *Genesis) {
 				if version < 4 { // These settings need version 4.
@@ -48,7 +48,7 @@ func TestModelArchivesEveryAsset(t *testing.T) {
 						payouts = append(payouts, m.Take(users[a], address.ActionWithdraw, a, 200/m.Price[a]))
 					}
 					if m.Run(2); day == 1 && m.State.Version < 4 { // with old records and open work
-						m.VoteRules(4)
+						m.VoteRules(LatestRules())
 					}
 					for range 30 {
 						m.Run(10)
@@ -65,7 +65,7 @@ func TestModelArchivesEveryAsset(t *testing.T) {
 				m.Run(2 * MarketHour)
 				s := m.State
 				t.Logf("%d bytes, %d tombstones, %d coins, %d batches", reloadedSize(t, s), s.Tombstones.Len(), s.Coins.Len(), s.Batches.Len())
-				if s.Version == 4 && s.Inflows.Len()+s.Outflows.Len() > 0 {
+				if s.Version == LatestRules() && s.Inflows.Len()+s.Outflows.Len() > 0 {
 					t.Errorf("deposits %v and payouts %v are left", Keys(&s.Inflows), Keys(&s.Outflows))
 				}
 			}

@@ -138,7 +138,7 @@ func TestLiquidatorIgnoresItsOwnShareOfALoss(t *testing.T) {
 		"20,000 USD of collateral": {50_000, 20_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHunt(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 4 }))
+			h := newHunt(t, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules }))
 			h.lend(100_000)
 			id := h.borrower(30_000, map[string]uint64{"btc": 100_000_000})
 			h.feed("usdt.eth", tc.capital*1_000_000)
