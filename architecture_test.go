@@ -36,6 +36,7 @@ var rooms = []struct {
 	{"internal/iccert", nil, "the ledger and the chain adapter verify certificates alike, so it knows neither", nil},
 	{"internal/iccert/iccerttest", []string{"internal/iccert"}, "what issues test signatures must not share the ledger's reading of them", nil},
 	{"internal/atomicfile", nil, "what replaces files knows nothing of their contents", nil},
+	{"internal/background", nil, "it awaits the goroutines of tests in any package", nil},
 	{"internal/mishap", nil, "what injects faults into a node knows nothing of it", []string{"consensus/raftlog", "node", "testnet/chaos", "cmd"}},
 	{"internal/redact", nil, "what removes secrets from a text knows nothing of what they open", nil},
 	{"internal/userfile", []string{"ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},

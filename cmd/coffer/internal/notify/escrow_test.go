@@ -1,15 +1,16 @@
 package notify
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -59,11 +60,10 @@ func TestAWalletsEscrowLoanIsWatched(t *testing.T) {
 	ahead(2_016) // The notifier misses this event.
 
 	messages := make(chan Message, 100)
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	running.Go(func() {
-		err := Run(t.Context(), Config{
-			Nodes: []*client.Client{node}, Wallets: []string{wallet}, Levels: client.Levels{12_000}, StateFile: filepath.Join(t.TempDir(), "state"),
+	stateFile := filepath.Join(t.TempDir(), "state")
+	background.Go(t, func(ctx context.Context) {
+		err := Run(ctx, Config{
+			Nodes: []*client.Client{node}, Wallets: []string{wallet}, Levels: client.Levels{12_000}, StateFile: stateFile,
 			Queued: func(m Message) { messages <- m }, Failed: func(err error) { t.Log(err) }, interval: 200 * time.Millisecond,
 		})
 		if err != nil {
