@@ -272,6 +272,21 @@ func listen(addr string) (net.Listener, error) {
 
 // Run works until ctx ends or this node must stop for good.
 func (n *Node) Run(ctx context.Context) error {
+	// The steps that can fail come first, so that an error leaves no goroutine running.
+	proxies, err := api.ParseProxies(n.cfg.Proxies)
+	if err != nil {
+		return err
+	}
+	app, err := web.Routes(web.Built(), web.Start{Nodes: n.cfg.APIs})
+	if err != nil {
+		return err
+	}
+	var token string
+	if n.operator != nil {
+		if token, err = operatorToken(n.cfg.Dir); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
@@ -318,20 +333,8 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	streams, endStreams := context.WithCancel(ctx)
 	defer endStreams()
-	proxies, err := api.ParseProxies(n.cfg.Proxies)
-	if err != nil {
-		return err
-	}
-	app, err := web.Routes(web.Built(), web.Start{Nodes: n.cfg.APIs})
-	if err != nil {
-		return err
-	}
 	servers := []*http.Server{n.serve(n.public, api.New(&n.backend, api.Config{Log: n.log, History: n.history, Version: Version, Proxies: proxies, Closing: streams.Done(), Web: app, LogArchive: n.app.archive, Archive: n.app.records}))}
 	if n.operator != nil {
-		token, err := operatorToken(n.cfg.Dir)
-		if err != nil {
-			return err
-		}
 		scraper, err := config.MetricsToken(n.cfg)
 		if err != nil { // a member is not to be missing for want of its metrics
 			n.log.Error("cannot read the metrics token: only the operator token can access /metrics", slog.Any("err", err))
@@ -471,9 +474,11 @@ func (g gossip) Broadcast(kind uint8, body []byte) { _ = g.h.Broadcast(kind, bod
 func Serve(ctx context.Context, n *Node, g ledger.Genesis, log *slog.Logger, reloads <-chan os.Signal) error {
 	for {
 		running, stop := context.WithCancel(ctx)
-		go n.ReloadAt(running, reloads)
+		var reloading sync.WaitGroup
+		reloading.Go(func() { n.ReloadAt(running, reloads) })
 		err := n.Run(running)
 		stop()
+		reloading.Wait()
 		if !errors.Is(err, consensus.ErrRewind) || ctx.Err() != nil {
 			return errors.Join(err, n.Close())
 		}
