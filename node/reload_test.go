@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan/plantest"
@@ -123,7 +124,8 @@ func TestReload(t *testing.T) {
 
 	// A reload by signal logs its outcome.
 	hup := make(chan os.Signal, 1)
-	go n.ReloadAt(ctx, hup)
+	stopReloading := background.Go(t, func(ctx context.Context) { n.ReloadAt(ctx, hup) })
+	defer stopReloading()
 	write(good)
 	hup <- syscall.SIGHUP
 	workertest.Await(t, "the signal", func() bool { return !n.log.Enabled(ctx, slog.LevelDebug) })

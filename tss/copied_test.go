@@ -11,6 +11,7 @@ import (
 
 	eddsakeygen "github.com/bnb-chain/tss-lib/v2/eddsa/keygen"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -52,12 +53,10 @@ func TestCopiedPolynomialConvictsNoHonestMember(t *testing.T) {
 		}
 		return own
 	})
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
 	for _, n := range []tsstest.Node{liar, honest} {
-		go func() { _, _ = n.Signer.Keygen(ctx, r) }()
+		background.Go(t, func(ctx context.Context) { _, _ = n.Signer.Keygen(ctx, r) })
 	}
-	_, err := witness.Signer.Keygen(ctx, r)
+	_, err := witness.Signer.Keygen(t.Context(), r)
 	var b *tss.Blame
 	if !errors.As(err, &b) {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -101,7 +102,7 @@ func TestEchoesAndProofsAreLimitedForEachParty(t *testing.T) {
 	joining := make(chan struct{})
 	joined := sync.OnceFunc(func() { close(joining) })
 	net.Filter = func(_, _ tss.PartyID, frame []byte) []byte { joined(); return frame }
-	go func() { _, _ = nodes[0].Signer.Sign(t.Context(), r) }()
+	background.Go(t, func(ctx context.Context) { _, _ = nodes[0].Signer.Sign(ctx, r) })
 	<-joining
 	for name, want := range map[string]int{"echo": 1, "proof": 42} {
 		for _, from := range []int{2, 1} {

@@ -12,6 +12,7 @@ import (
 
 	ecdsasigning "github.com/bnb-chain/tss-lib/v2/ecdsa/signing"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -131,12 +132,12 @@ func TestCancelledSessionStillSendsItsOpening(t *testing.T) {
 		}
 		return frame
 	}
-	go func() {
+	background.Go(t, func(context.Context) {
 		defer close(returned)
 		if _, err := p.us.Signer.Sign(ctx, p.r); !errors.Is(err, context.Canceled) {
 			t.Errorf("the cancelled caller got %v", err)
 		}
-	}()
+	})
 	if _, err := p.peer.Signer.Sign(t.Context(), p.r); err != nil {
 		t.Error(err)
 	}

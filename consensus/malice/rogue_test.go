@@ -1,11 +1,14 @@
 package malice
 
 import (
+	"context"
 	"math"
 	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/coffer-network/coffer/internal/background"
 )
 
 // Every second response has a boundary term, for each kind of request; the others are raft's own.
@@ -19,16 +22,16 @@ func TestRogueForgesEverySecondResponse(t *testing.T) {
 	r := NewRogue(network.Seat("rogue").Transport, "rogue-0", log, nil)
 	defer r.Close()
 	r.ForgeResponses(func() {})
-	go func() {
+	background.Go(t, func(ctx context.Context) {
 		for {
 			select {
 			case rpc := <-r.Consumer():
 				rpc.Respond(&raft.AppendEntriesResponse{Term: own}, nil)
-			case <-t.Context().Done():
+			case <-ctx.Done():
 				return
 			}
 		}
-	}()
+	})
 	entries := func() (uint64, error) {
 		var resp raft.AppendEntriesResponse
 		err := peer.AppendEntries("", "rogue", &raft.AppendEntriesRequest{}, &resp)

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
+
+	"github.com/coffer-network/coffer/internal/background"
 )
 
 func TestMain(m *testing.M) {
@@ -518,8 +521,8 @@ func TestGetLogWhileItIsStored(t *testing.T) {
 	var next atomic.Uint64
 	next.Store(1)
 	done := make(chan error, 1)
-	go func() {
-		for {
+	stop := background.Go(t, func(ctx context.Context) {
+		for ctx.Err() == nil {
 			i := next.Load()
 			if i == 0 {
 				done <- nil
@@ -531,7 +534,8 @@ func TestGetLogWhileItIsStored(t *testing.T) {
 				return
 			}
 		}
-	}()
+	})
+	defer stop()
 	for i := range uint64(2_000) {
 		if err := s.StoreLog(&raft.Log{Index: i + 1, Term: 1}); err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -230,14 +231,12 @@ func TestBadTopicsAreRefused(t *testing.T) {
 func TestStreamsOfOneAddressAreLimited(t *testing.T) {
 	c := apitest.NewWithKeys(t)
 	h := api.New(c, api.Config{History: c.History()})
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
 	open := func(addr string) *httptest.ResponseRecorder {
-		r := httptest.NewRequest(http.MethodGet, "/v1/events?topics=markets", nil).WithContext(ctx)
+		r := httptest.NewRequest(http.MethodGet, "/v1/events?topics=markets", nil).WithContext(t.Context())
 		r.RemoteAddr = addr
 		rec := &syncRecorder{ResponseRecorder: httptest.NewRecorder(), wrote: make(chan struct{}, 1000)}
 		done := make(chan struct{})
-		go func() { defer close(done); h.ServeHTTP(rec, r) }()
+		background.Go(t, func(context.Context) { defer close(done); h.ServeHTTP(rec, r) })
 		select {
 		case <-rec.wrote: // the first beat, or a refusal
 			if rec.Code == 200 {

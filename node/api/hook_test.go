@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -73,9 +74,8 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 	}
 	run := func(posts int) {
 		t.Helper()
-		ctx, cancel := context.WithCancel(w.ctx)
 		done := make(chan error, 1)
-		go func() { done <- h.Run(ctx) }()
+		stop := background.Go(t, func(ctx context.Context) { done <- h.Run(ctx) })
 		for range posts {
 			select {
 			case <-more:
@@ -85,8 +85,7 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 				t.Fatal("events are missing")
 			}
 		}
-		cancel()
-		<-done
+		stop()
 	}
 	w.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
 	fail = 1

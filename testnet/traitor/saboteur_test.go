@@ -2,6 +2,7 @@ package traitor
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/consensus/malice"
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -66,7 +68,7 @@ func newScene(t *testing.T, misbehaviour string) *scene {
 		Transport: network.Seat("saboteur").Transport, Address: func(ledger.MemberID) string { return "peer" },
 	})
 	t.Cleanup(func() { x.raft.Close() })
-	go func() {
+	background.Go(t, func(ctx context.Context) {
 		for {
 			select {
 			case rpc := <-x.peer.Consumer():
@@ -81,11 +83,11 @@ func newScene(t *testing.T, misbehaviour string) *scene {
 				x.requests = append(x.requests, r)
 				x.mu.Unlock()
 				rpc.Respond(nil, io.EOF)
-			case <-t.Context().Done():
+			case <-ctx.Done():
 				return
 			}
 		}
-	}()
+	})
 	return x
 }
 

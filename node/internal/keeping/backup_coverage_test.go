@@ -2,7 +2,6 @@ package keeping
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"filippo.io/age"
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
@@ -217,12 +217,9 @@ func TestBackupThatWasTakenAway(t *testing.T) {
 	s.folder = s.to.Folder
 	before := ""
 	for range 2 {
-		ctx, stop := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		go func() { defer close(done); s.Run(ctx) }()
+		stop := background.Go(t, s.Run)
 		workertest.Await(t, "a backup", func() bool { return s.backupFile() != before })
 		stop()
-		<-done
 		s.newest(1)
 		before = s.backupFile()
 		if err := os.Remove(filepath.Join(s.folder, before)); err != nil {

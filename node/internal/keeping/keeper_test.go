@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
@@ -143,15 +144,12 @@ func TestKeeperKeepsWhatALieLetsGo(t *testing.T) {
 	var looks atomic.Int32
 	workertest.Of(w.Member).Consensus = workertest.Vouching(func() bool { looks.Add(1); return proved.Load() })
 	workertest.Of(w.Member).Show(&lie)
-	ctx, stop := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { w.Run(ctx) })
+	stop := background.Go(t, w.Run)
 	workertest.Await(t, "the keeper looks", func() bool { workertest.Of(w.Member).Show(&lie); return looks.Load() >= 3 })
 	workertest.Of(w.Member).Show(truth)
 	proved.Store(true)
 	time.Sleep(wipeEvery + time.Second) // until the round in which a planned wipe would happen
 	stop()
-	wg.Wait()
 	states, err := w.Keys.ShareStates()
 	if err != nil || states[id] == keystore.Wiped {
 		t.Errorf("a share in force is %s: wiped by a lie (%v)", states[id], err)
@@ -168,12 +166,9 @@ func TestKeeperMissesNothingOfPastEpochs(t *testing.T) {
 	var looks atomic.Int32
 	workertest.Of(w.Member).Consensus = workertest.Vouching(func() bool { looks.Add(1); return true })
 	v := w.View()
-	ctx, stop := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { w.Run(ctx) })
+	stop := background.Go(t, w.Run)
 	workertest.Await(t, "the keeper looks", func() bool { workertest.Of(w.Member).Show(v); return looks.Load() >= 3 })
 	stop()
-	wg.Wait()
 	if len(w.keyMissing) > 0 {
 		t.Errorf("missing: %v", w.keyMissing)
 	}

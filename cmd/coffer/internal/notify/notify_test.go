@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/background"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -88,15 +89,11 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 		t.Fatalf("the wallet's accounts: %v", config.Accounts)
 	}
 	start := func() (stop func()) {
-		ctx, cancel := context.WithCancel(ctx)
-		done := make(chan error, 1)
-		go func() { done <- Run(ctx, config) }()
-		return func() {
-			cancel()
-			if err := <-done; err != nil {
+		return background.Go(t, func(ctx context.Context) {
+			if err := Run(ctx, config); err != nil {
 				t.Error(err)
 			}
-		}
+		})
 	}
 
 	stop := start()
@@ -147,10 +144,10 @@ func TestALookupWarnsWhileNoNodeAnswers(t *testing.T) {
 		Nodes: []*client.Client{must(client.New(node.URL, nil))}, Destinations: []Destination{in.Destination}, Failed: func(error) {}, interval: time.Millisecond,
 	}
 	found := make(chan []string, 1)
-	go func() {
-		ids, _ := config.AccountsOf(t.Context(), "wallet")
+	background.Go(t, func(ctx context.Context) {
+		ids, _ := config.AccountsOf(ctx, "wallet")
 		found <- ids
-	}()
+	})
 	contains(t, receive(t, in.messages), "no node is responding")
 	up.Store(true)
 	contains(t, receive(t, in.messages), "the nodes are back")

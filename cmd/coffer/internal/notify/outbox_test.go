@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/background"
 )
 
 // The state file is one of release 0.3.0, in which a rejected notice blocked a warning.
@@ -27,16 +29,15 @@ func TestARejectedEmailDoesNotBlockAWarning(t *testing.T) {
 		accepted <- body
 		return "250 queued"
 	}}.start(t, "")
-	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() {
+	stop := background.Go(t, func(ctx context.Context) {
 		done <- Run(ctx, Config{Destinations: []Destination{d}, StateFile: file, Failed: func(err error) { failures <- err.Error() }})
-	}()
+	})
 	contains(t, receive(t, accepted), "Subject: new warning\n")
 	contains(t, receive(t, accepted), "Subject: old notice (delayed)\n")
 	contains(t, receive(t, failures), `"orphan" was not delivered`)
 	contains(t, receive(t, failures), "554", `"old notice" will be retried`)
-	cancel()
+	stop()
 	if err := receive(t, done); err != nil {
 		t.Error(err)
 	}
