@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	eddsasigning "github.com/bnb-chain/tss-lib/v2/eddsa/signing"
 
@@ -55,21 +56,23 @@ func TestEquivocationIsProven(t *testing.T) {
 // A party that only claims to have seen something else convicts nobody, and is
 // itself suspected.
 func TestFalseEchoIsSuspected(t *testing.T) {
-	net, nodes, ids := eddsaCluster(t, 3, patient)
-	net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
-		if from == ids[2] && tss.NameOf(frame) == "D2" {
-			return forge(2, frame, func(e *tss.Forged) { e.Seen = make([]byte, 32) })
+	synctest.Test(t, func(t *testing.T) {
+		net, nodes, ids := eddsaCluster(t, 3, patient)
+		net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
+			if from == ids[2] && tss.NameOf(frame) == "D2" {
+				return forge(2, frame, func(e *tss.Forged) { e.Seen = make([]byte, 32) })
+			}
+			if from == ids[2] && (tss.NameOf(frame) == "echo" || tss.NameOf(frame) == "proof") {
+				return nil
+			}
+			return frame
 		}
-		if from == ids[2] && (tss.NameOf(frame) == "echo" || tss.NameOf(frame) == "proof") {
-			return nil
-		}
-		return frame
-	}
-	r := signRequest(eddsaKey, []byte("m"), ids...)
-	r.Deadline = 5e9 // the liar waits it out
-	_, errs := signAll(nodes, r)
-	wantBlame(t, errs[0], tss.Divergence, ids[2])
-	wantBlame(t, errs[1], tss.Divergence, ids[2])
+		r := signRequest(eddsaKey, []byte("m"), ids...)
+		r.Deadline = 5e9 // the liar waits it out
+		_, errs := signAll(nodes, r)
+		wantBlame(t, errs[0], tss.Divergence, ids[2])
+		wantBlame(t, errs[1], tss.Divergence, ids[2])
+	})
 }
 
 func TestTwoMessagesInOneSlot(t *testing.T) {
@@ -172,29 +175,33 @@ func TestForeignProtocolInASession(t *testing.T) {
 }
 
 func TestMutePartyIsSuspected(t *testing.T) {
-	net, nodes, ids := eddsaCluster(t, 2, func(_ int, c *tss.Config) { c.SilenceMin = 100e6 })
-	net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
-		if from == ids[1] && tss.NameOf(frame) == "D2" {
-			return nil
+	synctest.Test(t, func(t *testing.T) {
+		net, nodes, ids := eddsaCluster(t, 2, func(_ int, c *tss.Config) { c.SilenceMin = 100e6 })
+		net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
+			if from == ids[1] && tss.NameOf(frame) == "D2" {
+				return nil
+			}
+			return frame
 		}
-		return frame
-	}
-	_, err := runOne(t, nodes, signRequest(eddsaKey, []byte("m"), ids...))
-	wantBlame(t, err, tss.Silent, ids[1])
+		_, err := runOne(t, nodes, signRequest(eddsaKey, []byte("m"), ids...))
+		wantBlame(t, err, tss.Silent, ids[1])
+	})
 }
 
 func TestSessionDeadlineNamesWhomItWaitedFor(t *testing.T) {
-	net, nodes, ids := eddsaCluster(t, 2, patient)
-	net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
-		if from == ids[1] && tss.NameOf(frame) == "D1" {
-			return nil
+	synctest.Test(t, func(t *testing.T) {
+		net, nodes, ids := eddsaCluster(t, 2, patient)
+		net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
+			if from == ids[1] && tss.NameOf(frame) == "D1" {
+				return nil
+			}
+			return frame
 		}
-		return frame
-	}
-	r := signRequest(eddsaKey, []byte("m"), ids...)
-	r.Deadline = 300e6
-	_, err := runOne(t, nodes, r)
-	wantBlame(t, err, tss.Deadline, ids[1])
+		r := signRequest(eddsaKey, []byte("m"), ids...)
+		r.Deadline = 300e6
+		_, err := runOne(t, nodes, r)
+		wantBlame(t, err, tss.Deadline, ids[1])
+	})
 }
 
 func TestFloodEndsTheSession(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bnb-chain/tss-lib/v2/crypto"
@@ -440,22 +441,24 @@ func TestDealerOfAnotherValue(t *testing.T) {
 // round 1 differ, and it is convicted, though a receiver that does not deal
 // sends nothing in round 1 and a dealer nothing in round 2.
 func TestEquivocatingDealerIsProven(t *testing.T) {
-	net, nodes := tsstest.Cluster(t, cluster, 4, patient)
-	shares, pub := tsstest.Deal(t, cluster, eddsaKey, 1, 2, 2, 2)
-	tsstest.Activate(t, nodes[:2], shares)
-	r := reshareRequest(eddsaKey, tss.Generation{Epoch: 1, Try: 2, M: 2, Pub: pub, Holders: members(0, 1)}, 2, 2, members(2, 3)...)
-	r.Deadline = 20 * time.Second
-	other := spoil(func(m *eddsareshare.DGRound1Message) { m.VCommitment = bytes.Repeat([]byte{7}, 32) })
-	net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
-		if from == nodes[1].ID && to == nodes[3].ID && tss.NameOf(frame) == "T1" {
-			return forge(1, frame, func(e *tss.Forged) { e.Payload = other(e.Payload) })
+	synctest.Test(t, func(t *testing.T) {
+		net, nodes := tsstest.Cluster(t, cluster, 4, patient)
+		shares, pub := tsstest.Deal(t, cluster, eddsaKey, 1, 2, 2, 2)
+		tsstest.Activate(t, nodes[:2], shares)
+		r := reshareRequest(eddsaKey, tss.Generation{Epoch: 1, Try: 2, M: 2, Pub: pub, Holders: members(0, 1)}, 2, 2, members(2, 3)...)
+		r.Deadline = 20 * time.Second
+		other := spoil(func(m *eddsareshare.DGRound1Message) { m.VCommitment = bytes.Repeat([]byte{7}, 32) })
+		net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
+			if from == nodes[1].ID && to == nodes[3].ID && tss.NameOf(frame) == "T1" {
+				return forge(1, frame, func(e *tss.Forged) { e.Payload = other(e.Payload) })
+			}
+			return frame
 		}
-		return frame
-	}
-	_, errs := reshareSome(nodes, r)
-	for _, i := range []int{2, 3} {
-		wantBlame(t, errs[i], tss.Equivocation, nodes[1].ID)
-	}
+		_, errs := reshareSome(nodes, r)
+		for _, i := range []int{2, 3} {
+			wantBlame(t, errs[i], tss.Equivocation, nodes[1].ID)
+		}
+	})
 }
 
 // Each row of the guard that Ed25519 resharing has, over the wire.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coffer-network/coffer/tss"
@@ -102,16 +103,18 @@ func TestRequestsThatNoSessionIsRunFor(t *testing.T) {
 }
 
 func TestMissingPartyIsNamedAndItsTurnTakenLater(t *testing.T) {
-	_, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = 400 * time.Millisecond })
-	r := signRequest(eddsaKey, []byte("m"), ids...)
-	_, errs := signAll(nodes[:2], r)
-	wantBlame(t, errs[0], tss.NotJoined, ids[2])
-	wantBlame(t, errs[1], tss.NotJoined, ids[2])
-	r.Turn++
-	r.Session = tss.SessionName(r)
-	if _, errs := signAll(nodes, r); errors.Join(errs...) != nil {
-		t.Error(errors.Join(errs...))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = 400 * time.Millisecond })
+		r := signRequest(eddsaKey, []byte("m"), ids...)
+		_, errs := signAll(nodes[:2], r)
+		wantBlame(t, errs[0], tss.NotJoined, ids[2])
+		wantBlame(t, errs[1], tss.NotJoined, ids[2])
+		r.Turn++
+		r.Session = tss.SessionName(r)
+		if _, errs := signAll(nodes, r); errors.Join(errs...) != nil {
+			t.Error(errors.Join(errs...))
+		}
+	})
 }
 
 // joining runs a test with a request whose members send Joins, and with one whose first messages stand for them.
@@ -127,7 +130,7 @@ func TestJoinOfAnotherTurnIsAnnounced(t *testing.T) { joining(t, joinOfAnotherTu
 func joinOfAnotherTurnIsAnnounced(t *testing.T, kind tss.Kind) {
 	seen := make(chan tss.JoinSeen, 100)
 	_, nodes, ids := eddsaCluster(t, 2, func(i int, c *tss.Config) {
-		c.JoinWait = 20 * time.Second
+		patient(i, c)
 		if i == 1 {
 			c.OnJoin = func(j tss.JoinSeen) { seen <- j }
 		}
@@ -155,7 +158,7 @@ func joinOfAnotherTurnIsAnnounced(t *testing.T, kind tss.Kind) {
 func TestLostJoinIsAskedForAgain(t *testing.T) { joining(t, lostJoinIsAskedForAgain) }
 
 func lostJoinIsAskedForAgain(t *testing.T, kind tss.Kind) {
-	net, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = 20 * time.Second })
+	net, nodes, ids := eddsaCluster(t, 3, patient)
 	var mu sync.Mutex
 	sent := map[[2]tss.PartyID]int{}
 	net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
@@ -179,31 +182,33 @@ func lostJoinIsAskedForAgain(t *testing.T, kind tss.Kind) {
 // A member that cannot be reached for longer than Joins take to fill a queue still signs.
 // Seen failing, with the one that had waited for it named as silent, when none were held back.
 func TestJoinsDoNotPileUp(t *testing.T) {
-	answered, reached := make(chan struct{}), make(chan struct{})
-	net, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = time.Minute })
-	answer := sync.OnceFunc(func() { close(answered) })
-	net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
-		if from == ids[2] && to == ids[0] {
-			answer()
+	synctest.Test(t, func(t *testing.T) {
+		answered, reached := make(chan struct{}), make(chan struct{})
+		net, nodes, ids := eddsaCluster(t, 3, func(_ int, c *tss.Config) { c.JoinWait = time.Minute })
+		answer := sync.OnceFunc(func() { close(answered) })
+		net.Filter = func(from, to tss.PartyID, frame []byte) []byte {
+			if from == ids[2] && to == ids[0] {
+				answer()
+			}
+			if from == ids[0] && to == ids[2] {
+				<-reached
+			}
+			return frame
 		}
-		if from == ids[0] && to == ids[2] {
-			<-reached
+		r := signRequest(eddsaKey, []byte("m"), ids...)
+		var early, late []error
+		var wg sync.WaitGroup
+		wg.Go(func() { _, early = signAll(nodes[:2], r) })
+		time.Sleep(7 * time.Second)
+		wg.Go(func() { _, late = signAll(nodes[2:], r) })
+		<-answered
+		time.Sleep(300 * time.Millisecond) // the first one begins, and its first round has to wait
+		close(reached)
+		wg.Wait()
+		if err := errors.Join(append(early, late...)...); err != nil {
+			t.Error(err)
 		}
-		return frame
-	}
-	r := signRequest(eddsaKey, []byte("m"), ids...)
-	var early, late []error
-	var wg sync.WaitGroup
-	wg.Go(func() { _, early = signAll(nodes[:2], r) })
-	time.Sleep(7 * time.Second)
-	wg.Go(func() { _, late = signAll(nodes[2:], r) })
-	<-answered
-	time.Sleep(300 * time.Millisecond) // the first one begins, and its first round has to wait
-	close(reached)
-	wg.Wait()
-	if err := errors.Join(append(early, late...)...); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 func TestLostConnectionFailsTheSessionAtOnce(t *testing.T) {
