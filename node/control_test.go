@@ -235,9 +235,17 @@ func TestControlWaitsForALeader(t *testing.T) {
 		t.Errorf("%v, %d left", err, member.left)
 	}
 	member.left = 1 << 20
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	defer cancel()
-	if _, err := ctl.Resume(ctx); !client.IsCode(err, "NO_LEADER") {
+	// A deadline that interrupts a request leaves its outcome unknown. The test needs one that
+	// falls between two requests, which can take several attempts on a busy machine.
+	for range 50 {
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		_, err = ctl.Resume(ctx)
+		cancel()
+		if client.IsCode(err, "NO_LEADER") {
+			break
+		}
+	}
+	if !client.IsCode(err, "NO_LEADER") {
 		t.Errorf("no leader at all: %v", err)
 	}
 }

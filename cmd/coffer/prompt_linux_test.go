@@ -77,6 +77,21 @@ func TestReadingAPromptDoesNotUseUpTheTimeout(t *testing.T) {
 	}
 }
 
+// awaitEchoOff waits until a program has disabled the terminal's echo to read a passphrase.
+func awaitEchoOff(t *testing.T, tty *os.File) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		state, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if state.Lflag&unix.ECHO == 0 {
+			return
+		}
+	}
+	t.Fatal("the terminal's echo is still on")
+}
+
 // A prompt ends at Ctrl-C and at SIGTERM.
 func TestPromptsEnd(t *testing.T) {
 	self, err := os.Executable()
@@ -98,11 +113,12 @@ func TestPromptsEnd(t *testing.T) {
 			}
 			stuck := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 			defer stuck.Stop()
+			t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 			out := bufio.NewReader(user)
 			if asked, err := out.ReadString(':'); err != nil || !strings.Contains(asked, "Passphrase") {
 				t.Fatalf("asked %q: %v", asked, err)
 			}
-			time.Sleep(100 * time.Millisecond) // Wait until the command reads.
+			awaitEchoOff(t, program) // The command installs its signal handler before it disables the echo.
 			if err := end(cmd.Process, user); err != nil {
 				t.Fatal(err)
 			}

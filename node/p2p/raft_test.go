@@ -88,14 +88,26 @@ func TestRaftClusterOverStreams(t *testing.T) {
 		})
 		return found
 	}
-	first := leader(-1)
-	var last raft.ApplyFuture
-	for i := range entries {
-		last = nodes[first].Apply([]byte(fmt.Sprint(i)), patience)
+	// fill extends the log to total commands and returns the leader. A stall of the machine can
+	// end a leader's lease, in which case the next leader adds the missing commands.
+	fill := func(except, total int) (at int) {
+		await(t, "a leader commits the commands", func() bool {
+			at = leader(except)
+			if nodes[at].Barrier(patience).Error() != nil {
+				return false
+			}
+			fsms[at].mu.Lock()
+			applied := len(fsms[at].list)
+			fsms[at].mu.Unlock()
+			var last raft.ApplyFuture
+			for i := applied; i < total; i++ {
+				last = nodes[at].Apply(fmt.Append(nil, i), patience)
+			}
+			return (last == nil || last.Error() == nil) && fsms[at].has(total)
+		})
+		return at
 	}
-	if err := last.Error(); err != nil {
-		t.Fatal(err)
-	}
+	first := fill(-1, entries)
 	for i := range nodes {
 		await(t, "every node applies", func() bool { return fsms[i].has(entries) })
 	}
@@ -103,10 +115,7 @@ func TestRaftClusterOverStreams(t *testing.T) {
 	if err := hosts[first].Close(); err != nil {
 		t.Fatal(err)
 	}
-	second := leader(first)
-	if err := nodes[second].Apply([]byte("after"), patience).Error(); err != nil {
-		t.Fatal(err)
-	}
+	fill(first, entries+1)
 	for i := range nodes {
 		if i != first {
 			await(t, "the rest applies", func() bool { return fsms[i].has(entries + 1) })

@@ -139,13 +139,19 @@ func TestMedianOfVenues(t *testing.T) {
 func TestSlowVenue(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	s := market(t, now)
-	client := s.Client()
-	client.Timeout = 200 * time.Millisecond
+	// Only the first venue, which is the slow one, has a timeout.
+	impatient := *s.Client()
+	impatient.Timeout = 200 * time.Millisecond
+	feedOf := func(urls []string) feed {
+		f := testFeed(t, s.Client(), urls...)
+		f.venues[0] = testFeed(t, &impatient, urls[0]).venues[0]
+		return f
+	}
 	urls := []string{s.URL + "/slow/{asset}", s.URL + "/49990/{asset}", s.URL + "/50000/{asset}", s.URL + "/50010/{asset}"}
-	if got, err := testFeed(t, client, urls...).median(context.Background(), "BTC", now); err != nil || got.Price != fixed.MustParse("5000000000000") {
+	if got, err := feedOf(urls).median(context.Background(), "BTC", now); err != nil || got.Price != fixed.MustParse("5000000000000") {
 		t.Errorf("%s %v", got.Price, err)
 	}
-	if _, err := testFeed(t, client, urls[:3]...).median(context.Background(), "BTC", now); err == nil {
+	if _, err := feedOf(urls[:3]).median(context.Background(), "BTC", now); err == nil {
 		t.Error("two venues and a slow one made a price")
 	}
 	ctx, cancel := context.WithCancel(context.Background())

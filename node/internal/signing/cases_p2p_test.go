@@ -258,7 +258,7 @@ func TestHostileCases(t *testing.T) {
 	rested()
 	for range 4 {
 		wg.Go(func() {
-			for time.Since(begin) < 2*time.Second {
+			for time.Since(begin) < 2*time.Second || early.Load() < 20 && time.Since(begin) < time.Minute {
 				_, err := victim.peers.Request(t.Context(), at, worker.RequestCase, shown.Marshal())
 				remote, ok := errors.AsType[*p2p.RemoteError](err)
 				switch {
