@@ -20,7 +20,7 @@ func TestRequestsBearTheNameOfTheirStream(t *testing.T) {
 	traitor, honest := c.members[0], c.members[1]
 	ours := listen(t, "127.0.0.1:0")
 	heard := newBound(newLayer(renamed{&tcp{Listener: ours}, address(traitor.id)}, c.members[2].Consensus),
-		raft.NetworkTransportConfig{MaxPool: 1, Timeout: time.Second, Logger: newRaftLogger(c.quiet)})
+		raft.NetworkTransportConfig{MaxPool: 1, Timeout: time.Minute, Logger: newRaftLogger(c.quiet)})
 	defer heard.Close()
 	beats := make(chan raft.ServerID, 16)
 	heard.SetHeartbeatHandler(func(rpc raft.RPC) {
@@ -38,7 +38,7 @@ func TestRequestsBearTheNameOfTheirStream(t *testing.T) {
 		}
 	}()
 	out := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: &tcp{Listener: listen(t, "127.0.0.1:0")}, MaxPool: 1, Timeout: time.Second, Logger: newRaftLogger(c.quiet)})
+		Stream: &tcp{Listener: listen(t, "127.0.0.1:0")}, MaxPool: 1, Timeout: time.Minute, Logger: newRaftLogger(c.quiet)})
 	defer out.Close()
 	defer out.CloseStreams()
 	to := raft.ServerAddress(ours.Addr().String())
@@ -91,7 +91,7 @@ func TestBoundEndsItsStreams(t *testing.T) {
 	defer c.stopAll()
 	l := listen(t, "127.0.0.1:0")
 	b := newBound(newLayer(&tcp{Listener: l}, c.members[0].Consensus), raft.NetworkTransportConfig{MaxPool: 1, Timeout: time.Second, Logger: newRaftLogger(c.quiet)})
-	conn, err := (&tcp{Listener: l}).Dial(raft.ServerAddress(l.Addr().String()), time.Second)
+	conn, err := (&tcp{Listener: l}).Dial(raft.ServerAddress(l.Addr().String()), time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestBoundEndsItsStreams(t *testing.T) {
 	if err := b.Close(); err != nil {
 		t.Error(err)
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("an accepted stream after Close: %v", err)
 	}

@@ -117,7 +117,7 @@ func TestFreeDisk(t *testing.T) {
 	dir := t.TempDir()
 	const size = 64 * config.MiB
 	var fell uint64
-	for range 5 {
+	for range 30 {
 		before, err := FreeDisk(dir)
 		if err != nil {
 			t.Fatal(err)

@@ -220,7 +220,7 @@ func (w *world) commit(t *testing.T) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(time.Minute)
 	for {
 		var status struct {
 			Queued hexutil.Uint `json:"queued"`

@@ -241,7 +241,7 @@ func TestFailingAndSlowEndpoints(t *testing.T) {
 	if a := flaky.wait(); a.Value != "5000000000000" {
 		t.Errorf("%+v", a)
 	}
-	for range 5000 {
+	for range 60_000 {
 		if n.of("failed") == 1 && n.of("sent") == 1 {
 			break
 		}

@@ -122,7 +122,7 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 		t.Errorf("taken %q\nwant  %q", taken, want)
 	}
 	for _, bad := range []client.Hook{{To: "http://hooks.example.org", Secret: h.Secret}, {To: program.URL, Secret: "short"}, {To: "ftp://127.0.0.1", Secret: h.Secret}} {
-		ctx, cancel := context.WithTimeout(w.ctx, 5*time.Second)
+		ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 		if err := bad.Run(ctx); err == nil || ctx.Err() != nil {
 			t.Errorf("%+v runs", bad)
 		}

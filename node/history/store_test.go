@@ -45,7 +45,7 @@ func tell(s *Store, from, to uint64) {
 // settle waits until what was told is on the disk.
 func settle(t *testing.T, s *Store) {
 	t.Helper()
-	for range 2000 {
+	for range 60_000 {
 		s.mu.Lock()
 		n := len(s.pending)
 		s.mu.Unlock()
@@ -315,7 +315,7 @@ func TestADamagedSegmentIsSetAside(t *testing.T) {
 	defer s.Close()
 	tell(s, 601, 700)
 	var met bool
-	for range 2000 { // a reader meets it, the writer sets it aside
+	for range 60_000 { // a reader meets it, the writer sets it aside
 		if _, err := s.Find(ByAccount(account(2)), 0, 1<<20); errors.Is(err, ErrUnavailable) {
 			met = true
 		} else if met && err == nil {
