@@ -173,11 +173,12 @@ var versions = map[uint64]known{
 		actions:  []string{address.ActionRepayWithCollateral, address.ActionCancelOffer, address.ActionFillOffer},
 		upgrades: []uint64{1, 2},
 	},
+	// ProposeAbandon and ProposeDebit need a disaster recovery, which no log contains. The differential test covers them.
 	4: {
 		actions:   []string{address.ActionRefillFloat, address.ActionReturnToken, address.ActionOpenEscrow},
 		schemes:   []string{address.SchemeICDelegation},
 		kinds:     []ledger.Kind{ledger.KindKeyNotice, ledger.KindConflict, ledger.KindCosign, ledger.KindEscrowSigned},
-		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeAbandon, ledger.ProposeTreasury, ledger.ProposeDebit},
+		proposals: []ledger.ProposalKind{ledger.ProposeRekey, ledger.ProposeSettle, ledger.ProposeTreasury},
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return", "escrow permit", "escrow collection"},
 		upgrades:  []uint64{1, 2, 3},
 	},

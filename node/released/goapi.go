@@ -86,6 +86,11 @@ func read(text string, now *types.Package, with []*packages.Package) (*types.Pac
 	if err != nil {
 		return nil, err
 	}
+	for _, d := range f.Decls {
+		if function, ok := d.(*ast.FuncDecl); ok {
+			function.Body = &ast.BlockStmt{} // The type checker rejects a generic function without a body.
+		}
+	}
 	var errs []error
 	conf := types.Config{
 		Importer: importer(func(name string) (*types.Package, error) {
