@@ -42,6 +42,7 @@ var rooms = []struct {
 	{"internal/userfile", []string{"ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},
 	{"internal/signrules", []string{"chains", "ledger", "tss"}, "the node and the simulator share these rules, so they depend on neither", []string{"node", "testnet/sim"}},
 	{"internal/series", nil, "it tells tests how long to run", nil},
+	{"internal/testsig", []string{"ledger"}, "only test fixtures may skip the verification of a signature", nil},
 	{"internal/tablegen", nil, "it writes source text", nil},
 	{"ledger/internal/storage", nil, "tables store values without knowing what they mean", nil},
 	{"ledger/internal/core", append(below(), "ledger/escrow"), "what all subjects share cannot depend on one of them", nil},
@@ -377,6 +378,9 @@ func ownImports(files []source) []violation {
 		for _, imp := range f.ast.Imports {
 			ours, ok := strings.CutPrefix(importPath(imp), module)
 			if ours == "internal/atomicfile" && !covers("ledger/...", f.dir()) { // Every package that may write files uses it.
+				continue
+			}
+			if ours == "internal/testsig" && (f.dir() == "node/api/apitest" || f.dir() == "node/plan/plantest") { // These are test fixtures.
 				continue
 			}
 			if ours == fixture {

@@ -47,7 +47,8 @@ func TestEveryFaultScenarioHasATest(t *testing.T) {
 			if name == "Fault05_" { // this scenario refers to the crash points
 				continue
 			}
-			if !regexp.MustCompile(`(func (Test|Benchmark)|t\.Run\(")` + name).MatchString(tests.String()) {
+			named := func(prefix string) bool { return strings.Contains(tests.String(), prefix+name) }
+			if !named("func Test") && !named("func Benchmark") && !named(`t.Run("`) {
 				t.Errorf("no test is named %s…", name)
 			}
 		}

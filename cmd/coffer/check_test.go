@@ -12,7 +12,7 @@ import (
 // node without failing, because systemd runs it before each start, when that node may still be starting.
 func TestStartCheck(t *testing.T) {
 	dir := t.TempDir()
-	id, err := node.Init(dir, []byte("correct horse"))
+	id, err := node.InitDrawn(dir, []byte("correct horse"))
 	if err != nil {
 		t.Fatal(err)
 	}

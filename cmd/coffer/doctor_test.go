@@ -29,7 +29,7 @@ const doctorKey, doctorPassword = "K3yInTheURL9z8y7x", "hunter2-Hunter3"
 func doctorDir(t *testing.T, replica *icpnode.Node) (dir string, configure func(lines string)) {
 	t.Helper()
 	dir = t.TempDir()
-	id, err := node.Init(dir, []byte("correct horse"))
+	id, err := node.InitDrawn(dir, []byte("correct horse"))
 	if err != nil {
 		t.Fatal(err)
 	}

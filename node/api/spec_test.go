@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -127,10 +128,17 @@ func (d *spec) differs(s jsonSchema, v any, at string) string {
 	return ""
 }
 
+// publicSpec is read once, because all clusters have the same routes and schemas.
+var publicSpec struct {
+	once sync.Once
+	spec *spec
+}
+
 // documented checks each JSON response of a test against the API document.
 func documented(t *testing.T, h http.Handler) http.Handler {
 	t.Helper()
-	d := readSpec(t, h)
+	publicSpec.once.Do(func() { publicSpec.spec = readSpec(t, h) })
+	d := publicSpec.spec
 	routes := http.NewServeMux()
 	for path, methods := range d.Paths {
 		for method := range methods {

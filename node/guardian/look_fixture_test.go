@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
+	"github.com/coffer-network/coffer/internal/testsig"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -162,7 +163,7 @@ func approvalOf(s *ledger.State) ledger.Approval {
 func (c *servedCluster) collect() {
 	for _, command := range c.Log {
 		previous := c.archive.Archive
-		r := c.archive.Execute(command)
+		r := c.archive.ExecuteWith(command, testsig.Verdicts{})
 		c.pending = append(c.pending, logarchive.Entry{Header: r.Header, Command: command})
 		if r.Archived != nil {
 			c.set(func() { c.links = append(c.links, link{previous, r.Archived}.encode()) })
@@ -242,7 +243,7 @@ func (c *servedCluster) round() {
 			if c.Seq++; c.distort != nil {
 				s.Body = c.distort(s.Body)
 			}
-			c.Run(ledger.Command{Attestation: ledger.NewAttestation(key, c.State.Cluster, c.Seq, s.Kind, s.Body)})
+			c.Run(ledger.Command{Attestation: testsig.Attest(key, c.State.Cluster, c.Seq, s.Kind, s.Body)})
 		}
 	}
 }

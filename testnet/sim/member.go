@@ -285,6 +285,7 @@ func (m *member) attest() {
 	for _, st := range plan.Bundle(m.state, said) {
 		m.disk.seq = max(m.disk.seq, seat.Seq) + 1
 		a := ledger.NewAttestation(m.key, m.state.Cluster, m.disk.seq, st.Kind, st.Body)
+		m.s.judged[a.SignatureCheck().Key()] = true // A signature that was just made needs no verification.
 		m.s.submit(ledger.Marshal(ledger.Command{Attestation: a}))
 		m.pending, m.until = m.disk.seq, m.s.step+10
 	}

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/testsig"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -297,7 +298,7 @@ func (c *Cluster) say(k ed25519.PrivateKey, kind ledger.Kind, body any) ledger.C
 	defer c.mu.Unlock()
 	attest := func(k ed25519.PrivateKey, kind ledger.Kind, body any) ledger.Code {
 		c.seq++
-		a := ledger.NewAttestation(k, c.state.Cluster, c.seq, kind, body)
+		a := testsig.Attest(k, c.state.Cluster, c.seq, kind, body)
 		return c.execute(ledger.Marshal(ledger.Command{Attestation: a})).Code
 	}
 	code := attest(k, kind, body)
@@ -339,7 +340,7 @@ func (c *Cluster) FoldRoot() {
 
 func (c *Cluster) execute(raw []byte) ledger.Result {
 	recorder := history.NewRecorder(c.state.Frozen())
-	r := c.state.Execute(raw)
+	r := c.state.ExecuteWith(raw, testsig.Verdicts{})
 	before := c.view
 	c.view = c.state.Frozen()
 	if r.Archived != nil {

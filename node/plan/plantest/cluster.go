@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/testsig"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -149,7 +150,7 @@ func Running(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 func (c *Cluster) Run(cmd ledger.Command) ledger.Code {
 	c.T.Helper()
 	c.Log = append(c.Log, ledger.Marshal(cmd))
-	code := c.State.Execute(c.Log[len(c.Log)-1]).Code
+	code := c.State.ExecuteWith(c.Log[len(c.Log)-1], testsig.Verdicts{}).Code
 	if cmd.Attestation != nil && cmd.Attestation.Kind != ledger.KindGas {
 		for of := range c.State.GasAsks() {
 			c.All(ledger.KindGas, []ledger.GasReport{{Of: of, Gas: 80_000}})
@@ -162,7 +163,7 @@ func (c *Cluster) Run(cmd ledger.Command) ledger.Code {
 func (c *Cluster) Say(i int, kind ledger.Kind, body any) {
 	c.T.Helper()
 	c.Seq++
-	code := c.Run(ledger.Command{Attestation: ledger.NewAttestation(c.Keys[i], c.State.Cluster, c.Seq, kind, body)})
+	code := c.Run(ledger.Command{Attestation: testsig.Attest(c.Keys[i], c.State.Cluster, c.Seq, kind, body)})
 	if code != ledger.OK && code != ledger.DuplicateInflow {
 		c.T.Fatalf("member %d, kind %d, %+v: %s", i, kind, body, code)
 	}
