@@ -9,6 +9,8 @@ export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -ldflags=-w -v
 export GOGC=400 GO19CONCURRENTCOMPILATION=0 GOFLAGS+=' "-toolexec=env GOGC=off GOMEMLIMIT=2GiB"'
 # Property tests draw the same cases in every run, so that they judge the change.
 export RAPID_SEED=1
+# Each step selects the quick or the long suite itself.
+unset COFFER_LONG
 # Timers of the processes that we start may be a millisecond late, so nodes wake less often.
 { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null || true
 
@@ -34,6 +36,15 @@ need_bitcoind() {
 	echo "bitcoind cannot be installed here" >&2
 	[ -z "${CI:-}" ] || return 1
 	echo "SKIPPED: the tests run on btcd alone"
+}
+
+# long_tests prints the tests of the step long of .ci/run, as a regular expression. They are those that the quick suite
+# skips, except the networks of processes, and the series that guard every change of the ledger.
+long_tests() {
+	{
+		git grep -hp 'series\.LongTest(t' -- '*_test.go' ':!testnet/cluster' | sed -n 's/^func \(Test[^(]*\)(.*/\1/p'
+		printf '%s\n' TestWholeLedger TestHistoryAddsUp 'TestCrashC[A-Za-z0-9_]*'
+	} | sort -u | paste -sd '|'
 }
 
 failures=0 table=

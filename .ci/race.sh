@@ -16,6 +16,8 @@ for large in github.com/{coffer-network/coffer/node,ethereum,cockroachdb,gogo,go
 	go.mongodb.org go.opentelemetry.io golang.org/x/tools google.golang.org; do
 	GOFLAGS+=" '-gcflags=$large/...=-N -l -dwarf=false'"
 done
+# The long tests run too, except those that -short leaves out.
+export COFFER_LONG=1
 # testnet/sim is one goroutine, and so is node/released.
 others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$')
 

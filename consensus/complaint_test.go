@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/consensus/malice"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -61,7 +62,7 @@ func (k *court) shunnedBy(m *member) (n int, last Shunned) {
 // failing without the refusal in the fence: "not within 5m0s: an honest leader".
 func TestTraitor_CensorsItsOwnEviction(t *testing.T) {
 	rounds := 2
-	if testing.Short() { // the race detector lives through hours slowly
+	if series.Short() { // the race detector lives through hours slowly
 		rounds = 1
 	}
 	sizes(t, Settings{}, func(t *testing.T, c *cluster) {
@@ -179,7 +180,7 @@ func TestTraitor_KeepsEntriesBack(t *testing.T) {
 // who do achieve nothing.
 func TestNoComplaintOfHonestLeaders(t *testing.T) {
 	seconds := 120
-	if testing.Short() {
+	if series.Short() {
 		seconds = 20
 	}
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {

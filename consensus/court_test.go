@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -319,9 +320,9 @@ func side(ms ...*member) map[string]bool {
 	return s
 }
 
-// sizes runs a test for several n, with the f of epochOf; with -short, as under the race detector, for the first.
+// sizes runs a test for several n, with the f of epochOf; in the quick suite and with -short, for the first.
 func sizes(t *testing.T, settings Settings, test func(t *testing.T, c *cluster), ns ...int) {
-	if testing.Short() {
+	if series.Short() {
 		ns = ns[:1]
 	}
 	for _, n := range ns {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 // A replica that forgot its votes takes part in no election: of four members
@@ -13,7 +15,7 @@ import (
 // fence's part.
 func TestForgetfulReplicaDoesNotVote(t *testing.T) {
 	long := time.Hour
-	if testing.Short() {
+	if series.Short() {
 		long = 5 * time.Minute
 	}
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {

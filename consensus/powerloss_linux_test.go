@@ -22,6 +22,7 @@ import (
 	"unsafe"
 
 	"github.com/coffer-network/coffer/consensus/raftlog"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	keyfile "github.com/coffer-network/coffer/tss/keystore"
 )
@@ -61,6 +62,7 @@ func cutPower(dir string) error {
 }
 
 func TestPowerLoss(t *testing.T) {
+	series.LongTest(t, "starts processes and mounts file systems")
 	if testing.Short() {
 		t.Skip("starts processes and mounts; -short leaves it out")
 	}

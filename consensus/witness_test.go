@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coffer-network/coffer/consensus/malice"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -248,7 +249,7 @@ func TestBordersProveNothing(t *testing.T) {
 	key := seedKey(0)
 	leader := keyed("0")
 	cluster := ledger.Hash{1}
-	for seed := range uint64(300) {
+	for seed := range series.Of[uint64](50, 300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		const entries = 400
 		log := make([]*raft.Log, entries)

@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -47,6 +48,7 @@ func TestDebitInAnotherAssetUndoesASeizedLiquidation(t *testing.T) {
 
 // The borrower sends the quoted amount with its extra day's interest before the loan is due. A halt delays the sweep.
 func TestQuotedRepaymentProtectsADueLoanThroughoutAHalt(t *testing.T) {
+	series.LongTest(t, "simulates two weeks")
 	l := activeEscrow(t)
 	l.mineTo(l.terms().Due() - 10)
 	l.RefreshFees()

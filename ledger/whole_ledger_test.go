@@ -26,7 +26,7 @@ const (
 )
 
 // leastWholeRuns are made in any case. Only the long series continues until it has reached its goals.
-var leastWholeRuns = series.Of[uint64](6, 16)
+var leastWholeRuns = series.Of[uint64](3, 16)
 
 // firstWholeSeed is fixed unless RAPID_SEED selects another series.
 func firstWholeSeed() uint64 {
@@ -94,9 +94,7 @@ func TestWholeLedger(t *testing.T) {
 // defects that each need a sequence of several users' and members' commands, and the generator
 // must find them without a script.
 func TestWholeLedgerFindsKnownDefects(t *testing.T) {
-	if !series.Long() {
-		t.Skip("set COFFER_LONG=1, as .ci/run does")
-	}
+	series.LongTest(t, "makes dozens of runs")
 	t.Parallel()
 	reached, first := wholeCoverage{}, firstWholeSeed()
 	missing := []string{defectBondDeposit, defectLoanUnlisted, defectSweepBreaks}

@@ -20,7 +20,7 @@ import (
 )
 
 func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // It may include the first build of a chain node.
 	t.Cleanup(cancel)
 	return ctx
 }

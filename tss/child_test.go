@@ -189,8 +189,8 @@ func TestCrashOfAKeygenNamesTheSender(t *testing.T) {
 // session must clean up after itself. Without closing the outboxes it was seen not to
 // end within five minutes.
 func TestAbortedSessionsLeaveNothing(t *testing.T) {
-	count := series.Of(100, 500)
-	if testing.Short() {
+	count := 500
+	if series.Short() {
 		count = 40
 	}
 	_, nodes, ids := eddsaCluster(t, 2, func(_ int, c *tss.Config) { c.JoinWait, c.InProcess = 250*time.Millisecond, false })

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -150,6 +151,7 @@ func TestFrostOfSeveralInputs(t *testing.T) {
 // One invalid partial signature among many can be proven to a member outside the session, and an honest member's
 // partial signatures convict nobody.
 func TestFrostLiesAboutOne(t *testing.T) {
+	series.LongTest(t, "runs a series of real sessions")
 	tss.Long(t)
 	_, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	shares, _ := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 4, 2)

@@ -16,6 +16,8 @@ import (
 	"github.com/bnb-chain/tss-lib/v2/ecdsa/resharing"
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 // honestReshare are the messages that an honest member 1, dealer and receiver,
@@ -64,6 +66,7 @@ func honestReshare(t *testing.T) (k keygenMessages, pub *crypto.ECPoint, dealt [
 // change is caught by the row named. Seen failing with "another ssid: <nil>, want
 // K9" without that comparison.
 func TestGuardOfECDSAReshare(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	Long(t)
 	k, pub, dealt := honestReshare(t)
 	// before is member 0's guard after the honest messages before one.

@@ -24,6 +24,8 @@ import (
 	ecdsakeygen "github.com/bnb-chain/tss-lib/v2/ecdsa/keygen"
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 // keygenMessages are the four messages that an honest party 1 sends party 0 in
@@ -113,6 +115,7 @@ func (k keygenMessages) feed(g *guard, name string, content lib.MessageContent) 
 }
 
 func TestGuardOfECDSAKeygen(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	Long(t)
 	k := honestKeygen(t)
 	k.guardAt(t, "") // all honest messages pass

@@ -13,6 +13,7 @@ import (
 	ecdsasigning "github.com/bnb-chain/tss-lib/v2/ecdsa/signing"
 	eddsasigning "github.com/bnb-chain/tss-lib/v2/eddsa/signing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -68,6 +69,7 @@ func honest(t *testing.T, net *tss.Loopback, nodes []tsstest.Node, rs ...tss.Req
 // signers, of the session's name, of the recipient, of the hashes of two
 // envelopes, and the commitment that an opening needs beside it.
 func TestNothingConvictsTheInnocent(t *testing.T) {
+	series.LongTest(t, "runs a series of real sessions")
 	tss.Long(t)
 	net, nodes := tsstest.Cluster(t, cluster, 4, patient)
 	ecdsa, _ := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 4, 3)

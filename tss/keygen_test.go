@@ -11,6 +11,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 	"github.com/gagliardetto/solana-go/programs/system"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -113,6 +114,7 @@ func TestEd25519KeygenAndSign(t *testing.T) {
 // The whole of GG18 keygen with real proofs, then a signature with the shares
 // it made.
 func TestECDSAKeygenTwoOfThree(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	if testing.Short() {
 		t.Skip("about 25 CPU seconds")
 	}

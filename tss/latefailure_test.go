@@ -13,6 +13,7 @@ import (
 	ecdsasigning "github.com/bnb-chain/tss-lib/v2/ecdsa/signing"
 
 	"github.com/coffer-network/coffer/internal/background"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
@@ -80,6 +81,7 @@ func (p *pair) want(t *testing.T, kinds ...string) error {
 }
 
 func TestLateFailuresAreReported(t *testing.T) {
+	series.LongTest(t, "runs a series of real sessions")
 	tss.Long(t)
 	t.Run("a wrong part of the signature", func(t *testing.T) {
 		p := newPair(t)

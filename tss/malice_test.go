@@ -124,6 +124,7 @@ func expectLie(t *testing.T, nodes []tsstest.Node, l lie, run func(context.Conte
 }
 
 func TestECDSASignLies(t *testing.T) {
+	series.LongTest(t, "runs a series of real sessions")
 	tss.Long(t)
 	_, nodes := tsstest.Cluster(t, cluster, 3, patient)
 	shares, pub := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 3, 2)
@@ -194,7 +195,7 @@ func TestECDSASignLies(t *testing.T) {
 		r.Session = tss.SessionName(r)
 		convicts(t, nodes[2], blameOf(t, nodes, r, l), r)
 		// Whoever was lied to signs with another subset.
-		if done[l.check] || i > 0 && !series.Long() {
+		if done[l.check] || i > 0 && series.Short() {
 			continue
 		}
 		done[l.check] = true
@@ -299,6 +300,7 @@ func TestEd25519Lies(t *testing.T) {
 // The first round of an ECDSA keygen, over the wire; the later ones are in
 // guard_test.go, where they cost no keygen.
 func TestECDSAKeygenLies(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	_, nodes := tsstest.Cluster(t, cluster, 2, patient)
 	type k1 = *ecdsakeygen.KGRound1Message
 	for i, l := range []lie{

@@ -22,6 +22,7 @@ import (
 	eddsareshare "github.com/bnb-chain/tss-lib/v2/eddsa/resharing"
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -187,6 +188,7 @@ func TestEd25519ReshareKeepsTheKey(t *testing.T) {
 // share and does not deal, 3 is new. Then old and new shares are mixed, in two
 // ways, and give no signature.
 func TestECDSAReshareAndMixedShares(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	if testing.Short() {
 		t.Skip("about 40 CPU seconds")
 	}
@@ -517,6 +519,7 @@ func withTry(r tss.Request, try uint64) tss.Request {
 // The rows of ECDSA resharing that come before its dear proofs, over the wire;
 // the later ones are in guard_test.go.
 func TestECDSAReshareLies(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	_, nodes := tsstest.Cluster(t, cluster, 2, patient)
 	shares, pub := tsstest.Deal(t, cluster, ecdsaKey, 1, 2, 2, 2)
 	tsstest.Activate(t, nodes, shares)

@@ -24,6 +24,7 @@ import (
 
 	lib "github.com/bnb-chain/tss-lib/v2/tss"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/tss"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/coffer-network/coffer/tss/tsstest"
@@ -94,6 +95,7 @@ func (s *syncBuffer) String() string {
 // of any member. Seen failing with "log holds [Xi of e1 0 Paillier Q of k1 2 …"
 // when the session logged the KeyShare it loaded.
 func TestDebugRunShowsNoSecret(t *testing.T) {
+	series.LongTest(t, "generates ECDSA key shares")
 	tss.Long(t)
 	log := &syncBuffer{}
 	var stores []*keystore.Keystore

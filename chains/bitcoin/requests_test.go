@@ -21,6 +21,7 @@ import (
 	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -118,6 +119,7 @@ func (w *rented) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 
 // Providers charge by the request, so a day of following the chain must stay within a budget.
 func TestRequestsADay(t *testing.T) {
+	series.LongTest(t, "follows four hours of blocks")
 	if testing.Short() {
 		t.Skip("four hours of blocks")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -18,6 +19,7 @@ var budgetHours = flag.Int("rollup-hours", 2, "hours that TestRollupBudget simul
 // A member stays within its daily budget with 1,000 accounts on a chain like Base, although it steps every second.
 // Each day brings 100 new accounts, 100 deposits with their gas transfers and sweeps, and 100 payouts.
 func TestRollupBudget(t *testing.T) {
+	series.LongTest(t, "follows hours of blocks")
 	const accounts, every, gasVault = 1000, 864, 1
 	f := newFollower(t, address.KindOP, 2*accounts-2*100) // They grow to 1,000 accounts in a day.
 	f.view.Vaults = append(f.view.Vaults, keyAddress(gasVault))

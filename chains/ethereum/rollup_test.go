@@ -8,6 +8,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	rollupproxy "github.com/coffer-network/coffer/testnet/rollup"
@@ -84,11 +85,13 @@ func (w *rollupWorld) Replaces() bool { return w.kind == address.KindOP }
 func (w *rollupWorld) Finalize(t *testing.T) { w.Mine(t, finalLag) }
 
 func TestFurtherNetworkContract(t *testing.T) {
+	series.LongTest(t, "repeats the suite of TestSimulated on other kinds of network")
 	w := newWorld(t)
 	chaintest.Run(t, &networkWorld{w, address.KindEVM, w.cfg.URL})
 }
 
 func TestRollupContract(t *testing.T) {
+	series.LongTest(t, "repeats the suite of TestSimulated on other kinds of network")
 	for _, kind := range rollupKinds {
 		t.Run(kind, func(t *testing.T) {
 			w := newRollupWorld(t, kind)

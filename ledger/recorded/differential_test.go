@@ -16,12 +16,13 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 var (
 	differential = flag.Bool("differential", false, "compare the ledger with that of the last release")
-	wholeRuns    = flag.Int("differential.runs", 30, "thousands of generated entries to compare under each version; a run makes about one thousand")
+	wholeRuns    = flag.Int("differential.runs", series.Of(3, 30), "thousands of generated entries to compare under each version; a run makes about one thousand")
 	transcripts  = flag.String("differential.dir", "", "directory that keeps the transcripts for later runs; delete it after changing the ledger")
 )
 
@@ -32,6 +33,13 @@ const (
 
 // scenarioPackages are the packages whose tests use package ledgertest, and so write tapes and transcripts.
 var scenarioPackages = []string{"./ledger", "./ledger/internal/payouts"}
+
+// scenariosFrom is the oldest version under which the scenario tests are compared. The short form needs only the last
+// released one, because a change that lacks its version check also shows under that version.
+var scenariosFrom = series.Of(released, ledger.FirstRules)
+
+// withLongTests returns the environment in which no test of scenarioPackages is skipped for its length.
+func withLongTests() []string { return append(os.Environ(), "COFFER_LONG=1") }
 
 // TestSameResultsAsRelease has the tests of scenarioPackages write their log entries under each released
 // version, and applies them to the ledger of the last release. Every head must agree, and so must the states.
@@ -53,8 +61,10 @@ func TestSameResultsAsRelease(t *testing.T) {
 	// Tests may fail under older rules, so only these figures show that they got anywhere.
 	least := map[string]int{}
 	for v := ledger.FirstRules; v <= released; v++ {
-		least[fmt.Sprint("scenario entries under version ", v)] = 20_000
 		least[fmt.Sprint("generated entries under version ", v)] = 1_000 * *wholeRuns
+	}
+	for v := scenariosFrom; v <= released; v++ {
+		least[fmt.Sprint("scenario entries under version ", v)] = 20_000
 		least[fmt.Sprint("recoveries under version ", v)] = 5
 		if v >= ledger.QuenchRules {
 			least[fmt.Sprint("recoveries completed under version ", v)] = 2
@@ -102,10 +112,12 @@ func transcribe(t *testing.T) []job {
 			}
 			for _, test := range tests {
 				if test != "TestTranscribeWholeLedger" {
-					add("scenario", test, test)
+					if v >= scenariosFrom {
+						add("scenario", test, test)
+					}
 					continue
 				}
-				for seed := range *wholeRuns + *wholeRuns/10 { // Runs vary in length, so a tenth more reach the minimum.
+				for seed := range *wholeRuns + max(*wholeRuns/10, 3) { // Runs vary in length, so a few more reach the minimum.
 					add("generated", fmt.Sprint("whole-", seed), test, "-transcript.seed", fmt.Sprint(seed), "-transcript.limit", "10000")
 				}
 			}
@@ -123,7 +135,7 @@ func transcribe(t *testing.T) []job {
 				t.Error(err)
 			}
 			cmd := exec.Command(j.program, append(j.args, "-transcript", j.file, "-rapid.seed", "1", "-rapid.nofailfile", "-test.timeout", "3m")...)
-			cmd.Dir = filepath.Join(repository, j.pkg)
+			cmd.Dir, cmd.Env = filepath.Join(repository, j.pkg), withLongTests()
 			if err := cmd.Run(); cmd.ProcessState == nil || !cmd.ProcessState.Exited() {
 				t.Errorf("%s: %v", cmd, err)
 			}

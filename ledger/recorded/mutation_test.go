@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 var mutation = flag.Bool("mutation", false, "measure which version checks the differential test notices")
@@ -35,8 +37,8 @@ var mustNotice = []string{
 // the ledger at a time behave as under the newest version, as if the check had been forgotten, and
 // looks for a log entry whose head or state then differs from the transcript.
 func TestVersionChecksAreNoticed(t *testing.T) {
-	if !*mutation {
-		t.Skip("this test takes minutes; run it with -mutation")
+	if !*mutation || !series.Long() {
+		t.Skip("this test takes minutes; run it with COFFER_LONG=1 and -mutation")
 	}
 	source := t.TempDir()
 	copyDirectories(t, source, "ledger", "internal")

@@ -82,7 +82,7 @@ func tapes(t *testing.T, version uint64) []tape {
 		dir = t.TempDir()
 		cmd := exec.Command("go", slices.Concat([]string{"test", "-count=1", "-short", "-timeout=30m"}, scenarioPackages,
 			[]string{"-rules", fmt.Sprint(version), "-tapes", dir, "-rapid.seed", "1"})...)
-		cmd.Dir = repository
+		cmd.Dir, cmd.Env = repository, withLongTests()
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}

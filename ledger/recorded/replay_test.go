@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -25,6 +26,9 @@ func TestRecordedLogs(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		t.Run(fmt.Sprint("rules ", version), func(t *testing.T) {
+			if version < released {
+				series.LongTest(t, "replays the logs of a release before the last one")
+			}
 			logs, err := read(file)
 			if err != nil {
 				t.Fatal(err)

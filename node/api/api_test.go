@@ -36,7 +36,7 @@ func serve(t *testing.T, c *apitest.Cluster) *world {
 	t.Helper()
 	srv := httptest.NewServer(documented(t, api.New(c, api.Config{History: c.History()})))
 	t.Cleanup(srv.Close)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)
 	w := &world{Cluster: c, t: t, url: srv.URL, ctx: ctx}
 	first, err := client.New(srv.URL, nil)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -114,7 +115,7 @@ func (w *world) transfer(random *rand.Rand, account string) (requests []string) 
 }
 
 func TestArchivingChangesNoResponse(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range series.Of[uint64](1, 3) {
 		w, random := serve(t, apitest.NewWithKeys(t)), rand.New(rand.NewPCG(seed, 0))
 		account := w.borrower()
 		var requests []string

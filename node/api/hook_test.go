@@ -28,6 +28,7 @@ import (
 
 // Every event reaches the receiver in order and with one ID, although the receiver and the hook are both down at times.
 func TestHookPostsUntilItIsTaken(t *testing.T) {
+	t.Parallel()
 	w := serve(t, apitest.NewWithKeys(t))
 	id := w.borrower()
 	begin, dir := w.View().Height, t.TempDir()
@@ -133,6 +134,7 @@ func TestHookPostsUntilItIsTaken(t *testing.T) {
 // If a node omits events, the hook requests them again from that node or another. It posts a gap only if no node has
 // them.
 func TestHookPostsAGapOnlyWhereAllNodesHaveIt(t *testing.T) {
+	t.Parallel()
 	const (
 		forgotten = "id:%s\nevent: reset\ndata: {\"asOf\":105,\"kept\":105,\"reason\":\"forgotten\"}\n\n"
 		slow      = "id:%s\nevent: reset\ndata: {\"asOf\":105,\"kept\":1,\"reason\":\"slow\"}\n\n"
@@ -184,6 +186,7 @@ func TestHookPostsAGapOnlyWhereAllNodesHaveIt(t *testing.T) {
 }
 
 func TestARejectedEventSlowsTheHookButNotItsWarnings(t *testing.T) {
+	t.Parallel()
 	w, id := debtor(t)
 	program := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.Header.Get("webhook-id"), "health-") {

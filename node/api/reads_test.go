@@ -29,6 +29,7 @@ var streams = map[string]bool{
 // The routes are those of the OpenAPI document: one that is added and not put
 // here fails.
 func TestEveryReadWaitsForWhatItIsAskedFor(t *testing.T) {
+	t.Parallel()
 	w, borrower, liquidation := liquidated(t)
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	last := ""

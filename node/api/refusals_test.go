@@ -218,6 +218,7 @@ func (s *scene) borrow(units string) address.Command {
 // TestEveryRefusal reaches every code that a client's request can meet, through
 // HTTP over the real ledger.
 func TestEveryRefusal(t *testing.T) {
+	t.Parallel()
 	if testing.Short() { // the race detector's run
 		t.Skip("one request after the other, half a minute of them")
 	}

@@ -121,6 +121,7 @@ func TestAStreamReportsWhatHappenedBeforeItResumed(t *testing.T) {
 // A level is posted until it is accepted, is not posted again after a restart, and a recovery
 // during the restart is not lost.
 func TestHookPostsHealthLevels(t *testing.T) {
+	t.Parallel()
 	w, id := debtor(t)
 	var calls atomic.Int32
 	program := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) {

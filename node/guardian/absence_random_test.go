@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
@@ -138,7 +139,7 @@ func (d *disruption) step() {
 }
 
 func TestRandomAbsencesAndOutages(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range series.Of[uint64](1, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c := newServedCluster(t)
 			d := &disruption{servedCluster: c, random: rand.New(rand.NewPCG(seed, 0))}

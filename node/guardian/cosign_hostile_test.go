@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -68,6 +69,7 @@ func TestOnlyTheSpendsOfEndedEscrowsAreForgotten(t *testing.T) {
 // The guardian's node stops receiving blocks but still answers. The members attest no further block either, so they
 // need not attest the top-up that the borrower makes meanwhile.
 func TestEscrow02_AGuardianWithAStalledNodeDoesNotMissATopUp(t *testing.T) {
+	series.LongTest(t, "follows a cluster through an hour or more")
 	c := newEscrowCluster(t)
 	c.lend()
 	g := c.cosigners[0]

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -123,6 +124,7 @@ func TestNothingIsSignedWithoutTheRecordOfAnchors(t *testing.T) {
 }
 
 func TestEscrow08_GuardiansRefuseAfterAReboundAndSignTheNextLiquidation(t *testing.T) {
+	series.LongTest(t, "follows a cluster through an hour or more")
 	c := newEscrowCluster(t)
 	c.lend()
 	c.prices(33_000, 33_000)

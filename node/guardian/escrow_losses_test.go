@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/escrow"
 )
@@ -30,6 +31,7 @@ func (c *escrowCluster) claimOf(g *Guardian, id ledger.AccountID) uint64 {
 }
 
 func TestEscrow18_SoundBooksAdvanceAndCollectionsCompleteWhileKeysChange(t *testing.T) {
+	series.LongTest(t, "follows a cluster through an hour or more")
 	c := newEscrowCluster(t)
 	g, absent := c.watcher(), c.watcher()
 	released, exited := c.lend(), c.fund(1_000_000)
@@ -82,6 +84,7 @@ func (c *escrowCluster) replaceEscrowGuardians() {
 }
 
 func TestTheExitOfAnUnpaidLoanIsBadDebtAndNoTheft(t *testing.T) {
+	series.LongTest(t, "follows thousands of blocks")
 	c := newEscrowCluster(t)
 	coin := c.lend()
 	g := c.watcher()
@@ -204,6 +207,7 @@ func TestTheReversalOfAnEscrowsCoinIsConfirmed(t *testing.T) {
 }
 
 func TestALiquidatorIsCompensatedOnlyForACollectionThatFails(t *testing.T) {
+	series.LongTest(t, "follows a cluster through an hour or more")
 	for name, openInSnapshot := range map[string]bool{"liquidated before the snapshot": true, "liquidated after it": false} {
 		t.Run(name, func(t *testing.T) {
 			c := newEscrowCluster(t)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -370,7 +371,7 @@ func TestNewestRequestOfAnAccountIsPaid(t *testing.T) {
 // In whatever order the claims are filed, everybody receives the same share, and nothing that could pay a
 // claim is left.
 func TestRandomSlashesPayEqualShares(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range series.Of[uint64](1, 4) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		bond := ledger.MinBondSats + r.Uint64N(60_000_000)
 		c := newBondedCluster(t, bond)

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
@@ -116,9 +117,7 @@ func TestChainNodesMissing(t *testing.T) {
 
 // TestDemo carries the worked example over real chains, with the programs of the packages alone: there is no Go.
 func TestDemo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a whole network: two minutes")
-	}
+	series.LongTest(t, "starts a network of processes")
 	dir := filepath.Join(t.TempDir(), "net")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

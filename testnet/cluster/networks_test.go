@@ -1,23 +1,19 @@
 package cluster
 
 import (
-	"flag"
 	"sync"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/testnet/unit"
 )
-
-var committee = flag.Bool("committee", false, "run the tests in which a running network changes its committee or its program: a quarter of an hour")
 
 // TestNetworks runs the tests that change a running network. Each calls rests when the rest of it mostly waits for
 // delays, which starts the next test.
 //
 // It does not use t.Parallel, because many sessions time out when two networks generate keys or sign at once.
 func TestNetworks(t *testing.T) {
-	if !*committee {
-		t.Skip("starts whole networks and makes their key shares anew: give -committee")
-	}
+	series.LongTest(t, "starts networks of processes")
 	var all sync.WaitGroup
 	for _, network := range []struct {
 		name string

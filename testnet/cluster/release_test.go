@@ -72,9 +72,7 @@ func copyProgram(from, to string) error {
 // The first release's client derives P2WPKH addresses and rejects nodes that name others. When accounts also have
 // Taproot addresses and those of a further EVM network, the client of every release must keep working and show addresses that the cluster watches.
 func TestReleasedClientWithTaproot(t *testing.T) {
-	if !series.Long() {
-		t.Skip("builds every release, which takes several minutes: set COFFER_LONG=1 and -timeout 30m, as .ci/run does")
-	}
+	series.LongTest(t, "builds every release")
 	for _, r := range releases {
 		t.Run(r.commit[:7], func(t *testing.T) { showsWatchedAddresses(t, released(t, r)) })
 	}

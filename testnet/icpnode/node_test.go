@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 	"github.com/fxamacker/cbor/v2"
@@ -21,6 +22,7 @@ import (
 // TestSDK runs the official client against the emulator. The client verifies certificates and signatures, transfers
 // coins with both methods, decodes rejections, and accepts nothing under the main network's root key.
 func TestSDK(t *testing.T) {
+	series.LongTest(t, "installs npm packages")
 	node, err := exec.LookPath("node")
 	if err != nil && os.Getenv("CI") == "" {
 		t.Skip("no Node.js")

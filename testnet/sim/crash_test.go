@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/plan"
@@ -33,10 +34,10 @@ var (
 	everywhere = slices.Concat(assets, byNumber)
 )
 
-// scenes runs a test on each of some chains; with -short on one of them. at is asked at each
-// point of the payout.
+// scenes runs a test on each of some chains; in the quick suite and with -short on one of them.
+// at is asked at each point of the payout.
 func scenes(t *testing.T, on []string, test func(*scene)) {
-	if i := len(t.Name()) % len(on); testing.Short() {
+	if i := len(t.Name()) % len(on); series.Short() {
 		on = on[i : i+1]
 	}
 	for i, asset := range on {

@@ -26,9 +26,7 @@ func TestEscrow15_Simulated(t *testing.T) {
 
 func TestEscrow08_SimulatedGuardiansRefuse(t *testing.T) {
 	t.Parallel()
-	if !series.Long() {
-		t.Skip("a refund takes an hour of ledger time; set COFFER_LONG=1")
-	}
+	series.LongTest(t, "simulates an hour")
 	const patience = ledger.CosignMillis/stepMillis + restSteps
 	cover(t, []Config{{Seed: fixedSeed, Steps: *steps, Chains: 2, Escrows: true, lending: true, refusing: true, patience: patience}},
 		func(all Totals) map[string]int { return map[string]int{"refund": all.Undone} })

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -11,9 +12,7 @@ import (
 // and the Internet Computer by vote, and has escrow loans.
 func TestLending(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("a write-off needs a run of full length")
-	}
+	series.LongTest(t, "needs a run of full length to reach a write-off")
 	configs := []Config{{Seed: 2, Steps: *steps, Escrows: true, lending: true}}
 	for i := range uint64(max(*seeds-2, 0)) { // only when more seeds than the default are requested
 		configs = append(configs, Config{Seed: *first + 200 + i, Steps: *steps, lending: true})
@@ -31,6 +30,7 @@ func TestLending(t *testing.T) {
 
 // Each mistake changes what the auditor is told of a command, and the auditor must object.
 func TestPlantedLendingMistakesAreFound(t *testing.T) {
+	series.LongTest(t, "makes a series of simulator runs")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		event  string

@@ -3,12 +3,14 @@ package sim
 import (
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // TestRollup runs Ethereum beside a rollup, whose data fee moves and whose sequencer has outages, while
 // clients also have unlisted tokens returned. At rest the books must match both chains to the wei.
 func TestRollup(t *testing.T) {
+	series.LongTest(t, "makes a series of simulator runs")
 	t.Parallel()
 	for kind, seed := range map[string]uint64{address.KindOP: fixedSeed, address.KindNitro: fixedSeed + 3} {
 		t.Run(kind, func(t *testing.T) {

@@ -116,9 +116,7 @@ func cover(t *testing.T, configs []Config, counts func(Totals) map[string]int) {
 // or lost, no key changes, nobody lacks a share it needs, and all come to rest.
 func TestChurn(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("a minute and a half of committees")
-	}
+	series.LongTest(t, "needs a long run to change the committee repeatedly")
 	var all Totals
 	defer func() { t.Log(all) }()
 	for i := range max(*seeds/2, 1) {
@@ -242,6 +240,7 @@ func madeUp(m *member) []any {
 
 // Each mistake is planted and must be found; without it the same runs pass.
 func TestPlantedMistakesAreFound(t *testing.T) {
+	series.LongTest(t, "makes a series of simulator runs")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		mistakes

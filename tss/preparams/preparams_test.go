@@ -11,10 +11,13 @@ import (
 	"github.com/bnb-chain/tss-lib/v2/ecdsa/keygen"
 
 	"crypto/rand"
+
+	"github.com/coffer-network/coffer/internal/series"
 )
 
 // A set from the sieve must pass the very proofs the library makes and checks.
 func TestGenerateIsWhatTheLibraryExpects(t *testing.T) {
+	series.LongTest(t, "searches for safe primes")
 	var calls []int
 	pp, err := Generate(context.Background(), 2, func(found, want int) {
 		if want != 4 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -103,7 +104,7 @@ func (p *purse) Read(_ context.Context, from, to uint64, w Want) ([]Found, error
 // to be read again (`prune`), and without another look for the spends of hidden coins.
 func TestCoins(t *testing.T) {
 	seeds := uint64(40)
-	if testing.Short() {
+	if series.Short() {
 		seeds = 4
 	}
 	for seed := range seeds {

@@ -43,6 +43,7 @@ func TestWrongClockOfAStoppedMemberDoesNotCount(t *testing.T) {
 
 // Nothing commits until the snapshot has arrived, so the members complain about every leader.
 func TestNeededMemberGetsItsSnapshot(t *testing.T) {
+	series.LongTest(t, "transfers snapshots of 100 MiB")
 	simulate(t, 1, func(w *world) {
 		away := w.follower()
 		away.cutPower()
@@ -103,7 +104,11 @@ func committee(n, f int) func(*ledger.Genesis) {
 }
 
 func TestEachHangingLeaderIsReplaced(t *testing.T) {
-	for _, size := range [][2]int{{4, 1}, {5, 2}, {7, 2}}[:series.Of(1, 3)] {
+	sizes := [][2]int{{4, 1}, {5, 2}, {7, 2}}
+	if series.Short() {
+		sizes = sizes[:1]
+	}
+	for _, size := range sizes {
 		t.Run(fmt.Sprintf("n=%d,f=%d", size[0], size[1]), func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
 				for range 4 {
@@ -151,7 +156,12 @@ func TestMemberIsReplacedWhileTheLeaderHangs(t *testing.T) {
 
 // The sender is paused just after the download began. Its successor's download must not share the link with it.
 func TestPauseDoesNotDoubleTheDownload(t *testing.T) {
-	for _, pause := range []time.Duration{8 * time.Second, 40 * time.Second}[:series.Of(1, 2)] {
+	series.LongTest(t, "transfers snapshots of 100 MiB")
+	pauses := []time.Duration{8 * time.Second, 40 * time.Second}
+	if testing.Short() {
+		pauses = pauses[:1]
+	}
+	for _, pause := range pauses {
 		t.Run(pause.String(), func(t *testing.T) { pauseSender(t, pause) })
 	}
 }

@@ -53,7 +53,11 @@ func TestRejectedMemberDoesNotEndItsOwnRejection(t *testing.T) {
 
 // A faulty member offers a needed member one false snapshot after another. It does nothing else.
 func TestFalseDownloadsDoNotKeepOutTheSnapshot(t *testing.T) {
-	cases := series.Of(map[string]int{"repeated": 1000}, map[string]int{"control with one offer": 1, "repeated": 1000})
+	series.LongTest(t, "transfers snapshots of 100 MiB")
+	cases := map[string]int{"repeated": 1000}
+	if !testing.Short() {
+		cases["control with one offer"] = 1
+	}
 	for name, offers := range cases {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, func(w *world) {

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	runs      = flag.Uint64("accidents.runs", series.Of[uint64](4, 12), "runs of TestHonestClusterRecovers")
+	runs      = flag.Uint64("accidents.runs", series.Of[uint64](1, 12), "runs of TestHonestClusterRecovers")
 	firstSeed = flag.Uint64("accidents.seed", 1, "seed of its first run")
 )
 

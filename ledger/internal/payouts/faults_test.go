@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -250,6 +251,7 @@ func TestFault26_DustAfterTheFee(t *testing.T) {
 // open question, so none is ever spent or planned for. Seen failing with the limit
 // of min_coin at 1.
 func TestFault29_TenThousandDepositsOfOneSat(t *testing.T) {
+	series.LongTest(t, "makes 10,000 transfers")
 	c, w := Tiers(t, 0)
 	id := AccountOf(c, w)
 	f := c.InflowTo(id, "btc", PurposeSupply, "1")

@@ -5,13 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-var floatTransfers = flag.Int("floats.transfers", 2_400, "deposits and payouts in TestFloatsNeedNoOperator; .ci/run makes 10,000")
+var floatTransfers = flag.Int("floats.transfers", 10_000, "deposits and payouts in TestFloatsNeedNoOperator")
 
 // floatsOf returns the total balance of a chain's floats, in coins.
 func floatsOf(m *Market, chain string) (sum float64) {
@@ -24,6 +25,7 @@ func floatsOf(m *Market, chain string) (sum float64) {
 // Half of the transfers are deposits and half payouts, a quarter on Ethereum and the rest on Solana.
 // Prices and gas move, and the only buyer brings coins as they run out. Nobody votes.
 func TestFloatsNeedNoOperator(t *testing.T) {
+	series.LongTest(t, "makes 10,000 transfers")
 	t.Parallel()
 	transfers := *floatTransfers
 	m := NewMarket(t, func(g *Genesis) {

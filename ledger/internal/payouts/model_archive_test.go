@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
@@ -26,6 +27,7 @@ func reloadedSize(t *testing.T, s *State) int {
 }
 
 func TestModelArchivesEveryAsset(t *testing.T) {
+	series.LongTest(t, "simulates several days")
 	for _, version := range []uint64{3, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version), func(g *Genesis) {

@@ -3,6 +3,7 @@ package payouts_test
 import (
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/series"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -33,6 +34,7 @@ func TestModelPaysAnOrdinaryLoanWithoutWaiting(t *testing.T) {
 
 // Twenty lenders leave a pool of 100,000 USDT, of which 20,000 are idle.
 func TestModelPaysIdleCashInABankRun(t *testing.T) {
+	series.LongTest(t, "simulates several days")
 	t.Parallel()
 	m := NewMarket(t)
 	var lenders []MarketUser

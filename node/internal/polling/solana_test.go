@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/solana"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	double "github.com/coffer-network/coffer/testnet/solana"
 )
@@ -127,6 +128,7 @@ func (m *member) tick() {
 }
 
 func TestRequestsADay(t *testing.T) {
+	series.LongTest(t, "simulates the polling of up to 100,000 accounts")
 	n := startNetwork(t)
 	for _, c := range []struct {
 		name              string

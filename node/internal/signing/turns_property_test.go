@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
@@ -36,7 +37,7 @@ var (
 // no call may end a session, and a member that is free must join the turn that it is called to.
 func TestHonestMembersSign(t *testing.T) {
 	shapes := signingShapes(t)
-	first, runs := uint64(1), uint64(60)
+	first, runs := uint64(1), series.Of[uint64](12, 60)
 	switch {
 	case *signerSeed != 0:
 		first, runs = *signerSeed, 1

@@ -1,0 +1,12 @@
+package bitcoin
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/internal/series"
+)
+
+func TestMain(m *testing.M) {
+	series.FewerChecks()
+	m.Run()
+}
