@@ -130,8 +130,8 @@ func playFailingLoans(r wholeRun) (*wholeWorld, wholeFailure) {
 				continue
 			}
 			l.note("step %d", step)
-			if step > upgrade && l.s.Version < NewestRules && l.s.NewRules == nil {
-				l.decideRules(NewestRules, false)
+			if step > upgrade && l.s.Version < LatestRules() && l.s.NewRules == nil {
+				l.decideRules(LatestRules(), false)
 				l.pass(pickOne(l.wholeWorld, 1_000, l.s.Params.LowerSeconds*1000))
 			}
 			if step == 1 {

@@ -299,8 +299,8 @@ func TestInheritedWriteOffIsStillReinstated(t *testing.T) {
 		l.carry(StopProposal("", FlagHalt))
 		l.send(l.debt, 60_000)
 		l.writeOff()
-		l.decideRules(NewestRules, false)
-		if l.pass(l.s.Params.LowerSeconds * 1000); l.s.Version != NewestRules {
+		l.decideRules(LatestRules(), false)
+		if l.pass(l.s.Params.LowerSeconds * 1000); l.s.Version != LatestRules() {
 			l.fail("the version is not in force", "%d", l.s.Version)
 		}
 		l.liftFlag(FlagHalt)

@@ -71,9 +71,11 @@ func TestSim(t *testing.T) {
 
 // A cluster keeps running its protocol version after its nodes are upgraded, until the operators vote.
 func TestPreviousProtocolVersion(t *testing.T) {
-	cover(t, []Config{{Seed: fixedSeed, Steps: long(*steps / 2), Rules: ledger.NewestRules - 1}}, func(all Totals) map[string]int {
-		return map[string]int{"payout": all.Paid, "numbered payout": all.NumberedPaid}
-	})
+	for rules := series.Of(ledger.NewestRules-1, 3); rules < ledger.NewestRules; rules++ {
+		cover(t, []Config{{Seed: fixedSeed, Steps: long(*steps / 2), Rules: rules}}, func(all Totals) map[string]int {
+			return map[string]int{"payout": all.Paid, "numbered payout": all.NumberedPaid}
+		})
+	}
 }
 
 // spareRuns bounds the runs that cover adds.
