@@ -13,6 +13,9 @@ import (
 // The table has one walk so far, so this test adds a second one. Whichever votes lead to version 4,
 // each account passes through each walk once and in order, also across restarts.
 func TestEveryConversionRunsCompletely(t *testing.T) {
+	if Transcribing() {
+		t.Skip("it replaces the conversions, so no release computes the same results")
+	}
 	const accounts = 3*ConversionSlice + 10
 	for _, votes := range [][]uint64{{1, 4}, {2, 4}, {3, 4}, {2, 3, 4}} {
 		t.Run(fmt.Sprint(votes), func(t *testing.T) {
