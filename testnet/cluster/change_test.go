@@ -36,6 +36,8 @@ type change struct {
 	vaults0 []string // the vaults' initial addresses
 	address string   // where the depositor sends BTC
 	asked   []uint64 // payouts, by number
+
+	loan string // the USDT that asks borrows; 10 if empty
 }
 
 // deposited starts a network of four nodes from program and deposits 1 BTC. The nodes receive pre-parameters for all

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"math/big"
@@ -33,7 +34,7 @@ func (c *change) asks(api int) {
 	}
 	for _, args := range [][]string{
 		{"withdraw", "0.001", "btc", "--to", btc.EncodeAddress()},
-		{"borrow", "10", "usdt.eth", "--to", common.Address(to).Hex()},
+		{"borrow", cmp.Or(c.loan, "10"), "usdt.eth", "--to", common.Address(to).Hex()},
 	} {
 		c.asked = append(c.asked, uint64(c.cli(api, append(args, "--yes")...)["outflow"].(float64)))
 	}

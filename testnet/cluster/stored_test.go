@@ -59,6 +59,9 @@ func TestStoredSamples(t *testing.T) {
 				unpack(t, filepath.Join(*storedSamples, "testnet-"+r.commit[:7]+".tar.zst"), dir)
 				u.net = up(t, ctx, binary, dir)
 			})
+			if r.rules >= 4 {
+				u.loan = "50" // These demos use the model genesis, with its minimum loan.
+			}
 			u.lent()
 			if r != firstRelease { // Its networks have only Bitcoin and Ethereum.
 				u.supplyNumbered()
