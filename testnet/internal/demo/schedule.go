@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -30,8 +31,9 @@ type schedule struct {
 
 type scheduledStep struct {
 	Step
-	ok    bool
-	ended chan struct{}
+	ok      bool
+	skipped error // why the step never started
+	ended   chan struct{}
 }
 
 func newSchedule(ctx context.Context) *schedule {
@@ -48,7 +50,8 @@ func (p *schedule) add(step demoStep, after ...milestone) milestone {
 		defer close(s.ended)
 		for _, m := range after {
 			if err := m.wait(p.ctx); err != nil {
-				return fmt.Errorf("%s: %w", s.Name, err)
+				s.skipped = fmt.Errorf("%s: %w", s.Name, err)
+				return nil // A timeout should name a step that was running.
 			}
 		}
 		start := time.Now()
@@ -67,7 +70,7 @@ func (p *schedule) add(step demoStep, after ...milestone) milestone {
 func (p *schedule) finish(report func(Step)) error {
 	for _, s := range p.steps {
 		if <-s.ended; !s.ok {
-			break
+			return cmp.Or(p.group.Wait(), s.skipped)
 		}
 		report(s.Step)
 	}
