@@ -2,7 +2,6 @@ package bitcoin
 
 import (
 	"bytes"
-	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -37,9 +36,7 @@ var backends = []backend{
 			if path := os.Getenv("BTCD"); path != "" {
 				return path, ""
 			}
-			ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
-			defer stop()
-			cmd := exec.CommandContext(ctx, "go", "tool", "-modfile="+filepath.Join("..", "..", "testnet", "btcd.mod"), "-n", "btcd")
+			cmd := exec.CommandContext(t.Context(), "go", "tool", "-modfile="+filepath.Join("..", "..", "testnet", "btcd.mod"), "-n", "btcd")
 			out, err := cmd.Output()
 			if err != nil {
 				return "", err.Error() + "; set $BTCD, or make the module of testnet/btcd.mod available"

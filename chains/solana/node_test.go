@@ -8,7 +8,6 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"filippo.io/edwards25519"
 	"github.com/gagliardetto/solana-go"
@@ -24,9 +23,7 @@ import (
 var url, missing string
 
 func TestMain(m *testing.M) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	at, stop, err := node.Start(ctx, "--slot", "0")
-	cancel()
+	at, stop, err := node.Start(context.Background(), "--slot", "0")
 	if err != nil {
 		missing = err.Error()
 		os.Exit(m.Run())

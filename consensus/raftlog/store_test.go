@@ -416,21 +416,21 @@ func TestStoreLogDuringCompaction(t *testing.T) {
 		err := s.StoreLog(entry(5001))
 		stored <- err
 	}()
-	left := 0
+	overtaken, pause := false, 20*time.Millisecond
 	s.sync = func() error {
 		began <- true
-		select {
-		case err := <-stored:
-			stored <- err
-		case <-time.After(20 * time.Millisecond):
-			left++
+		if s.last == 5001 {
+			overtaken = true
+		} else { // The pauses grow, so that the entry's goroutine gets to run on a busy machine too.
+			time.Sleep(pause)
+			pause *= 4
 		}
 		return s.db.Sync()
 	}
 	if err := s.DeleteRange(1, 4900); err != nil {
 		t.Fatal(err)
 	}
-	if left > 3 { // of five transactions, and the entry's own
+	if !overtaken {
 		t.Error("the entry waited for the whole compaction")
 	}
 	if err := <-stored; err != nil {
