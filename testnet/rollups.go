@@ -23,8 +23,10 @@ type rollupSpec struct {
 var rollupSpecs = []rollupSpec{{"base", 1338, rollup.OP}, {"arbitrum", 1339, rollup.Nitro}}
 
 const (
-	// A block is safe after 2 seconds and final after 8, like one of the testnet's Ethereum.
-	rollupSafeLag, rollupFinalLag = 8, 32
+	// A block is safe after 2 seconds and final after 4 to 8. A step must last for several of the members' polls,
+	// because ether counts only when a quorum attests it at the same finalized height. The lag and the step add up
+	// to the lag of release 0.4.0, so the finalized height of a stored testnet does not fall.
+	rollupSafeLag, rollupFinalLag, rollupFinalStep = 8, 16, 16
 	// rollupLogRange is a common limit of providers.
 	rollupLogRange = 1_000
 	// rollupOutageSeconds replaces the default of an hour. It leaves room for several of the adapter's polls.
@@ -78,7 +80,7 @@ func StartRollup(ctx context.Context, dir, program string, ports RollupPorts) (_
 	}
 	r.Proxy, err = rollup.New(ctx, rollup.Config{
 		Mode: r.spec.mode, Node: r.Ethereum.URL(), Fees: rollup.DefaultFees(),
-		SafeLag: rollupSafeLag, FinalLag: rollupFinalLag, MaxLogRange: rollupLogRange,
+		SafeLag: rollupSafeLag, FinalLag: rollupFinalLag, FinalStep: rollupFinalStep, MaxLogRange: rollupLogRange,
 	})
 	if err == nil {
 		r.server, err = serveLoopback(ports.Proxy, r.Proxy)

@@ -114,7 +114,8 @@ func (p *Proxy) follow(ctx context.Context) error {
 		}
 	}
 	if p.outage != BatcherDown {
-		m.final = max(m.final, m.head()-min(p.cfg.FinalLag, m.head()))
+		final := m.head() - min(p.cfg.FinalLag, m.head())
+		m.final = max(m.final, final-final%max(p.cfg.FinalStep, 1))
 		m.safe = max(m.safe, m.final, m.head()-min(p.cfg.SafeLag, m.head()))
 	}
 	return nil

@@ -50,6 +50,10 @@ type Config struct {
 	SafeLag, FinalLag uint64 // blocks by which the tags safe and finalized trail the latest block
 	MaxLogRange       uint64 // blocks that one eth_getLogs may span
 	StateBlocks       uint64 // blocks before the latest whose state can be read
+
+	// FinalStep rounds the finalized height down to a multiple of it, unless it is zero. A real rollup's finality
+	// advances in such jumps, with Ethereum's epochs.
+	FinalStep uint64
 }
 
 // Outage is a failure of the rollup.

@@ -301,6 +301,15 @@ func TestTagsLagAndOutagesFreezeThem(t *testing.T) {
 	}
 }
 
+func TestFinalityAdvancesInSteps(t *testing.T) {
+	w := newWorld(t, Config{Mode: OP, FinalLag: 2, FinalStep: 4})
+	for _, want := range []uint64{0, 0, 0, 0, 4, 4, 4, 4, 8} {
+		if w.mine(1); w.heights()[2] != want {
+			t.Fatalf("the heights are %d, but the finalized one should be %d", w.heights(), want)
+		}
+	}
+}
+
 func TestLimitsAndUsage(t *testing.T) {
 	w := newWorld(t, Config{Mode: OP, MaxLogRange: 3, StateBlocks: 2})
 	w.mine(4)
