@@ -15,15 +15,16 @@ func Long() bool {
 }
 
 // Short reports whether a test should take its shortest form: in the quick suite, and with -short, which the
-// race detector's run combines with the long suite.
-func Short() bool { return !Long() || testing.Short() }
+// race detector's run combines with the long suite. Package variables are set before -short is parsed, so it does
+// not affect them.
+func Short() bool { return !Long() || flag.Parsed() && testing.Short() }
 
 // Of returns the length of a series, or the cases that it consists of.
 func Of[T any](short, long T) T {
-	if Long() {
-		return long
+	if Short() {
+		return short
 	}
-	return short
+	return long
 }
 
 // LongTest skips a test in the quick suite. Call it from the test function itself, because .ci/run finds the
