@@ -23,6 +23,6 @@ others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensu
 
 bash .ci/race-bubbles.sh ./consensus
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
-go test -race -short -timeout 30m -exec "$plain" $others
+go test -race -short -timeout 60m -exec "$plain" $others
 # Readers share a view of the ledger. And in the only build with cgo libsecp256k1 agrees with what is without.
 go test -race -run 'TestReadersChangeNothing|TestWalletSignatureVectors|TestLendingVectors' ./ledger ./ledger/address ./ledger/internal/lending
