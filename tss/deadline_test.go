@@ -103,3 +103,26 @@ func withAbsentParty(s *Signer, r Request) *session {
 		parties: []PartyID{{1}, {2}}, joined: []bool{true, false}, out: []*outbox{nil, blocked},
 	}
 }
+
+func TestBackoffExtendsDeadlinesOnlyAsFarAsAllowed(t *testing.T) {
+	s := &Signer{}
+	for want, r := range map[time.Duration]Request{
+		10 * time.Second: {Kind: Frost, Deadline: 10 * time.Second, MaxDeadline: time.Hour},
+		2 * time.Minute:  {Kind: Sign, Deadline: 30 * time.Second},
+		4 * time.Minute:  {Kind: Sign, Deadline: 30 * time.Second, MaxDeadline: 4 * time.Minute},
+		8 * time.Minute:  {Kind: Sign, Deadline: 30 * time.Second, MaxDeadline: time.Hour},
+	} {
+		if got := s.limits(r, 16).Deadline; got != want {
+			t.Errorf("a deadline of %v, want %v", got, want)
+		}
+	}
+}
+
+func TestLaterTriesWaitLongerForTheirParties(t *testing.T) {
+	s := &Signer{cfg: Config{KeygenJoinWait: 2 * time.Minute}}
+	for try, want := range map[uint64]time.Duration{1: 2 * time.Minute, 2: 4 * time.Minute, 99: 8 * time.Minute} {
+		if got := s.limits(Request{Kind: Reshare, Try: try}, 1).Join; got != want {
+			t.Errorf("try %d waits %v, want %v", try, got, want)
+		}
+	}
+}

@@ -333,7 +333,7 @@ func TestDeadlineBesideOthers(t *testing.T) {
 		for i := range tc.live {
 			s.sessions[SessionID{byte(i)}] = nil
 		}
-		if got := s.deadline(Request{Kind: tc.kind, Deadline: 30}); got != tc.want {
+		if got := s.limits(Request{Kind: tc.kind, Deadline: 30}, 1).Deadline; got != tc.want {
 			t.Errorf("%s beside %d others: %d, want %d", tc.kind, tc.live-1, got, tc.want)
 		}
 	}

@@ -70,10 +70,10 @@ func (x *session) committedLocked() bool { return x.r.SignsECDSA() && x.emitted 
 func (x *session) skipsQueue() bool { return x.r.SignsECDSA() && x.round >= commitRound-1 }
 
 // withDeadline returns a context that ends with errDeadline when the session's time is over. A session
-// that has sent its commitment gets SilenceMin more, so that mere load does not end it in round 8.
+// that has sent its commitment gets SilenceMin more, with the back-off, so that mere load does not end it in round 8.
 func (x *session) withDeadline(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(parent)
-	first := x.s.deadline(x.r)
+	first := x.limits().Deadline
 	var used time.Duration
 	if x.r.DeadlineIncludesJoin {
 		used = time.Since(x.begun)
@@ -81,7 +81,7 @@ func (x *session) withDeadline(parent context.Context) (context.Context, context
 	timer := time.AfterFunc(first-used, func() {
 		select { // The first sessions of a burst begin before the load that delays them.
 		case <-ctx.Done():
-		case <-time.After(x.s.deadline(x.r) - first):
+		case <-time.After(x.limits().Deadline - first):
 		}
 		x.mu.Lock()
 		committed := x.committedLocked()
@@ -89,7 +89,7 @@ func (x *session) withDeadline(parent context.Context) (context.Context, context
 		if committed {
 			select {
 			case <-ctx.Done():
-			case <-time.After(x.s.cfg.SilenceMin):
+			case <-time.After(time.Duration(float64(x.s.cfg.SilenceMin) * x.backoff)):
 			}
 		}
 		end(errDeadline)

@@ -137,11 +137,6 @@ func (s *Signer) newRemote(ctx context.Context, j *job) (*remote, error) {
 	if m.c, m.release, err = s.takeChild(ctx, j.Request); err != nil {
 		return nil, err
 	}
-	if j.Prepare { // Sessions keep their priority, because they would miss their deadlines on a busy machine.
-		if err := m.c.Nice(); err != nil && !errors.Is(err, child.ErrConfined) {
-			s.log.Debug("cannot lower the priority of a child process", "err", err)
-		}
-	}
 	return m, nil
 }
 

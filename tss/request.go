@@ -101,6 +101,8 @@ type Request struct {
 	Chain string
 	// DeadlineIncludesJoin makes Deadline count from the beginning of the session, whatever its kind.
 	DeadlineIncludesJoin bool
+	// MaxDeadline lets the deadline of a session of kind Sign back off beyond four times Deadline.
+	MaxDeadline time.Duration
 }
 
 // One is one signature of several.

@@ -38,9 +38,6 @@ func serve(next func() []byte, send func([]byte) error) error {
 		return errors.New("job does not decode")
 	}
 	clear(raw)
-	if j.Prepare || j.Request.Kind != Sign {
-		child.Yield()
-	}
 	if j.Prepare {
 		return servePreParams(say)
 	}

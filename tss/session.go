@@ -27,6 +27,7 @@ type session struct {
 	self     int
 	index    map[PartyID]int
 	out      []*outbox // per party, nil for self
+	backoff  float64   // the factor by which its timeouts are extended
 
 	mu      sync.Mutex
 	joined  []bool
@@ -55,7 +56,9 @@ type session struct {
 	dispute  <-chan time.Time
 	outcome  any
 	begun    time.Time
-	rejected bool // a check that depends on our secrets failed
+	rejected bool          // a check that depends on our secrets failed
+	needed   float64       // the least back-off factor that would have sufficed so far
+	computed time.Duration // spent in compute, without the wait for a processor
 }
 
 const (
@@ -87,7 +90,7 @@ func newSession(s *Signer, r Request, p *protocol, self int) *session {
 		echoed: make([]bool, n), shown: make([]int, n), begun: time.Now(),
 		wake: make(chan struct{}, 1), failed: make(chan struct{}),
 		round: 1, feeding: -1, fed: make([]map[byte]bool, n), hashes: map[int][][32]byte{}, own: map[byte][]byte{},
-		disputes: map[int]bool{}, out: make([]*outbox, n),
+		disputes: map[int]bool{}, out: make([]*outbox, n), backoff: s.backoffOf(r).Factor(),
 	}
 	x.joined[self] = true
 	for i, p := range parties {
@@ -294,10 +297,13 @@ func (x *session) run(ctx context.Context, j *job) (_ any, err error) {
 			return nil, x.explain(ctx, err)
 		}
 	}
-	quiet := time.NewTimer(x.s.silence(x.r))
+	began := time.Now()
+	heard, normal := began, x.s.limits(x.r, 1)
+	quiet := time.NewTimer(x.limits().Silence)
 	defer quiet.Stop()
 	for {
-		begin := time.Now()
+		x.waited(heard, normal.Silence)
+		x.waited(began, normal.Deadline)
 		progress, err := x.step(ctx, e)
 		if err != nil {
 			return nil, x.explain(ctx, err)
@@ -306,8 +312,8 @@ func (x *session) run(ctx context.Context, j *job) (_ any, err error) {
 			return x.outcome, nil
 		}
 		if progress {
-			x.s.stepTook(time.Since(begin))
-			quiet.Reset(x.s.silence(x.r))
+			heard, normal = time.Now(), x.s.limits(x.r, 1)
+			quiet.Reset(x.limits().Silence)
 			continue
 		}
 		select {
@@ -370,7 +376,7 @@ const (
 func (x *session) join(ctx context.Context) error {
 	resend := time.NewTicker(joinResend)
 	defer resend.Stop()
-	began, wait := time.Now(), x.s.joinWait(x.r)
+	began, wait := time.Now(), x.limits().Join
 	window := time.NewTimer(wait)
 	defer window.Stop()
 	due := x.protocol.first == nil
@@ -381,6 +387,7 @@ func (x *session) join(ctx context.Context) error {
 		started := x.started
 		x.mu.Unlock()
 		if started {
+			x.waited(began, x.s.limits(x.r, 1).Join)
 			return nil
 		}
 		due = false
@@ -388,7 +395,7 @@ func (x *session) join(ctx context.Context) error {
 		case <-x.wake:
 		case <-resend.C:
 			due = true
-			if longer := x.s.joinWait(x.r); longer > wait { // The first sessions of a burst begin before its load.
+			if longer := x.limits().Join; longer > wait { // The first sessions of a burst begin before its load.
 				wait = longer
 				window.Reset(wait - time.Since(began))
 			}
@@ -619,7 +626,8 @@ func (x *session) roundComplete() bool {
 
 // compute runs f when a processor is free, older batches first.
 func (x *session) compute(ctx context.Context, f func() error) error {
-	if x.skipsQueue() {
+	// In the queue, key generation would starve behind a backlog of signatures, and its long steps would stall them.
+	if x.skipsQueue() || !x.r.Kind.signs() {
 		return f()
 	}
 	release, err := x.s.cpu(x.r).acquire(ctx, x.failed, priorityOf(x.r))
@@ -630,6 +638,7 @@ func (x *session) compute(ctx context.Context, f func() error) error {
 		return err
 	}
 	defer release()
+	defer func(began time.Time) { x.computed += time.Since(began) }(time.Now())
 	return f()
 }
 

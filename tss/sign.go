@@ -5,19 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/bnb-chain/tss-lib/v2/common"
 
+	"github.com/coffer-network/coffer/internal/signtime"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-const (
-	defaultECDSADeadline = 30 * time.Second
-	defaultEdDSADeadline = 10 * time.Second
-	// silencesPerDeadline lets one setting, SilenceMin, adapt ECDSA sessions to a slow machine.
-	silencesPerDeadline = 3
-)
+// silencesPerDeadline lets one setting, SilenceMin, adapt ECDSA sessions to a slow machine.
+const silencesPerDeadline = 3
 
 // Sign joins the session and returns its signature, verified under the derived
 // key and stored in the keystore. Errors: ErrJoined, ErrBusy, ErrNoKeyShare,
@@ -44,9 +40,9 @@ func (s *Signer) SignEach(ctx context.Context, r Request) ([]Signature, error) {
 	}
 	r = r.sorted()
 	if r.Deadline <= 0 {
-		r.Deadline = max(defaultECDSADeadline, silencesPerDeadline*s.cfg.SilenceMin)
+		r.Deadline = max(signtime.ECDSADeadline, silencesPerDeadline*s.cfg.SilenceMin)
 		if r.Key.Curve == Ed25519 || r.Kind == Frost {
-			r.Deadline = defaultEdDSADeadline
+			r.Deadline = signtime.FROSTDeadline
 		}
 	}
 	if s.refuses(r) {

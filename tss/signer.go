@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signtime"
 	"github.com/coffer-network/coffer/tss/child"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
@@ -89,10 +90,12 @@ type Signer struct {
 	ecdsaCPU, eddsaCPU *cpuQueue // the second is for all that costs little
 	refusedN, unknownN atomic.Uint64
 
+	ecdsaBackoff, cheapBackoff signtime.Backoff
+	ecdsaWork                  atomic.Int64 // see ECDSAWork
+
 	mu       sync.Mutex
 	sessions map[SessionID]*session
 	early    map[SessionID]map[PartyID]earlyJoin
-	rounds   []time.Duration // the last ones, for the limit of silence
 	closed   bool
 
 	// tamper lets a test send what no honest party sends.
@@ -122,12 +125,6 @@ const (
 	// maxEarly bounds remembered Joins per sender, at 0.3 KiB each. Nonces that stand for one have
 	// 7 KiB for a hundred signatures, and at most limitSign: 12 MiB from who means harm.
 	maxEarly = 512
-	// roundsKept and silenceFactor: a mute party is suspected after ten times
-	// the median of the last twenty rounds (spec: signing §10).
-	roundsKept    = 20
-	silenceFactor = 10
-	// deadlineFactor: beside many others a signature may take so many times its deadline.
-	deadlineFactor = 4
 )
 
 // New returns a Signer. Close ends it.
@@ -325,6 +322,7 @@ func (s *Signer) session(ctx context.Context, p *protocol, j *job) (any, *sessio
 		defer j.wipe()
 		v, err := x.run(running, j)
 		x.reportLateFailure(err)
+		x.adapt(err)
 		computed <- result{v, err}
 	})
 	s.wg.Go(func() {
@@ -404,64 +402,6 @@ func (s *Signer) cpu(r Request) *cpuQueue {
 		return s.eddsaCPU
 	}
 	return s.ecdsaCPU
-}
-
-// joinWait is how long a session waits for its parties under the present load. A party joins only after its own
-// checks, which query a chain node and take longer on a busy machine. The extension is limited like that of the
-// deadline, and leaves a FROST session, whose deadline includes the wait, a quarter of its time.
-func (s *Signer) joinWait(r Request) time.Duration {
-	wait := s.cfg.KeygenJoinWait
-	if r.Kind.signs() {
-		wait = max(s.cfg.JoinWait, min(s.cfg.JoinWait*s.load(), r.Deadline-r.Deadline/4))
-	}
-	if r.DeadlineIncludesJoin {
-		return min(wait, r.Deadline)
-	}
-	return wait
-}
-
-// load is the factor by which the running sessions extend the timeouts of a signing session.
-func (s *Signer) load() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Duration(min(max(1, len(s.sessions)), deadlineFactor))
-}
-
-func (s *Signer) stepTook(d time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.rounds = append(s.rounds, d); len(s.rounds) > roundsKept {
-		s.rounds = s.rounds[1:]
-	}
-}
-
-// silence is how long a party may be mute. It grows with the number of live
-// sessions: behind older ones a party waits for its processor, as we would. A
-// keygen or resharing has its deadline alone: a party that verifies proofs is mute for as
-// long as its machine takes.
-func (s *Signer) silence(r Request) time.Duration {
-	if !r.Kind.signs() {
-		return r.Deadline
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	limit := s.cfg.SilenceMin
-	if len(s.rounds) > 0 {
-		sorted := slices.Sorted(slices.Values(s.rounds))
-		limit = max(limit, silenceFactor*sorted[len(sorted)/2])
-	}
-	return limit * time.Duration(max(1, len(s.sessions)))
-}
-
-// deadline is what a session may take once all have joined. A library's signature waits
-// behind older ones for its processor, and its parties do too; a fixed limit ends dozens of
-// them at once with most of their work done. It grows to a limit: who lets every message
-// come late is to be found out.
-func (s *Signer) deadline(r Request) time.Duration {
-	if r.Kind != Sign {
-		return r.Deadline
-	}
-	return r.Deadline * s.load()
 }
 
 func (s *Signer) tampered(o outgoing) []byte {

@@ -233,6 +233,8 @@ func (c *Process) Recv() ([]byte, error) { return ReadFrame(c.out) }
 
 // Nice lowers the child's priority as far as it goes, where that is possible. Where it
 // is ErrConfined, Yield in the child does what can be done without.
+//
+// Deprecated: Coffer no longer calls it, because a child at the lowest priority starves on a busy machine.
 func (c *Process) Nice() error { return nice(c.cmd.Process.Pid) }
 
 // Kill ends the child and returns when it is reaped. Safe to call again, and

@@ -244,11 +244,9 @@ func (w *Keeper) runKeygen(keeper, ctx context.Context, t keygenTask) {
 			return
 		}
 	}
-	if req.Key.Curve == tss.Secp256k1 {
-		// The session ends shortly before its try does, so that it can name the members that were late.
-		left := time.Duration(t.attempt.Deadline-min(t.attempt.Deadline, w.View().Millis)) * time.Millisecond
-		req.Deadline, req.DeadlineIncludesJoin = left-left/20, true
-	}
+	// The session ends shortly before its try does, so that it can name the members that were late.
+	left := time.Duration(t.attempt.Deadline-min(t.attempt.Deadline, w.View().Millis)) * time.Millisecond
+	req.Deadline, req.DeadlineIncludesJoin = left-left/20, true
 	run := w.TSS.Keygen
 	if t.from != nil {
 		run = w.TSS.Reshare
