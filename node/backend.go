@@ -120,6 +120,7 @@ func (n *backend) Status() api.NodeStatus {
 		},
 	}
 	st.Started, st.PriceSources = n.started, n.oracle.Sources()
+	st.SigningDelayedSince = n.sessions.DelayedSince()
 	st.Heard, st.Gone = n.heard(v, st.Now)
 	switch votes := slices.ContainsFunc(n.cons.Servers(), func(s consensus.Server) bool { return s.Member == n.self && s.Votes }); {
 	case s.Leading:

@@ -177,7 +177,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	metrics.WatchChildren(n.reg, n.tss.Stats)
 	n.accuser = signing.NewAccuser(m, cfg.Dir, n.tss, n.peers)
 	n.keeper = keeping.NewKeeper(m, keeping.Needs{Keys: n.keys, Sessions: n.sessions, TSS: n.tss, Accuser: n.accuser, Backups: n.backups, Restored: n.restored})
-	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, TSS: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys})
+	n.signer = signing.NewSigner(m, signing.Needs{Sigs: n.sigs, Sessions: n.sessions, TSS: n.tss, Peers: n.peers, Observer: n.observer, Approver: n.approver, Accuser: n.accuser, Failures: failures, Shares: n.keys, ECDSAWork: n.tss.ECDSAWork})
 	signing.HearSessions(m, n.peers, n.tss)
 
 	if err := os.MkdirAll(filepath.Join(cfg.Dir, "raft"), 0o700); err != nil {

@@ -38,6 +38,9 @@ const (
 	// deadlineWeight is how many failures a session counts for that was kept alive until its
 	// deadline: it took 30 s, and one that a party abandons takes 3 s.
 	deadlineWeight = 10
+	// patience is the age of a task until which a member also waits for committees that it suspects more than
+	// the one it would choose. Without it, members that blame each other under load would compute every signature twice.
+	patience = 30 * time.Second
 	// SpoiltCalls is how many sessions a suspected member may call and spoil before its calls
 	// are ignored. A single one is no sign of malice: it may have waited in vain and left.
 	SpoiltCalls = 2
@@ -92,7 +95,7 @@ type Turns struct {
 	running map[uint64]ledger.MemberID // by turn: who called it, or self
 	awaited map[uint64]ledger.MemberID // the running sessions that this member's next turn awaits; nil if none is due
 	failed  int                        // turns that this member started and that failed
-	overdue bool                       // this member has waited long enough for others to sign
+	elapsed time.Duration              // since this member began the task
 }
 
 // signerSet is one committee of an attempt.
@@ -114,6 +117,26 @@ func NewTurns(self ledger.MemberID, a ledger.Attempt) *Turns {
 		return false
 	})
 	return t
+}
+
+// Suspects is what a member has learned about the others from failed sessions.
+type Suspects struct {
+	convicted map[ledger.MemberID]bool
+	suspicion map[ledger.MemberID]int64
+}
+
+// Suspects returns a copy of what this member has learned, for the task's next attempt.
+func (t *Turns) Suspects() Suspects {
+	return Suspects{maps.Clone(t.convicted), maps.Clone(t.suspicion)}
+}
+
+// Inherit adopts what this member learned in an earlier attempt. Call it before the first Step.
+// Suspicion is halved, so that new failures soon outweigh those of a member that has recovered.
+func (t *Turns) Inherit(s Suspects) {
+	maps.Copy(t.convicted, s.convicted)
+	for m, cost := range s.suspicion {
+		t.suspicion[m] = cost / 2
+	}
 }
 
 func (t *Turns) set(turn uint64) *signerSet { return &t.sets[turn%uint64(len(t.sets))] }
@@ -151,7 +174,7 @@ func (t *Turns) Rank(standing func(committee []ledger.MemberID) Standing) {
 }
 
 // Elapsed sets how long this member has been working on the task.
-func (t *Turns) Elapsed(d time.Duration) { t.overdue = d > StandbyLimit }
+func (t *Turns) Elapsed(d time.Duration) { t.elapsed = d }
 
 // Step calls join for each of the calls that this member answers, and then for a turn of its own if
 // one is due and the member is not pausing. The caller must report the end of each joined session
@@ -261,15 +284,33 @@ func (t *Turns) standsBy() bool {
 
 // due reports whether this member should start a turn now. It first waits for the sessions that
 // are running, which may well succeed, but not for later ones, or calls could delay it for ever.
+// Its wait for a more suspect committee ends with its patience.
 func (t *Turns) due() bool {
-	if !t.overdue && t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
+	if t.elapsed <= StandbyLimit && t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
 		t.awaited = nil
 		return false
 	}
 	if t.awaited == nil {
 		t.awaited = maps.Clone(t.running)
 	}
-	return len(t.awaited) == 0
+	if len(t.awaited) == 0 || t.elapsed < patience {
+		return len(t.awaited) == 0
+	}
+	own, ok := t.choose()
+	for turn := range t.awaited {
+		if !ok || t.suspicionOf(turn) <= t.suspicionOf(own) {
+			return false
+		}
+	}
+	return true
+}
+
+// suspicionOf returns the suspicion against the members of a turn.
+func (t *Turns) suspicionOf(turn uint64) (sum int64) {
+	for _, m := range t.Committee(turn) {
+		sum += t.suspicion[m]
+	}
+	return sum
 }
 
 // answers reports whether this member joins the turn that it is called to.

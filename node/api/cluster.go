@@ -38,6 +38,7 @@ func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.C
 		Members: v.members(st), Chains: v.chains(nil), Wallets: append([]string{}, v.Wallets...), Schemes: v.schemes(), LedgerTime: v.now(), LogIndex: v.Height, Head: v.Head.String(),
 		CatchingUp: v.Catching, Lag: v.lag(st), Halted: v.stopped(), Paused: v.paused(), BorrowOff: v.BorrowOff,
 		ExpireAfter: atOrNil(v.VoidUntil(false)), ExpireAfterSeveral: atOrNil(v.VoidUntil(true)), Escrows: v.offeredEscrows(),
+		SigningDelayedSince: st.SigningDelayedSince,
 	}, nil
 }
 

@@ -57,6 +57,9 @@ func (v view) nextEpoch() *client.NextEpoch {
 	}
 	for _, k := range n.Keys {
 		out.Keys = append(out.Keys, v.nextKey(n, k))
+		if k.Try > 1 && v.Opening == nil {
+			out.Advice = v.deadlineAdvice()
+		}
 	}
 	missing := NotReady(v.State)
 	switch {
@@ -150,5 +153,18 @@ func (v view) droppedEpoch() *client.DroppedEpoch {
 	if d.Epoch < v.Epoch().Number {
 		return nil // a later one came into force
 	}
-	return &client.DroppedEpoch{Number: d.Epoch, Kind: d.Kind.String(), How: d.How, Time: at(d.Millis), Missing: v.names(d.Missing), Blamed: v.names(d.Blamed)}
+	out := &client.DroppedEpoch{Number: d.Epoch, Kind: d.Kind.String(), How: d.How, Time: at(d.Millis), Missing: v.names(d.Missing), Blamed: v.names(d.Blamed)}
+	if d.How == ledger.DroppedByDeadline || d.How == ledger.DroppedByTries {
+		out.Advice = v.deadlineAdvice()
+	}
+	return out
+}
+
+// deadlineAdvice names the parameters that give key generation and resharing more time.
+func (v view) deadlineAdvice() string {
+	const slow = "if all members are online but their machines are busy, "
+	if v.Epoch().Number == 0 {
+		return fmt.Sprintf(slow+"reduce the load, or start again from a genesis with TrySeconds above %d", v.Params.TrySeconds)
+	}
+	return fmt.Sprintf(slow+"allow more time: coffer vote param try_seconds=%d reshare_seconds=%d", 2*v.Params.TrySeconds, 2*v.Params.ReshareSeconds)
 }

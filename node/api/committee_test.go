@@ -98,6 +98,9 @@ func TestStatusOfAChangeOfTheCommittee(t *testing.T) {
 
 	c.Tick(31 * time.Minute)
 	st = status()
+	if d := st.Dropped; d != nil && !strings.Contains(d.Advice, "coffer vote param try_seconds=1200 reshare_seconds=3600") {
+		t.Errorf("the advice does not name the parameters: %q", d.Advice)
+	}
 	if d := st.Dropped; st.Next != nil || d == nil || d.Number != 2 || d.Kind != "refresh" || d.How != "deadline" && d.How != "tries" {
 		t.Fatalf("past the deadline: next %+v, no dropped epoch: %+v", st.Next, d)
 	}

@@ -341,6 +341,23 @@ for (const [what, path, lie, at, said] of lies)
     await done()
   })
 
+test('the banner and the Committee page say when failing sessions delay payouts', async () => {
+  const { page, done } = await visit('#/committee')
+  const signingDelayedSince = new Date().toISOString()
+  await page.route(/\/v1\/(status|cluster)\b/, async route => {
+    const response = await route.fetch()
+    const body = await response.json()
+    Object.assign(body.local ?? body, { signingDelayedSince })
+    await route.fulfill({ response, json: body })
+  })
+  await heading(page, /Payouts are delayed by failing signing sessions\.$/)
+  await page.getByText(/^Payouts are delayed because signing is being retried/).waitFor()
+  await picture(page, 'delayed')
+  await page.unrouteAll({ behavior: 'ignoreErrors' })
+  await heading(page, /Payouts are running/)
+  await done()
+})
+
 /** The first node that is asked lies, and the others do not. */
 async function liar(page: Page, path: string, lie: (route: Route) => Promise<void>) {
   let one = ''

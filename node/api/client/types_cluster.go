@@ -123,6 +123,8 @@ type Cluster struct {
 
 	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction."`
 	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"The same as expireAfter, for multisig (P2WSH) signers."`
+
+	SigningDelayedSince *time.Time `json:"signingDelayedSince,omitempty" doc:"Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began."`
 }
 
 // Certificate is Q approvals of one head, with the headers that lead to it.
@@ -248,6 +250,7 @@ type NextEpoch struct {
 	Opened   bool       `json:"opened" doc:"True if the epoch is prepared and is waiting for the current committee's certificate."`
 	Why      string     `json:"why" doc:"What the epoch is waiting for."`
 	Keys     []NextKey  `json:"keys" doc:"The progress of each master key."`
+	Advice   string     `json:"advice,omitempty" doc:"What operators can do if tries keep running out of time."`
 }
 
 // NextKey is the progress of one key of the next epoch.
@@ -271,6 +274,7 @@ type DroppedEpoch struct {
 	Time    time.Time `json:"time"`
 	Missing []string  `json:"missing,omitempty" doc:"The members that were not ready for every key."`
 	Blamed  []string  `json:"blamed,omitempty"`
+	Advice  string    `json:"advice,omitempty" doc:"What operators can do if tries keep running out of time."`
 }
 
 // CapLeft is the remaining outflow cap of an asset in base units, as of the last payout or tick.
@@ -290,6 +294,8 @@ type LocalStatus struct {
 	Halted    string    `json:"halted,omitempty"` // the reason why it does not sign
 	Care      []string  `json:"care,omitempty" doc:"Problems that need the operator's attention."`
 	DiskDays  *int      `json:"diskDays,omitempty" doc:"The estimated number of days until the node rejects client requests for lack of disk space, based on the last week. Absent if disk usage is not growing."`
+
+	SigningDelayedSince *time.Time `json:"signingDelayedSince,omitempty" doc:"Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began."`
 
 	PriceSources []PriceSource `json:"priceSources,omitempty" doc:"The sources from which this node computes the prices that it reports."`
 }

@@ -31,6 +31,11 @@ const (
 	// lastStartMillis is how long before its deadline an ECDSA attempt is left to the next attempt, whose planning
 	// would cancel its sessions.
 	lastStartMillis = 10_000
+	// normalWork is the longest computation for one ECDSA signature at which the values above apply. The windows of
+	// two chains then take about 30 s. On a slower machine, an ECDSA attempt takes more places and holds them longer.
+	normalWork = 4 * time.Second
+	// maxPressure limits that factor, so that a lease ends within the five minutes of an attempt.
+	maxPressure = 8
 )
 
 // candidate is an unsigned attempt that this member is working on, or could begin.
@@ -44,7 +49,8 @@ type candidate struct {
 // schedule decides when a member begins each attempt. It does no I/O, and its zero value is ready to use.
 type schedule struct {
 	leases map[plan.AttemptKey]lease
-	last   time.Time // of the previous call of admit
+	last   time.Time     // of the previous call of admit
+	work   time.Duration // how long a signer now computes for one ECDSA signature
 }
 
 // lease is how long this member has worked on an attempt, over all its tries, while it held so many signatures.
@@ -61,7 +67,7 @@ func (s *schedule) admit(candidates []candidate, planned map[plan.AttemptKey]boo
 	}
 	maps.DeleteFunc(s.leases, func(k plan.AttemptKey, _ lease) bool { return !planned[k] })
 	// Only older attempts count against an attempt, so calls to younger ones cannot delay it.
-	taken := map[string]int{}
+	taken := map[string]float64{}
 	for _, c := range candidates {
 		l := s.leases[c.Key()]
 		switch {
@@ -75,15 +81,23 @@ func (s *schedule) admit(candidates []candidate, planned map[plan.AttemptKey]boo
 			continue
 		}
 		s.leases[c.Key()] = l
-		if l.used < placeLease {
-			taken[c.Batch.Chain] += places(c.Attempt)
+		if p := s.pressure(c.Attempt); l.used.Seconds() < p*placeLease.Seconds() {
+			taken[c.Batch.Chain] += p * places(c.Attempt)
 		}
 	}
 	s.last = now
 	return begin
 }
 
-func places(a ledger.Attempt) int {
+// pressure is the factor by which a busy machine raises the places and the lease of an attempt.
+func (s *schedule) pressure(a ledger.Attempt) float64 {
+	if !needsECDSA(a) {
+		return 1
+	}
+	return min(max(1, s.work.Seconds()/normalWork.Seconds()), maxPressure)
+}
+
+func places(a ledger.Attempt) float64 {
 	if needsECDSA(a) {
 		return ecdsaPlaces
 	}

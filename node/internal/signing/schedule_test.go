@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 func TestSchedule(t *testing.T) {
@@ -52,5 +55,47 @@ func TestSchedule(t *testing.T) {
 	all, planned = nil, nil
 	if step("nothing is planned", 0, 0); len(s.leases) != 0 {
 		t.Errorf("%d leases are kept", len(s.leases))
+	}
+}
+
+func TestABusyMachineBeginsFewerAttempts(t *testing.T) {
+	for work, want := range map[time.Duration][]int{ // at once, and after each further lease
+		time.Second:    {4, 8, 12},
+		2 * normalWork: {2, 2, 4},
+		time.Hour:      {1, 1, 1, 1, 1, 1, 1, 1, 2},
+	} {
+		var all []candidate
+		planned := map[plan.AttemptKey]bool{}
+		for id := range uint64(16) {
+			all = append(all, candidate{Job: plan.Job{Batch: ledger.Batch{ID: id, Kind: ledger.BatchPay, Chain: ledger.Ethereum}}})
+			planned[all[id].Key()] = true
+		}
+		all[15].called = true
+		s := schedule{work: work}
+		for i, oldest := range want {
+			for _, j := range s.admit(all, planned, 0, time.Unix(0, 0).Add(time.Duration(i)*placeLease)) {
+				all[j.Batch.ID].running = true
+			}
+			for id, c := range all {
+				if c.running != (id < oldest || c.called) {
+					t.Errorf("with %v for a signature, after %d leases: attempt %d is running: %v", work, i, id, c.running)
+				}
+			}
+		}
+	}
+}
+
+type allAliveBut p2p.ID
+
+func (down allAliveBut) Alive(m p2p.ID) bool { return m != p2p.ID(down) }
+
+func TestASlowPeerShrinksTheWindowOnlyIfItIsNeeded(t *testing.T) {
+	c, _ := plantest.Paying(t)
+	for down, want := range map[allAliveBut]time.Duration{{}: time.Second, allAliveBut(plantest.IDOf(c.Keys[1])): 25 * time.Second} {
+		w := NewSigner(workertest.New(c, 0), Needs{Peers: down, ECDSAWork: func() time.Duration { return time.Second }})
+		w.lastECDSA.Store(int64(100 * time.Second))
+		if got := w.work(c.State); got != want {
+			t.Errorf("a signature counts as %v of work, want %v", got, want)
+		}
 	}
 }

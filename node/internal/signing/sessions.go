@@ -27,6 +27,8 @@ type Sessions struct {
 	called map[plan.AttemptKey]bool // attempts with a call for which no task was listening
 
 	newCall chan struct{} // signals an addition to called
+
+	setbacks setbacks
 }
 
 // NewSessions returns an empty Sessions.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
@@ -33,6 +34,8 @@ type Signer struct {
 	mu       sync.Mutex
 	failedAt map[plan.AttemptKey]time.Time
 	fences   map[string]*sharedFence // by chain
+
+	lastECDSA atomic.Int64 // the duration of the latest ECDSA session that succeeded
 }
 
 // Needs are the dependencies of a Signer.
@@ -50,6 +53,8 @@ type Needs struct {
 	Failures *LateFailures
 	// Shares is read to check that this node holds a share of the key to which funds move.
 	Shares shareReader
+	// ECDSAWork is tss.Signer.ECDSAWork. If it is nil, this machine counts as idle.
+	ECDSAWork func() time.Duration
 }
 
 // Observer provides a Signer with this node's view of the chains. Package observing implements it and documents the
@@ -94,16 +99,20 @@ func (w *Signer) Run(ctx context.Context, advanced func()) {
 		called := w.Sessions.takeCalled()
 		wanted := map[plan.AttemptKey]bool{}
 		var unsigned []candidate
+		unsignedPayouts := map[uint64]bool{}
 		for _, j := range plan.Signing(v, w.Self()) {
 			k := j.Key()
 			wanted[k] = true
 			if w.hasAll(v, j) {
 				continue
 			}
+			unsignedPayouts[j.Batch.ID] = j.Batch.Kind == ledger.BatchPay
 			if isRunning := running[k] != nil; isRunning || !w.tooOften(k) {
 				unsigned = append(unsigned, candidate{Job: j, running: isRunning, called: called[k], signatures: w.Sigs.count(j.Batch.ID, j.Attempt)})
 			}
 		}
+		w.Sessions.setbacks.update(v, unsignedPayouts, time.Now())
+		order.work = w.work(v)
 		for _, j := range order.admit(unsigned, wanted, v.Millis, time.Now()) {
 			jctx, stop := context.WithCancel(ctx)
 			running[j.Key()] = stop
@@ -148,6 +157,28 @@ const (
 	restPerBatch = 100 * time.Microsecond
 	maxRest      = 50 * time.Millisecond
 )
+
+// work estimates how long the slowest necessary signer computes for an ECDSA signature. Slow peers count only while
+// no signer is spare. Otherwise a faulty member could shrink the others' windows by answering slowly.
+func (w *Signer) work(v *ledger.State) (work time.Duration) {
+	if w.ECDSAWork != nil {
+		work = w.ECDSAWork()
+	}
+	shared := time.Duration(w.lastECDSA.Load()) * ecdsaPlaces / windowPlaces
+	if shared <= work {
+		return work
+	}
+	spare := -v.Epoch().M
+	for _, m := range v.Epoch().Members {
+		if m.ID == w.Self() || w.Peers.Alive(p2p.ID(m.ID)) {
+			spare++
+		}
+	}
+	if spare > 0 {
+		return work
+	}
+	return shared
+}
 
 // forget drops what is held in memory for settled batches. Their signatures stay in the keystore until the
 // batches are archived.
@@ -358,6 +389,7 @@ func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 	calls := w.Sessions.listenTurns(j, t.first())
 	defer w.Sessions.unlistenTurns(j, t.first())
 	ts, begin := signrules.NewTurns(w.Self(), j.Attempt), time.Now()
+	ts.Inherit(w.Sessions.setbacks.suspects(j.Batch.ID, t.first()))
 	results := make(chan sessionResult)
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
@@ -373,8 +405,9 @@ func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 			return err
 		}
 		go func() {
+			begun := time.Now()
 			sigs, err := w.runSession(ctx, committee, req)
-			results <- sessionResult{c, req, sigs, err}
+			results <- sessionResult{c, req, begun, sigs, err}
 		}()
 		return nil
 	}
@@ -416,9 +449,10 @@ func (w *Signer) runTurns(ctx context.Context, j plan.Job, t task, log *slog.Log
 // sessionResult is the outcome of one turn's session.
 type sessionResult struct {
 	signrules.Call
-	req  tss.Request
-	sigs []tss.Signature
-	err  error
+	req   tss.Request
+	begun time.Time
+	sigs  []tss.Signature
+	err   error
 }
 
 // settle handles the result of every signing session. An error ends the task.
@@ -427,6 +461,9 @@ func (w *Signer) settle(j plan.Job, t task, ts *signrules.Turns, r sessionResult
 	switch {
 	case r.err == nil:
 		w.Sigs.keep(j, t, ts.Committee(r.Turn), r.req, r.sigs)
+		if r.req.SignsECDSA() {
+			w.lastECDSA.Store(int64(time.Since(r.begun)))
+		}
 	case errors.Is(r.err, context.Canceled): // the task is over
 	case errors.Is(r.err, tss.ErrJoined):
 		log.Info("this node joined the session before a restart, moving to the next turn", slog.Uint64("turn", r.Turn))
@@ -440,6 +477,7 @@ func (w *Signer) settle(j plan.Job, t task, ts *signrules.Turns, r sessionResult
 			w.Accuser.NoteBlame(blame, r.req)
 		}
 		ts.Fail(r.Call, blame)
+		w.Sessions.setbacks.record(j.Batch.ID, t.first(), ts.Suspects(), r.begun)
 		log.Info("signing turn failed, moving to the next turn", slog.Uint64("turn", r.Turn), slog.Any("err", r.err))
 	}
 	return nil
@@ -451,6 +489,8 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 		Cluster: v.Cluster, Kind: tss.Sign, Key: signrules.KeyID(j.Batch.Key), Epoch: j.Attempt.Epoch, Try: j.Attempt.Try,
 		Staged: j.Batch.Kind == ledger.BatchTest, At: j.Attempt.At, Batch: j.Batch.ID, Attempt: j.Attempt.K,
 		Input: uint16(t.first()), Turn: uint16(turn),
+		// An attempt has room for two failed sessions and a third one. The ledger doubles its time with each retry.
+		MaxDeadline: time.Duration(j.Attempt.Deadline-j.Attempt.Millis) * time.Millisecond * 2 / 5,
 	}
 	for _, m := range committee {
 		r.Parties = append(r.Parties, tss.PartyID(m))

@@ -1,6 +1,7 @@
 package signing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -72,6 +73,24 @@ func TestHonestMembersSign(t *testing.T) {
 	}
 }
 
+// With a full window, a session may last two minutes. One member drags out its sessions, and calls more of them
+// either at once or shortly before the first one ends. The others must sign before the fee bump.
+func TestOneSlowMemberCostsOneSession(t *testing.T) {
+	shape := signingShapes(t)[0]
+	for seed := range series.Of[uint64](8, 64) {
+		x := &signingWorld{signingShape: shape, seed: seed, sessions: map[tss.SessionID]*mockSession{}}
+		x.signingScenario = signingScenario{
+			faulty: shape.jobs[0].Attempt.Roster[seed%4:][:1], repertoire: []conduct{dawdles}, pause: time.Second,
+			otherSessions: 3, callsAfter: time.Duration(seed/4%2) * 90 * time.Second, bound: 3 * time.Minute,
+		}
+		synctest.Test(t, func(t *testing.T) {
+			if _, err := x.play(t.Context()); err != nil {
+				t.Errorf("seed %d: %v", seed, err)
+			}
+		})
+	}
+}
+
 // signingShape is a cluster with a planned payment and the signatures that complete it.
 type signingShape struct {
 	epoch    ledger.Epoch
@@ -126,6 +145,10 @@ type signingScenario struct {
 	pause      time.Duration // between a faulty member's messages; 0 if it sends none of its own accord
 	calmAt     time.Duration // when the faulty members stop; 0 if never
 	bound      time.Duration // from calmAt
+
+	otherSessions int           // that each member runs for other payouts, which extend its timeouts
+	bumpAfter     time.Duration // when a fee bump replaces an attempt; 0 if never
+	callsAfter    time.Duration // the age of an attempt at which the faulty members begin their messages
 }
 
 func (x *signingWorld) draw() {
@@ -161,6 +184,7 @@ func (x *signingWorld) draw() {
 	default:
 		s.class = "one faulty member that goes on"
 	}
+	s.otherSessions, s.bumpAfter = oneOf(d, 0, 3), oneOf(d, 0, 3*time.Minute)
 	s.class = fmt.Sprintf("%d of %d, %s", x.epoch.M, x.epoch.N(), s.class)
 	x.signingScenario = s
 }
@@ -228,7 +252,7 @@ func (x *signingWorld) plan(ctx context.Context, k int) {
 	x.ongoing, x.endAttempt = context.WithCancel(ctx)
 }
 
-// attemptIsOver follows the ledger: f+1 members gave up, or five minutes have passed.
+// attemptIsOver follows the ledger: f+1 members gave up, the fee was bumped, or the deadline has passed.
 func (x *signingWorld) attemptIsOver() bool {
 	j, _ := x.newest()
 	gaveUp := 0
@@ -240,7 +264,7 @@ func (x *signingWorld) attemptIsOver() bool {
 			gaveUp++
 		}
 	}
-	return gaveUp > x.epoch.F || time.Since(x.planned) > 5*time.Minute
+	return gaveUp > x.epoch.F || time.Since(x.planned) > cmp.Or(x.bumpAfter, time.Duration(j.Attempt.Deadline-j.Attempt.Millis)*time.Millisecond)
 }
 
 func (x *signingWorld) allSigned() bool {
@@ -313,6 +337,12 @@ func (h *honestSigner) work(life context.Context, w *Signer) {
 func (x *signingWorld) misbehave(ctx context.Context, self ledger.MemberID) {
 	d := x.dice("messages", self)
 	for x.pause > 0 && worker.Sleep(ctx, x.pause+time.Duration(d.IntN(1e6))) && !x.calm() {
+		x.mu.Lock()
+		early := time.Since(x.planned) < x.callsAfter
+		x.mu.Unlock()
+		if early {
+			continue
+		}
 		for _, to := range x.jobs[0].Attempt.Roster {
 			for range oneOf(d, 0, 1, 1, 2) {
 				x.sendJoin(to, x.faultyJoin(d, self, to))

@@ -8,9 +8,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/signrules"
+	"github.com/coffer-network/coffer/internal/signtime"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
@@ -22,10 +24,9 @@ import (
 
 // The times of a mock session: the defaults of package tss, and an ECDSA signature's work.
 const (
-	mockResend   = 100 * time.Millisecond
-	mockWork     = 1600 * time.Millisecond
-	mockEarly    = 5 * time.Second
-	mockDeadline = 30 * time.Second
+	mockResend = 100 * time.Millisecond
+	mockWork   = 1600 * time.Millisecond
+	mockEarly  = 5 * time.Second
 )
 
 // conduct is the behavior of a faulty party in one session.
@@ -74,7 +75,9 @@ type mockSession struct {
 // honestSigner is a member across its restarts.
 type honestSigner struct {
 	worker.Member
-	world *signingWorld
+	world   *signingWorld
+	backoff signtime.Backoff
+	running atomic.Int64 // sessions
 
 	mu     sync.Mutex
 	notes  workertest.Notes
@@ -228,7 +231,11 @@ func (h *honestSigner) owesAnswer(w *Signer, j tss.JoinSeen) bool {
 func (x *signingWorld) newest() (plan.Job, context.Context) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.jobs[x.attempt], x.ongoing
+	j := x.jobs[x.attempt]
+	if first := x.jobs[0].Attempt; x.bumpAfter > 0 { // Unlike a retry, a bump does not double the attempt's time.
+		j.Attempt.Deadline = j.Attempt.Millis + first.Deadline - first.Millis
+	}
+	return j, x.ongoing
 }
 
 func (x *signingWorld) calm() bool { return x.calmAt > 0 && time.Since(x.begin) >= x.calmAt }
@@ -251,7 +258,12 @@ func (h *honestSigner) SignEach(ctx context.Context, r tss.Request) (_ []tss.Sig
 		return nil, tss.ErrJoined
 	}
 	p := x.partyOf(h, s, r)
+	h.running.Add(1)
 	defer func() {
+		h.running.Add(-1)
+		if b, ok := errors.AsType[*tss.Blame](err); ok && b.Reason != tss.Malformed && b.Reason != tss.Failed {
+			h.backoff.TimedOut(p.backoff)
+		}
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		s.left[h.Self()] = time.Now()
@@ -288,10 +300,20 @@ type mockParty struct {
 	conduct conduct
 	spoiler ledger.MemberID // of the faulty parties, the one that shows the conduct
 	victim  ledger.MemberID
+	backoff float64
+}
+
+// limits returns the party's timeouts with the settings that operators get.
+func (p *mockParty) limits() signtime.Limits {
+	c := config.WithDefaults(config.Config{})
+	return signtime.Limits{
+		Join: time.Duration(c.JoinWait), Silence: time.Duration(c.Silence), Deadline: signtime.ECDSADeadline,
+		MaxDeadline: max(signtime.MaxLoad*signtime.ECDSADeadline, p.r.MaxDeadline),
+	}.Extend(p.otherSessions+int(p.honest[p.self].running.Load()), p.backoff)
 }
 
 func (x *signingWorld) partyOf(h *honestSigner, s *mockSession, r tss.Request) *mockParty {
-	p := &mockParty{signingWorld: x, s: s, r: r, self: h.Self()}
+	p := &mockParty{signingWorld: x, s: s, r: r, self: h.Self(), backoff: h.backoff.Factor()}
 	var honest []ledger.MemberID
 	for _, party := range r.Parties {
 		if m := ledger.MemberID(party); x.honest[m] == nil {
@@ -330,8 +352,8 @@ func (p *mockParty) join(ctx context.Context) error {
 	for waited := time.Duration(0); ; waited += mockResend {
 		p.mu.Lock()
 		missing := slices.DeleteFunc(slices.Clone(p.peers), func(m ledger.MemberID) bool {
-			at, ok := p.s.joined[m]
-			return ok && time.Since(at) < mockEarly
+			_, ok := p.s.joined[m]
+			return ok && (p.s.left[m].IsZero() || p.s.joined[p.self].Sub(p.s.left[m]) < mockEarly)
 		})
 		p.mu.Unlock()
 		for _, m := range p.faulty {
@@ -342,7 +364,7 @@ func (p *mockParty) join(ctx context.Context) error {
 		switch {
 		case len(missing) == 0:
 			return nil
-		case waited >= time.Duration(config.WithDefaults(config.Config{}).JoinWait):
+		case waited >= p.limits().Join:
 			return blameAfter(ctx, 0, tss.NotJoined, missing...)
 		}
 		for _, m := range missing {
@@ -367,17 +389,22 @@ func (p *mockParty) run(ctx context.Context) error {
 	p.s.done = len(gone) == 0
 	p.leaked = p.leaked || p.s.done && len(p.faulty) > 0 && p.conduct == withholdsLast
 	p.mu.Unlock()
+	limits := p.limits()
+	silence := min(limits.Silence, limits.Deadline-mockWork)
 	switch {
 	case len(gone) > 0:
-		return blameAfter(ctx, time.Duration(config.WithDefaults(config.Config{}).Silence)-mockWork, tss.Silent, gone...)
+		return blameAfter(ctx, silence-mockWork, tss.Silent, gone...)
 	case len(p.faulty) == 0:
 		return nil
 	case p.conduct == dawdles:
-		return blameAfter(ctx, mockDeadline-mockWork, tss.Deadline, p.spoiler)
+		if !worker.Sleep(ctx, limits.Deadline-mockWork) {
+			return ctx.Err()
+		}
+		return blameAfter(ctx, max(0, p.limits().Deadline-limits.Deadline), tss.Deadline, p.spoiler)
 	case p.conduct == spoilsUnnamed:
 		return blameAfter(ctx, 0, tss.Failed, slices.Concat(p.peers, p.faulty)...)
 	case (p.conduct == framesOne || p.conduct == joinsSome) && p.victim != p.self:
-		return blameAfter(ctx, time.Duration(config.WithDefaults(config.Config{}).Silence), tss.Silent, p.victim)
+		return blameAfter(ctx, silence, tss.Silent, p.victim)
 	}
-	return blameAfter(ctx, time.Duration(config.WithDefaults(config.Config{}).Silence), tss.Silent, p.spoiler)
+	return blameAfter(ctx, silence, tss.Silent, p.spoiler)
 }

@@ -8,6 +8,7 @@ export function standstill(c: Schemas['Cluster']): { text: string; risk?: boolea
   if (c.keys.length === 0) return { text: refusal('NO_KEYS') }
   if (c.paused) return { text: `Payouts are paused until ${clock(c.paused.until)}. You can still repay.` }
   if (c.catchingUp) return { text: 'The cluster is catching up after an outage. Requests are delayed briefly.' }
+  if (c.signingDelayedSince) return { text: 'Payouts are delayed because signing is being retried. You can still deposit and repay.' }
   if (c.borrowDisabled) return { text: refusal('BORROW_DISABLED') }
   return undefined
 }

@@ -111,6 +111,8 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       <b class="wrap">Payouts are waiting for more signers.</b>
     {:else if best.halted || best.paused}
       <b>Payouts are {best.halted ? 'halted' : 'paused'}.</b>
+    {:else if answering.some(n => n.status?.local.signingDelayedSince)}
+      <b class="wrap">Payouts are delayed by failing signing sessions.</b>
     {:else}
       Payouts are running.
       {#if spare === 0}

@@ -243,6 +243,9 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	default:
 		p.Row("payouts stalled", "signing needs "+cli.Counting(-st.MaySpare, "more online member"))
 	}
+	if since := st.Local.SigningDelayedSince; since != nil {
+		p.Row("payouts delayed", "signing sessions began to fail "+cli.Ago(since, now)+" and are being retried; this node's log gives the reasons")
+	}
 	p.Row("ledger time", ledgerTime(st, now))
 	for _, m := range st.Members {
 		state := "active"
@@ -423,6 +426,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 			}
 			p.Row("  key "+k.Key, text)
 		}
+		p.Optional("  advice", n.Advice)
 	}
 	if r := st.Rotation; r != nil {
 		p.Row("key rotation", rotationProgress(*r))
@@ -434,6 +438,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 			text += "; not ready: " + strings.Join(d.Missing, ", ")
 		}
 		p.Row(fmt.Sprintf("epoch %d not activated", d.Number), text)
+		p.Optional("  advice", d.Advice)
 	}
 }
 

@@ -1,0 +1,81 @@
+package signing
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/coffer-network/coffer/internal/signrules"
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// delayedAfter is how long a payout with a failed session may stay unsigned before the node reports a delay.
+// Replacing a crashed signer takes a few seconds.
+const delayedAfter = 30 * time.Second
+
+// setbacks remembers the failed sessions of each batch across its attempts. Its zero value is ready to use, and it is
+// safe for concurrent use.
+type setbacks struct {
+	mu           sync.Mutex
+	batches      map[uint64]setback
+	delayedSince time.Time
+}
+
+// setback describes the task of a batch that failed last.
+type setback struct {
+	input    int
+	suspects signrules.Suspects
+	since    time.Time // when the first failed session began; zero once the batch is signed or stopped
+}
+
+// record notes a failed session that began at the given time.
+func (s *setbacks) record(batch uint64, input int, suspects signrules.Suspects, begun time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.batches == nil {
+		s.batches = map[uint64]setback{}
+	}
+	if earlier := s.batches[batch].since; !earlier.IsZero() {
+		begun = earlier
+	}
+	s.batches[batch] = setback{input, suspects, begun}
+}
+
+// suspects returns whom this node suspected in earlier attempts of a task. Other inputs start without suspicion,
+// because members that suspect different parties start different turns and compute each signature twice.
+func (s *setbacks) suspects(batch uint64, input int) signrules.Suspects {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b := s.batches[batch]; b.input == input {
+		return b.suspects
+	}
+	return signrules.Suspects{}
+}
+
+// update forgets settled batches, and finds the longest delay among the payout batches that await a signature.
+func (s *setbacks) update(v *ledger.State, unsignedPayouts map[uint64]bool, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.batches, func(id uint64, _ setback) bool { return v.BatchDone(id) })
+	s.delayedSince = time.Time{}
+	for id, b := range s.batches {
+		switch {
+		case !unsignedPayouts[id]:
+			b.since = time.Time{}
+			s.batches[id] = b
+		case b.since.IsZero() || now.Sub(b.since) < delayedAfter:
+		case s.delayedSince.IsZero() || b.since.Before(s.delayedSince):
+			s.delayedSince = b.since
+		}
+	}
+}
+
+// DelayedSince returns since when failing sessions have kept a payout unsigned, or nil if they delay none.
+func (w *Sessions) DelayedSince() *time.Time {
+	w.setbacks.mu.Lock()
+	defer w.setbacks.mu.Unlock()
+	if w.setbacks.delayedSince.IsZero() {
+		return nil
+	}
+	return new(w.setbacks.delayedSince.UTC())
+}

@@ -1,0 +1,78 @@
+package signing
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/worker/workertest"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/tss"
+)
+
+func TestSuspicionSurvivesAFeeBump(t *testing.T) {
+	c, b := payingEthereum(t)
+	j := plan.Job{Batch: b, Attempt: b.Newest()}
+	m, slow := workertest.New(c, c.State.Epoch().Seat(j.Attempt.Roster[0])), j.Attempt.Roster[1]
+	synctest.Test(t, func(t *testing.T) {
+		var withSlow []bool
+		w := NewSigner(m, Needs{
+			Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{}, Accuser: &countBlames{of: map[tss.PartyID]int{}},
+			TSS: signFunc(func(ctx context.Context, r tss.Request) ([]tss.Signature, error) {
+				withSlow = append(withSlow, slices.Contains(r.Parties, tss.PartyID(slow)))
+				return nil, blameAfter(ctx, 2*time.Minute, tss.Deadline, slow)
+			}),
+		})
+		ins, _, _ := w.inputs(c.State, j)
+		for _, life := range []time.Duration{3 * time.Minute, time.Second} {
+			ctx, bump := context.WithCancel(t.Context())
+			time.AfterFunc(life, bump)
+			_ = w.runTurns(ctx, j, tasksOf(ins, j.Attempt.M)[0], w.Log()) // The bump ends it.
+			j.Attempt.K++
+			j.Attempt.Body++
+		}
+		if !slices.Equal(withSlow, []bool{true, false, false}) {
+			t.Errorf("the slow member was a party to these sessions: %v", withSlow)
+		}
+	})
+}
+
+func TestFailingSessionsAreReportedUntilThePayoutIsSigned(t *testing.T) {
+	c := backlog(t, 1)
+	b := c.Live()[0]
+	m, sig := workertest.New(c, c.State.Epoch().Seat(b.Newest().Roster[0])), made(c, b, 0, 0).Sig
+	m.Consensus, m.Chains[ledger.Bitcoin] = workertest.Vouching(func() bool { return true }), &utxoSet{Chain: m.Chains[ledger.Bitcoin]}
+	synctest.Test(t, func(t *testing.T) {
+		var recovered atomic.Bool
+		w := NewSigner(m, Needs{
+			Sigs: NewSignatures(m, &honestSigner{notes: workertest.Notes{}}, nil), Sessions: NewSessions(m), Peers: allAlive{},
+			Observer: failingCheck(""), Approver: failingCheck(""), Accuser: &countBlames{of: map[tss.PartyID]int{}},
+			TSS: signFunc(func(ctx context.Context, _ tss.Request) ([]tss.Signature, error) {
+				if recovered.Load() {
+					return []tss.Signature{sig}, nil
+				}
+				return nil, blameAfter(ctx, 3*time.Second, tss.Silent)
+			}),
+		})
+		var running sync.WaitGroup
+		t.Cleanup(running.Wait)
+		began := time.Now()
+		running.Go(func() { w.Run(t.Context(), func() {}) })
+		if time.Sleep(10 * time.Second); w.Sessions.DelayedSince() != nil {
+			t.Error("the first failures were reported as a delay")
+		}
+		time.Sleep(2 * time.Minute) // The member gives up and begins again.
+		if since := w.Sessions.DelayedSince(); since == nil || !since.Equal(began) {
+			t.Errorf("delayed since %v, want %v", since, began)
+		}
+		recovered.Store(true)
+		if time.Sleep(15 * time.Second); w.Sessions.DelayedSince() != nil {
+			t.Error("the signed payout is still reported as delayed")
+		}
+	})
+}
