@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/alloctest"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
@@ -19,6 +20,7 @@ func FuzzCommandDecode(f *testing.F) {
 		f.Add(raw)
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
+		alloctest.Within(t, 128*len(raw), func() { _ = Unmarshal(raw, new(Command)) })
 		var cmd Command
 		if err := Unmarshal(raw, &cmd); err != nil {
 			return

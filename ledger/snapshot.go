@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 
+	"github.com/coffer-network/coffer/internal/cborshape"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
@@ -149,6 +150,9 @@ func fullChunk(rows, bytes int) bool { return rows == chunkRows || bytes >= chun
 //
 // A snapshot may be a traitor's. What checking it stumbles over is therefore a
 // refusal, not the end of the process.
+//
+// If r has a method Reserve(bytes uint64) error, ReadState passes it an estimate of the memory that each
+// frame needs before decoding the frame, and stops at its first error.
 func ReadState(r io.Reader) (s *State, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -265,8 +269,22 @@ func readFrame(r io.Reader, most uint32) ([]byte, error) {
 	if err == nil && len(b) < int(n) {
 		err = io.ErrUnexpectedEOF
 	}
+	if budget, ok := r.(interface{ Reserve(uint64) error }); ok && err == nil {
+		err = budget.Reserve(frameMemory(b))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("a frame of %d bytes: %w", n, err)
 	}
 	return b, nil
+}
+
+// itemBytes bounds the memory for one CBOR item, or for one byte of a packed row. TestDecodedSize checks
+// it for the types of the state.
+const itemBytes = 64
+
+// frameMemory estimates the memory that decoding a frame needs, in bytes. It allows for the strings, for the second
+// encoding that proves the frame canonical, for every item, and for unpacking one row at a time.
+func frameMemory(frame []byte) uint64 {
+	items, longest := cborshape.Count(frame)
+	return 4*uint64(len(frame)) + itemBytes*(items+longest)
 }

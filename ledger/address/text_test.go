@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/alloctest"
 )
 
 const (
@@ -433,6 +435,7 @@ func FuzzParse(f *testing.F) {
 	g := testGrammar()
 	by := CAIP10{NamespaceEthereum, "1", "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"}
 	f.Fuzz(func(t *testing.T, text string) {
+		alloctest.Within(t, 128*len(text), func() { _, _ = g.Parse(text) })
 		c, err := g.Parse(text)
 		if (c == nil) != errors.Is(err, ErrMalformed) || err != nil && c != nil && !errors.Is(err, ErrDestination) {
 			t.Fatalf("command %v with error %v", c, err)

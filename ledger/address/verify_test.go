@@ -14,6 +14,8 @@ import (
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
+
+	"github.com/coffer-network/coffer/internal/alloctest"
 )
 
 func testKey() *secp256k1.PrivateKey {
@@ -255,7 +257,9 @@ func FuzzVerify(f *testing.F) {
 		if format <= formatLong+1 {
 			x.Format = &format
 		}
-		first := Verify(scheme, network, address, message, signature, x)
+		var first bool
+		size := len(address) + len(message) + len(signature) + len(domain) + len(der)
+		alloctest.Within(t, 256*size, func() { first = Verify(scheme, network, address, message, signature, x) })
 		if Verify(scheme, network, address, message, signature, x) != first {
 			t.Fatal("two answers")
 		}
@@ -294,6 +298,7 @@ func FuzzBIP322(f *testing.F) {
 		addr := addrs[int(which)%len(addrs)]
 		for _, prefix := range []string{"", prefixSimple, prefixFull} {
 			sig := prefix + base64.StdEncoding.EncodeToString(raw)
+			alloctest.Within(t, 128*len(raw), func() { _ = Verify(SchemeBIP322, Regtest, addr, []byte("fuzz"), sig, Extras{}) })
 			if Verify(SchemeBIP322, Regtest, addr, []byte("fuzz"), sig, Extras{}) !=
 				Verify(SchemeBIP322, Regtest, addr, []byte("fuzz"), sig, Extras{}) {
 				t.Fatal("two answers")

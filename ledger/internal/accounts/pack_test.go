@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -107,6 +108,7 @@ func FuzzPackedAccount(f *testing.F) {
 	f.Add(Pack(nil, Account{}))
 	f.Add(Pack(nil, Account{Wallets: []string{"a", ""}, Results: []Stored{{Nonce: 1, Code: core.OK}}, Unfinal: []Unfinal{{Pool: "x", Chain: "btc"}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		alloctest.Within(t, 256*len(b), func() { _, _ = Unpack(string(b)) })
 		a, err := Unpack(string(b))
 		if err != nil {
 			return

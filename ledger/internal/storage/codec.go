@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/coffer-network/coffer/internal/cborshape"
 )
 
 // One encoding for log, snapshot, peer streams and signed bytes: deterministic
@@ -25,9 +27,31 @@ var (
 	DecMode = NewDecoder(1 << 24) // a snapshot section of the stated 10⁷ accounts
 )
 
+// Decoder checks the shape of its input before it allocates memory for it. The check rejects only
+// bytes that are not canonical, so it changes neither which log entries nor which snapshots are valid.
+type Decoder struct{ mode cbor.DecMode }
+
+// Unmarshal decodes b into v. The caller must still verify that b is canonical.
+func (d Decoder) Unmarshal(b []byte, v any) error {
+	if !cborshape.Fits(b, v) {
+		return errShape
+	}
+	return d.mode.Unmarshal(b, v)
+}
+
+// UnmarshalFirst is Unmarshal for the first item of b, and returns what follows it.
+func (d Decoder) UnmarshalFirst(b []byte, v any) (rest []byte, err error) {
+	if !cborshape.Fits(b, v) {
+		return nil, errShape
+	}
+	return d.mode.UnmarshalFirst(b, v)
+}
+
+var errShape = fmt.Errorf("%w: a field is missing, unknown, incomplete or of the wrong type", ErrNotCanonical)
+
 // NewDecoder refuses arrays of more elements before it takes room for them.
-func NewDecoder(elements int) cbor.DecMode {
-	return Must(cbor.DecOptions{
+func NewDecoder(elements int) Decoder {
+	return Decoder{Must(cbor.DecOptions{
 		DupMapKey:         cbor.DupMapKeyEnforcedAPF,
 		IndefLength:       cbor.IndefLengthForbidden,
 		TagsMd:            cbor.TagsForbidden,
@@ -36,7 +60,7 @@ func NewDecoder(elements int) cbor.DecMode {
 		MaxNestedLevels:   16,
 		MaxArrayElements:  elements,
 		MaxMapPairs:       1 << 10,
-	}.DecMode())
+	}.DecMode())}
 }
 
 func Must[T any](v T, err error) T {
@@ -46,7 +70,7 @@ func Must[T any](v T, err error) T {
 	return v
 }
 
-// ErrNotCanonical says that bytes decode, but are not what encoding gives.
+// ErrNotCanonical says that bytes are not what encoding gives.
 var ErrNotCanonical = errors.New("not the canonical encoding")
 
 // Marshal returns the one encoding of v.
@@ -63,7 +87,7 @@ func Marshal(v any) []byte {
 // unknown fields, doubled keys, other lengths, trailing bytes.
 func Unmarshal(b []byte, v any) error { return UnmarshalWith(DecMode, b, v) }
 
-func UnmarshalWith(mode cbor.DecMode, b []byte, v any) error {
+func UnmarshalWith(mode Decoder, b []byte, v any) error {
 	if err := mode.Unmarshal(b, v); err != nil {
 		return err
 	}
