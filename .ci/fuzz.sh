@@ -24,7 +24,8 @@ fuzz() { # PACKAGE NAME=COUNT...
 fuzz ./ledger/address FuzzParse=310000 FuzzVerify=110000 FuzzBIP322=40000 FuzzParseCAIP10=140000 & # beside the others: each target begins on one processor
 beside=$!
 fuzz ./ledger/address/typed FuzzAddress=15000 FuzzCause=2500
-fuzz ./ledger FuzzCommandDecode=60000 FuzzApply=10000
+fuzz ./ledger FuzzCommandDecode=60000 FuzzApply=10000 FuzzReadState=2000
+fuzz ./internal/bounded FuzzJSON=500 FuzzBitcoinTx=10000
 fuzz ./chains/icp/wire FuzzCandid=25000 FuzzCertificate=25000
 fuzz ./chains/icp FuzzBlocks=25000
 fuzz ./node/api/client/escrowwallet FuzzFiles=8000

@@ -13,6 +13,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 const (
@@ -85,7 +86,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params ...any)
 	if string(answer.Result) == "null" && reflect.TypeOf(out).Elem().Kind() != reflect.Pointer {
 		return fmt.Errorf("%w: %s: the result is null", chains.ErrEndpoint, method)
 	}
-	if err := json.Unmarshal(answer.Result, out); err != nil {
+	if err := bounded.JSON(answer.Result, out); err != nil {
 		return fmt.Errorf("%w: %s: %w", chains.ErrEndpoint, method, err)
 	}
 	return nil
@@ -116,7 +117,11 @@ func batch[T any](ctx context.Context, c *client, method string, params [][]any)
 		ID *int `json:"id"`
 		endpoint.RPCResponse
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&answers); err != nil {
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err != nil {
+		return nil, err
+	}
+	if err := bounded.JSON(b, &answers); err != nil {
 		return nil, err
 	}
 	byID := map[int]json.RawMessage{} // Responses may come in any order.
@@ -127,7 +132,7 @@ func batch[T any](ctx context.Context, c *client, method string, params [][]any)
 	}
 	results := make([]T, len(params))
 	for i := range results {
-		if err := json.Unmarshal(byID[i], &results[i]); err != nil {
+		if err := bounded.JSON(byID[i], &results[i]); err != nil {
 			return results[:i], fmt.Errorf("call %d: %w", i, err)
 		}
 	}

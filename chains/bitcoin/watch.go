@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
 	"github.com/coffer-network/coffer/chains/internal/follow"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -399,6 +401,9 @@ func (c *Chain) checkHeight(block *btcutil.Block, height uint64) error {
 }
 
 func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error) {
+	if !bounded.IsBitcoinBlock(b) {
+		return nil, errors.New("decode: the block is incomplete, is too large or has trailing bytes")
+	}
 	msg := new(wire.MsgBlock)
 	r := bytes.NewReader(b)
 	if err := msg.Deserialize(r); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/erc20"
 	"github.com/coffer-network/coffer/chains/internal/follow"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -92,8 +93,11 @@ func parseBlock(raw json.RawMessage) (*types.Header, types.Transactions, error) 
 	if header == nil {
 		return nil, nil, fmt.Errorf("%w: the block is missing", chains.ErrEndpoint)
 	}
-	if err := json.Unmarshal(raw, &body); err != nil {
+	if err := bounded.JSON(raw, &body); err != nil {
 		return nil, nil, fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
+	}
+	if slices.Contains(body.Transactions, nil) {
+		return nil, nil, fmt.Errorf("%w: a transaction is null", chains.ErrEndpoint)
 	}
 	if header.Hash() != body.Hash {
 		return nil, nil, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", chains.ErrEndpoint, body.Hash, header.Hash())

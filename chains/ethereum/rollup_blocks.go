@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/trie"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 const (
@@ -274,7 +275,7 @@ type rawRequests struct{ byIndex, byHash []rpc.BatchElem }
 // to fill in, so a new type needs no change here.
 func (q *rawRequests) encode(h header, raw json.RawMessage) (encodedList, error) {
 	var body struct{ Transactions []json.RawMessage }
-	if err := json.Unmarshal(raw, &body); err != nil {
+	if err := bounded.JSON(raw, &body); err != nil {
 		return nil, fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
 	}
 	encoded := make(encodedList, len(body.Transactions))

@@ -3,7 +3,6 @@ package ethereum
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -337,7 +337,7 @@ func (q *nonceSearch) walk(ctx context.Context, nonce, upto uint64) (left uint64
 					Nonce *hexutil.Big
 				}
 			}
-			if err := json.Unmarshal(raw, &b); err != nil || b == nil {
+			if err := bounded.JSON(raw, &b); err != nil || b == nil {
 				return upto - floor, fmt.Errorf("%w: block %d cannot be read", chains.ErrEndpoint, from+uint64(i))
 			}
 			for _, tx := range b.Transactions {

@@ -1,10 +1,11 @@
 package ethereum
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 // caller is the client of the member's endpoint. Its errors contain no credentials.
@@ -52,7 +54,7 @@ func (r *nonEmpty) UnmarshalJSON(b []byte) error {
 	case string(b) == `""`:
 		return errors.New("the result is an empty string")
 	}
-	return json.Unmarshal(b, r.into)
+	return bounded.JSON(b, r.into)
 }
 
 // lot tracks how many calls of one kind the chain node accepts in one request.
@@ -202,7 +204,30 @@ func (l limitedBody) RoundTrip(req *http.Request) (*http.Response, error) {
 		if !ok {
 			limit = maxAnswer
 		}
-		resp.Body = http.MaxBytesReader(nil, resp.Body, limit)
+		resp.Body = &checkedBody{ReadCloser: http.MaxBytesReader(nil, resp.Body, limit)}
 	}
 	return resp, err
+}
+
+// checkedBody withholds a response until it has passed bounded.CheckJSON. Go-ethereum allocates a message
+// for every element of a batch, however short the element is.
+type checkedBody struct {
+	io.ReadCloser
+	checked *bytes.Reader
+	err     error
+}
+
+func (c *checkedBody) Read(p []byte) (int, error) {
+	if c.checked == nil {
+		b, err := io.ReadAll(c.ReadCloser)
+		if err == nil && bytes.HasPrefix(bytes.TrimSpace(b), []byte("[")) {
+			const messageBytes = 128
+			err = bounded.CheckJSON(b, new([]*[messageBytes]byte))
+		}
+		c.checked, c.err = bytes.NewReader(b), err
+	}
+	if c.err != nil {
+		return 0, c.err
+	}
+	return c.checked.Read(p)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
+	"github.com/coffer-network/coffer/internal/bounded"
 )
 
 const (
@@ -110,7 +111,7 @@ func (c *client) ask(ctx context.Context, out any, method string, params []any) 
 	if string(answer.Result) == "null" && method != "getTransaction" {
 		return fmt.Errorf("%w: the result is null", chains.ErrEndpoint)
 	}
-	if err := json.Unmarshal(answer.Result, out); err != nil {
+	if err := bounded.JSON(answer.Result, out); err != nil {
 		return fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
@@ -56,7 +57,7 @@ func ReadJSON(path string, limit int64, into any) error {
 	if text, err = typed.File(text); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if err := json.Unmarshal(text, into); err != nil {
+	if err := bounded.JSON(text, into); err != nil {
 		return fmt.Errorf("%s: %s", path, DescribeJSONError(text, err))
 	}
 	return nil
@@ -67,6 +68,8 @@ func DescribeJSONError(text []byte, err error) string {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	switch {
+	case errors.Is(err, bounded.ErrExpands):
+		return err.Error()
 	case errors.As(err, &kind) && kind.Field != "":
 		return fmt.Sprintf("%s: expected %s", kind.Field, kind.Type)
 	case errors.As(err, &syntax):

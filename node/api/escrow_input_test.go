@@ -12,6 +12,7 @@ import (
 
 	"github.com/btcsuite/btcd/wire"
 
+	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -260,4 +261,13 @@ func TestAReleaseOf24CoinsFitsTheLimitOfItsBody(t *testing.T) {
 	}
 	_, err := w.client.BroadcastRelease(w.ctx, all.Bytes())
 	wantProblem(t, err, "MALFORMED", "twice")
+}
+
+func TestAReleaseWithAFalseInputCountTakesLittleMemory(t *testing.T) {
+	w := activeEscrow(t)
+	alloctest.Within(t, 0, func() {
+		if status, _, p := w.post("/v1/escrows/releases", client.EscrowRelease{Transaction: "02000000fe00000c00"}); status != http.StatusBadRequest {
+			t.Errorf("status %d: %v", status, p)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -147,8 +148,8 @@ type releaseInput struct{ Body client.EscrowRelease }
 
 func (s *server) postRelease(ctx context.Context, in *releaseInput) (*reply[client.EscrowReleaseReceipt], error) {
 	raw, err := hex.DecodeString(strings.TrimPrefix(typed.Clean(in.Body.Transaction), "0x"))
-	tx, rest := new(wire.MsgTx), bytes.NewReader(raw)
-	if err != nil || tx.Deserialize(rest) != nil || rest.Len() > 0 || len(tx.TxIn) == 0 || len(tx.TxOut) == 0 {
+	tx := new(wire.MsgTx)
+	if err != nil || !bounded.IsBitcoinTx(raw, true) || tx.Deserialize(bytes.NewReader(raw)) != nil || len(tx.TxIn) == 0 || len(tx.TxOut) == 0 {
 		return nil, s.problem(ledger.Malformed, "transaction: expected a finished Bitcoin transaction in hex, not a PSBT")
 	}
 	v := s.view()

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/coffer-network/coffer/internal/cborshape"
 	"github.com/coffer-network/coffer/internal/iccert"
 )
 
@@ -24,7 +27,20 @@ const (
 
 // Decoder decodes the responses of replicas, whose hash trees can be deeply nested. Replicas write a query
 // reply as a map of indefinite length, to which the same limits of size and nesting apply.
-var Decoder = iccert.Decoder
+var Decoder cbor.DecMode = limitedDecoder{iccert.Decoder}
+
+// maxItems limits the CBOR items of a response or a certificate, which has a few hundred. Hash trees are decoded
+// without a type, so an item can take 170 bytes.
+const maxItems = 1 << 16
+
+type limitedDecoder struct{ cbor.DecMode }
+
+func (d limitedDecoder) Unmarshal(b []byte, v any) error {
+	if items, _ := cborshape.Count(b); items > maxItems {
+		return fmt.Errorf("the response has %d CBOR items, but the limit is %d", items, maxItems)
+	}
+	return d.DecMode.Unmarshal(b, v)
+}
 
 var errCertificate = iccert.ErrRejected
 

@@ -11,13 +11,18 @@ import (
 const (
 	maxTypes = 512 // in a type table; the largest ledger's responses have about fifty
 	maxDepth = 24  // a block is nested five levels deep
+
+	// maxValues bounds the memory of a result, at about 64 bytes for each. A block has a few hundred at most.
+	maxValues = 1 << 20
+	// recordValues is what a record's map counts for, beside its fields.
+	recordValues = 4
 )
 
 var errCandid = errors.New("not Candid")
 
 // Decode decodes Candid arguments or results.
 func Decode(b []byte) (values []any, err error) {
-	d := &decoder{b: b, left: 4*len(b) + 64}
+	d := &decoder{b: b, left: min(4*len(b)+1024, maxValues)}
 	defer func() {
 		if d.bad {
 			values, err = nil, errCandid
@@ -56,6 +61,15 @@ type entry struct {
 }
 
 func (d *decoder) fail() { d.bad, d.b = true, nil }
+
+// spend takes n values from the budget before they are allocated. It returns n, or 0 after an error.
+func (d *decoder) spend(n int) int {
+	if d.left -= n; d.left < 0 || d.bad {
+		d.fail()
+		return 0
+	}
+	return n
+}
 
 func (d *decoder) leb(signed bool) int64 {
 	n, rest, ok := leb(d.b, signed)
@@ -114,7 +128,7 @@ func (d *decoder) table() {
 		case opOpt, opVec:
 			e.refs = []int{d.ref()}
 		case opRecord, opVariant:
-			for range d.count(len(d.b)) {
+			for range d.spend(d.count(len(d.b))) {
 				label := d.leb(false)
 				if label > 1<<32-1 || len(e.labels) > 0 && uint32(label) <= e.labels[len(e.labels)-1] {
 					d.fail()
@@ -123,13 +137,13 @@ func (d *decoder) table() {
 			}
 		case opFunc:
 			for range 2 {
-				for range d.count(len(d.b)) {
+				for range d.spend(d.count(len(d.b))) {
 					d.ref()
 				}
 			}
 			d.sized()
 		case opService:
-			for range d.count(len(d.b)) {
+			for range d.spend(d.count(len(d.b))) {
 				d.text()
 				d.ref()
 			}
@@ -141,7 +155,7 @@ func (d *decoder) table() {
 }
 
 func (d *decoder) value(ref, depth int) any {
-	if d.left--; d.left < 0 || depth > maxDepth {
+	if depth > maxDepth {
 		d.fail()
 	}
 	if d.bad {
@@ -157,18 +171,22 @@ func (d *decoder) value(ref, depth int) any {
 		case 0:
 			return Opt{}
 		case 1:
+			d.spend(1)
 			return Opt{d.value(e.refs[0], depth+1)}
 		}
 	case opVec:
 		if e.refs[0] == opNat8 {
 			return d.sized()
 		}
-		out := []any{}
-		for range d.count(d.left) {
-			out = append(out, d.value(e.refs[0], depth+1))
+		out := make([]any, d.spend(d.count(d.left)))
+		for i := range out {
+			out[i] = d.value(e.refs[0], depth+1)
 		}
 		return out
 	case opRecord:
+		if d.spend(recordValues+len(e.labels)) == 0 {
+			return nil
+		}
 		out := make(Record, len(e.labels))
 		for i, label := range e.labels {
 			out[label] = d.value(e.refs[i], depth+1)
@@ -176,6 +194,7 @@ func (d *decoder) value(ref, depth int) any {
 		return out
 	case opVariant:
 		if i := d.count(len(e.labels)); i < len(e.labels) {
+			d.spend(1)
 			return Variant{e.labels[i], d.value(e.refs[i], depth+1)}
 		}
 	case opFunc:

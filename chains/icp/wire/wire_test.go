@@ -5,8 +5,11 @@ import (
 	"encoding/hex"
 	"math/big"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/internal/alloctest"
 )
 
 func TestCandid(t *testing.T) {
@@ -58,12 +61,14 @@ func TestHash(t *testing.T) {
 	}
 }
 
-// No input causes a panic, or costs more than a few times its length.
+// No input causes a panic, or takes memory out of proportion to its length.
 func FuzzCandid(f *testing.F) {
 	f.Add(Encode("a", Some(uint64(1)), []any{Rec(map[string]any{"x": nil})}))
-	f.Add([]byte("DIDL\x01\x6c\x01\x00\x00\x01\x00"))                     // a record that contains itself
-	f.Add([]byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\xff\xff\xff\xff\x0f")) // a huge vector of nulls
+	f.Add([]byte("DIDL\x01\x6c\x01\x00\x00\x01\x00"))                                                     // a record that contains itself
+	f.Add([]byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\xff\xff\xff\xff\x0f"))                                 // a huge vector of nulls
+	f.Add(append([]byte("DIDL\x02\x6d\x01\x6c\x01\x00\x7f\x01\x00\x80\x80\x04"), make([]byte, 1<<14)...)) // records that take no bytes
 	f.Fuzz(func(t *testing.T, b []byte) {
+		alloctest.Within(t, 512*len(b), func() { _, _ = Decode(b) })
 		values, err := Decode(b)
 		if err != nil {
 			return
@@ -78,6 +83,7 @@ func FuzzCandid(f *testing.F) {
 func FuzzCertificate(f *testing.F) {
 	f.Add([]byte{0xa2, 0x64, 't', 'r', 'e', 'e', 0x83, 2, 0x41, 1, 0x82, 3, 0x41, 2, 0x69, 's', 'i', 'g', 'n', 'a', 't', 'u', 'r', 'e', 0x40})
 	f.Fuzz(func(t *testing.T, b []byte) {
+		alloctest.Within(t, 256*len(b), func() { _, _ = Verify(b, KeyPrefix, []byte{1}) })
 		if _, err := Verify(b, KeyPrefix, []byte{1}); err == nil {
 			t.Fatal("a certificate without a key")
 		}
@@ -103,5 +109,20 @@ func TestIndefiniteLength(t *testing.T) {
 		if Decoder.Unmarshal(must(hex.DecodeString(text)), &v) == nil {
 			t.Errorf("%s: accepted", name)
 		}
+	}
+}
+
+func TestLargeResponsesHaveAFixedLimit(t *testing.T) {
+	nulls := append(AppendLEB([]byte("DIDL\x01\x6d\x7f\x01\x00"), 2<<20), make([]byte, 1<<20)...)
+	alloctest.Within(t, 0, func() { _, _ = Decode(nulls) })
+	maps := []byte("\xa1\x64tree\x99\xff\xff" + strings.Repeat("\xa1\x00\x00", 0xffff))
+	alloctest.Within(t, 0, func() { _, _ = Verify(maps, KeyPrefix, []byte{1}) })
+}
+
+func TestAFullPageOfShortBlocksFitsTheBudget(t *testing.T) {
+	account := []any{[]byte{1}}
+	block := Value(map[string]any{"ts": uint64(1), "fee": uint64(1), "tx": map[string]any{"op": "xfer", "amt": uint64(1), "from": account, "to": account}})
+	if _, err := Decode(Encode(slices.Repeat([]any{block}, 2000))); err != nil {
+		t.Error(err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/secret"
@@ -140,7 +141,7 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 	}
 	if a.StatusCode >= 300 {
 		p := &Problem{Status: a.StatusCode}
-		if err := json.Unmarshal(b, p); err != nil || p.Code == "" {
+		if err := bounded.JSON(b, p); err != nil || p.Code == "" {
 			return a.StatusCode, fmt.Errorf("%s%s returned %s without a problem document", c.name, path, a.Status)
 		}
 		p.Status = a.StatusCode
@@ -150,7 +151,7 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		raw.header, raw.body = a.Header, b
 		return a.StatusCode, nil
 	}
-	if err := json.Unmarshal(b, out); err != nil {
+	if err := bounded.JSON(b, out); err != nil {
 		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, err)
 	}
 	return a.StatusCode, nil

@@ -7,12 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/node/secret"
 )
 
@@ -176,7 +178,7 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 	defer a.Body.Close()
 	if a.StatusCode != http.StatusOK {
 		p := &Problem{}
-		if err := json.NewDecoder(http.MaxBytesReader(nil, a.Body, maxAnswer)).Decode(p); err != nil || p.Code == "" {
+		if b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer)); err != nil || bounded.JSON(b, p) != nil || p.Code == "" {
 			return true, false, fmt.Errorf("watch %s: %s", c.name, a.Status)
 		}
 		p.Status = a.StatusCode
@@ -214,7 +216,7 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 			*after = max(*after, through) // a beat's too: a quiet stream goes on from there, not from now
 			if x.Kind == FrameReset {
 				var reset Reset
-				if json.Unmarshal(x.Data, &reset) == nil {
+				if bounded.JSON(x.Data, &reset) == nil {
 					*after = max(*after, reset.AsOf)
 				}
 			}

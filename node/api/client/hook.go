@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/node/internal/webhook"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
@@ -118,7 +119,7 @@ func (h *hookRun) postEvents(ctx context.Context) error {
 		err := WatchLevels(ctx, nodes, h.Topics, Levels{}, h.state.Through, func(f Frame) error {
 			if f.Kind == FrameReset {
 				var x Reset
-				if err := json.Unmarshal(f.Data, &x); err != nil {
+				if err := bounded.JSON(f.Data, &x); err != nil {
 					return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 				}
 				if x.Reason == "slow" {
@@ -158,7 +159,7 @@ func (h *hookRun) frame(ctx context.Context, f Frame) error {
 	switch f.Kind {
 	case FrameLedger:
 		var x LedgerFrame
-		if err := json.Unmarshal(f.Data, &x); err != nil {
+		if err := bounded.JSON(f.Data, &x); err != nil {
 			return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 		}
 		if x.Request != "" {
@@ -174,7 +175,7 @@ func (h *hookRun) frame(ctx context.Context, f Frame) error {
 		}
 	case FrameReset:
 		var x Reset
-		if err := json.Unmarshal(f.Data, &x); err != nil {
+		if err := bounded.JSON(f.Data, &x); err != nil {
 			return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 		}
 		id = "reset-" + strconv.FormatUint(x.AsOf, 10) + "-"

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
@@ -41,7 +41,7 @@ func (q *healthQueue) add(f Frame) error {
 		return nil
 	}
 	var x HealthFrame
-	if err := json.Unmarshal(f.Data, &x); err != nil {
+	if err := bounded.JSON(f.Data, &x); err != nil {
 		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 	}
 	if _, err := ParseAccount(x.Account); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/node/secret"
@@ -86,7 +87,7 @@ func (n *bitcoinNode) call(ctx context.Context, result any, method string, param
 		return fmt.Errorf("%s: %w", method, errNoMethod)
 	case err == nil && answer.Error != nil:
 		return fmt.Errorf("your Bitcoin node rejects %s: %.300s", method, answer.Error.Message)
-	case err != nil || json.Unmarshal(answer.Result, result) != nil:
+	case err != nil || bounded.JSON(answer.Result, result) != nil:
 		return fmt.Errorf("the answer to %s (status %d) is not that of a Bitcoin node: check --bitcoin", method, resp.StatusCode)
 	}
 	return nil

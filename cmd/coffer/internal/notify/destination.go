@@ -34,6 +34,9 @@ const (
 const (
 	sendTimeout    = 30 * time.Second
 	maxErrorLength = 300
+
+	// maxResponseBytes limits a service's response, which the library reads whole. It repeats at most one message.
+	maxResponseBytes = 1 << 20
 )
 
 var (
@@ -50,8 +53,12 @@ type noRedirects struct{ http.RoundTripper }
 
 func (t noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(r)
-	if err != nil || response.StatusCode/100 != 3 {
-		return response, err
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode/100 != 3 {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
+		return response, nil
 	}
 	response.Body.Close()
 	target := ""

@@ -11,6 +11,8 @@ import (
 	"net/textproto"
 	"strings"
 	"testing"
+
+	"github.com/coffer-network/coffer/internal/alloctest"
 )
 
 // hush stands for every secret in these tests.
@@ -203,4 +205,10 @@ func TestEachRecipientIsADestination(t *testing.T) {
 	if err != nil || len(all) != 4 || all[1].url.Query().Get("chats") != "2" || all[3].url.Query().Get("to") != "c@example.org" {
 		t.Errorf("%v: %v", all, err)
 	}
+}
+
+func TestALongResponseTakesLittleMemory(t *testing.T) {
+	long := make([]byte, 16<<20)
+	d := ntfyAt(t, httpServer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(long) }))
+	alloctest.Within(t, 12<<20, func() { _ = d.Send(t.Context(), warning) })
 }

@@ -2,13 +2,13 @@ package notify
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"math/big"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/display"
@@ -215,7 +215,7 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 			Borrower, CollateralPool, Sold string
 			HFAfter                        *string
 		}
-		if json.Unmarshal([]byte(e.Note), &fill) != nil || fill.Borrower != e.Account { // The buyer gets this event too.
+		if bounded.JSON([]byte(e.Note), &fill) != nil || fill.Borrower != e.Account { // The buyer gets this event too.
 			return Message{}, false
 		}
 		out.Title = "your offer was filled"
@@ -243,7 +243,7 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 func (m market) liquidation(e client.Event) string {
 	text := fmt.Sprintf("A liquidator repaid %s of your debt", m.amount(e.Asset, e.Amount))
 	var r ledger.LiquidationRecord // read leniently, because a newer node may add fields
-	if json.Unmarshal([]byte(e.Note), &r) != nil {
+	if bounded.JSON([]byte(e.Note), &r) != nil {
 		return text + " in exchange for part of your collateral."
 	}
 	text += fmt.Sprintf(". You lost %s of your collateral, including the penalty.", m.amount(r.CollPool, r.Seizure.Seized.String()))

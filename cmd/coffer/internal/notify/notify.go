@@ -9,7 +9,6 @@ package notify
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -258,7 +258,7 @@ func (n *notifier) stream(ctx context.Context, name string, node *client.Client,
 func (n *notifier) frame(name string, f client.Frame) error {
 	var events client.LedgerFrame
 	var reset client.Reset
-	if f.Kind == client.FrameLedger && json.Unmarshal(f.Data, &events) != nil || f.Kind == client.FrameReset && json.Unmarshal(f.Data, &reset) != nil {
+	if f.Kind == client.FrameLedger && bounded.JSON(f.Data, &events) != nil || f.Kind == client.FrameReset && bounded.JSON(f.Data, &reset) != nil {
 		return errors.New("the node sent a malformed event")
 	}
 	n.update(func(t *tracker) []Message {

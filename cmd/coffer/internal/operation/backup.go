@@ -55,6 +55,7 @@ func (f *backupKeys) identities() ([]age.Identity, error) {
 	if err != nil {
 		return nil, cli.Usagef("the backup's passphrase is empty")
 	}
+	id.SetMaxWorkFactor(20) // 1 GiB. Every release writes 18, and the library would accept 4 GiB.
 	return []age.Identity{id}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -113,7 +114,7 @@ did not use the active key shares, and a drill that is already recorded.`,
 			return cli.Usagef("drill: %v", err)
 		}
 		var held drillOutput
-		if err := json.Unmarshal(b, &held); err != nil || held.Drill.Name == "" {
+		if err := bounded.JSON(b, &held); err != nil || held.Drill.Name == "" {
 			return cli.Usagef("%s is not the output of coffer node drill --json", a[0])
 		}
 		d := client.Drilled{Name: held.Drill.Name, Signatures: map[string]string{}}

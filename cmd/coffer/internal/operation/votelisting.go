@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -240,7 +241,7 @@ var unsetKeys = map[string]any{"CapHourFloor": "0", "CapDayFloor": "0", "Kind": 
 func keysOf[T ledger.ChainParam | ledger.AssetParam | ledger.PoolParam](from T) (keys map[string]any) {
 	b, err := json.Marshal(from)
 	if err == nil {
-		err = json.Unmarshal(b, &keys)
+		err = bounded.JSON(b, &keys)
 	}
 	if err != nil {
 		panic(fmt.Sprintf("%T: %v", from, err))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -150,7 +151,7 @@ func readProof(name string) (p ledger.AccountProof, err error) {
 		return p, fmt.Errorf("read proof: %w", err)
 	}
 	var file client.Proof
-	if err := json.Unmarshal(b, &file); err != nil {
+	if err := bounded.JSON(b, &file); err != nil {
 		return p, fmt.Errorf("read proof %s: the file is damaged or is not a proof, so export it again with coffer proof (%s)", name, userfile.DescribeJSONError(b, err))
 	}
 	raw, err := hex.DecodeString(file.Proof)

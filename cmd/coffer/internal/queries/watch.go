@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -131,7 +132,7 @@ func frames(ctx context.Context, s *session.Session, nodes []*client.Client) fun
 
 func ledgerLines(data []byte, amount func(asset, units string) string) (lines []string, err error) {
 	var x client.LedgerFrame
-	if err := json.Unmarshal(data, &x); err != nil {
+	if err := bounded.JSON(data, &x); err != nil {
 		return nil, err
 	}
 	line := func(note string, parts ...string) { // A long note gets its own line.
@@ -184,7 +185,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			note = "" // The note is a supply index or a JSON record.
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord
-			if json.Unmarshal([]byte(e.Note), &r) == nil {
+			if bounded.JSON([]byte(e.Note), &r) == nil {
 				name, units, note = r.Action, view.Verdict(string(r.Code)), "request "+r.ID.String()
 			}
 		}
@@ -203,7 +204,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 // healthLines describe an account's warning level.
 func healthLines(data []byte) ([]string, error) {
 	var x client.HealthFrame
-	if err := json.Unmarshal(data, &x); err != nil {
+	if err := bounded.JSON(data, &x); err != nil {
 		return nil, err
 	}
 	state := "∞ (no debt)"
@@ -251,7 +252,7 @@ func (v levelsValue) Set(text string) (err error) {
 // localLines describes what one node has seen but the ledger has not recorded.
 func localLines(data []byte, amount func(asset, units string) string) (lines []string, err error) {
 	var x client.LocalFrame
-	if err := json.Unmarshal(data, &x); err != nil {
+	if err := bounded.JSON(data, &x); err != nil {
 		return nil, err
 	}
 	for _, d := range x.Sightings {

@@ -12,6 +12,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/psbt"
 	"github.com/btcsuite/btcd/txscript"
 
+	"github.com/coffer-network/coffer/internal/alloctest"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
 )
@@ -140,7 +141,14 @@ func FuzzFiles(f *testing.F) {
 	f.Add(answer(s, nil))
 	f.Add(must(s.Finish(escrow.Signatures{Borrower: must(Sign(s, borrower))})))
 	f.Add([]byte(testKit(address.Regtest, 3, 500).Text()))
+	const manyInputs = "\x02\x00\x00\x00\xfe\x00\x00\x0c\x00"
+	f.Add([]byte(manyInputs))
+	f.Add([]byte("psbt\xff\x01\x00\x09" + manyInputs))
 	f.Fuzz(func(t *testing.T, file []byte) {
+		alloctest.Within(t, 256*len(file), func() {
+			_, _ = ReadKit(file)
+			_, _ = ReadSigned(file)
+		})
 		if k, err := ReadKit(file); err == nil && must(ReadKit([]byte(k.Text()))).Text() != k.Text() {
 			t.Error("a kit changes when it is read again")
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -80,7 +81,7 @@ func ReadKit(file []byte) (Kit, error) {
 		return Kit{}, errors.New("the file holds more than one recovery kit: save each in a file of its own")
 	}
 	var d kitData
-	err = json.Unmarshal([]byte(data), &d) // Its errors may quote the file, which may be a key by mistake.
+	err = bounded.JSON([]byte(data), &d) // Its errors may quote the file, which may be a key by mistake.
 	switch {
 	case d.Version > kitVersion:
 		return Kit{}, fmt.Errorf("the recovery kit has version %d: use a newer release of Coffer, or the commands in the kit", d.Version)

@@ -14,6 +14,7 @@ import (
 	"github.com/btcsuite/btcd/btcutil/psbt"
 	"github.com/btcsuite/btcd/wire"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -47,8 +48,8 @@ func ReadSigned(file []byte) (*Signed, error) {
 		if body, found := bytes.CutPrefix(raw, []byte(psbtMagic)); found {
 			return readPSBT(bytes.NewReader(body))
 		}
-		tx, r := new(wire.MsgTx), bytes.NewReader(raw)
-		if tx.Deserialize(r) == nil && r.Len() == 0 && len(tx.TxIn) > 0 {
+		tx := new(wire.MsgTx)
+		if bounded.IsBitcoinTx(raw, true) && tx.Deserialize(bytes.NewReader(raw)) == nil && len(tx.TxIn) > 0 {
 			s := &Signed{tx: tx}
 			for _, in := range tx.TxIn {
 				s.inputs = append(s.inputs, signedInput{candidates: in.Witness})
@@ -88,6 +89,9 @@ func readPSBT(r *bytes.Reader) (*Signed, error) {
 	err := readMap(r, func(kind byte, value []byte) error {
 		if psbt.GlobalType(kind) != psbt.UnsignedTxType {
 			return nil
+		}
+		if !bounded.IsBitcoinTx(value, false) {
+			return errDamagedPSBT
 		}
 		s.tx = new(wire.MsgTx)
 		return s.tx.DeserializeNoWitness(bytes.NewReader(value))
@@ -139,8 +143,9 @@ func (in *signedInput) read(kind byte, value []byte) error {
 		_, err := wire.ReadVarInt(r, 0) // the number of items
 		for err == nil && r.Len() > 0 {
 			var item []byte
-			item, err = readItem(r)
-			in.candidates = append(in.candidates, item)
+			if item, err = readItem(r); len(item) >= len(escrow.Signature{}) {
+				in.candidates = append(in.candidates, item)
+			}
 		}
 		return err
 	}

@@ -1,0 +1,85 @@
+package bounded
+
+// The decoder of btcd allocates for the counts that it reads, so that nine bytes can take 85 MB. It
+// also panics on more than 4 MiB of scripts. The functions below must accept the bytes first.
+
+// maxBitcoinBytes is the size of the largest valid block (BIP 141).
+const maxBitcoinBytes = 4_000_000
+
+// IsBitcoinTx reports whether b is one transaction that contains everything it announces.
+// It may have witnesses only if witness is set.
+func IsBitcoinTx(b []byte, witness bool) bool {
+	s := bitcoinScanner{rest: b, failed: len(b) > maxBitcoinBytes}
+	s.tx(witness)
+	return !s.failed && len(s.rest) == 0
+}
+
+// IsBitcoinBlock is IsBitcoinTx for a block.
+func IsBitcoinBlock(b []byte) bool {
+	s := bitcoinScanner{rest: b, failed: len(b) > maxBitcoinBytes}
+	s.take(80) // the header
+	s.repeat(s.count(), func() { s.tx(true) })
+	return !s.failed && len(s.rest) == 0
+}
+
+// IsPSBT is IsBitcoinTx for a PSBT of version 0 and the transactions in it. It rejects outputs with a
+// redeem script, which Coffer never writes.
+func IsPSBT(b []byte) bool {
+	s := bitcoinScanner{rest: b}
+	s.take(5) // the magic bytes
+	for global := true; !s.failed && len(s.rest) > 0; {
+		if key := s.take(s.count()); len(key) == 0 {
+			global = false
+		} else if value := s.take(s.count()); key[0] == 0 && !IsBitcoinTx(value, !global) {
+			return false
+		}
+	}
+	return !s.failed
+}
+
+type bitcoinScanner struct {
+	rest   []byte
+	failed bool
+}
+
+func (s *bitcoinScanner) take(n uint64) (b []byte) {
+	if s.failed = s.failed || n > uint64(len(s.rest)); !s.failed {
+		b, s.rest = s.rest[:n], s.rest[n:]
+	}
+	return b
+}
+
+// count reads a CompactSize.
+func (s *bitcoinScanner) count() (n uint64) {
+	digits := s.take(1)
+	if !s.failed && digits[0] >= 0xfd {
+		digits = s.take(2 << (digits[0] - 0xfd))
+	}
+	for i, digit := range digits {
+		n |= uint64(digit) << (8 * i)
+	}
+	return n
+}
+
+func (s *bitcoinScanner) repeat(n uint64, read func()) {
+	for ; n > 0 && !s.failed; n-- {
+		read()
+	}
+}
+
+func (s *bitcoinScanner) script() { s.take(s.count()) }
+
+func (s *bitcoinScanner) tx(witness bool) {
+	s.take(4) // the version
+	inputs := s.count()
+	if witness = witness && inputs == 0; witness {
+		s.take(1) // the flag
+		inputs = s.count()
+	}
+	s.repeat(inputs, func() { s.take(36); s.script(); s.take(4) })
+	s.repeat(s.count(), func() { s.take(8); s.script() })
+	if witness {
+		s.repeat(inputs, func() { s.repeat(s.count(), s.script) })
+	}
+	s.take(4) // the lock time
+}

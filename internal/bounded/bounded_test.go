@@ -1,0 +1,103 @@
+package bounded
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/btcsuite/btcd/wire"
+
+	"github.com/coffer-network/coffer/internal/alloctest"
+)
+
+type (
+	row struct {
+		Name    string
+		Numbers [40]uint64
+	}
+	embedded struct{ Inner []row }
+	document struct {
+		embedded
+		Rows     []row `json:"list,omitempty"`
+		Pointers []*row
+		Named    map[string][]row
+		Numbers  []uint64
+		Any      any
+		Raw      json.RawMessage
+		Next     *document
+	}
+)
+
+// expand replaces the first star with a long list of an element.
+func expand(text, element string) []byte {
+	return []byte(strings.Replace(text, "*", "["+strings.Repeat(element+",", 1<<13)+element+"]", 1))
+}
+
+var documents = []struct {
+	text, element string
+	want          error
+}{
+	{`{"list":*}`, `{}`, ErrExpands},
+	{` { "x" : 1 , "LIST" : * } `, `0`, ErrExpands},
+	{`{"x":"]\"}\\","\u006cist":*}`, `null`, ErrExpands},
+	{`{"inner":*}`, `{}`, ErrExpands},
+	{`{"pointers":*}`, `{}`, ErrExpands},
+	{`{"named":{"a":*}}`, `{}`, ErrExpands},
+	{`{"next":{"next":{"list":*}}}`, `{}`, ErrExpands},
+	{`{"any":*}`, `{"":0}`, ErrExpands},
+	{`{"list":*}`, `{"name":"a short name"}`, nil},
+	{`{"pointers":*}`, `null`, nil},
+	{`{"numbers":*}`, `0`, nil},
+	{`{"raw":*}`, `{}`, nil},
+	{`{"unknown":*}`, `{}`, nil},
+	{`{"any":"*"}`, `{}`, nil},
+}
+
+func TestJSON(t *testing.T) {
+	for _, d := range documents {
+		if err := JSON(expand(d.text, d.element), new(document)); !errors.Is(err, d.want) {
+			t.Errorf("%s of %s: got %v, want %v", d.text, d.element, err, d.want)
+		}
+	}
+}
+
+func FuzzJSON(f *testing.F) {
+	for _, d := range documents {
+		f.Add(d.text, d.element)
+	}
+	f.Fuzz(func(t *testing.T, text, element string) {
+		b := expand(text, element[:min(len(element), 32)])
+		const growth = 7 // A slice that grows by quarters leaves garbage behind.
+		alloctest.Within(t, growth*(16*len(b)+1<<20), func() { _ = JSON(b, new(document)) })
+	})
+}
+
+// What passes takes little memory, and whatever btcd writes passes.
+func FuzzBitcoinTx(f *testing.F) {
+	encode := func(tx *wire.MsgTx) []byte {
+		var b bytes.Buffer
+		_ = tx.Serialize(&b) // A buffer does not fail.
+		return b.Bytes()
+	}
+	f.Add([]byte("\x02\x00\x00\x00\xfe\x00\x00\x0c\x00"))
+	f.Add(encode(&wire.MsgTx{TxIn: []*wire.TxIn{{}}, TxOut: []*wire.TxOut{{}}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		alloctest.Within(t, 32*len(b), func() {
+			if IsBitcoinTx(b, true) {
+				_ = new(wire.MsgTx).Deserialize(bytes.NewReader(b))
+			}
+			if IsBitcoinTx(b, false) {
+				_ = new(wire.MsgTx).DeserializeNoWitness(bytes.NewReader(b))
+			}
+		})
+		valid := encode(&wire.MsgTx{
+			TxIn:  []*wire.TxIn{{SignatureScript: b}, {Witness: bytes.Fields(b)}},
+			TxOut: []*wire.TxOut{{PkScript: make([]byte, 0xfd)}, {PkScript: make([]byte, 1<<16)}},
+		})
+		if !IsBitcoinTx(valid, true) || IsBitcoinTx(valid[:len(valid)-1], true) {
+			t.Error("a valid transaction is rejected, or an incomplete one is accepted")
+		}
+	})
+}
