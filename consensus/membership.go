@@ -173,6 +173,11 @@ func decodeConfiguration(b []byte) (conf raft.Configuration, err error) {
 			err = errMalformed
 		}
 	}()
+	// The stream's own limit has seen these bytes only as one string.
+	limit := frameLimit{maxBytes: func() uint64 { return uint64(len(b)) }}
+	if limit.scan(b) != nil {
+		return conf, errMalformed
+	}
 	return raft.DecodeConfiguration(b), nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -188,8 +189,12 @@ func (k *sink) receive(r io.Reader) error {
 	if head != s.Head {
 		return fmt.Errorf("%w: its headers end at a different head", errSnapshot)
 	}
+	q := question{position{s.Height, s.Head, s.Index, k.meta.Term}, k.meta.Conf}
+	if err := k.store.corroborateEarly(q, at.Epoch); err != nil {
+		return err
+	}
 	buf := bufio.NewWriterSize(k.file, 1<<20)
-	body, err := c.readBody(io.TeeReader(r, buf), s)
+	body, err := decodeBody(io.TeeReader(r, buf), s, c.decodeUntrusted)
 	if err != nil {
 		return err
 	}
@@ -210,7 +215,7 @@ func (k *sink) receive(r io.Reader) error {
 		if err := c.keepsVoters(k.meta.Conf, epochs); err != nil {
 			return err
 		}
-		if err := c.corroborate(question{position{s.Height, s.Head, s.Index, k.meta.Term}, k.meta.Conf}, epochs[len(epochs)-1]); err != nil {
+		if err := c.corroborate(q, epochs[len(epochs)-1]); err != nil {
 			return err
 		}
 	}
@@ -224,6 +229,29 @@ func (k *sink) receive(r io.Reader) error {
 	}
 	k.whole = true
 	return buf.Flush()
+}
+
+// corroborateEarly asks the members that this node knows about a snapshot before its body is decoded.
+// They may all have been replaced, which only the body can show. A node whose log has not grown for
+// insistFor therefore goes on without them. The members of the snapshot's own epoch are asked in any case.
+func (s *snapshots) corroborateEarly(q question, known ledger.Epoch) error {
+	if s.c.raft == nil {
+		return nil
+	}
+	err := s.c.corroborate(q, known)
+	if err == nil {
+		return nil
+	}
+	last := s.c.fence.lastIndex()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.uncorroborated.lastIndex != last {
+		s.uncorroborated = offer{last, time.Now()}
+	}
+	if time.Since(s.uncorroborated.since) < insistFor {
+		return err
+	}
+	return nil
 }
 
 // trustServers checks the configuration that comes with another member's snapshot

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -141,10 +142,21 @@ func readPrefix(r io.Reader, cluster ledger.Hash) (s streamHead, err error) {
 
 // readBody decodes the body aside and checks length, hash, height and head.
 func (c *Consensus) readBody(r io.Reader, s streamHead) (Body, error) {
+	return decodeBody(r, s, c.cfg.App.Decode)
+}
+
+// decodeUntrusted decodes another member's state within the memory limit. A node's own snapshots have no such limit.
+func (c *Consensus) decodeUntrusted(r io.Reader) (Body, error) {
+	limited := memlimit.NewReader(r)
+	defer limited.Release()
+	return c.cfg.App.Decode(limited)
+}
+
+func decodeBody(r io.Reader, s streamHead, decode func(io.Reader) (Body, error)) (Body, error) {
 	hash := sha256.New()
 	limited := &io.LimitedReader{R: r, N: int64(s.Length)}
 	tee := io.TeeReader(limited, hash)
-	body, err := c.cfg.App.Decode(tee)
+	body, err := decode(tee)
 	if err != nil {
 		return nil, fmt.Errorf("%w: decode body: %w", errSnapshot, err)
 	}
@@ -172,6 +184,8 @@ type snapshots struct {
 
 	mu   sync.Mutex
 	list []snapshotFile // newest first
+
+	uncorroborated offer // the first snapshot that corroborateEarly refused since the log last grew
 }
 
 type snapshotFile struct {

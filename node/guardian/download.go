@@ -3,15 +3,18 @@ package guardian
 import (
 	"bufio"
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/memlimit"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -40,26 +43,10 @@ func (g *Guardian) newest(ctx context.Context) (snapshot, error) {
 //
 // A trusted snapshot comes before a higher one, because a forger chooses the height.
 func (g *Guardian) download(ctx context.Context, wanted func(snapshot) bool) (best snapshot, why error) {
-	ctx, cancel := context.WithTimeout(ctx, booksWithin)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
-		snapshot
-		err error
-	}
-	answers := make(chan answer)
-	for _, server := range g.Nodes {
-		go func() {
-			var a answer
-			a.err = g.get(ctx, server, "/v1/books", maxBooks, func(r io.Reader) (err error) {
-				a.state, a.cert, err = ledger.ReadCertifiedBooks(r, g.Genesis)
-				return err
-			})
-			answers <- a
-		}()
-	}
 	answered, hurried := false, false
-	for range g.Nodes {
-		a := <-answers
+	for a := range g.snapshotAnswers(ctx) {
 		if a.err != nil {
 			why = errors.Join(why, a.err)
 			continue
@@ -82,6 +69,52 @@ func (g *Guardian) download(ctx context.Context, wanted func(snapshot) bool) (be
 	return best, why
 }
 
+type snapshotAnswer struct {
+	snapshot
+	server string
+	err    error
+}
+
+// snapshotAnswers asks all servers at once. The downloads share one memory limit, so a forged snapshot can make the
+// others fail. Those that ran out of memory are therefore repeated one at a time.
+func (g *Guardian) snapshotAnswers(ctx context.Context) iter.Seq[snapshotAnswer] {
+	return func(yield func(snapshotAnswer) bool) {
+		answers := make(chan snapshotAnswer, len(g.Nodes))
+		for _, server := range g.Nodes {
+			go func() { answers <- g.downloadFrom(ctx, server) }()
+		}
+		var again []string
+		for range g.Nodes {
+			if a := <-answers; errors.Is(a.err, memlimit.ErrExceeded) && len(g.Nodes) > 1 {
+				again = append(again, a.server)
+			} else if !yield(a) {
+				return
+			}
+		}
+		for _, server := range again {
+			if !yield(g.downloadFrom(ctx, server)) {
+				return
+			}
+		}
+	}
+}
+
+func (g *Guardian) downloadFrom(ctx context.Context, server string) snapshotAnswer {
+	ctx, cancel := context.WithTimeout(ctx, booksWithin)
+	defer cancel()
+	a := snapshotAnswer{server: server}
+	a.err = g.get(ctx, server, "/v1/books", maxBooks, func(r io.Reader) error {
+		limited := memlimit.NewReader(r)
+		defer limited.Release()
+		state, cert, err := ledger.ReadCertifiedBooks(limited, g.Genesis)
+		if err == nil { // A rejected state must not stay in memory.
+			a.snapshot = snapshot{state, cert}
+		}
+		return err
+	})
+	return a
+}
+
 // downloadGenesis returns the genesis that has the configured hash.
 func (g *Guardian) downloadGenesis(ctx context.Context) (genesis ledger.Genesis, why error) {
 	read := func(r io.Reader) error {
@@ -93,7 +126,7 @@ func (g *Guardian) downloadGenesis(ctx context.Context) (genesis ledger.Genesis,
 		}
 		genesis = ledger.Genesis{}
 		b, err := hex.DecodeString(file.Genesis)
-		if err != nil || ledger.Unmarshal(b, &genesis) != nil || genesis.Hash() != g.Genesis {
+		if err != nil || sha256.Sum256(b) != g.Genesis || ledger.Unmarshal(b, &genesis) != nil {
 			return fmt.Errorf("the server's genesis does not have the hash %s", g.Genesis)
 		}
 		return nil
@@ -122,6 +155,7 @@ func (g *Guardian) get(ctx context.Context, server, path string, limit int64, re
 	if err != nil {
 		return secret.Hide(err)
 	}
+	r.Header.Set("Accept-Encoding", "identity") // Otherwise Go expands gzip, by up to a thousand times.
 	resp, err := g.http.Do(r)
 	if err != nil {
 		return secret.Hide(err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/internal/bounded"
+	"github.com/coffer-network/coffer/internal/userfile"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -198,13 +200,13 @@ func (g *Guardian) Theft() (*Theft, error) {
 }
 
 func readEvidence(file string) (*Theft, []byte, error) {
-	b, err := os.ReadFile(file)
+	b, err := userfile.Read(file, maxBooks+userfile.MaxData)
 	if err != nil {
 		return nil, nil, err
 	}
 	line, books, ok := bytes.Cut(b, []byte("\n"))
 	var t Theft
-	if err := json.Unmarshal(line, &t); err != nil || !ok || t.Found.IsZero() {
+	if err := bounded.JSON(line, &t); err != nil || !ok || t.Found.IsZero() {
 		return nil, nil, fmt.Errorf("%s is not evidence of a theft: expected a theft.evidence file from coffer guardian watch", file)
 	}
 	return &t, books, nil
@@ -212,7 +214,7 @@ func readEvidence(file string) (*Theft, []byte, error) {
 
 // CheckContradiction verifies a file with conflicting approvals, and returns the names of the members who signed both.
 func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
-	b, err := os.ReadFile(file)
+	b, err := userfile.Read(file, userfile.MaxData)
 	if err != nil {
 		return nil, err
 	}

@@ -3,16 +3,17 @@ package guardian
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/btcsuite/btcd/btcutil/psbt"
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
 
+	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -50,7 +51,11 @@ func (o *Order) commitsTo(tx *wire.MsgTx) bool {
 
 // packet decodes the order's transaction and the signatures collected so far.
 func (o *Order) packet() (*psbt.Packet, error) {
-	packet, err := psbt.NewFromRawBytes(strings.NewReader(o.PSBT), true)
+	raw, err := base64.StdEncoding.DecodeString(o.PSBT)
+	if err != nil || !bounded.IsPSBT(raw) {
+		return nil, errors.New("the order's transaction cannot be read: it is not a complete PSBT in base64")
+	}
+	packet, err := psbt.NewFromRawBytes(bytes.NewReader(raw), false)
 	if err != nil {
 		return nil, fmt.Errorf("the order's transaction cannot be read: %w", err)
 	}

@@ -83,6 +83,7 @@ func Fetch(ctx context.Context, client *http.Client, server string, from uint64)
 	if err != nil {
 		return Page{}, secret.Hide(err)
 	}
+	req.Header.Set("Accept-Encoding", "identity") // A page is already compressed.
 	// A hostile server must not direct the reader to other hosts, such as its own chain nodes.
 	direct := *client
 	direct.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
