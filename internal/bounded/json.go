@@ -82,7 +82,7 @@ func (s *jsonScanner) scalar() []byte {
 
 func (s *jsonScanner) value(l *layout, depth int) {
 	if depth > maxDepth {
-		s.budget = -1
+		s.rest = nil // The decoder reports this as a syntax error before it allocates anything.
 	}
 	if !s.more() {
 		return
