@@ -25,7 +25,7 @@ func TestShortElementsTakeLittleMemory(t *testing.T) {
 	}
 	defer client.Close()
 	alloctest.Within(t, 8*len(list), func() { _ = client.BatchCallContext(t.Context(), []rpc.BatchElem{{Method: "eth_chainId"}}) })
-	alloctest.Within(t, 8*len(list), func() { _ = json.Unmarshal([]byte(list), &nonEmpty{new([]header)}) })
+	alloctest.Within(t, 8*len(list), func() { _ = json.Unmarshal([]byte(list), &nonEmpty{new([]struct{ Bloom types.Bloom })}) })
 }
 
 func TestABlockWithANullTransactionIsRejected(t *testing.T) {
