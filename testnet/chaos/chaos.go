@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,7 @@ const (
 	startSoon      = 4500 * time.Millisecond // since the last fault; a node that is not up by then is killed while it starts
 	sickRepeats    = 3                       // further faults for one node before the run waits for it; a long log takes longer to replay than faults are apart
 	startTries     = 2                       // how often that may happen in a row
-	misbehaveLimit = 40 * time.Second        // for a hostile member to get its chance: four rounds of payouts, each signed by three of four
+	misbehaveLimit = 40 * time.Second        // for a hostile member that has caught up to get its chance: four rounds of payouts, each signed by three of four
 	headEvery      = 250 * time.Millisecond
 	headsAtRest    = 6 * time.Second
 	fdSlack        = 64 // open files of a node may grow by so many
@@ -64,6 +65,9 @@ type chaosRun struct {
 	load  *chaosLoad
 	begun time.Time
 
+	// aborted returns an error once the run is interrupted or out of time. Calls then fail through no fault of the cluster.
+	aborted func() error
+
 	mu       sync.Mutex
 	heads    *heads
 	breaches []string
@@ -72,6 +76,7 @@ type chaosRun struct {
 	faults     []chaosreport.FaultDone
 	misbehaved map[string]bool        // hostile kinds that the member really carried out
 	sick       int                    // node of the last fault; -1: none yet
+	repeats    int                    // further faults that have hit it since
 	expected   map[*testnet.Proc]bool // processes that a full disk may end
 
 	troubled   bool   // the nodes' clocks and disks follow a file
@@ -90,10 +95,15 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	if err != nil {
 		return r, err
 	}
-	run := &chaosRun{Trial: c, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
+	run := &chaosRun{Trial: c, aborted: ctx.Err, misbehaved: map[string]bool{}, heads: newHeads(), sick: -1, expected: map[*testnet.Proc]bool{}}
 	run.place = newChaosPlace(dir, chaosNodes, skipped)
 	clean := sync.OnceValue(func() []string {
 		if run.net != nil {
+			if ctx.Err() != nil { // A graceful stop of a busy node takes up to 15 seconds.
+				for _, np := range run.net.Nodes {
+					np.Proc().Kill()
+				}
+			}
 			run.net.Stop()
 		}
 		return append(processesNaming(dir), run.place.remove()...)
@@ -121,10 +131,11 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 	for kind, why := range skipped {
 		run.say("skipped: %s (%s)", kind, why)
 	}
-	if err := run.try(ctx, &r, permitted(kinds, skipped)); err != nil {
-		return r, fmt.Errorf("chaos (logs in %s): %w", dir, err)
-	}
+	err = run.try(ctx, &r, permitted(kinds, skipped))
 	left := clean()
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return r, fmt.Errorf("chaos has no verdict (logs in %s): %w", dir, err)
+	}
 	r.Leaks += len(left)
 	for _, l := range left {
 		run.breach("not cleaned up: %s", l)
@@ -142,6 +153,9 @@ func (c Trial) Run(ctx context.Context) (r Report, err error) {
 func (r *chaosRun) say(format string, a ...any) { fmt.Fprintf(r.Say, format+"\n", a...) }
 
 func (r *chaosRun) breach(format string, a ...any) {
+	if r.aborted() != nil {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	text := fmt.Sprintf(format, a...)
@@ -167,9 +181,19 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	if err != nil {
 		return err
 	}
-	sizes := r.sizes()
-
+	limits := r.limits(kinds)
+	r.say("Applying faults for %s, or up to %s if a kind is still missing. The verdict follows within %s from now, usually after about %s.",
+		r.Duration, limits.faults, limits.verdict, limits.usual)
 	r.begun = time.Now()
+	return r.inTime(ctx, limits.verdict, func(ctx context.Context, abort func()) error {
+		return r.loadAndJudge(ctx, abort, rep, kinds, ps, funded)
+	})
+}
+
+// loadAndJudge applies the load and the faults, lets the cluster settle, and fills the report.
+func (r *chaosRun) loadAndJudge(ctx context.Context, abort func(), rep *Report, kinds []string, ps []*payer, funded []string) error {
+	sizes, limits := r.sizes(), r.limits(kinds)
+	defer time.AfterFunc(r.Duration, func() { r.load.overtime.Store(true) }).Stop()
 	loading, endLoad := context.WithCancel(ctx)
 	defer endLoad()
 	answering, endAnswers := context.WithCancel(ctx) // what was posted is pursued beyond the load's end
@@ -205,8 +229,11 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	watch.Go(func() { host.Every(watching, headEvery, func() { r.sampleHeads(watching) }) })
 	work.Go(func() { host.Every(loading, 10*time.Second, r.progress) })
 
-	err = r.inject(ctx, planFaults(r.Seed, r.Duration, kinds, chaosNodes))
-	if err != nil {
+	defer watch.Wait()
+	defer work.Wait()
+	defer abort() // first, so that the clients do not take an early return for a breach
+
+	if err := r.inject(ctx, planFaults(r.Seed, r.Duration, kinds, chaosNodes), r.begun.Add(limits.faults), r.aim, r.hit); err != nil {
 		return err
 	}
 	sleepUntil(ctx, r.begun.Add(r.Duration))
@@ -219,14 +246,18 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	}
 	took := time.Since(r.begun)
 	r.say("%6.1fs the load has ended; waiting for the cluster to settle", took.Seconds())
+	settling, endSettling := context.WithDeadline(ctx, r.begun.Add(limits.settled))
+	defer endSettling()
 	if slices.Contains(kinds, faultReshare) {
-		r.settleCommittee(ctx)
+		r.settleCommittee(settling)
 	}
-	r.rest(ctx)
+	r.rest(settling)
+	r.sampleHeadsAtRest(ctx)
+	r.deaths()
 	endWatch()
 	watch.Wait()
-	r.judgeRequests(ctx, rep, took)
 	r.judgeFaults(rep, kinds)
+	r.judgeRequests(ctx, rep, took)
 	if err := r.judgeChains(ctx, rep, funded); err != nil {
 		return err
 	}
@@ -290,46 +321,32 @@ func (r *chaosRun) progress() {
 	r.say("%6.1fs %d requests posted, %d acknowledged, %d faults", time.Since(r.begun).Seconds(), len(reqs), acked, len(r.faults))
 }
 
-// inject carries out the plan. At most F nodes are faulty at once: while the last one is not back, it is the one hit, and
-// what only another node can have changes places with a later fault then.
-func (r *chaosRun) inject(ctx context.Context, plan []fault) (err error) {
-	done, repeats := map[string]bool{}, 0
-	for k := range plan {
-		if done[plan[k].Kind] && time.Since(r.begun) > r.Duration {
-			continue // late, and this kind had its turn
-		}
-		if !sleepUntil(ctx, r.begun.Add(plan[k].At)) {
-			return ctx.Err()
-		}
-		i := r.target(ctx, plan[k])
-		if repeats++; r.sick >= 0 && repeats > sickRepeats {
-			if i, err = r.afterSick(ctx, plan[k]); err != nil {
-				return err
+// aim returns the node that f hits. At most F nodes are faulty at once, so while the last one is not back, f either
+// hits it again or waits for it.
+func (r *chaosRun) aim(ctx context.Context, f fault) (i int, err error) {
+	i = r.target(ctx, f)
+	if r.repeats++; r.sick >= 0 && r.repeats > sickRepeats {
+		i, err = r.afterSick(ctx, f)
+		r.repeats = 0
+	} else if r.sick >= 0 && r.sick != i {
+		last := r.faults[len(r.faults)-1].Begun
+		soon, cancel := context.WithDeadline(within(ctx, backSoon), last.Add(startSoon))
+		// An error is that it is not back in time, which the next lines ask again.
+		_ = testnet.Poll(soon, func() (bool, error) { return r.back(soon, r.sick), nil })
+		cancel()
+		if i = r.target(ctx, f); r.sick != i && !r.back(ctx, r.sick) {
+			if i = r.sick; f.needsOwnTarget() {
+				i, err = r.afterSick(ctx, f)
 			}
-			repeats = 0
-		} else if r.sick >= 0 && r.sick != i {
-			last := r.faults[len(r.faults)-1].Begun
-			soon, cancel := context.WithDeadline(within(ctx, backSoon), last.Add(startSoon))
-			// An error is that it is not back in time, which the next lines ask again.
-			_ = testnet.Poll(soon, func() (bool, error) { return r.back(soon, r.sick), nil })
-			cancel()
-			if i = r.target(ctx, plan[k]); r.sick != i && !r.back(ctx, r.sick) {
-				if postpone(plan[k:]) {
-					i = r.sick
-				} else if i, err = r.afterSick(ctx, plan[k]); err != nil {
-					return err
-				}
-			}
-		}
-		if i != r.sick {
-			repeats = 0
-		}
-		r.sick, done[plan[k].Kind] = i, true
-		if err := r.hit(ctx, plan[k], i); err != nil {
-			return err
 		}
 	}
-	return nil
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return 0, err
+	}
+	if i != r.sick {
+		r.sick, r.repeats = i, 0
+	}
+	return i, nil
 }
 
 // afterSick waits until the node hit last is back, however slow the machine, and says whom f hits then.
@@ -433,7 +450,8 @@ func (r *chaosRun) lag(ctx context.Context, i int) uint64 {
 	return other.LogIndex - min(own.LogIndex, other.LogIndex)
 }
 
-func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
+// hit applies f to node i and ends it again. A hostile member may wait for its chance until the deadline.
+func (r *chaosRun) hit(ctx context.Context, f fault, i int, deadline time.Time) error {
 	np := r.net.Nodes[i]
 	d := r.beginFault(f.Kind, np.Name, r.leader(ctx) == i)
 	r.say("%s", d)
@@ -445,7 +463,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 		}
 		for tries := 0; ; tries++ {
 			soon, cancel := ctx, context.CancelFunc(func() {})
-			if tries < startTries {
+			if tries < startTries && !r.load.overtime.Load() {
 				soon, cancel = context.WithDeadline(ctx, d.Begun.Add(startSoon))
 			}
 			e := r.net.StartNode(soon, i, as...)
@@ -513,7 +531,7 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 		}
 		if err = start(as...); err == nil {
 			if hostile(f.Kind) {
-				r.awaitMisbehaviour(ctx, f, marker)
+				r.awaitMisbehaviour(within(ctx, time.Until(deadline)), f, marker, func() bool { return r.back(ctx, i) })
 			} else {
 				// Where its start took long it lies for a second only: its end is the next fault.
 				until, next := time.Now().Add(f.For), d.Begun.Add(startSoon)
@@ -542,13 +560,17 @@ func (r *chaosRun) hit(ctx context.Context, f fault, i int) error {
 }
 
 // awaitMisbehaviour waits until the hostile member has created its marker file, and then lets it
-// go on for the time of the fault.
-func (r *chaosRun) awaitMisbehaviour(ctx context.Context, f fault, marker string) {
-	if err := testnet.Poll(within(ctx, misbehaveLimit), func() (bool, error) {
+// go on for the time of the fault. The member cannot sign while it replays its log, so that time does not count.
+func (r *chaosRun) awaitMisbehaviour(ctx context.Context, f fault, marker string, caughtUp func() bool) {
+	acted := func() bool {
 		_, err := os.Stat(marker)
-		return err == nil, nil
-	}); err != nil {
-		r.say("%6.1fs %s: the member had no chance to do it within %s", time.Since(r.begun).Seconds(), f.Kind, misbehaveLimit)
+		return err == nil
+	}
+	host.Until(ctx, headEvery, func() bool { return acted() || caughtUp() })
+	if !host.Until(within(ctx, misbehaveLimit), host.PollEvery, acted) {
+		if ctx.Err() == nil {
+			r.say("%6.1fs %s: the member had no chance to do it within %s", time.Since(r.begun).Seconds(), f.Kind, misbehaveLimit)
+		}
 		return
 	}
 	r.misbehaved[f.Kind] = true
@@ -641,8 +663,6 @@ func (r *chaosRun) rest(ctx context.Context) {
 	if r.misbehaved[traitor.FalseCommit] {
 		r.awaitRewind(ctx)
 	}
-	r.sampleHeadsAtRest(ctx)
-	r.deaths()
 }
 
 // states counts the acknowledged payouts by the state that the first node which answers gives them.
@@ -692,6 +712,9 @@ func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Dur
 	for _, np := range r.net.Nodes {
 		next := map[string]uint64{}
 		for _, p := range reqs {
+			if ctx.Err() != nil {
+				return
+			}
 			if !p.acked() {
 				continue
 			}
@@ -709,13 +732,18 @@ func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Dur
 			} else {
 				d.Unremembered++
 			}
-			if why := lost(p, at); why != "" {
+			if why := lost(p, at); why != "" && ctx.Err() == nil {
 				rep.AcknowledgedLost++
 				r.breach("request %s of account %s is lost on %s: %s", p.ID, p.Account, np.Name, why)
 			}
 		}
 	}
-	result := linearizable(reqs, r.load.reads)
+	result, checked := porcupine.Unknown, make(chan porcupine.CheckResult, 1)
+	go func() { checked <- linearizable(reqs, r.load.reads) }() // It cannot be canceled, and ends within checkFor.
+	select {
+	case result = <-checked:
+	case <-ctx.Done():
+	}
 	d.History, rep.Linearizable = string(result), result == porcupine.Ok
 	if !rep.Linearizable {
 		r.breach("history of %d requests and %d reads: linearizable %s", len(reqs), len(r.load.reads), result)

@@ -274,24 +274,6 @@ func TestPercentile(t *testing.T) {
 	}
 }
 
-func TestPostpone(t *testing.T) {
-	kill, full, stop := fault{Kind: faultKill, Leader: true}, fault{Kind: faultDiskFull}, fault{Kind: faultStop}
-	for _, c := range []struct {
-		plan, want []fault
-		can        bool
-	}{
-		{[]fault{stop, kill}, []fault{stop, kill}, true},
-		{[]fault{kill, full, stop}, []fault{stop, full, kill}, true},
-		{[]fault{full, kill}, []fault{full, kill}, false},
-		{[]fault{kill}, []fault{kill}, false},
-	} {
-		got := slices.Clone(c.plan)
-		if can := postpone(got); can != c.can || !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%v: %v %v, not %v %v", c.plan, can, got, c.can, c.want)
-		}
-	}
-}
-
 // A payment on Solana is what an outside account gains from a transaction of the vault, apart from the marker. Two
 // payments to one recipient are a breach.
 func TestSolanaMoved(t *testing.T) {

@@ -120,18 +120,8 @@ func planFaults(seed uint64, d time.Duration, kinds []string, nodes int) []fault
 	return plan
 }
 
-// postpone ensures that the first fault of plan can be applied to the node that was affected last. If it is meant for
-// the leader, the Byzantine member or the node with its own disk, it is swapped with the next fault that is not.
-// postpone returns false if there is no such fault.
-func postpone(plan []fault) bool {
-	meant := func(f fault) bool { return f.Leader || f.Kind == faultDiskFull || hostile(f.Kind) }
-	j := slices.IndexFunc(plan, func(f fault) bool { return !meant(f) })
-	if j > 0 {
-		a, b := &plan[0], &plan[j]
-		a.Kind, a.Leader, a.For, b.Kind, b.Leader, b.For = b.Kind, b.Leader, b.For, a.Kind, a.Leader, a.For
-	}
-	return j >= 0
-}
+// needsOwnTarget reports whether the fault is meant for the leader, the Byzantine member or the node with its own disk.
+func (f fault) needsOwnTarget() bool { return f.Leader || f.Kind == faultDiskFull || hostile(f.Kind) }
 
 // shortest returns how long a run must last for every kind to occur once.
 func shortest(kinds []string) time.Duration {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -44,6 +45,10 @@ type chaosLoad struct {
 	cluster string
 	rules   *address.Grammar
 	clients []*client.Client // one of each node; shared, so none of them waits for a write it saw elsewhere
+
+	// overtime is set when the faults outlast the run's duration. An account then requests a payout only when its
+	// earlier ones are signed, because a growing backlog would slow the remaining faults further.
+	overtime atomic.Bool
 
 	mu    sync.Mutex
 	reqs  []posted
@@ -163,7 +168,18 @@ func (l *chaosLoad) toggle(ctx, grace context.Context, p *payer) {
 
 // pay asks for payouts to addresses that nobody else has.
 func (l *chaosLoad) pay(ctx, grace context.Context, p *payer, action, pool string, units int64, d time.Duration) {
-	host.Every(ctx, d, func() { l.payout(grace, p, action, pool, units) })
+	host.Every(ctx, d, func() {
+		if !l.overtime.Load() || !l.awaitsSignature(p.id()) {
+			l.payout(grace, p, action, pool, units)
+		}
+	})
+}
+
+// awaitsSignature reports whether the account has an unsigned payout.
+func (l *chaosLoad) awaitsSignature(account string) bool {
+	return slices.ContainsFunc(l.requests(), func(r posted) bool {
+		return r.Account == account && r.Outflow != 0 && l.signedAt(r.Outflow).IsZero()
+	})
 }
 
 // payout asks for one.

@@ -37,6 +37,10 @@ resharing of the keys during other faults. They do not change the machine's own 
 --fault selects the kinds of faults. The leader is always killed between them, to show that
 elections and restarts still work.
 
+Once the network is ready, the command announces the time by which it will have a verdict. Faults
+continue after --duration only until every kind has occurred, and --untimed allows more time for
+that. An interrupted run has no verdict.
+
 After the run, the command checks the chains and the state of every node:
 
   * No acknowledged request was lost.
