@@ -28,8 +28,8 @@ type timeLimits struct {
 
 // limits returns the time limits of a run with the given kinds of faults.
 func (c Trial) limits(kinds []string) (l timeLimits) {
-	// A fault with two restarts and their replays takes about three of the plan's turns on two cores.
-	l.faults = max(c.Duration, 3*shortest(kinds)) + misbehaveLimit
+	// A fault with two restarts and their replays takes about five of the plan's turns on two slow cores.
+	l.faults = max(c.Duration, 5*shortest(kinds)) + misbehaveLimit
 	if c.Untimed {
 		l.faults += 5 * time.Minute
 	}
