@@ -98,9 +98,13 @@ func (c *Chain) classify(ctx context.Context, tx *types.Transaction, refusal err
 		}
 		pending = uint64(next)
 	}
+	text := strings.ToLower(refusal.Error())
+	if strings.Contains(text, "replacement transaction underpriced") {
+		return chains.ErrTooCheap, nil // The pending nonce does not count a rival that waits behind an unused nonce.
+	}
 	if c.rollup != nil {
 		// The sequencer has the pool, if there is one, and the chain node only passes its answer on.
-		switch text := strings.ToLower(refusal.Error()); {
+		switch {
 		case strings.Contains(text, "nonce too low"):
 			return chains.ErrAnchorSpent, nil
 		case strings.Contains(text, "underpriced"), strings.Contains(text, "intrinsic gas too low"): // Arbitrum's data fee has risen.

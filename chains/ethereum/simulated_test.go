@@ -340,6 +340,7 @@ func TestSimulated(t *testing.T) {
 	t.Run("LateStart", func(t *testing.T) { chaintest.RunLateStart(t, w) })
 	t.Run("Fault34_Outcomes", w.testOutcomes)
 	t.Run("Fault31_SecondSignature", w.testSecondSignature)
+	t.Run("Replaced", w.testReplaced)
 	t.Run("Arrivals", w.testArrivals)
 	t.Run("NativeDeposits", w.testNativeDeposits)
 	t.Run("BelowFinality", w.testBelowFinality)
@@ -440,6 +441,27 @@ func (w *world) testSecondSignature(t *testing.T) {
 	if err != nil || len(o.Spends) != 1 || o.Spends[0].Foreign || o.Spends[0].TxID != second.TxID {
 		t.Errorf("saw %+v, %v", o.Spends, err)
 	}
+}
+
+// go-ethereum accepts a bump of exactly 10%, and then rejects the replaced transaction as underpriced. That is no
+// reason for an alert, even behind an unused nonce, where the pending nonce does not reveal the replacement.
+func (w *world) testReplaced(t *testing.T) {
+	b, c := w.Batch(t), w.chain(t)
+	for _, nonce := range []uint64{1, 0} {
+		send := func(percent uint64) error {
+			tx := *b.Anchor.Attempts[0].Ethereum
+			tx.Sequence, tx.FeeCap, tx.Tip = nonce, tx.FeeCap*percent/100, tx.Tip*percent/100
+			_, raw := chaintest.Signed(t, c, ledger.Attempt{Ethereum: &tx}, b.Key)
+			return c.Broadcast(t.Context(), raw.Bytes)
+		}
+		if err := errors.Join(send(100), send(110)); err != nil {
+			t.Fatal(err)
+		}
+		if err := send(100); !errors.Is(err, chains.ErrTooCheap) {
+			t.Errorf("nonce %d: %v", nonce, err)
+		}
+	}
+	w.Mine(t, 1)
 }
 
 // A token nobody listed is shown as ignored and is no inflow; nothing at all is

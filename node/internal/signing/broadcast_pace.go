@@ -1,6 +1,8 @@
 package signing
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -45,6 +47,17 @@ func (s sending) after(now time.Time, result sendResult, rollup bool) sending {
 		next.pause = min(max(3*s.pause, rebroadcast), longestPauseIfRejected)
 	}
 	return next
+}
+
+// sendOrder returns the attempts of a batch in the order in which they are broadcast. An EVM mempool keeps only the
+// highest bid for a nonce, so the highest fee cap comes first there. After a reprice, that is not the newest attempt.
+func sendOrder(b ledger.Batch) []ledger.Attempt {
+	if b.Newest().Ethereum == nil {
+		return b.Attempts
+	}
+	return slices.SortedFunc(slices.Values(b.Attempts), func(x, y ledger.Attempt) int {
+		return cmp.Or(cmp.Compare(y.FeeRate(), x.FeeRate()), cmp.Compare(y.Body, x.Body))
+	})
 }
 
 // nonceGaps holds, by sender, the lowest nonce for which a rollup has accepted no transaction. A rollup may have no

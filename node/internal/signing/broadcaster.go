@@ -43,7 +43,7 @@ func NewBroadcaster(m worker.Member, sigs *Signatures) *Broadcaster {
 	}
 }
 
-// Run broadcasts every transaction for which this node holds all signatures, until ctx ends. All transactions of a
+// Run broadcasts the transactions for which this node holds all signatures, until ctx ends. All transactions of a
 // batch may be sent, because they consume the same anchor. Each chain has its own goroutine, so that a slow chain
 // node delays no other chain. Run calls advanced as worker.Supervise requires.
 func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
@@ -86,11 +86,12 @@ func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func(
 			}
 			tx, filled := b.Newest().Ethereum, false
 			held := rollup && gaps.precedes(tx)
-			for _, a := range b.Attempts {
+			for _, a := range sendOrder(b) {
 				k := inputKey{batch: b.ID, body: a.Body}
 				live[k] = true
 				advanced()
-				if ctx.Err() == nil && !held && sent[k].due(time.Now()) {
+				outbid := tx != nil && filled // The mempool would reject it as an underpriced replacement.
+				if ctx.Err() == nil && !held && !outbid && sent[k].due(time.Now()) {
 					if result := w.send(ctx, b, a); result != unsent {
 						sent[k] = sent[k].after(time.Now(), result, rollup)
 					}

@@ -2,6 +2,7 @@ package signing
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,5 +99,78 @@ func TestSilentChainNodeDelaysNoOtherChainsBroadcasts(t *testing.T) {
 	})
 	if ethereum.sent != 2 {
 		t.Errorf("the Ethereum transaction was sent %d times, want 2", ethereum.sent)
+	}
+}
+
+// recordingRelay is a chain that records the body numbers of the transactions that it receives.
+type recordingRelay struct {
+	chains.Chain
+	bodies   map[string]uint64 // by raw transaction
+	answers  [2]error          // by body
+	received []uint64
+}
+
+func (r *recordingRelay) Broadcast(_ context.Context, raw []byte) error {
+	body := r.bodies[string(raw)]
+	r.received = append(r.received, body)
+	return r.answers[body]
+}
+
+func TestAnOutbidTransactionIsBroadcastOnlyAsAFallback(t *testing.T) {
+	for name, tc := range map[string]struct {
+		rate    uint64 // the base fee in gwei after the first attempt, which was planned at 2
+		signed  int
+		answers [2]error
+		want    []uint64
+	}{
+		"accepted bump":   {rate: 4, signed: 2, want: []uint64{1, 1}},
+		"unsigned bump":   {rate: 4, signed: 1, want: []uint64{0, 0}},
+		"refused bump":    {rate: 4, signed: 2, answers: [2]error{1: chains.ErrRefused}, want: []uint64{1, 0, 1, 0}},
+		"cheaper reprice": {rate: 1, signed: 2, want: []uint64{0, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := plantest.Running(t)
+			setBaseFee := func(gwei uint64) {
+				c.Tick(61_000) // The agreed rate can double or halve once a minute.
+				c.All(ledger.KindFee, []ledger.FeeReport{{Chain: ledger.Ethereum, Rate: gwei * plantest.Gwei, Tip: plantest.Gwei}})
+			}
+			c.FundFloats()
+			setBaseFee(2)
+			c.All(ledger.KindInflow, c.Inflow(c.Open(plantest.WalletOf(t, 1)), "usdt.eth", "100000000000", "block-1"))
+			c.Mine()
+			c.Tick(1000)
+			first := c.Payment()
+			setBaseFee(tc.rate)
+			c.All(ledger.KindFeeAbsurd, ledger.FeeAbsurd{Batch: first.ID})
+			c.Tick(1000)
+
+			m := workertest.New(c, 0)
+			sigs := NewSignatures(m, workertest.Keystore(c, 0), nil)
+			chain := &recordingRelay{Chain: m.Chains[ledger.Ethereum], bodies: map[string]uint64{}, answers: tc.answers}
+			m.Chains[ledger.Ethereum] = chain
+			w, second := NewBroadcaster(m, sigs), c.Batch(first.ID)
+			if second.Bodies() != 2 {
+				t.Fatal("the transaction was not replaced")
+			}
+			for _, b := range []ledger.Batch{first, second}[:tc.signed] {
+				if err := sigs.add(made(c, b, 0, 0)); err != nil {
+					t.Fatal(err)
+				}
+				raw, err := w.assemble(chain, b.ID, b.Newest())
+				if err != nil {
+					t.Fatal(err)
+				}
+				chain.bodies[string(raw.Bytes)] = b.Newest().Body
+			}
+			sigs.count(second.ID, second.Newest()) // The keystore is read outside the bubble.
+			synctest.Test(t, func(t *testing.T) {
+				ctx, stop := context.WithTimeout(t.Context(), rebroadcast+time.Second)
+				defer stop()
+				w.Run(ctx, func() {})
+			})
+			if !slices.Equal(chain.received, tc.want) {
+				t.Errorf("the chain node received the transactions %v, want %v", chain.received, tc.want)
+			}
+		})
 	}
 }
