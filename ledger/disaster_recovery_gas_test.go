@@ -202,6 +202,18 @@ func TestEmptyTransferFollowsARisingGasPrice(t *testing.T) {
 	}
 }
 
+// A transaction of the lost history may wait in the mempools with the same nonce and a higher tip.
+func TestEmptyTransferIsBumpedAtAConstantGasPrice(t *testing.T) {
+	w := newEVMWorld(t)
+	hot := w.vault(address.RoleHot)
+	w.beginRecovery()
+	w.Tick(payouts.BumpMillis)
+	w.RefreshFees()
+	if b := w.Payments()[w.batchFrom(hot)]; b.Bodies() != 2 {
+		t.Errorf("the transfer has %d transactions, want 2", b.Bodies())
+	}
+}
+
 // The transfer is planned during a spike. The operators send what the manual asks for after it.
 func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
 	w, hot, _ := emptiedVault(t)

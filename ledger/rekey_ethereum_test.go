@@ -338,13 +338,23 @@ func evmTheftBeforeRotation(t *testing.T, base *evmWorld) {
 	}
 }
 
+// bumpToLimit keeps the market's tip above that of an unsigned payout for an hour, and then lets it fall back.
+func (w *evmWorld) bumpToLimit(payout uint64) {
+	for range 20 {
+		w.All(KindFee, []FeeReport{{Chain: Ethereum, Rate: Gwei, Tip: w.BatchOf(payout).Newest().Ethereum.Tip + 1}})
+		w.Tick(payouts.BumpMillis)
+		w.Refresh()
+	}
+	for range 3 { // The agreed tip can only halve in a minute.
+		w.Tick(60_000)
+		w.RefreshFees()
+	}
+}
+
 func evmPayoutAtFeeLimit(t *testing.T, w *evmWorld) {
 	payout := w.withdraw(evmToken, thousandUSDT)
 	w.Tick(1000)
-	for range 20 { // Nothing is signed meanwhile.
-		w.Tick(payouts.BumpMillis)
-		w.RefreshFees()
-	}
+	w.bumpToLimit(payout)
 	if w.BatchOf(payout).Stuck == 0 {
 		t.Fatal("the payout is below its fee limit")
 	}
@@ -361,10 +371,7 @@ func evmPayoutAtMaxRate(t *testing.T, base *evmWorld) {
 		w.All(KindFee, fees)
 		payout := w.withdraw(evmToken, thousandUSDT)
 		w.Tick(1000)
-		for range 20 {
-			w.Tick(payouts.BumpMillis)
-			w.RefreshFees()
-		}
+		w.bumpToLimit(payout)
 		chain, _ := w.State.Chain(Ethereum)
 		if feeCap := w.BatchOf(payout).Newest().Ethereum.FeeCap; feeCap*110 <= chain.MaxRate*100 {
 			t.Fatalf("a cancel can outbid the fee cap of %d wei", feeCap)

@@ -509,6 +509,9 @@ func (w *wholeWorld) leaveUnmined(b Batch) {
 	if b.Chain == Bitcoin {
 		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, payouts.MaxDescendantSats)})
 	}
+	if IsEVM(b.Chain) && w.s.Has(core.AdequateFees) {
+		w.feeScale[b.Chain], w.losses = w.feeScale[b.Chain]+1, true
+	}
 	w.heights[Bitcoin] += payouts.FirstBumpBlocks
 	w.pass(w.s.Params.AttemptMillis + 1)
 }

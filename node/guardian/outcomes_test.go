@@ -177,7 +177,7 @@ func (c *servedCluster) deductionAfterWithholding(g *Guardian, account ledger.Ac
 	return got.deductions[account]
 }
 
-// The first transaction of a batch is mined, but its spend has no quorum, so the ledger bumps its fee after three minutes.
+// The first transaction of a batch is mined, but its spend has no quorum, so the ledger bumps it when fees rise.
 func TestABumpedBatchStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
 	for _, minutes := range []int{0, 4} {
 		t.Run(fmt.Sprint(minutes), func(t *testing.T) {
@@ -194,11 +194,15 @@ func TestABumpedBatchStaysDeductedAfterAcceptingAnOlderRoot(t *testing.T) {
 			}
 			c.round()
 			c.chains[ledger.Ethereum].Mine(100)
+			c.chains[ledger.Ethereum].SetFees(c.Batch(batch).Newest().Ethereum.FeeCap/2, 1)
 			for range 1 + minutes {
 				c.minute()
 			}
 			older := c.advances(withoutPrices(g)).Root
 			b, _ := g.books.Batches.Get(batch)
+			if bumped := b.Bodies() > 1; bumped != (minutes > 0) {
+				t.Fatalf("the batch has %d transactions", b.Bodies())
+			}
 			c.distort = nil
 			c.minute()
 			c.advances(g)

@@ -90,6 +90,12 @@ const (
 	Escrows Feature = 4
 )
 
+// The features of protocol version 5.
+const (
+	// AdequateFees keeps an EVM transaction from being bumped while its fee is adequate.
+	AdequateFees Feature = 5
+)
+
 // Since returns the first protocol version that has the feature.
 func (f Feature) Since() uint64 { return uint64(f) }
 

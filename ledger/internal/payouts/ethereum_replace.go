@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// BumpMillis is the ledger time without a spend after which an Ethereum fee is bumped.
+	// BumpMillis is the ledger time without a spend after which an Ethereum fee may be bumped.
 	// MaxFeeMultiple limits the fee cap relative to the first attempt (see feeCeiling).
 	BumpMillis     = 180_000
 	MaxFeeMultiple = 5
@@ -30,6 +30,36 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 		x.Replace(b, batches.AttemptCancel)
 	}
 }
+
+// feeAdequate reports whether a batch is an EVM transaction that a bump would not help to get mined. Such a
+// bump would only end its signing sessions. It returns false before protocol version 5.
+func (s *State) feeAdequate(b batches.Batch) bool {
+	tx := b.Newest().Ethereum
+	switch {
+	case tx == nil || !s.Has(core.AdequateFees):
+		return false
+	case tx.Sequence < s.Host.SequenceEnd(tx.From):
+		return false // A disaster recovery may have to outbid a lost transaction, whose fee is unknown.
+	case s.has(b, tx.From).Less(plus(tx.Reserved(), tx.Value)):
+		return false // Trying a bump is what sends the missing gas.
+	}
+	rate := s.Rates.At(b.Chain)
+	today := s.termsAt(b.Chain, rate.Tip+2*rate.Rate)
+	// Mempools can hold the newest transaction or, after a reprice, an earlier one that it cannot replace.
+	for _, a := range b.Attempts {
+		pending := a.Ethereum
+		if replacesFee(tx.FeeCap, pending.FeeCap) && replacesFee(tx.Tip, pending.Tip) {
+			continue
+		}
+		if pending.FeeCap < today.feeCap || pending.Tip < rate.Tip || pending.Extra < today.extra || pending.DataGas < today.dataGas {
+			return false
+		}
+	}
+	return true
+}
+
+// replacesFee reports whether a tip or fee cap is high enough for a mempool to accept it in place of an old one.
+func replacesFee(fee, old uint64) bool { return fee > old && fee*100 >= old*110 }
 
 func (ethereumPlanner) replace(x *Execution, b batches.Batch, next *batches.Attempt) (short fixed.Int, code core.Code) {
 	next.Ethereum, short, code = x.State.replaceEthereum(b, next.Kind)
@@ -65,7 +95,7 @@ func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next
 		// earlier attempts is still useful.
 		feeCap = most
 		tip = min(tip, feeCap)
-		outbids := feeCap*100 >= capMax*110 && tip*100 >= tipMax*110 && feeCap > capMax && tip > tipMax
+		outbids := replacesFee(feeCap, capMax) && replacesFee(tip, tipMax)
 		// During a halt nobody signs the payment, so its first cancel may be all that can use the nonce.
 		if !outbids && (!evacuates || b.Newest().Cancels()) {
 			return nil, short, core.FeeTooHigh

@@ -326,7 +326,7 @@ func TestFault37_FinalityStalls(t *testing.T) {
 	c.All(KindSpent, c.SpentFact(mined))
 	bumps := 0
 	for range 12 {
-		c.FeeRate(Ethereum, Gwei, Gwei)
+		c.FeeRate(Ethereum, Gwei, c.BatchOf(second).Newest().Ethereum.Tip+1)
 		c.Refresh()
 		c.Tick(c.State.Params.AttemptMillis)
 		bumps = len(At(&c.State.Batches, open.ID).Attempts) - 1

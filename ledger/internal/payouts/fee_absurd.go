@@ -19,6 +19,9 @@ func (s *State) absurd(b batches.Batch) bool {
 	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) {
 		return false
 	}
+	if a.Cancels() && s.feeAdequate(b) {
+		return false // Repricing a cancel can only raise its fee.
+	}
 	rate, ok := s.FreshRate(b.Chain)
 	if !ok {
 		return false

@@ -44,7 +44,8 @@ func (x *Execution) Again(b batches.Batch, over bool) {
 }
 
 // retryOrReplace plans the next attempt on a chain whose transactions stay valid until they are replaced.
-// due indicates that a bump is due. It reports whether the batch waits at its gates.
+// due indicates that the bump interval has passed, after which the gates are checked even if no bump is
+// needed. It reports whether the batch waits at its gates.
 func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool) {
 	reprice := x.State.absurd(b)
 	if !over && !due && !reprice && (b.Cancel == "" || b.Newest().Cancels()) {
@@ -63,7 +64,7 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 	}
 	switch {
 	case reprice && x.Replace(b, batches.AttemptReprice):
-	case due && x.Replace(b, batches.AttemptBump):
+	case due && !x.State.feeAdequate(b) && x.Replace(b, batches.AttemptBump):
 	case over:
 		x.committee().Retry(x.State.Batches.At(b.ID))
 	}

@@ -327,7 +327,10 @@ func TestFault31_FirstMinesAfterBumps(t *testing.T) {
 	for i := range 40 {
 		was, a := c.Newest(b)
 		for At(&c.State.Batches, b.ID).Stuck == 0 && len(At(&c.State.Batches, b.ID).Attempts) == len(was.Attempts) {
-			c.FeeRate(Ethereum, Gwei, Gwei)
+			if c.State.Millis > was.Planned+2*payouts.BumpMillis {
+				t.Fatalf("bump %d is not planned", i)
+			}
+			c.FeeRate(Ethereum, Gwei, a.Ethereum.Tip+1)
 			c.Prices("5000000000000", "250000000000", "100000000")
 			c.Tick(5_000)
 		}
