@@ -115,9 +115,7 @@ func nodeConfig(dir string, peer, api, operator int, btc BitcoinRPC, ethURL, pri
 		// A call with X-Forwarded-For has the limits of that address, as coffer bench limits needs.
 		Proxies:  []string{host.LoopbackIP},
 		FeeEvery: node.Duration(feeEvery),
-		// All nodes share the cores of one machine and compute signatures on
-		// them: what is slow is not dead.
-		AliveAfter: node.Duration(3 * time.Second), JoinWait: node.Duration(3 * time.Second), Silence: node.Duration(10 * time.Second),
+		// All nodes share the cores of one machine, where a needless election costs more than a slower failover.
 		RaftMillis: 1500,
 		// Nodes, chains and whoever tries them share one disk, which may be small, and on
 		// a small file system of its own in chaos: it is to be filled to the end, and what

@@ -363,7 +363,6 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 		c := nodeConfig(n.nodeDir(i), s.Peers[i], s.APIs[i], s.Operators[i], n.Bitcoin.RPC(), n.Ethereum.URL(), n.Prices.URL())
 		c.Listen = peerAddr(n.Place.host(i), s.Peers[i])
 		c.APIs = s.API
-		c.Silence *= node.Duration(slowdown(g.Epoch.N()))
 		if n.ICP != nil {
 			c.Chains = append(c.Chains, node.ChainConfig{Name: ledger.ICP, URL: n.ICP.URL})
 		}

@@ -47,9 +47,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 			"http://127.0.0.1:8332", strings.Replace(btc.rpc.URL, "//", "//u:p@", 1),
 			"http://127.0.0.1:8545", eth.url,
 			"venues = ['bitfinex', 'bitstamp', 'coinbase', 'crypto.com', 'gemini', 'kraken']", "venues = []",
-			"# prices = ['https://prices.example.org/{asset}']", fmt.Sprintf("prices = ['%[1]s/venue/alpha/{asset}', '%[1]s/venue/beta/{asset}', '%[1]s/venue/gamma/{asset}']", prices.URL()),
-			// Four members share the cores of one machine.
-			"# join_wait = '700ms'", "join_wait = '3s'", "# silence = '3s'", "silence = '10s'", "# alive_after = '750ms'", "alive_after = '3s'")
+			"# prices = ['https://prices.example.org/{asset}']", fmt.Sprintf("prices = ['%[1]s/venue/alpha/{asset}', '%[1]s/venue/beta/{asset}', '%[1]s/venue/gamma/{asset}']", prices.URL()))
 	}
 
 	var guardians []string
