@@ -42,7 +42,7 @@ func run() int {
 	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON && code != cli.ExitUsage && !errors.As(err, &shown) {
 		printJSONError(cmd, err)
 	}
-	fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(plain.Replace(err.Error())))
+	fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(plain(cmd, err)))
 	if code == cli.ExitUsage {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Try '%s --help'.\n", cmd.CommandPath())
 	}
@@ -60,10 +60,21 @@ func commandFirst(a []string) []string {
 	return a
 }
 
-// plain says what ended a command in words for its user.
-var plain = strings.NewReplacer("context canceled", "interrupted", "context deadline exceeded", "timed out (use --timeout to wait longer)",
-	"connect: connection refused", "connect: connection refused. Check that the node is running and that --api or $COFFER_API is correct",
-	"http: server gave HTTP response to HTTPS client", "the server uses plain HTTP, so its URL must start with http://")
+// plain says what ended a command in words for its user. It recommends only flags that the command has.
+func plain(cmd *cobra.Command, err error) string {
+	advice := func(flag, text string) string {
+		if cmd.Flags().Lookup(flag) == nil {
+			return ""
+		}
+		return text
+	}
+	return strings.NewReplacer(
+		"context canceled", "interrupted",
+		"context deadline exceeded", "timed out"+advice("timeout", " (use --timeout to wait longer)"),
+		"connect: connection refused", "connect: connection refused. Check that the node is running"+advice("api", " and that --api or $COFFER_API is correct"),
+		"http: server gave HTTP response to HTTPS client", "the server uses plain HTTP, so its URL must start with http://",
+	).Replace(err.Error())
+}
 
 // printJSONError is the last line of standard output of a failed command.
 func printJSONError(cmd *cobra.Command, err error) {

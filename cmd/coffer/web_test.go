@@ -80,7 +80,7 @@ func TestWebPinsTheClusterAtTheFirstUse(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "new", "pin.json")
 	for want, others := range map[string]string{"does not belong to the pinned cluster": two.URL, "Check that the node is running": gone.URL} {
 		_, err := webRun(t, "--api", one.URL, "--api", others, "--pin", file)
-		if err == nil || !strings.Contains(plain.Replace(err.Error()), want) || !strings.Contains(err.Error(), "all specified nodes must respond and agree") {
+		if err == nil || !strings.Contains(plain(newRootCmd(), err), want) || !strings.Contains(err.Error(), "all specified nodes must respond and agree") {
 			t.Errorf("first use with %s: %v, want %s", others, err, want)
 		}
 		if _, err := os.Stat(file); err == nil {
