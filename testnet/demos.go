@@ -24,38 +24,46 @@ type (
 
 // Demo makes loans across the network's chains, checks every step on the chain nodes, and prints it to say.
 func (n *Network) Demo(ctx context.Context, say io.Writer) (Result, error) {
-	return demo.Lending(ctx, n.forDemo(), say)
+	return runDemo(ctx, n, demo.Lending, say)
 }
 
 // DemoTheft has three of four operators steal the pools, and guardians pay the depositors from the external bonds.
 func (n *Network) DemoTheft(ctx context.Context, say io.Writer) (Insured, error) {
-	return demo.Theft(ctx, n.forDemo(), say)
+	return runDemo(ctx, n, demo.Theft, say)
 }
 
 // DemoRekey rotates leaked keys under a running loan.
 func (n *Network) DemoRekey(ctx context.Context, say io.Writer) (Rekeyed, error) {
-	return demo.Rekey(ctx, n.forDemo(), say)
+	return runDemo(ctx, n, demo.Rekey, say)
 }
 
 // DemoNetworks borrows on a rollup, credits a deposit that was sent over the other network, and returns a stray token.
 func (n *Network) DemoNetworks(ctx context.Context, say io.Writer) (Reconciled, error) {
-	return demo.Networks(ctx, n.forDemo(), say)
+	return runDemo(ctx, n, demo.Networks, say)
 }
 
 // DemoEscrow shows four endings of an escrow loan. It needs Options.Escrow, and leaves no node running.
 func (n *Network) DemoEscrow(ctx context.Context, say io.Writer) (Escrowed, error) {
-	return demo.Escrow(ctx, n.forDemo(), say)
+	return runDemo(ctx, n, demo.Escrow, say)
 }
 
 // MakeGuardians creates the guardians' keys that DemoTheft needs in Options.Guardians.
 func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
+
+func runDemo[R any](ctx context.Context, n *Network, run func(context.Context, *demo.Network, io.Writer) (R, error), say io.Writer) (result R, _ error) {
+	err := n.whileProgressing(ctx, func(ctx context.Context) (err error) {
+		result, err = run(ctx, n.forDemo(), say)
+		return err
+	})
+	return result, err
+}
 
 func (n *Network) forDemo() *demo.Network {
 	d := &demo.Network{
 		Dir: n.Dir, PassphraseFile: filepath.Join(n.Dir, passphraseFile), M: n.M, Built: n.Built, Genesis: n.Genesis,
 		Nodes: n.Nodes, Venues: venueURLs(n.Prices.URL()), Bitcoin: n.Bitcoin, Ethereum: n.Ethereum,
 		ChainURLs: n.chainURLs(), Fund: n.Fund, StartNode: n.StartNode,
-		WaitReady: func(ctx context.Context) error { return n.until(ctx, takesRequests) }, SetPrice: n.SetPrice,
+		WaitReady: func(ctx context.Context) error { return n.until(ctx, "the nodes to accept requests", takesRequests) }, SetPrice: n.SetPrice,
 		Price: func(asset string) string { price, _ := n.Prices.Get(asset); return price },
 	}
 	for _, g := range n.EscrowGuardians {

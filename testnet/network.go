@@ -195,7 +195,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err := n.startNodes(ctx, s); err != nil {
 		return nil, err
 	}
-	if err := n.becomeReady(ctx); err != nil {
+	if err := n.whileProgressing(ctx, n.becomeReady); err != nil {
 		return nil, err
 	}
 	if err := n.startEscrowGuardians(ctx); err != nil {
@@ -417,7 +417,7 @@ func (n *Network) StartNode(ctx context.Context, i int, as ...string) error {
 // and floats.
 func (n *Network) becomeReady(ctx context.Context) error {
 	task := n.Progress.Begin("Generating primes for the key shares", Size{Expected: 20 * time.Second})
-	err := n.until(ctx, func(st *client.Status) bool {
+	err := n.until(ctx, "the primes", func(st *client.Status) bool {
 		return st.Epoch > 0 || !strings.Contains(strings.Join(st.NotReady, " "), "pre-parameters")
 	})
 	task.End(err)
@@ -425,7 +425,7 @@ func (n *Network) becomeReady(ctx context.Context) error {
 		return err
 	}
 	task = n.Progress.Begin("Generating the threshold keys", Size{Expected: 45 * time.Second})
-	err = n.until(ctx, func(st *client.Status) bool { return st.Epoch > 0 })
+	err = n.until(ctx, "the threshold keys", func(st *client.Status) bool { return st.Epoch > 0 })
 	task.End(err)
 	if err != nil {
 		return err
@@ -434,10 +434,10 @@ func (n *Network) becomeReady(ctx context.Context) error {
 	err = n.fundFloats(ctx)
 	if err == nil {
 		// Ledger time first: after days of rest a request would be over by the time it is ordered.
-		err = n.until(ctx, func(st *client.Status) bool { return takesRequests(st) && len(st.Prices) >= 3 })
+		err = n.until(ctx, "ledger time and prices", func(st *client.Status) bool { return takesRequests(st) && len(st.Prices) >= 3 })
 	}
 	if err == nil {
-		err = n.await(ctx, func() bool { return n.floatsBooked(ctx) })
+		err = n.await(ctx, "fee floats and fee rates", func() bool { return n.floatsBooked(ctx) })
 	}
 	task.End(err)
 	return err
@@ -453,18 +453,28 @@ func takesRequests(st *client.Status) bool {
 // statusEvery is how often the network looks at its nodes and processes.
 const statusEvery = 200 * time.Millisecond
 
+// whileProgressing runs work until it ends or stops making progress.
+func (n *Network) whileProgressing(ctx context.Context, work func(context.Context) error) error {
+	return host.WhileProgressing(ctx, host.StallLimit*time.Duration(slowdown(len(n.Nodes))), work)
+}
+
 // until waits for every node's status; a node that dies ends the wait.
-func (n *Network) until(ctx context.Context, done func(*client.Status) bool) error {
-	return n.await(ctx, func() bool {
-		return !slices.ContainsFunc(n.Nodes, func(np *NodeProc) bool {
+func (n *Network) until(ctx context.Context, what string, done func(*client.Status) bool) error {
+	return n.await(ctx, what, func() bool {
+		all := true
+		for _, np := range n.Nodes {
 			st, err := np.Client.Status(ctx)
-			return err != nil || !done(st)
-		})
+			if err == nil {
+				host.ReachedStatus(ctx, st)
+			}
+			all = all && err == nil && done(st)
+		}
+		return all
 	})
 }
 
 // await waits until ready returns true. It fails if a child dies or ctx ends first.
-func (n *Network) await(ctx context.Context, ready func() bool) (err error) {
+func (n *Network) await(ctx context.Context, what string, ready func() bool) (err error) {
 	ended := func() bool {
 		if ready() {
 			return true
@@ -473,7 +483,7 @@ func (n *Network) await(ctx context.Context, ready func() bool) (err error) {
 		return err != nil
 	}
 	if !host.Until(ctx, statusEvery, ended) {
-		return context.Cause(ctx)
+		return fmt.Errorf("wait for %s: %w; logs: %s", what, context.Cause(ctx), filepath.Join(n.Dir, "logs"))
 	}
 	return err
 }

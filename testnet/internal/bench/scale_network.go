@@ -270,7 +270,11 @@ func (n *scaleNet) await(ctx context.Context, done func() bool) (died error) {
 func (n *scaleNet) awaitStatus(ctx context.Context, member *host.NodeProc, done func(*client.Status) bool) error {
 	return n.await(ctx, func() bool {
 		st, err := member.Client.Status(ctx)
-		return err == nil && done(st)
+		if err != nil {
+			return false
+		}
+		host.ReachedStatus(ctx, st)
+		return done(st)
 	})
 }
 

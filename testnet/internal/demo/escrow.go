@@ -34,8 +34,8 @@ const (
 	// At fallenPrice, a loan of riskyLoan against 1 BTC exceeds the threshold of 70%, and one of safeLoan does not.
 	firstPrice, fallenPrice = 50_000, 38_000
 	riskyLoan, safeLoan     = 28_000 * usdt, 10_000 * usdt
-	// mineAtOnce is the most blocks that the testnet mines in one call.
-	mineAtOnce = 1_000
+	// mineAtOnce keeps each call to the Bitcoin node far below its timeout, also on a busy machine.
+	mineAtOnce = 100
 	// exitMargin is how many blocks before the exit height an exit is tried, while the testnet keeps mining.
 	exitMargin = 20
 
@@ -56,8 +56,6 @@ type endings struct {
 // Escrow opens four escrow loans. One is repaid, one is liquidated, and two survive the theft of all key shares and
 // the end of the cluster.
 func Escrow(ctx context.Context, n *Network, say io.Writer) (Escrowed, error) {
-	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
-	defer cancel()
 	r := Escrowed{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}}
 	d := &endings{
 		demo: &demo{Network: n, say: say, result: &r.Result}, out: &r,
@@ -372,6 +370,7 @@ func (d *endings) mineTo(ctx context.Context, height uint64) error {
 	now, err := d.Network.Bitcoin.RPC().Height(ctx)
 	for err == nil && uint64(now) < height {
 		now, err = d.Network.Bitcoin.Mine(ctx, int(min(height-uint64(now), mineAtOnce)))
+		host.Reached(ctx, "blocks left", int64(height)-now)
 	}
 	return err
 }

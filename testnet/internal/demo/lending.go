@@ -44,11 +44,10 @@ type Step struct {
 }
 
 const (
-	demoTimeout = 10 * time.Minute
-	usdtPool    = "usdt.eth"
-	btcPool     = "btc"
-	oneBTC      = 100_000_000
-	usdt        = 1_000_000
+	usdtPool = "usdt.eth"
+	btcPool  = "btc"
+	oneBTC   = 100_000_000
+	usdt     = 1_000_000
 )
 
 // demoStep does and checks what one line tells.
@@ -90,8 +89,6 @@ type person struct {
 // Lending runs the worked example of spec lending §17, and loans on the other chains. It checks every step on the chain
 // nodes. Members are asked only who signed, and their answer is compared with the signature on the chain.
 func Lending(ctx context.Context, n *Network, say io.Writer) (Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
-	defer cancel()
 	r := Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}
 	d := &demo{Network: n, say: say, result: &r}
 	err := d.run(ctx)
@@ -202,18 +199,19 @@ func (d *demo) openLoan(ctx context.Context, units int64) (*client.OutflowDetail
 
 // pickFollower: requests go to a node that does not lead, so that forwarding is part of what is shown.
 func (d *demo) pickFollower(ctx context.Context) error {
-	for _, np := range d.Nodes {
-		st, err := np.Client.Status(ctx)
-		if err != nil {
-			return err
+	found := host.Until(ctx, host.PollEvery, func() bool {
+		for _, np := range d.Nodes {
+			if st, err := np.Client.Status(ctx); err == nil && st.Role != "leader" && st.Leader != "" {
+				d.leader, d.follower = st.Leader, np.Client
+				return true
+			}
 		}
-		d.leader = st.Leader
-		if st.Role != "leader" && st.Leader != "" {
-			d.follower = np.Client
-			return nil
-		}
+		return false
+	})
+	if !found {
+		return fmt.Errorf("wait for the election of a leader: %w", ctx.Err())
 	}
-	return errors.New("no follower found")
+	return nil
 }
 
 func (d *demo) freshWallet(ctx context.Context) (*client.Wallet, error) {
@@ -292,6 +290,7 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 			if i.Asset == asset && i.Purpose == purpose && sentAs(i) == amount {
 				count++
 				found = i
+				host.Reached(ctx, "deposit", i.ID, i.State)
 			}
 		}
 		if count > 1 {
@@ -299,7 +298,10 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 		}
 		return count == 1 && (found.Status == "active" || found.Status == "completed"), nil
 	})
-	if err == nil && found.Sweep != 0 {
+	if err != nil {
+		return found, fmt.Errorf("wait until the deposit of %s (%s) is credited: %w", asset, cmp.Or(found.State, "not seen yet"), err)
+	}
+	if found.Sweep != 0 {
 		err = d.timeSweep(ctx, found)
 	}
 	return found, err
@@ -468,7 +470,7 @@ func (d *demo) payout(ctx context.Context, p *person, action string, to common.A
 		return o.State != "QUEUED", nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("wait until payout %d is planned: %w", req.Outflow, err)
 	}
 	if o.Fee != quote.Fee {
 		return nil, fmt.Errorf("the fee is %s, but %s was shown before signing", o.Fee, quote.Fee)
@@ -494,9 +496,17 @@ func (d *demo) paid(ctx context.Context, id uint64) (*client.OutflowDetail, erro
 	return o, nil
 }
 
+// settled waits until a payout is paid, refunded or on hold.
+func (d *demo) settled(ctx context.Context, id uint64) (*client.OutflowDetail, error) {
+	return d.follower.WaitOutflow(ctx, id, host.PollEvery, func(o *client.OutflowDetail) bool {
+		host.Reached(ctx, "payout", id, o.State, o.Paid)
+		return client.Settled(o)
+	})
+}
+
 // final waits until a payout is with its payee for good, and notes how long that took on the chain.
 func (d *demo) final(ctx context.Context, chain string, id uint64, accepted time.Time) (*client.OutflowDetail, error) {
-	o, err := d.follower.WaitOutflow(ctx, id, host.PollEvery, client.Settled)
+	o, err := d.settled(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -680,7 +690,7 @@ func (d *demo) withdraw(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	o, err := d.follower.WaitOutflow(ctx, req.Outflow, host.PollEvery, client.Settled)
+	o, err := d.settled(ctx, req.Outflow)
 	if err != nil {
 		return err
 	}

@@ -32,8 +32,6 @@ type Holding struct {
 const (
 	oneETH     = 1_000_000_000_000_000_000
 	strayUnits = 5 * oneETH
-	// booksTimeout leaves room for several reconciliations after the last transaction.
-	booksTimeout = 3 * time.Minute
 )
 
 // networksDemo is one run of the networks demo. The embedded demo treats the rollup as its Ethereum.
@@ -48,8 +46,6 @@ type networksDemo struct {
 // Networks borrows USDC on a rollup against Bitcoin, credits a deposit that was sent over the other network, returns a
 // stray token, and compares the ledger with both chains.
 func Networks(ctx context.Context, n *Network, say io.Writer) (Reconciled, error) {
-	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
-	defer cancel()
 	r := Reconciled{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}}
 	if n.Rollup == nil {
 		return r, errors.New("this network has no rollup: run the demo with a new --dir")
@@ -191,8 +187,6 @@ func (d *networksDemo) returnStray(ctx context.Context, s *Step) error {
 
 // compareBooks asks for reconciliations until one has seen the last transaction, and matches the chains.
 func (d *networksDemo) compareBooks(ctx context.Context, s *Step) error {
-	ctx, cancel := context.WithTimeout(ctx, booksTimeout)
-	defer cancel()
 	var differ error
 	matched := host.Until(ctx, 2*time.Second, func() bool {
 		books, err := d.readBooks(ctx)

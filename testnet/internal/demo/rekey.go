@@ -30,8 +30,7 @@ type Rekeyed struct {
 }
 
 const (
-	rekeyTimeout = 15 * time.Minute
-	lateUSDT     = 500 * usdt
+	lateUSDT = 500 * usdt
 	// maxFeeShare bounds what the rotation may cost, as a share of the pools.
 	maxFeeShare = 0.0005
 )
@@ -53,8 +52,6 @@ type rotation struct {
 
 // Rekey rotates leaked keys under a running loan.
 func Rekey(ctx context.Context, n *Network, say io.Writer) (Rekeyed, error) {
-	ctx, cancel := context.WithTimeout(ctx, rekeyTimeout)
-	defer cancel()
 	r := Rekeyed{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}, FeesUSD: map[string]float64{}}
 	d := &rotation{demo: &demo{Network: n, say: say, result: &r.Result}, out: &r, fees: map[string]float64{}}
 	fmt.Fprintln(say)
@@ -205,6 +202,7 @@ func (d *rotation) rotated(ctx context.Context, enough func(*client.Rotation) bo
 		case st.Halted != "":
 			return false, errors.New(st.Halted)
 		}
+		host.ReachedStatus(ctx, st)
 		return st.Rotation != nil && enough(st.Rotation), nil
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/internal/host"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -59,6 +60,7 @@ func (p *schedule) add(step demoStep, after ...milestone) milestone {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
 		s.Seconds, s.ok = time.Since(start).Seconds(), true
+		host.Reached(p.ctx, "step", s.Name)
 		close(passed)
 		return nil
 	})

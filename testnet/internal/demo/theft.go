@@ -85,8 +85,6 @@ type theft struct {
 
 // Theft has three of four operators steal the pools. Guardians then pay the depositors from all operators' bonds.
 func Theft(ctx context.Context, n *Network, say io.Writer) (Insured, error) {
-	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
-	defer cancel()
 	r := Insured{Result: Result{Steps: []Step{}, FinalSeconds: map[string]float64{}, ReadySeconds: time.Since(n.Built).Seconds()}, Bore: []Bore{}}
 	d := &theft{demo: &demo{Network: n, say: say, result: &r.Result}, out: &r}
 	err := d.run(ctx)

@@ -23,13 +23,9 @@ type NodeProc struct {
 // NodeName returns the name of node i and of its directory.
 func NodeName(i int) string { return "node-" + strconv.Itoa(i+1) }
 
-// nodeReadyTimeout lets several nodes on two cores load a snapshot with 100,000 accounts.
-const nodeReadyTimeout = 5 * time.Minute
-
-// StartNode starts a process for the node and waits until its API answers. It sets Name, Ready and
-// ReadyTimeout of cfg.
+// StartNode starts a process for the node and waits until its API answers. It sets Name and Ready of cfg.
 func StartNode(ctx context.Context, np *NodeProc, cfg ProcConfig) error {
-	cfg.Name, cfg.ReadyTimeout = np.Name, nodeReadyTimeout
+	cfg.Name = np.Name
 	cfg.Ready = func(ctx context.Context) error {
 		_, err := np.Client.Status(ctx)
 		return err
@@ -77,6 +73,7 @@ func Until(ctx context.Context, interval time.Duration, done func() bool) bool {
 		case <-tick.C:
 		}
 	}
+	progressed(ctx)
 	return true
 }
 

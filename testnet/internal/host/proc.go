@@ -20,8 +20,6 @@ import (
 const (
 	// readyPoll is how often a starting child is asked whether it is ready.
 	readyPoll = 50 * time.Millisecond
-	// defaultReadyTimeout: the slowest child, btcd resuming a long chain on a loaded machine, needs a few seconds.
-	defaultReadyTimeout = 60 * time.Second
 	// defaultGrace: btcd flushes its caches and Badger its tables within a few seconds of SIGTERM.
 	defaultGrace = 15 * time.Second
 	// logTailBytes and logTailLines bound what the one error line carries of a dead child's log.
@@ -37,7 +35,7 @@ type ProcConfig struct {
 	Env          []string // added to PATH, HOME and TMPDIR, which is all a child inherits
 	Dir          string   // the child's working directory and HOME; the log is Dir/logs/Name.log
 	Ready        func(context.Context) error
-	ReadyTimeout time.Duration // 0: a minute
+	ReadyTimeout time.Duration // 0: 15 minutes, as for any step that shows no progress
 	Grace        time.Duration // between SIGTERM and SIGKILL in Stop; 0: 15 s
 }
 
@@ -137,7 +135,7 @@ func (p *Proc) waitReady(ctx context.Context) error {
 	if p.cfg.Ready == nil {
 		return nil
 	}
-	timeout := cmp.Or(p.cfg.ReadyTimeout, defaultReadyTimeout)
+	timeout := cmp.Or(p.cfg.ReadyTimeout, StallLimit)
 	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tick := time.NewTicker(readyPoll)
@@ -150,6 +148,7 @@ func (p *Proc) waitReady(ctx context.Context) error {
 		default:
 		}
 		if err == nil {
+			progressed(ctx)
 			return nil
 		}
 		select {
