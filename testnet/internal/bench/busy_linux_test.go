@@ -1,0 +1,115 @@
+package bench_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"testing"
+
+	"github.com/coffer-network/coffer/testnet"
+	"github.com/coffer-network/coffer/testnet/internal/bench"
+	"golang.org/x/sys/unix"
+)
+
+var keep = flag.String("keep", "", "absolute path of a directory in which BenchmarkBusyMachine keeps its networks, their logs and the idle figures")
+
+const busyCores, busyLoops = 2, 8
+
+// BenchmarkBusyMachine runs the lending demo, a key refresh and a burst of Ethereum payouts on two cores, first idle
+// and then beside busy loops. It fails if a phase fails, and only reports the ratios. If the busy half runs alone, it
+// uses the idle figures that an earlier run left in the directory of -keep.
+func BenchmarkBusyMachine(b *testing.B) {
+	dir, program := cmp.Or(*keep, b.TempDir()), filepath.Join(b.TempDir(), "coffer")
+	check(b, os.MkdirAll(dir, 0o700))
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program, "../../../cmd/coffer").CombinedOutput(); err != nil {
+		b.Fatalf("%v: %s", err, out)
+	}
+	pin(b, busyCores)
+	idleFile := filepath.Join(dir, "idle.json")
+	b.Run("idle", func(b *testing.B) {
+		figures, err := json.Marshal(runPhases(b, program, dir, nil))
+		check(b, err)
+		check(b, os.WriteFile(idleFile, figures, 0o600))
+	})
+	b.Run("busy", func(b *testing.B) {
+		var idle bench.Phases
+		if figures, err := os.ReadFile(idleFile); !errors.Is(err, fs.ErrNotExist) {
+			check(b, errors.Join(err, json.Unmarshal(figures, &idle)))
+		}
+		for range busyLoops { // Like the nodes, the loops stay in the session and control group of this process.
+			loop, err := testnet.StartProc(b.Context(), testnet.ProcConfig{Name: "loop", Path: "/bin/sh", Args: []string{"-c", "while :; do :; done"}, Dir: b.TempDir()})
+			check(b, err)
+			b.Cleanup(loop.Kill)
+		}
+		runPhases(b, program, dir, idle)
+	})
+}
+
+// runPhases measures a new network below parent. Only an external test package can start one, because package testnet
+// imports package bench.
+func runPhases(b *testing.B, program, parent string, idle bench.Phases) bench.Phases {
+	dir, err := os.MkdirTemp(parent, filepath.Base(b.Name())+"-")
+	check(b, err)
+	fmt.Println("The logs are in", filepath.Join(dir, "logs"))
+	n, err := testnet.Start(b.Context(), testnet.Options{
+		Dir: dir, N: 4, M: 3, F: 1, Self: program, Progress: testnet.NewProgress(os.Stdout), Log: slog.Default(),
+	})
+	check(b, err)
+	defer n.Stop()
+	control, err := testnet.DialControl(dir)
+	check(b, err)
+	network := &bench.ScaleNetwork{
+		Network: bench.Network{Genesis: n.Genesis, Nodes: n.Nodes, Procs: []*testnet.Proc{n.Bitcoin.Proc, n.Ethereum.Proc}},
+		Bitcoin: n.Bitcoin.RPC(), Ethereum: n.Ethereum.Client(),
+		Faucet: func(ctx context.Context, asset, address, amount string) error {
+			_, err := control.Faucet(ctx, testnet.FaucetRequest{Asset: asset, Address: address, Amount: amount})
+			return err
+		},
+	}
+	return bench.MeasurePhases(b, network, dir, n.Built, idle, func(ctx context.Context) error {
+		_, err := n.Demo(ctx, os.Stdout)
+		return err
+	})
+}
+
+// pin restricts this process and its future children to a number of cores until the benchmark ends.
+func pin(b *testing.B, cores int) {
+	var allowed, chosen unix.CPUSet
+	check(b, unix.SchedGetaffinity(0, &allowed))
+	for cpu := 0; chosen.Count() < min(cores, allowed.Count()); cpu++ {
+		if allowed.IsSet(cpu) {
+			chosen.Set(cpu)
+		}
+	}
+	apply := func(set *unix.CPUSet) {
+		threads, err := os.ReadDir("/proc/self/task")
+		check(b, err)
+		for _, thread := range threads {
+			id, err := strconv.Atoi(thread.Name())
+			check(b, err)
+			if err := unix.SchedSetaffinity(id, set); !errors.Is(err, unix.ESRCH) {
+				check(b, err)
+			}
+		}
+	}
+	apply(&chosen)
+	b.Cleanup(func() { apply(&allowed) })
+	fmt.Printf("The benchmark uses %d of %d cores.\n", chosen.Count(), runtime.NumCPU())
+}
+
+func check(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
