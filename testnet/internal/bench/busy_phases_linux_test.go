@@ -9,10 +9,14 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/testnet/internal/host"
+	"golang.org/x/sync/errgroup"
 )
 
 // burstPayouts is the size of the burst. Each payout needs one signature, so any further ones count as overhead.
 const burstPayouts = 20
+
+// burstUsers share the burst, because an account can have only 16 pending payouts.
+const burstUsers = 2
 
 // Phases holds the duration and the members' processor time of each phase of BenchmarkBusyMachine.
 type Phases map[string]phaseCost
@@ -45,7 +49,7 @@ func MeasurePhases(b *testing.B, network *ScaleNetwork, dir string, began time.T
 
 	ended("start", nil)
 	ended("demo", m.during(ctx, demo))
-	ended("deposit", watched(func(ctx context.Context) error { return n.deposit(ctx, []coin{etherCoin}) }))
+	ended("deposit", watched(n.fundBurst))
 	ended("refresh", watched(func(ctx context.Context) error { return n.timeRefresh(ctx, &CommitteeFigures{}) }))
 	ended("payouts", watched(n.payBurst))
 
@@ -59,11 +63,21 @@ func MeasurePhases(b *testing.B, network *ScaleNetwork, dir string, began time.T
 	return phases
 }
 
+func (n *scaleNet) fundBurst(ctx context.Context) error {
+	ether := etherCoin
+	ether.deposit = "10"
+	deposits, ctx := errgroup.WithContext(ctx)
+	for i := range burstUsers {
+		deposits.Go(func() error { return n.deposit(ctx, n.user(i, 0), []coin{ether}) })
+	}
+	return deposits.Wait()
+}
+
 // payBurst requests all payouts without waiting for any, and then checks them on the chain.
 func (n *scaleNet) payBurst(ctx context.Context) (err error) {
-	u, ids := n.user(depositor, 0), make([]uint64, burstPayouts)
+	ids := make([]uint64, burstPayouts)
 	for i := range ids {
-		if ids[i], err = u.withdraw(ctx, etherCoin, etherCoin.withdrawal); err != nil {
+		if ids[i], err = n.user(i%burstUsers, 0).withdraw(ctx, etherCoin, etherCoin.withdrawal); err != nil {
 			return err
 		}
 	}

@@ -109,11 +109,11 @@ func (r *scaleRun) prepare(ctx context.Context, dir string, c Committee) error {
 		return err
 	}
 	defer n.Stop()
-	return r.step("Depositing on every chain", func() error { return n.deposit(ctx, coinsOf(c)) })
+	return r.step("Depositing on every chain", func() error { return n.deposit(ctx, n.user(depositor, 0), coinsOf(c)) })
 }
 
-// deposit opens the depositor's account, supplies each coin, and waits until the deposits are final and swept.
-func (n *scaleNet) deposit(ctx context.Context, coins []coin) error {
+// deposit opens a depositor's account, supplies each coin, and waits until the deposits are final and swept.
+func (n *scaleNet) deposit(ctx context.Context, u *benchUser, coins []coin) error {
 	cluster, err := n.Nodes[0].Client.Cluster(ctx)
 	if err != nil {
 		return err
@@ -122,7 +122,6 @@ func (n *scaleNet) deposit(ctx context.Context, coins []coin) error {
 	if err != nil {
 		return err
 	}
-	u := n.user(depositor, 0)
 	if _, err := u.api.Open(ctx, u.signer); err != nil {
 		return fmt.Errorf("open the depositor's account: %w", err)
 	}
