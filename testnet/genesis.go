@@ -91,10 +91,11 @@ func shortenDelays(p *ledger.Params) {
 // share one machine, and each verifies the proofs of all others.
 func slowdown(members int) int { return max(1, members*members/16) }
 
-// extendTries gives a large committee more time to make key shares.
+// extendTries gives members that share one machine more time to make key shares. Four members reshare an ECDSA key in
+// 80 seconds on two idle cores, so 15 minutes instead of 10 suffice on a machine that is ten times slower.
 func extendTries(p *ledger.Params, members int) {
-	p.TrySeconds *= uint64(slowdown(members))
-	p.ReshareSeconds *= uint64(slowdown(members))
+	p.TrySeconds = p.TrySeconds * 3 / 2 * uint64(slowdown(members))
+	p.ReshareSeconds = p.ReshareSeconds * 3 / 2 * uint64(slowdown(members))
 }
 
 // pool has the curve and ratios of spec lending §13.

@@ -37,6 +37,7 @@ func TestModelTestnetDiffersOnlyAsListed(t *testing.T) {
 		// Times.
 		[]string{
 			"Millis", "Chains[eth].Sweep", "Params.BoostSeconds", "Params.OutageGraceSeconds",
+			"Params.TrySeconds", "Params.ReshareSeconds",
 			"Params.AdmitSeconds", "Params.SeatSeconds", "Params.RollbackSeconds", "Params.LiftSeconds", "Params.SetSeconds",
 			"Params.LowerSeconds", "Params.StepSeconds", "Params.SocialiseSeconds", "Params.ProposalSeconds",
 		},

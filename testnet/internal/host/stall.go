@@ -11,7 +11,7 @@ import (
 )
 
 // StallLimit is how long a network of four members may make no progress. The longest step that shows none is the
-// generation or resharing of an ECDSA key. It takes up to a minute on two idle cores, and the ledger allows it ten.
+// generation or resharing of an ECDSA key. It takes up to 80 seconds on two idle cores, and this limit allows ten times that.
 const StallLimit = 15 * time.Minute
 
 type watchdogKey struct{}
