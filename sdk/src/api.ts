@@ -1798,6 +1798,11 @@ export interface components {
             q: number;
             /** @description The signature schemes with which wallets can sign requests. Those that begin with bip are for Bitcoin, eip for Ethereum, solana for Solana and ic- for the Internet Computer. */
             schemes: ("bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation")[];
+            /**
+             * Format: date-time
+             * @description Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began.
+             */
+            signingDelayedSince?: string;
             /** @description The CAIP-2 IDs of additional chains whose wallets can sign requests, although the cluster holds no coins there. */
             walletChains: string[];
         };
@@ -1954,6 +1959,8 @@ export interface components {
             validUntil: string;
         };
         DroppedEpoch: {
+            /** @description What operators can do if tries keep running out of time. */
+            advice?: string;
             /** @description The members that others named as the cause. This is a hint, not proof. */
             blamed?: string[];
             /**
@@ -3343,6 +3350,11 @@ export interface components {
             sessions: number;
             /**
              * Format: date-time
+             * @description Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began.
+             */
+            signingDelayedSince?: string;
+            /**
+             * Format: date-time
              * @description The time at which the node started, on its own clock.
              */
             started: string;
@@ -3437,6 +3449,8 @@ export interface components {
             what: string;
         };
         NextEpoch: {
+            /** @description What operators can do if tries keep running out of time. */
+            advice?: string;
             /** @description A description of the epoch's committee. */
             after: string;
             /**
