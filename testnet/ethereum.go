@@ -20,6 +20,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
+
+	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
 // TokenABI is the interface of the test token, whose source is in token/.
@@ -48,8 +50,7 @@ const (
 	// faucetTip in wei is above the testnet's floor of 1 gwei, so that funding never queues behind payouts.
 	faucetTip = 2_000_000_000
 
-	// inclusionTimeout: a transaction takes a block or two of 250 ms; half a minute means it was lost.
-	inclusionTimeout = 30 * time.Second
+	inclusionTimeout = host.StallLimit
 	inclusionPoll    = 50 * time.Millisecond
 )
 

@@ -123,7 +123,7 @@ func (s *Signer) storedModuli() (map[string]bool, error) {
 }
 
 // MakePreParams puts a fresh set of pre-parameters into the keystore's pool: a
-// few CPU seconds in a child of lowest priority.
+// few CPU seconds in a child process.
 func (s *Signer) MakePreParams(ctx context.Context) error {
 	pp, err := s.makePreParams(ctx)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/coffer-network/coffer/tss"
 )
 
-// StandbyLimit is how long a member waits for a committee that excludes it. It is the longest that a session takes
-// under load, 4 × 30 s. Without a limit, members of release aa717f2 can all wait for each other.
+// StandbyLimit is how long a member waits for a committee that excludes it. It is the longest that a session of a
+// first attempt takes, 4 × 30 s. Without a limit, members of release aa717f2 can all wait for each other.
 const StandbyLimit = 2 * time.Minute
 
 // The cost of a committee is the sum of what is held against it and its members. A member

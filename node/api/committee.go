@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -166,5 +167,6 @@ func (v view) deadlineAdvice() string {
 	if v.Epoch().Number == 0 {
 		return fmt.Sprintf(slow+"reduce the load, or start again from a genesis with TrySeconds above %d", v.Params.TrySeconds)
 	}
-	return fmt.Sprintf(slow+"allow more time: coffer vote param try_seconds=%d reshare_seconds=%d", 2*v.Params.TrySeconds, 2*v.Params.ReshareSeconds)
+	return fmt.Sprintf(slow+"reduce the load, or give later changes more time with `coffer vote param try_seconds=%d reshare_seconds=%d`, which applies %s after the vote",
+		2*v.Params.TrySeconds, 2*v.Params.ReshareSeconds, time.Duration(v.Params.SetSeconds)*time.Second)
 }

@@ -85,6 +85,10 @@ func (x *Execution) Retry(b batches.Batch) {
 		return
 	}
 	span := min(2*(a.Deadline-a.Millis), MaxAttemptMillis)
+	if a.Ethereum != nil && x.State.Has(core.AdequateFees) {
+		// No periodic bump resets the deadline any more, and the cancellation of a nonce gap waits for it.
+		span = min(span, 2*x.State.Params.AttemptMillis)
+	}
 	gave := append(slices.Clone(a.Gave), a.Refusers()...)
 	a.K, a.Kind, a.Gave, a.Refused = a.K+1, batches.AttemptRetry, nil, nil
 	a.Deadline = x.State.Millis + span

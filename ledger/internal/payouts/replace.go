@@ -62,9 +62,15 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 			return true
 		}
 	}
+	adequate := x.State.feeAdequate(b)
+	if adequate && !reprice && b.Stuck != 0 {
+		b = x.State.Batches.At(b.ID)
+		b.Stuck = 0
+		x.State.Batches.Put(b.ID, b)
+	}
 	switch {
 	case reprice && x.Replace(b, batches.AttemptReprice):
-	case due && !x.State.feeAdequate(b) && x.Replace(b, batches.AttemptBump):
+	case due && !adequate && x.Replace(b, batches.AttemptBump):
 	case over:
 		x.committee().Retry(x.State.Batches.At(b.ID))
 	}

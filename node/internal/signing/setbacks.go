@@ -21,11 +21,10 @@ type setbacks struct {
 	delayedSince time.Time
 }
 
-// setback describes the task of a batch that failed last.
+// setback describes the failed sessions of one batch.
 type setback struct {
-	input    int
-	suspects signrules.Suspects
-	since    time.Time // when the first failed session began; zero once the batch is signed or stopped
+	suspects map[int]signrules.Suspects // by the first input of the task
+	since    time.Time                  // when the first failed session began; zero once the batch is signed or stopped
 }
 
 // record notes a failed session that began at the given time.
@@ -35,10 +34,15 @@ func (s *setbacks) record(batch uint64, input int, suspects signrules.Suspects, 
 	if s.batches == nil {
 		s.batches = map[uint64]setback{}
 	}
-	if earlier := s.batches[batch].since; !earlier.IsZero() {
-		begun = earlier
+	b := s.batches[batch]
+	if b.suspects == nil {
+		b.suspects = map[int]signrules.Suspects{}
 	}
-	s.batches[batch] = setback{input, suspects, begun}
+	if b.since.IsZero() {
+		b.since = begun
+	}
+	b.suspects[input] = suspects
+	s.batches[batch] = b
 }
 
 // suspects returns whom this node suspected in earlier attempts of a task. Other inputs start without suspicion,
@@ -46,10 +50,7 @@ func (s *setbacks) record(batch uint64, input int, suspects signrules.Suspects, 
 func (s *setbacks) suspects(batch uint64, input int) signrules.Suspects {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b := s.batches[batch]; b.input == input {
-		return b.suspects
-	}
-	return signrules.Suspects{}
+	return s.batches[batch].suspects[input]
 }
 
 // update forgets settled batches, and finds the longest delay among the payout batches that await a signature.

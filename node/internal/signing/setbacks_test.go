@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
@@ -75,4 +76,24 @@ func TestFailingSessionsAreReportedUntilThePayoutIsSigned(t *testing.T) {
 			t.Error("the signed payout is still reported as delayed")
 		}
 	})
+}
+
+// After a bump, a transaction with two ECDSA inputs is signed again from its first input.
+func TestSuspicionSurvivesTheBumpOfSeveralInputs(t *testing.T) {
+	_, b := payingEthereum(t)
+	a := b.Newest()
+	self, slow := a.Roster[0], a.Roster[1]
+	var s setbacks
+	for input := range 2 {
+		ts := signrules.NewTurns(self, a)
+		ts.Fail(signrules.Call{From: self}, &tss.Blame{Reason: tss.Deadline, Culprits: []tss.PartyID{tss.PartyID(slow)}})
+		s.record(b.ID, input, ts.Suspects(), time.Now())
+	}
+	ts := signrules.NewTurns(self, a)
+	ts.Inherit(s.suspects(b.ID, 0))
+	var chosen []ledger.MemberID
+	_, _ = ts.Step(nil, false, func(c signrules.Call) error { chosen = ts.Committee(c.Turn); return nil })
+	if slices.Contains(chosen, slow) {
+		t.Error("the first turn after the bump includes the member that stalled both inputs")
+	}
 }

@@ -147,6 +147,7 @@ type signingScenario struct {
 	bound      time.Duration // from calmAt
 
 	otherSessions int           // that each member runs for other payouts, which extend its timeouts
+	slowSuccesses int           // earlier sessions that a faulty member completed just within their limits
 	bumpAfter     time.Duration // when a fee bump replaces an attempt; 0 if never
 	callsAfter    time.Duration // the age of an attempt at which the faulty members begin their messages
 }
@@ -183,8 +184,12 @@ func (x *signingWorld) draw() {
 		s.class = "several faulty members that go on"
 	default:
 		s.class = "one faulty member that goes on"
+		s.slowSuccesses = oneOf(d, 0, 5)
 	}
 	s.otherSessions, s.bumpAfter = oneOf(d, 0, 3), oneOf(d, 0, 3*time.Minute)
+	if len(s.faulty) > 1 { // Each of them can cost a whole session, which takes two minutes under load.
+		s.bound *= time.Duration(len(s.faulty))
+	}
 	s.class = fmt.Sprintf("%d of %d, %s", x.epoch.M, x.epoch.N(), s.class)
 	x.signingScenario = s
 }
@@ -197,6 +202,10 @@ func (x *signingWorld) play(ctx context.Context) (time.Duration, error) {
 	for id, m := range x.members {
 		if !slices.Contains(x.faulty, id) {
 			x.honest[id] = &honestSigner{Member: m, world: x, notes: workertest.Notes{}, blames: map[tss.PartyID]int{}}
+			for range x.slowSuccesses {
+				b := &x.honest[id].backoff
+				b.Succeeded(0.95 * b.Factor())
+			}
 		}
 	}
 	restarts := oneOf(x.dice("restart"), x.jobs[0].Attempt.Roster...)
