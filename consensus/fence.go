@@ -81,11 +81,6 @@ func (f *fence) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 	if !ok {
 		return errors.New("transport without pre-vote")
 	}
-	// A new leader orders nothing until it has applied its log, so a node that is replaying leaves the election to the
-	// others. Only committed entries count, because the node applies those without a leader.
-	if f.c.raft.CommitIndex() > f.c.now().index+maxBehind && f.c.stillApplying() {
-		return errApplying
-	}
 	if err := f.mayElect(args.LastLogIndex); err != nil {
 		return err
 	}

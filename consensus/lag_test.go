@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -60,33 +59,5 @@ func TestLagAfterRestart(t *testing.T) {
 		release()
 		c.agree(40, c.members...)
 		c.eventually("it is not behind", func() bool { return m.Status().Unapplied == 0 })
-	})
-}
-
-// A node that is replaying its log votes, but does not stand for election: as the leader it would stop the cluster.
-func TestReplayingNodeIsNotElected(t *testing.T) {
-	virtual(t, 3, Settings{}, func(t *testing.T, c *cluster) {
-		c.start(c.members...)
-		m := c.follower()
-		for i := range 2 * maxBehind {
-			c.submit(c.leader(), fmt.Sprint("x ", i))
-		}
-		c.agree(2*maxBehind, c.members...)
-		c.stop(m)
-		m.cut.Store(true)
-		c.start(m)
-		defer m.app.hold()()
-		c.cut(m, false)
-		c.eventually("the replay begins", m.stillApplying)
-
-		// The other node returns with long timeouts, so the replaying node is the first candidate.
-		other := c.others(m)[0]
-		c.stop(c.others(m)...)
-		c.settings.HeartbeatTimeout = 10 * time.Second
-		c.start(other)
-		c.eventually("an election", func() bool { return other.Leading() || m.raft.State() == raft.Leader })
-		if !other.Leading() {
-			t.Error("the replaying node was elected")
-		}
 	})
 }
