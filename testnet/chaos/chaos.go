@@ -692,6 +692,13 @@ func (r *chaosRun) states(ctx context.Context) map[string]int {
 
 func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Duration) {
 	d := &rep.Detail
+	r.mu.Lock()
+	rep.HeadDivergence, d.Compared = len(r.heads.breaches), r.heads.compared
+	split := r.heads.breaches
+	r.mu.Unlock()
+	for _, b := range split {
+		r.breach("heads differ: %s", b)
+	}
 	reqs := r.load.requests()
 	d.Seconds, d.Sent, d.Reads = took.Seconds(), len(reqs), len(r.load.reads)
 	for _, p := range reqs {
@@ -747,13 +754,6 @@ func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Dur
 	d.History, rep.Linearizable = string(result), result == porcupine.Ok
 	if !rep.Linearizable {
 		r.breach("history of %d requests and %d reads: linearizable %s", len(reqs), len(r.load.reads), result)
-	}
-	r.mu.Lock()
-	rep.HeadDivergence, d.Compared = len(r.heads.breaches), r.heads.compared
-	split := r.heads.breaches
-	r.mu.Unlock()
-	for _, b := range split {
-		r.breach("heads differ: %s", b)
 	}
 	d.Outflows = r.states(ctx)
 	var seconds []float64

@@ -67,6 +67,7 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault, deadline time.Time,
 	aim func(context.Context, fault) (int, error), hit func(context.Context, fault, int, time.Time) error,
 ) error {
 	done := map[fault]bool{}
+	killsLeader := slices.ContainsFunc(plan, func(f fault) bool { return f.Kind == faultKill && f.Leader })
 	for ; len(plan) > 0; plan = plan[1:] {
 		f, end := plan[0], deadline
 		kind := fault{Kind: f.Kind, Leader: f.Leader && f.Kind == faultKill} // Killing the leader is a kind of its own.
@@ -94,6 +95,9 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault, deadline time.Time,
 		if done[kind] = !hostile(f.Kind) || r.misbehaved[f.Kind]; !done[kind] {
 			plan = append(plan, f)
 		}
+	}
+	if killsLeader && !done[fault{Kind: faultKill, Leader: true}] {
+		r.breach("the leader was never killed, so the run shows nothing about failover")
 	}
 	return ctx.Err()
 }

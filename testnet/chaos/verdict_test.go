@@ -1,0 +1,31 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+// The hostile fault uses up the time, and the leader is never killed.
+func TestAMissingLeaderKillIsABreach(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, r *chaosRun) {
+		kinds := []string{signingFault}
+		aim := func(context.Context, fault) (int, error) { return 0, nil }
+		hit := func(ctx context.Context, f fault, _ int, end time.Time) error {
+			r.faulted(r.beginFault(f.Kind, "node-1", f.Leader))
+			r.misbehaved[f.Kind] = sleepUntil(ctx, end)
+			return nil
+		}
+		plan := []fault{{Kind: signingFault}, {Kind: faultKill, Leader: true}}
+		if err := r.inject(t.Context(), plan, r.begun.Add(r.limits(kinds).faults), aim, hit); err != nil {
+			t.Fatal(err)
+		}
+		r.load = &chaosLoad{}
+		rep := Report{Faults: map[string]int{}}
+		if r.judgeFaults(&rep, kinds); len(r.breaches) == 0 {
+			t.Errorf("no breach with the faults %v and a failover time of %v", rep.Faults, rep.LeaderKillMS)
+		}
+	})
+}
