@@ -209,8 +209,14 @@ func (l limitedBody) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// checkedBody withholds a response until it has passed bounded.CheckJSON. Go-ethereum allocates a message
-// for every element of a batch, however short the element is.
+// messageShape is what go-ethereum allocates for a response before we see it: a message, however short the
+// response is, and maps and slices for the data of an error.
+type messageShape struct {
+	_     [128]byte
+	Error struct{ Data any }
+}
+
+// checkedBody withholds a response until it has passed bounded.CheckJSON.
 type checkedBody struct {
 	io.ReadCloser
 	checked *bytes.Reader
@@ -221,8 +227,9 @@ func (c *checkedBody) Read(p []byte) (int, error) {
 	if c.checked == nil {
 		b, err := io.ReadAll(c.ReadCloser)
 		if err == nil && bytes.HasPrefix(bytes.TrimSpace(b), []byte("[")) {
-			const messageBytes = 128
-			err = bounded.CheckJSON(b, new([]*[messageBytes]byte))
+			err = bounded.CheckJSON(b, new([]*messageShape))
+		} else if err == nil {
+			err = bounded.CheckJSON(b, new(messageShape))
 		}
 		c.checked, c.err = bytes.NewReader(b), err
 	}

@@ -15,7 +15,7 @@ const (
 	FROSTDeadline = 10 * time.Second
 	// MaxLoad is the largest factor by which concurrent sessions extend the deadline and the wait for the parties.
 	MaxLoad = 4
-	// maxBackoff gives a round 48 s and a session eight minutes. A party computes for about a second at 3 of 4.
+	// maxBackoff gives a round 48 s and a session at most eight minutes. A party computes for about a second at 3 of 4.
 	maxBackoff = 16
 	// decay is the share of an earlier session's need that is remembered after each success. Ten quick
 	// successes thus undo the longest back-off.

@@ -185,9 +185,15 @@ func (r *chaosRun) try(ctx context.Context, rep *Report, kinds []string) (err er
 	r.say("Applying faults for %s, or up to %s if a kind is still missing. The verdict follows within %s from now, usually after about %s.",
 		r.Duration, limits.faults, limits.verdict, limits.usual)
 	r.begun = time.Now()
-	return r.inTime(ctx, limits.verdict, func(ctx context.Context, abort func()) error {
+	err = r.inTime(ctx, limits.verdict, func(ctx context.Context, abort func()) error {
 		return r.loadAndJudge(ctx, abort, rep, kinds, ps, funded)
 	})
+	// Diverging heads are reported even if the other checks ran out of time.
+	rep.HeadDivergence, rep.Detail.Compared = len(r.heads.breaches), r.heads.compared
+	for _, b := range r.heads.breaches {
+		r.breach("heads differ: %s", b)
+	}
+	return err
 }
 
 // loadAndJudge applies the load and the faults, lets the cluster settle, and fills the report.
@@ -692,13 +698,6 @@ func (r *chaosRun) states(ctx context.Context) map[string]int {
 
 func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Duration) {
 	d := &rep.Detail
-	r.mu.Lock()
-	rep.HeadDivergence, d.Compared = len(r.heads.breaches), r.heads.compared
-	split := r.heads.breaches
-	r.mu.Unlock()
-	for _, b := range split {
-		r.breach("heads differ: %s", b)
-	}
 	reqs := r.load.requests()
 	d.Seconds, d.Sent, d.Reads = took.Seconds(), len(reqs), len(r.load.reads)
 	for _, p := range reqs {

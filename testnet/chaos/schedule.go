@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 	"github.com/coffer-network/coffer/testnet/traitor"
 )
 
@@ -92,7 +93,11 @@ func (r *chaosRun) inject(ctx context.Context, plan []fault, deadline time.Time,
 		if err := hit(ctx, f, i, end); err != nil {
 			return err
 		}
-		if done[kind] = !hostile(f.Kind) || r.misbehaved[f.Kind]; !done[kind] {
+		done[kind] = !hostile(f.Kind) || r.misbehaved[f.Kind]
+		if kind.Leader { // During an election, the kill hits a follower.
+			done[kind] = slices.ContainsFunc(r.faults, func(d chaosreport.FaultDone) bool { return d.Kind == faultKill && d.WasLeader })
+		}
+		if !done[kind] {
 			plan = append(plan, f)
 		}
 	}

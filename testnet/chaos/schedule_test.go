@@ -44,7 +44,7 @@ func TestFaultsEndInTime(t *testing.T) {
 				return 0, ctx.Err()
 			}
 			hit := func(_ context.Context, f fault, _ int, _ time.Time) error {
-				r.faulted(r.beginFault(f.Kind, "node-1", false))
+				r.faulted(r.beginFault(f.Kind, "node-1", f.Leader))
 				if f.Kind == signingFault && c.misses > 0 {
 					c.misses--
 				} else {

@@ -29,3 +29,22 @@ func TestAMissingLeaderKillIsABreach(t *testing.T) {
 		}
 	})
 }
+
+// During an election, the kill that is meant for the leader hits a follower.
+func TestAKillThatMissesTheLeaderIsRepeatedOrABreach(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, r *chaosRun) {
+		kinds := []string{faultKill}
+		aim := func(context.Context, fault) (int, error) { return 0, nil }
+		hit := func(_ context.Context, f fault, _ int, _ time.Time) error {
+			r.faulted(r.beginFault(f.Kind, "node-1", len(r.faults) > 0))
+			return nil
+		}
+		if err := r.inject(t.Context(), []fault{{Kind: faultKill, Leader: true}}, r.begun.Add(r.limits(kinds).faults), aim, hit); err != nil {
+			t.Fatal(err)
+		}
+		r.load = &chaosLoad{}
+		if r.judgeFaults(&Report{Faults: map[string]int{}}, kinds); len(r.faults) == 1 && len(r.breaches) == 0 {
+			t.Error("only a follower was killed, and the run passes")
+		}
+	})
+}

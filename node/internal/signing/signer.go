@@ -489,7 +489,7 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 		Cluster: v.Cluster, Kind: tss.Sign, Key: signrules.KeyID(j.Batch.Key), Epoch: j.Attempt.Epoch, Try: j.Attempt.Try,
 		Staged: j.Batch.Kind == ledger.BatchTest, At: j.Attempt.At, Batch: j.Batch.ID, Attempt: j.Attempt.K,
 		Input: uint16(t.first()), Turn: uint16(turn),
-		// An attempt has room for two failed sessions and a third one. The ledger doubles its time with each retry.
+		// An attempt has room for two failed sessions and a third one. The ledger gives retries more time.
 		MaxDeadline: time.Duration(j.Attempt.Deadline-j.Attempt.Millis) * time.Millisecond * 2 / 5,
 	}
 	for _, m := range committee {
