@@ -339,23 +339,25 @@ func evmTheftBeforeRotation(t *testing.T, base *evmWorld) {
 }
 
 // bumpToLimit keeps the market's tip above that of an unsigned payout for an hour, and then lets it fall back.
-func (w *evmWorld) bumpToLimit(payout uint64) {
+// It reports whether the payout reached its fee limit.
+func (w *evmWorld) bumpToLimit(payout uint64) (stuck bool) {
 	for range 20 {
 		w.All(KindFee, []FeeReport{{Chain: Ethereum, Rate: Gwei, Tip: w.BatchOf(payout).Newest().Ethereum.Tip + 1}})
 		w.Tick(payouts.BumpMillis)
 		w.Refresh()
 	}
+	stuck = w.BatchOf(payout).Stuck != 0
 	for range 3 { // The agreed tip can only halve in a minute.
 		w.Tick(60_000)
 		w.RefreshFees()
 	}
+	return stuck
 }
 
 func evmPayoutAtFeeLimit(t *testing.T, w *evmWorld) {
 	payout := w.withdraw(evmToken, thousandUSDT)
 	w.Tick(1000)
-	w.bumpToLimit(payout)
-	if w.BatchOf(payout).Stuck == 0 {
+	if !w.bumpToLimit(payout) {
 		t.Fatal("the payout is below its fee limit")
 	}
 	w.State.OutflowsHalt = "HALT: a test"

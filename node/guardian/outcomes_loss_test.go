@@ -31,6 +31,7 @@ func TestAPayoutByALaterAttemptStaysDeductedInAnOlderRoot(t *testing.T) {
 	c.advances(withoutPrices(g))
 	older := snapshot{g.books, g.cert}
 	c.chains[ledger.Ethereum].Congest(1 << 60)
+	c.chains[ledger.Ethereum].SetFees(c.Batch(batch).Newest().Ethereum.FeeCap/2, 1)
 	for range 5 {
 		c.minute()
 	}
