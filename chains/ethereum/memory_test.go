@@ -28,6 +28,20 @@ func TestShortElementsTakeLittleMemory(t *testing.T) {
 	alloctest.Within(t, 8*len(list), func() { _ = json.Unmarshal([]byte(list), &nonEmpty{new([]struct{ Bloom types.Bloom })}) })
 }
 
+// The JSON budget does not look into the types that decode themselves.
+func TestGoEthereumStopsAtAnIncompleteElement(t *testing.T) {
+	for _, field := range []string{"logs", "accessList", "authorizationList", "blobVersionedHashes", "blobs", "commitments", "proofs"} {
+		for _, element := range []string{"0", `""`, "{}", "[]", "null"} {
+			text := []byte(`{"` + field + `":[` + strings.Repeat(element+",", 1<<15) + "0]}")
+			alloctest.Within(t, 8*len(text), func() {
+				if json.Unmarshal(text, new(types.Transaction)) == nil || json.Unmarshal(text, new(rollupReceipt)) == nil {
+					t.Errorf("%s of %s is accepted", field, element)
+				}
+			})
+		}
+	}
+}
+
 func TestABlockWithANullTransactionIsRejected(t *testing.T) {
 	raw, err := json.Marshal(&types.Header{Number: new(big.Int), Difficulty: new(big.Int)})
 	if err != nil {

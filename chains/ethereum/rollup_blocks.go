@@ -284,6 +284,9 @@ func (q *rawRequests) encode(h header, raw json.RawMessage) (encodedList, error)
 		if err := json.Unmarshal(text, &named); err != nil {
 			return nil, fmt.Errorf("%w: transaction %d: %w", chains.ErrEndpoint, i, err)
 		}
+		if named.Hash == (common.Hash{}) { // Otherwise three bytes of a response would queue two requests.
+			return nil, fmt.Errorf("%w: transaction %d has no hash", chains.ErrEndpoint, i)
+		}
 		if tx := new(types.Transaction); tx.UnmarshalJSON(text) == nil && tx.Hash() == named.Hash {
 			if encoded[i], _ = tx.MarshalBinary(); len(encoded[i]) > 0 {
 				continue
@@ -376,15 +379,26 @@ func (r *rollup) matchRawReceipts(ctx context.Context, b *rollupBlock, encoded e
 		if tx.decoded != nil || bytes.Equal(raw[i], encoded[i]) {
 			continue
 		}
-		var fields []rlp.RawValue
 		logs, _ := rlp.EncodeToBytes(tx.receipt.Logs)
-		if len(raw[i]) == 0 || rlp.DecodeBytes(raw[i][1:], &fields) != nil ||
-			!slices.ContainsFunc(fields, func(f rlp.RawValue) bool { return bytes.Equal(f, logs) }) {
+		if !slices.ContainsFunc(typedFields(raw[i]), func(f rlp.RawValue) bool { return bytes.Equal(f, logs) }) {
 			return false
 		}
 		encoded[i] = raw[i]
 	}
 	return encoded.root() == b.full.ReceiptHash
+}
+
+// maxFields is far above the number of fields of any known type. A field of one byte takes 25 in memory.
+const maxFields = 256
+
+// typedFields returns the fields of a typed transaction or receipt (EIP-2718), or nil if it is not a short RLP list.
+func typedFields(raw []byte) (fields []rlp.RawValue) {
+	list := raw[min(1, len(raw)):]
+	content, _, _ := rlp.SplitList(list) // DecodeBytes reports the same errors.
+	if n, err := rlp.CountValues(content); err != nil || n > maxFields || rlp.DecodeBytes(list, &fields) != nil {
+		return nil
+	}
+	return fields
 }
 
 // encodedList is a block's transactions or receipts as bytes.

@@ -383,10 +383,10 @@ var senderField = map[byte]int{opDepositType: 1, 0x65: 1, 0x66: 2, 0x68: 2}
 // its verified bytes name the address as its sender, or it carries the address's authorization.
 func (tx rollupTx) mayConsume(sender common.Address, nonce uint64) bool {
 	if tx.decoded == nil {
-		var fields []rlp.RawValue
+		fields := typedFields(tx.raw)
 		var from common.Address
 		i, known := senderField[tx.raw[0]]
-		return known && rlp.DecodeBytes(tx.raw[1:], &fields) == nil && i < len(fields) && rlp.DecodeBytes(fields[i], &from) == nil && from == sender
+		return known && i < len(fields) && rlp.DecodeBytes(fields[i], &from) == nil && from == sender
 	}
 	return slices.ContainsFunc(tx.decoded.SetCodeAuthorizations(), func(a types.SetCodeAuthorization) bool {
 		authority, err := a.Authority()

@@ -17,6 +17,7 @@ type (
 		Name    string
 		Numbers [40]uint64
 	}
+	skipping struct{}
 	embedded struct{ Inner []row }
 	document struct {
 		embedded
@@ -26,9 +27,12 @@ type (
 		Numbers  []uint64
 		Any      any
 		Raw      json.RawMessage
+		Custom   skipping
 		Next     *document
 	}
 )
+
+func (*skipping) UnmarshalJSON([]byte) error { return nil }
 
 // expand replaces the first star with a long list of an element.
 func expand(text, element string) []byte {
@@ -53,6 +57,15 @@ var documents = []struct {
 	{`{"raw":*}`, `{}`, nil},
 	{`{"unknown":*}`, `{}`, nil},
 	{`{"any":"*"}`, `{}`, nil},
+}
+
+func TestSkippedFieldsCostNothing(t *testing.T) {
+	list := "[" + strings.Repeat("0,", 1<<22) + "0]"
+	for _, field := range []string{"unknown", "raw", "custom"} {
+		if err := CheckJSON([]byte(`{"`+field+`":`+list+"}"), new(document)); err != nil {
+			t.Errorf("%s: %v", field, err)
+		}
+	}
 }
 
 func TestJSON(t *testing.T) {

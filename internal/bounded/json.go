@@ -18,8 +18,8 @@ var ErrExpands = errors.New("the data would take too much memory for its size")
 const (
 	maxDepth = 10_000 // as in encoding/json
 
-	mapBytes     = 336 // a Go map with one entry
-	unknownBytes = 32  // a value inside a type that decodes itself
+	mapBytes = 336 // a Go map with one entry
+	anyBytes = 32  // a value that is decoded without a type
 )
 
 // JSON is json.Unmarshal after CheckJSON.
@@ -32,6 +32,9 @@ func JSON(b []byte, v any) error {
 
 // CheckJSON returns ErrExpands if the slices, maps and structs that b describes in v exceed the budget for
 // its size. Without it, every two bytes of a list can become a struct of any size. It does not check the syntax.
+//
+// Fields that the decoder skips must cost nothing. A chain's users can fill those of a new transaction type with
+// short elements, and all members would then reject a genuine block.
 func CheckJSON(b []byte, v any) error {
 	size := int64(len(b))
 	s := jsonScanner{rest: b, budget: min(16*size+1<<20, 2*size+64<<20)}
@@ -165,11 +168,10 @@ func (b builder) layout(t reflect.Type) *layout {
 		l.pointed += int64(t.Elem().Size())
 	}
 	switch k := t.Kind(); {
-	case t == reflect.TypeFor[json.RawMessage]():
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
-		l.each, l.elem = unknownBytes, b.layout(t)
+		// Such a type must limit itself. Those of go-ethereum stop at the first incomplete element.
 	case k == reflect.Interface:
-		l.object, l.each, l.elem = mapBytes, unknownBytes, b.layout(t)
+		l.object, l.each, l.elem = mapBytes, anyBytes, b.layout(t)
 	case k == reflect.Map:
 		l.object, l.each, l.elem = mapBytes, int64(t.Key().Size()+t.Elem().Size()), b.layout(t.Elem())
 	case k == reflect.Slice:
