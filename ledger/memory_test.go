@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"reflect"
 	"testing"
 
@@ -40,16 +41,42 @@ func FuzzReadState(f *testing.F) {
 	})
 }
 
+func readLimited(stream []byte) error {
+	r := memlimit.NewReader(bytes.NewReader(stream))
+	defer r.Release()
+	_, err := ReadState(r)
+	return err
+}
+
 func TestReadStateReservesMemoryBeforeDecoding(t *testing.T) {
-	stream := firstFrameWith(t, make([]Attempt, 1<<14))
-	alloctest.Leave(t, 16<<20)
-	alloctest.Within(t, 3*len(stream), func() {
-		r := memlimit.NewReader(bytes.NewReader(stream))
-		defer r.Release()
-		if _, err := ReadState(r); !errors.Is(err, memlimit.ErrExceeded) {
-			t.Errorf("got %v, want %v", err, memlimit.ErrExceeded)
-		}
-	})
+	stream := firstFrameWith(t, make([]Attempt, 1<<15))
+	// The first limit is too low to read the frame, and the second is too low to decode it.
+	for free, allocated := range map[int]int{2 * len(stream): 0, 8 * len(stream): 5 * len(stream)} {
+		alloctest.Leave(t, int64(free))
+		alloctest.Within(t, allocated, func() {
+			if err := readLimited(stream); !errors.Is(err, memlimit.ErrExceeded) {
+				t.Errorf("got %v, want %v", err, memlimit.ErrExceeded)
+			}
+		})
+	}
+}
+
+// The factors are multiples of the snapshot's size. Before protocol version 4, most of a snapshot is one frame.
+func TestAGenuineSnapshotLoadsWithinTheLimit(t *testing.T) {
+	for version, factor := range map[uint64]int{3: 20, NewestRules: 6} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			c, _ := usedCluster(t, UnderRules(version))
+			copyRecords(c.State, 30_000)
+			var stream bytes.Buffer
+			if err := c.State.Encode(&stream); err != nil {
+				t.Fatal(err)
+			}
+			alloctest.Leave(t, int64(factor*stream.Len()))
+			if err := readLimited(stream.Bytes()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }
 
 // For every type in a state or a log entry, the shape check accepts the emptiest and the fullest value. The

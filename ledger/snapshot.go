@@ -265,11 +265,18 @@ func readFrame(r io.Reader, most uint32) ([]byte, error) {
 	if n > most {
 		return nil, fmt.Errorf("a frame of %d bytes, at most %d", n, most)
 	}
+	// Reading takes more than twice a frame's size, so a frame that is too long to decode is refused unread.
+	budget, limited := r.(interface{ Reserve(uint64) error })
+	if limited {
+		if err := budget.Reserve(frameCopies * uint64(n)); err != nil {
+			return nil, fmt.Errorf("a frame of %d bytes: %w", n, err)
+		}
+	}
 	b, err := io.ReadAll(io.LimitReader(r, int64(n))) // takes no room for bytes that are only promised
 	if err == nil && len(b) < int(n) {
 		err = io.ErrUnexpectedEOF
 	}
-	if budget, ok := r.(interface{ Reserve(uint64) error }); ok && err == nil {
+	if limited && err == nil {
 		err = budget.Reserve(frameMemory(b))
 	}
 	if err != nil {
@@ -282,9 +289,12 @@ func readFrame(r io.Reader, most uint32) ([]byte, error) {
 // it for the types of the state.
 const itemBytes = 64
 
-// frameMemory estimates the memory that decoding a frame needs, in bytes. It allows for the strings, for the second
-// encoding that proves the frame canonical, for every item, and for unpacking one row at a time.
+// frameCopies allows for a frame's strings, and for the second encoding that proves the frame canonical.
+const frameCopies = 4
+
+// frameMemory estimates the memory that decoding a frame needs, in bytes. It allows for the frame's copies, for every
+// item, and for unpacking one row at a time.
 func frameMemory(frame []byte) uint64 {
 	items, longest := cborshape.Count(frame)
-	return 4*uint64(len(frame)) + itemBytes*(items+longest)
+	return frameCopies*uint64(len(frame)) + itemBytes*(items+longest)
 }
