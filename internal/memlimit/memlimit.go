@@ -31,6 +31,9 @@ const checkEvery = 1 << 20
 // reserved is the sum of the reservations of all readers, in bytes.
 var reserved atomic.Uint64
 
+// reserving makes checking and adding a reservation one step, so that one which is refused never affects other readers.
+var reserving sync.Mutex
+
 // Reader fails with ErrExceeded when the heap and all reservations together exceed the limit.
 type Reader struct {
 	r         io.Reader
@@ -56,17 +59,19 @@ func (r *Reader) Read(b []byte) (int, error) {
 
 // Reserve sets aside the memory that the caller may allocate before its next Read.
 func (r *Reader) Reserve(bytes uint64) error {
-	r.held += bytes
+	reserving.Lock()
+	defer reserving.Unlock()
 	most := limit()
-	if reserved.Add(bytes)+heap() > most {
+	if reserved.Load()+bytes+heap() > most {
 		runtime.GC() // Garbage does not count.
-		if needed := reserved.Load() + heap(); needed > most {
+		if needed := reserved.Load() + bytes + heap(); needed > most {
 			r.Release()
 			return fmt.Errorf("%w: decoding needs %d MiB or more, but the limit is %d MiB: if you trust the sender, add memory or set a higher GOMEMLIMIT",
 				ErrExceeded, needed>>20, most>>20)
 		}
 	}
-	r.unchecked = 0
+	reserved.Add(bytes)
+	r.held, r.unchecked = r.held+bytes, 0
 	return nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"math"
+	"runtime"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 
@@ -31,6 +33,24 @@ func TestReadersShareTheLimitUntilTheirNextRead(t *testing.T) {
 	_, _ = a.Read(nil)
 	if err := b.Reserve(64 << 20); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestARefusedReservationIsNeverShared(t *testing.T) {
+	alloctest.Leave(t, 64<<20)
+	var refusals atomic.Int32
+	go func() {
+		for range 10 {
+			_ = NewReader(nil).Reserve(1 << 30)
+			refusals.Add(1)
+		}
+	}()
+	var most uint64
+	for ; refusals.Load() < 10; runtime.Gosched() {
+		most = max(most, reserved.Load())
+	}
+	if most >= 1<<30 {
+		t.Errorf("other readers saw a reservation of %d bytes", most)
 	}
 }
 
