@@ -51,7 +51,7 @@ func readLimited(stream []byte) error {
 func TestReadStateReservesMemoryBeforeDecoding(t *testing.T) {
 	stream := firstFrameWith(t, make([]Attempt, 1<<15))
 	// The first limit is too low to read the frame, and the second is too low to decode it.
-	for free, allocated := range map[int]int{2 * len(stream): 0, 8 * len(stream): 5 * len(stream)} {
+	for free, allocated := range map[int]int{2 * len(stream): 0, 8 * len(stream): 3 * len(stream)} {
 		alloctest.Leave(t, int64(free))
 		alloctest.Within(t, allocated, func() {
 			if err := readLimited(stream); !errors.Is(err, memlimit.ErrExceeded) {
