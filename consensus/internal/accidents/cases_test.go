@@ -12,7 +12,27 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-func (w *world) term() uint64 { return w.leader().running.Load().Status().Term }
+// term returns the highest term of a running node.
+func (w *world) term() (term uint64) {
+	for _, n := range w.nodes {
+		if p := n.running.Load(); p != nil {
+			term = max(term, p.Status().Term)
+		}
+	}
+	return term
+}
+
+// Packet loss can leave the cluster without a leader at any moment, even just after it served a request.
+func TestTermIsKnownWithoutALeader(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		term := w.term()
+		w.leader().cutPower()
+		w.nodes[0].cutPower()
+		if got := w.term(); got < term {
+			w.t.Errorf("the term fell from %d to %d", term, got)
+		}
+	})
+}
 
 func TestCorrectedClocksAreAttestedAgain(t *testing.T) {
 	simulate(t, 1, func(w *world) {
