@@ -94,6 +94,16 @@ const (
 const (
 	// AdequateFees keeps an EVM transaction from being bumped while its fee is adequate.
 	AdequateFees Feature = 5
+	// LockedWithdrawals keeps the shares of a queued payout in the pool, where they bear losses, until it is planned.
+	LockedWithdrawals Feature = 5
+	// FixedRates charges escrow loans simple interest at a fixed rate, and grants them only up to the optimal utilization.
+	FixedRates Feature = 5
+	// NetOutflowCaps lets reconciled deposits and repayments refill the allowance of their pool's outflow caps.
+	NetOutflowCaps Feature = 5
+	// SuspendedLiquidations lets a balance that the supply cap or the cover limit has suspended pay for a liquidation.
+	SuspendedLiquidations Feature = 5
+	// MinCollateral rejects a withdrawal that leaves a debtor with collateral worth less than the minimum borrow.
+	MinCollateral Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.
