@@ -86,7 +86,7 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	open := map[AccountID]fixed.Int{} // USD · 10⁸
 	for _, o := range s.Outflows.All() {
 		if o.Reserves() && ReducesClaim(o) && !slices.Contains(paid, o.ID) {
-			open[o.Account] = c.Add(open[o.Account], s.claimValue(&c, o.Asset, o.Gross))
+			open[o.Account] = c.Add(open[o.Account], s.claimValue(&c, o.Asset, s.PayoutValue(o)))
 		}
 	}
 	for e := range s.OpenCollections() {
@@ -139,12 +139,15 @@ func (s *State) repaidLoans(c *fixed.Calc, paid []uint64) map[AccountID]fixed.In
 				positions = append(positions, at)
 			}
 			open[at] = c.Add(open[at], o.Gross)
+			if !o.Shares.IsZero() { // The netted part is a withdrawal.
+				open[at] = c.Sub(open[at], o.Netted)
+			}
 		}
 	}
 	repaid := map[AccountID]fixed.Int{}
 	for _, at := range positions {
 		loans := open[at]
-		debt := c.MulDivCeil(s.Accounts.at(at.account).Position(at.pool).Debt, s.Pools.at(at.pool).BorrowIndex, fixed.Ray)
+		debt := c.MulDivCeil(s.Accounts.at(at.account).Position(at.pool).Debt, s.DebtIndex(at.account, at.pool), fixed.Ray)
 		if debt.Less(loans) {
 			repaid[at.account] = c.Add(repaid[at.account], s.claimValue(c, at.pool, c.Sub(loans, debt)))
 		}

@@ -23,6 +23,7 @@ type conversion struct {
 var conversions = []conversion{
 	{to: 3, atOnce: (*execution).convertInflows, account: (*execution).convertAccount},
 	{to: 4, atOnce: (*execution).recordVetoBaselines},
+	{to: 5, atOnce: func(x *execution) { x.escrows().FixRates() }},
 }
 
 // Conversion is the progress of a walk over all accounts. The walk repairs what older rules could

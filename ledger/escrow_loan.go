@@ -71,6 +71,13 @@ func (h *lendingHost) Escrowed(id AccountID) lending.Escrowed {
 	return found
 }
 
+func (h *lendingHost) FixedRateOf(id AccountID, pool string) lending.FixedRate {
+	if e := h.Escrows.row(id); e != nil && e.Contract.Terms.Asset == pool {
+		return e.Interest
+	}
+	return lending.FixedRate{}
+}
+
 func (h *lendingHost) SuspendsSupply(id AccountID) bool {
 	s := (*State)(h)
 	return s.Escrows.has(id) || s.Tombstones.Len() > 0 && len(s.Accounts.at(id).Wallets) == 0 && s.Tombstones.rw.Has(prunedEscrow(id))
@@ -247,6 +254,8 @@ func (s *State) escrowNumbers(r Request, code Code) (limit, found string, ok boo
 		if _, rejected := escrowsOf(s).Draft(r.Command, r.refused); rejected != nil {
 			return c.Mul(fixed.New(most), c.Pow10(s.Pools.at(r.Pool).Decimals)).String(), r.Amount.Units, true
 		}
+	case NoLiquidity:
+		return s.EscrowRoom(r.Pool).String(), r.Amount.Units, true
 	case BelowMin:
 		if sats, _ := c.Int(fixed.Parse(r.Collateral.Units)).Uint64(); sats < escrow.MinCoin {
 			return strconv.Itoa(escrow.MinCoin), r.Collateral.Units, true

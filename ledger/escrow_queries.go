@@ -83,6 +83,9 @@ func (s *State) WhyNoEscrow(r Request, code Code) string {
 	switch {
 	case rejected != nil && rejected.Code == code:
 		return rejected.Why
+	case rejected == nil && code == NoLiquidity && s.Has(FixedRates):
+		opt := s.Pools.at(r.Pool).Param.Opt
+		return fmt.Sprintf("A fixed-rate loan is granted only if at most %d.%02d%% of the pool is lent afterwards. Borrow less, or try again later.", opt/100, opt%100)
 	case rejected == nil && (code == HealthFactor || code == MaxLTV || code == NoCollateral):
 		return fmt.Sprintf("The loan can be at most %d.%02d%% of the collateral's value, after a reserve of %d sat for the fee of a liquidation. Send more bitcoin or borrow less.",
 			e.MaxLTV/100, e.MaxLTV%100, e.Contract.Terms.CollectionFee(1))

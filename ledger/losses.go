@@ -28,6 +28,18 @@ const (
 	RecoveredSuspense  = lending.RecoveredSuspense
 )
 
+// The feature that makes queued payouts bear losses, and the events of an account that makes up for such a loss.
+const (
+	LockedWithdrawals    = core.LockedWithdrawals
+	EventCoveredBySupply = lending.EventCoveredBySupply
+	EventCoveredByDebt   = lending.EventCoveredByDebt
+)
+
+// PayoutValue returns the amount of an open payout, less the losses that its account bears unless it is paid.
+func (s *State) PayoutValue(o Outflow) fixed.Int {
+	return subFloored(o.Gross, lendingOf(s).Shortfall(o))
+}
+
 // dueForAssessment reports whether an account has debt and no supply that a liquidator could take.
 func (s *State) dueForAssessment(id AccountID) bool {
 	a := s.Accounts.at(id)
@@ -77,7 +89,7 @@ func (s *State) inTransit(id AccountID) map[string]fixed.Int {
 		funds[in.Asset] = addCapped(funds[in.Asset], in.Amount)
 	}
 	for _, o := range s.openPayouts(id) {
-		funds[o.Asset] = addCapped(funds[o.Asset], o.Gross)
+		funds[o.Asset] = addCapped(funds[o.Asset], s.PayoutValue(o))
 	}
 	for _, e := range escrowsOf(s).LiquidatedBy(id) {
 		if asset := e.Contract.Terms.Asset; e.Phase == EscrowSeized { // Once guardians have signed, a refund is unlikely.

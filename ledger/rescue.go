@@ -75,7 +75,7 @@ func (s *State) heldFor(c *fixed.Calc, a Account, incoming []Inflow, queued *len
 		held[pool] = s.Suspense.at(a.ID + "/" + pool).Amount
 	}
 	for _, o := range queuedOf(queued, s, a) {
-		held[o.Asset] = c.Add(held[o.Asset], o.Gross)
+		held[o.Asset] = c.Add(held[o.Asset], s.PayoutValue(o))
 	}
 	for _, d := range s.arriving(c, incoming) {
 		held[d.asset] = c.Add(held[d.asset], c.Sub(d.amount, d.fee.Min(d.amount)))

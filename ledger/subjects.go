@@ -122,6 +122,15 @@ func (h *lendingHost) ReservedIn(pool string) fixed.Wide { return (*State)(h).re
 
 func (h *lendingHost) WithdrawalsIn(pool string) fixed.Wide { return h.Outflows.rw.Withdrawals(pool) }
 
+func (h *lendingHost) LockingPayouts(pool string) (locking []Outflow) {
+	for id := range h.Queue.All() {
+		if o := h.Outflows.at(id); o.Asset == pool && o.Locks() {
+			locking = append(locking, o)
+		}
+	}
+	return locking
+}
+
 func (h *lendingHost) Scratch(id AccountID) *lending.State { return lendingOf((*State)(h).scratch(id)) }
 
 func (h *lendingHost) Synced(id AccountID) *lending.State { return lendingOf((*State)(h).synced(id)) }

@@ -141,7 +141,9 @@ func (s *State) depositorsTotal(c *fixed.Calc) fixed.Int {
 			}
 		}
 		for e := range s.LentEscrows() { // Their debt is not owed by a depositor.
-			debt = c.Sub(debt, s.Accounts.at(e.ID()).Position(id).Debt)
+			if (*lendingHost)(s).FixedRateOf(e.ID(), id).IsZero() {
+				debt = c.Sub(debt, s.Accounts.at(e.ID()).Position(id).Debt)
+			}
 		}
 		has = c.Add(has, c.MulDivCeil(c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray), price.High, unit))
 		owes = c.Add(owes, c.MulDivFloor(c.MulDivFloor(debt, p.BorrowIndex, fixed.Ray), price.Low, unit))

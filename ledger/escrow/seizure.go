@@ -45,7 +45,7 @@ func (t Terms) Collateral(counted []Coin) uint64 {
 
 // Ceiling returns the most debt that a liquidation at a height can collect.
 func (t Terms) Ceiling(height uint64) fixed.Int {
-	const scale = blocksPerYear * bpsScale
+	const scale = BlocksPerYear * bpsScale
 	blocks := min(max(height, t.Opened), t.Exit) - t.Opened
 	ceiling, err := fixed.MulDivCeil(t.Amount, fixed.New(scale+t.RateLimit*blocks), fixed.New(scale))
 	if err != nil {

@@ -30,12 +30,13 @@ const (
 	MaxGuardians = 14
 	// MaxRateBps bounds the yearly rate of the ceiling.
 	MaxRateBps = 100_000
+	// BlocksPerYear is the year of the ceiling and of a fixed rate.
+	BlocksPerYear = 52_560
 
-	blocksPerYear = 52_560
-	bpsScale      = 10_000
-	maxHeight     = 500_000_000 // A larger lock time is a date.
-	maxFeeRate    = 10_000_000  // sat/kvB; Bitcoin Core relays nothing above it by default
-	maxSats       = 21_000_000 * 100_000_000
+	bpsScale   = 10_000
+	maxHeight  = 500_000_000 // A larger lock time is a date.
+	maxFeeRate = 10_000_000  // sat/kvB; Bitcoin Core relays nothing above it by default
+	maxSats    = 21_000_000 * 100_000_000
 )
 
 // Terms are what an escrow's address commits to. They never change.

@@ -1,6 +1,7 @@
 package fixed
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/holiman/uint256"
@@ -8,7 +9,7 @@ import (
 
 // Wide is an integer below 2²⁵⁶: a sum of products of Ints. It is for
 // comparing both sides of an inequality without dividing, and for factors that
-// are multiplied down again; nothing stores one.
+// are multiplied down again. It is stored only where such a sum must stay exact.
 type Wide struct{ v uint256.Int }
 
 // ParseWide reads a decimal number as Parse does, below 2²⁵⁶.
@@ -30,6 +31,24 @@ func ParseWide(s string) (Wide, error) {
 
 // String is the decimal text.
 func (w Wide) String() string { return w.v.Dec() }
+
+// wideHead is the CBOR head of a byte string of 32 bytes.
+const wideHead = "\x58\x20"
+
+// MarshalCBOR writes a byte string of 32 bytes, big-endian.
+func (w Wide) MarshalCBOR() ([]byte, error) {
+	return append([]byte(wideHead), w.v.PaddedBytes(32)...), nil
+}
+
+// UnmarshalCBOR reads what MarshalCBOR writes and nothing else.
+func (w *Wide) UnmarshalCBOR(b []byte) error {
+	digits, ok := bytes.CutPrefix(b, []byte(wideHead))
+	if !ok || len(digits) != 32 {
+		return fmt.Errorf("%w: CBOR", ErrSyntax)
+	}
+	w.v.SetBytes32(digits)
+	return nil
+}
 
 // IsZero reports whether w is 0.
 func (w Wide) IsZero() bool { return w.v.IsZero() }

@@ -24,6 +24,7 @@ const (
 	SettingEscrowQuorum    = "escrow_quorum"
 	SettingEscrowDebtCap   = "escrow_debt_cap"
 	SettingEscrowMaxLoan   = "escrow_max_loan"
+	SettingEscrowFixedRate = "escrow_fixed_rate_bps"
 )
 
 // maxEscrowDollars keeps the sum of the loans far from overflow.
@@ -34,6 +35,7 @@ func (p *Params) escrowSettings() []Param {
 		{SettingEscrowGuardians, &p.EscrowGuardians}, {SettingEscrowQuorum, &p.EscrowQuorum},
 		{SettingEscrowDebtCap, &p.EscrowDebtCap}, {SettingEscrowMaxLoan, &p.EscrowMaxLoan},
 		{"escrow_ltv", &p.EscrowLTV}, {"escrow_lt", &p.EscrowLT}, {"escrow_bonus", &p.EscrowBonus}, {"escrow_rate_bps", &p.EscrowRateBps},
+		{SettingEscrowFixedRate, &p.EscrowFixedRateBps},
 	}
 }
 
@@ -64,6 +66,8 @@ func (p Params) validateEscrows() error {
 		return fmt.Errorf("the bonus of escrow loans (EscrowBonus) is %d bps including the repaid amount, but must be between %d and %d, and EscrowLT × EscrowBonus at most %d bps", p.EscrowBonus, BpsScale, 2*BpsScale, maxSeizureBps)
 	case p.EscrowRateBps == 0 || p.EscrowRateBps > escrow.MaxRateBps:
 		return fmt.Errorf("the rate limit of escrow loans (EscrowRateBps) is %d bps, but must be between 1 and %d", p.EscrowRateBps, escrow.MaxRateBps)
+	case p.EscrowFixedRateBps > p.EscrowRateBps:
+		return fmt.Errorf("the fixed rate of escrow loans (EscrowFixedRateBps) is %d bps, but must be at most their rate limit (EscrowRateBps) of %d bps", p.EscrowFixedRateBps, p.EscrowRateBps)
 	}
 	if err := escrow.CheckGuardians(p.EscrowGuardians, p.EscrowQuorum); err != nil {
 		return fmt.Errorf("EscrowGuardians and EscrowQuorum: %w", err)

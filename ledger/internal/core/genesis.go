@@ -126,6 +126,10 @@ type Params struct {
 	EscrowBonus     uint64   `cbor:"86,keyasint,omitempty" toml:",omitempty,omitzero"` // 10800 = 8 %
 	EscrowRateBps   uint64   `cbor:"87,keyasint,omitempty" toml:",omitempty,omitzero"` // the yearly growth of the ceiling
 
+	// EscrowFixedRateBps is the yearly interest of new escrow loans, from protocol version 5 on. 0 stands for the
+	// pool's rate at its optimal utilization.
+	EscrowFixedRateBps uint64 `cbor:"88,keyasint,omitempty" toml:",omitempty,omitzero"`
+
 	// External bonds (ledger/external_bond.go), from rules version 2 on. 0: no limit.
 	Guardians      []string `cbor:"60,keyasint,omitempty" toml:",omitempty"` // x-only keys, ascending, that can slash them
 	GuardianQuorum uint64   `cbor:"61,keyasint,omitempty" toml:",omitempty"` // so many together

@@ -94,6 +94,9 @@ func (g Genesis) Validate() error {
 	if g.Version < Escrows.Since() && g.Params.namesEscrows() {
 		return errors.New("escrow loans need protocol version 4")
 	}
+	if g.Version < FixedRates.Since() && g.Params.EscrowFixedRateBps != 0 {
+		return errors.New("the fixed rate of escrow loans (EscrowFixedRateBps) needs protocol version 5")
+	}
 	return g.Params.Validate()
 }
 

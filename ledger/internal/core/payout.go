@@ -104,6 +104,8 @@ type Outflow struct {
 
 	Return *TokenReturn `cbor:"29,keyasint,omitempty"` // for OutflowReturn; never changed in place
 
+	Shares fixed.Int `cbor:"30,keyasint,omitzero"` // from protocol version 5 on: the supply shares that pay for FromSupply
+
 	Recorded bool `cbor:"195,keyasint,omitempty"` // a vote has recorded that a lost history paid it, so it has no batch
 }
 
@@ -114,6 +116,9 @@ func (o Outflow) FromSupply() fixed.Int {
 	}
 	return o.Netted
 }
+
+// Locks reports whether an outflow's Shares are still a stake in its pool. Its first plan burns them.
+func (o Outflow) Locks() bool { return !o.Shares.IsZero() && o.State == Queued && o.Binding == 0 }
 
 // RefillsGasVault reports whether an outflow brings ether from the hot vault to the gas vault.
 func (o Outflow) RefillsGasVault() bool { return o.Kind == OutflowGas && o.From != "" }

@@ -170,6 +170,8 @@ func (c Change) Since() uint64 {
 		return CapFloors.Since()
 	case c.Name == settingFloatDiscount:
 		return FloatRefills.Since()
+	case c.Name == SettingEscrowFixedRate:
+		return FixedRates.Since()
 	case c.OfEscrows():
 		return Escrows.Since()
 	case c.OfChain():

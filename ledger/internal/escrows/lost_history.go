@@ -50,6 +50,7 @@ func (x *Execution) Reinstate(id core.AccountID, pool string) {
 		return
 	}
 	e.Phase, e.Ending, e.Counted, e.Look, e.Wake = Active, "", counted(t, s.CoinsAt(id)), 0, nextWake(t, s.tip())
+	mustSucceed(id, s.startInterest(&e))
 	s.put(e)
 	x.Emit(core.Event{Name: EventGranted, Account: id, Asset: t.Asset, Amount: t.Amount.String()})
 }

@@ -81,6 +81,7 @@ func (s *State) Draft(c *address.Command, refused bool) (Escrow, *Rejection) {
 	return Escrow{
 		Contract: contract, Address: contract.Address(), Signer: c.Signer.String(), Collateral: sats, To: c.To.String(), MaxFee: maxFee,
 		Dollars: dollars, MaxLTV: p.EscrowLTV, Until: until, Phase: Waiting, Look: until + 1, Wake: terms.Exit,
+		RateBps: s.OfferedRate(c.Pool),
 	}, nil
 }
 
@@ -113,13 +114,20 @@ func (x *Execution) Open(e Escrow) {
 func (x *Execution) borrow(e Escrow) (lending.Health, core.Code) {
 	s, t := x.State, e.Contract.Terms
 	e.Phase, e.Code, e.Look, e.Wake = Active, "", 0, nextWake(t, s.tip())
+	if code := s.startInterest(&e); code != core.OK {
+		return lending.Health{}, code
+	}
 	s.put(e)
+	room := s.Room(t.Asset)
 	o, code := x.Host.PayOut(payouts.Payment{
 		Kind: core.OutflowBorrow, Account: e.ID(), Pool: t.Asset, Amount: t.Amount, MaxFee: e.MaxFee,
 		To: storage.Must(address.SplitCAIP10(e.To)), BesideSupply: true,
 	})
 	if code != core.OK {
 		return lending.Health{}, code
+	}
+	if s.Has(core.FixedRates) && room.Less(t.Amount) {
+		return lending.Health{}, core.NoLiquidity
 	}
 	e.Outflow = o.ID
 	s.put(e)

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // Phase is the state of an escrow loan:
@@ -86,6 +87,10 @@ type Escrow struct {
 	Collection   *Collection   `cbor:"17,keyasint,omitempty"` // while SEIZED or COLLECTING, and after it is final
 	Batch        uint64        `cbor:"18,keyasint,omitempty"` // the open batch that signs for it
 	Permitted    bool          `cbor:"21,keyasint,omitempty"` // the cluster was asked for a permit, which outlives its coin's record
+
+	// From protocol version 5 on.
+	RateBps  uint64            `cbor:"22,keyasint,omitempty"` // the yearly interest, fixed at the opening
+	Interest lending.FixedRate `cbor:"23,keyasint,omitzero"`  // the index of its debt, from the grant on
 
 	Look uint64 `cbor:"19,keyasint,omitempty"` // ledger time, ms, of its next scheduled work, or 0
 	Wake uint64 `cbor:"20,keyasint,omitempty"` // Bitcoin height of its next deadline; 0 once it is no longer watched

@@ -95,7 +95,7 @@ func (s *State) uncoveredDebt(c *fixed.Calc, a accounts.Account, inTransit map[s
 	waiting := false
 	for pool, p := range s.Pools.Rows() {
 		at := a.Position(pool)
-		owed, funds := c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray), c.Add(inTransit[pool], sharesWorth(at.Supply, p))
+		owed, funds := c.MulDivCeil(at.Debt, s.DebtIndex(a.ID, p), fixed.Ray), c.Add(inTransit[pool], sharesWorth(at.Supply, p))
 		if owed.IsZero() && funds.IsZero() {
 			continue
 		}
@@ -112,7 +112,7 @@ func (s *State) uncoveredDebt(c *fixed.Calc, a accounts.Account, inTransit map[s
 	for _, d := range debts {
 		if !d.open.IsZero() {
 			covered := c.Add(d.atPar, c.MulDivFloor(d.open, spareValue, openValue))
-			kept := c.MulDivFloor(covered, fixed.Ray, s.Pools.Row(d.pool).BorrowIndex)
+			kept := c.MulDivFloor(covered, fixed.Ray, s.DebtIndex(a.ID, s.Pools.Row(d.pool)))
 			lost = append(lost, BadDebt{Pool: d.pool, Shares: c.Sub(a.Position(d.pool).Debt, kept)})
 		}
 	}
@@ -133,13 +133,26 @@ func (s *State) assessedPrices(pool string, e *RecoveryEntry) Leg {
 	return s.Quote(p, price, AsClosed).Empty
 }
 
+// WriteOffAbove books the part of an account's debt in a pool that exceeds a limit as a loss, which is never recovered.
+func (x *Execution) WriteOffAbove(id core.AccountID, pool string, limit fixed.Int) core.Code {
+	s := x.State
+	s.Sync()
+	var c fixed.Calc
+	kept := c.MulDivFloor(limit, fixed.Ray, s.DebtIndex(id, s.Pools.Row(pool)))
+	if bad := (BadDebt{Pool: pool, Shares: excessOver(s.Accounts.At(id).Position(pool).Debt, kept)}); !bad.Shares.IsZero() {
+		x.writeOffShares(&c, id, &bad)
+		x.Emit(core.Event{Name: EventWrittenOff, Account: id, Asset: pool, Amount: bad.Debt.String()})
+	}
+	return core.CodeOf(&c)
+}
+
 // writeOffShares removes bad.Shares from an account's debt, has the loss paid, and completes bad.
 func (x *Execution) writeOffShares(c *fixed.Calc, id core.AccountID, bad *BadDebt) {
 	s := x.State
 	a, p, _ := s.Book(id, bad.Pool)
 	at, custodyDeficit := a.Position(bad.Pool), p.Deficit
-	bad.Debt = c.MulDivCeil(bad.Shares, p.BorrowIndex, fixed.Ray)
-	at.Debt, p.DebtShares = c.Sub(at.Debt, bad.Shares), c.Sub(p.DebtShares, bad.Shares)
+	bad.Debt = c.MulDivCeil(bad.Shares, s.DebtIndex(id, &p), fixed.Ray)
+	s.burnDebt(c, id, &at, &p, bad.Shares)
 	if at.Debt.IsZero() {
 		bad.Shares = fixed.Int{}
 	}
@@ -168,7 +181,7 @@ func (p *Pool) burnTreasury(c *fixed.Calc, most fixed.Int) fixed.Int {
 func (x *Execution) shareLoss(c *fixed.Calc, pool string, loss fixed.Int) {
 	s := x.State
 	p := s.Pools.At(pool)
-	shares := c.Add(p.SupplyShares, p.TreasuryShares)
+	shares := p.allShares(c)
 	if loss.IsZero() || shares.IsZero() {
 		return
 	}

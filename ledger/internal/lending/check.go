@@ -26,8 +26,9 @@ func (s *State) CheckBook(p *Pool) error {
 		}
 		return w
 	}
-	claims := c.Wide(sum(p.SupplyShares, p.TreasuryShares).Mul(p.SupplyIndex.Wide()))
-	assets := c.AddMul(c.Wide(sum(p.Cash, p.Deficit).Mul(fixed.Ray.Wide())), p.DebtShares, p.BorrowIndex)
+	claims := c.Wide(sum(p.SupplyShares, p.TreasuryShares, p.Locked.Shares).Mul(p.SupplyIndex.Wide()))
+	assets := c.AddMul(c.Wide(sum(p.Cash, p.Locked.Amount, p.Deficit).Mul(fixed.Ray.Wide())), p.DebtShares, p.BorrowIndex)
+	assets = c.Wide(assets.Add(p.Fixed.Owed))
 	from, to := sum(p.Credited, p.FeeGains, p.Missing), sum(p.Cash, p.Reserved, p.Suspended, p.PaidOut, p.FeeLosses)
 	if c.Err() != nil {
 		return fmt.Errorf("%w: I4, pool %s: %w", errLending, p.Param.Asset, c.Err())
@@ -72,12 +73,12 @@ func (s *State) sums(pool string) (u sums) {
 
 // CheckSums verifies I2, I3 and I5 of one pool by what the tables hold.
 func (s *State) CheckSums(id string, p *Pool) error {
-	u := s.sums(id)
+	u, debt := s.sums(id), saturatingSum(p.DebtShares, p.Fixed.Shares)
 	switch {
 	case u.supply != p.SupplyShares.Wide():
 		return fmt.Errorf("%w: I2, pool %s: accounts hold %s supply shares, but the pool records %s", errLending, id, u.supply, p.SupplyShares)
-	case u.debt != p.DebtShares.Wide():
-		return fmt.Errorf("%w: I3, pool %s: accounts owe %s debt shares, but the pool records %s", errLending, id, u.debt, p.DebtShares)
+	case u.debt != debt.Wide():
+		return fmt.Errorf("%w: I3, pool %s: accounts owe %s debt shares, but the pool records %s", errLending, id, u.debt, debt)
 	case u.reserved != p.Reserved.Wide():
 		return fmt.Errorf("%w: I5, pool %s: open payouts total %s, but %s is reserved", errLending, id, u.reserved, p.Reserved)
 	}
@@ -93,8 +94,15 @@ func (s *State) CheckBalances(outflows iter.Seq2[uint64, core.Outflow]) error {
 			return err
 		}
 	}
-	type total struct{ supply, debt, reserved fixed.Int }
+	type total struct {
+		supply, debt, reserved fixed.Int
+		locked                 Locked
+		fixed                  FixedDebt
+	}
 	sums := map[string]total{}
+	for id, p := range s.Pools.Rows() {
+		sums[id] = total{fixed: FixedDebt{Height: p.Fixed.Height}}
+	}
 	var c fixed.Calc
 	for id, a := range s.Accounts.All() {
 		for i, at := range a.Positions {
@@ -105,7 +113,12 @@ func (s *State) CheckBalances(outflows iter.Seq2[uint64, core.Outflow]) error {
 				return fmt.Errorf("%w: account %s: position in unknown pool %s", errLending, id, at.Pool)
 			}
 			t := sums[at.Pool]
-			t.supply, t.debt = c.Add(t.supply, at.Supply), c.Add(t.debt, at.Debt)
+			t.supply = c.Add(t.supply, at.Supply)
+			if r := s.Host.FixedRateOf(id, at.Pool); r.IsZero() {
+				t.debt = c.Add(t.debt, at.Debt)
+			} else {
+				t.fixed.add(&c, r, at.Debt)
+			}
 			sums[at.Pool] = t
 		}
 	}
@@ -113,6 +126,9 @@ func (s *State) CheckBalances(outflows iter.Seq2[uint64, core.Outflow]) error {
 		if o.Reserves() {
 			t := sums[o.Asset]
 			t.reserved = c.Add(t.reserved, o.Gross)
+			if o.Locks() {
+				t.locked.add(&c, o)
+			}
 			sums[o.Asset] = t
 		}
 	}
@@ -132,6 +148,12 @@ func (s *State) CheckBalances(outflows iter.Seq2[uint64, core.Outflow]) error {
 		}
 		if t.debt != p.DebtShares {
 			err = errors.Join(err, fmt.Errorf("I3, pool %s: accounts owe %s debt shares, but the pool records %s", id, t.debt, p.DebtShares))
+		}
+		if t.locked != p.Locked {
+			err = errors.Join(err, fmt.Errorf("I2, pool %s: queued payouts lock %+v, but the pool records %+v", id, t.locked, p.Locked))
+		}
+		if t.fixed != p.Fixed {
+			err = errors.Join(err, fmt.Errorf("I3, pool %s: fixed-rate loans total %+v, but the pool records %+v", id, t.fixed, p.Fixed))
 		}
 		if suspended[id] != p.Suspended {
 			err = errors.Join(err, fmt.Errorf("I7, pool %s: suspended deposits total %s, but the pool records %s", id, suspended[id], p.Suspended))

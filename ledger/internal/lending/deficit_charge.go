@@ -43,9 +43,8 @@ func (s *State) CoverFromTreasury(pool string) {
 // withdrawalsShare is the part of a pool's Deficit that falls on an account's withdrawals under the
 // deficit limit, in SupplyShares. With f = Deficit/claims at the freeze, burning f·withdrawn/(1−f)
 // and then lowering the index by f costs the account f·(balance + withdrawn).
-func withdrawalsShare(a accounts.Account, p Pool, deficit, claims fixed.Int) fixed.Int {
+func withdrawalsShare(a accounts.Account, p Pool, withdrawn, deficit, claims fixed.Int) fixed.Int {
 	shares := a.Position(p.Param.Asset).Supply
-	withdrawn := HeldIn(a, p).Withdrawn
 	var c fixed.Calc
 	share := c.MulDivCeil(c.MulDivFloor(withdrawn, deficit, excessOver(claims, deficit)), fixed.Ray, p.SupplyIndex)
 	if c.Err() != nil {
@@ -65,10 +64,17 @@ func (x *Execution) chargeBeforeLenders(pool string) core.Code {
 	p.Deficit = c.Sub(p.Deficit, p.burnTreasury(&c, p.Deficit))
 	s.Pools.Put(pool, p)
 	var runners []core.AccountID
-	claims, deficit := sharesWorth(c.Add(p.SupplyShares, p.TreasuryShares), &p), p.Deficit
+	claims, deficit := sharesWorth(p.allShares(&c), &p), p.Deficit
+	locked := map[core.AccountID]fixed.Int{} // These withdrawals pay with the fall of the index.
+	for _, o := range s.Host.LockingPayouts(pool) {
+		if o.ID >= p.Impaired.First {
+			locked[o.Account] = c.Add(locked[o.Account], o.FromSupply())
+		}
+	}
+	withdrawnBy := func(a accounts.Account) fixed.Int { return excessOver(HeldIn(a, p).Withdrawn, locked[a.ID]) }
 	if p.Impaired.Open {
 		for id, a := range s.Accounts.All() {
-			if withdrawn := HeldIn(a, p).Withdrawn; !withdrawn.IsZero() {
+			if withdrawn := withdrawnBy(a); !withdrawn.IsZero() {
 				runners, claims = append(runners, id), c.Add(claims, withdrawn)
 			}
 		}
@@ -76,7 +82,7 @@ func (x *Execution) chargeBeforeLenders(pool string) core.Code {
 	for _, id := range runners {
 		a, p, _ := s.Book(id, pool)
 		at := a.Position(pool)
-		burn := withdrawalsShare(a, p, deficit, claims)
+		burn := withdrawalsShare(a, p, withdrawnBy(a), deficit, claims)
 		paid := sharesWorth(burn, &p).Min(p.Deficit)
 		if paid.IsZero() {
 			continue

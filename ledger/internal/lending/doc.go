@@ -1,7 +1,8 @@
 // Package lending implements pools, balances, interest and liquidation:
 //
 //   - State and tables: state.go, pool.go, pool_table.go and account_table.go.
-//   - Operations: supply, borrow, repay and withdraw (operations.go), and interest (interest.go).
+//   - Operations: supply, borrow, repay and withdraw (operations.go), the shares of queued payouts
+//     (locked.go), refunds (refund.go), and interest (interest.go, fixed_rate.go).
 //   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go)
 //     and deposits that are not final (unfinal.go).
 //   - Liquidation: liquidation.go, liquidation_record.go, grace periods (first_dip.go,
@@ -11,7 +12,7 @@
 //   - Write-offs of protocol version 3, which later versions only complete: writeoff.go and
 //     reinstatement.go.
 //   - The treasury's income (treasury.go) and accounts that guardians have paid (settlement.go).
-//   - The collateral and the liquidator of an escrow loan: escrow.go.
+//   - The collateral and the liquidator of an escrow loan: escrow.go and escrow_liquidator.go.
 //   - Offers: offer.go, offer_fill.go and offer_view.go.
 //   - Queries: views.go, limits.go and the details of rejections (refusal.go).
 //

@@ -98,7 +98,7 @@ func (s *State) EscrowLiquidationPrice(id core.AccountID) *fixed.Int {
 
 // Owed returns an account's debt in a pool at the last synced index, rounded up.
 func (s *State) Owed(id core.AccountID, pool string) fixed.Int {
-	debt, err := fixed.MulDivCeil(s.Accounts.At(id).Position(pool).Debt, s.Pools.Row(pool).BorrowIndex, fixed.Ray)
+	debt, err := fixed.MulDivCeil(s.Accounts.At(id).Position(pool).Debt, s.DebtIndex(id, s.Pools.Row(pool)), fixed.Ray)
 	if err != nil {
 		return fixed.Max
 	}

@@ -16,7 +16,7 @@ func (s *State) RepayForBorrower(actor, borrower core.AccountID, pool string, am
 	var c fixed.Calc
 	burnt, cleared := c.MulDivCeil(amount, fixed.Ray, p.SupplyIndex), owed.Debt
 	if amount != s.Owed(borrower, pool) {
-		cleared = c.MulDivFloor(amount, fixed.Ray, p.BorrowIndex)
+		cleared = c.MulDivFloor(amount, fixed.Ray, s.DebtIndex(borrower, &p))
 	}
 	if own.Supply.Less(burnt) {
 		return 0, core.InsufficientBalance
@@ -32,7 +32,7 @@ func (s *State) RepayForBorrower(actor, borrower core.AccountID, pool string, am
 		impairment = p.Impaired.Epoch
 	}
 	own.Supply, p.SupplyShares = c.Sub(own.Supply, burnt), c.Sub(p.SupplyShares, burnt)
-	owed.Debt, p.DebtShares = c.Sub(owed.Debt, cleared), c.Sub(p.DebtShares, cleared)
+	s.burnDebt(&c, borrower, &owed, &p, cleared)
 	s.Accounts.Put(borrower, debtor.WithPosition(owed))
 	if code := s.Store(&c, liquidator, own, p); code != core.OK {
 		return 0, code
@@ -47,9 +47,9 @@ func (s *State) UndoRepayment(actor, borrower core.AccountID, pool string, amoun
 	debtor := s.Accounts.At(borrower)
 	own, owed := liquidator.Position(pool), debtor.Position(pool)
 	var c fixed.Calc
-	minted, restored := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex), c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
+	minted := c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex)
 	own.Supply, p.SupplyShares = c.Add(own.Supply, minted), c.Add(p.SupplyShares, minted)
-	owed.Debt, p.DebtShares = c.Add(owed.Debt, restored), c.Add(p.DebtShares, restored)
+	s.AddDebt(&c, borrower, &owed, &p, amount)
 	s.Accounts.Put(borrower, debtor.WithPosition(owed))
 	if code := s.Store(&c, liquidator, own, p); code != core.OK { // The pool has held these amounts before.
 		panic(fmt.Sprintf("refund the liquidator of account %s: %s", borrower, code))

@@ -159,6 +159,7 @@ type quote struct {
 	Empty                    Leg // without a position
 	supplyIndex, borrowIndex fixed.Int
 	priced                   bool
+	hasFixedDebt             bool
 }
 
 func (s *State) Quote(p *Pool, price core.Price, how pricing) quote {
@@ -167,7 +168,7 @@ func (s *State) Quote(p *Pool, price core.Price, how pricing) quote {
 			Pool: p.Param.Asset, Decimals: p.Decimals, Low: price.Low, High: price.High,
 			LT: p.Param.LT, LTV: p.Param.LTV,
 		},
-		supplyIndex: p.SupplyIndex, borrowIndex: p.BorrowIndex,
+		supplyIndex: p.SupplyIndex, borrowIndex: p.BorrowIndex, hasFixedDebt: !p.Fixed.Shares.IsZero(),
 	}
 	if how == Cautious && s.Suspected(price) {
 		q.Empty.Low, q.Empty.High = price.Low.Min(price.SusLow), price.High.Max(price.SusHigh)
@@ -190,7 +191,11 @@ func (q *quote) leg(s *State, a *accounts.Account, at accounts.Position) (Leg, e
 	if len(a.Unfinal) > 0 {
 		l.Collateral = c.MulDivFloor(s.Collateral(*a, at), q.supplyIndex, fixed.Ray)
 	}
-	l.Debt = c.MulDivCeil(at.Debt, q.borrowIndex, fixed.Ray)
+	index := q.borrowIndex
+	if q.hasFixedDebt && !at.Debt.IsZero() {
+		index = s.DebtIndex(a.ID, s.Pools.Row(at.Pool))
+	}
+	l.Debt = c.MulDivCeil(at.Debt, index, fixed.Ray)
 	return l, c.Err()
 }
 

@@ -68,12 +68,12 @@ func (p Pool) accrue(now uint64) Pool {
 	return p
 }
 
-// Sync accrues the interest of all pools up to ledger time, in ascending order.
+// Sync accrues the interest of all pools up to ledger time and Bitcoin's height, in ascending order.
 func (s *State) Sync() {
 	now := s.Time()
 	behind := func() bool { // Usually no pool is, because most log entries follow another within a second.
 		for _, p := range s.Pools.Rows() {
-			if p.LastSync < now {
+			if p.LastSync < now || s.behindTip(p) {
 				return true
 			}
 		}
@@ -83,8 +83,11 @@ func (s *State) Sync() {
 		return
 	}
 	for _, id := range s.Pools.Keys() {
-		if p := s.Pools.At(id); p.LastSync < now {
+		if p := s.Pools.At(id); p.LastSync < now || s.behindTip(&p) {
 			accrued := p.accrue(now)
+			if s.behindTip(&p) {
+				accrued = accrued.accrueBlocks(s.Tips.At(core.Bitcoin).Height)
+			}
 			s.recordShares(&accrued.Treasury.Interest, excessOver(accrued.TreasuryShares, p.TreasuryShares), &accrued)
 			s.Pools.Put(id, accrued)
 		}
@@ -98,14 +101,14 @@ var Year = fixed.New(yearSeconds)
 
 var RayPerBps = storage.Must(fixed.DivFloor(fixed.Ray, fixed.Bps)) // exact
 
-// utilisation returns the share of the pool's liquidity that is lent out, in RAY.
+// utilisation returns the share of the pool's liquidity that is lent out, in RAY. Locked coins count as cash.
 func (p *Pool) utilisation() (fixed.Int, error) {
 	var c fixed.Calc
-	debt := c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray)
+	debt := p.borrowed(&c)
 	if debt.IsZero() {
 		return fixed.Int{}, c.Err()
 	}
-	u := c.RayDiv(debt, c.Add(p.Cash, debt))
+	u := c.RayDiv(debt, c.Add(c.Add(p.Cash, p.Locked.Amount), debt))
 	return u, c.Err()
 }
 
@@ -128,7 +131,8 @@ func (p *Pool) rates() (borrow, supply fixed.Int, err error) {
 	if debt.IsZero() {
 		return borrow, fixed.Int{}, c.Err()
 	}
-	us := c.MulDivFloor(debt, fixed.Ray, c.Add(c.Add(p.Cash, debt), p.Deficit))
+	otherAssets := c.Add(c.Add(p.Cash, p.Locked.Amount), c.Add(p.Fixed.amount(&c), p.Deficit))
+	us := c.MulDivFloor(debt, fixed.Ray, c.Add(debt, otherAssets))
 	supply = c.MulDivFloor(borrow, us, fixed.Ray)
 	supply = c.MulDivFloor(supply, fixed.New(core.BpsScale-p.Param.RF), fixed.Bps)
 	return borrow, supply, c.Err()

@@ -458,7 +458,7 @@ func (s *State) Socialise(pool string) core.Code {
 		return core.NoDeficit
 	}
 	var c fixed.Calc
-	shares := c.Add(p.SupplyShares, p.TreasuryShares)
+	shares := p.allShares(&c)
 	claims := c.MulDivCeil(shares, p.SupplyIndex, fixed.Ray)
 	if c.Err() != nil {
 		return core.Arith
@@ -467,7 +467,7 @@ func (s *State) Socialise(pool string) core.Code {
 		return core.Insolvent
 	}
 	index := c.MulDivFloor(p.SupplyIndex, c.Sub(claims, p.Deficit), claims)
-	assets := c.AddMul(fixed.Product(p.Cash, fixed.Ray), p.DebtShares, p.BorrowIndex)
+	assets := p.assets(&c)
 	if bound, err := fixed.WideFloor(assets, fixed.New(1).Wide(), shares.Wide()); err != nil {
 		return core.Arith
 	} else if bound.Less(index.Wide()) {

@@ -183,13 +183,13 @@ func (s *State) payDebt(id core.AccountID, pool string, amount fixed.Int) (burnt
 	}
 	at := a.Position(pool)
 	var c fixed.Calc
-	debt := c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
+	index := s.DebtIndex(id, &p)
+	debt := c.MulDivCeil(at.Debt, index, fixed.Ray)
 	paid, burnt = debt, at.Debt
 	if amount.Less(debt) {
-		paid, burnt = amount, c.MulDivFloor(amount, fixed.Ray, p.BorrowIndex)
+		paid, burnt = amount, c.MulDivFloor(amount, fixed.Ray, index)
 	}
-	at.Debt = c.Sub(at.Debt, burnt)
-	p.DebtShares = c.Sub(p.DebtShares, burnt)
+	s.burnDebt(&c, id, &at, &p, burnt)
 	p.Cash = c.Add(p.Cash, paid)
 	return burnt, paid, s.Store(&c, a, at, p)
 }
@@ -361,8 +361,8 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 	at := a.Position(pool)
 	var c fixed.Calc
 	sameAsset := !ownSupply && p.barsOwnSupply(&c, at)
-	mint := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
-	total := c.MulDivCeil(c.Add(p.DebtShares, mint), p.BorrowIndex, fixed.Ray)
+	mint := s.AddDebt(&c, id, &at, &p, amount)
+	total := p.borrowed(&c)
 	switch {
 	case sameAsset && (!s.Has(core.NettedBorrow) || p.StopsNetting(sharesWorth(at.Supply, &p))):
 		return minted, core.SameAsset
@@ -376,8 +376,6 @@ func (s *State) BorrowBeside(id core.AccountID, pool string, amount fixed.Int, o
 	if s.Delays.Has(id) && !a.Indebted() { // A new loan begins.
 		s.Delays.Delete(id)
 	}
-	at.Debt = c.Add(at.Debt, mint)
-	p.DebtShares = c.Add(p.DebtShares, mint)
 	p.Cash = c.Sub(p.Cash, amount)
 	p.Reserved = c.Add(p.Reserved, amount)
 	if code := s.Store(&c, a, at, p); code != core.OK {
@@ -429,10 +427,15 @@ func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 	}
 	x.try(func(x *Execution) core.Code {
 		paid, code := s.RepayFromSupply(o.Account, o.Asset, fixed.Int{}, true)
-		if code == core.OK {
-			burnt := excessOver(before.Debt, s.Accounts.At(o.Account).Position(o.Asset).Debt)
-			o.Netted, o.Minted = paid.Min(o.Gross), excessOver(o.Minted, burnt)
-			x.Emit(core.Event{Name: "repaid-from-supply", Account: o.Account, Asset: o.Asset, Amount: paid.String()})
+		if code != core.OK {
+			return code
+		}
+		n, after := o, s.Accounts.At(o.Account).Position(o.Asset)
+		n.Netted, n.Minted = paid.Min(o.Gross), excessOver(o.Minted, excessOver(before.Debt, after.Debt))
+		x.Emit(core.Event{Name: "repaid-from-supply", Account: o.Account, Asset: o.Asset, Amount: paid.String()})
+		forOlderDebt := storage.Must(fixed.MulDivCeil(excessOver(paid, n.Netted), fixed.Ray, s.Pools.Row(o.Asset).SupplyIndex))
+		if code = s.lock(&n, excessOver(before.Supply, saturatingSum(after.Supply, forOlderDebt))); code == core.OK {
+			o = n
 		}
 		return code
 	})

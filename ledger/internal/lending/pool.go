@@ -45,6 +45,34 @@ type Pool struct {
 	WasStopped  bool `cbor:"41,keyasint,omitempty"` // paused or halted at the last tick (ledger/protection.go)
 
 	Treasury Treasury `cbor:"42,keyasint,omitzero"` // from protocol version 4 on
+
+	// From protocol version 5 on. DebtShares, BorrowIndex and the two rates cover only the variable debt.
+	Locked Locked    `cbor:"43,keyasint,omitzero"`
+	Fixed  FixedDebt `cbor:"44,keyasint,omitzero"`
+}
+
+// Borrowed returns the debt at variable and fixed rates, rounded up.
+func (p Pool) Borrowed() fixed.Int {
+	var c fixed.Calc
+	if debt := p.borrowed(&c); c.Err() == nil {
+		return debt
+	}
+	return fixed.Max
+}
+
+func (p *Pool) borrowed(c *fixed.Calc) fixed.Int {
+	return c.Add(c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray), p.Fixed.amount(c))
+}
+
+// allShares returns the supply shares that earn interest and bear losses.
+func (p *Pool) allShares(c *fixed.Calc) fixed.Int {
+	return c.Add(c.Add(p.SupplyShares, p.TreasuryShares), p.Locked.Shares)
+}
+
+// assets returns the coins and the debt that back those shares, in base units · RAY.
+func (p *Pool) assets(c *fixed.Calc) fixed.Wide {
+	coins := c.AddMul(fixed.Product(p.Cash, fixed.Ray), p.Locked.Amount, fixed.Ray)
+	return c.AddMul(c.Wide(coins.Add(p.Fixed.Owed)), p.DebtShares, p.BorrowIndex)
 }
 
 // Suspended is the amount that an account may claim of one asset.

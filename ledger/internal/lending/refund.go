@@ -26,13 +26,31 @@ func (s *State) OutflowRevert(o core.Outflow, spent fixed.Int) core.Code {
 	return code
 }
 
-// refund reverses the acceptance of o, less spent. That amount is booked like the fee of a paid
-// payout: the float has paid the network fee, so the treasury gains it (spec: outflows §7).
+// refund reverses the acceptance of o, less spent, which is zero for a payout that was never planned.
 func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
 	if o.State == core.Paid || o.State == core.Refunded {
 		return r, core.UnknownOutflow
 	}
 	s.Sync()
+	if !o.Locks() { // A planned payout escapes a loss only if it is paid. The treasury gets its part, like any recovery.
+		lost := s.Shortfall(o)
+		o.Netted = excessOver(o.Netted, lost)
+		return s.refundAmount(o, saturatingSum(spent, lost.Min(excessOver(o.Gross, spent))), waive)
+	}
+	if code = s.unlock(o); code != core.OK || o.Kind == core.OutflowWithdraw {
+		return r, code
+	}
+	o.Gross, o.Netted = excessOver(o.Gross, o.Netted), fixed.Int{}
+	if r, code = s.refundAmount(o, spent, waive); code == core.OK {
+		// The account must not keep a debt, such as the interest, beside its supply. A rejection changes nothing.
+		s.RepayFromSupply(o.Account, o.Asset, fixed.Int{}, true)
+	}
+	return r, code
+}
+
+// refundAmount refunds a payout that locks no shares. spent is booked like the fee of a paid payout:
+// the float has paid the network fee, so the treasury gains it (spec: outflows §7).
+func (s *State) refundAmount(o core.Outflow, spent fixed.Int, waive bool) (r refunded, code core.Code) {
 	p, ok := s.Pools.Get(o.Asset)
 	if !ok {
 		return r, core.UnknownPool
@@ -109,7 +127,7 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	at := a.Position(o.Asset)
 	var c fixed.Calc
 	need := fixed.Int{}
-	if owed := c.MulDivCeil(o.Minted, p.BorrowIndex, fixed.Ray); back.Less(owed) {
+	if owed := c.MulDivCeil(o.Minted, s.DebtIndex(a.ID, &p), fixed.Ray); back.Less(owed) {
 		need = c.Sub(owed, back)
 	}
 	burn := c.MulDivCeil(need, fixed.Ray, p.SupplyIndex)
@@ -119,8 +137,7 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	if at.Debt.Less(o.Minted) || p.TreasuryShares.Less(burn) {
 		return r, false, core.OK
 	}
-	at.Debt = c.Sub(at.Debt, o.Minted)
-	p.DebtShares = c.Sub(p.DebtShares, o.Minted)
+	s.burnDebt(&c, a.ID, &at, &p, o.Minted)
 	p.TreasuryShares = c.Sub(p.TreasuryShares, burn)
 	p.Cash = c.Add(p.Cash, back)
 	s.Record(&p.Treasury.Losses, need)

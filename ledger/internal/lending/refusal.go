@@ -211,7 +211,7 @@ func (s *State) SuppliedIn(account core.AccountID, pool string) fixed.Int {
 // OwedIn is an account's debt in a pool at ledger time, rounded up.
 func (s *State) OwedIn(account core.AccountID, pool string) fixed.Int {
 	v := s.Host.Synced(account)
-	n, err := fixed.MulDivCeil(v.Accounts.At(account).Position(pool).Debt, v.Pools.At(pool).BorrowIndex, fixed.Ray)
+	n, err := fixed.MulDivCeil(v.Accounts.At(account).Position(pool).Debt, v.DebtIndex(account, new(v.Pools.At(pool))), fixed.Ray)
 	if err != nil {
 		return fixed.Int{}
 	}

@@ -64,8 +64,7 @@ func (x *Execution) oweTreasury(c *fixed.Calc, id core.AccountID, pool string, a
 	s := x.State
 	a, p, _ := s.Book(id, pool)
 	at := a.Position(pool)
-	shares := c.MulDivCeil(amount, fixed.Ray, p.BorrowIndex)
-	at.Debt, p.DebtShares = c.Add(at.Debt, shares), c.Add(p.DebtShares, shares)
+	s.AddDebt(c, id, &at, &p, amount)
 	p.TreasuryShares = c.Add(p.TreasuryShares, c.MulDivFloor(amount, fixed.Ray, p.SupplyIndex))
 	x.Emit(core.Event{Name: EventClaimOverpaid, Account: id, Asset: pool, Amount: amount.String()})
 	return s.Store(c, a, at, p)

@@ -65,6 +65,8 @@ type Host interface {
 	ReservedIn(pool string) fixed.Wide
 	// WithdrawalsIn returns the sum of a pool's open withdrawals.
 	WithdrawalsIn(pool string) fixed.Wide
+	// LockingPayouts returns a pool's queued payouts that lock shares.
+	LockingPayouts(pool string) []core.Outflow
 	// TheftCoverWith returns the cover by external bonds, in bps, after a further deposit.
 	TheftCoverWith(pool string, amount fixed.Int) uint64
 
@@ -76,6 +78,8 @@ type Host interface {
 	KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int)
 	// Escrowed returns the collateral that an account has outside the pools.
 	Escrowed(id core.AccountID) Escrowed
+	// FixedRateOf returns the index of an account's debt in a pool, or the zero value if its rate is variable.
+	FixedRateOf(id core.AccountID, pool string) FixedRate
 	// SuspendsSupply reports whether an account is or was that of an escrow loan, and may therefore have no supply.
 	SuspendsSupply(id core.AccountID) bool
 	// Converted reports whether an account has been converted to protocol version 3.

@@ -88,7 +88,7 @@ func (s *State) TreasuryOf(pool string) TreasuryView {
 	p := v.Pools.At(pool)
 	t := TreasuryView{Treasury: p.Treasury, Balance: p.TreasuryBalance(), Priced: true}
 	var c fixed.Calc
-	t.Reserve = c.MulDivCeil(c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray), fixed.New(TreasuryReserveBps), fixed.Bps)
+	t.Reserve = c.MulDivCeil(p.borrowed(&c), fixed.New(TreasuryReserveBps), fixed.Bps)
 
 	// The insurance account's share is due even if its sweep is still to come.
 	var uninsured fixed.Int
@@ -105,13 +105,13 @@ func (s *State) TreasuryOf(pool string) TreasuryView {
 			legs, code := v.Legs(a, Cautious)
 			backing, err := BackingOf(legs)
 			if t.Priced = t.Priced && code == core.OK && err == nil; t.Priced && backing.Supply.Less(backing.Debt) {
-				t.Shortfall = c.Add(t.Shortfall, c.MulDivCeil(backing.excess(&c, debt), p.BorrowIndex, fixed.Ray))
+				t.Shortfall = c.Add(t.Shortfall, c.MulDivCeil(backing.excess(&c, debt), v.DebtIndex(id, &p), fixed.Ray))
 			}
 		}
 	}
 	// Any pool with collateral may back a loan, and an old price hides a fall.
 	for id, other := range v.Pools.Rows() {
-		if !p.DebtShares.IsZero() && (id == pool || other.Param.LT > 0 && !other.SupplyShares.IsZero()) {
+		if !p.Borrowed().IsZero() && (id == pool || other.Param.LT > 0 && !other.SupplyShares.IsZero()) {
 			t.Priced = t.Priced && s.liquidationPriceCode(id) == core.OK
 		}
 	}

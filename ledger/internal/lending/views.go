@@ -237,6 +237,7 @@ func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (
 	v := s.Host.Scratch(id)
 	*v.Pools = Pools{} // Pools accrue independently.
 	v.Pools.Put(pool, p)
+	blocksAhead := mostBlocksIn(secondsAhead)
 	step := max(AccrualSeconds, secondsAhead/maxRepaySteps+1)
 	for {
 		v.Sync()
@@ -248,7 +249,9 @@ func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (
 		secondsAhead -= n
 		v.Millis += n * 1000
 	}
-	debt, err := fixed.MulDivCeil(shares, v.Pools.At(pool).BorrowIndex, fixed.Ray)
+	p = v.Pools.At(pool)
+	p.Fixed.Height += blocksAhead
+	debt, err := fixed.MulDivCeil(shares, v.DebtIndex(id, &p), fixed.Ray)
 	if err != nil {
 		return fixed.Int{}, core.Arith
 	}
@@ -258,7 +261,7 @@ func (s *State) FullRepay(id core.AccountID, pool string, secondsAhead uint64) (
 // MarketView is one pool at ledger time. Rates in RAY per year, amounts in base
 // units.
 type MarketView struct {
-	Pool        Pool       // as synced: parameters, cash, shares, indices, rates, flags
+	Pool        Pool       // as synced: parameters, cash, shares, indices, rates, flags; SupplyRate includes fixed-rate loans
 	Supplied    fixed.Int  // claims of suppliers and treasury, rounded down
 	Capped      fixed.Int  // what counts toward the supply cap: Supplied and ReturningSupply
 	Borrowed    fixed.Int  // rounded up
@@ -267,7 +270,7 @@ type MarketView struct {
 	BorrowAPY   fixed.Int  // RAY
 	Price       core.Price // newest closed round; Millis is 0 if there is none
 	Covers      fixed.Int  // the first-loss cover: treasury, insurance accounts and bonds
-	Bears       fixed.Int  // the depositors' supply, without that cover
+	Bears       fixed.Int  // the depositors' supply and locked shares, without that cover
 	CoverBps    uint64     // Covers as a share of Bears
 }
 
@@ -279,13 +282,14 @@ func (s *State) Market(pool string) (MarketView, core.Code) {
 		return MarketView{}, core.UnknownPool
 	}
 	var c fixed.Calc
+	p.SupplyRate = c.Add(p.SupplyRate, p.fixedSupplyRate(&c))
 	covers := s.covers(pool)
 	m := MarketView{
 		Covers:      c.MulDivFloor(c.Add(p.TreasuryShares, covers), p.SupplyIndex, fixed.Ray),
-		Bears:       c.MulDivFloor(c.Sub(p.SupplyShares, covers), p.SupplyIndex, fixed.Ray),
+		Bears:       c.MulDivFloor(c.Add(c.Sub(p.SupplyShares, covers), p.Locked.Shares), p.SupplyIndex, fixed.Ray),
 		Pool:        p,
 		Supplied:    c.MulDivFloor(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex, fixed.Ray),
-		Borrowed:    c.MulDivCeil(p.DebtShares, p.BorrowIndex, fixed.Ray),
+		Borrowed:    p.borrowed(&c),
 		Utilisation: c.Int(p.utilisation()),
 		SupplyAPY:   c.Int(yearlyYield(p.SupplyRate, AccrualSeconds)),
 		BorrowAPY:   c.Int(yearlyYield(p.BorrowRate, AccrualSeconds)),

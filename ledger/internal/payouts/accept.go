@@ -78,7 +78,7 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	case core.OutflowBorrow:
 		o.Minted, code = s.Lending.BorrowBeside(p.Account, p.Pool, p.Amount, p.BesideSupply && s.Version >= 3)
 	case core.OutflowWithdraw:
-		o.Gross, code = s.Lending.Withdraw(p.Account, p.Pool, p.Amount, p.Max)
+		code = s.Lending.AcceptWithdrawal(&o, p.Max)
 	case core.OutflowRefund:
 		most, _ := s.Capacities(p.Pool)
 		if most.IsZero() {

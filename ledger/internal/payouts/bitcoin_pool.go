@@ -138,7 +138,7 @@ func (x *Execution) PlanBoosted() {
 	var pending []core.Outflow
 	reversed := x.State.ReversedDepositors()
 	for _, id := range x.State.Queue.Keys() {
-		if o := x.State.Outflows.At(id); o.Boosted && o.Heir == "" && !x.refused(o) && !slices.Contains(reversed, o.Account) {
+		if o := x.State.Outflows.At(id); o.Boosted && o.Heir == "" && !x.refused(&o) && !slices.Contains(reversed, o.Account) {
 			pending = append(pending, x.State.Outflows.At(id))
 		}
 	}

@@ -9,22 +9,40 @@ import (
 // refused evaluates an account's gates again when its payout is planned, and reports whether the payout cannot
 // proceed. Otherwise the leader could delay a borrow and enter it later, with hindsight, at the old price
 // (spec: outflows R-12). A payout whose gates cannot be evaluated waits, and one that fails them is refunded.
-func (x *Execution) refused(o core.Outflow) bool {
-	if x.State.Host.InDoubt(o) || x.State.Host.AwaitsDebit(o.Account) {
+// It updates o if further shares are locked for it.
+func (x *Execution) refused(o *core.Outflow) bool {
+	if x.State.Host.InDoubt(*o) || x.State.Host.AwaitsDebit(o.Account) {
 		return true
 	}
-	if x.State.Host.Revoked(o) {
-		x.Refund(o, fixed.Int{}, false)
+	if x.State.Host.Revoked(*o) {
+		x.Refund(*o, fixed.Int{}, false)
 		return true
 	}
-	code := x.State.PlanGates(o)
+	code := x.State.PlanGates(*o)
+	if code == core.OK && o.Locks() && !x.State.Lending.Shortfall(*o).IsZero() {
+		code = x.try(func(x *Execution) core.Code { return x.cover(*o) })
+		*o = x.State.Outflows.At(o.ID)
+	}
 	if failsForGood(code) {
-		x.Refund(o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
+		x.Refund(*o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
 	}
 	if code == core.PriceStale && x.State.Lending.NeedsStaleSupply(o.Account) {
 		x.State.stall(o.ID, core.StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
 	}
 	return code != core.OK
+}
+
+// cover charges an account for the loss that the locked shares of its payout have borne, and runs the gates again.
+// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan.
+func (x *Execution) cover(o core.Outflow) core.Code {
+	switch borrowed, code := x.lending().Cover(&o); {
+	case code != core.OK:
+		return code
+	case borrowed && o.Kind != core.OutflowBorrow:
+		return core.NoCollateral
+	}
+	x.State.Outflows.Put(o.ID, o)
+	return x.State.PlanGates(o)
 }
 
 // PlanGates runs the checks that every plan of an account's payout repeats (spec: outflows R-12). The pool

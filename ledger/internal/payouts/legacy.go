@@ -60,7 +60,7 @@ func (x *Execution) PlanQueue() {
 		if o.Boosted && o.Heir == "" {
 			continue // PlanBoosted pays these in batches.
 		}
-		if o.Account != "" && x.refused(o) {
+		if o.Account != "" && x.refused(&o) {
 			continue
 		}
 		if x.State.refusedByToken(o) {

@@ -78,9 +78,8 @@ func (x *Execution) Debit(act core.OutflowAct) core.Code {
 	at, fromCash := a.Position(act.Asset), c.Sub(act.Amount, claimed)
 	withdrawn := fromCash.Min(c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray))
 	burnt := at.Supply.Min(c.MulDivCeil(withdrawn, fixed.Ray, p.SupplyIndex))
-	minted := c.MulDivCeil(c.Sub(fromCash, withdrawn), fixed.Ray, p.BorrowIndex)
 	at.Supply, p.SupplyShares = c.Sub(at.Supply, burnt), c.Sub(p.SupplyShares, burnt)
-	at.Debt, p.DebtShares = c.Add(at.Debt, minted), c.Add(p.DebtShares, minted)
+	s.Lending.AddDebt(&c, a.ID, &at, &p, c.Sub(fromCash, withdrawn))
 	p.Missing, p.PaidOut = c.Add(p.Missing, fromCash), c.Add(p.PaidOut, act.Amount) // The cash may be reserved for others by now.
 	if code := s.Lending.Store(&c, a, at, p.SettleMissing()); code != core.OK {
 		return code

@@ -145,7 +145,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 		return // PlanBoosted pays these in batches.
 	case t.failed[o.Asset] >= maxFailedPlans && !t.sampled(s, o):
 		return
-	case o.Account != "" && (x.refused(o) || slices.Contains(t.reversed, o.Account) || slices.Contains(t.full, o.Asset)):
+	case o.Account != "" && (x.refused(&o) || slices.Contains(t.reversed, o.Account) || slices.Contains(t.full, o.Asset)):
 		return
 	case ask.Fails:
 		s.stall(o.ID, core.StallTerms)

@@ -54,6 +54,11 @@ func (x *Execution) Move(o core.Outflow, to core.OutflowState) core.Outflow {
 	if to != core.Paid && s.Host.InDoubt(o) {
 		panic(fmt.Sprintf("payout %d: a lost history may have made it, so it cannot become %s", o.ID, to))
 	}
+	if o.Locks() && to != core.Refunded {
+		if code := x.lending().BurnLocked(&o); code != core.OK {
+			panic(fmt.Sprintf("burn the shares of payout %d: %s", o.ID, code))
+		}
+	}
 	o.State = to
 	s.Queue.Delete(o.ID)
 	switch to {

@@ -1,0 +1,119 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// From protocol version 5 on, the supply that a queued payout takes remains a stake in its pool. The shares move from
+// the account's position to the payout, and the coins from Cash to Reserved. They therefore secure no loan, and count
+// in claims, cover and caps as an open payout does. Only interest and losses need to know about them.
+
+// Events of a queued payout whose locked shares have lost value. Amount is what its account has added.
+const (
+	EventCoveredBySupply = "payout-covered-by-supply"
+	EventCoveredByDebt   = "payout-covered-by-debt"
+)
+
+// Locked is the total of a pool's payouts that lock shares.
+type Locked struct {
+	Shares fixed.Int `cbor:"1,keyasint"` // They are not among the pool's SupplyShares.
+	Amount fixed.Int `cbor:"2,keyasint"` // the part of Reserved that the shares will pay for
+}
+
+func (l *Locked) add(c *fixed.Calc, o core.Outflow) {
+	l.Shares, l.Amount = c.Add(l.Shares, o.Shares), c.Add(l.Amount, o.FromSupply())
+}
+
+func (l *Locked) remove(c *fixed.Calc, o core.Outflow) {
+	l.Shares, l.Amount = c.Sub(l.Shares, o.Shares), c.Sub(l.Amount, o.FromSupply())
+}
+
+// lock gives a new payout the shares that its acceptance has taken from the account.
+func (s *State) lock(o *core.Outflow, shares fixed.Int) core.Code {
+	if !s.Has(core.LockedWithdrawals) || shares.IsZero() {
+		return core.OK
+	}
+	var c fixed.Calc
+	p := s.Pools.At(o.Asset)
+	o.Shares = shares
+	p.Locked.add(&c, *o)
+	s.Pools.Put(o.Asset, p)
+	return core.CodeOf(&c)
+}
+
+// AcceptWithdrawal withdraws the amount of a new payout, or with all the whole supply, and locks the shares.
+func (s *State) AcceptWithdrawal(o *core.Outflow, all bool) (code core.Code) {
+	held := s.SupplyShares(o.Account, o.Asset)
+	if o.Gross, code = s.Withdraw(o.Account, o.Asset, o.Gross, all); code != core.OK {
+		return code
+	}
+	return s.lock(o, excessOver(held, s.SupplyShares(o.Account, o.Asset)))
+}
+
+// Shortfall returns by how much losses have taken the value of a payout's shares below what they were to pay for.
+func (s *State) Shortfall(o core.Outflow) fixed.Int {
+	if o.Shares.IsZero() {
+		return fixed.Int{}
+	}
+	return excessOver(o.FromSupply(), sharesWorth(o.Shares, s.Pools.Row(o.Asset)))
+}
+
+// Cover charges an account for the Shortfall of a payout that locks shares. It locks further shares of the account, and
+// lends it the value of those that it lacks, which it reports. The caller stores the payout and checks the gates.
+func (x *Execution) Cover(o *core.Outflow) (borrowed bool, code core.Code) {
+	s := x.State
+	s.Sync()
+	if s.Shortfall(*o).IsZero() {
+		return false, core.OK
+	}
+	a, p, _ := s.Book(o.Account, o.Asset)
+	at := a.Position(o.Asset)
+	var c fixed.Calc
+	missing := c.Sub(c.MulDivCeil(o.FromSupply(), fixed.Ray, p.SupplyIndex), o.Shares)
+	own := missing.Min(at.Supply)
+	lent := c.MulDivCeil(c.Sub(missing, own), p.SupplyIndex, fixed.Ray)
+	at.Supply, p.SupplyShares = c.Sub(at.Supply, own), c.Sub(p.SupplyShares, own)
+	s.AddDebt(&c, a.ID, &at, &p, lent)
+	o.Shares, p.Locked.Shares = c.Add(o.Shares, missing), c.Add(p.Locked.Shares, missing)
+	if !own.IsZero() {
+		x.Emit(core.Event{Name: EventCoveredBySupply, Account: a.ID, Asset: o.Asset, Outflow: o.ID, Amount: sharesWorth(own, &p).String()})
+	}
+	if !lent.IsZero() {
+		x.Emit(core.Event{Name: EventCoveredByDebt, Account: a.ID, Asset: o.Asset, Outflow: o.ID, Amount: lent.String()})
+	}
+	code = s.Store(&c, a, at, p)
+	s.RefreshRates()
+	return !lent.IsZero(), code
+}
+
+// BurnLocked burns the shares of a payout that leaves the queue to be paid. The interest that they have earned in the
+// queue goes to the treasury, so that a withdrawal of everything leaves no dust. The caller stores the payout.
+func (x *Execution) BurnLocked(o *core.Outflow) core.Code {
+	if _, code := x.Cover(o); code != core.OK { // Only a payout that a lost history has made can still be short.
+		return code
+	}
+	s := x.State
+	var c fixed.Calc
+	p := s.Pools.At(o.Asset)
+	p.Locked.remove(&c, *o)
+	earned := c.Sub(o.Shares, c.MulDivCeil(o.FromSupply(), fixed.Ray, p.SupplyIndex))
+	o.Shares, p.TreasuryShares = c.Sub(o.Shares, earned), c.Add(p.TreasuryShares, earned)
+	s.recordShares(&p.Treasury.Interest, earned, &p)
+	s.Pools.Put(o.Asset, p)
+	s.RefreshRates()
+	return core.CodeOf(&c)
+}
+
+// unlock returns the shares of a refunded payout to its account, and their coins to the pool's cash.
+func (s *State) unlock(o core.Outflow) core.Code {
+	a, p, _ := s.Book(o.Account, o.Asset)
+	at := a.Position(o.Asset)
+	var c fixed.Calc
+	p.Locked.remove(&c, o)
+	at.Supply, p.SupplyShares = c.Add(at.Supply, o.Shares), c.Add(p.SupplyShares, o.Shares)
+	p.Cash, p.Reserved = c.Add(p.Cash, o.FromSupply()), c.Sub(p.Reserved, o.FromSupply())
+	code := s.Store(&c, a, at, p)
+	s.returned(o, o.FromSupply())
+	return code
+}
