@@ -79,12 +79,13 @@ func TestLongRecoveryLeavesOnlyTheInterestOfALoanThatWasNeverPaid(t *testing.T) 
 	l.Tick(1000)
 	l.beginRecovery()
 	l.RunFor(2 * 86_400)
+	l.Mine(ledger.Bitcoin, 2*144)
 	l.finishRecovery()
 	l.RefreshFees()
 	l.Settle()
 	e := l.Escrow(l.id)
 	l.want("the payout", l.StateOf(e.Outflow), ledger.Refunded)
-	l.want("the debt", l.debt(), 5)
+	l.want("the debt", l.debt(), map[bool]int{false: 5, true: 13}[l.State.Has(ledger.FixedRates)])
 	l.repay(100)
 	l.want("permits", l.permitsIfAsked(), 1)
 }
@@ -134,7 +135,8 @@ func TestLoanWhoseOnlyCoinNeverReturnsIsWrittenOffAtTheExitHeight(t *testing.T) 
 	l.want("written off while the coin may return", l.writtenOff(l.id, USDTPool), 0)
 	l.mineTo(l.terms().Exit)
 	l.price(50_000)
-	l.about("written off", inDollars(l.writtenOff(l.id, USDTPool)), 25_000)
+	interest := map[bool]uint64{true: 370}[l.State.Has(ledger.FixedRates)] // Blocks have passed, but no time.
+	l.about("written off", inDollars(l.writtenOff(l.id, USDTPool)), 25_000+interest)
 }
 
 func TestLiquidationThatStoodStillBeyondTheExitHeightIsRefundedOnce(t *testing.T) {

@@ -421,8 +421,9 @@ func TestEscrow13_HaltsDelayOnlyPermits(t *testing.T) {
 	l.want("permits", l.permits(), 1)
 }
 
+// From protocol version 5 on, interest cannot take a debt above the ceiling.
 func TestEscrow03_CeilingLimitsTheDebtOfADueLoan(t *testing.T) {
-	l := activeEscrow(t, func(g *ledger.Genesis) { g.Pools[1].Base, g.Pools[1].S2 = 60_000, 30_000 })
+	l := activeEscrow(t, UnderRules(4), func(g *ledger.Genesis) { g.Pools[1].Base, g.Pools[1].S2 = 60_000, 30_000 })
 	l.Pass(20 * 86_400)
 	l.RunFor(3 * 3600)
 	if l.debt() < 34_000 {

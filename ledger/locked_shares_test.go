@@ -1,0 +1,196 @@
+package ledger_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+const lossPool = "usdc.sol"
+
+// comingLoss has lenders of 90,000 and 10,000 USDC, and a loan whose liquidation will cost them 10%.
+type comingLoss struct {
+	*Market
+	t                                  *testing.T
+	large, small, liquidator, borrower MarketUser
+}
+
+func newComingLoss(t *testing.T, version uint64) *comingLoss {
+	m := &comingLoss{Market: NewMarket(t, UnderRules(version), ShortDelays), t: t}
+	m.large, m.small, m.liquidator = m.Funded(lossPool, 90_000), m.Funded(lossPool, 10_000), m.Funded(lossPool, 20_001)
+	m.borrower = m.Funded("sol", 300)
+	m.PaidWithin(MarketHour, m.Take(m.borrower, address.ActionBorrow, lossPool, 30_000))
+	m.Price["sol"] = 72
+	m.Run(15 * MarketMinute)
+	return m
+}
+
+func (m *comingLoss) book() {
+	g := m.State.Grammar()
+	m.Ok(m.Request(m.liquidator, address.Command{
+		Action: address.ActionLiquidate, Pool: lossPool, CollateralPool: "sol", Amount: g.MaxAmount(lossPool), MaxFee: g.Amount("sol", "0"),
+		Borrower: Must(core.HexBytes16(m.borrower.ID)),
+	}))
+}
+
+func (m *comingLoss) withdraw(u MarketUser, coins float64) uint64 {
+	return m.Take(u, address.ActionWithdraw, lossPool, coins)
+}
+
+func (m *comingLoss) cancel(u MarketUser, payout uint64) {
+	m.Ok(m.Request(u, address.Command{Action: address.ActionCancelOutflow, Outflow: payout}))
+}
+
+func (m *comingLoss) wantSupply(large, small int) {
+	m.t.Helper()
+	wantAbout(m.t, "the large lender", int(m.Has(m.large, lossPool)), large)
+	wantAbout(m.t, "the small lender", int(m.Has(m.small, lossPool)), small)
+}
+
+func (m *comingLoss) wantEnd(payout uint64, want ledger.OutflowState) {
+	m.t.Helper()
+	if !m.Until(MarketHour, func() bool { return m.StateOf(payout) == want }) {
+		m.t.Fatalf("payout %d is %s, want %s", payout, m.StateOf(payout), want)
+	}
+}
+
+func TestCanceledWithdrawalBearsTheLoss(t *testing.T) {
+	for version, want := range map[uint64][2]int{4: {89_990, 10}, 5: {81_000, 9_000}} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			m := newComingLoss(t, version)
+			first, second := m.withdraw(m.large, 45_000), m.withdraw(m.large, 44_990)
+			m.Restart()
+			m.book()
+			m.cancel(m.large, first)
+			m.cancel(m.large, second)
+			m.wantSupply(want[0], want[1])
+		})
+	}
+}
+
+func TestWithdrawalIsPaidAfterALossOnlyIfItsAccountCoversIt(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	covered, uncovered := m.withdraw(m.large, 10_000), m.withdraw(m.small, 9_500)
+	m.book()
+	m.wantEnd(covered, ledger.Paid)
+	m.wantEnd(uncovered, ledger.Refunded)
+	m.wantSupply(71_000, 9_000)
+}
+
+func TestCollateralDoesNotCoverAWithdrawal(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	m.Funded("icp", 2_000)
+	m.wantEnd(m.Take(m.small, address.ActionBorrow, "icp", 200), ledger.Paid)
+	payout := m.withdraw(m.small, 8_200) // The remaining 1,620 USDC secure $1,000, but 800 would not.
+	m.book()
+	if code := PayoutsOf(m.State).PlanGates(At(&m.State.Outflows, payout)); code != ledger.OK {
+		t.Fatalf("the gates fail before the loss is covered: %s", code)
+	}
+	m.wantEnd(payout, ledger.Refunded)
+	m.wantSupply(81_000, 9_000)
+}
+
+func TestNettedBorrowBearsTheLoss(t *testing.T) {
+	for _, canceled := range []bool{true, false} {
+		m := newComingLoss(t, ledger.NewestRules)
+		m.Send(m.small, "sol", 500)
+		m.Run(2 * MarketMinute)
+		claim := m.claim(m.small)
+		payout := m.Take(m.small, address.ActionBorrow, lossPool, 12_000)
+		wantAbout(t, "the claim", m.claim(m.small), claim)
+		m.book()
+		supply, debt := 0, 3_000
+		if canceled {
+			m.cancel(m.small, payout)
+			supply, debt = 9_000, 0
+		} else {
+			m.wantEnd(payout, ledger.Paid)
+		}
+		m.wantSupply(81_000, supply)
+		wantAbout(t, "the debt", wholeUSDT(LendingOf(m.State).OwedIn(m.small.ID, lossPool)), debt)
+	}
+}
+
+// claim returns an account's insurance claim in dollars.
+func (m *comingLoss) claim(u MarketUser) int {
+	for _, c := range Must(m.State.Claims()) {
+		if c.Account == u.ID {
+			return int(c.Sats / 1_000)
+		}
+	}
+	return 0
+}
+
+func TestQueuedWithdrawalCountsOnceAndLeavesTheRateAlone(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	before, _ := m.State.Market(lossPool)
+	m.withdraw(m.large, 45_000)
+	m.withdraw(m.large, 44_999)
+	after, _ := m.State.Market(lossPool)
+	if after.Pool.BorrowRate != before.Pool.BorrowRate || after.Pool.SupplyRate != before.Pool.SupplyRate {
+		t.Errorf("the borrow rate went from %s to %s", before.Pool.BorrowRate, after.Pool.BorrowRate)
+	}
+	wantAbout(t, "the cash", wholeUSDT(after.Pool.Cash), 0)
+	wantAbout(t, "the use of the supply cap", wholeUSDT(after.Capped), wholeUSDT(before.Capped))
+	wantAbout(t, "the claim", m.claim(m.large), 90_000)
+	m.book()
+	wantAbout(t, "the claim after the loss", m.claim(m.large), 81_000)
+}
+
+func TestPlannedWithdrawalThatFailsBearsTheLoss(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	payout := m.withdraw(m.small, 9_999)
+	m.Mined[m.State.NextBatch] = true // The market leaves its batch to this test.
+	m.wantEnd(payout, ledger.Planned)
+	m.book()
+	b := m.Payment()
+	failed := m.FinalFact(b, ledger.OutcomeExpired)
+	failed.TxID, failed.Fee = "", fixed.Int{}
+	m.Agreed(ledger.ProposeCancel, ledger.OutflowAct{Batch: b.ID, Outcome: core.VoteRefund})
+	m.Attest(ledger.KindFinal, failed)
+	m.wantEnd(payout, ledger.Refunded)
+	m.wantSupply(80_000, 8_889)
+	wantAbout(t, "the treasury", wholeUSDT(At(&m.State.Pools, lossPool).TreasuryBalance()), 1_111)
+}
+
+func TestWithdrawalOfVersion4FinishesUnderIt(t *testing.T) {
+	m := newComingLoss(t, 4)
+	payout := m.withdraw(m.large, 50_000) // It waits for the daily cap.
+	m.VoteRules(5)
+	m.Run(2 * MarketMinute)
+	m.book()
+	m.cancel(m.large, payout)
+	m.wantSupply(82_000, 8_000)
+}
+
+func TestWithdrawalOfEverythingLeavesNoInterestBehind(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	all := m.Payout(address.ActionWithdraw, lossPool, 100)
+	all.Amount = m.State.Grammar().MaxAmount(lossPool)
+	m.Ok(m.Request(m.small, all))
+	m.wantEnd(m.State.NextOutflow-1, ledger.Paid)
+	if left := At(&m.State.Accounts, m.small.ID).Positions; len(left) > 0 {
+		t.Errorf("the account keeps %+v", left)
+	}
+}
+
+func TestQueuedWithdrawalsBearADeficitOnce(t *testing.T) {
+	c, stayer, _ := Lent(t, UnderRules(ledger.NewestRules), Soon)
+	early, late := lenderOf(c, 8, 100_000), lenderOf(c, 9, 100_000)
+	c.Refresh()
+	first := c.Leave(early, 50_000)
+	loseCustody(c, USDTPool, "30000000000")
+	second := c.Leave(late, 50_000)
+	c.Carried(StopProposal(USDTPool, ledger.FlagWithdrawOff))
+	socialised(c, USDTPool)
+	c.Accepts(early, address.Command{Action: address.ActionCancelOutflow, Outflow: first})
+	c.Accepts(late, address.Command{Action: address.ActionCancelOutflow, Outflow: second})
+	for i, w := range []Wallet{stayer, early, late} {
+		wantAbout(t, fmt.Sprint("lender ", i), usdtOf(c, w), 90_000)
+	}
+}
