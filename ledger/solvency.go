@@ -157,6 +157,9 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		x.emit(Event{Name: "short", Asset: a.ID, Amount: missing.String(), Note: s.shortage(b)})
 	}
 	s.Solvency.put(a.ID, row)
+	if missing.IsZero() {
+		payoutsOf(s).RefillByInflow(a.ID)
+	}
 }
 
 // shortage says in numbers what is wrong.
@@ -329,10 +332,11 @@ func (x *execution) askBalance(a AssetParam) {
 		}
 		old = append(old, key)
 	}
+	row := s.Solvency.at(a.ID)
 	for _, key := range old { // nothing asks about what is below any more
+		row.Inflow.Final = must(fixed.Add(row.Inflow.Final, s.Moves.at(key).Inflow))
 		s.Moves.delete(key)
 	}
-	row := s.Solvency.at(a.ID)
 	c := Check{Asked: s.Millis, Height: tip, Vault: payoutsOf(s).VaultToRecount(a, tip)}
 	if a.Chain == Bitcoin {
 		c.Coins = s.CoinsIn

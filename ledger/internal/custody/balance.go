@@ -24,6 +24,8 @@ type Solvency struct {
 	// checked individually, it is the newest result and nothing depends on it.
 	Unattributed fixed.Int `cbor:"7,keyasint"`
 	AtGas        fixed.Int `cbor:"8,keyasint"` // the part of Unattributed at Ethereum's gas vault
+
+	Inflow NetInflow `cbor:"9,keyasint,omitzero"`
 }
 
 // Check is a request to the members to attest a balance.
@@ -84,6 +86,8 @@ type Move struct {
 	Out fixed.Int `cbor:"2,keyasint"`
 
 	Gone fixed.Int `cbor:"3,keyasint"` // total of the Bitcoin coins that were spent there
+
+	Inflow fixed.Int `cbor:"4,keyasint,omitzero"` // what will refill the outflow caps (NetInflow)
 }
 
 // BalanceFact attests what the cluster's addresses held of an asset at a block. Asked and Height

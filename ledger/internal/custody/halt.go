@@ -67,6 +67,7 @@ func (s *State) SetHalt(asset, why string) {
 	}
 	row.Halt, row.Good, row.Short = why, 0, 0
 	row.Open = nil
+	row.Inflow.TakeFinal() // It is discarded, because a false deposit may have caused the halt.
 	s.Solvency.Put(asset, row)
 }
 

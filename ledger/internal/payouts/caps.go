@@ -41,6 +41,10 @@ type Draw struct {
 	Gross   fixed.Int      `cbor:"3,keyasint"`
 	Hour    Cap            `cbor:"4,keyasint"` // the bucket before this draw
 	Day     Cap            `cbor:"5,keyasint"`
+
+	// Inflow is the asset's total reconciled inflow at the time of this draw. As a running total, it stays
+	// valid when other draws are deleted.
+	Inflow fixed.Int `cbor:"6,keyasint,omitzero"`
 }
 
 // Cap is the state of a bucket at one moment, in base units.
@@ -235,7 +239,9 @@ func (s *State) Draw(o core.Outflow) core.Outflow {
 	b.HourPeak, b.DayPeak = fixed.Int{}, fixed.Int{}
 	s.putBuckets(o.Asset, b)
 	o.Drew = s.Millis
-	s.Draws.Put(DrawKey(o.Asset, o.Drew, o.ID), Draw{Outflow: o.ID, Account: o.Account, Gross: o.Gross, Hour: hour, Day: day})
+	s.Draws.Put(DrawKey(o.Asset, o.Drew, o.ID), Draw{
+		Outflow: o.ID, Account: o.Account, Gross: o.Gross, Hour: hour, Day: day, Inflow: s.Solvency.At(o.Asset).Inflow.Reconciled,
+	})
 	return o
 }
 

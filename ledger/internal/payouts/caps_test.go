@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -19,6 +20,7 @@ func cappedPool() *State {
 		Pools:     new(lending.Pools),
 		Buckets:   new(storage.Table[string, Buckets]),
 		Draws:     new(storage.Table[string, Draw]),
+		Solvency:  new(storage.Table[string, custody.Solvency]),
 	}
 	s.Pools.Put("x", lending.Pool{Param: core.PoolParam{Asset: "x", CapHourBps: 1_000, CapDayBps: 2_400}, Cash: fixed.New(10_000)})
 	return s

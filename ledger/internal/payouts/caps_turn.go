@@ -9,6 +9,10 @@ import (
 )
 
 // capShare limits an account to a quarter of each bucket while others wait.
+//
+// Net caps still need it: a large lender who really leaves refills nothing, and could queue 16 payouts
+// of a full bucket each ahead of everybody else. The quarter counts gross payouts, because it only
+// decides who goes first, and an account that cycles its coins should go last.
 const capShare = 4
 
 // capTurn applies the outflow caps during one pass over the queue, oldest first. A payout that

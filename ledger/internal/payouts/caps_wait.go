@@ -8,6 +8,10 @@ import (
 
 // passingAllowance returns how much may pass, within an hour, the oldest payout that waits for a bucket.
 // It is a quarter of what the slower bucket refills in that time, so that payout keeps the rest.
+//
+// Net caps still need it: in a bank run nobody deposits, and an account's first payout is exempt from
+// the quarter, so a few large ones would hold up every small one for days. Inflow does not raise the
+// allowance, so all of it benefits the waiting payout.
 func (s *State) passingAllowance(asset string) fixed.Int {
 	refill, day := s.Capacities(asset)
 	if hourly := storage.Must(fixed.DivFloor(day, fixed.New(core.DayMillis/core.HourMillis))); refill.IsZero() || !day.IsZero() && hourly.Less(refill) {
@@ -74,7 +78,7 @@ func (s *State) RefundDue(o core.Outflow) uint64 {
 
 // ExpectedAfterCaps is the ledger time at which both buckets will have refilled for a queued payout
 // and those that go before it, or 0 if they have room now. It is an estimate: it assumes the present
-// capacities, and no further requests.
+// capacities, no further requests, and no refill by inflow, which cannot be relied on before it is reconciled.
 func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
 	if o.Account == "" || o.State != core.Queued {
 		return 0

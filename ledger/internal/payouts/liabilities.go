@@ -78,12 +78,13 @@ func (s *State) fromVault(addr string) bool {
 // Moves records how a fact about a block changes the liabilities of its chain's assets. Call it
 // when the fact reaches its quorum, and call the returned function after the fact has been applied.
 func (x *Execution) Moves(chain string, height uint64) func() {
-	type book struct{ owed, less fixed.Int }
+	type book struct{ owed, less, credited, unswept fixed.Int }
 	before := map[string]book{}
 	for _, a := range x.State.Assets {
 		if a.Chain == chain {
 			owed, less := x.State.Liabilities(a)
-			before[a.ID] = book{owed, less}
+			p := x.State.Pools.At(a.ID)
+			before[a.ID] = book{owed, less, p.Credited, p.Unswept}
 		}
 	}
 	return func() {
@@ -98,6 +99,7 @@ func (x *Execution) Moves(chain string, height uint64) func() {
 			if !in.IsZero() || !out.IsZero() {
 				x.State.Custody.NoteMove(a.ID, height, in, out)
 			}
+			x.State.noteDeposits(a.ID, height, was.credited, was.unswept, in)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	if paid {
 		o = x.Move(o, core.Paid)
 	} else {
+		s.noteUnpaid(o, f)
 		o = x.Move(o, core.UnpaidProven)
 	}
 	taken := fixed.Int{}                         // the network fee that was paid in the outflow's own asset
