@@ -94,7 +94,7 @@ var settingWords = map[string]string{
 	"chain.password":    "",
 	"chain.cookie_file": "Bitcoin Core's cookie, instead of user and password",
 
-	"limit":        "The most that this node signs for an asset, in base units. These limits apply in addition to\nthe ledger's outflow caps.",
+	"limit":        "The most that this node signs for an asset, in base units. These limits apply in addition to\nthe ledger's outflow caps. They count every payout, and deposits do not refill them.",
 	"limit.asset":  "",
 	"limit.single": "per payout",
 	"limit.hour":   "per hour",

@@ -10,6 +10,7 @@ import (
 )
 
 // Limit is the most that a node signs of an asset, in base units. An empty field sets no limit.
+// Unlike the ledger's outflow caps, it counts gross payouts, so it holds even if attested deposits are false.
 type Limit struct {
 	Asset  string `toml:"asset"`
 	Single string `toml:"single,omitempty"` // one payout
