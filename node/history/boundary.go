@@ -136,7 +136,7 @@ func (s *Store) samplesAround(ctx context.Context, v *ledger.State, millis uint6
 func (r Record) indexPoint(asset string) (indexPoint, bool) {
 	for _, m := range r.Markets {
 		if m.Pool == asset {
-			return indexPoint{r.Height, r.Millis, HoldingChange{SupplyIndex: m.SupplyIndex, BorrowIndex: m.BorrowIndex, Price: m.Low}}, true
+			return indexPoint{r.Height, r.Millis, HoldingChange{SupplyIndex: m.SupplyIndex, BorrowIndex: m.BorrowIndex, FixedHeight: m.FixedHeight, Price: m.Low}}, true
 		}
 	}
 	return indexPoint{}, false
@@ -165,6 +165,7 @@ func (w *walk) interpolate(asset string, left, right indexPoint, millis uint64) 
 	h := HoldingChange{
 		Account: w.account, Asset: asset, Price: right.Price,
 		SupplyIndex: supply.Add(supply, lostBefore).String(), BorrowIndex: between(number(left.BorrowIndex), number(right.BorrowIndex)).String(),
+		FixedHeight: between(new(big.Int).SetUint64(left.FixedHeight), new(big.Int).SetUint64(right.FixedHeight)).Uint64(),
 	}
 	if millis-left.millis < right.millis-millis {
 		h.Price = left.Price

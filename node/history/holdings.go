@@ -14,6 +14,16 @@ type Holding struct {
 	SupplyShares string `cbor:"1,keyasint,omitempty"`
 	DebtShares   string `cbor:"2,keyasint,omitempty"`
 	Suspense     string `cbor:"3,keyasint,omitempty"` // base units
+
+	Fixed FixedIndex `cbor:"4,keyasint,omitzero"` // zero unless the debt has a fixed rate
+}
+
+// FixedIndex is the borrow index of a loan at a fixed rate. A holding keeps the whole function, because the boundary
+// of a period needs its value between two records, possibly after the ledger has forgotten the loan.
+type FixedIndex struct {
+	Since    uint64 `cbor:"1,keyasint"` // Bitcoin height
+	Index    string `cbor:"2,keyasint"` // at that height, RAY
+	PerBlock string `cbor:"3,keyasint"` // RAY
 }
 
 // HoldingChange is the change that one command made to a holding.
@@ -25,6 +35,7 @@ type HoldingChange struct {
 	SupplyIndex string           `cbor:"5,keyasint"` // RAY, after the command
 	BorrowIndex string           `cbor:"6,keyasint"`
 	Price       string           `cbor:"7,keyasint,omitempty"` // lower price, USD · 10⁸ per whole token
+	FixedHeight uint64           `cbor:"8,keyasint,omitempty"` // Bitcoin height up to which fixed-rate loans have accrued
 }
 
 func byHolding(account ledger.AccountID, asset string) Key { return Key("h/" + account + "/" + asset) }
@@ -36,6 +47,7 @@ func byHolding(account ledger.AccountID, asset string) Key { return Key("h/" + a
 type Recorder struct {
 	base    *ledger.State
 	millis  uint64
+	version uint64
 	changed map[ledger.AccountID]map[string]Holding
 	bonds   map[ledger.AccountID]bool // every bond that has existed since base; nil if no command concerned one
 }
@@ -43,7 +55,7 @@ type Recorder struct {
 // NewRecorder begins at a state that nobody writes to. Its memory grows with the accounts
 // that change, so use one for each batch of commands.
 func NewRecorder(base *ledger.State) *Recorder {
-	return &Recorder{base: base, millis: base.Millis, changed: map[ledger.AccountID]map[string]Holding{}}
+	return &Recorder{base: base, millis: base.Millis, version: base.Version, changed: map[ledger.AccountID]map[string]Holding{}}
 }
 
 // Record returns the record of the next command, which had the result r and left the state s.
@@ -63,10 +75,11 @@ func (w *Recorder) Record(s *ledger.State, r ledger.Result) Record {
 			}
 			rec.Holdings = append(rec.Holdings, HoldingChange{
 				Account: id, Asset: asset, Before: before[asset], After: after[asset],
-				SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), Price: priceOf(s, asset),
+				SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), FixedHeight: p.Fixed.Height, Price: priceOf(s, asset),
 			})
 		}
 	}
+	w.version = s.Version
 	return rec
 }
 
@@ -83,6 +96,11 @@ func (w *Recorder) concerned(s *ledger.State, rec Record) []ledger.AccountID {
 	}
 	if len(ids) > 0 && rec.Account != "" {
 		ids = append(ids, rec.Account)
+	}
+	if w.version != s.Version { // An upgrade can convert the debt of escrow loans without an event.
+		for e := range s.LentEscrows() {
+			ids = append(ids, e.ID())
+		}
 	}
 	if bonds {
 		if w.bonds == nil {
@@ -104,8 +122,13 @@ func holdingsOf(s *ledger.State, id ledger.AccountID) map[string]Holding {
 	out := map[string]Holding{}
 	text := func(n interface{ String() string }) string { return strings.TrimPrefix(n.String(), "0") }
 	a, _ := s.Accounts.Get(id)
+	loan, _ := s.Escrows.Get(id)
 	for _, at := range a.Positions {
-		out[at.Pool] = Holding{SupplyShares: text(at.Supply), DebtShares: text(at.Debt)}
+		h := Holding{SupplyShares: text(at.Supply), DebtShares: text(at.Debt)}
+		if r := loan.Interest; !r.IsZero() && !at.Debt.IsZero() && at.Pool == loan.Contract.Terms.Asset {
+			h.Fixed = FixedIndex{r.Since, r.Index.String(), r.PerBlock.String()}
+		}
+		out[at.Pool] = h
 	}
 	for key, e := range s.Suspense.From(id + "/") {
 		asset, own := strings.CutPrefix(key, id+"/")
@@ -177,9 +200,18 @@ var ray = new(big.Int).Exp(big.NewInt(10), big.NewInt(27), nil)
 func (c HoldingChange) value(h Holding) *amounts {
 	v := new(amounts)
 	v[Supplied].Div(v[Supplied].Mul(number(h.SupplyShares), number(c.SupplyIndex)), ray)
-	v[Debt].Div(v[Debt].Mul(negated(number(h.DebtShares)), number(c.BorrowIndex)), ray)
+	v[Debt].Div(v[Debt].Mul(negated(number(h.DebtShares)), c.debtIndex(h)), ray)
 	v[Suspense].Set(number(h.Suspense))
 	return v
+}
+
+// debtIndex returns the value of one of a holding's debt shares, as ledger.State.DebtIndex did at the time of c.
+func (c HoldingChange) debtIndex(h Holding) *big.Int {
+	if h.Fixed == (FixedIndex{}) {
+		return number(c.BorrowIndex)
+	}
+	n := new(big.Int).SetUint64(max(c.FixedHeight, h.Fixed.Since) - h.Fixed.Since)
+	return n.Mul(n, number(h.Fixed.PerBlock)).Add(n, number(h.Fixed.Index))
 }
 
 // number reads a decimal number that the ledger wrote. Anything else is 0.

@@ -21,13 +21,14 @@ const marketsKey = Key("m/")
 // Market is a sample of a pool at a record's time.
 type Market struct {
 	Pool        string `cbor:"1,keyasint"`
-	SupplyAPY   string `cbor:"2,keyasint"` // RAY, like all fields except Low and High
+	SupplyAPY   string `cbor:"2,keyasint"` // RAY, like the next four fields
 	BorrowAPY   string `cbor:"3,keyasint"`
 	SupplyIndex string `cbor:"4,keyasint"`
 	BorrowIndex string `cbor:"5,keyasint"`
 	Utilisation string `cbor:"6,keyasint"`
 	Low         string `cbor:"7,keyasint,omitempty"` // price, USD · 10⁸ per whole token; none before the first round
 	High        string `cbor:"8,keyasint,omitempty"`
+	FixedHeight uint64 `cbor:"9,keyasint,omitempty"` // Bitcoin height up to which fixed-rate loans have accrued
 }
 
 // MarketsOf samples all pools if a command has moved the ledger time from before into a new minute. Otherwise it
@@ -43,7 +44,7 @@ func MarketsOf(s *ledger.State, before uint64) (out []Market) {
 		}
 		x := Market{
 			Pool: id, SupplyAPY: m.SupplyAPY.String(), BorrowAPY: m.BorrowAPY.String(), Utilisation: m.Utilisation.String(),
-			SupplyIndex: m.Pool.SupplyIndex.String(), BorrowIndex: m.Pool.BorrowIndex.String(),
+			SupplyIndex: m.Pool.SupplyIndex.String(), BorrowIndex: m.Pool.BorrowIndex.String(), FixedHeight: m.Pool.Fixed.Height,
 		}
 		if m.Price.Millis != 0 {
 			x.Low, x.High = m.Price.Low.String(), m.Price.High.String()

@@ -28,7 +28,7 @@ const (
 	KindRounding           = "rounding"
 	KindSeized             = "collateral-seized"
 	KindLiquidationPayment = "liquidation-payment"
-	KindRefundAdjustment   = "refund-adjustment" // the fee of a payout that failed, or interest that was waived
+	KindRefundAdjustment   = "refund-adjustment" // the fee of a payout that failed, or interest that was waived or earned in the queue
 	KindSocialisedLoss     = "socialised-loss"
 	KindAdjustment         = "adjustment" // no event explains it
 
@@ -89,6 +89,7 @@ func (a *attribution) payout(i int, e Entry) bool {
 		return true
 	case e.isState(ledger.Refunded):
 		a.left.of(e.Event.Asset).sub(balance, number(e.Gross))
+		a.book(Movement{Kind: KindSocialisedLoss, Asset: e.Event.Asset, Amount: negated(number(e.Loss)), Outflow: e.Event.Outflow})
 	case e.isState(ledger.Paid):
 		a.out = append(a.out, Movement{Entry: i, Asset: e.Event.Asset, Balance: balance, Amount: negated(number(e.Gross))})
 		return true
@@ -110,7 +111,8 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested, ledger.EventEscrowSeizes:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested, ledger.EventEscrowSeizes,
+		ledger.EventCoveredBySupply:
 		a.spread(i, negated(amount), Supplied)
 	case ledger.EventTreasuryPaid, ledger.EventTokensBought, ledger.EventEscrowRefunded:
 		a.spread(i, amount, Supplied)
@@ -145,7 +147,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			from = Suspense
 		}
 		a.spread(i, negated(amount), from)
-	case ledger.EventReinstated, ledger.EventClaimOverpaid, ledger.EventEscrowUndone:
+	case ledger.EventReinstated, ledger.EventClaimOverpaid, ledger.EventEscrowUndone, ledger.EventCoveredByDebt:
 		a.spread(i, negated(amount), Debt)
 	case ledger.EventLiquidated:
 		l := a.record.Liquidation()
@@ -248,7 +250,8 @@ func (a *attribution) isRounding(asset string, difference *big.Int) bool {
 			events++
 		}
 	}
-	most := new(big.Int).Add(number(h.SupplyIndex), number(h.BorrowIndex))
+	debtIndex := slices.MaxFunc([]*big.Int{h.debtIndex(h.Before), h.debtIndex(h.After)}, (*big.Int).Cmp)
+	most := new(big.Int).Add(number(h.SupplyIndex), debtIndex)
 	most.Div(most, ray).Add(most, big.NewInt(1))
 	return difference.CmpAbs(most.Mul(most, big.NewInt(events))) <= 0
 }

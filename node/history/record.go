@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/fxamacker/cbor/v2"
 )
 
@@ -46,7 +47,8 @@ type Entry struct {
 	Outflows []uint64     `cbor:"10,keyasint,omitempty"` // of the event's batch
 
 	DepositFee string `cbor:"180,keyasint,omitempty"` // deducted before the deposit was credited; base units
-	PoolShares string `cbor:"181,keyasint,omitempty"` // SupplyShares, the treasury's included, that bore a socialised loss
+	PoolShares string `cbor:"181,keyasint,omitempty"` // supply shares that bore a socialised loss, including the treasury's and locked ones
+	Loss       string `cbor:"182,keyasint,omitempty"` // the part of its pool's losses that an open payout has cost its account; base units
 }
 
 // Of is what to remember of one command that came to r, s the state it left. It is a pure
@@ -67,14 +69,14 @@ func Of(s *ledger.State, r ledger.Result) Record {
 			rec.Final = rec.Final || res.Text == rec.Request && res.Height == rec.Height
 		}
 	}
-	for _, e := range r.Events {
-		rec.Entries = append(rec.Entries, entryOf(s, e))
+	for i, e := range r.Events {
+		rec.Entries = append(rec.Entries, entryOf(s, e, r.Events[i+1:]))
 	}
 	return rec
 }
 
-// entryOf adds to an event what the state says about it.
-func entryOf(s *ledger.State, e ledger.Event) Entry {
+// entryOf adds to an event what the state says about it. later are the remaining events of its command.
+func entryOf(s *ledger.State, e ledger.Event, later []ledger.Event) Entry {
 	out := Entry{Event: e}
 	if p, ok := s.Prices.Get(e.Asset); ok && (e.Account != "" || lowersIndex(e.Name)) {
 		out.Low, out.High = p.Low.String(), p.High.String()
@@ -83,6 +85,11 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 		out.Kind, out.Gross, out.TxID = o.Kind.String(), o.Gross.String(), o.TxID
 		if o.Batch != 0 { // fee and net are fixed when it is planned
 			out.Fee, out.Net = o.Fee.String(), o.Net.String()
+		}
+		if out.isState(ledger.Refunded) {
+			if loss, err := fixed.Sub(o.Gross, s.PayoutValue(o)); err == nil && !loss.IsZero() {
+				out.Loss = loss.String()
+			}
 		}
 	}
 	if b, ok := s.Batches.Get(e.Batch); ok && e.Batch != 0 && e.Outflow == 0 {
@@ -103,10 +110,27 @@ func entryOf(s *ledger.State, e ledger.Event) Entry {
 		ledger.EventEscrowUndone, ledger.EventEscrowRefunded:
 		out.TxID = e.Note
 	case eventSocialised, ledger.EventBadDebtShared:
-		p, _ := s.Pools.Get(e.Asset)
-		out.PoolShares = new(big.Int).Add(number(p.SupplyShares.String()), number(p.TreasuryShares.String())).String()
+		out.PoolShares = sharesBefore(s, e.Asset, later).String()
+	case ledger.EventCoveredBySupply, ledger.EventCoveredByDebt:
+		out.Loss = e.Amount
 	}
 	return out
+}
+
+// sharesBefore returns all supply shares of a pool, including those that the last events have burned by planning a payout.
+func sharesBefore(s *ledger.State, pool string, last []ledger.Event) *big.Int {
+	p, _ := s.Pools.Get(pool)
+	parts := []fixed.Int{p.SupplyShares, p.TreasuryShares, p.Locked.Shares}
+	for _, e := range last {
+		if o, _ := s.Outflows.Get(e.Outflow); o.Asset == pool && o.Binding == 0 && (Entry{Event: e}).isState(ledger.Planned) {
+			parts = append(parts, o.Shares)
+		}
+	}
+	sum := new(big.Int)
+	for _, shares := range parts {
+		sum.Add(sum, number(shares.String()))
+	}
+	return sum
 }
 
 // empty: nothing anybody could ask for.

@@ -155,7 +155,10 @@ func currentValue(v *ledger.State, asset string, h Holding) HoldingChange {
 	if m, code := v.Market(asset); code == ledger.OK {
 		p = m.Pool // accrued until now
 	}
-	return HoldingChange{Asset: asset, Before: h, SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), Price: priceOf(v, asset)}
+	return HoldingChange{
+		Asset: asset, Before: h, Price: priceOf(v, asset),
+		SupplyIndex: p.SupplyIndex.String(), BorrowIndex: p.BorrowIndex.String(), FixedHeight: p.Fixed.Height,
+	}
 }
 
 // step is the newest one below a LogIndex.
