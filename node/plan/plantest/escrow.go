@@ -27,12 +27,18 @@ type Escrow struct {
 // WaitingEscrow returns a running cluster with one escrow guardian, and an escrow that has no coin yet.
 func WaitingEscrow(t testing.TB) *Escrow {
 	t.Helper()
+	return waitingEscrow(t, func(*ledger.Genesis) {})
+}
+
+func waitingEscrow(t testing.TB, change func(*ledger.Genesis)) *Escrow {
+	t.Helper()
 	guardian := secp256k1.PrivKeyFromBytes(SeedOf("escrow guardian", 0))
 	c := Running(t, func(g *ledger.Genesis) {
 		p := &g.Params
 		p.EscrowGuardians, p.EscrowQuorum = []string{hex.EncodeToString(schnorr.SerializePubKey(guardian.PubKey()))}, 1
 		p.EscrowDebtCap, p.EscrowMaxLoan = 90_000, 50_000
 		p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps = 6_000, 7_000, 10_800, 3_000
+		change(g)
 	})
 	l := &Escrow{Cluster: c, guardian: guardian}
 	c.FundFloats()
@@ -55,7 +61,13 @@ func WaitingEscrow(t testing.TB) *Escrow {
 // ActiveEscrow returns an escrow loan that has been granted against two coins. Its payout is planned.
 func ActiveEscrow(t testing.TB) *Escrow {
 	t.Helper()
-	l := WaitingEscrow(t)
+	return ActiveEscrowWith(t, func(*ledger.Genesis) {})
+}
+
+// ActiveEscrowWith is ActiveEscrow with a changed genesis.
+func ActiveEscrowWith(t testing.TB, change func(*ledger.Genesis)) *Escrow {
+	t.Helper()
+	l := waitingEscrow(t, change)
 	l.Fund(60_000_000)
 	l.Fund(40_000_000)
 	l.cosign("", l.Record().Contract.Terms.AckDigest())
