@@ -305,6 +305,11 @@ func (s *State) QuoteRepayment(id AccountID, pool string, sighted []Sighted) Dep
 	}
 	a, _ := s.Asset(pool)
 	later := s.withMostInterest(pool, debt, a.Chain)
+	if !(*lendingHost)(s).FixedRateOf(id, pool).IsZero() { // Other borrowers cannot raise this rate.
+		if later, code = s.FullRepay(id, pool, quoteSeconds+creditSeconds(a.Chain)); code != OK {
+			return DepositQuote{Code: code}
+		}
+	}
 	var elsewhere pendingDeposits
 	if s.Version >= 3 && !s.Pools.at(pool).Param.SameAsset { // Deposits to the supply address repay too.
 		at, _ := s.AddressOf(id, a.Chain, PurposeSupply)

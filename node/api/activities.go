@@ -295,6 +295,15 @@ func (t *toldActivities) each(r history.Record, yield func(client.Activity, erro
 	return true
 }
 
+const kindPayoutLoss = "payout-loss"
+
+// payoutLosses says how an account has paid for the loss of an open payout, by the name of the event.
+var payoutLosses = map[string]string{
+	ledger.EventCoveredBySupply: "taken from your remaining supply",
+	ledger.EventCoveredByDebt:   "added to your debt",
+	"outflow-state":             "deducted from its refund. A payout is refunded if your account cannot cover that share, and you can then request a smaller one",
+}
+
 // toldActivity is what an entry tells of that the ledger keeps nothing of.
 func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, bool) {
 	x := client.Activity{Status: completed, Time: at(r.Millis), LogIndex: r.Height, Pool: e.Event.Asset, Amount: e.Event.Amount}
@@ -316,6 +325,12 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		}
 	case ledger.EventTreasuryPaid, ledger.EventFloatRefilled, ledger.EventTokensBought:
 		x.ID, x.Kind = e.Event.Name+":"+height, e.Event.Name
+	case ledger.EventCoveredBySupply, ledger.EventCoveredByDebt, "outflow-state":
+		if e.Loss == "" {
+			return x, false
+		}
+		x.ID, x.Kind, x.Amount = kindPayoutLoss+":"+height, kindPayoutLoss, e.Loss
+		x.Detail = fmt.Sprintf("the pool's lenders bore a loss while payout %d was open, and its share was %s", e.Event.Outflow, payoutLosses[e.Event.Name])
 	case "repaid-from-supply":
 		x.ID, x.Kind = kindRepaid+":"+height, kindRepaid
 	case "credited":

@@ -46,14 +46,22 @@ func (v view) depositQuote(asset string, q ledger.DepositQuote) *client.DepositQ
 	return out
 }
 
+// regtestMarginDays replaces the extra day on a local testnet, because a fixed rate accrues per block. A quote lasts
+// 100 minutes, including the deposit's confirmation. That is 3,000 blocks of two seconds, and FullRepay counts 288 a day.
+const regtestMarginDays = 11
+
 // repayment returns what repays a debt in full. The quote of an escrow loan has an extra day's interest, because
 // the smallest remainder would keep all of its coins locked.
 func (v view) repayment(id ledger.AccountID, pool string, sighted []ledger.Sighted) *client.DepositQuote {
 	q := v.QuoteRepayment(id, pool, sighted)
-	if _, escrowed := v.Escrows.Get(id); escrowed && !q.Send.IsZero() {
+	if e, escrowed := v.Escrows.Get(id); escrowed && !q.Send.IsZero() {
+		days := uint64(1)
+		if refund, _ := address.SplitCAIP10(e.Contract.Terms.RefundTo); refund.Network() == address.Regtest && v.EscrowRate(e) != 0 {
+			days = regtestMarginDays
+		}
 		now, _ := v.FullRepay(id, pool, 0)
-		tomorrow, _ := v.FullRepay(id, pool, 24*60*60)
-		q.Send = plus(q.Send, minus(tomorrow, now))
+		later, _ := v.FullRepay(id, pool, days*24*60*60)
+		q.Send = plus(q.Send, minus(later, now))
 	}
 	return v.depositQuote(pool, q)
 }

@@ -127,7 +127,7 @@ func TestEscrow17_ALiquidationNamesWhatIsWrong(t *testing.T) {
 
 	poor, other := good, w.wallet.SignerP2TR()
 	poor.Signer, poor.Account = other.ID(), check(client.ParseAccount(check(w.client.Open(w.ctx, other))(t).ID))(t)
-	w.rejects(other, poor, "INSUFFICIENT_BALANCE", "takes a supply of 25000.")
+	w.rejects(other, poor, "INSUFFICIENT_BALANCE", "takes a supply of 25000 USDT")
 
 	check(w.client.Submit(w.ctx, signer, w.liquidation()))(t)
 	w.rejects(signer, good, "NOT_ALLOWED", "this one is SEIZED")

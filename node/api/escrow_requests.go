@@ -49,6 +49,7 @@ func (v view) previewedEscrow(e ledger.Escrow) *client.EscrowPreview {
 		Collateral: satoshi(collateral), FeeReserve: satoshi(e.Collateral - collateral), Ceiling: t.Ceiling(t.Due()).String(),
 		LTV: e.LTV, HealthFactor: health.String(), HealthShown: ledger.DisplayHF(&health),
 		LiquidationPrice: c.MulDivFloor(debt, coin, c.Mul(sats, threshold)).String(),
+		FixedRate:        v.EscrowRate(e), TotalDue: v.totalDue(e),
 	}
 }
 
@@ -64,6 +65,7 @@ var escrowAdvice = map[ledger.Code]string{
 	ledger.DestinationRefused: "the loan and the refund must go to valid addresses of your own, and the refund to a Bitcoin address",
 	ledger.HealthFactor:       tooLittleInEscrow,
 	ledger.MaxLTV:             tooLittleInEscrow,
+	ledger.NoLiquidity:        "the pool has too little liquidity for this escrow loan: request less, or try again later",
 	ledger.NoCollateral:       tooLittleInEscrow,
 }
 

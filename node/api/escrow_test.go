@@ -21,9 +21,9 @@ type escrowWorld struct {
 	lender, id string
 }
 
-func serveEscrows(t *testing.T) *escrowWorld {
+func serveEscrows(t *testing.T, change ...func(*ledger.Genesis)) *escrowWorld {
 	t.Helper()
-	w := &escrowWorld{world: serve(t, apitest.NewWithKeys(t, apitest.WithEscrows))}
+	w := &escrowWorld{world: serve(t, apitest.NewWithKeys(t, append(change, apitest.WithEscrows)...))}
 	w.lender = check(w.client.Open(w.ctx, w.wallet.SignerETH()))(t).ID
 	w.Deposit(w.lender, "usdt.eth", ledger.PurposeSupply, 100_000_000_000)
 	w.Wait(0)

@@ -88,7 +88,8 @@ func TestAnEscrowAccountShowsNoAddressForCollateral(t *testing.T) {
 }
 
 func TestAnEscrowRepaymentThatIsADayLateLeavesNoDebt(t *testing.T) {
-	w := activeEscrow(t)
+	w := serveEscrows(t, func(g *ledger.Genesis) { g.Version = 4 }) // Later versions charge interest per block.
+	w.GrantEscrow(w.open(w.ask()).id)
 	w.Wait(0)
 	quote := w.loan().Repayment
 	if p := check(w.client.Account(w.ctx, w.id))(t).Health.Positions[1]; p.FullRepay != quote.Amount {
@@ -149,7 +150,7 @@ func TestAnEscrowWarnsItsBorrower(t *testing.T) {
 	}
 	w.RepayEscrow(w.id)
 	w.wantWarnings(client.EscrowWarningRelease, client.EscrowWarningClaim)
-	wantRows(t, w.explainedStatement(w.id), "borrow debt -", "repayment debt 25000.", "deposit set-aside 19.")
+	wantRows(t, w.explainedStatement(w.id), "borrow debt -", "repayment debt 25082.", "deposit set-aside 19.")
 
 	streamed := strings.Join(frames(t, fmt.Sprintf("%s/v1/accounts/%s/events?after=%d", w.url, w.id, start), warned), "")
 	if !strings.Contains(streamed, `"name":"escrow-due"`) || !strings.Contains(streamed, `"note":"2016"`) {
@@ -202,7 +203,7 @@ func TestTheStatementsOfAnExpiredEscrowAddUp(t *testing.T) {
 	if e = w.loan(); e.Phase != client.EscrowExpired || e.Watched || !strings.Contains(e.Detail, "recovery kit") {
 		t.Fatalf("at the exit height: %+v", e)
 	}
-	wantRows(t, w.explainedStatement(w.id), "debt-written-off debt 25000.")
+	wantRows(t, w.explainedStatement(w.id), "debt-written-off debt 25164.")
 	wantRows(t, w.explainedStatement(w.lender), "socialised-loss supplied -")
 }
 
@@ -278,6 +279,7 @@ func TestAProposalEnablesEscrowLoans(t *testing.T) {
 	}
 	for want, settings := range map[string][]string{
 		"must also set escrow_bonus, escrow_rate_bps": all[:6],
+		"at most their rate limit":                    slices.Concat(all, []string{"escrow_fixed_rate_bps=3001"}),
 		"escrow_cap is not a parameter":               {"escrow_cap=5"},
 		"escrow_quorum: expected a whole number":      {"escrow_quorum=two"},
 		"at most their liquidation threshold":         slices.Concat(all[:4], []string{"escrow_ltv=7100"}, all[5:]),
@@ -292,5 +294,6 @@ func TestAProposalEnablesEscrowLoans(t *testing.T) {
 	wantRows(t, check(w.client.Votes(w.ctx))(t).Proposals[0].Effects,
 		"escrow loans: at most $25,000 each and $100,000 in total",
 		"escrow loans: LTV limit 60%, liquidation threshold 70%, liquidation bonus 8%; a liquidation collects interest of at most 30% a year",
+		"escrow loans: new ones pay the rate of their pool at its optimal utilization",
 		"escrow loans: a liquidation needs 2 of 3 guardians and a fee of 12,")
 }

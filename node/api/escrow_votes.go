@@ -32,10 +32,11 @@ func (v view) escrowParamsAfter(changes []ledger.Change) (p ledger.Params, conce
 	return p, concerned, nil
 }
 
-// escrowSettingNames lists the settings of escrow loans, or only those without a value.
+// escrowSettingNames lists the settings of escrow loans, or only the required ones without a value.
 func escrowSettingNames(p ledger.Params, unset bool) (names []string) {
 	for _, s := range p.Settings() {
-		if (ledger.Change{Name: s.Name}).OfEscrows() && (!unset || s.Text() == "" || s.Text() == "0") {
+		missing := s.Name != ledger.SettingEscrowFixedRate && (s.Text() == "" || s.Text() == "0")
+		if (ledger.Change{Name: s.Name}).OfEscrows() && (!unset || missing) {
 			names = append(names, s.Name)
 		}
 	}
@@ -76,6 +77,13 @@ func (v view) escrowEffects(changes []ledger.Change) []string {
 		fmt.Sprintf("escrow loans: at most %s each and %s in total", usd(p.EscrowMaxLoan), usd(p.EscrowDebtCap)),
 		fmt.Sprintf("escrow loans: LTV limit %s, liquidation threshold %s, liquidation bonus %s; a liquidation collects interest of at most %s a year",
 			percent(p.EscrowLTV), percent(p.EscrowLT), percent(p.EscrowBonus-min(p.EscrowBonus, 10_000)), percent(p.EscrowRateBps)),
+	}
+	if v.Has(ledger.FixedRates) {
+		rate := "the rate of their pool at its optimal utilization, up to that limit"
+		if p.EscrowFixedRateBps != 0 {
+			rate = percent(p.EscrowFixedRateBps) + " a year"
+		}
+		lines = append(lines, "escrow loans: new ones pay "+rate+", which is fixed when they open")
 	}
 	if slices.ContainsFunc(changes, ledger.Change.ChangesGuardians) && escrow.CheckGuardians(p.EscrowGuardians, p.EscrowQuorum) == nil {
 		fee := escrow.Terms{Guardians: p.EscrowGuardians, Quorum: p.EscrowQuorum, FeeRate: chain.MaxRate}.CollectionFee(1)

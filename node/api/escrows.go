@@ -20,6 +20,8 @@ import (
 // blockInterval is the average time between two Bitcoin blocks.
 const blockInterval = 10 * time.Minute
 
+const blocksPerDay = uint64(24 * time.Hour / blockInterval)
+
 func (s *server) escrows(api huma.API) {
 	route(s, api, "get-escrows", "/v1/escrows", "Get the conditions of escrow loans, and list the loans by account ID", s.escrowList)
 	route(s, api, "get-escrow", "/v1/accounts/{id}/escrow", "Get an escrow loan with its terms, coins and permits", s.escrow)
@@ -84,6 +86,7 @@ func (v view) escrowSettings() client.EscrowSettings {
 	for id := range v.Pools.All() {
 		if a, _ := v.Asset(id); a.Stable && a.Chain != ledger.Bitcoin {
 			out.Pools = append(out.Pools, id)
+			out.ByPool = append(out.ByPool, client.EscrowPoolOffer{Pool: id, FixedRate: v.OfferedEscrowRate(id), Liquidity: v.EscrowRoom(id).String()})
 		}
 	}
 	return out
@@ -175,6 +178,7 @@ func (v view) escrowLoan(e ledger.Escrow, seen []Sighting) client.Escrow {
 		Height: height, DueHeight: t.Due(), DueAt: v.blockTime(t.Due()),
 		Balance: satoshi(balance), Releasable: satoshi(releasable), Collateral: satoshi(collateral), FeeReserve: satoshi(counted - collateral),
 		Debt: v.EscrowDebt(e).String(), Ceiling: t.Ceiling(height).String(), Collection: collectionOf(e),
+		FixedRate: v.EscrowRate(e), TotalDue: v.totalDue(e),
 	}
 	incoming := incomingCoins(e, seen)
 	out.Incoming = unlessZero(fixed.New(escrow.Sum(incoming)))
@@ -194,6 +198,14 @@ func (v view) escrowLoan(e ledger.Escrow, seen []Sighting) client.Escrow {
 	}
 	out.Warnings = v.escrowWarnings(e, out)
 	return out
+}
+
+// totalDue returns a loan's debt at its due height, or "" if that is not known.
+func (v view) totalDue(e ledger.Escrow) string {
+	if total, known := v.EscrowTotalDue(e); known {
+		return total.String()
+	}
+	return ""
 }
 
 // escrowWaits returns the reason why a WAITING loan is not granted. The ledger records it only at its next attempt.
@@ -284,6 +296,9 @@ func (v view) waitingStatus(e ledger.Escrow, missing uint64) (status, detail str
 		return processing, fmt.Sprintf("The collateral has arrived. The loan needs %d acknowledgments from guardians, and has %d.", e.Contract.Terms.Quorum, len(e.Acknowledged))
 	case ledger.MaxLTV, ledger.HealthFactor:
 		return actionRequired, "The price of bitcoin has fallen since you signed. Send more to the escrow, or wait: if the loan is not granted in time, the coins are released."
+	case ledger.NoLiquidity:
+		return processing, fmt.Sprintf("The loan waits for liquidity, because the pool can lend only %s to an escrow loan now. If it is not granted in time, the coins are released.",
+			v.plainCoins(e.Contract.Terms.Asset, v.EscrowRoom(e.Contract.Terms.Asset)))
 	case ledger.BorrowCap:
 		return processing, "The loan waits for room under a borrowing cap. If it is not granted in time, the coins are released."
 	case "":

@@ -214,7 +214,7 @@ func eventOf(e history.Entry) client.Event {
 	return client.Event{
 		Name: v.Name, Account: v.Account, Asset: v.Asset, Amount: v.Amount, Outflow: v.Outflow, Batch: v.Batch, Outflows: e.Outflows,
 		Kind: e.Kind, Inflow: e.Inflow, TxID: e.TxID, Gross: e.Gross, Fee: e.Fee, Net: e.Net, Price: e.Low, PriceHigh: e.High, Note: v.Note,
-		SetAside: client.SetAsideReason(v.Name, v.Note),
+		SetAside: client.SetAsideReason(v.Name, v.Note), Loss: e.Loss,
 	}
 }
 

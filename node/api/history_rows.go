@@ -88,6 +88,8 @@ func eventRows(r history.Step, account ledger.AccountID) []client.HistoryRow {
 		case "credited", "suspended":
 			_, x.Note, _ = strings.Cut(e.Event.Note, " ")
 			x.TxID, x.Fee, x.Final = historyTxID(e.Inflow), e.DepositFee, true
+		case ledger.EventCoveredBySupply, ledger.EventCoveredByDebt: // The row must not pass for that of the paid payout.
+			x.Outflow, x.TxID, x.Fee, x.Net, x.Note = 0, "", "", "", fmt.Sprintf("payout %d", e.Event.Outflow)
 		case "reversed":
 			x.TxID = historyTxID(e.Event.Note)
 		}

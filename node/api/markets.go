@@ -239,7 +239,9 @@ func maxDeposit(m ledger.MarketView, coverRoom fixed.Int, coverLimited bool) str
 		return ""
 	}
 	var c fixed.Calc
-	interest := c.MulDivCeil(m.Borrowed, m.Pool.BorrowRate, c.Mul(fixed.Ray, fixed.New(365)))
+	variable := c.MulDivCeil(m.Pool.DebtShares, m.Pool.BorrowIndex, fixed.Ray)
+	interest := c.MulDivCeil(variable, m.Pool.BorrowRate, c.Mul(fixed.Ray, fixed.New(365)))
+	interest = c.Add(interest, c.Narrow(fixed.WideCeil(m.Pool.Fixed.PerBlock, fixed.New(blocksPerDay).Wide(), fixed.Ray.Wide())))
 	if c.Err() != nil {
 		return "0"
 	}

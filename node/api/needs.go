@@ -21,7 +21,7 @@ func (v view) needs() []client.Need {
 	}
 	out := slices.Concat(v.needsFloats(), v.needsBuyers(), v.needsFollowers())
 	for _, p := range v.Pools.All() {
-		if !p.PaidOut.IsZero() || !p.DebtShares.IsZero() {
+		if !p.PaidOut.IsZero() || !p.Borrowed().IsZero() {
 			return out
 		}
 	}

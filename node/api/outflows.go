@@ -181,7 +181,7 @@ func (s *server) outflowDetail(_ context.Context, v view, in *outflowInput) (*cl
 		return nil, err
 	}
 	out := &client.OutflowDetail{Outflow: v.outflow(o, b), Attempts: []client.Attempt{}}
-	out.Request, out.Steps = s.steps(o.ID)
+	out.Request, out.Loss, out.Steps = s.steps(o.ID)
 	out.Local = client.OutflowSessions{Signed: []client.SignedSession{}, Running: []client.Session{}, Sent: []client.SentTransaction{}}
 	if b.ID == 0 {
 		return out, nil
@@ -205,14 +205,18 @@ func (s *server) outflowDetail(_ context.Context, v view, in *outflowInput) (*cl
 	return out, nil
 }
 
-// steps are what this node remembers of an outflow: the request that asked for it, and when
+// steps are what this node remembers of an outflow: the request that asked for it, its loss, and when
 // it came to which state. Where nothing can be read, the ledger's own part is whole all the
 // same.
-func (s *server) steps(id uint64) (request string, out []client.OutflowStep) {
+func (s *server) steps(id uint64) (request, loss string, out []client.OutflowStep) {
+	var lost fixed.Int
 	out = []client.OutflowStep{}
 	rs, _ := s.history.Find(history.ByOutflow(id), 0, maxScanned)
 	for _, r := range slices.Backward(rs) {
 		for _, e := range r.Entries {
+			if part, err := fixed.Parse(e.Loss); err == nil && e.Event.Outflow == id {
+				lost = plus(lost, part)
+			}
 			state := e.Event.Note
 			switch {
 			case e.Event.Outflow != id:
@@ -228,7 +232,7 @@ func (s *server) steps(id uint64) (request string, out []client.OutflowStep) {
 			out = append(out, client.OutflowStep{State: state, LogIndex: r.Height, Time: at(r.Millis)})
 		}
 	}
-	return request, out
+	return request, unlessZero(lost), out
 }
 
 // running are this node's sessions of a batch; 0: all.

@@ -738,6 +738,9 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 	w.NextNonce = acc.Nonce
 	if v.lacksCash(c, x) {
 		code, w.Limit = ledger.NoLiquidity, pool.Cash.String()
+		if c.Action == address.ActionOpenEscrow {
+			w.Limit = v.EscrowRoom(c.Pool).String()
+		}
 	}
 	words := accepted(code, w)
 	if words == advice[code] {

@@ -138,6 +138,10 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 	if m, code := v.Market(at.Pool); code == ledger.OK {
 		p.SupplyAPY, p.BorrowAPY = m.SupplyAPY.String(), m.BorrowAPY.String()
 	}
+	if e, _ := v.Escrows.Get(id); e.Contract.Terms.Asset == at.Pool && v.EscrowRate(e) != 0 {
+		var c fixed.Calc
+		p.BorrowAPY = c.MulDivFloor(fixed.Ray, fixed.New(v.EscrowRate(e)), fixed.Bps).String()
+	}
 	if s, ok := v.Suspense.Get(id + "/" + at.Pool); ok && !s.Amount.IsZero() {
 		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool)}
 	}

@@ -58,6 +58,16 @@ func WithEscrows(g *ledger.Genesis) {
 	p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps = 6_000, 7_000, 10_800, 3_000
 }
 
+// Upgrade puts a later protocol version in force with its conversions, as if the members had decided it earlier.
+func (c *Cluster) Upgrade(version uint64) {
+	c.t.Helper()
+	c.mu.Lock()
+	c.state.NewRules = &ledger.RulesWait{To: version, Text: "test", Decided: c.state.Millis, Due: c.state.Millis}
+	c.state.RulesSeen = version
+	c.mu.Unlock()
+	c.Tick(time.Second)
+}
+
 // Escrow returns the record of an escrow loan.
 func (c *Cluster) Escrow(id ledger.AccountID) ledger.Escrow {
 	c.t.Helper()

@@ -58,6 +58,7 @@ type Event struct {
 	PriceHigh string   `json:"priceHigh,omitempty"`
 	Note      string   `json:"note,omitempty"`
 	SetAside  string   `json:"setAside,omitempty" doc:"If the amount was suspended instead of credited, the code that says why."`
+	Loss      string   `json:"loss,omitempty" doc:"If a payout was covered or refunded after a loss of its pool, the share that its account has paid, in base units."`
 }
 
 // LocalFrame is what the node asked alone saw, newest only.

@@ -28,13 +28,14 @@ var statementTypes = map[string]string{
 	"supply": "deposit", "suspense": "deposit", "repay": "repayment", "withdraw": "withdrawal", "reversed": "deposit-reversed",
 	"liquidated": "liquidation-repayment", "liquidates": "collateral-received", "token-return": "token-return-fee",
 	"escrow-seized": "liquidation-repayment", "escrow-undone": "liquidation-undone", "escrow-seizes": "liquidation-payment", "escrow-refunded": "liquidation-refund",
+	"payout-covered-by-supply": "socialised-loss", "payout-covered-by-debt": "socialised-loss",
 }
 
 var statementNotes = map[string]string{
 	"opening-balance":   "Earlier balance changes and interest of which this node has no record",
 	"accrued-interest":  "Interest since the last balance change; a later statement replaces this row",
 	"pending-payout":    "Debited and not paid yet; a later statement replaces this row",
-	"refund-adjustment": "The fee of a payout that failed, or interest that was waived",
+	"refund-adjustment": "The fee of a payout that failed, or interest that was waived or earned while it was queued",
 	"escrow-seized":     "The transaction takes bitcoin from the escrow, which is not a balance of this account",
 	"escrow-seizes":     "The transaction pays bitcoin to the liquidator's own address, which is not a balance of this account",
 }

@@ -43,7 +43,7 @@ type Position struct {
 	MaxWithdraw      string  `json:"maxWithdraw" doc:"The largest amount that Withdraw would accept now, in base units."`
 	FullRepay        string  `json:"fullRepay,omitempty" doc:"The amount to send to repay the debt in full, equal to repayment.amount. Any excess becomes supply, or can be claimed if the account is an escrow loan."`
 	SupplyAPY        string  `json:"supplyApy" doc:"The supply APY, as a RAY (27 decimals)."`
-	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals)."`
+	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound."`
 	Suspense         *Claims `json:"suspense,omitempty"`
 
 	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"The code with which an amount above maxBorrow is rejected."`
@@ -283,7 +283,7 @@ type Activities struct {
 // Activity is one operation of an account, with its status.
 type Activity struct {
 	ID            string    `json:"id" doc:"A stable ID that consists of the type and the ID of the underlying object." example:"outflow:17"`
-	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return,escrow,escrow-coin,escrow-coin-gone,escrow-seized,escrow-undone,escrow-seizes,escrow-collected,escrow-refunded" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name."`
+	Kind          string    `json:"kind" enum:"supply,repay,borrow,withdraw,claim,repay-from-supply,liquidated,liquidates,loan,other,repay-with-collateral,fill-offer,suspense-applied,treasury-paid,float-refilled,tokens-bought,token-return,escrow,escrow-coin,escrow-coin-gone,escrow-seized,escrow-undone,escrow-seizes,escrow-collected,escrow-refunded,payout-loss" doc:"The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool."`
 	Status        string    `json:"status" enum:"action_required,processing,confirming,active,completed,failed,expired" doc:"The status from the point of view of the account owner."`
 	State         string    `json:"state,omitempty" doc:"The state of the underlying deposit, payout or loan, if there is one."`
 	Paid          bool      `json:"paid" doc:"True once the operation's payout has reached its destination and is final."`

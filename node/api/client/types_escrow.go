@@ -36,6 +36,25 @@ type EscrowSettings struct {
 	MinBlocks  uint64   `json:"minBlocks" doc:"The shortest term of a loan, in Bitcoin blocks."`
 	MaxBlocks  uint64   `json:"maxBlocks" doc:"The longest term of a loan, in Bitcoin blocks."`
 	Pools      []string `json:"pools" doc:"The IDs of the stablecoin pools from which an escrow loan can borrow."`
+
+	ByPool []EscrowPoolOffer `json:"byPool,omitempty" doc:"The rate and the liquidity of each of those pools."`
+}
+
+// EscrowPoolOffer is what one pool offers to a new escrow loan.
+type EscrowPoolOffer struct {
+	Pool      string `json:"pool"`
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest of a loan that opens now, in basis points. Absent under protocol version 4, where loans pay the pool's variable rate."`
+	Liquidity string `json:"liquidity" doc:"The largest loan that the pool can pay now, in base units. From protocol version 5 on, it keeps the pool within its optimal utilization. Caps may allow less."`
+}
+
+// FixedRate returns the yearly rate of a new loan from a pool in basis points, or 0 if it has no fixed rate.
+func (s EscrowSettings) FixedRate(pool string) uint64 {
+	for _, o := range s.ByPool {
+		if o.Pool == pool {
+			return o.FixedRate
+		}
+	}
+	return 0
 }
 
 // Escrows has the conditions of escrow loans, and one page of the loans.
@@ -85,6 +104,9 @@ type Escrow struct {
 	HealthShown      *string `json:"healthFactorShown" example:"1.40"`
 	LiquidationPrice string  `json:"liquidationPrice,omitempty" doc:"The price of bitcoin at which the loan can be liquidated, in USD with 8 decimals."`
 
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4."`
+	TotalDue  string `json:"totalDue,omitempty" doc:"The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead."`
+
 	Collection *Collection `json:"collection,omitempty" doc:"The liquidation, while the escrow is SEIZED or COLLECTING and after it is final."`
 }
 
@@ -112,7 +134,7 @@ type EscrowDetail struct {
 	Escrow
 	Coins     []EscrowCoin  `json:"coins" doc:"Up to 500 recorded coins: the counted ones in the order of a collection, then those with a permit, then the others, largest first. A coin is recorded once it is final, and until its spend is final."`
 	MoreCoins uint64        `json:"moreCoins,omitempty" doc:"The number of recorded coins that are not listed."`
-	Repayment *DepositQuote `json:"repayment,omitempty" doc:"While ACTIVE, what to send to the account's repay address. It includes an extra day's interest, and any excess can be claimed."`
+	Repayment *DepositQuote `json:"repayment,omitempty" doc:"While ACTIVE, what to send to the account's repay address. It includes at least an extra day's interest, and any excess can be claimed."`
 	Local     []Sighting    `json:"local,omitempty" doc:"Transfers to the escrow's address that this node has seen in a block, and that the ledger has not recorded."`
 }
 
@@ -172,6 +194,9 @@ type EscrowPreview struct {
 	HealthFactor     string       `json:"healthFactor" doc:"The health factor as a WAD (18 decimals)."`
 	HealthShown      string       `json:"healthFactorShown" example:"1.40"`
 	LiquidationPrice string       `json:"liquidationPrice" doc:"The price of bitcoin at which the loan could be liquidated, in USD with 8 decimals."`
+
+	FixedRate uint64 `json:"fixedRateBps,omitempty" doc:"The yearly simple interest, in basis points. Absent under protocol version 4, where the loan pays the pool's variable rate."`
+	TotalDue  string `json:"totalDue,omitempty" doc:"The debt at dueHeight if the loan were granted now, in base units. Absent for a variable rate."`
 }
 
 // EscrowSignatures is the body of POST /v1/escrows/signatures.

@@ -10,7 +10,7 @@ type Outflow struct {
 	Asset         string     `json:"asset"`
 	Symbol        string     `json:"symbol"`
 	Decimals      uint8      `json:"decimals"`
-	State         string     `json:"state" doc:"QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote."`
+	State         string     `json:"state" doc:"QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored, less any fee that was spent and any share of a loss. HOLD: the chain contradicts the ledger, and the members must vote."`
 	Status        string     `json:"status" doc:"The status from the point of view of the account owner. active means a loan that has been paid out and is still owed."`
 	Paid          bool       `json:"paid" doc:"True once the coins have reached the destination and the transaction is final. It never changes back."`
 	Gross         string     `json:"gross" doc:"The amount debited from the account, in base units."`
@@ -38,6 +38,7 @@ type OutflowDetail struct {
 	Meta
 	Outflow
 	Request  string          `json:"request,omitempty" doc:"The ID of the request that created the payout, if there was one and it is in this node's history."`
+	Loss     string          `json:"loss,omitempty" doc:"The share of its pool's losses that the account has paid for this payout, in base units, according to this node's history. A queued payout is refunded if its account cannot cover that share."`
 	Steps    []OutflowStep   `json:"steps" doc:"The states that the payout has entered, oldest first, according to this node's history."`
 	Attempts []Attempt       `json:"attempts"`
 	Local    OutflowSessions `json:"local" doc:"The signing sessions in which this node took part, and the transactions that it broadcast."`
