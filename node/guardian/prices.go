@@ -220,7 +220,7 @@ func (g *Guardian) checkPrices(s *ledger.State) string {
 	for _, asset := range s.Assets {
 		pool, _ := s.Pools.Get(asset.ID)
 		p, priced := ledgerPrice(s, asset.ID)
-		empty := pool.SupplyShares.IsZero() && pool.DebtShares.IsZero() && pool.Cash.IsZero() && pool.Reserved.IsZero()
+		empty := pool.SupplyShares.IsZero() && pool.Borrowed().IsZero() && pool.Cash.IsZero() && pool.Reserved.IsZero()
 		if !priced || empty && asset.Chain != ledger.Bitcoin {
 			continue
 		}

@@ -264,9 +264,11 @@ func (n *escrowNet) untilCollected(b escrowBorrower, payee address.CAIP10) {
 	if len(tx.TxIn) != 3 || len(tx.TxOut) != 2 {
 		t.Fatalf("the collection has %d inputs and %d outputs", len(tx.TxIn), len(tx.TxOut))
 	}
-	// 28,000 USDT and 8% are 0.7958 BTC at $38,000. A few minutes of interest add less than 100 sat.
+	// 28,000 USDT and 8% are 0.7958 BTC at $38,000. Each block since the opening may have added interest.
+	const principalSats = 79_578_947
+	interest := int64(principalSats * e.FixedRate * (e.Collection.Height - e.Terms.Opened) / (10_000 * escrow.BlocksPerYear))
 	seized := tx.TxOut[0].Value
-	if seized < 79_578_947 || seized > 79_579_047 || seized+tx.TxOut[1].Value != 100_000_000-int64(b.contract.Terms.CollectionFee(3)) {
+	if seized < principalSats || seized > principalSats+interest+1 || seized+tx.TxOut[1].Value != 100_000_000-int64(b.contract.Terms.CollectionFee(3)) {
 		t.Errorf("the collection pays %d and %d sat", seized, tx.TxOut[1].Value)
 	}
 	for i, to := range []address.CAIP10{payee, b.signer.ID()} {

@@ -180,7 +180,7 @@ func (a *auditor) shareOfLoss(id ledger.AccountID, pool string, events []ledger.
 	account, _ := a.s.reference.Accounts.Get(id)
 	for _, e := range events {
 		if e.Name == ledger.EventBadDebtShared && e.Asset == pool {
-			part := new(big.Rat).Quo(rat(account.Position(pool).Supply), rat(add(p.SupplyShares, p.TreasuryShares)))
+			part := new(big.Rat).Quo(rat(account.Position(pool).Supply), rat(add(add(p.SupplyShares, p.TreasuryShares), p.Locked.Shares)))
 			share.Add(share, part.Mul(part, rat(fixed.MustParse(e.Amount))))
 		}
 	}
