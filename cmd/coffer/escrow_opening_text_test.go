@@ -51,3 +51,11 @@ func TestRepaymentRepeatsNoTextInPlaceOfATokenContract(t *testing.T) {
 		t.Errorf("the node's address is shown:\n%s", stderr)
 	}
 }
+
+func TestEscrowOpenRejectsAHigherRateThanTheOneShown(t *testing.T) {
+	c := newEscrowCLI(t)
+	c.prints("escrow show --conditions", "4% a year, fixed", "usdt.eth liquidity")
+	c.prints("status", "usdt.eth: 4% a year, fixed")
+	c.lie.Store(new(func(e *client.EscrowDetail) { e.FixedRate = 500 }))
+	c.fails(c.openLine(), "but you accepted 4% a year")
+}

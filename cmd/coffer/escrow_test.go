@@ -133,7 +133,8 @@ func (c escrowCLI) hidesAddress(id string) {
 func TestEscrowLoanFromOpeningToRelease(t *testing.T) {
 	c := newEscrowCLI(t)
 	c.prints("escrow show", "no escrow loan", "2 of 3")
-	stdout := c.prints(c.openLine()+" --kit copy.txt", "you lose everything", "send 0.50 BTC", "Liquidation penalty  8%", "Borrow APY")
+	stdout := c.prints(c.openLine()+" --kit copy.txt", "you lose everything", "send 0.50 BTC", "Liquidation penalty  8%",
+		"4% a year, fixed", "Total at due date", "total at due date")
 	id := regexp.MustCompile(`(?m)^account +(\w+)`).FindStringSubmatch(stdout)[1]
 	address := c.Escrow(id).Address
 	if kit := readFile(t, "copy.txt"); !strings.Contains(stdout, address) || kit != readFile(t, "wallet.json.escrows/"+id+".txt") || !strings.Contains(kit, address) {

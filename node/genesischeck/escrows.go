@@ -24,6 +24,8 @@ func checkEscrows(g ledger.Genesis) error {
 		return errors.New("escrow loans need a Bitcoin pool, whose price values their collateral")
 	case min(p.EscrowLTV, p.EscrowLT, p.EscrowRateBps) <= onePercent:
 		return errors.New("the ratios EscrowLTV, EscrowLT and EscrowRateBps are in basis points, and one is at most 1%: write 60% as '60%' or 6000")
+	case p.EscrowFixedRateBps != 0 && p.EscrowFixedRateBps < onePercent:
+		return errors.New("the rate EscrowFixedRateBps is in basis points, and is below 1%: write 9% as '9%' or 900")
 	case p.EscrowMaxLoan > p.EscrowDebtCap && p.EscrowDebtCap > 0:
 		return fmt.Errorf("the limit on one escrow loan (EscrowMaxLoan) is $%d, which is above the limit of $%d on all of them (EscrowDebtCap)", p.EscrowMaxLoan, p.EscrowDebtCap)
 	}
@@ -33,7 +35,7 @@ func checkEscrows(g ledger.Genesis) error {
 func escrowWarnings(g ledger.Genesis) (all []string) {
 	p := g.Params
 	switch named := len(p.EscrowGuardians) > 0; {
-	case !named && max(p.EscrowDebtCap, p.EscrowMaxLoan, p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps) > 0:
+	case !named && max(p.EscrowDebtCap, p.EscrowMaxLoan, p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps, p.EscrowFixedRateBps) > 0:
 		all = append(all, "escrow loans stay off, because the genesis names no EscrowGuardians")
 	case !named:
 	case p.EscrowDebtCap == 0 || p.EscrowMaxLoan == 0:

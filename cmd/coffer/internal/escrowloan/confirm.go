@@ -28,15 +28,15 @@ type independent struct {
 
 // confirm asks for the facts that no flag has given, and compares them with the node's. It returns an opening
 // without its request.
-func (f independent) confirm(s *session.Session, offer *client.Escrows) (o opening, err error) {
+func (f independent) confirm(s *session.Session, offer *client.Escrows, pool string) (o opening, err error) {
 	if !s.Asks(false) && (f.height == "" || len(f.guardians) == 0) {
 		return o, cli.Usagef("pass --height with Bitcoin's current block height, and --guardian with each guardian's key. " +
 			"Take the height from your own Bitcoin node or a block explorer, and the keys from the guardians themselves. A dishonest node could falsify both")
 	}
-	if err := f.checkConditions(offer.EscrowSettings); err != nil {
+	if err := f.checkConditions(offer.EscrowSettings, pool); err != nil {
 		return o, err
 	}
-	o = opening{Quorum: offer.Quorum, Threshold: offer.Threshold, Bonus: offer.Bonus, RateLimit: offer.RateLimit, FeeRate: offer.FeeRate}
+	o = opening{Quorum: offer.Quorum, Threshold: offer.Threshold, Bonus: offer.Bonus, RateLimit: offer.RateLimit, FeeRate: offer.FeeRate, FixedRate: offer.FixedRate(pool)}
 	in := bufio.NewReader(s.Cmd.InOrStdin())
 	if f.height == "" {
 		s.Note("Look up Bitcoin's current block height on your own node or a block explorer.")
@@ -65,7 +65,7 @@ func (f independent) confirm(s *session.Session, offer *client.Escrows) (o openi
 }
 
 // checkConditions fails if the node's conditions are worse for the borrower than those in --conditions.
-func (f independent) checkConditions(now client.EscrowSettings) error {
+func (f independent) checkConditions(now client.EscrowSettings, pool string) error {
 	if f.conditions == "" {
 		return nil
 	}
@@ -76,10 +76,16 @@ func (f independent) checkConditions(now client.EscrowSettings) error {
 	if saved.Quorum == 0 || saved.Threshold == 0 {
 		return cli.Usagef("--conditions: expected the output of coffer escrow show --conditions --json")
 	}
-	if now.Quorum < saved.Quorum || now.Threshold < saved.Threshold || now.Bonus > saved.Bonus || now.RateLimit > saved.RateLimit || now.FeeRate > saved.FeeRate {
+	if now.Quorum < saved.Quorum || now.Threshold < saved.Threshold || now.Bonus > saved.Bonus || now.RateLimit > saved.RateLimit || now.FeeRate > saved.FeeRate ||
+		worseRate(now.FixedRate(pool), saved.FixedRate(pool)) {
 		return fmt.Errorf("the node's conditions are worse than those in %s. Nothing was signed. Read them with coffer escrow show --conditions", f.conditions)
 	}
 	return nil
+}
+
+// worseRate reports whether a rate is variable or higher, although the borrower has accepted a fixed one.
+func worseRate(bps, acceptedBps uint64) bool {
+	return acceptedBps != 0 && (bps == 0 || bps > acceptedBps)
 }
 
 // askGuardians lets the borrower decide when the list is complete, because the node could leave out honest guardians.

@@ -124,6 +124,9 @@ func (o *opener) verify(ctx context.Context, account string, saved opening) (kit
 		Request: *request, Generation: pin.Generation(), MasterKey: pinnedKey(pin, e.Terms), Height: saved.Height, Guardians: saved.Guardians,
 		Quorum: saved.Quorum, Threshold: saved.Threshold, Bonus: saved.Bonus, RateLimit: saved.RateLimit, FeeRate: saved.FeeRate,
 	})
+	if err == nil && worseRate(e.FixedRate, saved.FixedRate) {
+		err = fmt.Errorf("the loan's interest is %s, but you accepted %s", view.EscrowInterest(e.FixedRate), view.EscrowInterest(saved.FixedRate))
+	}
 	if err != nil {
 		return kit, fmt.Errorf("%w\nSend no coins. The node is dishonest, or a vote has just changed the conditions. To start over, delete %s and use another node",
 			err, o.store.openingFile(account))

@@ -157,7 +157,7 @@ func (o *opener) request(ctx context.Context, amount, assetName string) (string,
 	if _, err := fmt.Fprintf(s.Cmd.ErrOrStderr(), "%s\n\n", protection); err != nil { // --json does not hide it.
 		return "", err
 	}
-	confirmed, err := o.confirm(s, offer)
+	confirmed, err := o.confirm(s, offer, asset.ID)
 	if err != nil {
 		return "", err
 	}
@@ -329,7 +329,7 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 		s.PreviewLine("Health factor", fmt.Sprintf("%s (LTV %s)", cli.Name(e.HealthShown), cli.Bps(e.LTV)))
 		s.PreviewLine("Liquidation price", "BTC falls to "+cli.LiquidationPrice(e.LiquidationPrice, "below"))
 	}
-	if p.PoolBefore != nil {
+	if p.PoolBefore != nil && c.FixedRate == 0 {
 		s.PreviewLine("Borrow APY", cli.Percent(p.PoolBefore.BorrowAPY)+" before your loan; it rises as more is borrowed")
 	}
 	amount, err := fixed.Parse(cmd.Amount.Units)
@@ -339,6 +339,12 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	t := escrow.Terms{
 		Guardians: c.Guardians, Quorum: c.Quorum, FeeRate: c.FeeRate, RateLimit: c.RateLimit, Amount: amount,
 		Opened: c.Height, Exit: c.Height + cmd.Blocks + escrow.ExitDelay,
+	}
+	if c.FixedRate != 0 {
+		charged := t
+		charged.RateLimit = c.FixedRate // The debt grows like a ceiling, but only from the grant on.
+		s.PreviewLine("Interest", view.EscrowInterest(c.FixedRate))
+		s.PreviewLine("Total at due date", "at most "+cli.HumanUp(charged.Ceiling(t.Due()).String(), asset.Decimals, asset.Symbol)+", plus any deposit fee")
 	}
 	s.PreviewLine("Due", fmt.Sprintf("in about %d days, near block %d; there is no renewal", cmd.Blocks/blocksPerDay, t.Due()))
 	s.PreviewLine("Exit", fmt.Sprintf("about %d days after that, near block %d", escrow.ExitDelay/blocksPerDay, t.Exit))

@@ -55,9 +55,19 @@ func showConditions(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
+	assets := make([]client.Asset, len(o.ByPool))
+	for i, x := range o.ByPool {
+		if assets[i], err = node.AssetNamed(ctx, x.Pool); err != nil {
+			return err
+		}
+	}
 	return s.Show(o.EscrowSettings, func(p *cli.Printer) {
 		p.Row("assets to borrow", strings.Join(o.Pools, ", "))
-		p.Row("largest loan now", "$"+cli.Human(fmt.Sprint(min(o.MaxLoan, o.Room)), 0, ""))
+		p.Row("largest loan now", "$"+cli.Human(fmt.Sprint(min(o.MaxLoan, o.Room)), 0, "")+", if its pool has the liquidity")
+		for i, a := range assets {
+			p.Row(a.ID+" interest", view.EscrowInterest(o.ByPool[i].FixedRate))
+			p.Row(a.ID+" liquidity", cli.Human(o.ByPool[i].Liquidity, a.Decimals, a.Symbol))
+		}
 		p.Row("duration", fmt.Sprintf("%d to %d days", o.MinBlocks/blocksPerDay, o.MaxBlocks/blocksPerDay))
 		p.Row("LTV", fmt.Sprintf("limit %s, liquidation threshold %s", cli.Bps(o.LTV), cli.Bps(o.Threshold)))
 		p.Row("liquidation penalty", cli.Bps(o.Bonus-10_000)+", plus a network fee of "+view.Bitcoin(o.FeeReserve))

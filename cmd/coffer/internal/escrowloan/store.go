@@ -35,6 +35,7 @@ type opening struct {
 	Bonus      uint64   `json:"bonusBps"`
 	RateLimit  uint64   `json:"rateLimitBps"`
 	FeeRate    uint64   `json:"feeRate"`
+	FixedRate  uint64   `json:"fixedRateBps,omitempty"`
 	KitCopy    string   `json:"kitCopy,omitempty"` // --kit, as an absolute path
 
 	Also    []string `json:"also,omitempty"`    // the nodes of --also, until all have reported the same terms

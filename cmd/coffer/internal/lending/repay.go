@@ -35,7 +35,7 @@ the hour in which you can send it and until it is credited. Any surplus is suppl
 
 To repay a simple or escrow loan, pass its ID to --account. Otherwise the command lists the wallet's
 open loans on standard error, with the command that repays each. For an escrow loan, the amount
-includes an extra day's interest, and you can claim the surplus with coffer claim.
+includes at least an extra day's interest, and you can claim the surplus with coffer claim.
 
 To repay from the account's own supply, use coffer repay-from-supply.`,
 		Example: "  coffer repay usdt.eth\n  coffer repay 100 usdt.eth\n  coffer repay btc --with eth --json",
@@ -91,7 +91,7 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 				switch {
 				case session.OnItsWayInFull(out.Quote):
 				case acc.Escrow != nil:
-					p.Row("  interest", "included, with an extra day so that no debt remains")
+					p.Row("  interest", "included, with at least an extra day so that no debt remains")
 				default:
 					p.Row("  interest", "included until the repayment is credited, at the pool's highest rate")
 				}

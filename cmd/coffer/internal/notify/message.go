@@ -192,6 +192,18 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 	case e.Name == ledger.EventLossRecovered:
 		out.Title = "funds were taken for written-off debt"
 		out.Text = fmt.Sprintf("Funds that were in transit when your debt was written off have arrived. %s of them went to the pool's reserve.", amount)
+	case e.Loss != "":
+		out.Kind, out.Title = "payout-loss", "your payout shared a loss"
+		out.Text = fmt.Sprintf("The pool's lenders bore a loss while your payout %d was open. Its share of %s was ", e.Outflow, m.amount(e.Asset, e.Loss))
+		switch e.Name {
+		case ledger.EventCoveredBySupply:
+			out.Text += "taken from your remaining supply."
+		case ledger.EventCoveredByDebt:
+			out.Text += "added to your debt."
+		default:
+			out.Title = "your payout was refunded after a loss"
+			out.Text += "deducted from its refund. A payout is refunded if your account cannot cover that share, and you can then request a smaller one."
+		}
 	case e.Name == ledger.EventDelayed:
 		out.Title, out.Urgent = "liquidation delayed", true
 		switch e.Note {

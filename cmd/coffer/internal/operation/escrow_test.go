@@ -17,6 +17,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 	keys := apitest.EscrowGuardians()
 	for input, want := range map[string]string{
 		"escrow_ltv=60%": "6000", "escrow_lt=70 %": "7000", "escrow_lt=7000": "7000", "escrow_rate_bps=12.5%": "1250",
+		"escrow_fixed_rate_bps=9%": "900", "escrow_fixed_rate_bps=0": "0",
 		"escrow_bonus=8%": "10800", "escrow_bonus=108%": "10800", "escrow_bonus=10800": "10800",
 		"escrow_debt_cap=$1,000,000": "1000000", "escrow_debt_cap=250000 USD": "250000", "escrow_debt_cap=0": "0",
 		"escrow_max_loan=$25,000": "25000", "escrow_max_loan=25,000": "25000", "escrow_max_loan=25_000": "25000", "escrow_max_loan=25000.00": "25000",
@@ -78,7 +79,7 @@ func TestTheModelGenesisCanEnableEscrowLoans(t *testing.T) {
 	}
 	var summary strings.Builder
 	describeEpoch(&summary, g)
-	for _, want := range []string{"at most $25,000 each and $1,000,000 in total", "LTV limit 60%, liquidation threshold 70%, liquidation bonus 8%", "at most 30% a year", "2 of these guardians"} {
+	for _, want := range []string{"at most $25,000 each and $1,000,000 in total", "LTV limit 60%, liquidation threshold 70%, liquidation bonus 8%", "at most 30% a year", "fixed at 9% a year", "2 of these guardians"} {
 		if !strings.Contains(summary.String(), want) {
 			t.Errorf("no %q in\n%s", want, &summary)
 		}

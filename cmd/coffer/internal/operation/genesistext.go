@@ -138,7 +138,7 @@ func badParams(p ledger.Params) error {
 var ratioKeys = []string{
 	"base", "opt", "s1", "s2", "rf", "ltv", "lt", "bonus", "liqfee", "caphourbps", "capdaybps",
 	"deviationbps", "twapalertbps", "loanslippagebps", "freezedeficitbps", "insurancebps", "theftcoverbps", "losscoverbps",
-	"floatdiscountbps", "escrowltv", "escrowlt", "escrowbonus", "escrowratebps",
+	"floatdiscountbps", "escrowltv", "escrowlt", "escrowbonus", "escrowratebps", "escrowfixedratebps",
 }
 
 // isRatio reports whether a key is in basis points. It also accepts the names that votes use, such as

@@ -88,6 +88,10 @@ in one proposal to enable escrow loans. An open escrow keeps its guardians and r
   escrow_bonus        the liquidation bonus, such as 8%
   escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
 
+From protocol version 5 on, the optional escrow_fixed_rate_bps is the yearly interest of new escrow
+loans, such as 9%. Its default of 0 stands for the pool's rate at its optimal utilization. Neither
+can exceed escrow_rate_bps, and an open loan keeps its rate.
+
 The parameter repay_grace_sec is deprecated and has no effect. It is still accepted.
 
 The delay depends on the change. If a proposal has several changes, the longest delay applies to

@@ -428,6 +428,7 @@ func committeeRows(p *cli.Printer, st *client.Status) {
 		}
 		p.Optional("  advice", n.Advice)
 	}
+	view.EscrowOfferRows(p, st.Escrows)
 	if r := st.Rotation; r != nil {
 		p.Row("key rotation", rotationProgress(*r))
 		p.Row("key fingerprint", r.Fingerprint)

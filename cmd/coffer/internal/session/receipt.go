@@ -25,6 +25,12 @@ func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
 		p.Row("type", view.PayoutKinds.Of(o.Kind))
 		p.Row("to", o.To)
 		amountRows(p, &o.Outflow)
+		if o.Loss != "" {
+			p.Row("share of a pool loss", cli.Unrounded(o.Loss, o.Decimals, o.Symbol)+", charged to the account")
+			if o.State == "REFUNDED" {
+				p.Row("", "a payout is refunded if its account cannot cover that share")
+			}
+		}
 		if verbose {
 			signingRows(p, o)
 		}

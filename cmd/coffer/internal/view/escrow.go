@@ -64,7 +64,7 @@ func HideEscrowAddresses(a *client.Account) {
 // EscrowRows shows an escrow loan of an asset, without its address.
 func EscrowRows(p *cli.Printer, e client.Escrow, asset client.Asset) {
 	owed := func(units string) string { return cli.HumanUp(units, asset.Decimals, asset.Symbol) }
-	escrowStateRows(p, e)
+	escrowStateRows(p, e, asset.Symbol)
 	switch {
 	case Grantable(e):
 		p.Row("amount", owed(e.Terms.Amount.String()))
@@ -85,7 +85,7 @@ func EscrowRows(p *cli.Printer, e client.Escrow, asset client.Asset) {
 }
 
 // escrowStateRows shows the part of an escrow loan that its account's position lacks.
-func escrowStateRows(p *cli.Printer, e client.Escrow) {
+func escrowStateRows(p *cli.Printer, e client.Escrow, symbol string) {
 	p.Row("escrow loan", EscrowState(e))
 	p.Row("in the escrow", Bitcoin(e.Balance))
 	if !cli.IsZero(e.Incoming) {
@@ -109,4 +109,30 @@ func escrowStateRows(p *cli.Printer, e client.Escrow) {
 		p.Row("due", fmt.Sprintf("at block %d, in %s, around %s", due, cli.Counting(due-e.Height, "block"), e.DueAt.UTC().Format(time.DateOnly)))
 	}
 	p.Row("exit", fmt.Sprintf("from block %d", e.Terms.Exit))
+	if Grantable(e) || e.Phase == client.EscrowActive {
+		p.Row("interest", EscrowInterest(e.FixedRate))
+		if e.TotalDue != "" {
+			p.Row("total at due date", cli.HumanUp(e.TotalDue, e.Terms.Decimals, symbol))
+		}
+	}
+}
+
+// EscrowInterest describes the rate of an escrow loan, which is variable if fixedBps is 0.
+func EscrowInterest(fixedBps uint64) string {
+	if fixedBps == 0 {
+		return "the pool's variable rate"
+	}
+	return cli.Bps(fixedBps) + " a year, fixed"
+}
+
+// EscrowOfferRows shows the total and the rates of a cluster's escrow loans, if it has any.
+func EscrowOfferRows(p *cli.Printer, s *client.EscrowSettings) {
+	if s == nil {
+		return
+	}
+	usd := func(n uint64) string { return "$" + cli.Human(fmt.Sprint(n), 0, "") }
+	p.Row("escrow loans", fmt.Sprintf("%d open, %s of %s lent", s.Loans, usd(s.Lent), usd(s.DebtCap)))
+	for _, o := range s.ByPool {
+		p.Row("escrow rate", cli.Name(o.Pool)+": "+EscrowInterest(o.FixedRate))
+	}
 }

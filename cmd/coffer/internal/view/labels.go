@@ -200,6 +200,7 @@ var eventLabels = Labels{
 	"escrow-coin": "escrow funded", "escrow-coin-gone": "escrow coin spent", "escrow-seized": "escrow liquidated",
 	"escrow-seizes": "paid for an escrow", "escrow-collecting": "guardians signed", "escrow-undone": "liquidation undone",
 	"escrow-refunded": "liquidation refunded", "escrow-permitted": "release permitted",
+	"payout-loss": "loss during a payout", "payout-covered-by-supply": "loss taken from supply", "payout-covered-by-debt": "loss added to debt",
 
 	"attempt": "payout attempt planned", "batch": "payout batch", "hold": "payout batch on hold", "halt": "payouts halted",
 	"paused": "payouts paused", "resumed": "payouts resumed", "signer-refuses": "member refused to sign",

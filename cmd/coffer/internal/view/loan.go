@@ -13,7 +13,13 @@ import (
 // LoanRows shows the progress of an account's simple or escrow loan, if it has one.
 func LoanRows(p *cli.Printer, a *client.Account) {
 	if a.Escrow != nil {
-		escrowStateRows(p, *a.Escrow)
+		symbol := ""
+		for _, x := range a.Health.Positions {
+			if x.Pool == a.Escrow.Terms.Asset {
+				symbol = cli.Name(x.Symbol)
+			}
+		}
+		escrowStateRows(p, *a.Escrow, symbol)
 	}
 	if a.Loan == nil {
 		return
