@@ -163,3 +163,17 @@ test('a liquidation is for the whole loan, and pays to a Bitcoin address', async
   const lines = `Amount: max USDT\nPool: usdt.eth\nCollateral pool: btc\nBorrower: ${id}\nAuto-withdraw to: ${pin.chains.btc}:${stranger}\n`
   assert.ok(text.includes(lines), text)
 })
+
+test('a loan without the accepted fixed rate gets no address shown', async t => {
+  const accepted = { ...expected.accepted, byPool: [{ pool: 'usdt.eth', fixedRateBps: 900, liquidity: '50000' }] }
+  const verify = async (fixedRateBps?: number) => {
+    const c = await nodes(t, { ...honest, fixedRateBps, totalDue: '12088767124' })
+    const loan = await escrow.readEscrow(c, id)
+    await escrow.verifyEscrow(c, loan, { ...expected, accepted })
+    return loan.totalDue
+  }
+  assert.equal(await verify(900), '12088.767124')
+  assert.equal(escrow.debtAfter(12_000_000_000n, 900, 4320), 12_088_767_124n)
+  await assert.rejects(verify(901), /fixed rate/)
+  await assert.rejects(verify(), /fixed rate/)
+})

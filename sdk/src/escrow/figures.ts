@@ -13,6 +13,12 @@ export const maxCoins = 8
 /** The height from which a loan can be liquidated even if it is healthy. */
 export const dueHeight = (terms: { exitHeight: number }): number => terms.exitHeight - exitDelay
 
+/** What a loan of so many base units owes after so many blocks at a fixed rate, rounded up. A year has 52,560 blocks. */
+export function debtAfter(units: bigint, fixedRateBps: number, blocks: number): bigint {
+  const scale = 52_560n * 10_000n
+  return units + (units * BigInt(fixedRateBps) * BigInt(blocks) + scale - 1n) / scale
+}
+
 /** The weight of an input whose witness has items of these sizes. */
 export const inputWeight = (items: number[]): number => items.reduce((sum, size) => sum + (size < 253 ? 1 : 3) + size, 4 * 41 + 1)
 

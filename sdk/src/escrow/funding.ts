@@ -23,7 +23,7 @@ export interface Expected {
   /** The request that the borrower signed, which is the `command` of the prepared request. */
   signed: Pick<Fields['Open escrow'], 'collateral' | 'amount' | 'pool' | 'refundTo' | 'key' | 'blocks'> & { account: string }
   /** The result of `escrowOffer` that the borrower saw and accepted. */
-  accepted: Pick<EscrowOffer, 'quorum' | 'liquidationThresholdBps' | 'liquidationBonusBps' | 'rateLimitBps' | 'feeRate'>
+  accepted: Pick<EscrowOffer, 'quorum' | 'liquidationThresholdBps' | 'liquidationBonusBps' | 'rateLimitBps' | 'feeRate' | 'byPool'>
   /** Bitcoin's height when the request was signed, from a source other than the cluster's operators. */
   height: number
   /** The public keys of all guardians in any order, from the guardians themselves. */
@@ -97,6 +97,9 @@ export async function verifyEscrow(c: Coffer, loan: EscrowLoan, expected: Expect
   const contract = contractOfLoan(loan)
   const { terms } = contract
   compare(c, terms, expected)
+  const rate = expected.accepted.byPool?.find(p => p.pool === terms.asset)?.fixedRateBps
+  if (rate && loan.phase === 'WAITING' && !(loan.fixedRateBps && loan.fixedRateBps <= rate))
+    refuse(`the loan does not have the fixed rate of ${rate} basis points that you agreed to`)
   const { collateral } = expected.signed
   function amountToSend(reading: EscrowLoan): string | undefined {
     if (bytesToHex(termsHash(validTerms(reading.terms))) !== bytesToHex(termsHash(terms)))

@@ -1,5 +1,5 @@
 export type { EscrowSigner } from '../wallets/wallet.js'
-export { collectionFee, dueHeight, exitDelay, maxBlocks, maxCoins, minBlocks, minCoinSats } from './figures.js'
+export { collectionFee, debtAfter, dueHeight, exitDelay, maxBlocks, maxCoins, minBlocks, minCoinSats } from './figures.js'
 export { type Expected, maxHeightGap, type ProvenEscrow, type VerifiedEscrow, verifyEscrow } from './funding.js'
 export type { Kit } from './kit.js'
 export {

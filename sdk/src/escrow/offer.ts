@@ -8,10 +8,12 @@ export type EscrowOffer = Omit<Answer<'/v1/escrows'>, 'escrows' | 'next'>
 
 /** Computes the amounts from the conditions, because only the conditions are later compared with the loan's terms. */
 function checked(offer: EscrowOffer): EscrowOffer {
-  const { quorum, feeRate, liquidationThresholdBps, liquidationBonusBps, rateLimitBps, guardians } = offer
+  const { quorum, feeRate, liquidationThresholdBps, liquidationBonusBps, rateLimitBps, guardians, byPool = [] } = offer
   if (
     ![quorum, feeRate, liquidationThresholdBps, liquidationBonusBps, rateLimitBps].every(Number.isSafeInteger) ||
-    !Array.isArray(guardians)
+    !Array.isArray(guardians) ||
+    !Array.isArray(byPool) ||
+    !byPool.every(p => p && Number.isSafeInteger(p.fixedRateBps ?? 0))
   )
     throw new CofferError('INVALID_ANSWER', 'a node returned invalid conditions for escrow loans')
   return { ...offer, feeReserve: toDecimal(BigInt(collectionFee(offer, 1)), 8), minCoin: toDecimal(BigInt(minCoinSats), 8) }

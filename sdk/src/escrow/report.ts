@@ -43,7 +43,7 @@ const isReport = object(
     waits: isCode,
     ...{ signer: caip10, to: caip10, until: time, dueAt: time, height: whole, dueHeight: whole, outflow: whole },
     ...{ signedCollateral: amount, missing: amount, incoming: amount, balance: amount, releasable: amount },
-    ...{ collateral: amount, feeReserve: amount, debt: amount, ceiling: amount },
+    ...{ collateral: amount, feeReserve: amount, debt: amount, ceiling: amount, fixedRateBps: whole, totalDue: amount },
     repayment: object({ amount, fee: amount, incoming: amount, minimum: amount, validUntil: time, blocked: isCode }),
     acknowledged: listOf(hash),
     coins: listOf(object({ outpoint: text(/^[0-9a-f]{64}:\d{1,10}$/), sats: whole, permit: text(/^[0-9a-f]{128}$/) }, 'outpoint', 'sats')),

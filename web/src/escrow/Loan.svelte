@@ -4,7 +4,7 @@ import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk
 import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
-import { clock, coins, day, percent, short, when } from '../lib/format.ts'
+import { clock, coins, day, short, when } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import Claimables from '../parts/Claimables.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -14,6 +14,7 @@ import Repay from '../parts/Repay.svelte'
 import Transfers from '../parts/Transfers.svelte'
 import Warnings from '../parts/Warnings.svelte'
 import Funding from './Funding.svelte'
+import Interest from './Interest.svelte'
 import Liquidation from './Liquidation.svelte'
 import { lacksProof } from './progress.ts'
 import Release from './Release.svelte'
@@ -138,8 +139,7 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
                 </dd>
                 <dt>In escrow</dt>
                 <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
-                <dt>Interest</dt>
-                <dd>{percent(take.borrowApy, 'up')} APY<small>variable</small></dd>
+                <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
               </dl>
             </section>
             <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />

@@ -1,11 +1,11 @@
 <script lang="ts">
 // The form for a new escrow loan. It shares its draft with the form for a pooled loan, so that switching keeps the input.
 import { health, mostLoan, type Pool, pools, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
-import { exitDelay, maxBlocks, minBlocks } from 'coffer-sdk/escrow'
+import { debtAfter, exitDelay, maxBlocks, minBlocks } from 'coffer-sdk/escrow'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
 import { offerOf } from '../lib/escrow-offer.ts'
-import { bps, coins, day, editable, exact, misread, mistyped, percent, ticker, typed, usd } from '../lib/format.ts'
+import { bps, coins, day, editable, exact, misread, mistyped, ticker, typed, usd } from '../lib/format.ts'
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { least } from '../lib/position.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
@@ -17,6 +17,7 @@ import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import LoanKind from '../parts/LoanKind.svelte'
 import Submit from '../parts/Submit.svelte'
+import Interest from './Interest.svelte'
 import { remember } from './progress.ts'
 import Risks from './Risks.svelte'
 import { blocksPerDay, duration, pledge } from './view.ts'
@@ -32,6 +33,7 @@ const durations = [minBlocks, 90 * blocksPerDay, 180 * blocksPerDay, maxBlocks]
 const blocks = $derived(Number(form.blocks))
 const bitcoin = $derived(usable.find(p => p.id === 'btc'))
 const take = $derived(lendable.find(p => p.id === form.take) ?? lendable[0])
+const offered = $derived(offer?.byPool?.find(p => p.pool === take?.id))
 
 const addresses = draft<Record<string, string | undefined>>('borrow addresses', {})
 const assetOf = (p: Pool | undefined) => p && net.client?.assets[p.id]
@@ -56,6 +58,7 @@ const f = $derived.by(() => {
     collateral,
     borrowed,
     most: toDecimal(most, take.decimals),
+    total: toDecimal(debtAfter(units(borrowed), offered?.fixedRateBps ?? 0, blocks), take.decimals),
     sendProblem: mistyped(form.send, bitcoin) || under,
     wantProblem: mistyped(form.want, take) || (Number(borrowed) > 0 ? over : 'Enter the amount to borrow.'),
     h: health(held, debt),
@@ -166,7 +169,7 @@ function next(e: Event) {
             </div>
             <p class="under small"><span>on {chainName(take.chain)}</span><span>Max {editable(f.most, take)}</span></p>
             {@render note('get-why', f.wantProblem || quote.rejection || (quote.failed ? failure(quote.failed) : misread(form.want)))}
-            {#if testnet.token && quote.rejection && Number(take.cash) < Number(f.borrowed)}
+            {#if testnet.token && quote.rejection && Number(offered?.liquidity ?? take.cash) < Number(f.borrowed)}
               <p class="small">On a testnet, <a href="#/earn">supply test coins</a> to the pool first.</p>
             {/if}
           </div>
@@ -184,8 +187,11 @@ function next(e: Event) {
         <aside class="part" aria-label="Loan overview">
           <Health shown={f.h.healthFactorShown} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={f.sold} />
           <dl class="rows">
-            <dt>Interest</dt>
-            <dd>{percent(take.borrowApy, 'up')} APY<small>variable, and it rises as more is borrowed</small></dd>
+            <Interest pool={take} fixedRateBps={offered?.fixedRateBps} total={f.total} />
+            {#if offered}
+              <dt>Pool liquidity</dt>
+              <dd>{coins(offered.liquidity, take)}<small>available for escrow loans now</small></dd>
+            {/if}
             <dt>Due</dt>
             <dd>around {day(net.now + blocks * 600_000)}<small>then even a healthy loan can be liquidated</small></dd>
             <dt>Recovery without Coffer</dt>

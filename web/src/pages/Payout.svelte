@@ -54,6 +54,15 @@ const anchors: Record<string, string> = {
           {#if back?.result}
             <p class="says" role="status">{results[back.result]?.advice}</p>
           {/if}
+          {#if o.loss}
+            <p class="says" role="status">
+              The pool’s lenders bore a loss while this payout was open, and its share of {coins(o.loss, o, 'up')} was charged to your
+              account.
+              {#if o.state === 'REFUNDED'}
+                A payout is refunded if your account cannot cover that share, and you can then request a smaller one.
+              {/if}
+            </p>
+          {/if}
           <dl class="rows">
             <dt>Recipient</dt>
             <dd><code>{bare(o.to)}</code></dd>

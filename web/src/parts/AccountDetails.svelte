@@ -92,7 +92,7 @@ const repayFromSupply = (pool: string) =>
             <td class="n">
               {coins(p.owed, p, 'up')}
               {#if Number(p.owed) > 0}
-                <small>{usd(p.owedValue, 'up')} · {percent(p.borrowApy, 'up')} APY</small>
+                <small>{usd(p.owedValue, 'up')} · {percent(p.borrowApy, 'up')} {account.escrow?.fixedRateBps ? 'fixed' : 'APY'}</small>
               {/if}
             </td>
             <td class="n">

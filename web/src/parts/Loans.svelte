@@ -43,7 +43,7 @@ const loans = $derived(
             · {escrow.height < escrow.dueHeight ? `due around ${day(escrow.dueAt)}` : 'due now'}
           {/if}
           {#if debt}
-            · {percent(debt.borrowApy, 'up')} APY
+            · {percent(debt.borrowApy, 'up')} {escrow?.fixedRateBps ? 'fixed' : 'APY'}
           {/if}
         </p>
         {#if rank(loan.health) < warnBelow}
