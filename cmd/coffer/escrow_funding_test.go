@@ -208,7 +208,7 @@ func TestEscrowOpenRefusesPrivateKeysAndWorseConditions(t *testing.T) {
 	c.fails(c.openLine()+" --key "+hex.EncodeToString(wallet.BitcoinKey().Serialize()), "may be a private key")
 	saved := c.prints("escrow show --conditions --json")
 	c.fails(c.openLine()+" --conditions "+tempFile(t, "better.json", strings.Replace(saved, "10800", "10700", 1)), "worse than")
-	c.fails(c.openLine()+" --conditions "+tempFile(t, "cheaper.json", strings.Replace(saved, `"fixedRateBps": 400`, `"fixedRateBps": 399`, 1)), "worse than")
+	c.fails(c.openLine()+" --conditions "+tempFile(t, "cheaper.json", strings.Replace(saved, `"fixedRateBps":400`, `"fixedRateBps":399`, 1)), "worse than")
 	if n := c.View().Escrows.Len(); n != 0 {
 		t.Errorf("%d loans were signed", n)
 	}

@@ -184,8 +184,8 @@ func TestBothPartiesSeeAnUndoneAndACollectedLiquidation(t *testing.T) {
 	}
 	wantRows(t, w.activityKinds(w.id), "escrow completed", "escrow-coin completed", "borrow", "escrow-seized completed", "escrow-undone", "escrow-coin-gone")
 	wantRows(t, w.activityKinds(w.lender), "escrow-seizes completed", "escrow-refunded", "escrow-collected")
-	wantRows(t, w.explainedStatement(w.id), "liquidation-repayment debt 25000.", "liquidation-undone debt -25000.")
-	wantRows(t, w.explainedStatement(w.lender), "liquidation-payment supplied -25000.", "liquidation-refund supplied 25000.")
+	wantRows(t, w.explainedStatement(w.id), "liquidation-repayment debt 25000 USDT", "liquidation-undone debt -25000 USDT")
+	wantRows(t, w.explainedStatement(w.lender), "liquidation-payment supplied -25000 USDT", "liquidation-refund supplied 25000 USDT")
 	for _, id := range []string{w.id, w.lender} {
 		for _, line := range check(w.client.Statement(w.ctx, id, client.Period{}))(t) {
 			if txid := line[slices.Index(client.StatementColumns, "txid")]; strings.HasPrefix(line[1], "liquidation-") && txid == "" {
