@@ -111,8 +111,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventReturnRequested, ledger.EventEscrowSeizes,
-		ledger.EventCoveredBySupply:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventCoveredBySupply, ledger.EventEscrowSeizes:
 		a.spread(i, negated(amount), Supplied)
 	case ledger.EventTreasuryPaid, ledger.EventTokensBought, ledger.EventEscrowRefunded:
 		a.spread(i, amount, Supplied)
@@ -137,6 +136,8 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.book(Movement{Kind: e.Event.Name, Asset: f.DebtPool, Amount: negated(number(f.Repaid.String()))})
 			a.spread(i, amount, Supplied)
 		}
+	case ledger.EventReturnRequested:
+		a.spread(i, negated(amount), Suspense, Supplied)
 	case ledger.EventPayoutDebited:
 		a.spread(i, negated(amount), Suspense, Supplied, Debt)
 	case ledger.EventWrittenOff, ledger.EventEscrowSeized:
