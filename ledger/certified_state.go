@@ -76,7 +76,7 @@ type Claim struct {
 // Suspended deposits have no claim, because the cover limit does not bound them and thieves could
 // use them to dilute everybody else. The same holds for RepaidLoans. Bonds and insurance accounts
 // have none, because they exist to bear losses. An escrow loan has none, and its liquidator has one
-// until the collection is final.
+// for the supply that they have paid, until the collection is final.
 func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	btc := s.claimPrice()
 	if btc.IsZero() {
@@ -91,7 +91,7 @@ func (s *State) Claims(paid ...uint64) (list []Claim, err error) {
 	}
 	for e := range s.OpenCollections() {
 		id := e.Collection.Liquidator
-		open[id] = c.Add(open[id], s.claimValue(&c, e.Contract.Terms.Asset, e.Collection.Repaid))
+		open[id] = c.Add(open[id], s.claimValue(&c, e.Contract.Terms.Asset, e.Collection.FromSupply()))
 	}
 	repaid := s.repaidLoans(&c, paid)
 	for id, a := range s.Accounts.All() {

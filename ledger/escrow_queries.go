@@ -189,7 +189,17 @@ func (s *State) EscrowBacking(e Escrow) (sats uint64) {
 func (s *State) awaitingCollection(pool string) (amount fixed.Int) {
 	for e := range s.OpenCollections() {
 		if e.Contract.Terms.Asset == pool {
-			amount = addCapped(amount, e.Collection.Repaid)
+			amount = addCapped(amount, e.Collection.FromSupply())
+		}
+	}
+	return amount
+}
+
+func (h *lendingHost) HeldForCollections(pool string) (amount fixed.Int) {
+	for _, id := range h.Collections.All() {
+		// The checks of an untrusted snapshot call this before they have verified the index.
+		if e := h.Escrows.row(id); e != nil && e.Collection != nil && e.Contract.Terms.Asset == pool {
+			amount = addCapped(amount, e.Collection.Suspended.Amount)
 		}
 	}
 	return amount

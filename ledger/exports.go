@@ -126,6 +126,7 @@ const (
 	NotTriggered        = core.NotTriggered
 	PriceLimit          = core.PriceLimit
 	LowersHealth        = core.LowersHealth
+	BelowMinCollateral  = core.BelowMinCollateral
 	MaxMembers          = core.MaxMembers
 	RootInterval        = core.RootInterval
 	MaxInsurance        = core.MaxInsurance

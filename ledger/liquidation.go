@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -65,6 +66,24 @@ func (x *execution) liquidate(r Request) Code {
 		Amount: must(fixed.Sub(l.Seized, l.Fee)).String(), Note: fmt.Sprint(rec.ID),
 	})
 	return OK
+}
+
+// SuspendedForLiquidations returns the part of an account's suspended balance that can pay for a liquidation now.
+func (s *State) SuspendedForLiquidations(id AccountID, pool string) fixed.Int {
+	return lendingOf(s).SuspendedForLiquidations(id, pool)
+}
+
+// AtRiskAmong is AtRisk for the given accounts, in their order. They must not be escrow loans.
+func (s *State) AtRiskAmong(ids []AccountID) []AtRisk { return lendingOf(s).AtRiskAmong(ids) }
+
+// DebtsAtRisk returns the debt of every loan of AtRisk and EscrowsAtRisk in USD · 10⁸, or 0 if it cannot be valued.
+func (s *State) DebtsAtRisk() map[AccountID]fixed.Int {
+	v, debts := lendingOf(s.synced("")), map[AccountID]fixed.Int{}
+	for _, id := range append(slices.DeleteFunc(s.Dips.keys(), s.Escrows.has), s.EscrowsAtRisk()...) {
+		h, _ := v.WeighAccount(s.Accounts.at(id), lending.AsClosed)
+		debts[id] = h.DebtValue
+	}
+	return debts
 }
 
 // assessLiquidated books the loss that a liquidation has left. The record explains only what follows

@@ -46,6 +46,10 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 	if c.Action == address.ActionRefillFloat && slices.Contains([]Code{BelowMin, NoLiquidity, InsufficientBalance, DeficitLimit, HealthFactor, MaxLTV}, code) {
 		return "", "" // These are about the coin that pays, which the request does not name.
 	}
+	var suspended fixed.Int
+	if c.Action == address.ActionLiquidate {
+		suspended = s.SuspendedForLiquidations(account, c.Pool)
+	}
 	switch code {
 	case WrongCluster:
 		return s.ClusterName(), c.Cluster
@@ -93,14 +97,16 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 			}
 			return final.String(), amount.String()
 		}
-		return lendingOf(s).SuppliedIn(account, c.Pool).String(), amount.String()
+		return lending.SumText(lendingOf(s).SuppliedIn(account, c.Pool), suspended), amount.String()
 	case DeficitLimit:
 		if c.Action == address.ActionLockBond && s.Has(core.FairDeficits) {
 			return "0", amount.String()
 		}
 		v := s.synced(account)
 		left, _ := lendingOf(v).MayWithdraw(v.Accounts.at(account), v.Pools.at(c.Pool))
-		return left.String(), amount.String()
+		return lending.SumText(left, suspended), amount.String()
+	case BelowMinCollateral:
+		return lendingOf(s).LeastCollateral(new(fixed.Calc), account).String(), ""
 	case HealthFactor, MaxLTV, NoCollateral:
 		return lendingOf(s).GateNumbers(c, code, amount)
 	case Healthy:

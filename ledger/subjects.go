@@ -118,7 +118,9 @@ func (h *lendingHost) KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.I
 	(*State)(h).keepUnfinal(c, id, pool, shares)
 }
 
-func (h *lendingHost) ReservedIn(pool string) fixed.Wide { return (*State)(h).reservedIn(pool) }
+func (h *lendingHost) ReservedIn(pool string) fixed.Wide {
+	return must((*State)(h).reservedIn(pool).Add(h.HeldForCollections(pool).Wide()))
+}
 
 func (h *lendingHost) WithdrawalsIn(pool string) fixed.Wide { return h.Outflows.rw.Withdrawals(pool) }
 

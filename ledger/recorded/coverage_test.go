@@ -184,6 +184,7 @@ var versions = map[uint64]known{
 	},
 	// Version 5 is open. Add what it introduces here; its logs are recorded when it is released.
 	5: {
+		codes:    []ledger.Code{ledger.BelowMinCollateral},
 		attempts: []string{"eth retry", "eth bump"}, // AdequateFees: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
 	},

@@ -70,6 +70,7 @@ const (
 	NotTriggered        Code = "NOT_TRIGGERED"
 	PriceLimit          Code = "PRICE_LIMIT"
 	LowersHealth        Code = "LOWERS_HEALTH"
+	BelowMinCollateral  Code = "MIN_COLLATERAL"
 )
 
 // Codes lists every code, for tables that must cover all of them.
@@ -80,5 +81,5 @@ var Codes = []Code{
 	UnknownOutflow, SelfLiquidation, Healthy, NoDebt, Dust, NoDeficit, HasDebt, Insolvent, Arith, CatchingUp, Broken,
 	Grace, NotClosing, DeficitLimit, FeeTooHigh, OutflowCap, Limit, Halted, DestinationRefused, DestinationNotList,
 	NotAllowed, BadParam, Timelock, AccountExists, AccountLinked, SoleAccount, NotArrived, Uncovered, Lost, GasUnknown,
-	UnknownOffer, OfferLimit, OfferExpiry, DiscountTooHigh, NotTriggered, PriceLimit, LowersHealth,
+	UnknownOffer, OfferLimit, OfferExpiry, DiscountTooHigh, NotTriggered, PriceLimit, LowersHealth, BelowMinCollateral,
 }

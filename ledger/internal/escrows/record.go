@@ -126,11 +126,20 @@ type Collection struct {
 	Prices escrow.Prices `cbor:"9,keyasint"`
 
 	Deadline   uint64 `cbor:"10,keyasint"`           // ledger time, ms, at which it is undone unless the guardians have signed
-	Impairment uint64 `cbor:"11,keyasint,omitempty"` // of the pool, if Repaid counted against a deficit limit
+	Impairment uint64 `cbor:"11,keyasint,omitempty"` // of the pool, if FromSupply counted against a deficit limit
+
+	// Suspended is the part of Repaid that the liquidator's suspended balance paid, from protocol version 5 on.
+	Suspended lending.Suspended `cbor:"14,keyasint,omitzero"`
 
 	// The signatures are dropped when the transaction is final.
 	Guardians []Cosign           `cbor:"12,keyasint,omitempty"`
 	Cluster   []escrow.Signature `cbor:"13,keyasint,omitempty"`
+}
+
+// FromSupply returns the part of Repaid that the liquidator's supply paid.
+func (c Collection) FromSupply() fixed.Int {
+	rest, _ := fixed.Sub(c.Repaid, c.Suspended.Amount.Min(c.Repaid))
+	return rest
 }
 
 // SignedBy reports whether the ledger has a guardian's signatures.

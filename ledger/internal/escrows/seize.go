@@ -68,7 +68,7 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	return c, core.OK
 }
 
-// Seize applies a Liquidate request to an escrow loan. The liquidator's supply repays the debt at once, and the
+// Seize applies a Liquidate request to an escrow loan. The liquidator repays the debt at once, and the
 // guardians are asked to sign the collection. refused means that parsing has rejected the payee.
 func (x *Execution) Seize(r *address.Command, refused bool) core.Code {
 	s, actor := x.State, core.Hex16(r.Account)
@@ -91,7 +91,7 @@ func (x *Execution) Seize(r *address.Command, refused bool) core.Code {
 	if err != nil {
 		return core.DestinationRefused
 	}
-	if c.Impairment, code = s.lending().RepayForBorrower(actor, e.ID(), t.Asset, c.Repaid); code != core.OK {
+	if c.Suspended, c.Impairment, code = s.lending().RepayForBorrower(actor, e.ID(), t.Asset, c.Repaid); code != core.OK {
 		return code
 	}
 	c.Liquidator, c.Payee, c.TxID, c.Deadline = actor, payee.Address, spend.TxID(), s.Millis+CosignMillis
@@ -127,7 +127,7 @@ func (x *Execution) undo(e Escrow) {
 	if s.ServesLoss(e) {
 		defer s.lending().ExpectArrival(c.Liquidator, asset)()
 	}
-	s.lending().UndoRepayment(c.Liquidator, e.ID(), asset, c.Repaid, c.Impairment)
+	s.lending().UndoRepayment(c.Liquidator, e.ID(), asset, c.Repaid, c.Suspended, c.Impairment)
 	s.dropBatch(&e)
 	e.Phase, e.Collection, e.Look = Active, nil, 0
 	s.put(e)
@@ -148,6 +148,7 @@ func (x *Execution) collected(e Escrow) {
 	c := *e.Collection
 	c.Guardians, c.Cluster, e.Collection = nil, nil, &c
 	x.Emit(core.Event{Name: EventCollected, Account: c.Liquidator, Asset: custody.BtcAsset, Amount: fixed.New(c.Sats).String(), Note: c.TxID})
+	x.State.lending().ReleaseRepayment(e.Contract.Terms.Asset, c.Suspended.Amount)
 	x.close(e, EndCollected)
 	x.Host.Keep(c.Liquidator) // Writing the account ends the wait of a loss that this collection served.
 	x.Host.BookLoss(e.ID())

@@ -71,16 +71,27 @@ type AtRisk struct {
 // AtRisk returns at most limit accounts of Dips that follow the given one, in ascending order. Each
 // is evaluated at ledger time by the same code as a liquidation. Escrow loans are left out.
 func (s *State) AtRisk(after core.AccountID, limit int) []AtRisk {
+	var ids []core.AccountID
+	for id := range s.Dips.From(after) {
+		if len(ids) >= limit {
+			break
+		}
+		if id != after && !s.Host.Escrowed(id).Account {
+			ids = append(ids, id)
+		}
+	}
+	return s.AtRiskAmong(ids)
+}
+
+// AtRiskAmong evaluates those of the given accounts that are in Dips, in the given order.
+func (s *State) AtRiskAmong(ids []core.AccountID) (out []AtRisk) {
 	v := s.Host.Synced("")
 	*v.Suspense = *s.Suspense
 	var queued QueuedPayouts
-	var out []AtRisk
-	for id, d := range s.Dips.From(after) {
-		if id == after || s.Host.Escrowed(id).Account {
+	for _, id := range ids {
+		d, ok := s.Dips.Get(id)
+		if !ok {
 			continue
-		}
-		if len(out) >= limit {
-			break
 		}
 		a := s.Accounts.At(id)
 		h, code := v.WeighAccount(a, AsClosed)

@@ -178,6 +178,7 @@ func targetRepay(debtValue fixed.Int, sumLT fixed.Wide, ltBps, bonusBps uint64, 
 // Liquidation is the result of Liquidate.
 type Liquidation struct {
 	seizure
+	FromSuspended   fixed.Int // the part of Repaid that the liquidator's suspended balance pays
 	LiquidatorBurnt fixed.Int // SupplyShares in the debt pool
 	DebtBurnt       fixed.Int // DebtShares of the borrower
 	SharesSeized    fixed.Int // SupplyShares of the borrower
@@ -200,8 +201,8 @@ type BadDebt struct {
 	Shares fixed.Int `json:"debtShares,omitzero"` // DebtShares that were written off, or 0 if all of them were
 }
 
-// Liquidate repays a borrower's debt from the liquidator's supply, in exchange for the borrower's
-// collateral (spec: lending §6.6, §8.3). Only shares move and no cash, so it works at full utilization.
+// Liquidate repays a borrower's debt from the liquidator's supply and suspended balance, in exchange for the
+// borrower's collateral (spec: lending §6.6, §8.3). It needs no cash, so it works at full utilization.
 func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool string, amount fixed.Int) (l Liquidation, code core.Code) {
 	debtor, ok := s.Accounts.Get(borrower)
 	if !ok {
@@ -248,6 +249,7 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 	if code != core.OK {
 		return l, code
 	}
+	l.FromSuspended = s.spendSuspended(actor, debtPool, l.Repaid).Amount
 	if code := s.SettleClaims(&l, actor, debtor, legs[coll], legs[debt]); code != core.OK {
 		return l, code
 	}
@@ -303,11 +305,12 @@ func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accoun
 		return core.InsufficientBalance
 	}
 	if s.Version >= 3 { // Supply that repays a debt leaves the pool at par, as in a withdrawal.
-		if left, limited := s.MayWithdraw(liquidator, p); limited && left.Less(l.Repaid) {
+		fromSupply := c.Sub(l.Repaid, l.FromSuspended)
+		if left, limited := s.MayWithdraw(liquidator, p); limited && left.Less(fromSupply) {
 			return core.DeficitLimit
 		}
 		var err error
-		if liquidator, err = Withdrew(liquidator, p, l.Repaid); err != nil {
+		if liquidator, err = Withdrew(liquidator, p, fromSupply); err != nil {
 			return core.Arith
 		}
 	}
@@ -340,7 +343,7 @@ func (s *State) SettleClaims(l *Liquidation, actor core.AccountID, debtor accoun
 // repaid or all collateral is seized, it uses all of the corresponding shares.
 func (l *Liquidation) convert(coll, debt Leg, counted, owed, debtSupplyIndex, debtBorrowIndex, collIndex fixed.Int) error {
 	var c fixed.Calc
-	l.LiquidatorBurnt = c.MulDivCeil(l.Repaid, fixed.Ray, debtSupplyIndex)
+	l.LiquidatorBurnt = c.MulDivCeil(c.Sub(l.Repaid, l.FromSuspended), fixed.Ray, debtSupplyIndex)
 	if l.DebtBurnt = owed; l.Repaid != debt.Debt {
 		l.DebtBurnt = c.MulDivFloor(l.Repaid, fixed.Ray, debtBorrowIndex)
 	}

@@ -42,6 +42,9 @@ type LiquidationRecord struct {
 	HFBefore   fixed.Int      `json:"hfBefore"`
 	HFAfter    *fixed.Int     `json:"hfAfter"`           // null: owes nothing any more
 	Outflow    uint64         `json:"outflow,omitempty"` // of Auto-withdraw to
+
+	// FromSuspended is the part of the repayment that the liquidator's suspended balance paid, from protocol version 5 on.
+	FromSuspended fixed.Int `json:"fromSuspended,omitzero"`
 }
 
 // LegRecord is one position of the borrower as it was weighed.
@@ -82,7 +85,7 @@ func (l Liquidation) Record(before, after *State, actor, borrower core.AccountID
 		ID: before.Height + 1, Millis: before.Millis, Liquidator: actor, Borrower: borrower,
 		DebtPool: debtPool, CollPool: collPool, Requested: amount, Rules: l.rules,
 		DebtIndex: before.Pools.At(debtPool).SupplyIndex, CollIndex: before.Pools.At(collPool).SupplyIndex,
-		BadDebt: l.BadDebt, HFBefore: l.HF, Seizure: l.claims(),
+		BadDebt: l.BadDebt, HFBefore: l.HF, Seizure: l.claims(), FromSuspended: l.FromSuspended,
 	}
 	a := before.Accounts.At(borrower)
 	for i, at := range a.Positions {
@@ -155,7 +158,7 @@ func ExplainLiquidation(r LiquidationRecord) (Seizure, error) {
 	if code != core.OK {
 		return Seizure{}, fmt.Errorf("%w: the liquidation would have been rejected with %s", ErrExplained, code)
 	}
-	got := Liquidation{seizure: z}
+	got := Liquidation{seizure: z, FromSuspended: r.FromSuspended}
 	if err := got.convert(legs[coll], legs[debt], r.Legs[coll].Collateral, r.Legs[debt].Debt, r.DebtIndex, r.Legs[debt].BorrowIndex, r.CollIndex); err != nil {
 		return Seizure{}, fmt.Errorf("%w: claims: %w", ErrExplained, err)
 	}

@@ -147,6 +147,9 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 	if s.Has(core.CoverLimit) && s.Suspense.At(key).Reason == string(core.Uncovered) {
 		reason = string(core.Uncovered) // It protects a loan (ledger/rescue.go), and anybody can add dust.
 	}
+	if s.Has(core.SuspendedLiquidations) && s.Suspense.At(key).Reason == string(core.SupplyCap) && reason != string(core.Uncovered) {
+		reason = string(core.SupplyCap) // Dust must not keep the balance from paying for liquidations either.
+	}
 	s.Suspense.Put(key, Suspended{Amount: sum, Reason: reason})
 	s.Pools.Put(asset, p)
 	return core.OK
@@ -241,11 +244,14 @@ func (s *State) Withdraw(id core.AccountID, pool string, amount fixed.Int, max b
 	if code := Withdrawable(p, amount, max); code != core.OK {
 		return gross, code
 	}
-	return s.withdraw(a, p, pool, amount, max)
+	if gross, code = s.withdraw(a, p, pool, amount, max); code != core.OK {
+		return gross, code
+	}
+	return gross, s.keepsLeastCollateral(id)
 }
 
 // PayFromSupply takes a fee out of an account's supply and out of the pool. It passes the checks of a
-// withdrawal, except for the minimum.
+// withdrawal, except for the minimum amount and the minimum collateral.
 func (s *State) PayFromSupply(id core.AccountID, pool string, fee fixed.Int) core.Code {
 	a, p, code := s.Book(id, pool)
 	switch {

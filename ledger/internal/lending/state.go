@@ -61,8 +61,10 @@ type Host interface {
 	HaltOf(asset string) string
 	// BackedWithoutBrokenChains rejects an account whose debt needs collateral on a chain that a bug has halted.
 	BackedWithoutBrokenChains(id core.AccountID) core.Code
-	// ReservedIn returns the sum of a pool's open payouts.
+	// ReservedIn returns the sum of a pool's open payouts and of HeldForCollections.
 	ReservedIn(pool string) fixed.Wide
+	// HeldForCollections returns what suspended balances have paid for a pool's open collections.
+	HeldForCollections(pool string) fixed.Int
 	// WithdrawalsIn returns the sum of a pool's open withdrawals.
 	WithdrawalsIn(pool string) fixed.Wide
 	// LockingPayouts returns a pool's queued payouts that lock shares.
@@ -76,6 +78,8 @@ type Host interface {
 	DelayOfLoan(a accounts.Account, queued *QueuedPayouts) (why DelayReason, until uint64)
 	// KeepUnfinal marks shares from suspended deposits that are not final as no collateral yet.
 	KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int)
+	// UnfinalDeposits returns the sum of an account's credited and suspended deposits that can still be reversed.
+	UnfinalDeposits(id core.AccountID, pool string) fixed.Int
 	// Escrowed returns the collateral that an account has outside the pools.
 	Escrowed(id core.AccountID) Escrowed
 	// FixedRateOf returns the index of an account's debt in a pool, or the zero value if its rate is variable.

@@ -1,0 +1,11 @@
+package lending
+
+import (
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// The fixture has neither escrows nor deposit records. Package ledger tests payments from suspended balances.
+
+func (s *fixture) HeldForCollections(string) fixed.Int              { return fixed.Int{} }
+func (s *fixture) UnfinalDeposits(core.AccountID, string) fixed.Int { return fixed.Int{} }
