@@ -74,6 +74,8 @@ var statuses = map[ledger.Code]int{
 	ledger.NotArrived:          http.StatusUnprocessableEntity,
 	ledger.Uncovered:           http.StatusUnprocessableEntity,
 
+	ledger.BelowMinCollateral: http.StatusUnprocessableEntity,
+
 	ledger.UnknownOffer:    http.StatusNotFound,
 	ledger.OfferLimit:      http.StatusUnprocessableEntity,
 	ledger.OfferExpiry:     http.StatusUnprocessableEntity,
@@ -169,6 +171,8 @@ var advice = map[ledger.Code]string{
 	ledger.NotTriggered:    "the borrower's health factor is not below the trigger of the standing offer",
 	ledger.PriceLimit:      "the discounted oracle price is below the offer's minimum price",
 	ledger.LowersHealth:    "selling this collateral at the discount would lower the borrower's health factor",
+
+	ledger.BelowMinCollateral: "an account with debt must keep collateral worth at least the minimum loan: withdraw less, or first clear the debt by sending the full repayment amount to the account's repay address",
 
 	doubtfulPayee: "this address may not be controlled by anyone: check it, and confirm it explicitly if you are sure",
 

@@ -106,7 +106,7 @@ func (v view) pastLiquidation(r recorded) client.PastLiquidation {
 		CollateralPool: r.CollPool, CollateralSymbol: coll.Symbol, CollateralDecimals: coll.Decimals,
 		Requested: r.Requested.String(), Repaid: r.Seizure.Repaid.String(), Seized: r.Seizure.Seized.String(), Fee: r.Seizure.Fee.String(),
 		HFBefore: r.HFBefore.String(), HFBeforeShown: ledger.DisplayHF(&r.HFBefore), HFAfterShown: ledger.DisplayHF(r.HFAfter),
-		BadDebt: []client.Loss{}, Outflow: r.Outflow,
+		BadDebt: []client.Loss{}, Outflow: r.Outflow, FromSuspended: unlessZero(r.FromSuspended),
 	}
 	if r.Requested == fixed.Max {
 		out.Requested = maxWord
@@ -268,7 +268,11 @@ func (v view) explainSeizure(step stepper, r recorded, z ledger.Seizure, debt, c
 	if !all {
 		taken = claim(coll.amount(z.Seized), z.SharesSeized, r.CollIndex, true)
 	}
-	step("liquidator's supply shares spent", z.LiquidatorBurnt.String(), r.Seizure.LiquidatorBurnt.String(), "%s", claim(debt.amount(z.Repaid), z.LiquidatorBurnt, r.DebtIndex, true))
+	spent := debt.amount(minus(z.Repaid, r.FromSuspended))
+	if !r.FromSuspended.IsZero() {
+		spent = "the liquidator's suspended balance pays " + debt.amount(r.FromSuspended) + "; the remaining " + spent
+	}
+	step("liquidator's supply shares spent", z.LiquidatorBurnt.String(), r.Seizure.LiquidatorBurnt.String(), "%s", claim(spent, z.LiquidatorBurnt, r.DebtIndex, true))
 	step("borrower's debt shares repaid", z.DebtBurnt.String(), r.Seizure.DebtBurnt.String(), "%s", burnt)
 	step("borrower's supply shares seized", z.SharesSeized.String(), r.Seizure.SharesSeized.String(), "%s", taken)
 	step("liquidator's supply shares received", z.SharesToActor.String(), r.Seizure.SharesToActor.String(), "%s",

@@ -11,17 +11,31 @@ import (
 )
 
 func (s *server) liquidations(api huma.API) {
-	route(s, api, "get-liquidations", "/v1/liquidations", "List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID", s.atRisk)
+	var debts debtRanking
+	atRisk := func(ctx context.Context, v view, in *atRiskInput) (*client.AtRisk, error) {
+		if in.Order == client.OrderByDebt {
+			return s.atRiskByDebt(v, &debts, in)
+		}
+		return s.atRisk(ctx, v, in)
+	}
+	route(s, api, "get-liquidations", "/v1/liquidations", "List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID or by debt", atRisk)
 	route(s, api, "get-offers", "/v1/offers", "List the offers that can be filled now, ordered by account ID", s.fillableOffers)
 	route(s, api, "get-past-liquidations", "/v1/liquidations/past", "List past liquidations, newest first", s.pastLiquidations)
 	route(s, api, "get-liquidation", "/v1/liquidations/{id}", "Get a liquidation with its amounts and the health factor before and after", s.liquidation)
 	route(s, api, "explain-liquidation", "/v1/liquidations/{id}/explain", "Recompute a liquidation from its record, step by step", s.explainLiquidation)
 }
 
+type atRiskInput struct {
+	ReadInput
+	Cursor string `query:"cursor" doc:"The value of next from the previous page."`
+	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"50"`
+	Order  string `query:"order" enum:"account,debt" default:"account" doc:"The order of the list: by account ID, or by the value of the debt, largest first. Debts change between calls, so pages in that order can repeat or miss a loan."`
+}
+
 // atRisk pages through what the ledger's last evaluation found, each weighed
 // anew at ledger time. By account and not by health, so that a page costs what
 // it shows and a cursor stays true while prices move.
-func (s *server) atRisk(_ context.Context, v view, in *listInput) (*client.AtRisk, error) {
+func (s *server) atRisk(_ context.Context, v view, in *atRiskInput) (*client.AtRisk, error) {
 	if in.Cursor != "" {
 		if _, err := client.ParseAccount(in.Cursor); err != nil {
 			return nil, s.problem(ledger.Malformed, "cursor: "+err.Error())
@@ -47,16 +61,20 @@ func (s *server) atRisk(_ context.Context, v view, in *listInput) (*client.AtRis
 		if !onPage(r.Account) {
 			break
 		}
-		a := client.AtRiskAccount{
-			ID: r.Account, Debt: r.DebtValue.String(), Collateral: r.CollValue.String(), Since: at(r.Since), Code: string(r.Code),
-			BadDebt: unlessZero(r.BadDebt),
-		}
-		if r.HF != nil {
-			a.HealthFactor, a.HealthFactorShown = new(r.HF.String()), new(ledger.DisplayHF(r.HF))
-		}
-		out.Accounts = append(out.Accounts, a)
+		out.Accounts = append(out.Accounts, atRiskAccount(r))
 	}
 	return out, nil
+}
+
+func atRiskAccount(r ledger.AtRisk) client.AtRiskAccount {
+	a := client.AtRiskAccount{
+		ID: r.Account, Debt: r.DebtValue.String(), Collateral: r.CollValue.String(), Since: at(r.Since), Code: string(r.Code),
+		BadDebt: unlessZero(r.BadDebt),
+	}
+	if r.HF != nil {
+		a.HealthFactor, a.HealthFactorShown = new(r.HF.String()), new(ledger.DisplayHF(r.HF))
+	}
+	return a
 }
 
 // badDebtShare is what a position has lost to a fall of the supply index between two states.

@@ -79,7 +79,7 @@ func (c *Client) resolveMax(ctx context.Context, action string, signer address.C
 func (h Health) withMargin(units, limit string) string {
 	n, ok := new(big.Int).SetString(units, 10)
 	// Nodes of earlier releases do not name the limit.
-	moves := limit == "MAX_LTV" || limit == "HEALTH_FACTOR" || limit == "BORROW_CAP" || limit == "" && h.Debt != "0"
+	moves := limit == "MAX_LTV" || limit == "HEALTH_FACTOR" || limit == "BORROW_CAP" || limit == "MIN_COLLATERAL" || limit == "" && h.Debt != "0"
 	if !ok || !moves {
 		return units
 	}

@@ -22,6 +22,7 @@ type PastLiquidation struct {
 	CollateralDecimals uint8     `json:"collateralDecimals"`
 	Requested          string    `json:"requested" doc:"The maximum that the liquidator offered to repay, in base units, or max."`
 	Repaid             string    `json:"repaid"`
+	FromSuspended      string    `json:"fromSuspended,omitempty" doc:"The part of repaid that the liquidator's suspended balance paid, in base units. Their supply paid the rest."`
 	Seized             string    `json:"seized" doc:"The collateral seized, including the fee, in base units."`
 	Fee                string    `json:"fee" doc:"The part of the seized collateral that went to the treasury, in base units."`
 	HFBefore           string    `json:"healthFactorBefore" doc:"The health factor before the liquidation, as a WAD (18 decimals)."`

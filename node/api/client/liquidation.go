@@ -3,6 +3,9 @@ package client
 import (
 	"context"
 	"fmt"
+	"math/big"
+	"net/url"
+	"strconv"
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
@@ -94,4 +97,59 @@ func (c *Client) prepareFor(ctx context.Context, account string, cmd address.Com
 // them behind the cursor, which is next of the page before.
 func (c *Client) AtRisk(ctx context.Context, cursor string, limit int) (*AtRisk, error) {
 	return getPage[AtRisk](ctx, c, "/v1/liquidations", cursor, limit)
+}
+
+// OrderByDebt is the order of a list of loans at risk that begins with the largest debt.
+const OrderByDebt = "debt"
+
+// AtRiskByDebt is AtRisk with the largest debts first. A node before release 0.5.0 ignores the order, and leaves
+// the result's Order empty.
+func (c *Client) AtRiskByDebt(ctx context.Context, cursor string, limit int) (*AtRisk, error) {
+	out := new(AtRisk)
+	if err := c.Get(ctx, "/v1/liquidations", url.Values{"order": {OrderByDebt}, "cursor": {cursor}, "limit": {strconv.Itoa(limit)}}, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// AtRiskScan reads the loans at risk in repeated passes. Every second page is that of the largest debts, so that
+// many small loans cannot delay a large one, and large ones cannot hide the rest. The zero value is ready to use.
+type AtRiskScan struct {
+	cursor  string
+	revisit bool // the first page is read again before the pass continues
+}
+
+// Next returns the next page, and whether it ends a pass.
+func (s *AtRiskScan) Next(ctx context.Context, c *Client, limit int) (page *AtRisk, last bool, err error) {
+	if s.revisit {
+		page, err = c.AtRiskByDebt(ctx, "", limit)
+		s.revisit = err != nil
+		return page, false, err
+	}
+	page, err = c.AtRiskByDebt(ctx, s.cursor, limit)
+	if s.cursor != "" && IsCode(err, "MALFORMED") { // The cursor came from a node of another release.
+		s.cursor = ""
+		return s.Next(ctx, c, limit)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	s.cursor, s.revisit = page.Next, page.Order == OrderByDebt && s.cursor != "" && page.Next != ""
+	return page, page.Next == "", nil
+}
+
+// LiquidationFunds returns the supply and the suspended balance that can pay for liquidations, in base units.
+func (p Position) LiquidationFunds() *big.Int {
+	funds := number(p.Supplied)
+	if p.Suspense != nil {
+		funds.Add(funds, number(p.Suspense.ForLiquidations))
+	}
+	return funds
+}
+
+func (p Position) suspended() *big.Int {
+	if p.Suspense == nil {
+		return new(big.Int)
+	}
+	return number(p.Suspense.Amount)
 }

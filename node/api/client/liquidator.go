@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// lookAt bounds the borrowers of one round. The next round goes on behind
-	// them, so a crowd that is not worth it hides nobody.
+	// lookAt bounds the borrowers of one round. AtRiskScan selects them.
 	lookAt = 50
 	// maxPairs bounds the pairs of debt and collateral tried for one borrower,
 	// the largest first: each costs the node a preview.
@@ -41,7 +40,7 @@ var ErrNothingSupplied = errors.New("the account has no supply with which to rep
 var ErrNotController = errors.New("the signing key does not control the account")
 
 // Liquidator liquidates whoever is below health factor 1, for profit, out of
-// what one account supplies (spec: lending §8.3). What a pair gains is what the
+// one account's LiquidationFunds (spec: lending §8.3). What a pair gains is what the
 // node's preview says, which is the code that will decide; that no liquidation
 // can cost more than it takes is the ledger's rule, so a node that lies can
 // make it do less, or with less profit, and no more. Not safe for concurrent
@@ -76,7 +75,7 @@ type Liquidator struct {
 
 	offerCursor string // where the next round continues in the list of offers
 
-	cursor    string               // where the next round goes on in the list; "": a new sweep
+	scan      AtRiskScan
 	said, now map[string]string    // code last found of a borrower: in the sweep before, in this one
 	resting   map[string]time.Time // ledger time until which a borrower is left alone
 }
@@ -133,6 +132,7 @@ func (s Skipped) key() string {
 type offer struct {
 	Liquidation
 	repaid, gained *big.Int // base units
+	suspended      *big.Int // the part of repaid that the suspended balance pays
 	held           *big.Int // the account's supply of the collateral before, in base units
 	profit         *big.Int // USD · 10⁸
 	unit           *big.Rat // value of a base unit of the collateral, USD · 10⁸
@@ -149,7 +149,7 @@ type round struct {
 	cleared map[[2]string]bool // borrower and collateral pool of the liquidations below the minimum profit
 }
 
-// Round looks at up to 50 borrowers and liquidates, the most profitable first,
+// Round looks at up to 50 borrowers, beginning with the largest debts, and liquidates, the most profitable first,
 // until nothing gains the least asked for. Each liquidation goes to took. A
 // borrower who is left alone goes to skipped, again only when the reason
 // changed. An error is the node's or the network's, and the round may be tried
@@ -162,7 +162,7 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	if !slices.Contains(own.Controllers, l.Signer.ID().String()) {
 		return fmt.Errorf("%s and account %s: %w", l.Signer.ID(), l.Account, ErrNotController)
 	}
-	if !slices.ContainsFunc(own.Health.Positions, func(p Position) bool { return number(p.Supplied).Sign() > 0 }) {
+	if !slices.ContainsFunc(own.Health.Positions, func(p Position) bool { return p.LiquidationFunds().Sign() > 0 }) {
 		return ErrNothingSupplied
 	}
 	r := &round{Liquidator: l, cleared: map[[2]string]bool{}}
@@ -177,7 +177,7 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 		return err
 	}
 	r.pools = pools.Pools
-	page, err := l.Client.AtRisk(ctx, l.cursor, lookAt)
+	page, last, err := l.scan.Next(ctx, l.Client, lookAt)
 	if err != nil {
 		return err
 	}
@@ -187,14 +187,14 @@ func (l *Liquidator) Round(ctx context.Context, took func(Liquidated), skipped f
 	if err := r.liquidateAll(ctx, page.Accounts, took, skipped); err != nil {
 		return err
 	}
-	if l.cursor = page.Next; failed == nil {
+	if failed == nil {
 		failed = r.fillListed(ctx, skipped)
 	}
 	if failed == nil {
 		failed = r.refillFloats(ctx, skipped)
 	}
 	failed = cmp.Or(failed, r.withdrawBacklogs(ctx, skipped))
-	if l.cursor == "" && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
+	if last && l.offerCursor == "" || len(l.now) > maxRemembered { // who was not met any more is forgotten
 		l.said, l.now = l.now, nil
 	}
 	return failed
@@ -333,7 +333,7 @@ func (r *round) weigh(ctx context.Context, borrower string) (found offer, code s
 	for _, p := range pairs {
 		o, refused, err := r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
 		if err == nil && refused == "DEFICIT_LIMIT" && o.limit.Sign() > 0 { // Only that much of the supply may be spent.
-			p.own.Supplied = o.limit.String()
+			p.own = Position{Supplied: o.limit.String()}
 			o, refused, err = r.try(ctx, Liquidation{Borrower: borrower, Debt: p.debt.Pool, Collateral: p.coll.Pool, Amount: p.amount()})
 		}
 		if err != nil {
@@ -383,6 +383,8 @@ func (r *round) try(ctx context.Context, ask Liquidation) (o offer, code string,
 		return offer{limit: number(p.Limit)}, p.Code, err
 	}
 	o = gainOf(p, ask)
+	paid := r.pool(ask.Debt) // A preview does not value suspended balances.
+	o.profit.Sub(o.profit, proportion(o.suspended, number(paid.oraclePrice().High), tenTo(int(paid.Decimals))))
 	if !r.booksLosses() && o.repaid.Sign() == 0 && o.gained.Sign() == 0 { // It would be a write-off, on which writeOffAll decides.
 		return o, "NO_COLLATERAL", nil
 	}
@@ -426,6 +428,8 @@ func gainOf(p Preview, ask Liquidation) offer {
 			}
 		}
 	}
+	o.suspended = excess(before[ask.Debt].suspended(), positionIn(after, ask.Debt).suspended())
+	o.repaid.Add(o.repaid, o.suspended)
 	return o
 }
 
@@ -548,7 +552,7 @@ func pairsOf(own, his []Position, allSupply bool) (pairs []pair, code string) {
 			continue
 		}
 		i := slices.IndexFunc(own, func(p Position) bool { return p.Pool == d.Pool })
-		if i < 0 || number(own[i].Supplied).Sign() == 0 {
+		if i < 0 || own[i].LiquidationFunds().Sign() == 0 {
 			code = cmp.Or(code, SkipNoSupply)
 			continue
 		}
@@ -579,7 +583,7 @@ func (p pair) collateral() *big.Int {
 
 // amount is all of the debt, or all that there is to repay it with.
 func (p pair) amount() string {
-	if has := number(p.own.Supplied); has.Cmp(number(p.debt.Owed)) < 0 {
+	if has := p.own.LiquidationFunds(); has.Cmp(number(p.debt.Owed)) < 0 {
 		return has.String()
 	}
 	return "max"
@@ -598,7 +602,7 @@ func (p pair) leaving(bonus uint64) string {
 	if value.Sign() <= 0 {
 		return "0"
 	}
-	return lesser(proportion(number(p.debt.Owed), value, owedValue), number(p.own.Supplied)).String()
+	return lesser(proportion(number(p.debt.Owed), value, owedValue), p.own.LiquidationFunds()).String()
 }
 
 // number reads an amount of an answer; what is none counts as nothing.

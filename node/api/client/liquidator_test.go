@@ -44,7 +44,7 @@ func newHunt(t *testing.T, c *apitest.Cluster) *hunt {
 	var cancel func()
 	h.ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
-	handler := api.New(c, api.Config{})
+	handler := api.New(c, api.Config{History: c.History()})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		(*h.hook.Load())(r)
 		handler.ServeHTTP(w, r)

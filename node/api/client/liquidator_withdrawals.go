@@ -98,7 +98,7 @@ func (l *Liquidator) recordSeizure(o offer, outflow uint64) {
 // recordPayment records the supply that an applied trade has spent.
 func (l *Liquidator) recordPayment(o offer) {
 	if b := l.backlogs[o.Debt]; b != nil {
-		b.add(new(big.Int).Neg(o.repaid))
+		b.add(new(big.Int).Sub(o.suspended, o.repaid))
 	}
 }
 

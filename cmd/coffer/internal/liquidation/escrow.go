@@ -41,9 +41,9 @@ func liquidateEscrow(ctx context.Context, o *session.Payout, s *session.Session,
 			s.ShowPreview(p, debt)
 			return nil
 		}
-		s.PreviewLine("You pay now", cli.HumanUp(p.Collection.Repaid, debt.Decimals, debt.Symbol)+" from your supply")
+		s.PreviewLine("You pay now", cli.HumanUp(p.Collection.Repaid, debt.Decimals, debt.Symbol)+" from your account")
 		s.PreviewLine("You receive", view.Bitcoin(p.Collection.Seized)+", once the guardians have signed")
-		s.PreviewLine("Otherwise", "your supply is refunded at about "+p.Collection.Deadline.UTC().Format(time.RFC3339))
+		s.PreviewLine("Otherwise", "your payment is refunded at about "+p.Collection.Deadline.UTC().Format(time.RFC3339))
 		return nil
 	}, debt, debt)
 	if err == nil {

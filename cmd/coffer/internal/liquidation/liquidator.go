@@ -22,10 +22,11 @@ import (
 )
 
 const liquidatorHelp = `Watches for borrowers whose health factor is below 1 and liquidates them, the most profitable first.
-It signs requests without asking for confirmation.
+It examines the largest debts first, and signs requests without asking for confirmation.
 
 The bot repays debt from your account's supply, so fund it first: send the borrowed assets, such as
-USDT, to the addresses that --fund shows.
+USDT, to the addresses that --fund shows. From protocol version 5 on, liquidations also spend final
+deposits that the supply cap or the cover limit has suspended.
 
 Profit is valued at oracle prices, which can be 15 minutes old. With --venues, it is valued at the
 median of the venues' current prices. If no venue has a price for an asset, the bot warns you, uses
@@ -52,7 +53,7 @@ regardless of --least if it loses at most a cent, because the loss is not booked
 With --escrow, the bot also liquidates escrow loans that are unhealthy or due, after its other work.
 It repays the whole debt at once, and the bitcoin goes to --escrow-to after the guardians have
 signed. For that wait, it values the bitcoin lower by --escrow-margin. If the guardians do not sign
-within an hour, your supply is refunded. The bot then leaves the loan alone for an hour, and for
+within an hour, your payment is refunded. The bot then leaves the loan alone for an hour, and for
 twice as long after each further refund, up to a day.
 
 The bot runs until you interrupt it. If the node does not respond, it reports the error and keeps
@@ -67,6 +68,7 @@ type botEvent struct {
 	Time  time.Time `json:"time"` // of this machine
 
 	Account    string             `json:"account,omitempty"`
+	Suspended  []botSupply        `json:"suspended,omitempty"` // watching: the suspended balances that can pay
 	Supplied   []botSupply        `json:"supplied,omitempty"`  // watching
 	Addresses  []botAddress       `json:"addresses,omitempty"` // fund
 	Liquidated *client.Liquidated `json:"liquidated,omitempty"`
@@ -265,14 +267,17 @@ func (b *bot) round(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		var has []botSupply
+		var has, suspended []botSupply
 		for _, p := range a.Health.Positions {
 			if p.Supplied != "0" {
 				has = append(has, botSupply{p.Pool, p.Supplied})
 			}
+			if p.Suspense != nil && p.Suspense.ForLiquidations != "" {
+				suspended = append(suspended, botSupply{p.Pool, p.Suspense.ForLiquidations})
+			}
 		}
-		if b.watching = len(has) > 0; b.watching {
-			b.say(botEvent{Event: "watching", Account: b.Account, Supplied: has})
+		if b.watching = len(has)+len(suspended) > 0; b.watching {
+			b.say(botEvent{Event: "watching", Account: b.Account, Supplied: has, Suspended: suspended})
 		}
 	}
 	err := b.Round(ctx,
@@ -401,6 +406,9 @@ func (b *bot) words(e botEvent) string {
 		has := make([]string, len(e.Supplied))
 		for i, x := range e.Supplied {
 			has[i] = amount(x.Pool, x.Amount)
+		}
+		for _, x := range e.Suspended {
+			has = append(has, amount(x.Pool, x.Amount)+" (suspended)")
 		}
 		return "watching with " + strings.Join(has, ", ") + " in account " + e.Account
 	case "fund":

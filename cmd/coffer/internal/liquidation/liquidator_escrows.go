@@ -52,7 +52,7 @@ type escrowBot struct {
 	payee     string // CAIP-10
 	marginBps uint64
 
-	cursor   string
+	scan     client.AtRiskScan
 	prices   map[string]price       // of this round, by pool
 	now      time.Time              // ledger time
 	open     map[string]botEscrow   // by borrower, like the other maps
@@ -85,7 +85,7 @@ func (b *escrowBot) round(ctx context.Context) error {
 	if err := b.follow(ctx); err != nil {
 		return err
 	}
-	page, err := c.AtRisk(ctx, b.cursor, escrowsPerRound)
+	page, last, err := b.scan.Next(ctx, c, escrowsPerRound)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (b *escrowBot) round(ctx context.Context) error {
 			break
 		}
 	}
-	if b.cursor = page.Next; b.cursor == "" {
+	if last {
 		maps.DeleteFunc(b.reported, func(id, _ string) bool { return !b.listed[id] })
 		clear(b.listed)
 	}
@@ -174,19 +174,19 @@ func (b *escrowBot) weighAll(ctx context.Context, list []client.AtRiskEscrow) (w
 	return worthwhile, nil
 }
 
-// affordableFirst moves the loans that exceed the bot's supply to the end, where they do not use up a round's attempts.
+// affordableFirst moves the loans that exceed the bot's funds to the end, where they do not use up a round's attempts.
 func (b *escrowBot) affordableFirst(ctx context.Context, list []client.AtRiskEscrow) ([]client.AtRiskEscrow, error) {
 	own, err := b.Liquidator.Client.Account(ctx, b.Account)
 	if err != nil {
 		return nil, err
 	}
-	supplied := map[string]*big.Int{}
+	funds := map[string]*big.Int{}
 	for _, p := range own.Health.Positions {
-		supplied[p.Pool], _ = new(big.Int).SetString(p.Supplied, 10)
+		funds[p.Pool] = p.LiquidationFunds()
 	}
 	var affordable, others []client.AtRiskEscrow
 	for _, e := range list {
-		if cost, ok := new(big.Int).SetString(e.Quote.Repaid, 10); ok && supplied[e.Pool] != nil && cost.Cmp(supplied[e.Pool]) <= 0 {
+		if cost, ok := new(big.Int).SetString(e.Quote.Repaid, 10); ok && funds[e.Pool] != nil && cost.Cmp(funds[e.Pool]) <= 0 {
 			affordable = append(affordable, e)
 		} else {
 			others = append(others, e)
@@ -332,5 +332,5 @@ func escrowWords(event string, e *botEscrow, repaid string) string {
 	case "collected":
 		return fmt.Sprintf("received %s from the escrow loan %s in transaction %s", view.Bitcoin(e.Sats), e.Borrower, e.TxID)
 	}
-	return fmt.Sprintf("the liquidation of the escrow loan %s was undone, and %s is back in your supply", e.Borrower, repaid)
+	return fmt.Sprintf("the liquidation of the escrow loan %s was undone, and %s is back in your account", e.Borrower, repaid)
 }

@@ -121,8 +121,14 @@ func (q *liquidator) act() map[string]bool {
 	return maps.Clone(causes)
 }
 
-// fundsUSD returns the supply with which the liquidator can repay debt, less a margin for rounding.
+// fundsUSD returns the funds with which the liquidator can repay debt, less a margin for rounding.
 func (q *liquidator) fundsUSD() float64 {
+	suspended := q.borrowed.coins(q.state.SuspendedForLiquidations(q.user.id, q.borrowed.ID))
+	return q.supplyUSD() + suspended*0.999999*q.prices[q.borrowed.ID]
+}
+
+// supplyUSD is the part of fundsUSD that can also fill offers.
+func (q *liquidator) supplyUSD() float64 {
 	return q.supplied(q.user, q.borrowed) * 0.999999 * q.prices[q.borrowed.ID]
 }
 
@@ -137,14 +143,14 @@ func (q *liquidator) profitable(collateral *asset, received, repaid float64) boo
 
 func (q *liquidator) fillOffer(l *loan) {
 	// The margin lets the ledger decide about a loan that is close to the trigger.
-	if !l.hasOffer || q.health(l) >= offerTrigger*1.001 || q.fundsUSD() < smallestFillUSD {
+	if !l.hasOffer || q.health(l) >= offerTrigger*1.001 || q.supplyUSD() < smallestFillUSD {
 		return
 	}
 	for _, offer := range q.state.OffersOf(l.id) {
 		if offer.Code == ledger.OK && q.profitable(l.collateral, l.collateral.coins(offer.Sold), q.borrowed.coins(offer.Repaid)) {
 			q.request(q.user, address.Command{
 				Action: address.ActionFillOffer, Pool: q.borrowed.ID, CollateralPool: l.collateral.ID,
-				Amount: q.debtAmount(q.fundsUSD()), Borrower: l.rawID, Offer: offer.ID,
+				Amount: q.debtAmount(q.supplyUSD()), Borrower: l.rawID, Offer: offer.ID,
 			})
 		}
 	}
