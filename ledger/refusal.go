@@ -106,7 +106,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		left, _ := lendingOf(v).MayWithdraw(v.Accounts.at(account), v.Pools.at(c.Pool))
 		return lending.SumText(left, suspended), amount.String()
 	case BelowMinCollateral:
-		return lendingOf(s).LeastCollateral(new(fixed.Calc), account).String(), ""
+		return lendingOf(s).MinCollateralNumbers(c, amount)
 	case HealthFactor, MaxLTV, NoCollateral:
 		return lendingOf(s).GateNumbers(c, code, amount)
 	case Healthy:

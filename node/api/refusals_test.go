@@ -225,7 +225,7 @@ func TestEveryRefusal(t *testing.T) {
 	reached := map[ledger.Code]bool{}
 	for _, f := range []func(*testing.T, map[ledger.Code]bool){
 		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
-		refusedWithoutConsent,
+		refusedWithoutConsent, refusedToLeaveDust,
 	} {
 		f(t, reached)
 	}
@@ -237,6 +237,22 @@ func TestEveryRefusal(t *testing.T) {
 			t.Errorf("no row reaches %s: add one, or say why no client can", c)
 		}
 	}
+}
+
+func refusedToLeaveDust(t *testing.T, reached map[ledger.Code]bool) {
+	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 }))
+	btc := s.wallet.SignerBTC()
+	id := s.account(btc, "btc", 100_000_000)
+	s.account(s.wallet.SignerETH(), "usdt.eth", 100_000_000_000)
+	if _, err := s.client.Borrow(s.ctx, btc, id, client.Payout{Pool: "usdt.eth", Amount: "100000000", To: payee}); err != nil {
+		t.Fatal(err)
+	}
+	s.Settle()
+	s.Deposit(id, "usdt.eth", ledger.PurposeRepay, 100_400_000) // The sweep's fee leaves a debt of about 0.25 USDT.
+	s.refuse(refusal{
+		account: id, by: btc, cmd: s.payment(address.ActionWithdraw, "btc", "99998200", "10000", btc.ID()),
+		code: ledger.BelowMinCollateral, limit: "100000000", found: "90000000",
+	})
 }
 
 func refusedByThePrelude(t *testing.T, reached map[ledger.Code]bool) {

@@ -5,9 +5,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// LeastCollateral returns the value of the collateral that a withdrawal must leave in an account, in USD · 10⁸.
+// leastCollateral returns the value of the collateral that a withdrawal must leave in an account, in USD · 10⁸.
 // It is the largest MinBorrow among the pools in which the account has debt.
-func (s *State) LeastCollateral(c *fixed.Calc, id core.AccountID) (least fixed.Int) {
+func (s *State) leastCollateral(c *fixed.Calc, id core.AccountID) (least fixed.Int) {
 	for _, at := range s.Accounts.At(id).Positions {
 		if !at.Debt.IsZero() {
 			l := s.EmptyLeg(at.Pool, AsClosed)
@@ -29,7 +29,7 @@ func (s *State) keepsLeastCollateral(id core.AccountID) core.Code {
 		return code
 	}
 	var c fixed.Calc
-	if h.CollValue.Less(s.LeastCollateral(&c, id)) {
+	if h.CollValue.Less(s.leastCollateral(&c, id)) {
 		return core.BelowMinCollateral
 	}
 	return core.CodeOf(&c)

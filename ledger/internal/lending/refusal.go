@@ -137,7 +137,15 @@ func (s *State) GateNumbers(c *address.Command, code core.Code, amount fixed.Int
 	return "", ""
 }
 
-type wouldWeigh struct{ hf, ltv, maxLTV string }
+// MinCollateralNumbers returns the value of the collateral that must remain, and what a Withdraw would have left.
+func (s *State) MinCollateralNumbers(c *address.Command, amount fixed.Int) (limit, found string) {
+	if h, ok := s.wouldBe(c, amount); ok && c.Action == address.ActionWithdraw {
+		found = h.collateral
+	}
+	return s.leastCollateral(new(fixed.Calc), core.Hex16(c.Account)).String(), found
+}
+
+type wouldWeigh struct{ hf, ltv, maxLTV, collateral string }
 
 // wouldBe values the account as the rejected request would have left it, at the newest closed prices.
 func (s *State) wouldBe(c *address.Command, amount fixed.Int) (wouldWeigh, bool) {
@@ -189,7 +197,7 @@ func weighWould(calc *fixed.Calc, coll, debt fixed.Int, lt, ltv fixed.Wide) (wou
 	one := fixed.New(1).Wide()
 	out := wouldWeigh{
 		hf:  calc.Narrow(fixed.WideFloor(lt, fixed.Wad.Wide(), fixed.Product(debt, fixed.Bps))).String(),
-		ltv: "none", maxLTV: "0",
+		ltv: "none", maxLTV: "0", collateral: coll.String(),
 	}
 	if !coll.IsZero() {
 		out.ltv = calc.MulDivCeil(debt, fixed.Bps, coll).String()
