@@ -30,7 +30,7 @@ var escrowActivities = map[string]string{
 	ledger.EventEscrowUndone:    "the liquidation was undone, and this debt has returned",
 	ledger.EventEscrowSeizes:    "this account repaid the debt of an escrow loan in return for its bitcoin",
 	ledger.EventEscrowCollected: "the collection has paid this account's Bitcoin address",
-	ledger.EventEscrowRefunded:  "the escrow's bitcoin was not collected, so this payment has returned as supply",
+	ledger.EventEscrowRefunded:  "the escrow's bitcoin was not collected, so this payment has returned to the balance that it came from",
 }
 
 // toldEscrowActivity completes the activity of an entry, if it is one of escrowActivities.

@@ -136,7 +136,7 @@ func (v view) whyNotSeized(c *address.Command, e ledger.Escrow, code ledger.Code
 	case code == ledger.InsufficientBalance:
 		if quote, code := v.QuoteCollection(e.ID()); code == ledger.OK {
 			return fmt.Sprintf("an escrow loan is liquidated whole, which takes a supply of %s, and the account has %s",
-				v.plainCoins(t.Asset, quote.Repaid), v.plainCoins(t.Asset, v.supplied(accountID(c), t.Asset)))
+				v.plainCoins(t.Asset, quote.Repaid), v.plainCoins(t.Asset, plus(v.supplied(accountID(c), t.Asset), v.SuspendedForLiquidations(accountID(c), t.Asset))))
 		}
 	}
 	return ""

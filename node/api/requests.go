@@ -747,7 +747,7 @@ func (v view) wouldAccept(c *address.Command, x ledger.RefusalRecord) string {
 		return ""
 	}
 	// Neither a ratio nor the cap is an amount that this account can request.
-	if code == ledger.HealthFactor || code == ledger.MaxLTV || x.Code == ledger.OutflowCap && exceedsHourlyCap(x.Limit, x.Found) {
+	if code == ledger.HealthFactor || code == ledger.MaxLTV || code == ledger.BelowMinCollateral || x.Code == ledger.OutflowCap && exceedsHourlyCap(x.Limit, x.Found) {
 		most := fixed.Int{}
 		switch c.Action {
 		case address.ActionBorrow:

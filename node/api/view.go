@@ -144,6 +144,7 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 	}
 	if s, ok := v.Suspense.Get(id + "/" + at.Pool); ok && !s.Amount.IsZero() {
 		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool)}
+		p.Suspense.ForLiquidations = unlessZero(v.SuspendedForLiquidations(id, at.Pool))
 	}
 	return p
 }

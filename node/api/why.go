@@ -167,6 +167,8 @@ func accepted(code ledger.Code, w *client.RequestWhy) string {
 		return "the health factor must stay at 1 or above, and this request would lower it to " + shown(w.Found)
 	case ledger.MaxLTV:
 		return fmt.Sprintf("the LTV must stay at %s or below, and this request would raise it to %s", ofBps(w.Limit), ofBps(w.Found))
+	case ledger.BelowMinCollateral:
+		return "collateral worth " + usdOf(w.Limit, dollarsUp) + " must remain until the debt is repaid in full"
 	case ledger.FeeTooHigh:
 		if w.Action == address.ActionLiquidate { // in the collateral, which the log's row does not name
 			return fmt.Sprintf("the maximum fee must be at least %s base units of the collateral", w.Found)

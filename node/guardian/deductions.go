@@ -230,6 +230,9 @@ func offsets(closing, latest *ledger.State) map[ledger.AccountID]uint64 {
 			}
 		}
 	}
+	for e := range closing.OpenCollections() { // A collection is deducted whole, but this part is in no claim.
+		in[e.Collection.Liquidator] += closing.ClaimSats(e.Contract.Terms.Asset, e.Collection.Suspended.Amount)
+	}
 	addSuspense(in, closing)
 	addSuspense(out, latest)
 	for id, sats := range out {

@@ -111,11 +111,11 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.spread(i, negated(amount), Supplied)
 			a.spread(i, amount, Debt)
 		}
-	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventCoveredBySupply, ledger.EventEscrowSeizes:
+	case "covered", "bond-locked", ledger.EventClaimSettled, ledger.EventFloatRefilled, ledger.EventCoveredBySupply:
 		a.spread(i, negated(amount), Supplied)
-	case ledger.EventTreasuryPaid, ledger.EventTokensBought, ledger.EventEscrowRefunded:
+	case ledger.EventTreasuryPaid, ledger.EventTokensBought:
 		a.spread(i, amount, Supplied)
-	case "bond-released", "bond-deposit-forwarded":
+	case "bond-released", "bond-deposit-forwarded", ledger.EventEscrowRefunded:
 		a.spread(i, amount, Suspense, Supplied)
 	case ledger.EventSuspenseApplied:
 		to := Supplied
@@ -136,7 +136,7 @@ func (a *attribution) event(i int, e Entry) bool {
 			a.book(Movement{Kind: e.Event.Name, Asset: f.DebtPool, Amount: negated(number(f.Repaid.String()))})
 			a.spread(i, amount, Supplied)
 		}
-	case ledger.EventReturnRequested:
+	case ledger.EventReturnRequested, ledger.EventEscrowSeizes:
 		a.spread(i, negated(amount), Suspense, Supplied)
 	case ledger.EventPayoutDebited:
 		a.spread(i, negated(amount), Suspense, Supplied, Debt)
@@ -159,7 +159,10 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 	case ledger.EventLiquidates:
 		l := a.record.Liquidation()
-		a.book(Movement{Kind: KindLiquidationPayment, Asset: l.DebtPool, Amount: negated(number(l.Seizure.Repaid.String())), Price: legPrice(l, l.DebtPool)})
+		suspended := number(l.FromSuspended.String())
+		supplied := new(big.Int).Sub(number(l.Seizure.Repaid.String()), suspended)
+		a.book(Movement{Kind: KindLiquidationPayment, Asset: l.DebtPool, Amount: negated(supplied), Price: legPrice(l, l.DebtPool)})
+		a.book(Movement{Kind: KindLiquidationPayment, Asset: l.DebtPool, Balance: Suspense, Amount: negated(suspended), Price: legPrice(l, l.DebtPool)})
 		a.spread(i, amount, Supplied)
 	case ledger.EventEscrowOpened, ledger.EventEscrowCoin, ledger.EventEscrowCoinGone, ledger.EventEscrowGranted,
 		ledger.EventEscrowPermitted, ledger.EventEscrowCollected: // An escrow's coins are in no balance, and its loan has a payout.

@@ -4,7 +4,7 @@ import type { components } from './api.js'
 type Health = components['schemas']['Health']
 
 /** Limits that accruing interest lowers. */
-const moving = ['MAX_LTV', 'HEALTH_FACTOR', 'BORROW_CAP']
+const moving = ['MAX_LTV', 'HEALTH_FACTOR', 'BORROW_CAP', 'MIN_COLLATERAL']
 
 /**
  * The amount that a Borrow, Withdraw or Repay from supply request has to name to take the most that is possible now, in whole coins.

@@ -101,7 +101,8 @@ func (s *State) CheckBalances(outflows iter.Seq2[uint64, core.Outflow]) error {
 	}
 	sums := map[string]total{}
 	for id, p := range s.Pools.Rows() {
-		sums[id] = total{fixed: FixedDebt{Height: p.Fixed.Height}}
+		held := s.Host.HeldForCollections(id)
+		sums[id] = total{reserved: held, locked: Locked{Amount: held}, fixed: FixedDebt{Height: p.Fixed.Height}}
 	}
 	var c fixed.Calc
 	for id, a := range s.Accounts.All() {

@@ -18,7 +18,7 @@ const (
 // Locked is the total of a pool's payouts that lock shares.
 type Locked struct {
 	Shares fixed.Int `cbor:"1,keyasint"` // They are not among the pool's SupplyShares.
-	Amount fixed.Int `cbor:"2,keyasint"` // the part of Reserved that the shares will pay for
+	Amount fixed.Int `cbor:"2,keyasint"` // the part of Reserved that the shares will pay for, and Host.HeldForCollections
 }
 
 func (l *Locked) add(c *fixed.Calc, o core.Outflow) {

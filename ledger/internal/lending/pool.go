@@ -12,7 +12,7 @@ type Pool struct {
 	Chain          string         `cbor:"2,keyasint"`
 	Decimals       uint8          `cbor:"3,keyasint"`
 	Cash           fixed.Int      `cbor:"4,keyasint"` // recorded liquidity; balances on the chain are never read
-	Reserved       fixed.Int      `cbor:"5,keyasint"` // pending outflows, refunds included
+	Reserved       fixed.Int      `cbor:"5,keyasint"` // pending outflows, refunds included, and Host.HeldForCollections
 	Deficit        fixed.Int      `cbor:"6,keyasint"` // losses that nobody has borne yet
 	SupplyShares   fixed.Int      `cbor:"7,keyasint"` // of users
 	TreasuryShares fixed.Int      `cbor:"8,keyasint"`

@@ -71,6 +71,8 @@ type Claims struct {
 	Reason string `json:"reason" doc:"The code that says why the amount was not credited."`
 
 	TooSmall bool `json:"tooSmall,omitempty" doc:"True if a claim would be rejected because too little would remain after the current network fee."`
+
+	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. From protocol version 5 on, that is a final balance that the supply cap or the cover limit has suspended."`
 }
 
 // Address is an address of the cluster, with what a client needs to derive it.
@@ -245,6 +247,7 @@ type AtRisk struct {
 	Meta
 	Accounts []AtRiskAccount `json:"accounts"`
 	Escrows  []AtRiskEscrow  `json:"escrows,omitempty" doc:"The escrow loans on this page that are unhealthy or due. They are liquidated whole, and are never among accounts."`
+	Order    string          `json:"order,omitempty" doc:"The value debt if the list is ordered by debt. Absent if it is ordered by account ID, as it always is before release 0.5.0."`
 	Next     string          `json:"next,omitempty" doc:"The cursor of the next page. Absent on the last page."`
 }
 

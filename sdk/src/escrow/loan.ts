@@ -102,7 +102,7 @@ export const prepareExit = (kit: string, options: SweepOptions & { coins: readon
 
 /**
  * Prepares the liquidation of a whole escrow loan with the signer's supply, for `submit`. The preview's `collection` has the amounts.
- * `payTo` is the Bitcoin address that receives the coins. The supply is refunded if the guardians do not sign within an hour.
+ * `payTo` is the Bitcoin address that receives the coins. The payment is refunded if the guardians do not sign within an hour.
  */
 export async function prepareEscrowLiquidation(
   c: Coffer,

@@ -65,6 +65,7 @@ var CodeTexts = map[ledger.Code]string{
 	ledger.Lost:                "the request predates a disaster recovery",
 	ledger.LowersHealth:        "the sale would lower the health factor",
 	ledger.Malformed:           "the request is malformed",
+	ledger.BelowMinCollateral:  "collateral worth the minimum loan must remain until the debt is repaid in full",
 	ledger.MaxLTV:              "the loan-to-value limit would be exceeded",
 	ledger.NoCollateral:        "the account has no collateral",
 	ledger.NoDebt:              "the account has no debt in this pool",
