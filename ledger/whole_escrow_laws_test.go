@@ -85,6 +85,12 @@ func (l *escrowLife) due() uint64       { return l.opened + l.request.Blocks }
 func (l *escrowLife) exit() uint64      { return l.due() + 4_320 }
 func (l *escrowLife) collected() bool   { return l.claim != nil && l.claim.settled }
 
+// ceiling returns the loan with simple interest at the rate of its terms, up to a height.
+func (l *escrowLife) ceiling(height uint64) *big.Rat {
+	const year = 52_560 * 10_000
+	return scaled(exact(l.amount()), year+l.params.EscrowRateBps*(height-l.opened), year)
+}
+
 func exact(n fixed.Int) *big.Rat {
 	r, _ := new(big.Rat).SetString(n.String())
 	return r
@@ -143,8 +149,7 @@ func (w *wholeWorld) checkSeizure(l *escrowLife, u wholeUser, request address.Co
 	inSats := func(units *big.Rat) *big.Rat { // with one unit more, for the rounding of amounts
 		return new(big.Rat).Mul(new(big.Rat).Add(units, big.NewRat(1, 1)), satsPerUnit)
 	}
-	const year = 52_560 * 10_000
-	ceiling, owed := scaled(exact(l.amount()), year+l.params.EscrowRateBps*(tip-l.opened), year), LendingOf(before).OwedIn(l.id, pool)
+	ceiling, owed := l.ceiling(tip), LendingOf(before).OwedIn(l.id, pool)
 	paid, seized := exact(c.repaid), uint64(tx.TxOut[0].Value)
 	switch {
 	case inSats(ceiling).Cmp(new(big.Rat).Mul(paid, satsPerUnit)) < 0 || owed.Less(c.repaid):

@@ -343,17 +343,7 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 	w.pass(65_000)
 	w.pass(65_000)
 	for _, u := range []wholeUser{w.user(), liquidator} {
-		c := address.Command{
-			Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.id)), Pool: pool, Amount: w.s.Grammar().MaxAmount(pool),
-			CollateralPool: custody.BtcAsset, AutoWithdrawTo: w.payee(u, custody.BtcAsset), MaxFee: w.units(custody.BtcAsset, fixed.Int{}),
-		}
-		if w.awkward(8) {
-			c.Amount = w.units(pool, w.amount(pool))
-		}
-		before := w.s.View()
-		if w.ask(u, c) == OK {
-			w.checkSeizure(l, u, c, before)
-		}
+		w.seizeEscrow(u, l)
 	}
 	if !w.oneIn(4) {
 		w.prices[custody.BtcAsset] = usual
@@ -366,6 +356,24 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 		w.serveEscrow(l)
 		w.pass(16_000)
 	}
+}
+
+// seizeEscrow has a user try to liquidate an escrow loan.
+func (w *wholeWorld) seizeEscrow(u wholeUser, l *escrowLife) Code {
+	pool := l.request.Pool
+	c := address.Command{
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.id)), Pool: pool, Amount: w.s.Grammar().MaxAmount(pool),
+		CollateralPool: custody.BtcAsset, AutoWithdrawTo: w.payee(u, custody.BtcAsset), MaxFee: w.units(custody.BtcAsset, fixed.Int{}),
+	}
+	if w.awkward(8) {
+		c.Amount = w.units(pool, w.amount(pool))
+	}
+	before := w.s.View()
+	code := w.ask(u, c)
+	if code == OK {
+		w.checkSeizure(l, u, c, before)
+	}
+	return code
 }
 
 // Guardians and members.

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	wholeFor  = flag.Duration("whole.for", 0, "run TestWholeLedger on new seeds for this long")
-	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger, and shrink it if it fails")
+	wholeFor  = flag.Duration("whole.for", 0, "run TestWholeLedger or TestGreedyUser on new seeds for this long")
+	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger or TestGreedyUser, and shrink it if it fails")
 )
 
 // Both tests continue until they have reached their goals, so a change of the ledger that reshuffles the
@@ -54,7 +54,7 @@ func TestWholeLedger(t *testing.T) {
 	if *wholeSeed != 0 {
 		r := wholeRun{seed: *wholeSeed}
 		if _, failure := r.play(reached); failure.kind != "" {
-			play(r.shrink(failure.kind))
+			play(r.shrink(failure.kind, wholeRun.play))
 		}
 		return
 	}

@@ -222,7 +222,7 @@ func (w *wholeWorld) start() {
 }
 
 // shrink skips every step that a failure of the same kind does not need.
-func (r wholeRun) shrink(kind string) wholeRun {
+func (r wholeRun) shrink(kind string, play func(wholeRun, wholeCoverage) ([]string, wholeFailure)) wholeRun {
 	for size := wholeSteps / 4; size > 0; size /= 2 {
 		for end := wholeSteps; end > 0; end -= size {
 			shorter := r
@@ -235,7 +235,7 @@ func (r wholeRun) shrink(kind string) wholeRun {
 			if len(shorter.skipped) == len(r.skipped) {
 				continue
 			}
-			if _, failure := shorter.play(wholeCoverage{}); failure.kind == kind {
+			if _, failure := play(shorter, wholeCoverage{}); failure.kind == kind {
 				r = shorter
 			}
 		}

@@ -241,6 +241,24 @@ func (w *wholeWorld) leaveDust() {
 	}
 }
 
+// leaveDustDebt has a borrower repay nearly all of a debt, and then withdraw nearly all collateral.
+func (w *wholeWorld) leaveDustDebt() {
+	u, pool := w.debtor(w.owes)
+	to, ok := w.s.AddressOf(u.id, At(&w.s.Pools, pool).Chain, PurposeRepay)
+	amount := LessOrZero(LendingOf(w.s).OwedIn(u.id, pool), fixed.New(pickOne[uint64](w, 1, 1_000)))
+	if !ok || amount.IsZero() {
+		return
+	}
+	w.transfer(to, pool, amount)
+	w.settle()
+	for _, at := range At(&w.s.Accounts, u.id).Positions {
+		rest := Must(fixed.MulDivCeil(w.worth(at.Pool, 2), w.debtValue(u.id), fixed.New(1e8))) // twice the debt
+		if amount := LessOrZero(w.balance(u.id, at.Pool), AddCapped(rest, fixed.New(2))); !amount.IsZero() {
+			w.ask(u, w.plainPayout(address.ActionWithdraw, at.Pool, amount, payeePlain))
+		}
+	}
+}
+
 // withdrawMany fills an account's share of the queue with small payouts of one kind.
 func (w *wholeWorld) withdrawMany() {
 	u, pool := w.supplier()

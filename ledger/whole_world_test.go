@@ -53,6 +53,7 @@ type wholeWorld struct {
 	network wholeNetwork
 	returns wholeReturns
 	escrows wholeEscrows
+	greedy  *greedyWorld // nil unless the run has a greedy user
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
@@ -96,11 +97,7 @@ func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *whole
 // perhaps with escrow loans.
 func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string, escrows bool) *wholeWorld {
 	version = InitialRules(version)
-	w := &wholeWorld{
-		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
-		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
-		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
-	}
+	w := emptyWholeWorld(rng, reached)
 	w.catalog, w.tokenFee = w.drawCatalog(), version >= 2 && w.oneIn(4)
 	w.losses = version < repairedRules
 	if kind != "" {
@@ -126,14 +123,7 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 		g.Chains[bitcoin].Taproot, g.Params.DepositorVeto = w.oneIn(3), w.oneIn(2)
 		guarded(&g)
 	}
-	w.s = Must(NewState(g))
-
-	for _, c := range w.catalog.Chains {
-		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
-	}
-	for _, a := range w.catalog.Assets {
-		w.prices[a.ID] = usualPrice(a.ID)
-	}
+	w.create(g)
 	for _, i := range rng.Perm(len(g.Assets))[:pickOne(w, 2, 3, 3, 3)] {
 		w.assets = append(w.assets, g.Assets[i].ID)
 	}
@@ -143,6 +133,25 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 	}
 	w.note("genesis: rules %d, %d members, %d chains, network %q; users deal in %v", version, g.Epoch.N(), len(g.Chains), kind, w.assets)
 	return w
+}
+
+func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
+	return &wholeWorld{
+		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
+		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
+		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
+	}
+}
+
+// create makes the replica, and the chains and prices of the catalog.
+func (w *wholeWorld) create(g Genesis) {
+	w.s = Must(NewState(g))
+	for _, c := range w.catalog.Chains {
+		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
+	}
+	for _, a := range w.catalog.Assets {
+		w.prices[a.ID] = usualPrice(a.ID)
+	}
 }
 
 // drawCatalog is a genesis with all chains. Its votes take effect within minutes, so that members
@@ -231,7 +240,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 // execute applies the bytes of one log entry.
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
-	complete, checkEscrows := w.unarchived(), w.watchEscrows()
+	complete, checkEscrows, checkLenders := w.unarchived(), w.watchEscrows(), w.greedy.watchLenders()
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
@@ -245,6 +254,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	if books {
 		w.checkLosses(pools, r)
 	}
+	checkLenders(r)
 	return r
 }
 

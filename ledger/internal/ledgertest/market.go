@@ -71,6 +71,13 @@ func modelSettings(g *ledger.Genesis) {
 	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return strings.Compare(a.Asset, b.Asset) })
 }
 
+// ModelGenesis returns a genesis with the settings of the model genesis.
+func ModelGenesis() ledger.Genesis {
+	g, _ := NewGenesis()
+	modelSettings(&g)
+	return g
+}
+
 // modelFile returns the path of the model genesis. Tests run in the directory of their own package.
 func modelFile() string {
 	dir := Must(os.Getwd())
