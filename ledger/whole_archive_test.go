@@ -58,9 +58,9 @@ func (w *wholeWorld) reportScanned() {
 }
 
 // unarchived returns a copy of the state that has all archived records, and archives none. It returns nil
-// while nothing is archived.
+// while nothing is archived, and for the runs with a greedy user, which would take twice as long.
 func (w *wholeWorld) unarchived() *State {
-	if w.s.Archive.Segments == 0 {
+	if w.s.Archive.Segments == 0 || w.greedy != nil {
 		return nil
 	}
 	s := w.s.View()

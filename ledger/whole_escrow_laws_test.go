@@ -38,7 +38,7 @@ func reversedIn(p EscrowPhase) string          { return fmt.Sprint("a coin is re
 // escrowGoals must be reached, so that no law holds only because its case never came up.
 var escrowGoals = []string{
 	reachedEscrowReopened, reachedCeiling, reachedShortfall, reachedSecondSeizure, reachedHaltedSigning, reachedRetiredSigning,
-	reachedLatePermit, reachedStrayDeposit, reachedReinstated,
+	reachedLatePermit, reachedStrayDeposit, reachedReinstated, reachedVotedRate, reachedConverted,
 	moved(EscrowWaiting, EscrowClosed, EscrowEndLapsed), moved(EscrowWaiting, EscrowClosed, EscrowEndCancelled),
 	moved(EscrowActive, EscrowClosed, EscrowEndRepaid), moved(EscrowSeized, EscrowActive, ""), moved(EscrowCollecting, EscrowClosed, EscrowEndCollected),
 	moved(EscrowActive, EscrowExpired, EscrowEndExit), moved(EscrowSeized, EscrowExpired, EscrowEndExit), moved(EscrowCollecting, EscrowExpired, EscrowEndExit),
@@ -64,6 +64,7 @@ type escrowLife struct {
 	claim     *escrowClaim // of the liquidator who has paid and has no refund
 	refunds   int
 	lost      fixed.Int
+	interest  escrowInterest
 }
 
 // escrowClaim is what a liquidator has paid for.
@@ -181,22 +182,27 @@ func (w *wholeWorld) watchEscrows() func(Result) {
 		return func(Result) {}
 	}
 	var before *State
-	if w.s.Collections.Len() > 0 {
+	if w.s.Collections.Len() > 0 || w.s.NewRules != nil {
 		before = w.s.View()
 	}
+	version := w.s.Version
 	return func(r Result) {
 		for _, l := range w.escrows.loans {
-			if !l.pruned {
-				w.checkEscrowEvents(l, before, r)
-				w.checkEscrowRecord(l)
+			if l.pruned {
+				continue
 			}
+			if w.fixedRatesBegan(version) {
+				r.Events = w.checkConversion(l, before, r.Events)
+			}
+			w.checkEscrowEvents(l, before, r)
+			w.checkEscrowRecord(l)
 		}
 	}
 }
 
 // checkEscrowEvents follows a loan's grant, its losses and the outcome of its liquidation.
 func (w *wholeWorld) checkEscrowEvents(l *escrowLife, before *State, r Result) {
-	for _, e := range r.Events {
+	for i, e := range r.Events {
 		switch ours := e.Account == l.id; {
 		case e.Name == EventEscrowCollected && l.claim != nil && e.Note == l.claim.txid:
 			if !l.claim.confirmed || l.claim.settled || e.Account != l.claim.liquidator {
@@ -210,6 +216,7 @@ func (w *wholeWorld) checkEscrowEvents(l *escrowLife, before *State, r Result) {
 			w.checkReinstatement(l, r)
 		case e.Name == EventEscrowGranted:
 			w.checkGrant(l, e)
+			w.checkFixedGrant(l, r.Events[i+1:])
 		case e.Name == EventWrittenOff && e.Asset == l.request.Pool:
 			l.lost = AddCapped(l.lost, Num(e.Amount))
 			w.checkEscrowLoss(l)
@@ -298,7 +305,7 @@ func (w *wholeWorld) checkEscrowLoss(l *escrowLife) {
 	}
 	index := At(&w.s.Pools, l.request.Pool).BorrowIndex
 	rounding := Must(fixed.MulDivCeil(fixed.New(20), index, fixed.Ray))
-	if l.index.IsZero() || AddCapped(Must(fixed.MulDivCeil(l.amount(), index, l.index)), rounding).Less(ended) {
+	if l.index.IsZero() || w.withInterest(l).Cmp(exact(LessOrZero(ended, rounding))) < 0 {
 		w.fail("an escrow's loss is booked twice", "%s are lost or repaid of %s", ended, l.amount())
 	}
 }

@@ -25,6 +25,7 @@ var wholeEscrowTopic = []wholeOperation{
 	(*wholeWorld).spendEscrowCoin, (*wholeWorld).spendEscrowCoin, (*wholeWorld).reverseEscrowCoin, (*wholeWorld).reverseEscrowCoin,
 	(*wholeWorld).reachEscrowDeadline, (*wholeWorld).reachEscrowDeadline, (*wholeWorld).disturbEscrow, (*wholeWorld).loseEscrowGrant,
 	(*wholeWorld).relayEscrowSignatures, (*wholeWorld).actAsEscrow, (*wholeWorld).actAsEscrow, (*wholeWorld).disturbEscrow,
+	(*wholeWorld).changeFixedRate,
 }
 
 // wholeEscrows is the model of all escrow loans of a run.
@@ -141,6 +142,12 @@ func (w *wholeWorld) changeEscrowSetting() {
 	w.decide(SetProposal("", "escrow_"+name, value))
 }
 
+// changeFixedRate votes on the rate of new escrow loans, also under the protocol versions that lack that setting.
+func (w *wholeWorld) changeFixedRate() {
+	limit := w.s.Params.EscrowRateBps
+	w.decide(SetProposal("", SettingEscrowFixedRate, Decimal(pickOne(w, 0, 1, limit/2, limit, limit, limit+1))))
+}
+
 // Borrowers.
 
 // escrowTerms completes the request for a payout to one that opens an escrow loan.
@@ -156,6 +163,9 @@ func (w *wholeWorld) openEscrowAs(wallet address.CAIP10, c address.Command) (*es
 	code := w.ask(l.wholeUser, c)
 	if code == OK {
 		l.was, l.opened = w.record(l), At(&w.s.Tips, Bitcoin).Height
+		if w.s.Has(FixedRates) {
+			l.interest.bps = w.fixedRate(l)
+		}
 		w.escrows.loans = append(w.escrows.loans, l)
 		if !slices.Contains(w.users, l.wholeUser) {
 			w.users = append(w.users, l.wholeUser)

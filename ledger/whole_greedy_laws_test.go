@@ -102,6 +102,11 @@ func netWorth(s *State, id AccountID, pool string) *big.Rat {
 
 func minus(a, b *big.Rat) *big.Rat { return new(big.Rat).Sub(a, b) }
 
+// nearly reports whether two amounts differ only by rounding.
+func nearly(a, b *big.Rat) bool {
+	return new(big.Rat).Abs(minus(a, b)).Cmp(big.NewRat(roundingUnits, 1)) <= 0
+}
+
 func (g *greedyWorld) recordPrincipal() {
 	principal := map[string]fixed.Int{}
 	for _, pool := range g.assets {
@@ -257,7 +262,7 @@ func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 		lost := minus(netWorth(was, u.id, pool), netWorth(is, u.id, pool))
 		fraction := new(big.Rat).Quo(exact(loss), exact(AddCapped(total, loss)))
 		fair := new(big.Rat).Mul(exact(supplyIn(was, u.id, pool)), fraction)
-		if new(big.Rat).Abs(minus(lost, fair)).Cmp(big.NewRat(roundingUnits, 1)) > 0 {
+		if !nearly(lost, fair) {
 			kind := defectUnequalLoss
 			if len(own) > 0 && lost.Cmp(fair) < 0 {
 				kind = defectQueueEscapes

@@ -101,7 +101,7 @@ var greedyMoves = []func(*greedyWorld){
 var optionalGreedyMoves = []func(*greedyWorld){
 	(*greedyWorld).withdraw, (*greedyWorld).borrow, (*greedyWorld).repay, (*greedyWorld).repayFromSupply, (*greedyWorld).claim,
 	(*greedyWorld).fundLoan, (*greedyWorld).fillOffer, (*greedyWorld).lendOnEscrow, (*greedyWorld).repayEscrow,
-	(*greedyWorld).lockBond, (*greedyWorld).fillSupplyCap, (*greedyWorld).leaveDustDebt,
+	(*greedyWorld).lockBond, (*greedyWorld).fillSupplyCap, (*greedyWorld).leaveDustDebt, (*greedyWorld).changeFixedRate,
 }
 
 // volatileMoves are part of the runs that are not calm.
@@ -171,6 +171,7 @@ func (g *greedyWorld) open(version uint64) {
 	w := g.wholeWorld
 	w.catalog, w.careful = ModelGenesis(), true
 	w.catalog.Version, w.catalog.Params.LowerSeconds = version, 60 // Queued payouts must outlast the delay of an upgrade.
+	w.catalog.Params.OutageGraceSeconds = 1                        // Skipped time looks like an outage of the prices, but stands for none.
 	WithEscrows(&w.catalog)
 	w.create(w.catalog)
 	w.assets, g.favorite = []string{custody.BtcAsset, "sol", "usdc.sol", USDTPool}, pickOne(w, "usdc.sol", USDTPool)
@@ -190,7 +191,7 @@ func (g *greedyWorld) open(version uint64) {
 	}
 	g.lender = funded("the passive lender", pickOne[uint64](w, 1_000, 10_000), w.assets...)
 	g.borrower = funded("the passive borrower", 2_000, custody.BtcAsset)
-	g.liquidator = funded("the honest liquidator", 0)
+	g.liquidator = funded("the honest liquidator", 100, "sol")
 	for _, pool := range append([]string{g.favorite}, w.assets...) {
 		g.accounts = append(g.accounts, funded("the greedy user", pickOne[uint64](w, 5_000, 20_000, 50_000), pool))
 	}
@@ -370,7 +371,7 @@ func (g *greedyWorld) seizeFrom(debtor, by wholeUser) (codes []Code) {
 
 // liquidateAll has the honest liquidator take every loan that can be liquidated.
 func (g *greedyWorld) liquidateAll() {
-	const tries = 16 // These outlast the grace period of two hours that follows a gap in the prices.
+	const tries = 8
 	for _, debtor := range g.debtors() {
 		for try := 0; try < tries && g.liquidatable(debtor); try++ {
 			switch codes := g.seizeFrom(debtor, g.liquidator); {
@@ -381,7 +382,7 @@ func (g *greedyWorld) liquidateAll() {
 					try = tries
 				}
 			default:
-				g.elapse(g.s.Params.LiquidationAge*1000 - 60_000)
+				g.progress(65_000) // A first dip, or funds in transit, protect the loan.
 			}
 		}
 	}

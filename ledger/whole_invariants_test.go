@@ -81,6 +81,7 @@ func (w *wholeWorld) checkInvariants() {
 	w.checkReturns()
 	w.checkReturningAddresses()
 	w.checkEscrowCoins()
+	w.checkFixedDebts()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}

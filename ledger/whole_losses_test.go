@@ -41,11 +41,13 @@ func bookings(r Result) map[AccountID][]BadDebt {
 	return all
 }
 
-// checkLosses verifies the first three laws for one entry, given the pools before it.
-func (w *wholeWorld) checkLosses(before map[string]Pool, r Result) {
+// checkLosses verifies the first three laws for one entry, given the protocol version and the pools before it.
+func (w *wholeWorld) checkLosses(version uint64, before map[string]Pool, r Result) {
 	booked := bookings(r)
 	for _, id := range slices.Sorted(maps.Keys(booked)) {
-		w.checkBooking(id, booked[id])
+		if !w.fixedRatesBegan(version) || !Has(&w.s.Escrows, id) { // Otherwise checkConversion applies.
+			w.checkBooking(id, booked[id])
+		}
 		w.defaulted = append(w.defaulted, id)
 		for _, bad := range booked[id] {
 			w.checkPayers(before[bad.Pool], bad, r)
@@ -127,7 +129,7 @@ func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fi
 	}
 	for _, o := range w.s.Outflows.All() {
 		if o.Account == id && o.Reserves() {
-			add(o.Asset, o.Gross, true)
+			add(o.Asset, w.refundable(o), true)
 		}
 	}
 	for _, e := range w.s.Escrows.All() {
@@ -139,6 +141,15 @@ func (w *wholeWorld) transitValue(id AccountID, lost ...BadDebt) (least, most fi
 		add(pool, AddCapped(w.balance(id, pool), At(&w.s.Suspense, id+"/"+pool).Amount), true)
 	}
 	return least, most
+}
+
+// refundable returns the amount of an open payout, less what the shares that pay for it have lost.
+func (w *wholeWorld) refundable(o Outflow) fixed.Int {
+	if o.Shares.IsZero() {
+		return o.Gross
+	}
+	value := Must(fixed.MulDivFloor(o.Shares, At(&w.s.Pools, o.Asset).SupplyIndex, fixed.Ray))
+	return LessOrZero(o.Gross, LessOrZero(o.FromSupply(), value))
 }
 
 func (w *wholeWorld) debtValue(id AccountID) (value fixed.Int) {
@@ -187,7 +198,13 @@ func (w *wholeWorld) checkNothingLeftToBook(id AccountID, lost []BadDebt, before
 	_, most := w.transitValue(id)
 	for _, bad := range lost {
 		fall := LessOrZero(before[bad.Pool].SupplyIndex, At(&w.s.Pools, bad.Pool).SupplyIndex)
-		most = AddCapped(most, w.usd(bad.Pool, Must(fixed.MulDivCeil(LendingOf(w.s).SupplyShares(id, bad.Pool), fall, fixed.Ray))))
+		shares := LendingOf(w.s).SupplyShares(id, bad.Pool)
+		for _, o := range w.s.Outflows.All() {
+			if o.Account == id && o.Asset == bad.Pool && o.Reserves() {
+				shares = AddCapped(shares, o.Shares)
+			}
+		}
+		most = AddCapped(most, w.usd(bad.Pool, Must(fixed.MulDivCeil(shares, fall, fixed.Ray))))
 	}
 	if withSlack(most).Less(w.debtValue(id)) && (!repriced || most.IsZero()) {
 		w.fail("a loss is not booked with the last seizure", "%s owes %s and awaits %s", id, w.debtValue(id), most)
@@ -217,7 +234,7 @@ func (w *wholeWorld) checkPayers(before Pool, bad BadDebt, r Result) {
 	p := At(&w.s.Pools, bad.Pool)
 	emptied := !Must(fixed.MulDivFloor(before.SupplyIndex, fixed.New(1), fixed.New(500))).Less(p.SupplyIndex)
 	alone := r.Request != nil // Other entries may also settle payouts, whose fees can leave a deficit.
-	if p.SupplyIndex.IsZero() || alone && !emptied && !p.SupplyShares.IsZero() && (before.Deficit.Less(p.Deficit) || p.Frozen && !before.Frozen && before.Deficit.IsZero()) {
+	if p.SupplyIndex.IsZero() || alone && !emptied && !AddCapped(p.SupplyShares, p.Locked.Shares).IsZero() && (before.Deficit.Less(p.Deficit) || p.Frozen && !before.Frozen && before.Deficit.IsZero()) {
 		w.fail("bad debt is left in the pool", "deficit %s, index %s, frozen: %v", p.Deficit, p.SupplyIndex, p.Frozen)
 	}
 	if !alone || !slices.ContainsFunc(r.Events, func(e Event) bool { return e.Name == EventBadDebtShared && e.Asset == bad.Pool }) {

@@ -26,7 +26,7 @@ var wholeTopics = [][]wholeOperation{
 	},
 	{ // credit
 		(*wholeWorld).borrow, (*wholeWorld).borrow, (*wholeWorld).movePrices, (*wholeWorld).liquidate, (*wholeWorld).liquidate,
-		(*wholeWorld).leaveDust, (*wholeWorld).openLoan,
+		(*wholeWorld).leaveDust, (*wholeWorld).leaveDustDebt, (*wholeWorld).openLoan,
 	},
 	{ // repayments and losses
 		(*wholeWorld).borrow, (*wholeWorld).openLoan, (*wholeWorld).fundLoan, (*wholeWorld).repay, (*wholeWorld).repayFromSupply,

@@ -252,7 +252,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	w.followTokenReturns(r)
 	checkEscrows(r)
 	if books {
-		w.checkLosses(pools, r)
+		w.checkLosses(version, pools, r)
 	}
 	checkLenders(r)
 	return r
