@@ -77,7 +77,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall, reachedArchive, reachedRescanned} {
 		wanted[name] = name
 	}
-	for _, name := range slices.Concat(networkGoals, returnGoals, escrowGoals) {
+	for _, name := range slices.Concat(networkGoals, returnGoals, escrowGoals, liquidationGoals) {
 		wanted[name] = name
 	}
 	return wanted

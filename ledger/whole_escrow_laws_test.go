@@ -38,7 +38,8 @@ func reversedIn(p EscrowPhase) string          { return fmt.Sprint("a coin is re
 // escrowGoals must be reached, so that no law holds only because its case never came up.
 var escrowGoals = []string{
 	reachedEscrowReopened, reachedCeiling, reachedShortfall, reachedSecondSeizure, reachedHaltedSigning, reachedRetiredSigning,
-	reachedLatePermit, reachedStrayDeposit, reachedReinstated, reachedVotedRate, reachedConverted,
+	reachedLatePermit, reachedStrayDeposit, reachedReinstated, reachedSuspendedSeizes, reachedSuspendedAgain,
+	reachedVotedRate, reachedConverted,
 	moved(EscrowWaiting, EscrowClosed, EscrowEndLapsed), moved(EscrowWaiting, EscrowClosed, EscrowEndCancelled),
 	moved(EscrowActive, EscrowClosed, EscrowEndRepaid), moved(EscrowSeized, EscrowActive, ""), moved(EscrowCollecting, EscrowClosed, EscrowEndCollected),
 	moved(EscrowActive, EscrowExpired, EscrowEndExit), moved(EscrowSeized, EscrowExpired, EscrowEndExit), moved(EscrowCollecting, EscrowExpired, EscrowEndExit),
@@ -160,8 +161,9 @@ func (w *wholeWorld) checkSeizure(l *escrowLife, u wholeUser, request address.Co
 	case tip < l.due() && inSats(exact(owed)).Cmp(scaled(sats.Sub(sats, exact(AddCapped(fee, fixed.New(1)))), l.params.EscrowLT, 10_000)) < 0:
 		w.fail("a healthy escrow loan is liquidated before it is due", "%s are owed against %s sat", owed, sats.FloatString(0))
 	}
-	w.checkSupplyMoved("a liquidator pays another amount than the collection records", before, w.s, u.id, pool, c.repaid)
-	l.claim = c
+	suspended := w.checkSuspendedPayment(before, u.id, pool, reachedSuspendedSeizes)
+	w.checkSupplyMoved("a liquidator pays another amount than the collection records", before, w.s, u.id, pool, Must(fixed.Sub(c.repaid, suspended)))
+	l.claim, w.escrows.suspended[c.txid] = c, suspended
 	w.reached[reachedCeiling] = w.reached[reachedCeiling] || paid.Cmp(ceiling) >= 0 && c.repaid.Less(owed)
 	w.reached[reachedSecondSeizure] = w.reached[reachedSecondSeizure] || l.refunds > 0
 }
@@ -276,10 +278,11 @@ func (w *wholeWorld) checkRefund(l *escrowLife, before *State, r Result) {
 		w.fail("a liquidator is refunded while its collection can confirm", "%+v", c)
 	}
 	l.claim, l.refunds = nil, l.refunds+1
-	var refunded fixed.Int
+	var refunded, suspended fixed.Int
 	for _, e := range r.Events {
 		switch {
 		case e.Name == EventEscrowRefunded && e.Account == c.liquidator && e.Asset == l.request.Pool:
+			suspended = AddCapped(suspended, w.escrows.suspended[e.Note])
 			if refunded = AddCapped(refunded, Num(e.Amount)); e.Note == c.txid && Num(e.Amount) != c.repaid {
 				w.fail("a refund is not what the liquidator paid", "%+v: %+v", e, c)
 			}
@@ -287,7 +290,12 @@ func (w *wholeWorld) checkRefund(l *escrowLife, before *State, r Result) {
 			return // The entry changes the liquidator's supply for another reason too.
 		}
 	}
-	w.checkSupplyMoved("a refund is not what the liquidator paid", w.s, before, c.liquidator, l.request.Pool, refunded.Max(c.repaid))
+	w.checkSupplyMoved("a refund is not what the liquidator paid", w.s, before, c.liquidator, l.request.Pool, LessOrZero(refunded.Max(c.repaid), suspended))
+	key := c.liquidator + "/" + l.request.Pool
+	if got := LessOrZero(At(&w.s.Suspense, key).Amount, At(&before.Suspense, key).Amount); got != suspended {
+		w.fail("a refund does not restore a suspended balance", "%s, want %s", got, suspended)
+	}
+	w.reached[reachedSuspendedAgain] = w.reached[reachedSuspendedAgain] || !suspended.IsZero()
 }
 
 // checkEscrowLoss verifies that debt is written off only when no coins secure it, and that the losses and the

@@ -34,6 +34,8 @@ type wholeEscrows struct {
 	loans   []*escrowLife
 	coins   []*escrowCoin
 
+	suspended map[string]fixed.Int // what a suspended balance has paid for a collection, by its transaction ID
+
 	cosigned []Cosign       // everything that guardians have signed
 	signed   []EscrowSigned // and that the cluster has
 }
@@ -333,7 +335,9 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 	}
 	pool, usual := l.request.Pool, w.prices[custody.BtcAsset]
 	liquidator, _ := w.openAs(ETHWallet(50).ID)
-	if w.balance(liquidator.id, pool).Less(AddCapped(l.amount(), l.amount())) {
+	if w.oneIn(3) {
+		liquidator = w.latecomer(pool)
+	} else if w.balance(liquidator.id, pool).Less(AddCapped(l.amount(), l.amount())) {
 		w.supply(liquidator.id, pool, w.worth(pool, 10_000))
 		w.settle()
 	}

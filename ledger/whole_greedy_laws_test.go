@@ -27,7 +27,7 @@ const fairRules uint64 = 5
 // These are the violations of the laws.
 const (
 	defectLenderLoses           = "a passive lender's balance falls at constant prices"
-	defectUncollectableInterest = "the write-off of an escrow loan costs a passive lender principal at constant prices"
+	defectUncollectableInterest = "a passive lender pays for interest above an escrow loan's ceiling"
 	defectUnequalLoss           = "a lender bears another part of a loss than their part of the pool"
 	defectQueueEscapes          = "a queued payout escapes a loss"
 	defectRefundEscapes         = "a planned withdrawal escapes a loss and is refunded"
@@ -54,12 +54,15 @@ var (
 	greedyGoals = []string{
 		reachedOwnLiquidation, reachedCalmLiquidation, reachedCalmCollection, reachedQueuedLoss, reachedUpgradedLoan, reachedUpgradedQueue,
 	}
-	rareGreedyGoals = []string{reachedNettedLoss, reachedUncoveredPayout, reachedRefundAfterLoss, reachedUpgradedExcess}
+	rareGreedyGoals = []string{
+		reachedNettedLoss, reachedUncoveredPayout, reachedRefundAfterLoss, reachedUpgradedExcess,
+		reachedSuspendedPays, reachedSuspendedSeizes, reachedDustRejected,
+	}
 )
 
 // greedyStakes is what the laws remember between log entries.
 type greedyStakes struct {
-	principal, highest map[string]fixed.Int // the passive lender's first and highest balance, by pool
+	highest map[string]fixed.Int // the passive lender's highest balance, by pool
 
 	queued   map[uint64]bool      // payouts from supply that have never been planned
 	planned  map[uint64]fixed.Int // the passive lender's balance when an open withdrawal was first planned
@@ -86,7 +89,7 @@ func (g *greedyWorld) breaks(kind, format string, args ...any) {
 
 // lockedOut reports that the honest liquidator cannot keep the condition of the first law.
 func (g *greedyWorld) lockedOut(debtor wholeUser) {
-	//LOCKED
+	g.breaks(defectLiquidatorLockedOut, "%.6s: %+v", debtor.id, At(&g.s.Accounts, debtor.id).Positions)
 	g.stakes.excused = true
 }
 
@@ -107,15 +110,14 @@ func nearly(a, b *big.Rat) bool {
 	return new(big.Rat).Abs(minus(a, b)).Cmp(big.NewRat(roundingUnits, 1)) <= 0
 }
 
+// recordPrincipal starts the laws from the present state.
 func (g *greedyWorld) recordPrincipal() {
 	principal := map[string]fixed.Int{}
 	for _, pool := range g.assets {
-		if principal[pool] = supplyIn(g.s, g.lender.id, pool); principal[pool].IsZero() {
-			g.fail("the passive lender's deposit is not credited", "%s", pool)
-		}
+		principal[pool] = supplyIn(g.s, g.lender.id, pool)
 	}
 	g.stakes = greedyStakes{
-		principal: principal, highest: maps.Clone(principal), millis: g.s.Millis,
+		highest: principal, millis: g.s.Millis,
 		queued: map[uint64]bool{}, planned: map[uint64]fixed.Int{}, strained: map[AccountID]bool{},
 	}
 }
@@ -148,9 +150,6 @@ func (g *greedyWorld) followUpgrade(before *State) {
 	if len(g.stakes.queued) > 0 {
 		g.reach(reachedUpgradedQueue)
 	}
-	clear(g.stakes.queued)
-	clear(g.stakes.planned)
-	clear(g.stakes.strained)
 	for _, l := range g.escrows.loans {
 		owed := LendingOf(before).OwedIn(l.id, l.request.Pool)
 		if !owed.IsZero() {
@@ -158,10 +157,10 @@ func (g *greedyWorld) followUpgrade(before *State) {
 		}
 		if l.ceiling(At(&g.s.Tips, Bitcoin).Height).Cmp(exact(owed)) < 0 {
 			g.reach(reachedUpgradedExcess)
-			g.stakes.excused = true
 		}
-		g.stakes.excused = g.stakes.excused || !l.lost.IsZero() // That loss may have taken another loan's collateral.
 	}
+	g.recordPrincipal()
+	g.stakes.excused = slices.ContainsFunc(g.debtors(), g.unhealthy) // Such losses may have taken a loan's collateral.
 }
 
 // checkPrincipal is the first law. It allows no loss of earned interest either, because that would be the principal of
@@ -172,17 +171,20 @@ func (g *greedyWorld) checkPrincipal(r Result) {
 		g.fail(defectLenderLoses, "only %+v are left", positions)
 	}
 	for _, p := range positions {
-		highest, principal, has := g.stakes.highest[p.Pool], g.stakes.principal[p.Pool], AddCapped(p.Supplied, fixed.New(roundingUnits))
+		highest, has := g.stakes.highest[p.Pool], AddCapped(p.Supplied, fixed.New(roundingUnits))
 		if g.stakes.highest[p.Pool] = highest.Max(p.Supplied); !has.Less(highest) {
 			continue
 		}
 		kind := defectLenderLoses
-		if has.Less(principal) && slices.ContainsFunc(r.Events, func(e Event) bool {
-			return e.Name == EventWrittenOff && e.Asset == p.Pool && g.escrowOf(e.Account) != nil
+		if slices.ContainsFunc(r.Events, func(e Event) bool {
+			l := g.escrowOf(e.Account)
+			return e.Name == EventWrittenOff && e.Asset == p.Pool && l != nil && l.claim != nil &&
+				nearly(exact(l.claim.repaid), l.ceiling(l.was.Collection.Height))
 		}) {
 			kind = defectUncollectableInterest
 		}
-		g.breaks(kind, "from %s to %s %s, after a deposit of %s", highest, p.Supplied, p.Pool, principal)
+		g.breaks(kind, "from %s to %s %s", highest, p.Supplied, p.Pool)
+		g.stakes.highest[p.Pool] = p.Supplied
 	}
 }
 
@@ -238,8 +240,19 @@ func (g *greedyWorld) canceling(s *State, payouts []Outflow) *State {
 	return probe.s
 }
 
-// checkEqualLoss is the second law. If lenders bear a loss L and are left with T in total, each of them has lost L/T
-// of what they are left with.
+// stakeIn returns an account's supply, and what canceling its queued payouts gains it beyond the loans that they pay out.
+func stakeIn(s, canceled *State, id AccountID, pool string, payouts []Outflow) *big.Rat {
+	stake := minus(netWorth(canceled, id, pool), netWorth(s, id, pool))
+	for _, o := range payouts {
+		if o.Account == id && At(&s.Outflows, o.ID).State == Queued {
+			stake.Sub(stake, exact(LessOrZero(o.Gross, o.FromSupply())))
+		}
+	}
+	return stake.Add(stake, exact(supplyIn(s, id, pool)))
+}
+
+// checkEqualLoss is the second law. If lenders bear a loss L and are left with T in total, each of them has lost
+// L/(T+L) of their stake.
 func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 	loss, parties := sharedLoss(pool, r)
 	if loss.IsZero() {
@@ -247,27 +260,34 @@ func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 	}
 	var queued []Outflow
 	for _, id := range slices.Sorted(maps.Keys(g.stakes.queued)) {
-		if o := At(&before.Outflows, id); o.Asset == pool {
-			queued = append(queued, o)
+		o := At(&before.Outflows, id)
+		if o.Asset != pool {
+			continue
+		}
+		if queued = append(queued, o); !parties[o.Account] && At(&g.s.Outflows, id).State != Queued {
+			return // Balances do not show whether the payout left the queue before the loss or after it.
 		}
 	}
 	was, is := g.canceling(before, queued), g.canceling(g.s, queued)
-	total := is.Treasury(pool).Balance
-	for id := range is.Accounts.All() {
-		total = AddCapped(total, supplyIn(is, id, pool))
+	total := exact(AddCapped(g.s.Treasury(pool).Balance, loss))
+	for id := range g.s.Accounts.All() {
+		total.Add(total, stakeIn(g.s, is, id, pool, queued))
 	}
-	lenders := append(slices.Clone(g.users), g.lender, g.borrower, g.liquidator)
-	for _, u := range slices.DeleteFunc(lenders, func(u wholeUser) bool { return parties[u.id] || supplyIn(was, u.id, pool).IsZero() }) {
+	fraction := new(big.Rat).Quo(exact(loss), total)
+	for _, u := range append(slices.Clone(g.users), g.lender, g.borrower, g.liquidator) {
+		stake := stakeIn(before, was, u.id, pool, queued)
+		if parties[u.id] || stake.Sign() == 0 {
+			continue
+		}
 		own := slices.DeleteFunc(slices.Clone(queued), func(o Outflow) bool { return o.Account != u.id })
 		lost := minus(netWorth(was, u.id, pool), netWorth(is, u.id, pool))
-		fraction := new(big.Rat).Quo(exact(loss), exact(AddCapped(total, loss)))
-		fair := new(big.Rat).Mul(exact(supplyIn(was, u.id, pool)), fraction)
+		fair := new(big.Rat).Mul(stake, fraction)
 		if !nearly(lost, fair) {
 			kind := defectUnequalLoss
 			if len(own) > 0 && lost.Cmp(fair) < 0 {
 				kind = defectQueueEscapes
 			}
-			g.breaks(kind, "%.6s loses %s of %s %s, want %s", u.id, lost.FloatString(0), supplyIn(was, u.id, pool), pool, fair.FloatString(0))
+			g.breaks(kind, "%.6s loses %s of %s %s, want %s", u.id, lost.FloatString(0), stake.FloatString(0), pool, fair.FloatString(0))
 		}
 		for _, o := range own {
 			switch {

@@ -101,13 +101,19 @@ var greedyMoves = []func(*greedyWorld){
 var optionalGreedyMoves = []func(*greedyWorld){
 	(*greedyWorld).withdraw, (*greedyWorld).borrow, (*greedyWorld).repay, (*greedyWorld).repayFromSupply, (*greedyWorld).claim,
 	(*greedyWorld).fundLoan, (*greedyWorld).fillOffer, (*greedyWorld).lendOnEscrow, (*greedyWorld).repayEscrow,
-	(*greedyWorld).lockBond, (*greedyWorld).fillSupplyCap, (*greedyWorld).leaveDustDebt, (*greedyWorld).changeFixedRate,
+	(*greedyWorld).lockBond, (*greedyWorld).fillSupplyCap, (*greedyWorld).reconcile, (*greedyWorld).leaveDustDebt, (*greedyWorld).changeFixedRate,
 }
 
 // volatileMoves are part of the runs that are not calm.
 var volatileMoves = []func(*greedyWorld){
-	(*greedyWorld).movePrices, (*greedyWorld).crash, (*greedyWorld).crash, (*greedyWorld).borrowMuch,
-	(*greedyWorld).liquidateAnyone, (*greedyWorld).liquidateAnyone, (*greedyWorld).liquidateAll,
+	(*greedyWorld).movePrices, (*greedyWorld).crash, (*greedyWorld).crash, (*greedyWorld).crash, (*greedyWorld).lend,
+	(*greedyWorld).hurry, (*greedyWorld).liquidateAll,
+}
+
+// hurriedMoves take no more than seconds.
+var hurriedMoves = []func(*greedyWorld){
+	(*greedyWorld).withdrawMuch, (*greedyWorld).withdrawMuch, (*greedyWorld).withdrawMuch, (*greedyWorld).borrowMuch, (*greedyWorld).borrowMuch,
+	(*greedyWorld).cancelOutflow, (*greedyWorld).liquidateAnyone, (*greedyWorld).liquidateAnyone, (*greedyWorld).planPayouts,
 }
 
 // playGreedy is play for a run with a greedy user. Every second run is calm, and every third one begins under
@@ -160,10 +166,10 @@ func (g *greedyWorld) drawMoves() (moves []func(*greedyWorld)) {
 			moves = append(moves, move)
 		}
 	}
-	if !g.calm {
-		moves = append(moves, volatileMoves...)
+	if g.calm {
+		return append(moves, (*greedyWorld).wait, (*greedyWorld).wait)
 	}
-	return moves
+	return append(moves, volatileMoves...)
 }
 
 // open starts the cluster, funds all accounts, and pays out the passive borrower's loan.
@@ -180,20 +186,11 @@ func (g *greedyWorld) open(version uint64) {
 	w.finishEpoch()
 	w.progress(15_000)
 
-	funded := func(role string, usd uint64, pools ...string) wholeUser {
-		w.note("%s", role)
-		u, code := w.openAs(ETHWallet(w.s.Accounts.Len()).ID)
-		w.accepted("account", code)
-		for _, pool := range pools {
-			w.supply(u.id, pool, w.worth(pool, usd))
-		}
-		return u
-	}
-	g.lender = funded("the passive lender", pickOne[uint64](w, 1_000, 10_000), w.assets...)
-	g.borrower = funded("the passive borrower", 2_000, custody.BtcAsset)
-	g.liquidator = funded("the honest liquidator", 100, "sol")
+	g.lender = g.funded("the passive lender", pickOne[uint64](w, 1_000, 10_000), w.assets...)
+	g.borrower = g.funded("the passive borrower", 2_000, custody.BtcAsset)
+	g.liquidator = g.funded("the honest liquidator", 100, "sol")
 	for _, pool := range append([]string{g.favorite}, w.assets...) {
-		g.accounts = append(g.accounts, funded("the greedy user", pickOne[uint64](w, 5_000, 20_000, 50_000), pool))
+		g.accounts = append(g.accounts, g.funded("the greedy user", pickOne[uint64](w, 5_000, 20_000, 50_000), pool))
 	}
 	w.users = slices.Clone(g.accounts)
 	w.settle()
@@ -201,6 +198,17 @@ func (g *greedyWorld) open(version uint64) {
 	w.settle()
 	g.recordPrincipal()
 	w.greedy = g
+}
+
+// funded opens an account, and sends it the same value in each of some assets.
+func (g *greedyWorld) funded(role string, usd uint64, pools ...string) wholeUser {
+	g.note("%s", role)
+	u, code := g.openAs(ETHWallet(int(g.next())).ID)
+	g.accepted("account", code)
+	for _, pool := range pools {
+		g.supply(u.id, pool, g.worth(pool, usd))
+	}
+	return u
 }
 
 // walkAway ends a run. The greedy user repays nothing more, so every escrow loan becomes due and is liquidated.
@@ -220,7 +228,16 @@ func (g *greedyWorld) walkAway() {
 
 // The greedy user's moves.
 
-func (g *greedyWorld) pool() string { return pickOne(g.wholeWorld, g.favorite, g.favorite, g.asset()) }
+func (g *greedyWorld) pool() string {
+	return pickOne(g.wholeWorld, g.favorite, g.favorite, g.favorite, g.asset())
+}
+
+// hurry makes several moves before any payout is confirmed.
+func (g *greedyWorld) hurry() {
+	for range 3 + g.rng.IntN(6) {
+		pickOne(g.wholeWorld, hurriedMoves...)(g)
+	}
+}
 
 // much returns all or a large part of a limit, as far as one payout can carry it.
 func (g *greedyWorld) much(pool string, limit fixed.Int) fixed.Int {
@@ -230,6 +247,9 @@ func (g *greedyWorld) much(pool string, limit fixed.Int) fixed.Int {
 
 func (g *greedyWorld) lend() {
 	pool := g.asset()
+	if !g.calm && g.oneIn(2) { // In a calm run, scarce cash and high rates matter more.
+		pool = g.favorite
+	}
 	g.supply(pickOne(g.wholeWorld, g.accounts...).id, pool, g.worth(pool, pickOne[uint64](g.wholeWorld, 2_000, 10_000, 40_000)))
 }
 
@@ -312,15 +332,31 @@ func (g *greedyWorld) planPayouts() {
 	g.pass(1_000)
 }
 
-// crash lowers the price of a collateral faster than anybody can liquidate, or ends such a crash.
+// crash lowers the price of a collateral faster than anybody can liquidate, or ends such a crash. The greedy user is the
+// first to react, and has often just borrowed against that collateral with a new account.
 func (g *greedyWorld) crash() {
 	asset := pickOne(g.wholeWorld, custody.BtcAsset, "sol")
+	if g.oneIn(2) {
+		u := g.funded("the greedy user", 3_000, asset)
+		g.users = append(g.users, u)
+		g.settle()
+		g.ask(u, g.plainPayout(address.ActionBorrow, g.favorite, g.much(g.favorite, g.s.MaxBorrow(u.id, g.favorite)), payeePlain))
+		g.progress(1_000)
+	}
 	if g.prices[asset] = g.prices[asset] / 100 * pickOne[uint64](g.wholeWorld, 30, 50, 60); g.prices[asset] < usualPrice(asset)/5 {
 		g.prices[asset] = usualPrice(asset)
 	}
 	g.note("   the price of %s becomes %d", asset, g.prices[asset])
 	g.pass(15_000)
 	g.pass(65_000)
+	if slices.ContainsFunc(g.debtors(), g.liquidatable) {
+		g.hurry()
+	}
+}
+
+// reconcile has members confirm a pool's custody, after which its deposits refill the outflow caps.
+func (g *greedyWorld) reconcile() {
+	g.reportBalance(g.pool(), address.RoleHot, fixed.Int{}, fixed.Int{})
 }
 
 // Liquidations.

@@ -33,7 +33,7 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).coverDeficit, (*wholeWorld).socialise, (*wholeWorld).openReturningLoan,
 	},
 	{ // bad debt
-		(*wholeWorld).defaultOnLoan, (*wholeWorld).defaultOnLoan, (*wholeWorld).fallGradually, (*wholeWorld).lockBond,
+		(*wholeWorld).defaultOnLoan, (*wholeWorld).defaultOnLoan, (*wholeWorld).fallGradually, (*wholeWorld).liquidateAsLatecomer, (*wholeWorld).lockBond,
 	},
 	{ // offers to repay with collateral
 		(*wholeWorld).placeOffer, (*wholeWorld).fillOffer, (*wholeWorld).fillOffer, (*wholeWorld).cancelOffer,

@@ -140,6 +140,7 @@ func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
 		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
+		escrows: wholeEscrows{suspended: map[string]fixed.Int{}},
 	}
 }
 
@@ -358,8 +359,16 @@ func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
 	_, fields, _ := strings.Cut(in.Text, "Action: ")
 	fields, _, _ = strings.Cut(fields, "\nAccount: ")
 	w.note("   %.6s asks %s", u.id, strings.ReplaceAll(fields, "\n", ", "))
-	code := w.execute("request "+c.Action, Marshal(Command{Intent: in})).Code
+	before := w.s.View()
+	r := w.execute("request "+c.Action, Marshal(Command{Intent: in}))
+	code := r.Code
 	w.trace[line] += ": " + string(code)
+	switch c.Action {
+	case address.ActionWithdraw:
+		w.checkRemainingCollateral(u, code)
+	case address.ActionLiquidate:
+		w.checkLiquidatorsFunds(before, u, r)
+	}
 	if code == OK && in.Scheme == address.SchemeICDelegation {
 		w.reached[delegationCovered] = true
 		if version < ICDelegation.Since() {
