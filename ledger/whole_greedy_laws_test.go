@@ -31,6 +31,7 @@ const (
 	defectUnequalLoss           = "a lender bears another part of a loss than their part of the pool"
 	defectQueueEscapes          = "a queued payout escapes a loss"
 	defectRefundEscapes         = "a planned withdrawal escapes a loss and is refunded"
+	defectSupplyParked          = "supply repays a queued borrow, whose cancellation returns it regardless of losses"
 	defectLiquidatorLockedOut   = "a liquidator cannot pay with the money that they have deposited"
 )
 
@@ -140,6 +141,7 @@ func (g *greedyWorld) watchLenders() func(Result) {
 		for _, pool := range g.assets {
 			g.checkEqualLoss(before, pool, r)
 		}
+		g.checkParkedSupply(before, r)
 		g.followPayouts(before, r)
 	}
 }
@@ -317,6 +319,31 @@ func sharedLoss(pool string, r Result) (loss fixed.Int, parties map[AccountID]bo
 		}
 	}
 	return loss, parties
+}
+
+// checkParkedSupply extends the second law to supply that repays a debt. If that debt belongs to a queued borrow, the
+// coins stay in the pool, and no share stands for them until the borrow is canceled.
+func (g *greedyWorld) checkParkedSupply(before *State, r Result) {
+	if r.Request == nil { // Deposits may repay such a debt, because they have never been supply.
+		return
+	}
+	repaid := func(s *State, id AccountID, pool string) (loans fixed.Int) {
+		for outflow := range s.Queue.All() {
+			if o := At(&s.Outflows, outflow); o.Kind == OutflowBorrow && o.Account == id && o.Asset == pool {
+				loans = AddCapped(loans, LessOrZero(o.Gross, o.Netted))
+			}
+		}
+		return LessOrZero(loans, LendingOf(s).OwedIn(id, pool))
+	}
+	for id := range g.s.Queue.All() {
+		o := At(&g.s.Outflows, id)
+		if o.Kind != OutflowBorrow {
+			continue
+		}
+		if parked := LessOrZero(repaid(g.s, o.Account, o.Asset), repaid(before, o.Account, o.Asset)); fixed.New(roundingUnits).Less(parked) {
+			g.breaks(defectSupplyParked, "%s %s of payout %d", parked, o.Asset, id)
+		}
+	}
 }
 
 // followPayouts follows the payouts that come from supply, from their acceptance to their end.

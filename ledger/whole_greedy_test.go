@@ -39,7 +39,7 @@ func TestGreedyUser(t *testing.T) {
 			playGreedyRun(t, wholeRun{seed: rand.Uint64N(1 << 40)}, wholeCoverage{})
 		}
 	default:
-		playGreedyUntil(t, 0, series.Of[uint64](10, 100), series.Of(greedyGoals, slices.Concat(greedyGoals, rareGreedyGoals)))
+		playGreedyUntil(t, 0, series.Of[uint64](16, 100), series.Of(greedyGoals, slices.Concat(greedyGoals, rareGreedyGoals)))
 	}
 }
 
@@ -94,7 +94,7 @@ type greedyWorld struct {
 var greedyMoves = []func(*greedyWorld){
 	(*greedyWorld).lend, (*greedyWorld).borrowMuch, (*greedyWorld).borrowMuch, (*greedyWorld).borrowOnEscrow,
 	(*greedyWorld).withdrawMuch, (*greedyWorld).withdrawMuch, (*greedyWorld).withdrawMuch, (*greedyWorld).cancelOutflow,
-	(*greedyWorld).liquidateAnyone, (*greedyWorld).wait, (*greedyWorld).planPayouts,
+	(*greedyWorld).liquidateAnyone, (*greedyWorld).wait, (*greedyWorld).planPayouts, (*greedyWorld).juggle,
 }
 
 // optionalGreedyMoves are each part of one run in three.
@@ -273,6 +273,29 @@ func (g *greedyWorld) takeMuch(action string, limit func(id, pool string) fixed.
 			g.ask(g.accounts[i], g.plainPayout(action, pool, g.much(pool, most), pickOne(g.wholeWorld, payeePlain, payeePlain, payeePlain, payeeReverts)))
 			return
 		}
+	}
+}
+
+// juggle has one account with further collateral queue, cancel and net small payouts of one pool in any order.
+func (g *greedyWorld) juggle() {
+	u, pool := g.accounts[0], g.favorite
+	if g.balance(u.id, "sol").IsZero() {
+		g.supply(u.id, "sol", g.worth("sol", 20_000))
+		g.settle()
+	}
+	amount := g.balance(u.id, pool).Min(g.worth(pool, 1_000)).Max(g.worth(pool, 100))
+	for range 8 {
+		c := g.plainPayout(address.ActionBorrow, pool, amount, payeePlain)
+		switch own := func(id uint64) bool { return At(&g.s.Outflows, id).Account == u.id }; g.rng.IntN(4) {
+		case 0:
+			c.Action, c.Amount = address.ActionWithdraw, g.s.Grammar().MaxAmount(pool)
+		case 1:
+			id, _ := pickWhere(g.wholeWorld, Keys(&g.s.Queue), own)
+			c = address.Command{Action: address.ActionCancelOutflow, Outflow: id}
+		case 2:
+			c = address.Command{Action: address.ActionRepayFromSupply, Pool: pool, Amount: g.s.Grammar().MaxAmount(pool)}
+		}
+		g.ask(u, c)
 	}
 }
 
