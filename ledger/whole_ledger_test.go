@@ -80,6 +80,9 @@ func TestWholeLedger(t *testing.T) {
 		// Reloading takes most of the time, so the runs that only complete the coverage do less of it.
 		// Those with escrow loans are slower too, and are made only for their own goals.
 		r := wholeRun{seed: first + runs, quick: runs >= leastWholeRuns && *wholeFor == 0}
+		if r.quick && !slices.ContainsFunc(missing(), r.mayReach) {
+			continue
+		}
 		if !r.quick || !r.hasEscrows() || slices.ContainsFunc(escrowGoals, func(goal string) bool { return !reached[goal] }) {
 			play(r)
 		}

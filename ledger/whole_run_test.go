@@ -118,11 +118,26 @@ type wholeRun struct {
 
 func (r wholeRun) hasEscrows() bool { return r.seed%5 < 2 }
 
+// drawRules is the first choice of a run. It returns the initial protocol version, which is mostly the newest.
+func drawRules(rng *rand.Rand) uint64 { return min(FirstRules+rng.Uint64N(2*NewestRules), NewestRules) }
+
+// mayReach reports whether the run can reach a goal. No run upgrades from a version before its initial one.
+func (r wholeRun) mayReach(goal string) bool {
+	for from := range drawRules(rand.New(rand.NewPCG(r.seed, 0))) {
+		for to := from + 1; to <= NewestRules; to++ {
+			if goal == rulesCovered(from, to) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // play makes the run, and returns its trace and its failure, if any.
 func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFailure) {
 	source := func(stream int) *rand.Rand { return rand.New(rand.NewPCG(r.seed, uint64(stream))) }
 	rng := source(0)
-	version := min(FirstRules+rng.Uint64N(2*NewestRules), NewestRules) // mostly the newest
+	version := drawRules(rng)
 	check := (*wholeWorld).checkState
 	if r.quick {
 		check = (*wholeWorld).checkInvariants
