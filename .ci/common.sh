@@ -43,7 +43,7 @@ need_bitcoind() {
 long_tests() {
 	{
 		git grep -hp 'series\.LongTest(t' -- '*_test.go' ':!testnet/cluster' | sed -n 's/^func \(Test[^(]*\)(.*/\1/p'
-		printf '%s\n' TestWholeLedger TestHistoryAddsUp 'TestCrashC[A-Za-z0-9_]*'
+		printf '%s\n' TestWholeLedger TestGreedyUser TestHistoryAddsUp 'TestCrashC[A-Za-z0-9_]*'
 	} | sort -u | paste -sd '|'
 }
 

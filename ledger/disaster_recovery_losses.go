@@ -79,5 +79,5 @@ func (x *execution) socialise(pool string) Code {
 			return OK
 		}
 	}
-	return x.lending().Socialise(pool)
+	return x.payouts().Socialise(pool)
 }

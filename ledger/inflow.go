@@ -11,9 +11,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
-// NetOutflowCaps is the feature by which reconciled deposits and repayments refill the outflow caps.
-const NetOutflowCaps = core.NetOutflowCaps
-
 // inflow counts a deposit. Nothing an inflow carries can be refused: what
 // cannot be credited goes to a claimable suspense balance.
 func (x *execution) inflow(m MemberID, f InflowFact) Code {

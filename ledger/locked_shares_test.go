@@ -21,7 +21,7 @@ type comingLoss struct {
 }
 
 func newComingLoss(t *testing.T, version uint64) *comingLoss {
-	m := &comingLoss{Market: NewMarket(t, UnderRules(version), ShortDelays), t: t}
+	m := &comingLoss{Market: NewMarket(t, UnderRules(version), ShortDelays, Soon), t: t}
 	m.large, m.small, m.liquidator = m.Funded(lossPool, 90_000), m.Funded(lossPool, 10_000), m.Funded(lossPool, 20_001)
 	m.borrower = m.Funded("sol", 300)
 	m.PaidWithin(MarketHour, m.Take(m.borrower, address.ActionBorrow, lossPool, 30_000))
@@ -142,18 +142,26 @@ func TestQueuedWithdrawalCountsOnceAndLeavesTheRateAlone(t *testing.T) {
 	wantAbout(t, "the claim after the loss", m.claim(m.large), 81_000)
 }
 
+// unminedWithdrawal returns a function that has a planned withdrawal fail and be refunded.
+func (m *comingLoss) unminedWithdrawal(u MarketUser, coins float64) (fail func()) {
+	payout := m.withdraw(u, coins)
+	m.Mined[m.State.NextBatch] = true
+	m.wantEnd(payout, ledger.Planned)
+	return func() {
+		b := m.Payment()
+		failed := m.FinalFact(b, ledger.OutcomeExpired)
+		failed.TxID, failed.Fee = "", fixed.Int{}
+		m.Agreed(ledger.ProposeCancel, ledger.OutflowAct{Batch: b.ID, Outcome: core.VoteRefund})
+		m.Attest(ledger.KindFinal, failed)
+		m.wantEnd(payout, ledger.Refunded)
+	}
+}
+
 func TestPlannedWithdrawalThatFailsBearsTheLoss(t *testing.T) {
 	m := newComingLoss(t, ledger.NewestRules)
-	payout := m.withdraw(m.small, 9_999)
-	m.Mined[m.State.NextBatch] = true // The market leaves its batch to this test.
-	m.wantEnd(payout, ledger.Planned)
+	fail := m.unminedWithdrawal(m.small, 9_999)
 	m.book()
-	b := m.Payment()
-	failed := m.FinalFact(b, ledger.OutcomeExpired)
-	failed.TxID, failed.Fee = "", fixed.Int{}
-	m.Agreed(ledger.ProposeCancel, ledger.OutflowAct{Batch: b.ID, Outcome: core.VoteRefund})
-	m.Attest(ledger.KindFinal, failed)
-	m.wantEnd(payout, ledger.Refunded)
+	fail()
 	m.wantSupply(80_000, 8_889)
 	wantAbout(t, "the treasury", wholeUSDT(At(&m.State.Pools, lossPool).TreasuryBalance()), 1_111)
 }
@@ -193,4 +201,72 @@ func TestQueuedWithdrawalsBearADeficitOnce(t *testing.T) {
 	for i, w := range []Wallet{stayer, early, late} {
 		wantAbout(t, fmt.Sprint("lender ", i), usdtOf(c, w), 90_000)
 	}
+}
+
+// chargeDeficit passes both socialise votes.
+func (m *comingLoss) chargeDeficit() {
+	p := ledger.Proposal{Kind: ledger.ProposeSocialise, Text: "x", Pool: lossPool}
+	m.Carried(p)
+	m.Run(1)
+	for i := range 3 {
+		m.Yes(i, p)
+	}
+	if m.Run(2); !At(&m.State.Pools, lossPool).Deficit.IsZero() {
+		m.t.Fatal("the deficit was not socialized")
+	}
+}
+
+func TestFailedWithdrawalBearsADeficitOnce(t *testing.T) {
+	for _, version := range []uint64{4, 5} {
+		t.Run(Decimal(version), func(t *testing.T) {
+			m := newComingLoss(t, version)
+			loseCustody(m.Cluster, lossPool, "12000000000")
+			fail := m.unminedWithdrawal(m.small, 8_900)
+			m.chargeDeficit()
+			fail()
+			m.wantSupply(81_000, 9_000)
+		})
+	}
+}
+
+func TestCoverRespectsTheDeficitLimit(t *testing.T) {
+	m := newComingLoss(t, 5)
+	m.Send(m.liquidator, lossPool, 5_000)
+	m.Run(2 * MarketMinute)
+	loseCustody(m.Cluster, lossPool, "12500000000")
+	payout := m.withdraw(m.small, 8_990)
+	m.book()
+	m.Run(10 * MarketMinute)
+	m.chargeDeficit()
+	kept := m.Has(m.small, lossPool)
+	if m.StateOf(payout) == ledger.Paid {
+		kept += 8_990
+	}
+	if passive := m.Has(m.large, lossPool) / 9; kept > passive+5 {
+		t.Errorf("of 10,000 USDC, the lender who ran keeps %.0f and the passive one %.0f", kept, passive)
+	}
+}
+
+func TestSupplyDoesNotRepayAQueuedBorrow(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	g := m.State.Grammar()
+	m.Send(m.small, "sol", 500)
+	m.Run(2 * MarketMinute)
+	all := m.Payout(address.ActionWithdraw, lossPool, 100)
+	all.Amount = g.MaxAmount(lossPool)
+	m.Ok(m.Request(m.small, all))
+	borrow := m.Take(m.small, address.ActionBorrow, lossPool, 10_000) // No supply is left to net.
+	m.cancel(m.small, borrow-1)
+	m.Request(m.small, address.Command{Action: address.ActionRepayFromSupply, Pool: lossPool, Amount: all.Amount})
+	m.Ok(m.Request(m.small, address.Command{
+		Action: address.ActionRepayWithCollateral, Pool: lossPool, CollateralPool: "sol", Amount: all.Amount,
+		Terms: address.OfferTerms{MinPrice: g.Amount(lossPool, "0"), Until: int64(m.State.Time() + 600)},
+	}))
+	m.Request(m.large, address.Command{
+		Action: address.ActionFillOffer, Pool: lossPool, CollateralPool: "sol", Amount: all.Amount,
+		Borrower: Must(core.HexBytes16(m.small.ID)), Offer: At(&m.State.Offers, Keys(&m.State.Offers)[0]).ID,
+	})
+	m.book()
+	m.cancel(m.small, borrow)
+	m.wantSupply(81_000, 9_000)
 }

@@ -133,6 +133,18 @@ func (h *lendingHost) LockingPayouts(pool string) (locking []Outflow) {
 	return locking
 }
 
+func (h *lendingHost) QueuedLoans(id AccountID, pool string, except uint64) (sum fixed.Int) {
+	if h.Accounts.at(id).Outflows == 0 {
+		return sum
+	}
+	for outflow := range h.Queue.All() {
+		if o := h.Outflows.rw.Row(outflow); o.Account == id && o.Asset == pool && o.Kind == OutflowBorrow && o.ID != except {
+			sum = addCapped(sum, subFloored(o.Gross, o.Netted))
+		}
+	}
+	return sum
+}
+
 func (h *lendingHost) Scratch(id AccountID) *lending.State { return lendingOf((*State)(h).scratch(id)) }
 
 func (h *lendingHost) Synced(id AccountID) *lending.State { return lendingOf((*State)(h).synced(id)) }

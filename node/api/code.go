@@ -144,7 +144,7 @@ var advice = map[ledger.Code]string{
 	ledger.InsufficientBalance: "the account's balance is too low",
 	ledger.SelfLiquidation:     "an account cannot liquidate itself",
 	ledger.Healthy:             "the account is healthy and cannot be liquidated",
-	ledger.NoDebt:              "the account has no debt in this pool",
+	ledger.NoDebt:              "the account has no debt in this pool, or only a queued loan, which its owner can cancel instead",
 	ledger.Dust:                "the remainder would be too small: use the full amount",
 	ledger.NoDeficit:           "the pool has no deficit to cover",
 	ledger.HasDebt:             "the account still has debt, or funds that have to pay for its written-off debt: repay any debt first",

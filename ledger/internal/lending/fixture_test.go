@@ -182,6 +182,7 @@ func (s *fixture) TheftCoverWith(string, fixed.Int) uint64            { return 0
 func (s *fixture) KeepUnfinal(*fixed.Calc, string, string, fixed.Int) {}
 func (s *fixture) Escrowed(core.AccountID) Escrowed                   { return Escrowed{} }
 func (s *fixture) SuspendsSupply(core.AccountID) bool                 { return false }
+func (s *fixture) QueuedLoans(_, _ string, _ uint64) fixed.Int        { return fixed.Int{} }
 func (s *fixture) LockingPayouts(string) []core.Outflow               { return nil }
 func (s *fixture) FixedRateOf(core.AccountID, string) FixedRate       { return FixedRate{} }
 func (s *fixture) Converted(core.AccountID) bool                      { return s.Version >= 3 }

@@ -36,7 +36,7 @@ func (s *State) lock(o *core.Outflow, shares fixed.Int) core.Code {
 	}
 	var c fixed.Calc
 	p := s.Pools.At(o.Asset)
-	o.Shares = shares
+	o.Shares, o.Netted = shares, o.Netted.Min(sharesWorth(shares, &p)) // Rounding must not look like a loss.
 	p.Locked.add(&c, *o)
 	s.Pools.Put(o.Asset, p)
 	return core.CodeOf(&c)
@@ -49,6 +49,15 @@ func (s *State) AcceptWithdrawal(o *core.Outflow, all bool) (code core.Code) {
 		return code
 	}
 	return s.lock(o, excessOver(held, s.SupplyShares(o.Account, o.Asset)))
+}
+
+// repayableBySupply returns the part of a debt that supply may repay. That leaves out the account's queued borrows,
+// apart from one payout, because canceling them would return the supply without the losses in between.
+func (s *State) repayableBySupply(id core.AccountID, pool string, debt fixed.Int, except uint64) fixed.Int {
+	if !s.Has(core.LockedWithdrawals) {
+		return debt
+	}
+	return excessOver(debt, s.Host.QueuedLoans(id, pool, except))
 }
 
 // Shortfall returns by how much losses have taken the value of a payout's shares below what they were to pay for.

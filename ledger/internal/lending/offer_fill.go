@@ -157,7 +157,7 @@ func (z sale) Fill(requested fixed.Int) (l Liquidation, after accounts.Account, 
 		return code == core.OK && h.compare(o.Target) <= 0
 	}
 	worth := c.Narrow(fixed.WideCeil(available.Wide(), z.takes, z.gives))
-	most := largest(z.Debt.Debt.Min(o.Left).Min(worth), withinTarget)
+	most := largest(s.repayableBySupply(o.Account, o.Pool, z.Debt.Debt, 0).Min(o.Left).Min(worth), withinTarget)
 	repaid := requested.Min(most)
 	smaller := c.Int(z.Debt.DebtValue(repaid.Min(c.Sub(most, repaid))))
 	dust := repaid.IsZero() || repaid != most && smaller.Less(c.Mul(OneUSD, fixed.New(MinPartialFillUSD))) || !withinTarget(repaid)

@@ -432,7 +432,7 @@ func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 		return o
 	}
 	x.try(func(x *Execution) core.Code {
-		paid, code := s.RepayFromSupply(o.Account, o.Asset, fixed.Int{}, true)
+		paid, code := s.repayFromSupply(o.Account, o.Asset, fixed.Int{}, true, o.ID)
 		if code != core.OK {
 			return code
 		}
@@ -456,6 +456,11 @@ func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 // It rejects, in this order, with UNKNOWN_POOL, PAUSED and BELOW_MIN as for a withdrawal, NO_DEBT,
 // INSUFFICIENT_BALANCE, and DEFICIT_LIMIT, since the supply leaves the pool as in a withdrawal.
 func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int, max bool) (paid fixed.Int, code core.Code) {
+	return s.repayFromSupply(id, pool, amount, max, 0)
+}
+
+// repayFromSupply is RepayFromSupply while a payout is being accepted or refunded, which does not count as queued.
+func (s *State) repayFromSupply(id core.AccountID, pool string, amount fixed.Int, max bool, payout uint64) (paid fixed.Int, code core.Code) {
 	_, p, code := s.Book(id, pool)
 	if code != core.OK {
 		return paid, code
@@ -472,6 +477,9 @@ func (s *State) RepayFromSupply(id core.AccountID, pool string, amount fixed.Int
 	var c fixed.Calc
 	own := c.MulDivFloor(at.Supply, p.SupplyIndex, fixed.Ray)
 	paid = c.MulDivCeil(at.Debt, p.BorrowIndex, fixed.Ray)
+	if paid = s.repayableBySupply(id, pool, paid, payout); paid.IsZero() && c.Err() == nil {
+		return paid, core.NoDebt
+	}
 	if max {
 		paid = paid.Min(own)
 	} else {

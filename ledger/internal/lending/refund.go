@@ -43,7 +43,7 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 	o.Gross, o.Netted = excessOver(o.Gross, o.Netted), fixed.Int{}
 	if r, code = s.refundAmount(o, spent, waive); code == core.OK {
 		// The account must not keep a debt, such as the interest, beside its supply. A rejection changes nothing.
-		s.RepayFromSupply(o.Account, o.Asset, fixed.Int{}, true)
+		s.repayFromSupply(o.Account, o.Asset, fixed.Int{}, true, o.ID)
 	}
 	return r, code
 }

@@ -69,6 +69,8 @@ type Host interface {
 	WithdrawalsIn(pool string) fixed.Wide
 	// LockingPayouts returns a pool's queued payouts that lock shares.
 	LockingPayouts(pool string) []core.Outflow
+	// QueuedLoans returns what an account's queued borrows in a pool lend it, apart from one payout.
+	QueuedLoans(id core.AccountID, pool string, except uint64) fixed.Int
 	// TheftCoverWith returns the cover by external bonds, in bps, after a further deposit.
 	TheftCoverWith(pool string, amount fixed.Int) uint64
 

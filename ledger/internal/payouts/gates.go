@@ -33,8 +33,12 @@ func (x *Execution) refused(o *core.Outflow) bool {
 }
 
 // cover charges an account for the loss that the locked shares of its payout have borne, and runs the gates again.
-// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan.
+// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan. In a pool with a deficit
+// limit, the account's other shares are kept back for the deficit.
 func (x *Execution) cover(o core.Outflow) core.Code {
+	if x.State.Pools.Row(o.Asset).Impaired.Open {
+		return core.NoCollateral
+	}
 	switch borrowed, code := x.lending().Cover(&o); {
 	case code != core.OK:
 		return code

@@ -37,6 +37,25 @@ func (s *State) ClawBack(in core.Inflow) core.Code {
 	return s.Lending.Store(&c, s.Lending.WithoutReversed(a, in, c.MulDivCeil(left, fixed.Ray, p.SupplyIndex)), at, p)
 }
 
+// Socialise charges a pool's Deficit to its lenders. Their accounts pay for the payouts that were planned under the
+// deficit limit, so the shares of those payouts keep their value, or a refund would charge them again.
+func (x *Execution) Socialise(pool string) core.Code {
+	s := x.State
+	s.Lending.Sync()
+	before := s.Pools.At(pool)
+	if code := x.lending().Socialise(pool); code != core.OK || !before.Impaired.Open {
+		return code
+	}
+	var c fixed.Calc
+	for _, id := range s.Outflows.Keys() {
+		if o := s.Outflows.At(id); id >= before.Impaired.First && o.Asset == pool && o.Reserves() && !o.Shares.IsZero() && !o.Locks() {
+			o.Shares = c.MulDivCeil(o.Shares, before.SupplyIndex, s.Pools.Row(pool).SupplyIndex)
+			s.Outflows.Put(id, o)
+		}
+	}
+	return core.CodeOf(&c)
+}
+
 // Halt stops every signature until a vote lifts it.
 func (x *Execution) Halt(why string) {
 	*x.State.OutflowsHalt = "HALT: " + why
