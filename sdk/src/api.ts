@@ -561,7 +561,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID */
+        /** List the accounts with a health factor below 1 and the escrow loans that are unhealthy or due, ordered by account ID or by debt */
         get: operations["get-liquidations"];
         put?: never;
         post?: never;
@@ -1126,10 +1126,10 @@ export interface components {
             /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
             /**
-             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name.
+             * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool.
              * @enum {string}
              */
-            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return" | "escrow" | "escrow-coin" | "escrow-coin-gone" | "escrow-seized" | "escrow-undone" | "escrow-seizes" | "escrow-collected" | "escrow-refunded";
+            kind: "supply" | "repay" | "borrow" | "withdraw" | "claim" | "repay-from-supply" | "liquidated" | "liquidates" | "loan" | "other" | "repay-with-collateral" | "fill-offer" | "suspense-applied" | "treasury-paid" | "float-refilled" | "tokens-bought" | "token-return" | "escrow" | "escrow-coin" | "escrow-coin-gone" | "escrow-seized" | "escrow-undone" | "escrow-seizes" | "escrow-collected" | "escrow-refunded" | "payout-loss";
             /**
              * Format: int64
              * @description The liquidation's ID, which is its log index.
@@ -1153,7 +1153,7 @@ export interface components {
              * @description The code that says why the operation cannot continue.
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description The number of confirmations required. 0 if the operation has no transaction on a chain.
@@ -1272,6 +1272,8 @@ export interface components {
             escrows?: components["schemas"]["AtRiskEscrow"][];
             /** @description The cursor of the next page. Absent on the last page. */
             next?: string;
+            /** @description The value debt if the list is ordered by debt. Absent if it is ordered by account ID, as it always is before release 0.5.0. */
+            order?: string;
         };
         AtRiskAccount: {
             /** @description Only under protocol version 3: the bad debt that can be written off now, in USD with 8 decimals. Anyone can trigger the write-off with a Liquidate request that names a collateral pool in which the account has nothing to seize. */
@@ -1280,7 +1282,7 @@ export interface components {
              * @description OK if the account can be liquidated now. Otherwise, the code that says why not, such as GRACE or PRICE_SUSPECT.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
             /** @description The value of the debt, in USD with 8 decimals. */
@@ -1305,7 +1307,7 @@ export interface components {
              * @description OK if the loan can be liquidated now. Otherwise, the code that says why not, such as GRACE.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The debt including interest, in base units. */
             debt: string;
             /** @description True if the loan has reached its due height. */
@@ -1488,7 +1490,7 @@ export interface components {
              * @description The code with which the operation would be rejected. For supply, it is the reason for which a deposit would be suspended.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The value that was compared with limit. For HALTED, it is the reason for the halt. */
             found?: string;
             /** @description The limit that blocks the operation. */
@@ -1690,11 +1692,13 @@ export interface components {
         Claims: {
             /** @description The suspended amount that the account can claim, in base units. */
             amount: string;
+            /** @description The part of amount that can pay for a liquidation now, in base units. From protocol version 5 on, that is a final balance that the supply cap or the cover limit has suspended. */
+            forLiquidations?: string;
             /**
              * @description The code that says why the amount was not credited.
              * @enum {string}
              */
-            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description True if a claim would be rejected because too little would remain after the current network fee. */
             tooSmall?: boolean;
         };
@@ -1880,7 +1884,7 @@ export interface components {
              * @description The code that says why the deposit was suspended. Absent if it was credited.
              * @enum {string}
              */
-            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            reason?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: date-time
              * @description The ledger time.
@@ -1922,7 +1926,7 @@ export interface components {
              * @description For the state refused, the code that says why.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The hash, in hex. */
             hash: string;
             proposal: components["schemas"]["Proposal"];
@@ -2019,6 +2023,11 @@ export interface components {
             ending?: "repaid" | "collected" | "lapsed" | "cancelled" | "exit" | "spent";
             /** @description The fee of collecting the counted coins, in satoshi. It is paid only in a liquidation. */
             feeReserve: string;
+            /**
+             * Format: int64
+             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4.
+             */
+            fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
             healthFactor: string | null;
             /**
@@ -2063,6 +2072,8 @@ export interface components {
             terms: components["schemas"]["Terms"];
             /** @description The recipient of the loan, in CAIP-10 form. */
             to: string;
+            /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
+            totalDue?: string;
             /**
              * Format: date-time
              * @description The ledger time until which the loan can be granted.
@@ -2072,7 +2083,7 @@ export interface components {
              * @description While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description What the borrower should attend to, the most urgent first. */
             warnings?: components["schemas"]["EscrowWarning"][];
             /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
@@ -2139,6 +2150,11 @@ export interface components {
             ending?: "repaid" | "collected" | "lapsed" | "cancelled" | "exit" | "spent";
             /** @description The fee of collecting the counted coins, in satoshi. It is paid only in a liquidation. */
             feeReserve: string;
+            /**
+             * Format: int64
+             * @description The yearly simple interest in basis points, where a year is 52,560 Bitcoin blocks. Absent if the loan pays the pool's variable rate, as under protocol version 4.
+             */
+            fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). Null unless the loan is ACTIVE and can be valued. */
             healthFactor: string | null;
             /**
@@ -2178,7 +2194,7 @@ export interface components {
             phase: "WAITING" | "ACTIVE" | "SEIZED" | "COLLECTING" | "CLOSED" | "EXPIRED";
             /** @description The value of the recorded coins that have a permit, in satoshi. */
             releasable: string;
-            /** @description While ACTIVE, what to send to the account's repay address. It includes an extra day's interest, and any excess can be claimed. */
+            /** @description While ACTIVE, what to send to the account's repay address. It includes at least an extra day's interest, and any excess can be claimed. */
             repayment?: components["schemas"]["DepositQuote"];
             /** @description The least that the counted coins must add up to before the loan is granted, in satoshi. */
             signedCollateral: string;
@@ -2192,6 +2208,8 @@ export interface components {
             terms: components["schemas"]["Terms"];
             /** @description The recipient of the loan, in CAIP-10 form. */
             to: string;
+            /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
+            totalDue?: string;
             /**
              * Format: date-time
              * @description The ledger time until which the loan can be granted.
@@ -2201,11 +2219,22 @@ export interface components {
              * @description While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description What the borrower should attend to, the most urgent first. */
             warnings?: components["schemas"]["EscrowWarning"][];
             /** @description True while the ledger records the escrow's coins. Afterwards, only the recovery kit moves them. */
             watched: boolean;
+        };
+        EscrowPoolOffer: {
+            /**
+             * Format: int64
+             * @description The yearly simple interest of a loan that opens now, in basis points. Absent under protocol version 4, where loans pay the pool's variable rate.
+             */
+            fixedRateBps?: number;
+            /** @description The largest loan that the pool can pay now, in base units. From protocol version 5 on, it keeps the pool within its optimal utilization. Caps may allow less. */
+            liquidity: string;
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
         };
         EscrowPreview: {
             /** @description The most debt that a liquidation could collect at dueHeight, in base units. */
@@ -2224,6 +2253,11 @@ export interface components {
             dueHeight: number;
             /** @description The fee of a collection, in satoshi. It is paid only in a liquidation. */
             feeReserve: string;
+            /**
+             * Format: int64
+             * @description The yearly simple interest, in basis points. Absent under protocol version 4, where the loan pays the pool's variable rate.
+             */
+            fixedRateBps?: number;
             /** @description The health factor as a WAD (18 decimals). */
             healthFactor: string;
             /**
@@ -2239,6 +2273,8 @@ export interface components {
              */
             ltvBps: number;
             terms: components["schemas"]["Terms"];
+            /** @description The debt at dueHeight if the loan were granted now, in base units. Absent for a variable rate. */
+            totalDue?: string;
             /**
              * Format: date-time
              * @description The ledger time until which the loan could be granted.
@@ -2259,6 +2295,8 @@ export interface components {
             txid: string;
         };
         EscrowSettings: {
+            /** @description The rate and the liquidity of each of those pools. */
+            byPool?: components["schemas"]["EscrowPoolOffer"][];
             /**
              * Format: int64
              * @description The limit on the sum of the open loans' amounts, in whole US dollars.
@@ -2372,6 +2410,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description The rate and the liquidity of each of those pools. */
+            byPool?: components["schemas"]["EscrowPoolOffer"][];
             /**
              * Format: int64
              * @description The limit on the sum of the open loans' amounts, in whole US dollars.
@@ -2477,6 +2517,8 @@ export interface components {
             inflow?: string;
             /** @description The kind of the payout, or the purpose of the deposit. */
             kind?: string;
+            /** @description If a payout was covered or refunded after a loss of its pool, the share that its account has paid, in base units. */
+            loss?: string;
             /** @description The event type. */
             name: string;
             /** @description The amount that the destination receives, in base units: gross minus fee. */
@@ -2637,7 +2679,7 @@ export interface components {
              * @description The code that says why no quote is available.
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         Find: {
             /** @description The account that the result belongs to. Absent if it belongs to the cluster. */
@@ -2676,7 +2718,7 @@ export interface components {
              * @description OK, or the rejection that every Refill float request would get now.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The pool of the chain's native coin. The buyer pays with their supply in this pool. */
             coinPool: string;
             /** @description The price of the whole amount, in base units of the native coin. */
@@ -2756,7 +2798,7 @@ export interface components {
              * @description The code that says why health could not be computed, such as PRICE_STALE.
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description True if the LTV has reached 80% of the loan-to-value limit. */
             warning: boolean;
         };
@@ -2831,7 +2873,7 @@ export interface components {
              * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
@@ -3130,7 +3172,7 @@ export interface components {
              * @description The request's result: OK or a rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The events, in the order in which they happened. */
             events: components["schemas"]["Event"][];
             /**
@@ -3188,6 +3230,8 @@ export interface components {
             debtSymbol: string;
             /** @description The part of the seized collateral that went to the treasury, in base units. */
             fee: string;
+            /** @description The part of repaid that the liquidator's suspended balance paid, in base units. Their supply paid the rest. */
+            fromSuspended?: string;
             /** @description The health factor after the liquidation as a WAD (18 decimals), or null if no debt remained. */
             healthFactorAfter: string | null;
             /**
@@ -3291,7 +3335,7 @@ export interface components {
              * @description The code that blocked the last attempt to grant the loan or to return the collateral.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         LocalChain: {
             /** @description Why this node cannot read the chain at the moment. */
@@ -3650,7 +3694,7 @@ export interface components {
              */
             requiredConfirmations: number;
             /**
-             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote.
+             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored, less any fee that was spent and any share of a loss. HOLD: the chain contradicts the ledger, and the members must vote.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
@@ -3734,6 +3778,8 @@ export interface components {
             kind: "borrow" | "withdraw" | "refund" | "sweep" | "gas" | "recoup" | "merge" | "move" | "return";
             /** @description The signing sessions in which this node took part, and the transactions that it broadcast. */
             local: components["schemas"]["OutflowSessions"];
+            /** @description The share of its pool's losses that the account has paid for this payout, in base units, according to this node's history. A queued payout is refunded if its account cannot cover that share. */
+            loss?: string;
             /** @description The maximum fee, in base units of the asset. */
             maxFee: string;
             /** @description The amount that the destination receives, in base units: gross minus fee. */
@@ -3748,7 +3794,7 @@ export interface components {
              */
             requiredConfirmations: number;
             /**
-             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored. HOLD: the chain contradicts the ledger, and the members must vote.
+             * @description QUEUED: no transaction is planned yet. PLANNED: the transaction is being signed or broadcast. MINED: it is in a block. CANCELLING: a transaction that cancels the payout is pending. PAID: the payout is final. UNPAID_PROVEN: the anchor was spent without making the payout. REFUNDED: the account's balance was restored, less any fee that was spent and any share of a loss. HOLD: the chain contradicts the ledger, and the members must vote.
              * @enum {string}
              */
             state: "QUEUED" | "PLANNED" | "MINED" | "CANCELLING" | "PAID" | "UNPAID_PROVEN" | "REFUNDED" | "HOLD";
@@ -3831,6 +3877,8 @@ export interface components {
             debtSymbol: string;
             /** @description The part of the seized collateral that went to the treasury, in base units. */
             fee: string;
+            /** @description The part of repaid that the liquidator's suspended balance paid, in base units. Their supply paid the rest. */
+            fromSuspended?: string;
             /** @description The health factor after the liquidation as a WAD (18 decimals), or null if no debt remained. */
             healthFactorAfter: string | null;
             /**
@@ -4243,7 +4291,7 @@ export interface components {
             pools: components["schemas"]["Pool"][];
         };
         Position: {
-            /** @description The borrow APY, as a RAY (27 decimals). */
+            /** @description The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound. */
             borrowApy: string;
             /** @description The part of supplied that counts as collateral, in base units. Only finalized deposits count. */
             collateral: string;
@@ -4303,7 +4351,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The collection that the liquidation of an escrow loan would record. */
             collection?: components["schemas"]["Collection"];
             /** @description If the request would be rejected, the reason. */
@@ -4427,7 +4475,7 @@ export interface components {
              * @description A stable code that identifies the error.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description What happened and what to do. */
             detail?: string;
             /** @description The value that was compared with limit, in the same unit. */
@@ -4694,7 +4742,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description The request ID: the SHA-256 hash of the signed message. */
             id: string;
             /**
@@ -4746,7 +4794,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int32
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
@@ -4818,7 +4866,7 @@ export interface components {
              * @description OK, or the rejection code.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /**
              * Format: int64
              * @description The position in the log, which is the same on every node.
@@ -4858,7 +4906,7 @@ export interface components {
              * @description The code that blocked the last attempt, such as NO_LIQUIDITY.
              * @enum {string}
              */
-            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            waits?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         ReturnFee: {
             /**
@@ -4880,7 +4928,7 @@ export interface components {
              * @description The code that says why no quote is available.
              * @enum {string}
              */
-            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            unknown?: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
         };
         ReturnQuote: {
             /** @description The account's deposit or repayment address that received the token. */
@@ -4898,7 +4946,7 @@ export interface components {
              * @description OK, or the rejection that the return would get whatever its recipient and fee pool are.
              * @enum {string}
              */
-            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
+            code: "ACCOUNT_EXISTS" | "ACCOUNT_LINKED" | "ARITH" | "BAD_NONCE" | "BAD_PARAM" | "BAD_SIGNATURE" | "BELOW_MIN" | "BORROW_CAP" | "BORROW_DISABLED" | "BROKEN" | "CATCHING_UP" | "COVERAGE" | "DEFICIT_LIMIT" | "DESTINATION_DOUBTFUL" | "DESTINATION_NOT_LISTED" | "DESTINATION_REFUSED" | "DISCOUNT_TOO_HIGH" | "DUPLICATE_INFLOW" | "DUST" | "EXPIRED" | "EXPIRY_TOO_FAR" | "FEE_TOO_HIGH" | "FROZEN" | "GAS_UNKNOWN" | "GRACE" | "HALTED" | "HAS_DEBT" | "HEALTHY" | "HEALTH_FACTOR" | "INSOLVENT" | "INSUFFICIENT_BALANCE" | "INTERNAL" | "LIMIT" | "LOST" | "LOWERS_HEALTH" | "MALFORMED" | "MAX_LTV" | "MIN_COLLATERAL" | "NOT_ALLOWED" | "NOT_ARRIVED" | "NOT_CLOSING" | "NOT_TRIGGERED" | "NO_COLLATERAL" | "NO_DEBT" | "NO_DEFICIT" | "NO_LEADER" | "NO_LIQUIDITY" | "OFFER_EXPIRY" | "OFFER_LIMIT" | "OK" | "OUTFLOW_CAP" | "OVERLOADED" | "PAUSED" | "PRICE_LIMIT" | "PRICE_STALE" | "PRICE_SUSPECT" | "SAME_ASSET" | "SCHEME_UNSUPPORTED" | "SELF_LIQUIDATION" | "SIGNER_NOT_LINKED" | "SOLE_ACCOUNT" | "SUPPLY_CAP" | "TIMELOCK" | "TIMEOUT" | "UNAVAILABLE" | "UNKNOWN_ACCOUNT" | "UNKNOWN_CERTIFICATE" | "UNKNOWN_INFLOW" | "UNKNOWN_LIQUIDATION" | "UNKNOWN_LOG_ENTRY" | "UNKNOWN_OFFER" | "UNKNOWN_OUTFLOW" | "UNKNOWN_PATH" | "UNKNOWN_POOL" | "UNKNOWN_PROOF" | "UNKNOWN_REQUEST" | "WRONG_CLUSTER";
             /** @description If the token cannot be returned now, a sentence that says why. */
             detail?: string;
             /** @description The fee in each pool of the network. One of them pays it, and it is never refunded. */
@@ -8327,6 +8375,8 @@ export interface operations {
                 cursor?: string;
                 /** @description The maximum number of items per page. */
                 limit?: number;
+                /** @description The order of the list: by account ID, or by the value of the debt, largest first. Debts change between calls, so pages in that order can repeat or miss a loan. */
+                order?: "account" | "debt";
             };
             header?: never;
             path?: never;
