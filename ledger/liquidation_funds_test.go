@@ -198,3 +198,17 @@ func TestMinCollateralKeepsDustLoansFromBeingFree(t *testing.T) {
 		})
 	}
 }
+
+func TestMissingSuspendedCoinsBuyNoCollateral(t *testing.T) {
+	m := newClosedMarket(t, 5, ledger.SupplyCap)
+	m.Counts(USDTPool, *At(&m.State.Solvency, USDTPool).Open, LessOrZero(m.State.Books(USDTPool), m.suspended().Amount).String())
+	if m.State.HaltOf(USDTPool) == "" {
+		t.Fatal("the shortage has not halted the asset")
+	}
+	m.Run(3 * MarketHour)
+	if m.liquidatePooled() == ledger.OK {
+		btc := m.Has(m.liquidator, "btc")
+		paid := m.PaidWithin(3*MarketHour, m.Take(m.liquidator, address.ActionWithdraw, "btc", btc*0.99))
+		t.Errorf("coins that custody lacks bought %g BTC during the halt (paid out: %v)", btc, paid)
+	}
+}

@@ -435,7 +435,7 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 			wait("confirmations", strconv.FormatUint(f.Confirmations, 10), strconv.FormatUint(c.Final, 10))
 		}
 	case ledger.InflowSuspense:
-		if out.Detail = "the deposit was suspended and has since been claimed"; !v.suspended(f.f) {
+		if out.Detail = "the deposit was suspended and has since been claimed or spent"; !v.suspended(f.f) {
 			break
 		}
 		if v.TooSmallToClaim(f.Account, f.Asset) {

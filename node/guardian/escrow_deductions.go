@@ -100,7 +100,12 @@ func (g *Guardian) deductCollections(deductions map[ledger.AccountID]deduction, 
 		case !listed && c.Deadline < closing.Millis: // It was undone before the snapshot.
 			continue
 		}
-		deductions[c.Liquidator] = deductions[c.Liquidator].with(closing.ClaimSats(c.Asset, c.Repaid), status)
+		var suspended uint64 // It has left the suspended balance, so offsets credits it whatever the status.
+		if e, _ := latest.Escrows.Get(c.Escrow); listed {
+			suspended = closing.ClaimSats(c.Asset, e.Collection.Suspended.Amount)
+		}
+		supplied := less(closing.ClaimSats(c.Asset, c.Repaid), suspended)
+		deductions[c.Liquidator] = deductions[c.Liquidator].with(suspended, payoutPaid).with(supplied, status)
 	}
 	return nil
 }

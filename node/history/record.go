@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/fxamacker/cbor/v2"
 )
 
@@ -87,7 +86,7 @@ func entryOf(s *ledger.State, e ledger.Event, later []ledger.Event) Entry {
 			out.Fee, out.Net = o.Fee.String(), o.Net.String()
 		}
 		if out.isState(ledger.Refunded) {
-			if loss, err := fixed.Sub(o.Gross, s.PayoutValue(o)); err == nil && !loss.IsZero() {
+			if loss := new(big.Int).Sub(number(out.Gross), number(s.PayoutValue(o).String())); loss.Sign() > 0 {
 				out.Loss = loss.String()
 			}
 		}
@@ -120,15 +119,15 @@ func entryOf(s *ledger.State, e ledger.Event, later []ledger.Event) Entry {
 // sharesBefore returns all supply shares of a pool, including those that the last events have burned by planning a payout.
 func sharesBefore(s *ledger.State, pool string, last []ledger.Event) *big.Int {
 	p, _ := s.Pools.Get(pool)
-	parts := []fixed.Int{p.SupplyShares, p.TreasuryShares, p.Locked.Shares}
+	parts := []string{p.SupplyShares.String(), p.TreasuryShares.String(), p.Locked.Shares.String()}
 	for _, e := range last {
 		if o, _ := s.Outflows.Get(e.Outflow); o.Asset == pool && o.Binding == 0 && (Entry{Event: e}).isState(ledger.Planned) {
-			parts = append(parts, o.Shares)
+			parts = append(parts, o.Shares.String())
 		}
 	}
 	sum := new(big.Int)
 	for _, shares := range parts {
-		sum.Add(sum, number(shares.String()))
+		sum.Add(sum, number(shares))
 	}
 	return sum
 }

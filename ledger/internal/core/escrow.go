@@ -27,6 +27,9 @@ const (
 	SettingEscrowFixedRate = "escrow_fixed_rate_bps"
 )
 
+// BlocksPerYear is the year of an escrow loan's interest.
+const BlocksPerYear = escrow.BlocksPerYear
+
 // maxEscrowDollars keeps the sum of the loans far from overflow.
 const maxEscrowDollars = 1_000_000_000_000
 

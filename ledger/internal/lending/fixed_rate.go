@@ -1,7 +1,6 @@
 package lending
 
 import (
-	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -34,7 +33,7 @@ func (r FixedRate) At(height uint64) fixed.Int {
 // NewFixedRate returns an index that is 1 at a height. Its growth is rounded down, so that a debt at the rate of the
 // terms never exceeds their ceiling.
 func NewFixedRate(bps, since uint64) FixedRate {
-	return FixedRate{Since: since, Index: fixed.Ray, PerBlock: storage.Must(fixed.MulDivFloor(fixed.New(bps), RayPerBps, fixed.New(escrow.BlocksPerYear)))}
+	return FixedRate{Since: since, Index: fixed.Ray, PerBlock: storage.Must(fixed.MulDivFloor(fixed.New(bps), RayPerBps, fixed.New(core.BlocksPerYear)))}
 }
 
 // FixedDebt is the total of a pool's loans at fixed rates.
@@ -143,7 +142,7 @@ func (p *Pool) perShare(c *fixed.Calc, interest fixed.Wide) fixed.Int {
 
 // fixedSupplyRate returns what lenders earn from fixed-rate loans at ten minutes a block, in RAY per year.
 func (p *Pool) fixedSupplyRate(c *fixed.Calc) fixed.Int {
-	yearly := c.Wide(p.Fixed.PerBlock.Mul(fixed.New(escrow.BlocksPerYear).Wide()))
+	yearly := c.Wide(p.Fixed.PerBlock.Mul(fixed.New(core.BlocksPerYear).Wide()))
 	return c.MulDivFloor(p.perShare(c, yearly), fixed.Ray, p.SupplyIndex)
 }
 

@@ -11,11 +11,11 @@ import (
 // SuspendedForLiquidations returns the part of an account's suspended balance that can pay for a liquidation now.
 //
 // A balance has only one reason, which later deposits inherit. Nothing can pay while the pool is frozen, because an
-// old balance would otherwise let any amount past the freeze.
+// old balance would otherwise let any amount past the freeze, or while its asset is halted, because the coins may be missing.
 func (s *State) SuspendedForLiquidations(id core.AccountID, pool string) fixed.Int {
 	held := s.Suspense.At(id + "/" + pool)
 	limited := held.Reason == string(core.SupplyCap) || held.Reason == string(core.Uncovered)
-	if !s.Has(core.SuspendedLiquidations) || !limited || s.Pools.Row(pool).Frozen || s.Pledged(id, pool) || s.BarsClaims(id) {
+	if !s.Has(core.SuspendedLiquidations) || !limited || s.Pools.Row(pool).Frozen || s.Host.HaltOf(pool) != "" || s.Pledged(id, pool) || s.BarsClaims(id) {
 		return fixed.Int{}
 	}
 	return excessOver(held.Amount, s.Host.UnfinalDeposits(id, pool)) // A reversal takes the suspended balance first.
