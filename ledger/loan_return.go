@@ -85,6 +85,16 @@ func (l *Loan) returnLegs() []returnTerms {
 	return legs
 }
 
+func (h *payoutsHost) RepeatReturn(o Outflow) {
+	l := h.Loans.at(o.Account)
+	for _, leg := range l.returnLegs() {
+		if leg.Outflow == o.ID {
+			leg.Outflow = 0 // The refund writes the account, which schedules the next attempt.
+			h.Loans.put(o.Account, l)
+		}
+	}
+}
+
 // noteReturnDeposit records the height of a credited deposit that a reorganization can undo.
 func (s *State) noteReturnDeposit(in Inflow) {
 	l := s.Loans.at(in.Account)

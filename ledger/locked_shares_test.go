@@ -252,21 +252,110 @@ func TestSupplyDoesNotRepayAQueuedBorrow(t *testing.T) {
 	g := m.State.Grammar()
 	m.Send(m.small, "sol", 500)
 	m.Run(2 * MarketMinute)
-	all := m.Payout(address.ActionWithdraw, lossPool, 100)
-	all.Amount = g.MaxAmount(lossPool)
-	m.Ok(m.Request(m.small, all))
-	borrow := m.Take(m.small, address.ActionBorrow, lossPool, 10_000) // No supply is left to net.
-	m.cancel(m.small, borrow-1)
-	m.Request(m.small, address.Command{Action: address.ActionRepayFromSupply, Pool: lossPool, Amount: all.Amount})
+	borrow, all := borrowBesideSupply(m.Market, m.small, 10_000), g.MaxAmount(lossPool)
+	m.Request(m.small, address.Command{Action: address.ActionRepayFromSupply, Pool: lossPool, Amount: all})
 	m.Ok(m.Request(m.small, address.Command{
-		Action: address.ActionRepayWithCollateral, Pool: lossPool, CollateralPool: "sol", Amount: all.Amount,
+		Action: address.ActionRepayWithCollateral, Pool: lossPool, CollateralPool: "sol", Amount: all,
 		Terms: address.OfferTerms{MinPrice: g.Amount(lossPool, "0"), Until: int64(m.State.Time() + 600)},
 	}))
 	m.Request(m.large, address.Command{
-		Action: address.ActionFillOffer, Pool: lossPool, CollateralPool: "sol", Amount: all.Amount,
+		Action: address.ActionFillOffer, Pool: lossPool, CollateralPool: "sol", Amount: all,
 		Borrower: Must(core.HexBytes16(m.small.ID)), Offer: At(&m.State.Offers, Keys(&m.State.Offers)[0]).ID,
 	})
 	m.book()
 	m.cancel(m.small, borrow)
 	m.wantSupply(81_000, 9_000)
+}
+
+// borrowBesideSupply leaves an account with its supply and a queued borrow of the same asset.
+func borrowBesideSupply(m *Market, u MarketUser, coins float64) uint64 {
+	all := m.Payout(address.ActionWithdraw, lossPool, 100)
+	all.Amount = m.State.Grammar().MaxAmount(lossPool)
+	m.Ok(m.Request(u, all))
+	borrow := m.Take(u, address.ActionBorrow, lossPool, coins)
+	m.Ok(m.Request(u, address.Command{Action: address.ActionCancelOutflow, Outflow: borrow - 1}))
+	return borrow
+}
+
+func TestNettingBesideOlderDebtKeepsTheBooks(t *testing.T) {
+	for _, version := range []uint64{4, 5} {
+		t.Run(Decimal(version), func(t *testing.T) {
+			m := NewMarket(t, UnderRules(version))
+			m.Funded(lossPool, 2_000)
+			u := m.Funded(lossPool, 8_000)
+			m.Send(u, "sol", 100)
+			m.Run(2 * MarketMinute)
+			borrowBesideSupply(m, u, 328)
+			for round := range 3 {
+				m.Step()
+				base := m.State
+				for coins := 100.0; coins < 8_000; coins += 23 {
+					m.State = base.View()
+					if o := At(&m.State.Outflows, m.Take(u, address.ActionBorrow, lossPool, coins)); m.State.PayoutValue(o) != o.Gross {
+						t.Fatalf("a new borrow of %g has a loss", coins)
+					}
+					if err := m.State.Check(); err != nil {
+						t.Errorf("round %d, a borrow of %g: %v", round, coins, err)
+						m.Run(2 * MarketMinute)
+						return
+					}
+				}
+				m.State = base
+			}
+		})
+	}
+}
+
+func TestCanceledWithdrawalFreezesNoPool(t *testing.T) {
+	m := newComingLoss(t, 5)
+	loseCustody(m.Cluster, lossPool, "400000000") // 0.33% of the pool
+	if At(&m.State.Pools, lossPool).Frozen {
+		t.Fatal("the deficit alone freezes the pool")
+	}
+	m.cancel(m.large, m.withdraw(m.large, 45_000))
+	if m.Run(MarketMinute); At(&m.State.Pools, lossPool).Frozen {
+		t.Error("a canceled withdrawal has frozen the pool")
+	}
+}
+
+func TestAutomaticReturnSurvivesALoss(t *testing.T) {
+	for _, version := range []uint64{4, 5} {
+		t.Run(Decimal(version), func(t *testing.T) {
+			m := newComingLoss(t, version)
+			m.Funded("icp", 2_000)
+			owner, g := BTCWallet(50), m.State.Grammar()
+			m.Ok(m.Cluster.Run(ledger.Command{Intent: owner.Sign(m.LoanText(owner, 0, func(c *address.Command) {
+				p := m.Payout(address.ActionBorrow, "icp", 100)
+				c.Pool, c.Amount, c.MaxFee, c.To = p.Pool, p.Amount, p.MaxFee, p.To
+				c.CollateralPool, c.Collateral, c.RefundTo = lossPool, g.Amount(lossPool, "2000000000"), m.Payout("", lossPool, 1).To
+				withAutoReturn(c)
+			}))}))
+			id := LoanOf(m.Cluster, owner, 0)
+			m.Send(MarketUser{ID: id}, lossPool, 2_010)
+			m.Run(5 * MarketMinute)
+			m.Attest(ledger.KindInflow, m.InflowTo(id, "icp", ledger.PurposeRepay, m.Units("icp", 101)))
+			m.Until(MarketHour, func() bool { return m.Loan(id).Return.Repaid })
+			for range 2 {
+				m.Attest(ledger.KindClock, ledger.Clock{Millis: m.State.Millis + 7_500})
+			}
+			if m.StateOf(m.Loan(id).Return.Collateral.Outflow) != ledger.Queued {
+				t.Fatalf("the return is not queued: %+v", m.Loan(id))
+			}
+			m.book()
+			m.Run(MarketHour)
+			if got := m.State.Returns(id)[0]; got.State != ledger.ReturnComplete {
+				t.Errorf("after a loss the return is %s", got.State)
+			}
+		})
+	}
+}
+
+func TestWithdrawalFarBelowTheDeficitLimitIsPaid(t *testing.T) {
+	m := newComingLoss(t, 5)
+	m.Send(m.liquidator, lossPool, 5_000)
+	m.Run(2 * MarketMinute)
+	loseCustody(m.Cluster, lossPool, "1250000000")
+	payout := m.withdraw(m.large, 1_000)
+	m.book()
+	m.wantEnd(payout, ledger.Paid)
 }

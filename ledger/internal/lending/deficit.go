@@ -25,14 +25,16 @@ type Impairment struct {
 	First  uint64    `cbor:"5,keyasint"` // outflows from this id on were withdrawn under the limit
 }
 
-// overDeficit reports Deficit·10⁴ > bps·⌊claims⌋. Overflow counts as no.
+// overDeficit reports Deficit·10⁴ > bps·⌊claims⌋. Overflow counts as no. Locked shares count toward
+// that bound, but not in the result, because no deficit limit applies to their payouts.
 func (p Pool) overDeficit(bps uint64) (claims fixed.Int, over bool) {
 	var c fixed.Calc
 	claims = c.MulDivFloor(c.Add(p.SupplyShares, p.TreasuryShares), p.SupplyIndex, fixed.Ray)
+	stakes := c.MulDivFloor(p.allShares(&c), p.SupplyIndex, fixed.Ray)
 	if c.Err() != nil {
 		return fixed.Int{}, false
 	}
-	return claims, fixed.Product(fixed.New(bps), claims).Less(fixed.Product(p.Deficit, fixed.Bps))
+	return claims, fixed.Product(fixed.New(bps), stakes).Less(fixed.Product(p.Deficit, fixed.Bps))
 }
 
 // impair freezes a pool whose Deficit has grown too large. next is the id of the

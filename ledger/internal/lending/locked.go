@@ -36,7 +36,7 @@ func (s *State) lock(o *core.Outflow, shares fixed.Int) core.Code {
 	}
 	var c fixed.Calc
 	p := s.Pools.At(o.Asset)
-	o.Shares, o.Netted = shares, o.Netted.Min(sharesWorth(shares, &p)) // Rounding must not look like a loss.
+	o.Shares = shares
 	p.Locked.add(&c, *o)
 	s.Pools.Put(o.Asset, p)
 	return core.CodeOf(&c)

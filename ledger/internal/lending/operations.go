@@ -440,7 +440,12 @@ func (x *Execution) NetOwnSupply(o core.Outflow) core.Outflow {
 		n.Netted, n.Minted = paid.Min(o.Gross), excessOver(o.Minted, excessOver(before.Debt, after.Debt))
 		x.Emit(core.Event{Name: "repaid-from-supply", Account: o.Account, Asset: o.Asset, Amount: paid.String()})
 		forOlderDebt := storage.Must(fixed.MulDivCeil(excessOver(paid, n.Netted), fixed.Ray, s.Pools.Row(o.Asset).SupplyIndex))
-		if code = s.lock(&n, excessOver(before.Supply, saturatingSum(after.Supply, forOlderDebt))); code == core.OK {
+		if code = s.lock(&n, excessOver(before.Supply, saturatingSum(after.Supply, forOlderDebt))); code != core.OK {
+			return code
+		}
+		// Rounding can leave the payout one share short, which must not be reported as a loss.
+		silent := Execution{Emitter: core.Emitter{Events: new([]core.Event)}, State: s}
+		if _, code = silent.Cover(&n); code == core.OK {
 			o = n
 		}
 		return code

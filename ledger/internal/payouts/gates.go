@@ -21,7 +21,9 @@ func (x *Execution) refused(o *core.Outflow) bool {
 	code := x.State.PlanGates(*o)
 	if code == core.OK && o.Locks() && !x.State.Lending.Shortfall(*o).IsZero() {
 		code = x.try(func(x *Execution) core.Code { return x.cover(*o) })
-		*o = x.State.Outflows.At(o.ID)
+		if *o = x.State.Outflows.At(o.ID); failsForGood(code) {
+			x.State.Host.RepeatReturn(*o)
+		}
 	}
 	if failsForGood(code) {
 		x.Refund(*o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
@@ -33,10 +35,11 @@ func (x *Execution) refused(o *core.Outflow) bool {
 }
 
 // cover charges an account for the loss that the locked shares of its payout have borne, and runs the gates again.
-// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan. In a pool with a deficit
-// limit, the account's other shares are kept back for the deficit.
+// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan. Shares that a deficit
+// limit keeps back cover nothing.
 func (x *Execution) cover(o core.Outflow) core.Code {
-	if x.State.Pools.Row(o.Asset).Impaired.Open {
+	l := &x.State.Lending
+	if left, limited := l.MayWithdraw(l.Accounts.At(o.Account), l.Pools.At(o.Asset)); limited && left.Less(l.Shortfall(o)) {
 		return core.NoCollateral
 	}
 	switch borrowed, code := x.lending().Cover(&o); {

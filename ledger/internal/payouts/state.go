@@ -99,6 +99,8 @@ type Host interface {
 	NoteRegained(sats fixed.Int)
 	// LostHistoryUsedNonces reports whether a recent disaster recovery has met a lost transaction on Ethereum.
 	LostHistoryUsedNonces() bool
+	// RepeatReturn lets a simple loan's automatic return begin again, if it has made the given payout, which was never planned.
+	RepeatReturn(o core.Outflow)
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
 	ForgetUnplanned(o core.Outflow)
 	// InDoubt reports whether members may yet record that a lost history has made a queued payout.

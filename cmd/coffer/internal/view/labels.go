@@ -68,7 +68,7 @@ var CodeTexts = map[ledger.Code]string{
 	ledger.BelowMinCollateral:  "collateral worth the minimum loan must remain until the debt is repaid in full",
 	ledger.MaxLTV:              "the loan-to-value limit would be exceeded",
 	ledger.NoCollateral:        "the account has no collateral",
-	ledger.NoDebt:              "the account has no debt in this pool",
+	ledger.NoDebt:              "the account has no debt in this pool, or only a queued loan",
 	ledger.NoDeficit:           "the pool has no deficit",
 	ledger.NoLiquidity:         "the pool has too little liquidity",
 	ledger.NotAllowed:          "the action is not allowed",
