@@ -110,6 +110,9 @@ func TestOfferOfAnAccountThatAwaitsADebitCannotBeFilled(t *testing.T) {
 	waitForDelay(c.Cluster, 86_400)
 	c.Refresh()
 	c.Accepts(w, c.BorrowUSDT("30000000000"))
+	c.RefreshFees()
+	c.Settle() // No fill repays a queued loan.
+	c.Refresh()
 	terms := address.OfferTerms{DiscountBps: 500, MinPrice: g.Amount("usdt.eth", "0"), Until: int64(c.State.Time() + 3600)}
 	c.Accepts(w, address.Command{Action: address.ActionRepayWithCollateral, Amount: g.MaxAmount("usdt.eth"), Pool: "usdt.eth", CollateralPool: "btc", Terms: terms})
 	fill := address.Command{

@@ -2,6 +2,7 @@ package ledger_test
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -350,12 +351,21 @@ func TestAutomaticReturnSurvivesALoss(t *testing.T) {
 	}
 }
 
-func TestWithdrawalFarBelowTheDeficitLimitIsPaid(t *testing.T) {
+func TestCoverOfAnOlderPayoutRespectsTheDeficitLimit(t *testing.T) {
 	m := newComingLoss(t, 5)
 	m.Send(m.liquidator, lossPool, 5_000)
 	m.Run(2 * MarketMinute)
-	loseCustody(m.Cluster, lossPool, "1250000000")
-	payout := m.withdraw(m.large, 1_000)
+	limit := func() float64 {
+		left, _ := LendingOf(m.State).MayWithdraw(At(&m.State.Accounts, m.small.ID), At(&m.State.Pools, lossPool))
+		return m.Coins(lossPool, left)
+	}
+	m.withdraw(m.small, 5_000)
+	loseCustody(m.Cluster, lossPool, "12000000000")
 	m.book()
-	m.wantEnd(payout, ledger.Paid)
+	keptBack := m.Has(m.small, lossPool) - limit()
+	m.Run(10 * MarketMinute) // The payout may be paid or refunded.
+	m.wantEnd(m.withdraw(m.small, math.Floor(min(limit(), m.Has(m.small, lossPool)))), ledger.Paid)
+	if left := m.Has(m.small, lossPool); left < keptBack-5 {
+		t.Errorf("the limit kept %.0f USDC back for the deficit, but only %.0f are left", keptBack, left)
+	}
 }

@@ -35,11 +35,10 @@ func (x *Execution) refused(o *core.Outflow) bool {
 }
 
 // cover charges an account for the loss that the locked shares of its payout have borne, and runs the gates again.
-// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan. Shares that a deficit
-// limit keeps back cover nothing.
+// The amount was signed, so it cannot shrink, and a withdrawal must not turn into a loan. In a pool with a deficit
+// limit nothing is covered, so that the account's other shares leave only through the checks of a new request.
 func (x *Execution) cover(o core.Outflow) core.Code {
-	l := &x.State.Lending
-	if left, limited := l.MayWithdraw(l.Accounts.At(o.Account), l.Pools.At(o.Asset)); limited && left.Less(l.Shortfall(o)) {
+	if x.State.Pools.Row(o.Asset).Impaired.Open {
 		return core.NoCollateral
 	}
 	switch borrowed, code := x.lending().Cover(&o); {
