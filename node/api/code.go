@@ -172,7 +172,7 @@ var advice = map[ledger.Code]string{
 	ledger.PriceLimit:      "the discounted oracle price is below the offer's minimum price",
 	ledger.LowersHealth:    "selling this collateral at the discount would lower the borrower's health factor",
 
-	ledger.BelowMinCollateral: "an account with debt must keep collateral worth at least the minimum loan: withdraw less, or repay the debt in full at the repay address",
+	ledger.BelowMinCollateral: "the collateral would be below the minimum: repay the debt first",
 
 	doubtfulPayee: "this address may not be controlled by anyone: check it, and confirm it explicitly if you are sure",
 
