@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+	"github.com/coffer-network/coffer/node/history"
 )
 
 const lossPool = "usdc.sol"
@@ -92,7 +93,11 @@ func TestCollateralDoesNotCoverAWithdrawal(t *testing.T) {
 	if code := PayoutsOf(m.State).PlanGates(At(&m.State.Outflows, payout)); code != ledger.OK {
 		t.Fatalf("the gates fail before the loss is covered: %s", code)
 	}
+	locked := At(&m.State.Outflows, payout).Shares
 	m.wantEnd(payout, ledger.Refunded)
+	if got := At(&m.State.Outflows, payout).Shares; got != locked {
+		t.Errorf("the payout took collateral before its refund: it has %s shares, want %s", got, locked)
+	}
 	m.wantSupply(81_000, 9_000)
 }
 
@@ -115,6 +120,28 @@ func TestNettedBorrowBearsTheLoss(t *testing.T) {
 		m.wantSupply(81_000, supply)
 		wantAbout(t, "the debt", wholeUSDT(LendingOf(m.State).OwedIn(m.small.ID, lossPool)), debt)
 	}
+}
+
+func TestHistoryShowsHowAPayoutWasCovered(t *testing.T) {
+	m := newComingLoss(t, ledger.NewestRules)
+	m.Send(m.small, "sol", 500)
+	m.Run(2 * MarketMinute)
+	h := &recordedRun{t: t, whole: history.Open(history.Config{}), recorder: history.NewRecorder(m.State.Frozen())}
+	m.Observe = func(s *ledger.State, r ledger.Result) { h.whole.Applied(h.recorder.Record(s, r)) }
+	m.withdraw(m.large, 10_000)
+	borrow := m.Take(m.small, address.ActionBorrow, lossPool, 12_000)
+	m.book()
+	m.wantEnd(borrow, ledger.Paid)
+	charged := map[string]int{}
+	for _, u := range []MarketUser{m.large, m.small} {
+		h.read(h.whole, m.State.Frozen(), u.ID, func(step history.Step, move history.Movement) {
+			if move.Kind == "" {
+				charged[fmt.Sprint(step.Entries[move.Entry].Event.Name, move.Balance)] -= int(move.Amount.Int64() / 1e6)
+			}
+		})
+	}
+	wantAbout(t, "the supply taken", charged[fmt.Sprint(ledger.EventCoveredBySupply, history.Supplied)], 1_000)
+	wantAbout(t, "the debt added", charged[fmt.Sprint(ledger.EventCoveredByDebt, history.Debt)], 1_000)
 }
 
 // claim returns an account's insurance claim in dollars.

@@ -105,6 +105,8 @@ func setModelValue(field reflect.Value, name, value string) {
 
 type Market struct {
 	*Cluster
+	Observe func(*ledger.State, ledger.Result) // It is optional, and sees the commands that Attest and Request apply.
+
 	Round       int
 	Price       map[string]float64 // USD
 	Gwei, Tip   float64            // Ethereum's base fee and tip
@@ -156,6 +158,10 @@ func (m *Market) apply(cmd ledger.Command) ledger.Code {
 	r := m.State.Simulate(cmd, trusting{})
 	if len(r.Panics) > 0 {
 		m.T.Fatal(r.Panics)
+	}
+	if m.Observe != nil {
+		r.Header.Height = m.State.Height
+		m.Observe(m.State, r)
 	}
 	return r.Code
 }
