@@ -13,6 +13,8 @@ const withoutUnusedCode: Plugin = {
   transform(code, id) {
     // Nothing is preloaded, so a dynamic import needs no helper.
     if (id.endsWith('vite/preload-helper.js')) return 'export const __vitePreload = load => load()'
+    // Nothing is rendered on a server, so Svelte never hydrates.
+    if (id.endsWith('svelte/src/internal/client/dom/hydration.js')) return code.replace('hydrating = value;', '')
     // The app draws QR codes itself, from the raw output.
     if (id.endsWith('/qr/index.js')) return code.replace("if (output === 'raw')", 'if (true)')
   },

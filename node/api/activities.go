@@ -301,7 +301,7 @@ const kindPayoutLoss = "payout-loss"
 var payoutLosses = map[string]string{
 	ledger.EventCoveredBySupply: "taken from your remaining supply",
 	ledger.EventCoveredByDebt:   "added to your debt",
-	"outflow-state":             "deducted from its refund. A payout is refunded if your account cannot cover that share, and you can then request a smaller one",
+	"outflow-state":             "deducted from its refund. A payout is refunded if your account cannot cover that share or the pool has a deficit, and you can then request a new one",
 }
 
 // toldActivity is what an entry tells of that the ledger keeps nothing of.

@@ -77,7 +77,7 @@ func offerAdvice(code ledger.Code) string {
 	case ledger.InsufficientBalance:
 		return "the buyer's finalized supply in the debt's pool does not cover the fill: request less, or supply more"
 	case ledger.Dust:
-		return fmt.Sprintf("a partial fill must repay at least $%[1]d and leave at least $%[1]d of the offer", ledger.MinPartialFillUSD)
+		return fmt.Sprintf("a partial fill must repay at least $%[1]d and leave at least $%[1]d of the offer, and no fill repays a loan that is still queued", ledger.MinPartialFillUSD)
 	}
 	return advice[code]
 }

@@ -14,7 +14,7 @@ export const deficit = (pool: Pool | undefined): string =>
     : ''
 
 const reasons: Record<string, string> = {
-  MIN_COLLATERAL: 'To withdraw more, repay the debt first.',
+  MIN_COLLATERAL: 'Collateral worth the minimum loan must remain until you repay your debt in full.',
   MAX_LTV: 'Your collateral must keep your debt within the loan-to-value limit.',
   HEALTH_FACTOR: 'Your collateral must keep your health factor at or above 1.',
   NO_LIQUIDITY: 'The pool has no more liquidity.',

@@ -127,7 +127,7 @@ const kinds: Record<string, string> = {
   'escrow-seizes': 'Liquidation of an escrow loan',
   'escrow-collected': 'Bitcoin received for a liquidation',
   'escrow-refunded': 'Liquidation refunded',
-  'payout-loss': 'Payout loss',
+  'payout-loss': 'Share of a loss during a payout',
   other: 'Request',
 }
 

@@ -61,6 +61,7 @@ export const sentence = (text: string) => {
 /** Explanations of rejection codes for users. */
 const refusals: Record<string, string> = {
   NO_LIQUIDITY: 'The pool does not have enough available liquidity.',
+  MIN_COLLATERAL: 'Collateral worth the minimum loan must remain. Withdraw less, or repay your debt in full first.',
   MAX_LTV: 'This amount would exceed the loan-to-value limit of your collateral.',
   HEALTH_FACTOR: 'This would bring your health factor below 1, where you can be liquidated.',
   NO_COLLATERAL: 'This account has no collateral yet.',

@@ -59,7 +59,7 @@ const anchors: Record<string, string> = {
               The pool’s lenders bore a loss while this payout was open, and its share of {coins(o.loss, o, 'up')} was charged to your
               account.
               {#if o.state === 'REFUNDED'}
-                A payout is refunded if your account cannot cover that share, and you can then request a smaller one.
+                A payout is refunded if your account cannot cover that share or the pool has a deficit, and you can then request a new one.
               {/if}
             </p>
           {/if}

@@ -41,7 +41,7 @@ const note = $derived.by(() => {
   const leg = account.loan?.autoReturn?.overpayment
   const returned = leg?.pool === pool.id && leg.state !== 'FAILED'
   const interest = escrow
-    ? 'The full amount includes an extra day’s interest, because even the smallest remaining debt keeps all of your bitcoin locked.'
+    ? 'The full amount includes at least an extra day’s interest, because even the smallest remaining debt keeps all of your bitcoin locked.'
     : quote
       ? `The full amount allows for interest at the pool’s highest rate, and is valid until ${when(quote.validUntil)}.`
       : 'The full amount includes interest for the next hour.'

@@ -202,7 +202,7 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 			out.Text += "added to your debt."
 		default:
 			out.Title = "your payout was refunded after a loss"
-			out.Text += "deducted from its refund. A payout is refunded if your account cannot cover that share, and you can then request a smaller one."
+			out.Text += "deducted from its refund. A payout is refunded if your account cannot cover that share or the pool has a deficit, and you can then request a new one."
 		}
 	case e.Name == ledger.EventDelayed:
 		out.Title, out.Urgent = "liquidation delayed", true

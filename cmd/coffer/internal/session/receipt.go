@@ -28,7 +28,7 @@ func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
 		if o.Loss != "" {
 			p.Row("share of a pool loss", cli.Unrounded(o.Loss, o.Decimals, o.Symbol)+", charged to the account")
 			if o.State == "REFUNDED" {
-				p.Row("", "a payout is refunded if its account cannot cover that share")
+				p.Row("", "a payout is refunded if its account cannot cover that share or the pool has a deficit")
 			}
 		}
 		if verbose {
