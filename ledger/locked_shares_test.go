@@ -258,9 +258,7 @@ func TestFailedWithdrawalBearsADeficitOnce(t *testing.T) {
 }
 
 func TestCoverRespectsTheDeficitLimit(t *testing.T) {
-	m := newComingLoss(t, 5)
-	m.Send(m.liquidator, lossPool, 5_000)
-	m.Run(2 * MarketMinute)
+	m := newLossBesideDeficit(t, 5)
 	loseCustody(m.Cluster, lossPool, "12500000000")
 	payout := m.withdraw(m.small, 8_990)
 	m.book()
@@ -350,17 +348,7 @@ func TestAutomaticReturnSurvivesALoss(t *testing.T) {
 	for _, version := range []uint64{4, 5} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := newComingLoss(t, version)
-			m.Funded("icp", 2_000)
-			owner, g := BTCWallet(50), m.State.Grammar()
-			m.Ok(m.Cluster.Run(ledger.Command{Intent: owner.Sign(m.LoanText(owner, 0, func(c *address.Command) {
-				p := m.Payout(address.ActionBorrow, "icp", 100)
-				c.Pool, c.Amount, c.MaxFee, c.To = p.Pool, p.Amount, p.MaxFee, p.To
-				c.CollateralPool, c.Collateral, c.RefundTo = lossPool, g.Amount(lossPool, "2000000000"), m.Payout("", lossPool, 1).To
-				withAutoReturn(c)
-			}))}))
-			id := LoanOf(m.Cluster, owner, 0)
-			m.Send(MarketUser{ID: id}, lossPool, 2_010)
-			m.Run(5 * MarketMinute)
+			id := m.loanAgainstUSDC(2_010).ID
 			m.Attest(ledger.KindInflow, m.InflowTo(id, "icp", ledger.PurposeRepay, m.Units("icp", 101)))
 			m.Until(MarketHour, func() bool { return m.Loan(id).Return.Repaid })
 			for range 2 {
@@ -379,19 +367,13 @@ func TestAutomaticReturnSurvivesALoss(t *testing.T) {
 }
 
 func TestCoverOfAnOlderPayoutRespectsTheDeficitLimit(t *testing.T) {
-	m := newComingLoss(t, 5)
-	m.Send(m.liquidator, lossPool, 5_000)
-	m.Run(2 * MarketMinute)
-	limit := func() float64 {
-		left, _ := LendingOf(m.State).MayWithdraw(At(&m.State.Accounts, m.small.ID), At(&m.State.Pools, lossPool))
-		return m.Coins(lossPool, left)
-	}
+	m := newLossBesideDeficit(t, 5)
 	m.withdraw(m.small, 5_000)
 	loseCustody(m.Cluster, lossPool, "12000000000")
 	m.book()
-	keptBack := m.Has(m.small, lossPool) - limit()
+	keptBack := m.Has(m.small, lossPool) - m.deficitLimit(m.small)
 	m.Run(10 * MarketMinute) // The payout may be paid or refunded.
-	m.wantEnd(m.withdraw(m.small, math.Floor(min(limit(), m.Has(m.small, lossPool)))), ledger.Paid)
+	m.wantEnd(m.withdraw(m.small, math.Floor(min(m.deficitLimit(m.small), m.Has(m.small, lossPool)))), ledger.Paid)
 	if left := m.Has(m.small, lossPool); left < keptBack-5 {
 		t.Errorf("the limit kept %.0f USDC back for the deficit, but only %.0f are left", keptBack, left)
 	}

@@ -182,6 +182,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 		if s.curable(a, legs, queued) {
 			x.rescue(id, queued)
 		} else if s.Has(CoverLimit) {
+			x.refundQueuedBorrows(a, queued)
 			x.pledgeUncovered(id)
 		}
 		lost, _ := x.assess(id, queued)

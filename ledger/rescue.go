@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -190,6 +191,19 @@ func (x *execution) rescue(id AccountID, queued *lending.QueuedPayouts) {
 	for _, at := range s.Accounts.at(id).Positions {
 		if !at.Supply.IsZero() && !at.Debt.IsZero() && lendingOf(s).NetsSupply(at.Pool) && needed() {
 			x.try(func(x *execution) Code { return x.repayOwnDebt(id, at.Pool, fixed.Int{}, true) })
+		}
+	}
+}
+
+// refundQueuedBorrows refunds the queued borrows of an unhealthy account, as planning does unless it is paused.
+// A liquidator's supply could otherwise repay one, and come back by its cancellation without the losses in between.
+func (x *execution) refundQueuedBorrows(a Account, queued *lending.QueuedPayouts) {
+	if !x.s.Has(core.LockedWithdrawals) {
+		return
+	}
+	for _, o := range queuedOf(queued, x.s, a) {
+		if o.Kind == OutflowBorrow {
+			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}
 }

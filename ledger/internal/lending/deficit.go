@@ -85,11 +85,22 @@ func noteHeld(a accounts.Account, p Pool, supply fixed.Int) accounts.Account {
 	return a.WithHeld(core.Upsert(a.Held, HeldIn(a, p), func(h accounts.Held) string { return h.Pool }))
 }
 
+// heldAtFreeze adds shares that were locked when a pool became impaired to what their account held then, and to the
+// claims of that moment. The sum of all limits therefore stays within what the Deficit leaves.
+func heldAtFreeze(c *fixed.Calc, a accounts.Account, p Pool, shares fixed.Int) (accounts.Account, Pool) {
+	if !p.Impaired.Open {
+		return a, p
+	}
+	h := HeldIn(a, p)
+	h.Shares, p.Impaired.Claims = c.Add(h.Shares, shares), c.Add(p.Impaired.Claims, c.MulDivFloor(shares, p.Impaired.Index, fixed.Ray))
+	return a.WithHeld(core.Upsert(a.Held, h, func(h accounts.Held) string { return h.Pool })), p
+}
+
 // MayWithdraw is how much more a may withdraw from p under the limit. ok is
 // false where none holds.
 //
-// Claims that come to an account later, by a liquidation or a refund of older
-// outflows, do not raise it, and those it gives up do not lower it: all limits
+// Claims that come to an account later, by a liquidation or a refund of burned
+// shares, do not raise it, and those it gives up do not lower it: all limits
 // together never exceed what the Deficit leaves of the claims of that moment.
 func (s *State) MayWithdraw(a accounts.Account, p Pool) (left fixed.Int, ok bool) {
 	if !p.Impaired.Open || s.Params.FreezeDeficitBps == 0 {

@@ -122,6 +122,9 @@ func (s *State) unlock(o core.Outflow) core.Code {
 	p.Locked.remove(&c, o)
 	at.Supply, p.SupplyShares = c.Add(at.Supply, o.Shares), c.Add(p.SupplyShares, o.Shares)
 	p.Cash, p.Reserved = c.Add(p.Cash, o.FromSupply()), c.Sub(p.Reserved, o.FromSupply())
+	if o.ID < p.Impaired.First {
+		a, p = heldAtFreeze(&c, a, p, o.Shares)
+	}
 	code := s.Store(&c, a, at, p)
 	s.returned(o, o.FromSupply())
 	return code

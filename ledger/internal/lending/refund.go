@@ -34,6 +34,9 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 	s.Sync()
 	if !o.Locks() { // A planned payout escapes a loss only if it is paid. The treasury gets its part, like any recovery.
 		lost := s.Shortfall(o)
+		if !lost.IsZero() {
+			s.returned(o, lost) // That part was not withdrawn either.
+		}
 		o.Netted = excessOver(o.Netted, lost)
 		return s.refundAmount(o, saturatingSum(spent, lost.Min(excessOver(o.Gross, spent))), waive)
 	}
