@@ -93,12 +93,6 @@ func (h *payoutsHost) RepeatReturn(o Outflow) {
 			h.Loans.put(o.Account, l)
 		}
 	}
-	// A loan that was never granted does not record the payout that ends its return.
-	if l.Part == o.ID || l.Phase >= LoanOver && l.Part == 0 && o.Asset == l.CollateralPool && o.To == must(address.SplitCAIP10(l.RefundTo)).Address {
-		l.Phase, l.Part = LoanOver, 0
-		h.Loans.put(o.Account, l)
-		(*State)(h).resumeLoan(o.Account)
-	}
 }
 
 // noteReturnDeposit records the height of a credited deposit that a reorganization can undo.

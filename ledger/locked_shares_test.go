@@ -348,7 +348,7 @@ func TestAutomaticReturnSurvivesALoss(t *testing.T) {
 	for _, version := range []uint64{4, 5} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := newComingLoss(t, version)
-			id := m.loanAgainstUSDC(2_010).ID
+			id := m.loanAgainstUSDC().ID
 			m.Attest(ledger.KindInflow, m.InflowTo(id, "icp", ledger.PurposeRepay, m.Units("icp", 101)))
 			m.Until(MarketHour, func() bool { return m.Loan(id).Return.Repaid })
 			for range 2 {

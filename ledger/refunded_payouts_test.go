@@ -3,7 +3,6 @@ package ledger_test
 import (
 	"testing"
 
-	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -116,8 +115,8 @@ func TestLiquidationDoesNotRepayAQueuedBorrow(t *testing.T) {
 	}
 }
 
-// loanAgainstUSDC opens a simple loan with an automatic return that needs 2,000 USDC, and sends it a deposit.
-func (m *comingLoss) loanAgainstUSDC(coins float64) MarketUser {
+// loanAgainstUSDC opens a simple loan with an automatic return against 2,000 USDC, and funds it.
+func (m *comingLoss) loanAgainstUSDC() MarketUser {
 	m.Funded("icp", 2_000)
 	owner, g := BTCWallet(50), m.State.Grammar()
 	m.Ok(m.Cluster.Run(ledger.Command{Intent: owner.Sign(m.LoanText(owner, 0, func(c *address.Command) {
@@ -127,7 +126,7 @@ func (m *comingLoss) loanAgainstUSDC(coins float64) MarketUser {
 		withAutoReturn(c)
 	}))}))
 	u := MarketUser{ID: LoanOf(m.Cluster, owner, 0)}
-	m.Send(u, lossPool, coins)
+	m.Send(u, lossPool, 2_010)
 	m.Run(5 * MarketMinute)
 	return u
 }
@@ -136,7 +135,7 @@ func TestAutomaticReturnSurvivesALossUnderADeficitLimit(t *testing.T) {
 	for _, payout := range []string{"older", "newer"} {
 		t.Run(payout, func(t *testing.T) {
 			m := newLossBesideDeficit(t, 5)
-			loan := m.loanAgainstUSDC(2_010)
+			loan := m.loanAgainstUSDC()
 			if payout == "newer" {
 				loseCustody(m.Cluster, lossPool, "1000000000")
 			}
@@ -165,22 +164,51 @@ func TestAutomaticReturnSurvivesALossUnderADeficitLimit(t *testing.T) {
 	}
 }
 
-func TestReturnOfAnUngrantedLoanSurvivesALoss(t *testing.T) {
-	series.LongTest(t, "plays a day of price rounds")
-	for _, version := range []uint64{4, 5} {
-		t.Run(Decimal(version), func(t *testing.T) {
-			m := newComingLoss(t, version)
-			m.Send(m.liquidator, lossPool, 5_000)
-			loan := m.loanAgainstUSDC(1_900)
-			m.Run(MarketDay - 30*MarketMinute)
-			m.Some(1, ledger.KindPause, ledger.Pause{Seconds: 3_600}) // An outflow cap keeps the return queued too.
-			if !m.Until(MarketHour, func() bool { return At(&m.State.Accounts, loan.ID).Outflows > 0 }) {
-				t.Fatal("the return has not begun")
-			}
-			m.book()
-			if m.Run(3 * MarketHour); m.Has(loan, lossPool) > 1 {
-				t.Errorf("the loan is %s and still holds %.0f USDC", m.Loan(loan.ID).Phase, m.Has(loan, lossPool))
-			}
-		})
+func TestRejectedLiquidationRefundsNoBorrow(t *testing.T) {
+	m := newComingLoss(t, 5)
+	m.Funded("icp", 2_000)
+	queued, g := m.Take(m.small, address.ActionBorrow, "icp", 200), m.State.Grammar()
+	code := m.Request(m.large, address.Command{
+		Action: address.ActionLiquidate, Pool: "icp", CollateralPool: lossPool, Amount: g.MaxAmount("icp"), MaxFee: g.Amount(lossPool, "0"),
+		Borrower: Must(core.HexBytes16(m.small.ID)),
+	})
+	if code != ledger.Healthy {
+		t.Errorf("the liquidation got %s, want HEALTHY", code)
+	}
+	m.wantEnd(queued, ledger.Paid)
+}
+
+func TestOrderOfRefundsDoesNotShiftADeficit(t *testing.T) {
+	m := newLossBesideDeficit(t, 5)
+	first, second := m.withdraw(m.small, 9_990), m.withdraw(m.large, 45_000)
+	loseCustody(m.Cluster, lossPool, "12500000000")
+	m.cancel(m.small, first)
+	m.cancel(m.small, m.withdraw(m.small, 8_000))
+	m.cancel(m.large, second)
+	m.Restart()
+	wantAbout(t, "the limit", int(m.deficitLimit(m.small)), 9_000)
+	m.wantEnd(m.withdraw(m.small, 8_990), ledger.Paid)
+	m.chargeDeficit()
+	m.wantSupply(81_000, 10)
+}
+
+func TestLiquidationRightAfterALossDoesNotRepayAQueuedBorrow(t *testing.T) {
+	m := newLossBesideDeficit(t, 5)
+	lender := m.Funded("icp", 10_000)
+	m.wantEnd(m.Take(m.small, address.ActionBorrow, "icp", 930), ledger.Paid)
+	m.Some(1, ledger.KindPause, ledger.Pause{Seconds: 3_600})
+	queued := m.Take(m.small, address.ActionBorrow, "icp", 70)
+	m.Price["icp"] = float64(At(&m.State.Pools, lossPool).Param.LT) / 1_000 / 1.005
+	m.Price["sol"] = 15
+	m.Run(15 * MarketMinute)
+	m.book()
+	g := m.State.Grammar()
+	code := m.Request(lender, address.Command{
+		Action: address.ActionLiquidate, Pool: "icp", CollateralPool: lossPool, Amount: g.MaxAmount("icp"), MaxFee: g.Amount(lossPool, "0"),
+		Borrower: Must(core.HexBytes16(m.small.ID)),
+	})
+	debt := m.Coins("icp", LendingOf(m.State).OwedIn(m.small.ID, "icp"))
+	if m.Run(MarketMinute); m.StateOf(queued) == ledger.Queued && debt < 70 {
+		t.Errorf("a borrow of 70 ICP is still queued, but the liquidation (%s) has left a debt of %.0f", code, debt)
 	}
 }
