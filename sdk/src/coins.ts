@@ -69,12 +69,12 @@ const coins = new Map<string, readonly string[]>([
   ...words('paidByVotes heldForFloat firstLossReserve payable repaidFromSupply badDebtShare').map(f => [f, ['pool']] as [string, string[]]),
   ...words('ceiling ceilingAtDue totalDue').map(f => [f, []] as [string, string[]]),
   ['fee', ['feePool', 'pool', 'asset', 'id']],
-  ['liquidity', ['pool']],
+  ...words('liquidity forLiquidations').map(f => [f, ['pool']] as [string, string[]]),
   ['loss', ['asset']],
   ['minNet', ['pool']],
   ['cost', ['coinPool']],
   ['sold', ['collateralPool']],
-  ...words('repaid requested').map(f => [f, ['debtPool']] as [string, string[]]),
+  ...words('repaid requested fromSuspended').map(f => [f, ['debtPool']] as [string, string[]]),
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
 ])
 
