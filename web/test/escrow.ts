@@ -105,7 +105,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   assert.match(kit, new RegExp(`Your wallet: +UniSat, address ${walletAddress}\n`))
   await picture(page, 'escrow-address')
   await button(page, 'Send test coins').click()
-  await heading(page, /^You owe 12,0[0-2]\d(\.\d+)?\sUSDT against 0\.5\sBTC in escrow/, 240_000)
+  await heading(page, /^You owe 12,00\d(\.\d+)?\sUSDT against 0\.5\sBTC in escrow/, 240_000)
   await page.locator('[data-address^="0x"]').waitFor()
   await page.getByText('Total at the due date').waitFor()
   await picture(page, 'escrow-active', true)
