@@ -103,6 +103,7 @@ var rooms = []struct {
 	{"node/internal/archive", []string{"internal/atomicfile", "ledger"}, "what keeps finished records cannot change the ledger, and is handed its peers", nil},
 	{"node/history", []string{"ledger", "node/internal/admission"}, "what remembers results can neither make nor ask for any", nil},
 	{"node/internal/webhook", nil, "what signs a webhook knows nothing of its contents", nil},
+	{"node/internal/objectstore", []string{"internal/atomicfile", "internal/redact", "ledger/address/typed", "node/loopback", "node/secret"}, "a store knows nothing of what its objects contain", nil},
 	{"node/alert", []string{"ledger/...", "node/history", "node/internal/webhook", "node/loopback", "node/secret"}, "what posts to addresses outside must not be able to reach KeyShares, peers or the log", nil},
 	{"node/internal/adapters", []string{"chains/...", "ledger"}, "nodes and guardians open a chain with the same code, so it depends on neither", nil},
 	{"node/guardian", []string{"internal/bounded", "internal/memlimit", "chains", "chains/bitcoin", "internal/userfile", "ledger/...", "node/guardian/internal/cosign", "node/internal/adapters", "node/internal/admission", "node/internal/logarchive", "node/plan", "node/secret", "node/venues"}, "whoever judges the members has nothing of theirs but their books", []string{"cmd", "testnet"}},
@@ -149,6 +150,7 @@ var libraries = []struct {
 	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/config", "node/internal/keeping", "node/internal/keybackup", "cmd/coffer/internal/operation"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
 	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only the user's own command sends notifications: a node never calls an address that a client names"},
+	{"github.com/minio/minio-go/v7", []string{"node/internal/objectstore"}, nil, "one package holds the credentials of a bucket and redacts its errors"},
 	{"github.com/gagliardetto/solana-go", []string{"chains/solana"}, []string{"tss"}, "one adapter"},
 }
 

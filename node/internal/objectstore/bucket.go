@@ -1,0 +1,154 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/coffer-network/coffer/internal/redact"
+)
+
+const (
+	// maxAttempts is low, so that a caller learns why a request fails before its own deadline.
+	maxAttempts = 3
+
+	// maxListed ends a listing that a server never completes. It is one object a second for 12 days.
+	maxListed = 1 << 20
+)
+
+type bucket struct {
+	at      address
+	client  *minio.Client
+	secrets redact.Secrets
+}
+
+func openBucket(location, credentialsFile string) (Store, error) {
+	at, err := parseAddress(location)
+	if err != nil {
+		return nil, err
+	}
+	l, err := readLogin(credentialsFile)
+	if err != nil {
+		return nil, err
+	}
+	b := &bucket{at: at}
+	b.secrets.AddLogin(l.keyID, l.secretKey)
+	b.secrets.AddLogin("", l.keyID)
+	if l.sessionToken != "" {
+		b.secrets.AddLogin("", l.sessionToken)
+	}
+	b.client, err = minio.New(at.host, &minio.Options{
+		Creds:      credentials.NewStaticV4(l.keyID, l.secretKey, l.sessionToken),
+		Secure:     at.secure,
+		Region:     l.region,
+		MaxRetries: maxAttempts,
+	})
+	if err != nil {
+		return nil, b.explain(context.Background(), err)
+	}
+	return b, nil
+}
+
+// explain redacts an error and does not wrap it, because the server may have echoed credentials.
+func (b *bucket) explain(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("waiting for the bucket %s at %s: %w", b.at.bucket, b.at.host, ctx.Err())
+	}
+	if code := minio.ToErrorResponse(err).Code; code != "" {
+		err = fmt.Errorf("%s: %w", code, err)
+	}
+	return fmt.Errorf("bucket %s at %s: %s", b.at.bucket, b.at.host, b.secrets.Hide(err).Error())
+}
+
+func (b *bucket) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	// With a checksum, the client buffers each part of up to 16 MiB, and can therefore retry it.
+	options := minio.PutObjectOptions{SendContentMd5: true}
+	_, err := b.client.PutObject(ctx, b.at.bucket, b.at.prefix+name, &exactReader{R: r, N: size}, size, options)
+	return b.explain(ctx, err)
+}
+
+// exactReader fails if its source ends early, where the client would store a truncated object.
+type exactReader io.LimitedReader
+
+func (r *exactReader) Read(p []byte) (int, error) {
+	n, err := (*io.LimitedReader)(r).Read(p)
+	if err != nil && r.N > 0 {
+		return n, fmt.Errorf("the last %d bytes of the object are missing: %s", r.N, err.Error())
+	}
+	return n, err
+}
+
+func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.at.bucket, b.at.prefix+name, minio.GetObjectOptions{})
+	// The client also reports NoSuchKey for a proxy's plain 404, which says nothing about the object.
+	if response := minio.ToErrorResponse(err); response.Code == minio.NoSuchKey && response.XMLName.Local != "" {
+		return nil, fmt.Errorf("%s in the bucket %s: %w", name, b.at.bucket, fs.ErrNotExist)
+	}
+	if err != nil {
+		return nil, b.explain(ctx, err)
+	}
+	return download{body, func(err error) error { return b.explain(ctx, err) }}, nil
+}
+
+// download redacts the errors of a response body, which can quote a malformed trailer.
+type download struct {
+	io.ReadCloser
+	explain func(error) error
+}
+
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if errors.Is(err, io.EOF) {
+		return n, err
+	}
+	return n, d.explain(err)
+}
+
+func (b *bucket) List(ctx context.Context, prefix string) ([]string, error) {
+	var names []string
+	listed := 0
+	for object := range b.client.ListObjectsIter(ctx, b.at.bucket, minio.ListObjectsOptions{Prefix: b.at.prefix + prefix}) {
+		if object.Err != nil {
+			return nil, b.explain(ctx, object.Err)
+		}
+		if listed++; listed > maxListed {
+			return nil, b.explain(ctx, fmt.Errorf("the listing exceeds the limit of %d objects", maxListed))
+		}
+		if rest, ok := strings.CutPrefix(object.Key, b.at.prefix+prefix); ok && validName.MatchString(prefix+rest) {
+			names = append(names, prefix+rest)
+		}
+	}
+	// The client ends a cancelled listing without an error.
+	if err := ctx.Err(); err != nil {
+		return nil, b.explain(ctx, err)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+func (b *bucket) Delete(ctx context.Context, name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	err := b.client.RemoveObject(ctx, b.at.bucket, b.at.prefix+name, minio.RemoveObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return b.explain(ctx, err)
+}
