@@ -40,10 +40,7 @@ func openBucket(location, credentialsFile string) (Store, error) {
 	}
 	b := &bucket{at: at}
 	b.secrets.AddLogin(l.keyID, l.secretKey)
-	b.secrets.AddLogin("", l.keyID)
-	if l.sessionToken != "" {
-		b.secrets.AddLogin("", l.sessionToken)
-	}
+	b.secrets.AddLogin("", l.sessionToken)
 	b.client, err = minio.New(at.host, &minio.Options{
 		Creds:      credentials.NewStaticV4(l.keyID, l.secretKey, l.sessionToken),
 		Secure:     at.secure,
@@ -71,12 +68,15 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 }
 
 func (b *bucket) Put(ctx context.Context, name string, r io.Reader, size int64) error {
-	if err := checkName(name); err != nil {
+	if err := checkPut(name, size); err != nil {
 		return err
 	}
 	// With a checksum, the client buffers each part of up to 16 MiB, and can therefore retry it.
 	options := minio.PutObjectOptions{SendContentMd5: true}
-	_, err := b.client.PutObject(ctx, b.at.bucket, b.at.prefix+name, &exactReader{R: r, N: size}, size, options)
+	stored, err := b.client.PutObject(ctx, b.at.bucket, b.at.prefix+name, &exactReader{R: r, N: size}, size, options)
+	if err == nil && stored.ETag == "" {
+		err = errors.New("the server did not confirm the upload: check that this is the address of its S3 API")
+	}
 	return b.explain(ctx, err)
 }
 
@@ -96,14 +96,19 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.at.bucket, b.at.prefix+name, minio.GetObjectOptions{})
-	// The client also reports NoSuchKey for a proxy's plain 404, which says nothing about the object.
-	if response := minio.ToErrorResponse(err); response.Code == minio.NoSuchKey && response.XMLName.Local != "" {
+	if isMissingObject(err) {
 		return nil, fmt.Errorf("%s in the bucket %s: %w", name, b.at.bucket, fs.ErrNotExist)
 	}
 	if err != nil {
 		return nil, b.explain(ctx, err)
 	}
 	return download{body, func(err error) error { return b.explain(ctx, err) }}, nil
+}
+
+// isMissingObject excludes a proxy's plain 404, for which the client also reports NoSuchKey.
+func isMissingObject(err error) bool {
+	response := minio.ToErrorResponse(err)
+	return response.Code == minio.NoSuchKey && response.XMLName.Local != ""
 }
 
 // download redacts the errors of a response body, which can quote a malformed trailer.
@@ -147,7 +152,7 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 		return err
 	}
 	err := b.client.RemoveObject(ctx, b.at.bucket, b.at.prefix+name, minio.RemoveObjectOptions{})
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	if isMissingObject(err) {
 		return nil
 	}
 	return b.explain(ctx, err)

@@ -17,6 +17,7 @@ var (
 	// settingLine matches an assignment in an AWS credentials file or an environment file, with
 	// optional quotes and a comment.
 	settingLine = regexp.MustCompile(`^(?:export\s+)?(\w+)\s*[=:]\s*(?:"(.*?)"|'(.*?)'|(.*?))(?:\s+[#;].*)?$`)
+	lineEnd     = regexp.MustCompile(`\r\n?|\n`)
 	validValue  = regexp.MustCompile(`^[!#-&(-~]+$`) // Printable ASCII without spaces and quotes.
 )
 
@@ -44,7 +45,7 @@ func parseLogin(text []byte) (login, error) {
 		"access_key_id": &l.keyID, "secret_access_key": &l.secretKey, "session_token": &l.sessionToken,
 		"region": &l.region, "default_region": &l.region,
 	}
-	for i, line := range strings.Split(string(text), "\n") {
+	for i, line := range lineEnd.Split(string(text), -1) {
 		if line = strings.TrimSpace(line); line == "" || strings.ContainsAny(line[:1], "#;[") {
 			continue
 		}

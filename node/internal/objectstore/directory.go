@@ -73,7 +73,7 @@ func (d *directory) explain(err error) error {
 }
 
 func (d *directory) Put(ctx context.Context, name string, r io.Reader, size int64) error {
-	if err := checkName(name); err != nil {
+	if err := checkPut(name, size); err != nil {
 		return err
 	}
 	source, sink := io.Pipe()

@@ -59,6 +59,13 @@ func Validate(location, credentialsFile string) error {
 // validName matches the names that mean the same in every file system and bucket.
 var validName = regexp.MustCompile(`^[\w-][\w.-]{0,199}$`)
 
+func checkPut(name string, size int64) error {
+	if size < 0 {
+		return fmt.Errorf("the size of %q is negative", name)
+	}
+	return checkName(name)
+}
+
 func checkName(name string) error {
 	if !validName.MatchString(name) {
 		return fmt.Errorf("%q is not a valid object name", name)
