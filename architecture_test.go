@@ -88,6 +88,7 @@ var rooms = []struct {
 	{"node/secret", []string{"internal/userfile"}, "what reads secrets knows nothing of what they open", nil},
 	{"node/internal/admission", nil, "what limits callers knows nothing of what they ask for", nil},
 	{"node/internal/logarchive", []string{"ledger", "node/internal/admission", "node/secret"}, "guardians share it with nodes, so it depends on neither", nil},
+	{"node/internal/journal", []string{"internal/memlimit", "ledger", "node/internal/archive", "node/internal/datadir", "node/internal/logarchive", "node/internal/objectstore", "tss/keystore"}, "a journal is read without a node or its Raft log", nil},
 	{"node/internal/datadir", []string{"ledger", "tss/keystore"}, "the running node and the offline tools share it, so it depends on neither", nil},
 	{"node/internal/datadir/datadirtest", []string{"ledger", "node/internal/datadir", "node/plan/plantest", "tss/..."}, "the tests of package node use it, so it cannot import that package", nil},
 	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},

@@ -551,6 +551,8 @@ type Status struct {
 	// SnapshotFailures is the number of this node's snapshots that could not be written or read
 	// back since one was last stored. While it is above 0, the log is not compacted.
 	SnapshotFailures uint64
+	// AppliedIndex is the Raft index of the last applied entry.
+	AppliedIndex uint64
 }
 
 // Status describes this node now.
@@ -558,7 +560,7 @@ func (c *Consensus) Status() Status {
 	at := c.now()
 	s := Status{Height: at.Height, Head: at.Head, Leading: c.Leading(), Term: c.raft.CurrentTerm(),
 		Promised: c.Promise().Height, LastContact: c.raft.LastContact()}
-	s.Unapplied = c.unapplied()
+	s.Unapplied, s.AppliedIndex = c.unapplied(), at.index
 	s.Leader, s.HasLeader = c.Leader()
 	s.Certified, s.Equivocated, s.Forked = c.pool.status()
 	if at.Rules > ledger.FirstRules && s.Certified.Epoch == at.Epoch.Number { // before, all headers are kept

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
@@ -23,8 +24,9 @@ type app struct {
 	told    []history.Record // last
 	strikes []config.SignedStrike
 	trail   *trail
-	archive *logArchive    // nil in offline tools
-	records *archive.Store // what the ledger has archived; nil in a replay whose result is discarded
+	archive *logArchive     // nil in offline tools
+	journal *journal.Writer // nil in offline tools
+	records *archive.Store  // what the ledger has archived; nil in a replay whose result is discarded
 	log     *slog.Logger
 
 	escrowUndone atomic.Uint64 // ledger time at which the liquidation of an escrow loan was last undone
@@ -112,7 +114,9 @@ func (a *app) Apply(txs [][]byte) ([]consensus.Result, error) {
 			a.records.Add(archived, r.Archived, a.state.Millis)
 		}
 		rs[i] = consensus.Result{Header: r.Header, Code: r.Code}
-		a.archive.applied(a.state, logarchive.Entry{Header: r.Header, Command: tx, Strike: strike}, epoch)
+		entry := logarchive.Entry{Header: r.Header, Command: tx, Strike: strike}
+		a.archive.applied(a.state, entry, epoch)
+		a.journal.Applied(entry, epoch)
 		if a.history != nil {
 			told = append(told, recorder.Record(a.state, r))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/signing"
@@ -164,6 +165,12 @@ func (n *backend) Status() api.NodeStatus {
 		st.Operator["backup"] = why
 		st.Care = append(st.Care, "backup: "+why)
 	}
+	if err := n.app.journal.Err(); err != nil {
+		st.Care = append(st.Care, "journal: this node does not sign: "+journal.Public(err))
+	}
+	if err := n.app.journal.SnapshotErr(); err != nil {
+		st.Care = append(st.Care, "journal: the last snapshot or pruning failed: the node's log has the cause")
+	}
 	if missing := n.app.records.Missing(); missing > 0 {
 		st.Care = append(st.Care, fmt.Sprintf("archive: %d of %d segments are missing, and the node is asking the other members for them", missing, v.Archive.Segments))
 	}
@@ -236,6 +243,9 @@ func planGone(v *ledger.State, now, started time.Time, last map[ledger.MemberID]
 func (n *backend) unable() string {
 	if is, why := n.restored.Learner(); is {
 		return why
+	}
+	if n.app.journal.Err() != nil {
+		return "its journal prevents it from signing"
 	}
 	st := n.Status()
 	return cmp.Or(st.Halted, strings.Join(st.NotReady, ", "))

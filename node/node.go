@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/observing"
@@ -135,6 +136,9 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.app.strikes, err = config.Strikes(cfg, n.app.state.Cluster); err != nil {
 		return nil, err
 	}
+	n.app.journal = journal.NewWriter(journal.Config{
+		Node: journalView{&n.backend}, Cluster: n.app.state.Cluster, Member: n.self, Keys: n.keys, Records: n.app.records, Log: n.log, Metrics: n.reg,
+	})
 	users := config.Users{Member: m, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
 	if n.settings, err = config.NewLive(cfg, g, users); err != nil {
 		return nil, err
@@ -221,7 +225,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if err != nil {
 		return nil, err
 	}
-	n.cons, n.proof = cons, cons
+	n.cons, n.proof = cons, journaledProof{cons, n.app.journal}
 	n.observer.Approved = func() uint64 { return cons.Promise().Height }
 	n.observer.ReadIndex = cons.ReadIndex
 	if n.voice, err = observing.NewSender(m, n.key, n.keys, cons); err != nil {
@@ -319,6 +323,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) { n.observer.Screen(ctx, n.settings.Screening) },
 		func(ctx context.Context) { n.app.archive.run(ctx, n.cons, n.room) },
 		n.app.records.Run,
+		n.runJournal,
 		func(ctx context.Context) { fetchArchive(ctx, &n.member, n.peers) },
 		func(ctx context.Context) { n.observer.AnnounceHints(ctx, n.peers) },
 		func(ctx context.Context) { n.figures.watch(ctx, &n.member, n.cons.Leader) },

@@ -3,6 +3,8 @@ package archive
 import (
 	"io"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger"
 )
 
 // Linked returns the hash of the head before a segment, followed by the segment's verified encoding.
@@ -23,4 +25,14 @@ func (s *Store) Linked(number uint64) []byte {
 		return nil // The segment is now a gap, which read has reported.
 	}
 	return slices.Concat(l.previous[:], body)
+}
+
+// Heads returns the head after each segment that the known hash chain reaches, oldest first.
+func (s *Store) Heads() (heads []ledger.ArchiveHead) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for i, hash := range s.hashes {
+		heads = append(heads, ledger.ArchiveHead{Segments: s.base.Segments + 1 + uint64(i), Hash: hash})
+	}
+	return heads
 }

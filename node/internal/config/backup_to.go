@@ -12,12 +12,16 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/objectstore"
 )
 
-// BackupTo configures a node's automatic backups.
+// BackupTo configures a node's automatic backups and its journal.
 type BackupTo struct {
 	Folder     string   `toml:"folder"`     // on another disk or machine; the node does not create it
 	Recipients []string `toml:"recipients"` // age public keys of the operator
+
+	Journal            string `toml:"journal,omitempty"`             // a directory on another machine, or https://HOST/BUCKET/PREFIX
+	JournalCredentials string `toml:"journal_credentials,omitempty"` // the file with the bucket's access key
 }
 
 // BackupTarget is BackupTo with the methods that the node uses. It is a separate type because package
@@ -28,6 +32,11 @@ type BackupTarget BackupTo
 func (b BackupTarget) On() bool { return b.Folder != "" || len(b.Recipients) > 0 }
 
 func (b BackupTarget) validate() error {
+	if b.Journal != "" { // Credentials alone are ignored, so that removing one line turns the journal off.
+		if err := objectstore.Validate(b.Journal, b.JournalCredentials); err != nil {
+			return fmt.Errorf("backup_to: journal: %w", err)
+		}
+	}
 	if !b.On() {
 		return nil
 	}
@@ -46,10 +55,8 @@ func (b BackupTarget) Warning(dir string, self ledger.MemberID) string {
 	if !b.On() {
 		return ""
 	}
-	if own, err := filepath.Abs(dir); err == nil {
-		if rel, err := filepath.Rel(own, b.Folder); err == nil && filepath.IsLocal(rel) {
-			return "backup_to: " + b.Folder + " is inside the node's data directory: if you lose that directory, you also lose the backups"
-		}
+	if inside(dir, b.Folder) {
+		return "backup_to: " + b.Folder + " is inside the node's data directory: if you lose that directory, you also lose the backups"
 	}
 	if st, err := os.Stat(b.Folder); err != nil || !st.IsDir() {
 		return "backup_to: the directory " + b.Folder + " does not exist: until it does, this node does not report new key shares as ready"
@@ -58,6 +65,16 @@ func (b BackupTarget) Warning(dir string, self ledger.MemberID) string {
 		return fmt.Sprintf("backup_to: %s also holds backups of %d other members: the backups of m members control all funds, so store each operator's backups separately", b.Folder, n)
 	}
 	return ""
+}
+
+// inside reports whether an absolute path is dir or lies below it.
+func inside(dir, path string) bool {
+	own, err := filepath.Abs(dir)
+	if err != nil {
+		return false
+	}
+	rel, err := filepath.Rel(own, path)
+	return err == nil && filepath.IsLocal(rel)
 }
 
 // BackupName returns a backup's file name. The names of one member sort by time.

@@ -138,7 +138,7 @@ func Load(dir string) (Config, error) {
 
 // paths returns the settings that name a file or directory, in which ~ is expanded.
 func (c *Config) paths() []*string {
-	all := []*string{&c.MetricsToken, &c.BackupTo.Folder}
+	all := []*string{&c.MetricsToken, &c.BackupTo.Folder, &c.BackupTo.Journal, &c.BackupTo.JournalCredentials}
 	for i := range c.Chains {
 		all = append(all, &c.Chains[i].Cookie)
 	}

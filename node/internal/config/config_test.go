@@ -256,16 +256,18 @@ func TestBackupToIsChecked(t *testing.T) {
 	public := secret.Recipient().String()
 	for want, b := range map[string]BackupTarget{
 		"":                    {},
-		"absolute path":       {"backups", []string{public}},
-		"recipients is empty": {"/backups", nil},
-		"begin with":          {"/backups", []string{public, secret.String()}},
+		"absolute path":       {Folder: "backups", Recipients: []string{public}},
+		"recipients is empty": {Folder: "/backups"},
+		"absolute directory":  {Journal: "journal"},
+		"credentials":         {Journal: "https://key:SECRET@s3.example.org/bucket"},
+		"begin with":          {Folder: "/backups", Recipients: []string{public, secret.String()}},
 	} {
 		err := b.validate()
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || strings.Contains(errors.Join(err, errors.New("")).Error(), "SECRET") {
 			t.Errorf("want %q: %v", want, err)
 		}
 	}
-	if err := (BackupTarget{"/backups", []string{public}}).validate(); err != nil {
+	if err := (BackupTarget{Folder: "/backups", Recipients: []string{public}}).validate(); err != nil {
 		t.Error(err)
 	}
 }

@@ -47,7 +47,10 @@ func example() Config {
 		Strikes: []StrikeConfig{{Command: "HEIGHT:SHA256", Signatures: []string{"MEMBER:SIGNATURE"}}},
 		Alerts:  []alert.Rule{{Account: "*", Asset: "btc", Kind: "health-below", Threshold: "1.1", URL: "https://alerts.example.org/", Secret: "/etc/coffer-alerts"}},
 		Peers:   map[string]string{"MEMBER": "/ip4/10.0.0.2/tcp/7101"}, Checkpoints: []consensus.Checkpoint{{Height: 1}},
-		BackupTo: BackupTo{Folder: "/mnt/backups", Recipients: []string{"age1…"}},
+		BackupTo: BackupTo{
+			Folder: "/mnt/backups", Recipients: []string{"age1…"},
+			Journal: "https://s3.example.org/bucket/node-5", JournalCredentials: "/etc/coffer-journal",
+		},
 		LogLevel: "info", LogFormat: "text",
 	}
 	for _, chain := range address.Chains() {
@@ -120,9 +123,12 @@ var settingWords = map[string]string{
 	"disk.sync_p99": "while more than 1% of log writes are slower, both kinds are rejected",
 	"disk.log_mib":  "the size limit of the log archive, which the node keeps for guardians",
 
-	"backup_to":            "Automatic backups. Default: disabled.",
+	"backup_to":            "Automatic backups of the keys, and the journal, which is a copy of the ledger. Default: disabled.",
 	"backup_to.folder":     "an existing directory on another disk or machine",
 	"backup_to.recipients": "age public keys to encrypt the backups to",
+
+	"backup_to.journal":             "a bucket, or an existing directory on another machine",
+	"backup_to.journal_credentials": "for a bucket: the file with its access key",
 }
 
 // settingsModel returns a node.toml that shows every key.

@@ -36,6 +36,8 @@ type covered struct {
 	Millis uint64             `cbor:"4,keyasint"` // Unix time
 	Shares []keystore.ShareID `cbor:"5,keyasint"`
 	Asked  []keystore.ShareID `cbor:"6,keyasint"` // the shares that were due; an unreadable one is tried only once
+
+	Journal string `cbor:"7,keyasint,omitempty"` // the ID that the backup names
 }
 
 const (
@@ -51,14 +53,14 @@ func readCovered(ks *keystore.Keystore, name string) (c covered) {
 }
 
 func noteCovered(ks *keystore.Keystore, name string, c covered) error {
-	if err := ks.Put(name, ledger.Marshal(c)); err != nil {
+	if err := errors.Join(ks.Put(name, ledger.Marshal(c)), datadir.NoteJournalBackup(ks, c.Journal)); err != nil {
 		return fmt.Errorf("backup: the file was written, but the node could not record that: %w", err)
 	}
 	return nil
 }
 
 func coveredBy(h keybackup.BackupHeader, to ledger.Hash, file string) covered {
-	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h)}
+	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h), Journal: h.Journal}
 }
 
 // Backups writes a running node's backups, and tracks which key shares they contain.
@@ -76,6 +78,7 @@ type Backups struct {
 	lacking []keystore.ShareID // own shares in no backup: active ones and, with backup_to, staged ones
 	failing string             // why automatic backups fail; empty if they work
 	sealed  covered            // the last backup that was sealed for coffer node backup
+	unnamed bool               // no backup names the open journal
 }
 
 // NewBackups returns the Backups of the node in dir, with the records of earlier backups from its keystore. target
@@ -96,6 +99,17 @@ func madeHere(ks *keystore.Keystore, ids []keystore.ShareID) (own []keystore.Sha
 		}
 	}
 	return own, nil
+}
+
+// Possible reports whether the node generated one of the key shares that are active in its ledger.
+// A new or restored node has none. If the keystore cannot be read, the result is true.
+func (b *Backups) Possible() bool {
+	states, err := b.keys.ShareStates()
+	if err != nil {
+		return true
+	}
+	own, err := madeHere(b.keys, ActiveShares(b.View()))
+	return err != nil || slices.ContainsFunc(own, func(id keystore.ShareID) bool { _, held := states[id]; return held })
 }
 
 // mayReport reports whether a key share may be attested as ready.
@@ -223,6 +237,8 @@ func (b *Backups) Advice() string {
 	switch {
 	case b.failing != "":
 		return b.failing + ": until a backup succeeds, new key shares are not reported as ready and old ones are not wiped"
+	case len(b.lacking) == 0 && b.unnamed:
+		return "the latest backup is older than the journal, so a recovery would not count the journal as a witness: run `coffer node backup`"
 	case len(b.lacking) == 0:
 		return ""
 	case newest == 0:
@@ -238,8 +254,13 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	journal, err := datadir.ReadJournal(b.keys)
+	if err != nil {
+		return false, err
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.unnamed = len(c.now) > 0 && journal.ID != "" && b.folder.Journal != journal.ID && b.command.Journal != journal.ID
 	b.lacking = nil
 	for _, id := range c.now {
 		if !slices.Contains(b.folder.Shares, id) && !slices.Contains(b.command.Shares, id) {
@@ -255,7 +276,7 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 		}
 	}
 	// Each epoch activation needs another backup, which records the active shares for a recovery drill.
-	return len(c.all()) > 0 && (b.folder.To != to.ID() || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
+	return len(c.all()) > 0 && (b.folder.To != to.ID() || b.folder.Journal != journal.ID || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
 		slices.ContainsFunc(c.all(), func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Asked, id) })), nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -48,6 +49,8 @@ type BackupHeader struct {
 	// Height is the log index at which Epoch was activated. It is 0 if the node had recorded no epoch, and the newest
 	// key shares that were ever active then count as the active ones.
 	Height uint64 `cbor:"7,keyasint" json:"height"`
+	// Journal is the ID of the node's open journal, if it has one.
+	Journal string `cbor:"8,keyasint,omitempty" json:"journal,omitempty"`
 }
 
 // BackupKey names one KeyShare of a backup.
@@ -77,6 +80,8 @@ type backupContent struct {
 	Genesis []byte                `cbor:"5,keyasint"`
 	Config  []byte                `cbor:"6,keyasint"` // node.toml
 	Seq     uint64                `cbor:"7,keyasint"` // upper bound of the attestation numbers used so far
+
+	Journal *datadir.Journal `cbor:"8,keyasint,omitempty"`
 }
 
 // stagedOnly reports whether all shares belong to future epochs. This holds for a node's first backup, which is made

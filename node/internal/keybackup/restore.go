@@ -143,6 +143,11 @@ func (c *backupContent) restoreKeystore(h BackupHeader, o RestoreOptions) error 
 			return err
 		}
 	}
+	if c.Journal != nil {
+		if err := datadir.SaveJournal(ks, *c.Journal); err != nil {
+			return err
+		}
+	}
 	if err := ks.Put("attestation-seq", binary.BigEndian.AppendUint64(nil, c.Seq)); err != nil {
 		return err
 	}

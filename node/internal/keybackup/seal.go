@@ -46,6 +46,11 @@ func Seal(ks *keystore.Keystore, key ed25519.PrivateKey, g ledger.Genesis, confi
 	} else if len(b) == 8 {
 		c.Seq = binary.BigEndian.Uint64(b)
 	}
+	if j, err := datadir.ReadJournal(ks); err != nil {
+		return h, nil, fmt.Errorf("backup: %w", err)
+	} else if j.ID != "" {
+		h.Journal, c.Journal = j.ID, &j
+	}
 	header := ledger.Marshal(h)
 	c.Header = sha256.Sum256(header)
 	plain := ledger.Marshal(c)

@@ -54,7 +54,18 @@ func (r *Recorder) dropOldest() {
 // Flush appends the entries that c covers to the store. The state must be at c's height or later.
 // After an error, the remaining entries wait for the next call.
 func (r *Recorder) Flush(store *Store, c ledger.Certificate, s *ledger.State) error {
-	covered := r.covered(c.Approval)
+	for _, p := range r.Pages(0, c, s) {
+		if err := store.Append(p); err != nil {
+			return err
+		}
+		r.Forget(p.Last())
+	}
+	return nil
+}
+
+// Pages returns the recorded entries above a height that c covers. The state must be at c's height or later.
+func (r *Recorder) Pages(after uint64, c ledger.Certificate, s *ledger.State) (pages []Page) {
+	covered := r.covered(after, c.Approval)
 	entries, headers := make([]Entry, len(covered)), make([]ledger.Header, len(covered))
 	for i, e := range covered {
 		entries[i], headers[i] = e.Entry, e.Header
@@ -66,34 +77,31 @@ func (r *Recorder) Flush(store *Store, c ledger.Certificate, s *ledger.State) er
 	for start := 0; start < len(entries); {
 		// An entry that fits into no page is offered alone, so that Append reports it.
 		end := start + max(1, fitting(entries[start:]))
-		p := Page{
+		pages = append(pages, Page{
 			Entries: entries[start:end], Links: headers[end:], Certificate: c,
 			Activations: activationsBetween(activations, covered[start].epoch, c.Approval.Epoch),
-		}
-		if err := store.Append(p); err != nil {
-			return err
-		}
-		r.forget(p.Last())
+		})
 		start = end
 	}
-	return nil
+	return pages
 }
 
-// covered returns a copy of the pending entries up to the approved head, if that is among them.
-func (r *Recorder) covered(a ledger.Approval) []pendingEntry {
+// covered returns a copy of the pending entries above after and up to the approved head, if that is among them.
+func (r *Recorder) covered(after uint64, a ledger.Approval) []pendingEntry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.pending) == 0 || a.Height < r.pending[0].Header.Height {
+	if len(r.pending) == 0 || a.Height <= after || a.Height < r.pending[0].Header.Height {
 		return nil
 	}
 	i := a.Height - r.pending[0].Header.Height
 	if i >= uint64(len(r.pending)) || r.pending[i].head != a.Head {
 		return nil
 	}
-	return slices.Clone(r.pending[:i+1])
+	return slices.Clone(r.pending[i+1-min(i+1, a.Height-after) : i+1])
 }
 
-func (r *Recorder) forget(height uint64) {
+// Forget drops the entries up to a height.
+func (r *Recorder) Forget(height uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for len(r.pending) > 0 && r.pending[0].Header.Height <= height {

@@ -30,6 +30,7 @@ type Member interface {
 
 // Proof gives access to the certificates and heads of this node's history. Package consensus documents the methods.
 type Proof interface {
+	// WaitCertificate also waits until the node's journal, if it has one, holds the log through minHeight.
 	WaitCertificate(ctx context.Context, minHeight uint64) (ledger.Certificate, error)
 	Vouched() bool
 	Certificate(minHeight uint64) (ledger.Certificate, bool)
