@@ -74,14 +74,8 @@ func (s *State) QuenchApproval(next Epoch) Approval {
 // Quench applies the operators' decision at the next height. It is not an entry of the Raft log: a
 // new log begins after it.
 func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
-	next, err := s.AfterQuench(gone)
+	next, err := s.certifiedRecovery(c, gone)
 	if err != nil {
-		return Result{}, err
-	}
-	if c.Approval != s.QuenchApproval(next) {
-		return Result{}, fmt.Errorf("the signatures do not match this history of height %d or its set of members", s.Height)
-	}
-	if err := c.Verify(s.Cluster, s.Epoch()); err != nil {
 		return Result{}, err
 	}
 	x := &execution{s: s, verdicts: computed{}}
@@ -92,13 +86,36 @@ func (s *State) Quench(c Certificate, gone []MemberID) (Result, error) {
 	return x.close(Marshal([]any{"coffer/quench/1", c, gone}), code, false, false), nil
 }
 
+// certifiedRecovery verifies the operators' decision, and returns the epoch that it puts in force.
+func (s *State) certifiedRecovery(c Certificate, gone []MemberID) (Epoch, error) {
+	next, err := s.AfterQuench(gone)
+	if err != nil {
+		return Epoch{}, err
+	}
+	if c.Approval != s.QuenchApproval(next) {
+		return Epoch{}, fmt.Errorf("the signatures do not match this history of height %d or its set of members", s.Height)
+	}
+	return next, c.Verify(s.Cluster, s.Epoch())
+}
+
 func (x *execution) quench(next Epoch, c Certificate) {
 	s := x.s
-	old := s.Epoch()
 	s.Version, s.RulesSeen = max(s.Version, QuenchRules), max(s.RulesSeen, QuenchRules)
 	if s.NewRules != nil && s.NewRules.To <= s.Version {
 		s.NewRules = nil
 	}
+	x.enterRecoveryEpoch(next, c)
+	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
+	s.followLostHistory()
+	x.payouts().LoseNumbers()
+	x.escrows().CancelWaiting()
+	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
+}
+
+// enterRecoveryEpoch drops the epoch that is being prepared, and puts next in force with the existing key shares.
+func (x *execution) enterRecoveryEpoch(next Epoch, c Certificate) {
+	s := x.s
+	old := s.Epoch()
 	s.Params.AllowNoFaultTolerance = s.Params.AllowNoFaultTolerance || next.M == next.N()
 	s.Opening = nil
 	if s.Next != nil {
@@ -115,11 +132,6 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	info := s.Infos.at(next.Number)
 	info.Proven = s.Height + 1
 	s.Infos.put(next.Number, info)
-	s.Quenched = &Quenching{Epoch: next.Number, Senders: s.sequenceEndsWithRetired()}
-	s.followLostHistory()
-	x.payouts().LoseNumbers()
-	x.escrows().CancelWaiting()
-	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 
 // quenching reports whether a disaster recovery is in progress, so that payouts wait.
@@ -137,9 +149,11 @@ func (s *State) keepsQuenchedShares() bool {
 	return slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return g.Epoch <= s.Quenched.Epoch })
 }
 
-// Superseded reports whether an attempt was planned before the disaster recovery in progress.
-// Members no longer sign such an attempt, and its batch gets a new one.
-func (s *State) Superseded(a Attempt) bool { return s.quenching() && a.Epoch <= s.Quenched.Epoch }
+// Superseded reports whether an attempt uses key shares from before a complete recovery, or from before the
+// disaster recovery in progress. Members no longer sign such an attempt, and its batch gets a new one.
+func (s *State) Superseded(a Attempt) bool {
+	return s.restored(a.Epoch) || s.quenching() && a.Epoch <= s.Quenched.Epoch
+}
 
 // followQuench queues a refresh while the key shares predate the disaster recovery. It deletes the
 // record of the recovery once no request from before it can still be valid.
@@ -149,7 +163,15 @@ func (x *execution) followQuench() {
 		s.Quenched = nil
 		return
 	}
-	if !s.keepsQuenchedShares() || s.Next != nil || slices.ContainsFunc(s.Changes, func(c SeatChange) bool { return c.Kind == ChangeRefresh }) {
+	if s.keepsQuenchedShares() {
+		x.queueRefresh()
+	}
+}
+
+// queueRefresh queues a refresh of the key shares, unless one is queued or an epoch is being prepared.
+func (x *execution) queueRefresh() {
+	s := x.s
+	if s.Next != nil || slices.ContainsFunc(s.Changes, func(c SeatChange) bool { return c.Kind == ChangeRefresh }) {
 		return
 	}
 	x.committee().Queue(SeatChange{Kind: ChangeRefresh, Row: s.Epoch().Row(), Since: s.Millis, From: s.Millis})
@@ -407,6 +429,8 @@ func (s *State) VoidUntil(several bool) uint64 {
 // QuenchWaits describes what payouts wait for during a disaster recovery. It is empty otherwise.
 func (s *State) QuenchWaits() string {
 	switch {
+	case !s.quenching() && s.AwaitsRefresh():
+		return "the cluster has been recovered: payouts are waiting for new key shares, which requires all members to be online"
 	case !s.quenching():
 		return ""
 	case s.keepsQuenchedShares():

@@ -24,7 +24,10 @@ func (x *execution) flip(_ MemberID, c Certificate) Code {
 	if err := c.Verify(s.Cluster, s.Epoch()); err != nil {
 		return BadSignature
 	}
-	next, old, quenched := s.Next, s.Epoch(), s.keepsQuenchedShares()
+	next, old, quenched := s.Next, s.Epoch(), s.keepsQuenchedShares() || s.AwaitsRefresh()
+	if s.AwaitsRefresh() {
+		s.dropPlainRefresh(old)
+	}
 	s.Epochs = append(slices.Clip(s.Epochs), o.Epoch)
 	s.Flips = append(slices.Clip(s.Flips), c)
 	s.Opening, s.Next = nil, nil
@@ -61,6 +64,9 @@ func (x *execution) planEpoch() {
 	x.committee().LateReshare()
 	if x.s.Quenched != nil {
 		x.followQuench()
+	}
+	if x.s.AwaitsRefresh() {
+		x.queueRefresh()
 	}
 	if x.s.Next == nil && !x.s.Catching {
 		x.committee().PlanChange()

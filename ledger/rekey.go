@@ -88,7 +88,7 @@ func (x *execution) addressNewKeys() {
 
 // rotateKeys moves funds away from retired keys, once the new keys have proven that they can sign.
 func (x *execution) rotateKeys() {
-	if x.s.KeyGeneration() < 2 || x.s.Catching || x.s.quenching() || custodyOf(x.s).Broken() {
+	if x.s.KeyGeneration() < 2 || x.s.Catching || x.s.quenching() || x.s.AwaitsRefresh() || custodyOf(x.s).Broken() {
 		return
 	}
 	r, _ := x.s.Rotation()

@@ -110,6 +110,8 @@ type State struct {
 
 	Quenched *Quenching `cbor:"101,keyasint,omitempty"` // operators adopted this history by hand (disaster_recovery.go); nil: never, or long ago
 
+	Recovered []uint64 `cbor:"197,keyasint,omitempty"` // the epochs that complete recoveries began, ascending (complete_recovery.go)
+
 	Gas gasAskByName `cbor:"102,keyasint,omitzero"` // transactions to be estimated before they are planned (payouts/gas.go)
 
 	Blocks recentBlockByName `cbor:"103,keyasint,omitzero"` // by chain: the newest that its transactions may name (payouts/numbered.go)

@@ -258,6 +258,10 @@ func (h *payoutsHost) ForgetUnplanned(o Outflow) { (*State)(h).forgetUnplanned(o
 
 func (h *payoutsHost) Quenching() bool { return (*State)(h).quenching() }
 
+func (h *payoutsHost) Restored(epoch uint64) bool { return (*State)(h).restored(epoch) }
+
+func (h *payoutsHost) AwaitsRefresh() bool { return (*State)(h).AwaitsRefresh() }
+
 func (h *payoutsHost) SequenceEnd(sender string) uint64 { return (*State)(h).sequenceEnd(sender) }
 
 func escrowsOf(s *State) *escrows.State {

@@ -96,6 +96,9 @@ func (x *execution) tick() {
 	if x.s.Version >= 3 {
 		x.task("retry", (*execution).retryKeys)
 	}
+	if x.s.AwaitsRefresh() {
+		return
+	}
 	x.eachChain("retry", func(x *execution) { x.payouts().RetryDue() }, func(x *execution, chain string) { x.payouts().RetryPayments(chain) }) // key generations too, before there is an epoch with keys
 	if x.s.Epoch().Number == 0 {
 		return

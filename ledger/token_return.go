@@ -49,7 +49,7 @@ func (s *State) ReturnObstacle(id AccountID, chain, at, token string) (Code, str
 	}
 	native, _ := s.Native(chain)
 	switch _, _, paused := s.PausedBy(); {
-	case paused || s.haltedFor(native.ID) || s.quenching() || s.Opening != nil:
+	case paused || s.haltedFor(native.ID) || s.quenching() || s.AwaitsRefresh() || s.Opening != nil:
 		return Halted, "Payouts are stopped at the moment, and so are returns."
 	case s.Stalled(chain):
 		return Halted, "The network has an outage."

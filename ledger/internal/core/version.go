@@ -104,6 +104,8 @@ const (
 	SuspendedLiquidations Feature = 5
 	// MinCollateral rejects a withdrawal that leaves a debtor with collateral worth less than the minimum borrow.
 	MinCollateral Feature = 5
+	// CompleteRecovery makes a disaster recovery whose history is proven complete an ordinary change of epoch.
+	CompleteRecovery Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.

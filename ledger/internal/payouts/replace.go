@@ -29,8 +29,15 @@ func (x *Execution) RetryPayments(chain string) {
 }
 
 // Again plans the next attempt of a batch, if it needs one. over means that the newest attempt has
-// passed its deadline, or that too many of its signers have abandoned it.
+// passed its deadline, or that too many of its signers have abandoned it. An attempt from before a
+// complete recovery is over as soon as the key shares have been refreshed, and not earlier.
 func (x *Execution) Again(b batches.Batch, over bool) {
+	if x.State.Host.Restored(b.Newest().Epoch) {
+		if x.State.Host.AwaitsRefresh() {
+			return
+		}
+		over = true
+	}
 	if b.Kind != batches.BatchPay {
 		if over {
 			x.committee().Retry(b)

@@ -88,6 +88,10 @@ type Host interface {
 	DryRun() *Execution
 	// Quenching reports whether a disaster recovery is in progress.
 	Quenching() bool
+	// Restored reports whether the key shares that an epoch made predate a complete recovery.
+	Restored(epoch uint64) bool
+	// AwaitsRefresh reports whether a key still has such shares.
+	AwaitsRefresh() bool
 	// SequenceEnd returns the first nonce of an Ethereum address that no disaster recovery has to use up.
 	SequenceEnd(sender string) uint64
 	// ComesBack reports whether a disaster recovery expects a coin to return to custody.

@@ -178,6 +178,12 @@ func (e Entry) Replay(s *ledger.State) (ledger.Result, error) {
 	if err := s.Beyond(e.Command); err != nil {
 		return ledger.Result{}, err
 	}
+	// A faulty leader can put a proof into the Raft log, where it is rejected. The header shows which has happened.
+	if proof, ok := ledger.ParseRecoveryProof(e.Command); ok {
+		if r, err := s.View().Recover(proof); err == nil && r.Header == e.Header {
+			return s.Recover(proof)
+		}
+	}
 	apply := s.Execute
 	if len(e.Strike) > 0 {
 		strike := ledger.Strike{Cluster: s.Cluster, Height: e.Header.Height, Command: e.Header.Command}

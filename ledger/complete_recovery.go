@@ -1,0 +1,85 @@
+package ledger
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// A complete recovery continues from a history that contains the plan of every signature (spec: consensus §6.7).
+// No unknown transaction can exist, so open batches keep their anchors. The key shares may have come from
+// backups, so they are refreshed before anything is signed.
+
+// CompleteRecovery is the feature that Recover requires.
+const CompleteRecovery = core.CompleteRecovery
+
+// MayRecover returns the reason why no complete recovery can start from this state, or nil.
+func (s *State) MayRecover() error {
+	switch {
+	case !s.Has(CompleteRecovery):
+		return fmt.Errorf("a complete recovery requires protocol version %d, but the cluster runs version %d", CompleteRecovery.Since(), s.Version)
+	case s.quenching():
+		return errors.New("an earlier disaster recovery is still in progress, so transactions of its lost history may still confirm")
+	}
+	_, err := s.AfterQuench(nil)
+	return err
+}
+
+// Recover applies a complete recovery at the next height. As with Quench, a new Raft log begins
+// after it. After an error, s is unchanged.
+func (s *State) Recover(p RecoveryProof) (Result, error) {
+	if err := s.MayRecover(); err != nil {
+		return Result{}, err
+	}
+	command := p.Command()
+	if len(command) > MaxCommand {
+		return Result{}, fmt.Errorf("the proof has %d bytes, but the limit is %d", len(command), MaxCommand)
+	}
+	next, err := s.certifiedRecovery(p.Certificate, p.Gone)
+	if err != nil {
+		return Result{}, err
+	}
+	for _, w := range p.Witnesses {
+		if !w.Verify(p.Certificate.Approval) {
+			return Result{}, fmt.Errorf("the statement of witness %s is invalid or is for another history", w.Signature.Member)
+		}
+	}
+	if err := s.CheckWitnesses(p.Witnesses); err != nil {
+		return Result{}, err
+	}
+	x := &execution{s: s, verdicts: computed{}}
+	if code := x.guarded(succeeds(func(x *execution) { x.recoverCompletely(next, p.Certificate) }), func() {}); code != OK {
+		return Result{}, fmt.Errorf("the recovery cannot be applied to this ledger state: %v", x.panics)
+	}
+	return x.close(command, OK, false, false), nil
+}
+
+func (x *execution) recoverCompletely(next Epoch, c Certificate) {
+	s := x.s
+	if n, queued := s.Next, s.Changes; n != nil && n.Kind != NextRollback {
+		x.committee().DropNext(DroppedByQuench)
+		s.Changes = append([]SeatChange{*n.Change}, queued...) // It starts again without another vote.
+	}
+	x.enterRecoveryEpoch(next, c)
+	s.Recovered = append(slices.Clip(s.Recovered), next.Number)
+	x.queueRefresh()
+	x.emit(Event{Name: "recovered", Note: next.MembersHash().String()})
+}
+
+// restored reports whether the key shares that an epoch made predate a complete recovery. They never sign again.
+func (s *State) restored(epoch uint64) bool {
+	return len(s.Recovered) > 0 && epoch <= s.Recovered[len(s.Recovered)-1]
+}
+
+// AwaitsRefresh reports whether signing waits for the new key shares that follow a complete recovery.
+func (s *State) AwaitsRefresh() bool {
+	return len(s.Recovered) > 0 && slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return s.restored(g.Epoch) })
+}
+
+// dropPlainRefresh removes a queued refresh that kept the thresholds of the epoch that has just ended. After
+// another change, it would restore those thresholds. The next tick queues a new one if a key still needs it.
+func (s *State) dropPlainRefresh(ended Epoch) {
+	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c SeatChange) bool { return c.Kind == ChangeRefresh && c.Row == ended.Row() })
+}
