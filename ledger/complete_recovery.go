@@ -3,17 +3,22 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
-// A complete recovery continues from a history that contains the plan of every signature (spec: consensus §6.7).
+// A complete recovery continues from a history that contains the plan of every signature (spec: consensus §6.6.1).
 // No unknown transaction can exist, so open batches keep their anchors. The key shares may have come from
 // backups, so they are refreshed before anything is signed.
 
 // CompleteRecovery is the feature that Recover requires.
 const CompleteRecovery = core.CompleteRecovery
+
+// skippedAttestations is how many sequence numbers of each member a recovery skips: 13 years of ten a second. A dropped
+// attestation must not be replayed, because its batch's number is given to another batch, which it could report as unpaid.
+const skippedAttestations = 1 << 32
 
 // MayRecover returns the reason why no complete recovery can start from this state, or nil.
 func (s *State) MayRecover() error {
@@ -65,6 +70,17 @@ func (x *execution) recoverCompletely(next Epoch, c Certificate) {
 	x.enterRecoveryEpoch(next, c)
 	s.Recovered = append(slices.Clip(s.Recovered), next.Number)
 	x.queueRefresh()
+	if err := committeeOf(s).CheckCommittee(); err != nil {
+		panic(err) // For example, too few members without a quarantine remain.
+	}
+	for _, id := range s.Seats.keys() {
+		seat := s.Seats.at(id)
+		seat.Seq += min(skippedAttestations, math.MaxUint64-seat.Seq)
+		s.Seats.put(id, seat)
+	}
+	for _, pool := range s.Pools.rw.Keys() {
+		s.extendGrace(pool) // A repayment may have been dropped, however short the outage was.
+	}
 	x.emit(Event{Name: "recovered", Note: next.MembersHash().String()})
 }
 
@@ -78,8 +94,20 @@ func (s *State) AwaitsRefresh() bool {
 	return len(s.Recovered) > 0 && slices.ContainsFunc(s.Infos.at(s.Epoch().Number).Keys, func(g Generation) bool { return s.restored(g.Epoch) })
 }
 
-// dropPlainRefresh removes a queued refresh that kept the thresholds of the epoch that has just ended. After
-// another change, it would restore those thresholds. The next tick queues a new one if a key still needs it.
-func (s *State) dropPlainRefresh(ended Epoch) {
+// resumeAfterRecovery is called when an epoch that had restored key shares has ended. It restarts the timeouts of
+// payouts, which would otherwise be refunded or cancelled for the time during which nobody could sign.
+func (s *State) resumeAfterRecovery(ended Epoch) {
+	for _, id := range s.Queue.keys() {
+		o := s.Outflows.at(id)
+		o.Waited = s.Millis
+		s.Outflows.rw.Put(id, o)
+	}
+	for _, id := range s.Live.keys() {
+		b := s.Batches.at(id)
+		b.Planned = s.Millis
+		s.Batches.put(id, b)
+	}
+	// If another change went first, the recovery's refresh would revert its thresholds. The next tick queues a new
+	// one if a key still needs it.
 	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c SeatChange) bool { return c.Kind == ChangeRefresh && c.Row == ended.Row() })
 }

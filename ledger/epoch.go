@@ -26,7 +26,7 @@ func (x *execution) flip(_ MemberID, c Certificate) Code {
 	}
 	next, old, quenched := s.Next, s.Epoch(), s.keepsQuenchedShares() || s.AwaitsRefresh()
 	if s.AwaitsRefresh() {
-		s.dropPlainRefresh(old)
+		s.resumeAfterRecovery(old)
 	}
 	s.Epochs = append(slices.Clip(s.Epochs), o.Epoch)
 	s.Flips = append(slices.Clip(s.Flips), c)

@@ -47,6 +47,10 @@ func (d Contradiction) Culprits(cluster Hash, e Epoch) (ms []MemberID, whole boo
 	return ms, min(len(d.Told[0].Signatures), len(d.Told[1].Signatures)) >= e.Q(), nil
 }
 
+// Accountable reports whether conflicting approvals in an epoch prove a fault. They do not in the short epoch that a
+// complete recovery begins: the dropped log may have used its number, for a rollback or an earlier recovery.
+func (s *State) Accountable(e Epoch) bool { return !slices.Contains(s.Recovered, e.Number) }
+
 func faultKey(m MemberID, epoch uint64) string {
 	return m.String() + "/" + strconv.FormatUint(epoch, 10)
 }
@@ -59,7 +63,7 @@ func (x *execution) evidence(_ MemberID, d Contradiction) Code {
 		return Malformed // Protocol version 1 does not have this kind.
 	}
 	e, ok := committeeOf(s).EpochNumber(d.Told[0].Approval.Epoch)
-	if !ok {
+	if !ok || !s.Accountable(e) {
 		return BadParam
 	}
 	ms, whole, err := d.Culprits(s.Cluster, e)

@@ -205,7 +205,7 @@ func (x *execution) lookAtEscrows() {
 // escrowsHost implements escrows.Host.
 type escrowsHost State
 
-func (h *escrowsHost) Quenching() bool { return (*State)(h).quenching() }
+func (h *escrowsHost) Quenching() bool { return (*State)(h).quenching() || (*State)(h).AwaitsRefresh() }
 
 func (h *escrowsHost) MayLackPayouts(pool string) bool {
 	s := (*State)(h)

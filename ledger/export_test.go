@@ -136,3 +136,5 @@ func ReplaceConversions(t *testing.T, versions []uint64, atOnce func(uint64), ac
 		})
 	}
 }
+
+const SkippedAttestations = skippedAttestations

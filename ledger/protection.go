@@ -82,7 +82,7 @@ func (s *State) resumed(pool string) bool { return s.Pools.rw.Row(pool).WasStopp
 // stopped reports whether a pool is paused or halted. Its deposits are attested meanwhile, and
 // protect loans, so its grace period begins only afterwards.
 func (s *State) stopped(pool string) bool {
-	return s.Pools.rw.Row(pool).Paused || s.OutflowsHalt != "" || s.HaltOf(pool) != ""
+	return s.Pools.rw.Row(pool).Paused || s.OutflowsHalt != "" || s.HaltOf(pool) != "" || s.AwaitsRefresh()
 }
 
 // unobserved reports whether members have stopped observing a chain, and so its deposits. Fee rates

@@ -71,7 +71,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 			wanted[rulesCovered(from, to)] = rulesCovered(from, to)
 		}
 	}
-	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "rules-called-off", EventBadDebtShared, EventLossRecovered, EventPayoutRecorded} {
+	for _, name := range []string{"account-pruned", "epoch-dropped", "loan-returned", "recovered", "rules-called-off", EventBadDebtShared, EventLossRecovered, EventPayoutRecorded} {
 		wanted["event "+name] = "event " + name
 	}
 	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall, reachedArchive, reachedRescanned} {

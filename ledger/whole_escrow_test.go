@@ -300,7 +300,7 @@ func (w *wholeWorld) disturbEscrow() {
 	if l == nil {
 		return
 	}
-	pickOne(w, w.pause, w.stopSomething, w.giveUp, w.changeCommittee, w.age, w.stall, w.rotateKeys, w.recoverFromDisaster, w.rotateDuringRecovery,
+	pickOne(w, w.pause, w.stopSomething, w.giveUp, w.changeCommittee, w.age, w.stall, w.rotateKeys, w.recoverFromDisaster, w.recoverCompletely, w.rotateDuringRecovery,
 		func() { w.carry(StopProposal("", FlagHalt)) })()
 	l.stall = pickOne(w, stallNothing, stallNothing, w.rng.IntN(stallStages))
 	w.settle()

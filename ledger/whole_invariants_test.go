@@ -82,6 +82,7 @@ func (w *wholeWorld) checkInvariants() {
 	w.checkReturningAddresses()
 	w.checkEscrowCoins()
 	w.checkFixedDebts()
+	w.checkRestoredShares()
 	if err := w.s.Check(); err != nil {
 		w.fail("Check fails", "%v", err)
 	}

@@ -484,6 +484,46 @@ func (w *wholeWorld) recoverFromDisaster() {
 	}
 }
 
+// recoverCompletely has some members witness the state as it is, and usually refreshes the key shares.
+func (w *wholeWorld) recoverCompletely() {
+	if w.s.MayRecover() != nil {
+		return
+	}
+	a := w.s.QuenchApproval(Must(w.s.AfterQuench(nil)))
+	p := RecoveryProof{Certificate: certifiedByMembers(a, committee.MemberIDs(w.s.Epoch()))}
+	for _, seat := range w.s.Seating() {
+		if !w.oneIn(8) {
+			p.Witnesses = append(p.Witnesses, SignCompleteness(wholeNodes[seat.Member.ID], a, w.oneIn(2)))
+		}
+	}
+	enough, before := w.s.CheckWitnesses(p.Witnesses) == nil, Marshal(w.payments())
+	r, err := w.s.Recover(p)
+	w.note("   the operators make a complete recovery: %v", err)
+	if enough != (err == nil) || !slices.Equal(before, Marshal(w.payments())) {
+		w.fail("a complete recovery ignores its witnesses, or changes a payment", "%v", err)
+	}
+	if err != nil {
+		return
+	}
+	w.reached["event recovered"] = true
+	wholeObserver(w.s, r)
+	if !w.oneIn(3) {
+		w.pass(6_000)
+		w.finishEpoch()
+	}
+}
+
+// checkRestoredShares verifies that no payment is planned with key shares that a complete recovery has restored.
+func (w *wholeWorld) checkRestoredShares() {
+	for _, epoch := range w.s.Recovered {
+		for _, b := range w.payments() {
+			if a := b.Newest(); a.Epoch <= epoch && a.Height >= At(&w.s.Infos, epoch).Height {
+				w.fail("a payment is planned with restored key shares", "%+v", b)
+			}
+		}
+	}
+}
+
 // rotateDuringRecovery has a key rotation overlap a disaster recovery. Members often give up the
 // nonces of a retired vault.
 func (w *wholeWorld) rotateDuringRecovery() {
@@ -502,7 +542,7 @@ func (w *wholeWorld) rotateDuringRecovery() {
 // reports whether it has ended.
 func (w *wholeWorld) finishRecovery() bool {
 	const rounds = 10
-	for round := 0; w.s.Quenching(); round++ {
+	for round := 0; w.s.QuenchWaits() != ""; round++ {
 		if round == rounds {
 			return false
 		}

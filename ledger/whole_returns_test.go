@@ -247,7 +247,7 @@ func (w *wholeWorld) disturbReturn() {
 	from := At(&w.s.Watched, b.Chain+"/"+o.From)
 	pickOne(w, w.unmine, w.leaveUnmined, w.leaveUnmined, w.cancelPayment, w.findFeeAbsurd, w.contradict,
 		func(Batch) { w.moveFees() },
-		func(Batch) { pickOne(w, w.rotateKeys, w.recoverFromDisaster, w.pause)() },
+		func(Batch) { pickOne(w, w.rotateKeys, w.recoverFromDisaster, w.recoverCompletely, w.pause)() },
 		func(Batch) { w.transfer(from, o.Asset, w.worth(o.Asset, 100)) },
 	)(b)
 }

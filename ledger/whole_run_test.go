@@ -64,12 +64,12 @@ var wholeTopics = [][]wholeOperation{
 	{ // the committee
 		(*wholeWorld).changeCommittee, (*wholeWorld).changeCommittee, (*wholeWorld).advanceEpoch, (*wholeWorld).abortEpoch,
 		(*wholeWorld).rollBack, (*wholeWorld).wipe, (*wholeWorld).drill, (*wholeWorld).giveUp,
-		(*wholeWorld).rotateKeys, (*wholeWorld).signKeyNotice, (*wholeWorld).rotateDuringRecovery,
+		(*wholeWorld).rotateKeys, (*wholeWorld).signKeyNotice, (*wholeWorld).rotateDuringRecovery, (*wholeWorld).recoverCompletely,
 	},
 	{ // slow payments
 		onPayment((*wholeWorld).mine), onPayment((*wholeWorld).unmine), onPayment((*wholeWorld).leaveUnmined),
 		onPayment((*wholeWorld).cancelPayment), onPayment((*wholeWorld).findFeeAbsurd), onPayment((*wholeWorld).refuseToSign),
-		onPayment((*wholeWorld).blame), (*wholeWorld).giveUp, (*wholeWorld).moveFees,
+		onPayment((*wholeWorld).blame), (*wholeWorld).giveUp, (*wholeWorld).moveFees, (*wholeWorld).recoverCompletely,
 	},
 	{ // trouble on chains
 		onPayment((*wholeWorld).contradict), (*wholeWorld).spendUnplanned, (*wholeWorld).reorganise, (*wholeWorld).checkCustody,

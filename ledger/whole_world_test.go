@@ -291,7 +291,7 @@ func (w *wholeWorld) dealIn(asset string) { w.assets = append(w.assets, asset, a
 
 // say has one node attest something.
 func (w *wholeWorld) say(m MemberID, kind Kind, body any) Code {
-	a := &Attestation{Cluster: w.s.Cluster, Member: m, Seq: w.next(), Kind: kind, Body: Marshal(body)}
+	a := &Attestation{Cluster: w.s.Cluster, Member: m, Seq: w.next() + uint64(len(w.s.Recovered))*SkippedAttestations, Kind: kind, Body: Marshal(body)}
 	covered, before := attestationCovered(kind), (*State)(nil)
 	if !w.reached[covered] {
 		before = w.s.View()

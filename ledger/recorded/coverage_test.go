@@ -183,6 +183,7 @@ var versions = map[uint64]known{
 		upgrades:  []uint64{1, 2, 3},
 	},
 	// Version 5 is open. Add what it introduces here; its logs are recorded when it is released.
+	// CompleteRecovery is not an entry of a Raft log. The differential test must learn to replay it at the release.
 	5: {
 		codes:    []ledger.Code{ledger.BelowMinCollateral},
 		attempts: []string{"eth retry", "eth bump"}, // AdequateFees: the bump needs a rise in fees.

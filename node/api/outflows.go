@@ -284,6 +284,8 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	}
 	if halt := v.halted(o.Asset); halt != "" {
 		wait(client.Waiting{What: "halt", Have: halt})
+	} else if v.AwaitsRefresh() {
+		wait(client.Waiting{What: "halt", Have: v.QuenchWaits()})
 	} else if b, ok := v.Batches.Get(o.Batch); ok && o.State == ledger.Planned && v.Unproven(b) != "" {
 		wait(client.Waiting{What: "balance", Have: v.Unproven(b), Need: "an attested custody balance that covers what the ledger owes"})
 	}

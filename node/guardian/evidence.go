@@ -230,6 +230,9 @@ func (g *Guardian) CheckContradiction(file string) (names []string, err error) {
 		if err != nil {
 			continue
 		}
+		if !g.latest().Accountable(e) {
+			return nil, fmt.Errorf("a complete recovery began epoch %d, so honest members may have approved both histories", e.Number)
+		}
 		for _, m := range ms {
 			names = append(names, e.Members[e.Seat(m)].Name)
 		}

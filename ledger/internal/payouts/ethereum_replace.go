@@ -26,7 +26,7 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 		return
 	}
 	// An unused nonce blocks every later one (spec: outflows §4.2).
-	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > b.Newest().Deadline+s.Params.AttemptMillis {
+	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > max(b.Newest().Deadline, b.Planned)+s.Params.AttemptMillis {
 		x.Replace(b, batches.AttemptCancel)
 	}
 }

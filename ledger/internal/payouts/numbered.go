@@ -28,6 +28,10 @@ const OutcomeExpired Outcome = 5
 const (
 	recentMillis     = 10_000 // how long transactions may refer to a block after a quorum attested it
 	maxNumberedTries = 20     // attempts of a batch; it ends when the last one pays or expires
+
+	// restoredTryMillis is the age up to which a payment keeps its number after a complete recovery. The Internet
+	// Computer rejects a transfer that was created a day ago, so further attempts would only delay its expiry.
+	restoredTryMillis = 20 * core.HourMillis
 )
 
 // byFloat reports whether the operators' float pays the network fee of an outflow.
@@ -157,6 +161,9 @@ func (s *State) signer(w custody.Watch) batches.Signer {
 func (numberedPlanner) again(x *Execution, b batches.Batch, over bool) {
 	s, was := x.State, b.Newest()
 	if !over || was.K+1 >= maxNumberedTries || s.batchGates(b) != gatesOpen {
+		return
+	}
+	if s.Host.Restored(was.Epoch) && s.Millis-was.Numbered.Created >= restoredTryMillis {
 		return
 	}
 	if s.Custody.Retired(b.Key) && (!s.Evacuates(b) || s.Millis-was.Numbered.Created >= retiredTryMillis) {

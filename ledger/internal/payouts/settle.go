@@ -103,7 +103,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		} else {
 			x.Refund(o, fixed.Int{}, false)
 		}
-	case f.Outcome == OutcomeExpired && o.Binding >= MaxReverts:
+	case f.Outcome == OutcomeExpired && o.Binding >= MaxReverts && !s.Host.Restored(a.Epoch):
 		x.Refund(o, fixed.Int{}, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
