@@ -187,6 +187,8 @@ var versions = map[uint64]known{
 		codes:    []ledger.Code{ledger.BelowMinCollateral},
 		attempts: []string{"eth retry", "eth bump"}, // AdequateFees: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
+
+		proposals: []ledger.ProposalKind{ledger.ProposeReplace, ledger.ProposeEvict}, // JointChanges: two members must be offline.
 	},
 }
 

@@ -103,8 +103,8 @@ func (s *State) PossibleSeats(p core.Proposal) *refusal {
 			return r
 		}
 	}
-	if len(*s.Changes) >= maxQueued {
-		return refuse(core.Limit, core.ChangesWait1, len(*s.Changes), maxQueued)
+	if s.queued() >= maxQueued {
+		return refuse(core.Limit, core.ChangesWait1, s.queued(), maxQueued)
 	}
 	return s.possibleChange(seatChangeOf(p))
 }
@@ -120,8 +120,10 @@ func (s *State) mayAdmit(c core.Seats) *refusal {
 			return refuse(core.NotAllowed, core.AdmittedBefore1, other.In.Name, other.Since)
 		}
 	}
-	if n := *s.Next; n != nil && n.Change != nil && n.Change.In != nil && (n.Change.In.ID == c.In.ID || !c.Urgent) {
-		return refuse(core.NotAllowed, core.SeatedBefore1, n.Change.In.Name, n.Epoch.Number)
+	for _, other := range (*s.Next).changes() {
+		if other.In != nil && (other.In.ID == c.In.ID || !c.Urgent) {
+			return refuse(core.NotAllowed, core.SeatedBefore1, other.In.Name, (*s.Next).Epoch.Number)
+		}
 	}
 	if !c.Urgent {
 		for id, until := range s.Quarantine.All() {
@@ -149,11 +151,18 @@ func (s *State) possibleChange(c SeatChange) *refusal {
 	if next.N() != c.Row.N {
 		return refuse(core.BadParam, core.OtherN1, next.N(), c.Row.N)
 	}
+	return s.possibleEpoch(next, s.holders(c))
+}
+
+// possibleEpoch checks that next is valid, that the holders can reshare to it, and that it can sign
+// while its new members are in quarantine.
+func (s *State) possibleEpoch(next core.Epoch, holders []core.MemberID) *refusal {
+	e := s.Epoch()
 	if err := next.Validate(s.Params.AllowNoFaultTolerance); err != nil {
 		return refuse(core.BadParam, "%v", err)
 	}
-	if have, need := s.holders(c), e.M; len(have) < need {
-		return refuse(core.BadParam, core.FewDealers1, len(have), need)
+	if len(holders) < e.M {
+		return refuse(core.BadParam, core.FewDealers1, len(holders), e.M)
 	}
 	fresh := 0
 	for _, m := range next.Members {
@@ -167,23 +176,30 @@ func (s *State) possibleChange(c SeatChange) *refusal {
 	return nil
 }
 
-// holders returns the members that may deal from the current key shares: all but one that is evicted or replaced.
-func (s *State) holders(c SeatChange) []core.MemberID {
-	return slices.DeleteFunc(MemberIDs(s.Epoch()), func(m core.MemberID) bool { return m == c.Out && c.Kind != ChangeLeave })
+// holders returns the members that may deal from the current key shares: all but one that is evicted or replaced,
+// and those that the companions of c remove.
+func (s *State) holders(c SeatChange, with ...SeatChange) []core.MemberID {
+	return slices.DeleteFunc(MemberIDs(s.Epoch()), func(m core.MemberID) bool {
+		return m == c.Out && c.Kind != ChangeLeave || slices.ContainsFunc(with, func(o SeatChange) bool { return o.Out == m })
+	})
 }
 
 // after is the epoch that a change leads to, without a number.
 func (s *State) after(c SeatChange) core.Epoch {
-	next := core.Epoch{F: c.Row.F, M: c.Row.M, FactQuorum: c.Row.FactQuorum}
-	for _, m := range s.Epoch().Members {
+	return core.Epoch{Members: c.applyTo(s.Epoch().Members), F: c.Row.F, M: c.Row.M, FactQuorum: c.Row.FactQuorum}
+}
+
+// applyTo returns the members after the change, sorted by ID.
+func (c SeatChange) applyTo(members []core.Member) (next []core.Member) {
+	for _, m := range members {
 		if m.ID != c.Out {
-			next.Members = append(next.Members, m)
+			next = append(next, m)
 		}
 	}
 	if c.In != nil {
-		next.Members = append(next.Members, *c.In)
+		next = append(next, *c.In)
 	}
-	slices.SortFunc(next.Members, func(a, b core.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(next, func(a, b core.Member) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	return next
 }
 
@@ -257,7 +273,7 @@ func (x *Execution) Leave(m core.MemberID, l Leave) core.Code {
 	switch r := s.possibleChange(c); {
 	case r != nil:
 		return r.Code
-	case len(*s.Changes) >= maxQueued:
+	case s.queued() >= maxQueued:
 		return core.Limit
 	}
 	x.Queue(c)
@@ -295,7 +311,8 @@ func (s *State) present(m core.MemberID) bool {
 // all members of the next epoch.
 func (s *State) WaitsFor(c SeatChange) []core.MemberID {
 	var absent []core.MemberID
-	for _, m := range s.after(c).Members {
+	next, _ := s.afterJoint(c, s.companions(c))
+	for _, m := range next.Members {
 		if !s.present(m.ID) {
 			absent = append(absent, m.ID)
 		}
@@ -309,16 +326,20 @@ func (s *State) due(c SeatChange) bool { return s.WhyWaits(c) == "" }
 
 // WhyWaits explains why a queued change cannot start now. It is empty if the next tick may start it.
 func (s *State) WhyWaits(c SeatChange) string {
-	present := slices.DeleteFunc(s.holders(c), func(m core.MemberID) bool { return !s.present(m) })
+	with := s.companions(c)
+	next, conflict := s.afterJoint(c, with)
+	present := slices.DeleteFunc(s.holders(c, with...), func(m core.MemberID) bool { return !s.present(m) })
 	switch absent := s.WaitsFor(c); {
 	case c.Failed != 0:
 		return fmt.Sprintf("its epoch was abandoned at ledger time %d ms: another vote is needed", c.Failed)
 	case c.From > s.Millis:
 		return fmt.Sprintf("the first quarantine lasts until ledger time %d ms (now %d ms)", c.From, s.Millis)
 	case len(absent) > 0:
-		return fmt.Sprintf("%d of the %d members of the new committee are offline, and all of them are needed", len(absent), s.after(c).N())
+		return fmt.Sprintf("%d of the %d members of the new committee are offline, and all of them are needed", len(absent), next.N())
 	case len(present) < s.Epoch().M:
 		return fmt.Sprintf("only %d members that can reshare the keys are online, but m = %d are needed", len(present), s.Epoch().M)
+	case conflict != nil:
+		return "it cannot be combined with the changes that remove the other offline members: " + conflict.Why
 	}
 	return ""
 }
@@ -348,6 +369,7 @@ func (x *Execution) PlanChange() {
 		*s.Changes = list
 		return
 	}
-	*s.Changes = list
-	x.planReshares(c)
+	with := s.companions(c)
+	*s.Changes = slices.DeleteFunc(list, func(o SeatChange) bool { return slices.Contains(with, o) })
+	x.planReshares(c, with)
 }

@@ -129,7 +129,8 @@ func (s *State) checkNext() error {
 		if b := s.Batches.At(k.Batch); n.Kind == NextReshare && !b.Done {
 			d := b.Newest().Dealers
 			g, _ := s.EpochNumber(s.Keys.At(k.Key).Epoch)
-			if len(d) != g.M || n.Change.Kind != ChangeLeave && slices.Contains(d, n.Change.Out) {
+			removesDealer := func(c SeatChange) bool { return c.Kind != ChangeLeave && slices.Contains(d, c.Out) }
+			if len(d) != g.M || slices.ContainsFunc(n.changes(), removesDealer) {
 				return fmt.Errorf("key %s: dealers %v of an epoch with m = %d", k.Key, d, g.M)
 			}
 		}

@@ -39,6 +39,8 @@ type NextEpoch struct {
 	Began    uint64      `cbor:"4,keyasint"`           // ledger time, ms
 	Deadline uint64      `cbor:"5,keyasint"`           // resharing: ledger time when it is dropped, ms
 	Change   *SeatChange `cbor:"6,keyasint,omitempty"` // the change that it implements; nil for the first keys
+
+	Companions []SeatChange `cbor:"7,keyasint,omitempty"` // the other parts of a joint change (joint_change.go)
 }
 
 // NextKey is the progress of one key's new shares.

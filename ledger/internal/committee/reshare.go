@@ -72,12 +72,12 @@ const (
 const maxDropped = 16
 
 // planReshares begins the next epoch.
-func (x *Execution) planReshares(c SeatChange) {
+func (x *Execution) planReshares(c SeatChange, with []SeatChange) {
 	s := x.State
 	*s.LastEpoch++
-	next := s.after(c)
+	next, _ := s.afterJoint(c, with) // A change with a conflict is not due.
 	next.Number = *s.LastEpoch
-	n := &NextEpoch{Epoch: next, Kind: NextReshare, Began: s.Millis, Deadline: s.Millis + s.Params.ReshareSeconds*1000, Change: &c}
+	n := &NextEpoch{Epoch: next, Kind: NextReshare, Began: s.Millis, Deadline: s.Millis + s.Params.ReshareSeconds*1000, Change: &c, Companions: with}
 	keys := s.Keys.Keys()
 	if c.Kind == ChangeRekey {
 		generation := NewestGeneration(s.Keys) + 1
@@ -116,7 +116,7 @@ func (x *Execution) planReshare(i int) {
 // dealers selects the m members that deal from the current key shares. It excludes a member that is
 // evicted or replaced, prefers present ones, and uses another order for each try.
 func (s *State) dealers(batch, try uint64) []core.MemberID {
-	holders := s.holders(*(*s.Next).Change)
+	holders := s.holders(*(*s.Next).Change, (*s.Next).Companions...)
 	ids := slices.DeleteFunc(s.Roster(s.Epoch(), batch, try), func(m core.MemberID) bool { return !slices.Contains(holders, m) })
 	ids = ids[:min(s.Epoch().M, len(ids))]
 	slices.SortFunc(ids, func(a, b core.MemberID) int { return slices.Compare(a[:], b[:]) })
@@ -152,9 +152,11 @@ func (x *Execution) DropNext(how string) {
 			d.Blamed = core.WithMember(d.Blamed, m)
 		}
 	}
-	if c := *n.Change; c.In != nil {
-		c.Failed = s.Millis
-		*s.Changes = append(slices.Clip(*s.Changes), c)
+	for _, c := range n.changes() {
+		if c.In != nil {
+			c.Failed = s.Millis
+			*s.Changes = append(slices.Clip(*s.Changes), c)
+		}
 	}
 	list := append(slices.Clip(*s.Dropped), d)
 	*s.Dropped = list[max(0, len(list)-maxDropped):]
@@ -229,7 +231,8 @@ func (x *Execution) Enter(old core.Epoch, n *NextEpoch) {
 		before.Tests = nil
 		s.Infos.Put(old.Number, before)
 	}
-	info := EpochInfo{Flipped: s.Millis, Height: s.Height + 1, Kind: n.Kind, Evicted: n.Change != nil && n.Change.Kind == ChangeEvict}
+	evicted := slices.ContainsFunc(n.changes(), func(c SeatChange) bool { return c.Kind == ChangeEvict })
+	info := EpochInfo{Flipped: s.Millis, Height: s.Height + 1, Kind: n.Kind, Evicted: evicted}
 	for _, k := range n.Keys {
 		info.Keys = append(info.Keys, Generation{Key: k.Key, Epoch: k.Epoch, Try: k.Try})
 	}

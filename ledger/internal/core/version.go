@@ -94,6 +94,8 @@ const (
 const (
 	// AdequateFees keeps an EVM transaction from being bumped while its fee is adequate.
 	AdequateFees Feature = 5
+	// JointChanges carries out the changes that remove several offline members in one epoch.
+	JointChanges Feature = 5
 	// LockedWithdrawals keeps the shares of a queued payout in the pool, where they bear losses, until it is planned.
 	LockedWithdrawals Feature = 5
 	// FixedRates charges escrow loans simple interest at a fixed rate, and grants them only up to the optimal utilization.
