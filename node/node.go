@@ -94,11 +94,11 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		}
 	}()
 	// Bind the ports first: a port in use is the commonest reason not to start.
-	if n.public, err = listen(cfg.API); err != nil {
+	if n.public, err = listen("api", cfg.API); err != nil {
 		return nil, fmt.Errorf("api: %w", err)
 	}
 	if cfg.Operator != "" {
-		if n.operator, err = listen(cfg.Operator); err != nil {
+		if n.operator, err = listen("operator", cfg.Operator); err != nil {
 			return nil, fmt.Errorf("operator listener: %w", err)
 		}
 		if at, ok := n.operator.Addr().(*net.TCPAddr); !ok || !at.IP.IsLoopback() { // whatever the machine calls localhost
@@ -145,6 +145,9 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}
 	peers := configuredPeers(cfg, n.app.state, nil, nil)
 	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(tuned.AliveAfter), Agent: ThisRelease().agent(), Log: n.log}); err != nil {
+		if errors.Is(err, p2p.ErrListen) {
+			err = fmt.Errorf("%w (%s)", err, listenAdvice("listen"))
+		}
 		return nil, err
 	}
 	n.programs = programs{n.self, n.peers}
@@ -259,13 +262,19 @@ func (n *Node) answerPeers() {
 	signing.AnswerPeers(n.peers, n.sigs, n.accuser)
 	n.peers.HandleRequest(worker.RequestSeats, n.seats.tell)
 	n.peers.HandleRequest(worker.RequestStop, n.stops.hear)
+	n.peers.FindMovedPeers(worker.RequestAddresses)
 	serveArchive(n.peers, n.app.records)
 }
 
-func listen(addr string) (net.Listener, error) {
+// listenAdvice names the setting whose address cannot be bound.
+func listenAdvice(setting string) string {
+	return "set `" + setting + "` in node.toml to an address of this machine, choose another port or stop the process that uses it"
+}
+
+func listen(setting, addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("cannot listen on %s (choose another port or stop the process that uses it): %w", addr, err)
+		return nil, fmt.Errorf("cannot listen on %s (%s): %w", addr, listenAdvice(setting), err)
 	}
 	return l, nil
 }
@@ -440,6 +449,11 @@ func (n *Node) facts(v *ledger.State) plan.World {
 	if len(v.Changes) > 0 { // ready for a session that makes key shares
 		have, err := n.keys.PreParams()
 		w.Returns = err == nil && have > 0
+		for _, m := range v.Epoch().Members {
+			if n.peers.Alive(p2p.ID(m.ID)) {
+				w.Connected = append(w.Connected, m.ID)
+			}
+		}
 	}
 	return w
 }

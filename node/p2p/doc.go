@@ -35,4 +35,5 @@
 // QUIC is not used, because it takes 45 to 90% more processor time at these message sizes. Port
 // reuse is off, because it would let a second process listen on the same port without an error.
 // Relays and discovery are unnecessary, because the ledger and the operator supply the addresses.
+// Members tell each other the addresses of peers that have moved ([Host.FindMovedPeers]).
 package p2p

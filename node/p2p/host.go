@@ -105,6 +105,9 @@ type handlers struct {
 	gossip     map[byte]func(from ID, body []byte)
 }
 
+// ErrListen means that a host cannot bind its listen address.
+var ErrListen = errors.New("p2p: cannot listen")
+
 // New starts a host: it listens, and connects to its peers in the background.
 func New(cfg Config) (*Host, error) {
 	return newHost(cfg, silenceReset)
@@ -188,7 +191,7 @@ func newHost(cfg Config, silence time.Duration) (*Host, error) {
 	h.host.ids.Start() // it tells peers the protocols there are by now
 	if err := h.host.Network().Listen(listen); err != nil {
 		_ = h.Close()
-		return nil, fmt.Errorf("p2p: listen on %s: %w", cfg.Listen, err)
+		return nil, fmt.Errorf("%w on %s: %w", ErrListen, cfg.Listen, err)
 	}
 	if err := h.SetPeers(cfg.Peers); err != nil {
 		_ = h.Close()

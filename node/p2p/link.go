@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"math/big"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,9 @@ type link struct {
 	changed chan struct{} // closed and replaced when up or addr changes
 	open    map[protocol.ID]int
 
+	announced netip.AddrPort          // where the peer says that it listens; guarded by mu
+	reported  map[ID][]netip.AddrPort // the peer's addresses by the member that reports them; guarded by mu
+
 	out       outbox
 	in        inbound
 	received  received
@@ -56,6 +60,7 @@ func newLink(ctx context.Context, pid peer.ID, p parsedPeer) *link {
 		ctx: ctx, cancel: cancel,
 		changed:  make(chan struct{}),
 		open:     map[protocol.ID]int{},
+		reported: map[ID][]netip.AddrPort{},
 		inFlight: make(chan struct{}, maxInFlight),
 		out:      outbox{wake: make(chan struct{}, 1)},
 		gossip:   newMailbox(),
@@ -190,7 +195,7 @@ func (h *Host) disconnected(id ID) {
 func (h *Host) keepConnected(l *link) {
 	wait := time.Duration(0)
 	for {
-		if l.await(l.ctx, func() bool { return !l.up && l.addr != nil }) != nil {
+		if l.await(l.ctx, func() bool { return !l.up && (l.addr != nil || len(l.reported) > 0) }) != nil {
 			return
 		}
 		pause := wait
@@ -220,12 +225,26 @@ func (h *Host) keepConnected(l *link) {
 	}
 }
 
+// dial tries the peer's listed address, and then one that a member has reported.
 func (h *Host) dial(l *link) error {
+	err := ErrNotConnected
+	if listed := l.address(); listed != nil {
+		if err = h.dialAt(l, listed); err == nil {
+			return nil
+		}
+	}
+	if reported := h.reportedAddress(l); reported != nil {
+		return h.dialAt(l, reported)
+	}
+	return err
+}
+
+func (h *Host) dialAt(l *link, addr ma.Multiaddr) error {
 	ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 	defer cancel()
-	// What identify learned is a stranger's word; only the listed address is dialled.
+	// What identify learned is a stranger's word; only addr is dialled.
 	h.host.Peerstore().ClearAddrs(l.pid)
-	h.host.Peerstore().AddAddr(l.pid, l.address(), peerstore.PermanentAddrTTL)
+	h.host.Peerstore().AddAddr(l.pid, addr, peerstore.PermanentAddrTTL)
 	h.host.swarm.Backoff().Clear(l.pid) // the link has a back-off of its own
 	err := h.host.Connect(ctx, peer.AddrInfo{ID: l.pid})
 	h.refresh(l.pid)

@@ -37,6 +37,8 @@ type World struct {
 	CaughtUp       bool
 	Vouched        bool // other members confirm that this node's state is of the intended history
 	Returns        bool // restored from a backup, and ready to receive new key shares
+
+	Connected []ledger.MemberID // the members that this node hears from; set only while a committee change is queued
 }
 
 // maxPerRound limits the attestations of one round. The rest follow in the next.
@@ -166,7 +168,8 @@ func largestByTurns(v *ledger.State, self ledger.MemberID, deposits []ledger.Inf
 
 // clockOfReturn returns the time that a restored member attests in order to receive new key shares, or 0 for
 // none. A committee change waits until all future share holders are present, but presence also tells signing
-// rosters that the member can sign. The member therefore attests only when the change waits for nobody else.
+// rosters that the member can sign. The member therefore attests only when the change waits for nobody else,
+// except for connected members, which may be restored too and would otherwise wait for this one.
 // It uses a time so old that it counts as present only until about the next tick, which starts the change.
 //
 // The condition for a change cannot be relaxed instead, because the rules of protocol version 1 are permanent.
@@ -175,7 +178,8 @@ func clockOfReturn(v *ledger.State, w World) uint64 {
 		return 0
 	}
 	for _, c := range v.Changes {
-		if absent := v.WaitsFor(c); c.Failed != 0 || c.From > v.Millis || len(absent) != 1 || absent[0] != w.Self {
+		absent := slices.DeleteFunc(v.WaitsFor(c), func(m ledger.MemberID) bool { return m != w.Self && slices.Contains(w.Connected, m) })
+		if c.Failed != 0 || c.From > v.Millis || len(absent) != 1 || absent[0] != w.Self {
 			continue
 		}
 		heard := uint64(ClockIdleMillis) // Within this time, others attest their clocks and the ledger ticks.

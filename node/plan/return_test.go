@@ -97,6 +97,9 @@ func TestRestoredMemberWaitsForOthers(t *testing.T) {
 	w := World{Self: plantest.IDOf(c.Keys[3]), Returns: true, CaughtUp: true, Vouched: true}
 	tick(2, 20_000)
 	expect(t, "two are missing", c.plan(w))
+	together := w
+	together.Connected = []ledger.MemberID{plantest.IDOf(c.Keys[2]), w.Self}
+	expect(t, "the other one is restored too", c.plan(together), ledger.KindClock)
 	tick(3, 500)
 	expect(t, "it alone is missing", c.plan(w), ledger.KindClock)
 }

@@ -108,6 +108,7 @@ const (
 	RequestStop      byte = 5 // whether the sender may stop
 
 	RequestSignatures byte = 6  // all signatures of one session
+	RequestAddresses  byte = 7  // the addresses of connected peers
 	RequestArchive    byte = 16 // a part of the archive of finished records
 )
 
