@@ -90,7 +90,7 @@ var rooms = []struct {
 	{"node/internal/logarchive", []string{"ledger", "node/internal/admission", "node/secret"}, "guardians share it with nodes, so it depends on neither", nil},
 	{"node/internal/datadir", []string{"ledger", "tss/keystore"}, "the running node and the offline tools share it, so it depends on neither", nil},
 	{"node/internal/datadir/datadirtest", []string{"ledger", "node/internal/datadir", "node/plan/plantest", "tss/..."}, "the tests of package node use it, so it cannot import that package", nil},
-	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},
+	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/internal/tomlfile", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},
 	{"node/internal/polling", []string{"chains", "ledger/..."}, "a schedule is tested with a virtual clock, so it knows no node and no adapter", nil},
 	{"node/internal/recovery", []string{"consensus", "consensus/raftlog", "ledger", "node/history", "node/internal/datadir", "tss/keystore"}, "recovery works on a stopped node, without a network", nil},
 	{"node/internal/metrics", []string{"chains", "consensus", "tss"}, "workers count their events here, so it knows no worker", nil},

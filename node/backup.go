@@ -81,7 +81,7 @@ func VerifyBackup(path string, by ...age.Identity) (BackupHeader, error) {
 	return keybackup.VerifyBackup(path, by...)
 }
 
-// Restore recreates the node of a backup in an empty directory. The node does not sign, approve or
+// Restore recreates the node of a backup in a directory without one. The node does not sign, approve or
 // vote until the next resharing.
 func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, error) {
 	return keybackup.Restore(path, o, by...)

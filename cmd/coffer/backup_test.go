@@ -106,9 +106,12 @@ func TestBackupCommands(t *testing.T) {
 	if _, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--node", srv.URL); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
 		t.Errorf("a node of another cluster is a witness: %v", err)
 	}
-	out, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--no-cluster")
-	if err != nil || !strings.Contains(out, "learner") {
+	out, err = nodeCmd(t, "restore", "--dir", to, "--from", file, "--backup-passphrase-file", pass, "--passphrase-file", old, "--no-cluster", "--listen", "/ip4/127.0.0.2/tcp/7101")
+	if err != nil || !strings.Contains(out, "learner") || !strings.Contains(out, "coffer node recover") || strings.Contains(out, "start the node, then") {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	if cfg, err := node.LoadConfig(to); err != nil || cfg.Listen != "/ip4/127.0.0.2/tcp/7101" {
+		t.Errorf("listen is %q: %v", cfg.Listen, err)
 	}
 	if h, err := node.LoadGenesis(to); err != nil || h.Hash() != g.Hash() {
 		t.Errorf("genesis: %v", err)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -14,6 +15,8 @@ import (
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/internal/tomlfile"
+	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
@@ -33,6 +36,8 @@ type RestoreOptions struct {
 	// no node of the cluster answers.
 	Witnesses []Witness
 	Alone     bool
+	// Listen is the multiaddr of the peer port on this machine. If it is empty, the backup's is kept.
+	Listen string
 
 	drawn bool // as a keystore has it
 }
@@ -51,7 +56,7 @@ var (
 	ErrLive = errors.New("restore: a node with this identity is still running")
 )
 
-// Restore makes the node of a backup in an empty directory. Its keystore is
+// Restore makes the node of a backup in a directory without a node's files. Its keystore is
 // marked: it neither signs, approves nor votes before the next resharing has
 // made it new KeyShares, for which those of the backup may deal.
 func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, error) {
@@ -67,12 +72,12 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	if err != nil {
 		return h, err
 	}
-	entries, err := os.ReadDir(o.Dir)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return h, fmt.Errorf("restore: %w", err)
+	settings, err := withListen(c.Config, o.Listen)
+	if err != nil {
+		return h, fmt.Errorf("restore: set the listen address: %w", err)
 	}
-	if len(entries) > 0 {
-		return h, fmt.Errorf("restore: %s is not empty", o.Dir)
+	if err := checkNoNode(o.Dir); err != nil {
+		return h, fmt.Errorf("restore: %w", err)
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
@@ -83,12 +88,50 @@ func Restore(path string, o RestoreOptions, by ...age.Identity) (BackupHeader, e
 	if err := datadir.SaveGenesis(o.Dir, g); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
-	if err := atomicfile.Write(filepath.Join(o.Dir, "node.toml"), c.Config); err != nil {
+	if err := atomicfile.Write(filepath.Join(o.Dir, "node.toml"), settings); err != nil {
 		return h, fmt.Errorf("restore: %w", err)
 	}
 	// Last: a directory without it is no node, so a restore cut short is not
 	// started by mistake.
 	return h, atomicfile.Write(filepath.Join(o.Dir, datadir.IdentityFile), []byte(h.Node.String()+"\n"))
+}
+
+// withListen returns the text of node.toml with another listen address, unless that is empty.
+func withListen(settings []byte, listen string) ([]byte, error) {
+	if listen == "" {
+		return settings, nil
+	}
+	if err := p2p.CheckAddr(listen); err != nil {
+		return nil, err
+	}
+	return tomlfile.Set(settings, "", "listen", listen)
+}
+
+// nodeFiles matches the files that a restore would overwrite, and those that the restored node would
+// mistake for its own state.
+var nodeFiles = []string{
+	datadir.IdentityFile, datadir.GenesisFile, "node.toml", "keystore", "raft", "raft.*", "history", "archive", "log-archive",
+	"listed.cbor", "cursor-*", "block-index-*", "unlisted-tokens.json", "operator-token",
+}
+
+// checkNoNode fails if dir contains a node's files. Other files, such as lost+found, are allowed.
+func checkNoNode(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	var found []string
+	for _, entry := range entries {
+		for _, pattern := range nodeFiles {
+			if ok, _ := filepath.Match(pattern, entry.Name()); ok {
+				found = append(found, entry.Name())
+			}
+		}
+	}
+	if len(found) > 0 {
+		return fmt.Errorf("%s already contains a node's files (%s): choose another directory", dir, strings.Join(found, ", "))
+	}
+	return nil
 }
 
 // mayRestore says whether the world allows it (spec: committee §11).

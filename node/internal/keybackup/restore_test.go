@@ -53,3 +53,38 @@ func TestRestoreRefusals(t *testing.T) {
 		t.Error("restored over another node")
 	}
 }
+
+func TestRestoreOnNewMachine(t *testing.T) {
+	computes(t)
+	d := datadirtest.NewOperators(t, false)
+	volume := t.TempDir()
+	file := filepath.Join(volume, "n1.backup")
+	to, by := datadirtest.CheapPassphrase(t, backupPass)
+	_, err := writeBackup(d.Dirs[0], file, []byte("p"), to)
+	if err := errors.Join(err, os.Mkdir(filepath.Join(volume, "lost+found"), 0)); err != nil {
+		t.Fatal(err)
+	}
+	o := RestoreOptions{Dir: volume, Passphrase: []byte("q"), Alone: true, Listen: "7101", drawn: true}
+	if _, err := Restore(file, o, by); err == nil {
+		t.Fatal("an invalid listen address was accepted")
+	}
+	o.Listen = "/ip4/127.0.0.2/tcp/7101"
+	for _, name := range []string{"identity.pub", "node.toml", "raft", "cursor-btc"} {
+		path := filepath.Join(volume, name)
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Restore(file, o, by); err == nil || !strings.Contains(err.Error(), name) {
+			t.Fatalf("restore beside %s: %v", name, err)
+		}
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := Restore(file, o, by); err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := os.ReadFile(filepath.Join(volume, "node.toml")); !strings.Contains(string(text), "listen = '"+o.Listen+"'") {
+		t.Fatal("node.toml lacks the new listen address")
+	}
+}

@@ -8,11 +8,17 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
 // Set returns text with a string assigned to a key of a top-level table, or of the root if table is
 // empty. All other statements and all comments are kept. Keys are compared without regard to case.
 func Set(text []byte, table, key, value string) ([]byte, error) {
+	text, err := typed.File(text)
+	if err != nil {
+		return nil, err
+	}
 	newline := "\n"
 	if bytes.Contains(text, []byte("\r\n")) {
 		newline = "\r\n"

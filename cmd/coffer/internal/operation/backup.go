@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/spf13/cobra"
@@ -159,16 +160,22 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 func newNodeRestoreCmd() *cobra.Command {
 	var f nodeFlags
 	var keys backupKeys
-	var from string
+	var from, listen string
 	var urls []string
 	var alone bool
 	cmd := &cobra.Command{
 		Use: "restore", Short: "Restore a member from its backup",
-		Long: `Restores a node from a backup into an empty directory, with a new keystore passphrase.
+		Long: `Restores a node from a backup, with a new keystore passphrase. The directory must not contain a
+node's files, but may contain others, such as lost+found or the backup itself.
+
+The restored node.toml has the old machine's addresses. On a new machine, pass --listen, and check
+the api setting and the chain endpoints. The other members need no change as long as the node can
+reach one that has not moved.
 
 The command first queries the nodes given with --node. It stops if one of them has heard from this
 member in the last seconds, or if the cluster is more than one epoch ahead of the backup. If no
-node of the cluster is reachable, pass --no-cluster instead.
+node of the cluster is reachable, pass --no-cluster instead, and continue with
+"coffer node recover" before you start the node.
 
 The node returns as a learner: it follows the log, but does not sign, approve or vote, because it
 no longer knows what it signed and approved after the backup. It becomes a full member again with
@@ -181,11 +188,14 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if alone == (len(urls) > 0) {
 				return cli.Usagef("pass either --node with the API address of another node, or --no-cluster if no node is reachable")
 			}
+			if err := p2p.CheckAddr(listen); err != nil {
+				return cli.Usagef("--listen must be an address such as /ip4/203.0.113.1/tcp/7101")
+			}
 			h, err := node.ReadBackupHeader(from)
 			if err != nil {
 				return err
 			}
-			o := node.RestoreOptions{Dir: f.dir, Alone: alone}
+			o := node.RestoreOptions{Dir: f.dir, Alone: alone, Listen: listen}
 			for _, u := range urls {
 				w, err := askWitness(cmd.Context(), u, h)
 				if err != nil {
@@ -207,7 +217,11 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if err := printBackup(cmd, "restored", from, h, f.json); err != nil || f.json {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     start the node, then have another operator run: coffer vote refresh")
+			next := "start the node, then have another operator run: coffer vote refresh"
+			if alone {
+				next = "keep the node stopped, and run with the other operators: coffer node recover (see docs/recovery.md)"
+			}
+			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     "+next)
 			return nil
 		},
 	}
@@ -216,6 +230,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 	cmd.Flags().StringVar(&from, "from", "", "backup file to restore")
 	_ = cmd.MarkFlagRequired("from")
 	cmd.Flags().StringSliceVar(&urls, "node", nil, "API address of another node, to check that this member is offline (repeatable)")
+	cmd.Flags().StringVar(&listen, "listen", "", "multiaddr of the peer port on this machine, if it differs from the one in the backup")
 	cmd.Flags().BoolVar(&alone, "no-cluster", false, "restore without --node, because no node of the cluster is reachable")
 	return cmd
 }
