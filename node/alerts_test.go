@@ -148,6 +148,7 @@ func healthyNode() map[string]string {
 
 		`coffer_disk_free_bytes`: "4294967296", `coffer_disk_days_left`: "14", `coffer_log_sync_seconds`: "0.2",
 		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_preparams`: "1",
+		`coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
 		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1", `coffer_archive_missing_segments`: "0",
 	}
 	for _, chain := range alertedChains() {
@@ -240,6 +241,8 @@ func alertCases() []alertCase {
 		{"DiskSlow", `coffer_log_sync_seconds`, "0.21"},
 		{"DrillOld", `coffer_drill_age_seconds`, "2592001"},
 		{"BackupOld", `coffer_backup_missing`, "1"},
+		{"JournalFails", `coffer_journal_failing`, "1"},
+		{"JournalSnapshotFails", `coffer_journal_snapshot_failing`, "1"},
 		{"PreparamsLow", `coffer_preparams`, "0"},
 		{"SessionChildDied", `coffer_session_children_died_total`, "+0.02"},
 		{"LoopRestarted", `coffer_loop_restarts_total{loop="sign"}`, "+0.02"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/metrics"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/tss"
@@ -38,6 +39,7 @@ func exported() map[string][]string {
 	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
 	new(signing.LateFailures).Register(r)
+	journal.NewWriter(journal.Config{Metrics: r})
 	v := newVerifier(1, r)
 	defer v.close()
 	for _, c := range append(r.all, collector{}) {

@@ -125,9 +125,23 @@ func TestDoctor(t *testing.T) {
 		}
 		out, _ = runDoctor(t, dir)
 		t.Log(out)
-		for _, want := range []string{"no valid price for ICP", "FAILED   ICP", `\x1b[2J ok all good xxxxx`, "6 failed checks, "} {
+		for _, want := range []string{"no valid price for ICP", "FAILED   ICP", `\x1b[2J ok all good xxxxx`, "6 failed checks, ", "has no journal"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("want %q in the report", want)
+			}
+		}
+	})
+
+	t.Run("journal", func(t *testing.T) {
+		for want, location := range map[string]string{
+			"writable, but holds no open journal": t.TempDir(),
+			"FAILED   storage":                    filepath.Join(t.TempDir(), "unmounted"),
+			"inside the node's data directory":    filepath.Join(dir, "journal"),
+		} {
+			configure(prices("") + good + "[backup_to]\njournal = '" + location + "'\n")
+			out, _ := runDoctor(t, dir)
+			if left, _ := os.ReadDir(location); len(left) > 0 || !strings.Contains(out, want) || strings.Contains(out, "has no journal") {
+				t.Errorf("%d files are left; want %q in:\n%s", len(left), want, out)
 			}
 		}
 	})

@@ -31,6 +31,7 @@ func TestNetworks(t *testing.T) {
 		{"base", networksDemo("base")},
 		{"arbitrum", networksDemo("arbitrum")},
 		{"rollup", rollupByVote},
+		{"journal", journalOutages},
 		{"tutorial", tutorial},
 		{"manual", manualLeadsToTheFirstLoan},
 	} {

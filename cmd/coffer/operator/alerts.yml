@@ -399,6 +399,20 @@ groups:
         annotations:
           summary: "This node holds key shares that are in no backup."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#backupold
+      - alert: JournalFails
+        expr: coffer_journal_failing > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "This node does not sign because of its journal. To continue without it, remove journal from node.toml, reload, and make a backup."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#journalfails
+      - alert: JournalSnapshotFails
+        expr: coffer_journal_snapshot_failing > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "This node cannot write a snapshot to its journal or prune it, so the journal keeps growing."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#journalsnapshotfails
       - alert: PreparamsLow
         expr: coffer_preparams < 1
         for: 30m

@@ -42,6 +42,9 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if why := BackupTarget(c.BackupTo).Warning(c.Dir, id); why != "" {
 		notes = append(notes, why)
 	}
+	if inside(c.Dir, c.BackupTo.Journal) {
+		notes = append(notes, "backup_to: the journal is inside the node's data directory: if you lose that directory, you also lose the journal")
+	}
 	seat := g.Epoch.Seat(id)
 	if seat < 0 {
 		return notes, CheckSeatless(c, id)

@@ -23,16 +23,17 @@ import (
 	"github.com/coffer-network/coffer/node/venues"
 )
 
-// Diagnosis holds the findings of Diagnose about one endpoint of a chain, or about the price venues.
+// Diagnosis holds the findings of Diagnose about one endpoint of a chain, the price venues or the journal.
 type Diagnosis struct {
-	Subject string        `json:"subject"`       // The name of a chain, or "prices".
+	Subject string        `json:"subject"`       // The name of a chain, "prices" or "journal".
 	URL     string        `json:"url,omitempty"` // Only the scheme, host and port.
 	Checks  []CheckResult `json:"checks"`
 }
 
 // Diagnose tests every configured chain endpoint and price venue without changing anything, and
 // returns the results in the order of node.toml. It opens neither the keystore nor the database, so
-// it works beside a running node. A check that ctx interrupts has failed.
+// it works beside a running node. A check that ctx interrupts has failed. If there is a journal,
+// Diagnose also writes and deletes a test object at its location.
 func (c Config) Diagnose(ctx context.Context, g ledger.Genesis) ([]Diagnosis, error) {
 	l, secrets := c.listing(g), c.secrets()
 	client := venues.Client()
@@ -52,6 +53,9 @@ func (c Config) Diagnose(ctx context.Context, g ledger.Genesis) ([]Diagnosis, er
 	wg.Wait()
 	if len(prices) > 0 {
 		out = append(out, Diagnosis{Subject: "prices", Checks: checkResults(prices, secrets)})
+	}
+	if c.BackupTo.Journal != "" {
+		out = append(out, c.diagnoseJournal(ctx, g))
 	}
 	return out, nil
 }

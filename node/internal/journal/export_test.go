@@ -23,7 +23,7 @@ func TestExportBeginsAtTheLastRoot(t *testing.T) {
 		func() {},
 		func() { m.cluster = plantest.Running(t) },
 		func() { m.cluster.Tick(rootMillis) },
-		func() { m.cluster.Tick(1000) },
+		func() { m.tick(1000) },
 		func() { m.cluster.Refresh() },
 	} {
 		grow()
@@ -80,18 +80,20 @@ func TestReadingSurvivesPruning(t *testing.T) {
 }
 
 func TestExportRestoresTheArchives(t *testing.T) {
-	c, payment := plantest.Paying(t)
-	c.Settle(payment, ledger.OutcomePaid)
+	c := plantest.RunningRollup(t)
+	wallet := plantest.WalletOf(t, plantest.HolderSeed)
+	c.Settle(c.Return(wallet, c.SupplyOnRollup(wallet)), ledger.OutcomePaid)
 	m := newMember(t, c)
 	m.want(nil)
 	for range 3 {
-		c.Tick(ledger.ArchiveAfterMillis)
+		m.tick(ledger.ArchiveAfterMillis)
 	}
 	m.apply()
 	m.routine.started = m.state.Millis
 	// The segments come first from the replay, and then from their copies below a new snapshot.
 	for i, millis := range []uint64{1000, maxSnapshotMillis} {
 		m.advance(millis)
+		m.ok(m.SnapshotErr())
 		if copies := len(m.files("records")); m.state.Archive.Segments == 0 || (copies == 0) != (i == 0) {
 			t.Fatalf("%d segments, %d copies", m.state.Archive.Segments, copies)
 		}

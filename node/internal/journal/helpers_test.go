@@ -124,9 +124,16 @@ func (m *member) want(err error) {
 	m.routine.wait()
 }
 
+// tick lets ledger time catch up with a jump of the clocks, which takes far fewer entries than Cluster.Tick.
+func (m *member) tick(millis uint64) {
+	for to := m.cluster.State.Millis + millis; m.cluster.State.Millis < to; to++ {
+		m.cluster.All(ledger.KindClock, ledger.Clock{Millis: to + 1})
+	}
+}
+
 func (m *member) advance(millis uint64) {
 	m.t.Helper()
-	m.cluster.Tick(millis)
+	m.tick(millis)
 	m.want(nil)
 }
 

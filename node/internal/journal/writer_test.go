@@ -45,7 +45,7 @@ func TestJournalCoversEverySignature(t *testing.T) {
 		}
 		signed, signatures := m.state.Height, 0
 		for step := range 40 {
-			m.cluster.Tick([]uint64{1000, 1000, rootMillis, maxSnapshotMillis}[random.IntN(4)])
+			m.tick([]uint64{1000, 1000, rootMillis, minSnapshotMillis}[random.IntN(4)])
 			switch random.IntN(8) {
 			case 0:
 				m.restart(m.cluster)
@@ -91,7 +91,7 @@ func TestEmptiedDestinationStopsSigning(t *testing.T) {
 	m := running(t)
 	mounted := m.copyJournal()
 	m.replaceJournal(t.TempDir())
-	m.cluster.Tick(rootMillis)
+	m.tick(rootMillis)
 	m.want(errMissing)
 	m.restart(m.cluster)
 	m.want(errMissing)
@@ -105,7 +105,7 @@ func TestOlderCopyIsRepairedBeforeSigning(t *testing.T) {
 	older := m.copyJournal()
 	m.advance(1000)
 	m.replaceJournal(older)
-	m.cluster.Tick(1000)
+	m.tick(1000)
 	m.want(errMissing)
 	m.want(errNoRoot)
 	m.advance(rootMillis)
@@ -158,10 +158,10 @@ func TestRoutineSnapshotDoesNotDelaySigning(t *testing.T) {
 		}
 		return nil
 	}
-	m.cluster.Tick(maxSnapshotMillis)
+	m.tick(maxSnapshotMillis)
 	m.ok(m.trySigning())
 	<-begun
-	m.cluster.Tick(maxSnapshotMillis)
+	m.tick(maxSnapshotMillis)
 	m.ok(m.trySigning())
 	m.wantWitness(m.state.Head)
 }

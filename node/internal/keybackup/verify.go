@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/tss"
 )
 
@@ -24,6 +25,20 @@ func VerifyBackup(path string, by ...age.Identity) (BackupHeader, error) {
 	}
 	c.wipe()
 	return h, nil
+}
+
+// ReadJournal decrypts a backup, and returns the journal that it names, if any, and its genesis.
+func ReadJournal(path string, by ...age.Identity) (j datadir.Journal, g ledger.Genesis, err error) {
+	_, c, err := openBackup(path, by)
+	if err != nil {
+		return j, g, err
+	}
+	defer c.wipe()
+	if c.Journal != nil {
+		j = *c.Journal
+	}
+	g, err = c.genesis()
+	return j, g, err
 }
 
 func openBackup(path string, by []age.Identity) (h BackupHeader, c *backupContent, err error) {

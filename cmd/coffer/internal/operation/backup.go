@@ -70,6 +70,7 @@ func keyError(err error) error {
 func newNodeBackupCmd() *cobra.Command {
 	var f nodeFlags
 	var keys backupKeys
+	var journal journalChecker
 	var out, verify string
 	var recipients []string
 	cmd := &cobra.Command{
@@ -84,7 +85,8 @@ the output shows which key shares were active when it last ran. --out can be on 
 or a network share.
 
 --verify decrypts a backup and checks each key share against the public commitments of its epoch.
-It starts no node and needs no --dir.
+It also replays the journal that the backup names, and fails if that is unreachable, damaged or
+closed. It starts no node and needs no --dir.
 
 Store each operator's backups separately. Anyone who can open the backups of m operators (the
 signing threshold) can spend all funds in custody.
@@ -102,7 +104,13 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 				if err != nil {
 					return keyError(err)
 				}
-				return printBackup(cmd, "verified", verify, h, f.json)
+				if err := journal.run(cmd.Context(), verify, ids); err != nil {
+					return err
+				}
+				return printVerified(cmd, verify, h, &journal, f.json)
+			}
+			if journal != (journalChecker{}) {
+				return cli.Usagef("the journal's flags apply only to --verify: a node's journal is set under [backup_to] in node.toml")
 			}
 			if f.dir == "" || out == "" {
 				return cli.Usagef("pass --dir and --out to write a backup, or --verify to check one")
@@ -126,6 +134,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 	f.bind(cmd)
 	delete(cmd.Flag("dir").Annotations, cobra.BashCompOneRequiredFlag) // --verify needs no directory.
 	keys.bind(cmd)
+	journal.bind(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "backup file to write, which must not exist yet")
 	cmd.Flags().StringVar(&verify, "verify", "", "backup file to verify")
 	cmd.Flags().StringSliceVar(&recipients, "recipient", nil, "age public key to encrypt to instead of a passphrase (repeatable)")
@@ -248,23 +257,41 @@ func askWitness(ctx context.Context, url string, h node.BackupHeader) (node.Witn
 	return w, nil
 }
 
+func backupDocument(path string, h node.BackupHeader) map[string]any {
+	type key struct {
+		Key     string `json:"key"`
+		Epoch   uint64 `json:"epoch"`
+		M       uint64 `json:"m"`
+		N       uint64 `json:"n"`
+		Pub     string `json:"pub"`
+		InForce bool   `json:"in_force"`
+	}
+	keys := []key{}
+	for _, k := range h.Keys {
+		keys = append(keys, key{k.Key, k.Epoch, k.M, k.N, fmt.Sprintf("%x", k.Pub), k.InForce})
+	}
+	return map[string]any{"ok": true, "file": path, "cluster": h.Name, "node": h.Node.String(), "epoch": h.Epoch,
+		"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys}
+}
+
+func printVerified(cmd *cobra.Command, path string, h node.BackupHeader, journal *journalChecker, asJSON bool) (err error) {
+	if asJSON {
+		doc := backupDocument(path, h)
+		doc["ok"], doc["journal"] = journal.ok(), journal.result
+		err = json.NewEncoder(cmd.OutOrStdout()).Encode(doc)
+	} else {
+		err = printBackup(cmd, "verified", path, h, false)
+	}
+	if err != nil {
+		return err
+	}
+	return journal.finish(cmd.OutOrStdout(), asJSON)
+}
+
 func printBackup(cmd *cobra.Command, done, path string, h node.BackupHeader, asJSON bool) error {
 	out := cmd.OutOrStdout()
 	if asJSON {
-		type key struct {
-			Key     string `json:"key"`
-			Epoch   uint64 `json:"epoch"`
-			M       uint64 `json:"m"`
-			N       uint64 `json:"n"`
-			Pub     string `json:"pub"`
-			InForce bool   `json:"in_force"`
-		}
-		keys := []key{}
-		for _, k := range h.Keys {
-			keys = append(keys, key{k.Key, k.Epoch, k.M, k.N, fmt.Sprintf("%x", k.Pub), k.InForce})
-		}
-		return json.NewEncoder(out).Encode(map[string]any{"ok": true, "file": path, "cluster": h.Name, "node": h.Node.String(), "epoch": h.Epoch,
-			"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys})
+		return json.NewEncoder(out).Encode(backupDocument(path, h))
 	}
 	since := fmt.Sprintf("active since height %d according to the node's ledger", h.Height)
 	if h.Height == 0 {

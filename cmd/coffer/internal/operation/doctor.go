@@ -18,12 +18,13 @@ func newNodeDoctorCmd() *cobra.Command {
 	var f dirFlags
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Test the chain endpoints and price venues",
+		Use: "doctor", Short: "Test the chain endpoints, price venues and journal",
 		Long: `Makes every kind of call that the node needs to each chain endpoint and price venue in node.toml,
 and decodes recent blocks. It reports what is wrong and what to do about it, such as too little
-history, a missing method, a low limit, the wrong network or a chain node that lags.
+history, a missing method, a low limit, the wrong network or a chain node that lags. It also
+writes, reads and deletes a small test object in the journal, and warns if the node has no journal.
 
-The command changes nothing and needs no passphrase. You can run it before the first start or
+The command changes nothing else and needs no passphrase. You can run it before the first start or
 while the node is running. It tests broadcasting with one byte, which cannot be a transaction.
 
 Exits with code 1 if a check fails. Warnings do not change the exit code.`,
@@ -44,6 +45,9 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 			notes, err := cfg.Check(g)
 			if err != nil {
 				return fmt.Errorf("configuration: %w", err)
+			}
+			if cfg.BackupTo.Journal == "" {
+				notes = append(notes, "this node has no journal, so the ledger is lost if every member loses its disk: set journal in [backup_to]")
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()

@@ -23,12 +23,14 @@ import (
 
 // drillOutput is the JSON that coffer node drill --json prints and coffer record-drill reads.
 type drillOutput struct {
-	OK    bool             `json:"ok"`
-	Drill node.DrillResult `json:"drill"`
+	OK      bool               `json:"ok"`
+	Drill   node.DrillResult   `json:"drill"`
+	Journal *node.JournalCheck `json:"journal,omitempty"`
 }
 
 func newNodeDrillCmd() *cobra.Command {
 	var keys backupKeys
+	var journal journalChecker
 	var o node.DrillOptions
 	var file string
 	var peers []string
@@ -37,7 +39,8 @@ func newNodeDrillCmd() *cobra.Command {
 		Use: "drill", Short: "Run a recovery drill that proves that backups can sign",
 		Long: `Loads the key shares from a backup, not from the running node, and signs a test message with every
 key, together with the operators given with --peer. The message has a prefix that makes it invalid
-on every chain.
+on every chain. It then replays the journal that the backup names, and fails if that is unreachable,
+damaged or closed. The signatures are printed even then.
 
 All m operators (the signing threshold) run this command at the same time, each on their own
 machine and with their own backup. They must use the same --name, and it must be new. To repeat a
@@ -68,10 +71,17 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if err != nil {
 				return keyError(err)
 			}
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(drillOutput{OK: true, Drill: res})
+			// The journal comes last, so that the other participants do not wait for its replay.
+			if err := journal.run(cmd.Context(), file, ids); err != nil {
+				return err
 			}
 			out := cmd.OutOrStdout()
+			if asJSON {
+				if err := json.NewEncoder(out).Encode(drillOutput{OK: journal.ok(), Drill: res, Journal: journal.result}); err != nil {
+					return err
+				}
+				return journal.finish(out, true)
+			}
 			fmt.Fprintf(out, "The drill succeeded: the backups of epoch %d can sign (%d of %d members took part).\ncluster  %s\ndrill    %s\n", res.Epoch, len(res.Took), res.N, res.Cluster, res.Name)
 			for _, m := range res.Took {
 				fmt.Fprintf(out, "node     %s\n", m)
@@ -79,10 +89,11 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			for _, k := range res.Keys {
 				fmt.Fprintf(out, "key      %s epoch %d signed %s: %s\n", k.Key, k.Epoch, k.Message, k.Signature)
 			}
-			return nil
+			return journal.finish(out, false)
 		},
 	}
 	keys.bind(cmd)
+	journal.bind(cmd)
 	cmd.Flags().StringVar(&file, "backup", "", "your backup file")
 	cmd.Flags().StringVar(&o.Name, "name", "", "name of the drill, the same for all participants and never used before")
 	cmd.Flags().StringVar(&o.Listen, "listen", "", "multiaddr on which to listen for the other participants")

@@ -209,6 +209,9 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	if to := cfg.BackupTo; to.Folder != "" {
 		fmt.Fprintf(out, "backup   to %s, encrypted to %s\n", to.Folder, strings.Join(to.Recipients, ", "))
 	}
+	if cfg.BackupTo.Journal != "" {
+		fmt.Fprintf(out, "journal  %s\n", cfg.BackupTo.Journal)
+	}
 	fmt.Fprintf(out, "listen   peers %s, api %s, operator %s\n", cfg.Listen, cfg.API, cfg.Operator)
 	return nil
 }
