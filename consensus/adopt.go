@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 
 	"github.com/hashicorp/raft"
 
@@ -107,7 +106,7 @@ func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 	}
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(w, sum), 1<<20)
-	if _, err := out.Write(frame(holdingMagic, firstFormat, ledger.Marshal(h))); err != nil {
+	if err := WriteHolding(out, h); err != nil {
 		return h, err
 	}
 	if state != nil {
@@ -134,6 +133,11 @@ func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 func write(w io.Writer, b []byte) error {
 	_, err := w.Write(b)
 	return err
+}
+
+// WriteHolding writes the description with which a history file begins.
+func WriteHolding(w io.Writer, h Holding) error {
+	return write(w, frame(holdingMagic, firstFormat, ledger.Marshal(h)))
 }
 
 // ReadHolding reads the description at the start of a file that Export wrote.
@@ -175,18 +179,16 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 	if seen == nil {
 		seen = func(View, [][]byte) error { return nil }
 	}
-	p := &Replayed{Holding: h, promises: cfg.Promises, mark: cfg.Mark}
-	cfg.Promises, cfg.Mark = blank{}, blank{}
-	c := still(cfg)
-	p.c = c
+	p, err := newReplayed(cfg, h)
+	if err != nil {
+		return nil, err
+	}
 	defer func() {
 		if err != nil {
 			p.Close()
 		}
 	}()
-	if err := c.openFiles(); err != nil {
-		return nil, err
-	}
+	c := p.c
 	next := uint64(1)
 	if s := h.Snapshot; s != nil {
 		if next = s.Index + 1; s.Size < 0 || next == 0 {
@@ -230,7 +232,54 @@ func Replay(cfg Config, file io.Reader, seen func(v View, txs [][]byte) error) (
 	if _, err := io.ReadFull(whole, got); err != nil || !bytes.Equal(got, want) || next != h.Index+1 {
 		return nil, fmt.Errorf("%w: it was truncated or modified", errHolding)
 	}
+	if err := p.checkPosition(); err != nil {
+		return nil, err
+	}
 	return p, nil
+}
+
+func newReplayed(cfg Config, h Holding) (*Replayed, error) {
+	p := &Replayed{Holding: h, promises: cfg.Promises, mark: cfg.Mark}
+	cfg.Promises, cfg.Mark = blank{}, blank{}
+	p.c = still(cfg)
+	if err := p.c.openFiles(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+// Resume is Replay for a certified history that the caller has verified without a Raft log. cfg.App must hold its final
+// state, and headers must lead to that state from its last root, or from the genesis.
+func Resume(cfg Config, h Holding, headers []ledger.Header) (*Replayed, error) {
+	if len(headers) == 0 {
+		return nil, errHolding
+	}
+	p, err := newReplayed(cfg, h)
+	if err != nil {
+		return nil, err
+	}
+	p.c.chain.begin(headers[0].Height-1, headers[0].Prev)
+	if err = p.c.chain.append(headers); err == nil {
+		err = p.c.arrive(h.Index, true)
+	}
+	if err == nil {
+		err = p.checkPosition()
+	}
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+// checkPosition rejects an index that leaves the new log too little room below the limit of checkIndex. No certificate
+// covers the index.
+func (p *Replayed) checkPosition() error {
+	if height := p.c.Height(); p.Index > height && p.Index-height > maxEntriesWithoutCommand/2 {
+		return fmt.Errorf("%w: entry %d at height %d", ErrFalseIndex, p.Index, height)
+	}
+	return nil
 }
 
 // takeHeld installs a snapshot as if a leader had sent it.
@@ -263,6 +312,9 @@ func (c *Consensus) takeHeld(s heldSnapshot, r io.Reader) error {
 // Head returns the head of the history at a height.
 func (p *Replayed) Head(height uint64) (ledger.Hash, error) { return p.c.chain.headAt(height) }
 
+// Header returns the header of the history at a height.
+func (p *Replayed) Header(height uint64) (ledger.Header, error) { return p.c.chain.header(height) }
+
 // Proves reports whether a head that the caller trusts proves the replayed state. It does if it
 // is on this history and covers a state root that the replay computed after the snapshot.
 func (p *Replayed) Proves(trusted Checkpoint) bool {
@@ -281,9 +333,6 @@ func (p *Replayed) Proves(trusted Checkpoint) bool {
 // therefore make sure that the old log never starts again, and that the node has not run on the new one yet.
 func (p *Replayed) Begin(header ledger.Header, cert ledger.Certificate) (term uint64, err error) {
 	c := p.c
-	if p.Index == math.MaxUint64 {
-		return 0, errHolding
-	}
 	index := p.Index + 1
 	term = lowered(p.Term) + adoptedTerms
 	promise := Promise{Epoch: c.now().Epoch.Number, Members: cert.Approval.Members, Height: header.Height - 1, Head: header.Prev, Term: term, Index: index}

@@ -35,7 +35,7 @@ func (s streamHead) start() (uint64, ledger.Hash) {
 // took the snapshot.
 func (c *Consensus) cut(s *fsmSnapshot) (*cutoff, error) {
 	keep := c.cfg.Settings.KeptHeaders
-	if s.rules <= ledger.FirstRules || s.height <= keep {
+	if s.rules <= ledger.FirstRules || s.height <= keep && c.chain.kept() == 0 { // A history from a journal lacks early headers.
 		return nil, nil
 	}
 	cert := c.standing(s.certificate, 0, s.height)
@@ -45,7 +45,7 @@ func (c *Consensus) cut(s *fsmSnapshot) (*cutoff, error) {
 		}
 		return nil, nil
 	}
-	height := max(min(s.height-keep, cert.Approval.Height), c.chain.kept())
+	height := max(min(s.height-min(keep, s.height), cert.Approval.Height), c.chain.kept())
 	if height == 0 {
 		return nil, nil
 	}

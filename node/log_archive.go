@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/node/internal/recovery"
 	"github.com/coffer-network/coffer/node/internal/worker"
 )
 
@@ -48,6 +49,15 @@ func guarded(s *ledger.State) bool {
 func (a *logArchive) applied(s *ledger.State, e logarchive.Entry, epoch uint64) {
 	if a != nil && guarded(s) {
 		a.recorder.Applied(e, epoch)
+	}
+}
+
+// resume records the entries with which a complete recovery ended the previous log of the node in dir.
+func (a *logArchive) resume(dir string) {
+	tail, err := recovery.Resume(dir)
+	a.report(err)
+	for _, e := range tail {
+		a.recorder.Applied(e.Entry, e.Epoch)
 	}
 }
 

@@ -204,6 +204,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		return nil, err
 	} else if began {
 		n.restored.Recovered()
+		n.app.archive.resume(cfg.Dir)
 	}
 	n.room, err = openRoom(cfg.Disk, func() (uint64, error) { return FreeDisk(cfg.Dir) }, n.raft.SyncP99, n.log)
 	if err != nil {

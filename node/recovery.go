@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"path/filepath"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -87,10 +88,14 @@ func openStopped(dir string, passphrase []byte) (*recovery.StoppedNode, error) {
 			a.records = archive.OpenForReplay(filepath.Join(dir, archiveDir))
 			return a.records
 		}
-		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish, OpenArchive: openArchive}, err
+		adopt := func(s *ledger.State) { body{a, s}.Adopt() }
+		return recovery.Ledger{App: a, State: func() *ledger.State { return a.state }, Publish: a.publish, Adopt: adopt, OpenArchive: openArchive}, err
 	}
 	return recovery.Open(dir, passphrase, recovery.Config{
 		Genesis: g, Checkpoints: cfg.Checkpoints, HistoryMiB: config.WithDefaults(cfg).HistoryMiB,
 		RaftAddress: raftAddress, NewLedger: newLedger,
+		Journal: cfg.BackupTo.Journal, JournalCredentials: cfg.BackupTo.JournalCredentials, Listen: cfg.Listen, Peers: cfg.Peers, Guarded: guarded,
+		SaveAddresses: func(listen string, peers map[string]string) error { return config.SetAddresses(dir, listen, peers) },
+		CheckChains:   func(ctx context.Context, v *ledger.State) ([]string, error) { return checkChains(ctx, cfg, v) },
 	})
 }

@@ -18,7 +18,12 @@ func newChain(c ChainConfig, p ledger.ChainParam, assets []ledger.AssetParam) (a
 
 // OpenChains returns an adapter for each configured chain that is listed, without contacting any endpoint.
 func OpenChains(c Config, g ledger.Genesis) (map[string]chains.Chain, error) {
-	by, l := map[string][]adapters.Adapter{}, c.listing(g)
+	return OpenListedChains(c, c.listing(g))
+}
+
+// OpenListedChains is OpenChains for a listing that the node has not stored.
+func OpenListedChains(c Config, l ledger.Listing) (map[string]chains.Chain, error) {
+	by := map[string][]adapters.Adapter{}
 	for _, x := range c.Chains {
 		if unlisted(l, x.Name) {
 			continue

@@ -15,8 +15,9 @@ import (
 
 // ownLedger is this node's history, which is compared with the one that a disaster recovery adopts.
 type ownLedger struct {
-	SeatHistory
-	replayed *consensus.Replayed
+	SeatHistory // If it names a file, that is replayed instead of the log.
+	replayed    *consensus.Replayed
+	state       *ledger.State // at its end
 
 	sampled uint64      // a height of this ledger
 	digest  ledger.Hash // of its state there; zero if the ledger does not reach the wanted height
@@ -31,6 +32,17 @@ func (o *ownLedger) replay(n *StoppedNode, dir string, height uint64) error {
 	if err != nil {
 		return err
 	}
+	defer func() { o.state = a.State() }()
+	sample := func(v consensus.View, _ [][]byte) error {
+		if o.digest == (ledger.Hash{}) && v.Height >= height {
+			o.sampled, o.digest = v.Height, digestOf(a.State())
+		}
+		return nil
+	}
+	if o.File != "" {
+		o.replayed, err = n.replayFile(cfg, a, o.SeatHistory, sample)
+		return err
+	}
 	r, w := io.Pipe()
 	exported := make(chan error, 1)
 	go func() {
@@ -39,12 +51,7 @@ func (o *ownLedger) replay(n *StoppedNode, dir string, height uint64) error {
 		w.CloseWithError(err)
 		exported <- err
 	}()
-	o.replayed, err = consensus.Replay(cfg, r, func(v consensus.View, _ [][]byte) error {
-		if o.digest == (ledger.Hash{}) && v.Height >= height {
-			o.sampled, o.digest = v.Height, digestOf(a.State())
-		}
-		return nil
-	})
+	o.replayed, err = consensus.Replay(cfg, r, sample)
 	r.CloseWithError(err)
 	if err := cmp.Or(<-exported, err); err != nil {
 		return fmt.Errorf("read this node's own ledger: %w", WithRemedy(err, n.dir))
@@ -59,17 +66,19 @@ func (o *ownLedger) close() {
 	}
 }
 
+// holds reports whether a head is in the chosen history, or precedes its first header.
+func (q *Quench) holds(height uint64, head ledger.Hash) bool {
+	chosen, err := q.replayed.Head(height)
+	return height == 0 || errors.Is(err, consensus.ErrNotKept) || err == nil && chosen == head
+}
+
 // contradiction describes a head that a member has applied or approved and that the chosen history lacks. It
 // returns "" if there is none.
 func (q *Quench) contradiction(h SeatHistory) string {
-	holds := func(height uint64, head ledger.Hash) bool {
-		chosen, err := q.replayed.Head(height)
-		return height == 0 || errors.Is(err, consensus.ErrNotKept) || err == nil && chosen == head
-	}
 	what, height := "applied", h.Height
-	if !holds(h.Promise.Height, h.Promise.Head) {
+	if !q.holds(h.Promise.Height, h.Promise.Head) {
 		what, height = "approved", h.Promise.Height
-	} else if holds(h.Height, h.Head) {
+	} else if q.holds(h.Height, h.Head) {
 		return ""
 	}
 	return fmt.Sprintf("%s has %s a head at height %d that is not in the history of %s", q.node.name(h.Self), what, height, q.node.name(q.Chosen.Self))

@@ -47,6 +47,7 @@ type Quench struct {
 	archive  Archive
 	log      *raftlog.Store
 	replayed *consensus.Replayed
+	tail     []TailEntry
 }
 
 var (
@@ -56,11 +57,13 @@ var (
 	ErrSharesLost = errors.New("too few key shares remain to recover the funds")
 	// ErrUnseen means that this node cannot verify the history by itself.
 	ErrUnseen = errors.New("this node has no ledger to compare with")
+
+	errNoLedger = errors.New("no member has a ledger on its disk or in a readable journal: keep all backups, because their keys still control the funds, and check backup_to.journal in node.toml")
 )
 
 // ReadQuench reads the members' history files on the stopped node and chooses a history. gone names the
 // members to remove. of names the member whose history is adopted even if others contradict it; if it is
-// empty, the newest history by Raft term and index is chosen. The caller must call Close.
+// empty, the newest history is chosen. The caller must call Close.
 func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err error) {
 	q := &Quench{node: n}
 	defer func() {
@@ -80,9 +83,24 @@ func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err
 			return nil, fmt.Errorf("%s: another file is from the same member", file)
 		}
 		q.Seats = append(q.Seats, h)
+		if h.Self == n.self && h.Journal { // Its certificates prove it, whoever has handled the file.
+			q.own.SeatHistory = h
+			if q.own.Promise, err = n.promise(); err != nil {
+				return nil, err
+			}
+		}
 	}
-	if err := q.replay(of); err != nil {
+	if err := q.choose(of); err != nil {
 		return nil, err
+	}
+	if err := q.replay(); err != nil {
+		return nil, err
+	}
+	if q.Overridden, err = q.contradictions(); err != nil {
+		return nil, err
+	}
+	if of == "" && len(q.Overridden) > 0 {
+		return nil, fmt.Errorf("%w: %s", ErrHistories, strings.Join(q.Overridden, "; "))
 	}
 	name := func(name string) (ledger.MemberID, error) {
 		for _, m := range q.State.Epoch().Members {
@@ -99,22 +117,34 @@ func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err
 		}
 		q.gone = append(q.gone, m)
 	}
-	slices.SortFunc(q.gone, func(a, b ledger.MemberID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(q.gone, compareIDs)
 	q.gone = slices.Compact(q.gone)
-	if q.Next, err = q.State.AfterQuench(q.gone); err != nil {
-		return nil, err
-	}
-	q.Approval = q.State.QuenchApproval(q.Next)
-	return q, q.weigh()
+	return q, q.plan()
 }
 
-// replay replays the chosen history and this node's own, each into a separate directory.
-func (q *Quench) replay(of string) error {
+// plan determines the epoch that begins after the replayed history.
+func (q *Quench) plan() (err error) {
+	if q.State.Height == 0 && slices.ContainsFunc(q.Seats, func(h SeatHistory) bool { return len(h.Shares) > 0 }) {
+		return errNoLedger
+	}
+	if q.Next, err = q.State.AfterQuench(q.gone); err != nil {
+		return err
+	}
+	q.Approval = q.State.QuenchApproval(q.Next)
+	return q.weigh()
+}
+
+// choose selects the history of the named member, or else the newest one.
+func (q *Quench) choose(of string) error {
 	n := q.node
 	if len(q.Seats) == 0 {
 		return errors.New("no history file was given")
 	}
+	journals := slices.ContainsFunc(q.Seats, func(h SeatHistory) bool { return h.Journal })
 	q.Chosen = slices.MaxFunc(q.Seats, func(a, b SeatHistory) int {
+		if journals { // A journal's term and index are only estimates.
+			return cmp.Or(cmp.Compare(a.Height, b.Height), compareIDs(a.Self, b.Self))
+		}
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 	})
 	if of != "" {
@@ -124,6 +154,12 @@ func (q *Quench) replay(of string) error {
 		}
 		q.Chosen = q.Seats[i]
 	}
+	return nil
+}
+
+// replay replays the chosen history and this node's own, each into a separate directory.
+func (q *Quench) replay() error {
+	n := q.node
 	to := filepath.Join(n.dir, "raft.new")
 	if err := errors.Join(os.RemoveAll(to), os.MkdirAll(to, 0o700)); err != nil {
 		return err
@@ -138,25 +174,23 @@ func (q *Quench) replay(of string) error {
 		return err
 	}
 	q.app, q.archive = a, a.OpenArchive()
-	file, err := os.Open(q.Chosen.File)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
 	scratch, err := os.MkdirTemp(n.dir, "quench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)
 	defer q.own.close()
-	// A history without a snapshot is computed here from genesis. Otherwise its state is true if
-	// it equals this node's own at any height, because the rest is computed here.
+	// A history without a snapshot is computed here, from genesis or from a journal's certified root. Otherwise its
+	// state is true if it equals this node's own at any height, because the rest is computed here.
 	if q.Replayed = q.Chosen.Snapshot == nil; q.Replayed {
 		if err := q.own.replay(n, scratch, 0); err != nil {
 			return err
 		}
 	}
-	q.replayed, err = consensus.Replay(cfg, file, func(v consensus.View, _ [][]byte) error {
+	var epoch uint64
+	q.replayed, err = n.replayFile(cfg, a, q.Chosen, func(v consensus.View, commands [][]byte) error {
+		q.noteTail(epoch, commands...)
+		epoch = v.Epoch.Number
 		if q.own.replayed == nil { // v is the snapshot's state
 			if err := q.own.replay(n, scratch, v.Height); err != nil {
 				return err
@@ -172,12 +206,6 @@ func (q *Quench) replay(of string) error {
 	promised := consensus.Checkpoint{Height: q.own.Promise.Height, Head: q.own.Promise.Head}
 	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
 	q.parted = q.partingHeight()
-	if q.Overridden, err = q.contradictions(); err != nil {
-		return err
-	}
-	if of == "" && len(q.Overridden) > 0 {
-		return fmt.Errorf("%w: %s", ErrHistories, strings.Join(q.Overridden, "; "))
-	}
 	return nil
 }
 
@@ -245,17 +273,30 @@ func (q *Quench) Sign(others []ledger.MemberSig) (string, error) {
 	if f := q.State.Epoch().F; !q.Replayed && len(others) <= f {
 		return "", fmt.Errorf("%w: it can sign only after %d other members have signed, or with a recent checkpoint from your own records in node.toml", ErrUnseen, f+1)
 	}
-	note, err := q.unfinishedNote()
+	sig, err := q.sign()
 	if err != nil {
 		return "", err
 	}
-	if s := note.Signed; s != nil && s.Epoch == q.Approval.Epoch && *s != q.Approval {
-		return "", fmt.Errorf("this node has already signed another history of epoch %d, at height %d, and can sign only one", s.Epoch, s.Height)
+	return FormatMemberSig(sig), nil
+}
+
+// maySign fails if this node has run beyond the history, or has signed another one.
+func (q *Quench) maySign() error {
+	note, err := q.unfinishedNote()
+	if s := note.Signed; err == nil && s != nil && s.Epoch == q.Approval.Epoch && *s != q.Approval {
+		return fmt.Errorf("this node has already signed another history of epoch %d, at height %d, and can sign only one", s.Epoch, s.Height)
+	}
+	return err
+}
+
+func (q *Quench) sign() (ledger.MemberSig, error) {
+	if err := q.maySign(); err != nil {
+		return ledger.MemberSig{}, err
 	}
 	if err := q.node.Keys.Put(QuenchName, ledger.Marshal(QuenchNote{Signed: &q.Approval})); err != nil {
-		return "", err
+		return ledger.MemberSig{}, err
 	}
-	return FormatMemberSig(q.node.sign(q.Approval)), nil
+	return ledger.SignApproval(q.node.key, q.Approval), nil
 }
 
 // Begin makes this node continue from the history, which Q members have signed, at its next start. It returns
@@ -265,12 +306,21 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if len(sigs) < need {
 		return head, "", fmt.Errorf("%d signatures were given, but %d are needed", len(sigs), need)
 	}
+	return q.begin(ledger.Certificate{Approval: q.Approval, Signatures: sigs[:need]}, nil) // the same on every node
+}
+
+// begin applies the recovery and installs the new log. The recovery is a complete one if proof is not nil.
+func (q *Quench) begin(cert ledger.Certificate, proof *ledger.RecoveryProof) (head ledger.Hash, aside string, err error) {
 	if _, err := q.unfinishedNote(); err != nil {
 		return head, "", err
 	}
-	cert := ledger.Certificate{Approval: q.Approval, Signatures: sigs[:need]} // the same on every node
 	archived := q.app.State().Archive
-	res, err := q.app.State().Quench(cert, q.gone)
+	var res ledger.Result
+	if proof == nil {
+		res, err = q.State.Quench(cert, q.gone)
+	} else {
+		res, err = q.State.Recover(*proof)
+	}
 	if err != nil {
 		return head, "", err
 	}
@@ -291,6 +341,12 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 	if err != nil {
 		return head, "", err
 	}
+	if proof != nil && q.node.cfg.Guarded(q.State) {
+		q.noteTail(cert.Approval.Epoch, proof.Command())
+		if err := q.writeTail(res.Header.Height); err != nil {
+			return head, "", err
+		}
+	}
 	q.replayed.Close()
 	q.replayed = nil
 	if err := q.log.Close(); err != nil {
@@ -307,7 +363,7 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 			break
 		}
 	}
-	if err := os.Rename(at, aside); err != nil {
+	if err := os.Rename(at, aside); err != nil && !errors.Is(err, fs.ErrNotExist) { // An interrupted run may have moved it.
 		return head, "", err
 	}
 	if err := atomicfile.Rename(at+".new", at); err != nil {
@@ -317,7 +373,10 @@ func (q *Quench) Begin(sigs []ledger.MemberSig) (head ledger.Hash, aside string,
 }
 
 // Close releases the node and removes the new log unless Begin has installed it.
-func (q *Quench) Close() error {
+func (q *Quench) Close() error { return errors.Join(q.release(), q.node.Keys.Close()) }
+
+// release is Close, but leaves the keystore open.
+func (q *Quench) release() error {
 	var errs []error
 	if q.replayed != nil {
 		q.replayed.Close()
@@ -325,7 +384,8 @@ func (q *Quench) Close() error {
 	if q.log != nil {
 		errs = append(errs, q.log.Close())
 	}
-	errs = append(errs, os.RemoveAll(filepath.Join(q.node.dir, "raft.new")), q.node.Keys.Close())
+	q.replayed, q.log = nil, nil
+	errs = append(errs, os.RemoveAll(filepath.Join(q.node.dir, "raft.new")))
 	return errors.Join(errs...)
 }
 
@@ -365,7 +425,7 @@ func Quenched(keys *keystore.Keystore, log *raftlog.Store) (bool, error) {
 	}
 	if note.Term == 0 || term < note.Term {
 		return false, errors.New("this node's operator signed a disaster recovery, so the node cannot run on its old history: " +
-			"run `coffer node disaster-recovery` with the other members' signatures to complete the recovery")
+			"to complete the recovery, run `coffer node recover` again, or `coffer node disaster-recovery` with the other members' signatures")
 	}
 	note.Begun = true
 	return true, keys.Put(QuenchName, ledger.Marshal(note))

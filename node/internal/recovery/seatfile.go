@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,10 +25,12 @@ type SeatHistory struct {
 type seatAbout struct {
 	Shares   []keystore.ShareID `cbor:"1,keyasint"`
 	Restored bool               `cbor:"2,keyasint"` // restored from a backup, and so without a ledger of its own
+
+	Journal   bool   `cbor:"3,keyasint,omitempty"` // the history comes from the member's journal
+	NoWitness string `cbor:"4,keyasint,omitempty"` // why it may lack a plan that the member has signed
 }
 
-// export writes the node's history, which is empty if it has no log.
-func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
+func (n *StoppedNode) about() (h seatAbout, err error) {
 	shares, err := n.Keys.Shares()
 	if err != nil {
 		return h, err
@@ -37,9 +40,21 @@ func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
 			h.Shares = append(h.Shares, s.ID)
 		}
 	}
-	if _, h.Restored, err = n.Keys.Restored(); err != nil {
-		return h, err
+	_, h.Restored, err = n.Keys.Restored()
+	return h, err
+}
+
+// export writes the node's history, which is empty if it has no log.
+func (n *StoppedNode) export(w io.Writer) (SeatHistory, error) {
+	about, err := n.about()
+	if err != nil {
+		return SeatHistory{}, err
 	}
+	return n.exportDisk(w, about)
+}
+
+func (n *StoppedNode) exportDisk(w io.Writer, about seatAbout) (h SeatHistory, err error) {
+	h.seatAbout = about
 	at := filepath.Join(n.dir, "raft")
 	if err := os.MkdirAll(at, 0o700); err != nil {
 		return h, err
@@ -58,16 +73,25 @@ func (n *StoppedNode) export(w io.Writer) (h SeatHistory, err error) {
 }
 
 // WriteHistory writes the stopped node's log and the IDs of its key shares to a new file. The file contains
-// nothing that must be kept secret from other operators.
+// nothing that must be kept secret from other operators. The node's journal replaces a lost or outdated log.
 func WriteHistory(n *StoppedNode, file string) (h SeatHistory, err error) {
 	defer n.Keys.Close()
+	if n.cfg.Journal != "" {
+		return n.writeRecords(context.Background(), file)
+	}
+	h, err = writeNew(file, n.export)
+	return h, WithRemedy(err, n.dir)
+}
+
+// writeNew writes a history to a file that must not exist.
+func writeNew(file string, export func(io.Writer) (SeatHistory, error)) (h SeatHistory, err error) {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return h, err
 	}
-	h, err = n.export(f)
+	h, err = export(f)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return h, errors.Join(WithRemedy(err, n.dir), os.Remove(file))
+		return h, errors.Join(err, os.Remove(file))
 	}
 	h.File = file
 	return h, nil

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"context"
+	"crypto/ed25519"
 	"log/slog"
 
 	"github.com/coffer-network/coffer/consensus"
@@ -16,6 +18,17 @@ type Config struct {
 	HistoryMiB  int
 	RaftAddress func(ledger.MemberID) string
 	NewLedger   func() (Ledger, error) // returns one at genesis
+
+	Journal, JournalCredentials string
+
+	// Only Complete uses the remaining fields.
+	Listen        string
+	Peers         map[string]string
+	SaveAddresses func(listen string, peers map[string]string) error
+	// Guarded reports whether guardians may be following a state.
+	Guarded func(*ledger.State) bool
+	// CheckChains fails if a chain has a transaction that a state has not planned. It warns of unreadable chains.
+	CheckChains func(context.Context, *ledger.State) (warnings []string, err error)
 }
 
 // Ledger is a replica of the ledger that applies commands exactly as a running node does.
@@ -23,6 +36,7 @@ type Ledger struct {
 	App     consensus.App
 	State   func() *ledger.State // returns the state that App works on
 	Publish func()               // tells App that the state was changed directly
+	Adopt   func(*ledger.State)  // replaces the state
 
 	// OpenArchive makes App add the records that it archives from then on to the node's archive.
 	OpenArchive func() Archive
@@ -42,7 +56,7 @@ type StoppedNode struct {
 	dir  string
 	cfg  Config
 	self ledger.MemberID
-	sign func(ledger.Approval) ledger.MemberSig
+	key  ed25519.PrivateKey
 }
 
 // Open opens the node in dir. It fails if the node is running, because the keystore is then locked.
@@ -52,7 +66,7 @@ func Open(dir string, passphrase []byte, cfg Config) (*StoppedNode, error) {
 		return nil, err
 	}
 	self, err := datadir.ReadIdentity(dir)
-	return &StoppedNode{keys, dir, cfg, self, func(a ledger.Approval) ledger.MemberSig { return ledger.SignApproval(key, a) }}, err
+	return &StoppedNode{keys, dir, cfg, self, key}, err
 }
 
 // ledgerAt returns the configuration for a raft directory of this node, and a ledger at genesis.
@@ -65,6 +79,17 @@ func (n *StoppedNode) ledgerAt(dir string, log consensus.Store) (consensus.Confi
 		Self: n.self, Cluster: a.State().Cluster, Dir: dir, App: a.App, Log: log, Promises: n.Keys, Mark: datadir.RaftMarks{Keys: n.Keys},
 		Logger: slog.New(slog.DiscardHandler), Address: n.cfg.RaftAddress,
 	}, a, nil
+}
+
+// promise returns the node's persisted approval, without its verdicts.
+func (n *StoppedNode) promise() (consensus.Promise, error) {
+	b, err := n.Keys.LastPromise()
+	if err != nil {
+		return consensus.Promise{}, err
+	}
+	p, err := consensus.DecodePromise(b)
+	p.Verdicts = nil
+	return p, err
 }
 
 // name returns a member's name in the genesis, or else the beginning of its ID.

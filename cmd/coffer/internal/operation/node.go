@@ -21,7 +21,7 @@ func newNodeCmd() *cobra.Command {
 		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
 	}, newNodeInitCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
-		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeQuenchCmd())
+		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeRecoverCmd(), newNodeQuenchCmd())
 }
 
 // dirFlags are the flags of a command that works on a node's data directory.

@@ -18,14 +18,15 @@ func newNodeQuenchCmd() *cobra.Command {
 	var gone, signatures []string
 	var sign bool
 	cmd := &cobra.Command{
-		Use: "disaster-recovery [FILE…]", Aliases: []string{"quench"}, Short: "Recover the cluster after too many members lost their data",
+		Use: "disaster-recovery [FILE…]", Aliases: []string{"quench"}, Short: "Recover the cluster manually from a history that may be incomplete",
 		Long: `Restarts a cluster that has too few intact members to form a quorum, for example after two of four
 members lost their disks and were restored from backups. The operators agree on one history and
-continue from it. Read docs/recovery.md before you begin.
+continue from it. Use it only if "coffer node recover" finds too few witnesses, and read
+docs/recovery.md before you begin.
 
 Stop all nodes. Then every operator follows these steps:
 
-  1. Export this node's history, and send the file to all other operators.
+  1. Export this node's history from its disk or journal, and send the file to all other operators.
        coffer node disaster-recovery --dir DIR --out FILE
   2. With the files of all members, review the state from which the cluster would continue.
        coffer node disaster-recovery --dir DIR FILE…
@@ -58,7 +59,10 @@ By signing, you promise never to start this member from an old disk again.`,
 				if err != nil {
 					return quenchError(err)
 				}
-				return f.print(cmd, map[string]any{"file": out, "height": h.Height, "key_shares": len(h.Shares), "restored": h.Restored},
+				if h.NoWitness != "" {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: this node's history may be incomplete: %s\n", h.NoWitness)
+				}
+				return f.print(cmd, map[string]any{"journal": h.Journal, "file": out, "height": h.Height, "key_shares": len(h.Shares), "restored": h.Restored},
 					fmt.Sprintf("Wrote %s with this node's ledger up to height %d and the IDs of %d key shares.\nThe file contains no secrets. Send it to all other operators.", out, h.Height, len(h.Shares)))
 			}
 			q, err := node.ReadQuench(f.dir, pass, files, gone, history)
@@ -127,7 +131,9 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	p.Row("MEMBER", "LEDGER UP TO", "LAST LOG ENTRY", "KEY SHARES")
 	for _, h := range q.Seats {
 		ledgerOf := fmt.Sprint("height ", h.Height)
-		if h.Restored {
+		if h.Journal {
+			ledgerOf += ", from its journal"
+		} else if h.Restored {
 			ledgerOf = "none, restored from a backup"
 		}
 		p.Row(q.Name(h.Self), ledgerOf, fmt.Sprintf("%d of term %d", h.Index, h.Term), len(h.Shares))
@@ -139,7 +145,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	fmt.Fprintf(w, "\nThe cluster would continue from %s's history: height %d, %s (%s ago).\n",
 		q.Name(q.Chosen.Self), q.State.Height, q.Time().Format(time.RFC3339), time.Since(q.Time()).Round(time.Minute))
 	if q.Replayed {
-		fmt.Fprintln(w, "This node has verified that state against its own ledger, its last approval or a checkpoint.")
+		fmt.Fprintln(w, "This node has verified that state against its own ledger, its last approval, a checkpoint or a certificate.")
 	} else {
 		fmt.Fprintf(w, "This node cannot verify that state. Wait for %d other operators to sign first.\n", e.F+1)
 	}

@@ -1,0 +1,60 @@
+package recovery
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/coffer-network/coffer/internal/atomicfile"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/logarchive"
+)
+
+// Guardians replay every entry, but no running node applies a recovery, or the entries just before it that were
+// never certified. A complete recovery therefore leaves them in a file, and the node adds them to its log archive
+// with the first certificate of the new epoch.
+const (
+	tailFile = "recovered-entries"
+	// maxTail is about three minutes of an idle cluster's log. Certificates trail the log by less than a second.
+	maxTail = 4096
+)
+
+// TailEntry is a log entry, with the epoch that was in force before it.
+type TailEntry struct {
+	Entry logarchive.Entry `cbor:"1,keyasint"`
+	Epoch uint64           `cbor:"2,keyasint"`
+}
+
+// noteTail remembers the last commands of the chosen history.
+func (q *Quench) noteTail(epoch uint64, commands ...[]byte) {
+	for _, c := range commands {
+		q.tail = append(q.tail, TailEntry{logarchive.Entry{Command: c}, epoch})
+	}
+	q.tail = q.tail[max(0, len(q.tail)-maxTail):]
+}
+
+// writeTail stores the remembered commands, which end at the given height, in the new Raft directory.
+func (q *Quench) writeTail(height uint64) (err error) {
+	for i := range q.tail {
+		if q.tail[i].Entry.Header, err = q.replayed.Header(height + 1 - uint64(len(q.tail)-i)); err != nil {
+			return err
+		}
+	}
+	return atomicfile.Write(filepath.Join(q.node.dir, "raft.new", tailFile), ledger.Marshal(q.tail))
+}
+
+// Resume is called when the node in dir starts after a recovery. It removes the files that a repeated command would
+// have needed, and returns the entries that precede the node's log.
+func Resume(dir string) (tail []TailEntry, err error) {
+	if err := os.RemoveAll(filepath.Join(dir, workDir)); err != nil {
+		return nil, err
+	}
+	b, err := os.ReadFile(filepath.Join(dir, "raft", tailFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return tail, ledger.Unmarshal(b, &tail)
+}
