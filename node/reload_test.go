@@ -21,19 +21,19 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// journal is a log that is read while it is written.
-type journal struct {
+// capturedLog is a log that is read while it is written.
+type capturedLog struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (j *journal) Write(b []byte) (int, error) {
+func (j *capturedLog) Write(b []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.b.Write(b)
 }
 
-func (j *journal) String() string {
+func (j *capturedLog) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.b.String()
@@ -57,7 +57,7 @@ func TestReload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log journal
+	var log capturedLog
 	n, err := Open(cfg, g, []byte("p"), cfg.NewLog(&log, false))
 	if err != nil {
 		t.Fatal(err)
