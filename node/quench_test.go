@@ -92,9 +92,10 @@ func noError(t testing.TB, errs ...error) {
 }
 
 // newRuin gives each seat its key shares and no log, like a restored backup.
-func newRuin(t *testing.T) *ruin {
-	r := &ruin{cluster: running(t)}
-	r.genesis, _ = testGenesis(testStart)
+func newRuin(t *testing.T) *ruin { return ruinOf(t, running(t)) }
+
+func ruinOf(t *testing.T, c *cluster) *ruin {
+	r := &ruin{cluster: c, genesis: c.State.Genesis}
 	info, _ := r.State.Infos.Get(r.State.Epoch().Number)
 	for i, key := range r.keys {
 		r.dirs[i] = datadirtest.Dir(t, key, "p")

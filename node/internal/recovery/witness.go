@@ -33,7 +33,7 @@ func (n *StoppedNode) writeRecords(ctx context.Context, file string) (SeatHistor
 			return h, ctx.Err()
 		case err != nil:
 			lacking = "its journal cannot be read: " + err.Error()
-		case damage != nil || about.NoWitness != "" && h.NoWitness == "" || h.Height > disk.Height && h.Term+oneRecovery > disk.Term:
+		case damage != nil || about.NoWitness != "" && h.NoWitness == "" || h.Height > max(disk.Height, disk.Promise.Height) && h.Term+oneRecovery > disk.Term:
 			return h, nil
 		default:
 			lacking = h.NoWitness
