@@ -107,6 +107,12 @@ func (s *State) resumeAfterRecovery(ended Epoch) {
 		b.Planned = s.Millis
 		s.Batches.put(id, b)
 	}
+	for _, outpoint := range s.Coins.rw.Keys() {
+		if k := s.Coins.at(outpoint); k.State == CoinFrozen {
+			k.Frozen = s.Millis // Its batch would lose it, although a signed transaction may spend it.
+			s.Coins.rw.Put(outpoint, k)
+		}
+	}
 	// If another change went first, the recovery's refresh would revert its thresholds. The next tick queues a new
 	// one if a key still needs it.
 	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c SeatChange) bool { return c.Kind == ChangeRefresh && c.Row == ended.Row() })

@@ -25,6 +25,8 @@ type member struct {
 	liar bool
 	disk *disk
 
+	journal uint64 // the height through which its journal has the log; it survives the loss of the disk
+
 	up     bool
 	life   int // counts its starts
 	downAt int
@@ -560,8 +562,19 @@ func (m *member) certified(height uint64) bool {
 		m.cert.Approval.Height <= m.state.Height
 }
 
+// journaled is the wait before every session: for a certificate that covers the height, and then for the journal.
+func (m *member) journaled(height uint64) bool {
+	if !m.certified(height) {
+		return false
+	}
+	if m.journal < height && !m.s.cfg.mistakes.hasty {
+		m.journal = m.cert.Approval.Height
+	}
+	return true
+}
+
 func (m *member) awaitsKeygen(k ledger.NextKey) bool {
 	return slices.ContainsFunc(plan.Keygens(m.state, m.id), func(t plan.KeygenTask) bool {
-		return t.Key.Key == k.Key && t.Key.Try == k.Try && m.certified(t.Attempt.Height) && m.disk.tried[k.Batch] < k.Try
+		return t.Key.Key == k.Key && t.Key.Try == k.Try && m.journaled(t.Attempt.Height) && m.disk.tried[k.Batch] < k.Try
 	})
 }

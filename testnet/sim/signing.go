@@ -135,7 +135,7 @@ func (m *member) signJob(b ledger.Batch, a ledger.Attempt) {
 			break
 		}
 	}
-	if at.input == a.Signatures() || !m.liar && !m.certified(a.Height) || m.liar && m.s.trouble(30) {
+	if at.input == a.Signatures() || !m.liar && !m.journaled(a.Height) || m.liar && m.s.trouble(30) {
 		return
 	}
 	timely, known := m.disk.verdicts[k]

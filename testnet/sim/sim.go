@@ -60,7 +60,7 @@ const (
 
 // reached tells a test of a point; true: the member is dead since.
 func (s *sim) reached(p point, m *member, batch uint64) bool {
-	if b, _ := s.reference.Batches.Get(batch); s.cfg.at != nil && b.Kind == ledger.BatchPay && m.up {
+	if b, _ := s.reference.Batches.Get(batch); s.cfg.at != nil && b.MovesFunds() && m.up {
 		s.cfg.at(p, m, batch)
 	}
 	return !m.up
@@ -73,6 +73,7 @@ type mistakes struct {
 	blind     bool                                                               // members sign without VerifySpend
 	unweighed bool                                                               // members sign without a good balance
 	fenceless bool                                                               // members sign without asking the chain
+	hasty     bool                                                               // members sign without waiting for their journals
 	skip      func(m *member, height uint64) bool                                // a replica passes over a command
 	claim     func(*member) []any                                                // facts that the member says besides
 	booked    func(*ledger.Result)                                               // changes what the auditor is told of a command
