@@ -161,7 +161,7 @@ func TestCompleteRecoveryResumesOpenBatches(t *testing.T) {
 				if _, a := c.Newest(b); a.K != b.Newest().K || !c.State.Superseded(a) || !strings.Contains(c.State.QuenchWaits(), "new key shares") {
 					t.Fatalf("before the refresh: %+v, waiting for %q", a, c.State.QuenchWaits())
 				}
-				c.RefreshFees()
+				c.FeeRate(Ethereum, Gwei, Gwei)
 				c.ActivateNext()
 				c.Tick(1000) // After the outage, the borrow still waits for prices.
 				c.Refresh()

@@ -248,9 +248,9 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 		w.observe(version, e)
 	}
 	w.checkResult(what, version, r)
+	w.followTokenReturns(r) // checkArchiving verifies the invariants, which depend on this.
 	w.checkArchiving(complete, raw, r)
 	w.checkPlans(r)
-	w.followTokenReturns(r)
 	checkEscrows(r)
 	if books {
 		w.checkLosses(version, pools, r)
