@@ -3,7 +3,6 @@ package ledger
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -75,7 +74,7 @@ func (x *execution) recoverCompletely(next Epoch, c Certificate) {
 	}
 	for _, id := range s.Seats.keys() {
 		seat := s.Seats.at(id)
-		seat.Seq += min(skippedAttestations, math.MaxUint64-seat.Seq)
+		seat.Seq += min(skippedAttestations, ^seat.Seq) // It must not overflow.
 		s.Seats.put(id, seat)
 	}
 	for _, pool := range s.Pools.rw.Keys() {
