@@ -53,7 +53,10 @@ func RecoverFrom(ctx context.Context, dir string, passphrase []byte, o RecoveryO
 		return out, err
 	}
 	if id, err := datadir.ReadIdentity(dir); err == nil && id == h.Node {
-		return Recover(ctx, dir, passphrase, o)
+		if out, err = Recover(ctx, dir, passphrase, o); err != nil && !out.Signed {
+			err = fmt.Errorf("%w\nThe backup was not read, because %s already holds this member. To use it, pass a new directory", err, dir)
+		}
+		return out, err
 	}
 	before, _ := os.ReadDir(dir) // Restore reports an unreadable directory.
 	if _, err := Restore(backup, RestoreOptions{Dir: dir, Passphrase: passphrase, Alone: true}, by...); err != nil {

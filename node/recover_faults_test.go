@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,11 +9,6 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/datadir"
-	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
-	"github.com/coffer-network/coffer/node/internal/logarchive"
-	"github.com/coffer-network/coffer/node/internal/recovery"
-	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
 // withholding makes the members confirm the plan, and then fail before they sign.
@@ -63,7 +57,7 @@ func TestRecoverFault_UncommittedEntryBesideAnIntactJournal(t *testing.T) {
 	noError(t, errs[0])
 }
 
-// One of exactly three witnesses fails after its statement. The others have Q signatures and all three statements.
+// One of exactly three witnesses fails after its statement. The others have signed, and finish manually.
 func TestRecoverFault_NeededWitnessFailsAfterConfirming(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
@@ -71,10 +65,10 @@ func TestRecoverFault_NeededWitnessFailsAfterConfirming(t *testing.T) {
 	r.Tick(1000)
 	r.forks(3)
 	r.recover(r.withholding(3), 0, 1, 2, 3)
-	_, errs := r.recover(nil, 0, 1, 2)
-	manual := r.sign(0, &step{files: r.files(0, 1, 2)})
-	if errs[0] != nil && manual != nil {
-		t.Errorf("recover: %v\ndisaster-recovery: %v\nstart: %v", errs[0], manual, r.start(0))
+	s := &step{files: r.files(0, 1, 2)}
+	noError(t, r.sign(0, s), r.sign(1, s), r.sign(2, s))
+	if v := r.begin(s, 0, 1, 2); v.Height != r.State.Height+1 {
+		t.Errorf("the manual recovery continues at height %d, but the signed history had %d", v.Height, r.State.Height)
 	}
 }
 
@@ -85,7 +79,7 @@ func TestRecoverFault_MemberThatRejectsTheTrueHistoryIsNamed(t *testing.T) {
 	r.Tick(1000)
 	r.journals(0, 1, 2)
 	r.insists(3)
-	if _, errs := r.recover(nil, 0, 1, 2, 3); errs[0] != nil && !strings.Contains(errs[0].Error(), "node-4 rejects") {
+	if _, errs := r.recover(nil, 0, 1, 2, 3); errs[0] == nil || !strings.Contains(errs[0].Error(), "node-4 rejects") {
 		t.Errorf("ErrIncomplete: %v; %v", errors.Is(errs[0], ErrIncomplete), errs[0])
 	}
 }
@@ -98,9 +92,8 @@ func TestRecoverFault_AdviceDoesNotSplitTheHonestSignatures(t *testing.T) {
 	r.forks(3, []byte("filler"))
 	r.insists(3)
 	_, errs := r.recover(nil, 0, 1, 2, 3)
-	if errs[1] != nil && strings.Contains(errs[1].Error(), "node-1 rejects it, and can be left out") {
-		t.Log(errs[1])
-		r.recover(r.withholding(3), 1, 2, 3)
+	if errs[1] == nil || !strings.Contains(errs[1].Error(), "node-1, node-4. Do not leave out") {
+		t.Error(errs[1])
 	}
 	_, errs = r.recover(nil, 0, 1, 2)
 	noError(t, errs[1])
@@ -115,51 +108,8 @@ func TestRecoverFault_RepetitionKeepsTheHead(t *testing.T) {
 	noError(t, errs[:]...)
 	second, errs := r.recover(nil, 0, 1, 2)
 	noError(t, errs[:]...)
-	if first[3].Head != second[0].Head && r.start(3) == nil {
+	if first[3].Head != second[0].Head {
 		t.Errorf("node-4 starts at head %.8s, and the others at %.8s", first[3].Head, second[0].Head)
-	}
-}
-
-func TestRecoverFault_GuardiansGetALongUncertifiedTail(t *testing.T) {
-	t.Parallel()
-	r := ruinOf(t, clusterOf(plantest.ActiveEscrow(t).Cluster))
-	r.journals(1, 2, 3)
-	r.forks(0, slices.Repeat([][]byte{[]byte("filler")}, 4100)...)
-	_, errs := r.recover(nil, 0, 1, 2, 3)
-	noError(t, errs[:]...)
-	n, err := Open(testConfig(r.dirs[1]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
-	noError(t, err)
-	defer func() { noError(t, n.Close()) }()
-	store, err := logarchive.Open(n.app.archive.dir)
-	noError(t, err)
-	c, v, _ := (&certifiedLog{ruin: r, state: n.View().View()}).Certified()
-	noError(t, n.app.archive.recorder.Flush(store, c, v))
-	page, err := store.Read(r.State.Height + 1)
-	noError(t, err)
-	noError(t, page.Verify(r.State))
-}
-
-// The operator has restored a backup that is older than the journal, and then passes the newest one.
-func TestRecoverFault_NewerBackupIsNotIgnored(t *testing.T) {
-	t.Parallel()
-	old, dir, files := datadirtest.NewOperators(t, false).Dirs[0], t.TempDir(), t.TempDir()
-	to, by := datadirtest.CheapPassphrase(t, "backup")
-	pass, older, newer := []byte("p"), filepath.Join(files, "older"), filepath.Join(files, "newer")
-	noError(t, testConfig(old).Save())
-	_, err := Backup(old, older, pass, to)
-	noError(t, err)
-	cfg := testConfig(old)
-	cfg.BackupTo.Journal = t.TempDir()
-	n, err := recovery.Open(old, pass, recovery.Config{})
-	noError(t, err)
-	noError(t, cfg.Save(), datadir.SaveJournal(n.Keys, datadir.Journal{ID: "1", Location: cfg.BackupTo.Journal}), n.Keys.Close())
-	_, err = Backup(old, newer, pass, to)
-	noError(t, err)
-	_, err = Restore(older, RestoreOptions{Dir: dir, Passphrase: pass, Alone: true}, by)
-	noError(t, err)
-	_, err = RecoverFrom(t.Context(), dir, pass, RecoveryOptions{Without: []string{"node-2", "node-3", "node-4"}}, newer, by)
-	if err != nil && strings.Contains(err.Error(), "it has no journal") {
-		t.Error(err)
 	}
 }
 

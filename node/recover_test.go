@@ -244,11 +244,7 @@ func TestRecoverIsRepeatedWithoutAFailingMember(t *testing.T) {
 	r.journals(0, 1, 2)
 	r.Tick(1000)
 	r.forks(3)
-	outs, errs := r.recover(func(i int, o *RecoveryOptions) {
-		if i == 3 {
-			o.Confirm = func(RecoveryPlan) error { return os.Remove(filepath.Join(r.dirs[3], "raft.recovery", "chosen")) }
-		}
-	}, 0, 1, 2, 3)
+	outs, errs := r.recover(r.withholding(3), 0, 1, 2, 3)
 	if errs[0] == nil || !outs[0].Signed || r.start(0) == nil {
 		t.Fatalf("the node is not bound by its signature: %+v, %v", outs[0], errs[0])
 	}
@@ -264,9 +260,9 @@ func TestRecoveredNodeServesGuardiansALogWithoutGaps(t *testing.T) {
 	r := ruinOf(t, clusterOf(plantest.ActiveEscrow(t).Cluster))
 	guardian := r.State.View()
 	r.journals(1, 2, 3)
-	r.Tick(1000)
-	r.forks(0)
-	r.wantRecovered(nil, 0, 1, 2, 3)
+	r.forks(0, slices.Repeat([][]byte{[]byte("uncertified")}, 5000)...)
+	_, errs := r.recover(nil, 0, 1, 2, 3)
+	noError(t, errs[:]...)
 	n, err := Open(testConfig(r.dirs[1]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
 	noError(t, err)
 	defer func() { noError(t, n.Close()) }()
@@ -296,6 +292,10 @@ func TestFailedRecoveryRemovesWhatItRestored(t *testing.T) {
 	_, err = RecoverFrom(t.Context(), dir, []byte("p"), RecoveryOptions{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
 	if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "it was restored from a backup, and it has no journal") || len(left) != 1 {
 		t.Errorf("error %v, files %v", err, left)
+	}
+	_, err = RecoverFrom(t.Context(), old, []byte("p"), RecoveryOptions{Without: []string{"node-2", "node-3", "node-4"}}, backup, by)
+	if _, missing := os.Stat(filepath.Join(old, "keystore")); err == nil || !strings.Contains(err.Error(), "The backup was not read") || missing != nil {
+		t.Errorf("with an existing node: %v, %v", err, missing)
 	}
 }
 

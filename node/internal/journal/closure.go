@@ -33,9 +33,9 @@ func (s *session) connect(ctx context.Context) error {
 	case moved && s.closeNamed(ctx, named): // Even if it was copied, because the original falls behind.
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case slices.Contains(l.openIDs(), named.ID):
+	case slices.Contains(l.openIDs(), named.ID) && (!moved || !s.cfg.Node.CanBackUp()): // A new location may hold a mere copy.
 		next = datadir.Journal{ID: named.ID, Location: s.location, Credentials: s.credentials}
-	case l.has(closedPrefix + named.ID):
+	case !moved && l.has(closedPrefix+named.ID):
 	case !moved:
 		return errMissing
 	default:

@@ -54,8 +54,17 @@ func TestUnreachableJournalIsClosedByABackup(t *testing.T) {
 	}
 }
 
-func TestJournalMayBeMountedElsewhere(t *testing.T) {
+// The original would otherwise remain a witness under the node's newest backup.
+func TestCopyOfAnUnmountedJournalNeedsABackup(t *testing.T) {
 	m := running(t)
+	m.reload(m.copyJournal())
+	m.ok(os.RemoveAll(m.dir))
+	m.want(errNeedsBackup)
+}
+
+func TestRestoredNodeMayMountItsJournalElsewhere(t *testing.T) {
+	m := running(t)
+	m.restored = true
 	id := m.id
 	m.reload(m.copyJournal())
 	m.ok(os.RemoveAll(m.dir))

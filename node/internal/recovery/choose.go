@@ -25,6 +25,8 @@ type offer struct {
 	Epoch        uint64             `cbor:"3,keyasint"`
 	Height       uint64             `cbor:"4,keyasint"`
 	Shares       []keystore.ShareID `cbor:"5,keyasint"`
+	Signed       bool               `cbor:"6,keyasint"` // in an earlier run
+	Proof        ledger.Hash        `cbor:"7,keyasint"` // the hash of the proof from an earlier run, or of no bytes
 }
 
 // verdict is a participant's opinion of one offered history.
@@ -75,10 +77,7 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 		x, y := r.offers[a.ID], r.offers[b.ID]
 		return cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.Height, x.Height))
 	})
-	var (
-		reasons   []string
-		explained bool // The reasons of older histories would only repeat those of the newest valid one.
-	)
+	var reasons []string
 	for _, owner := range owners {
 		offered := r.offers[owner.ID]
 		if offered.Height == 0 {
@@ -97,27 +96,30 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 			r.describe(owner)
 			return nil
 		}
-		if !explained {
-			reasons = append(reasons, fmt.Sprintf("The history of %s at height %d: %v", owner.Name, offered.Height, err))
+		if reason := err.Error(); len(reasons) == 0 || !strings.HasSuffix(reasons[len(reasons)-1], reason) {
+			reasons = append(reasons, fmt.Sprintf("The history of %s at height %d: %s", owner.Name, offered.Height, reason))
 		}
-		explained = explained || v.Verified
 	}
 	if len(reasons) == 0 {
 		return fmt.Errorf("%w; as for this node, %s", errNoLedger, r.records.NoWitness)
+	}
+	if who := r.names(func(m ledger.MemberID) bool { return r.offers[m].Signed }); who != "" {
+		reasons = append(reasons, "These members report having signed their history: "+who+
+			". Do not leave out one that has signed a plan which you confirmed, or no history may get enough signatures.")
 	}
 	return fmt.Errorf("%w.\n%s", ErrIncomplete, strings.Join(reasons, "\n"))
 }
 
 // examine downloads and replays a participant's history, and compares it with this node's records and chains.
 func (r *completion) examine(ctx context.Context, owner ledger.MemberID) verdict {
-	v := verdict{File: r.offers[owner].File, Disk: !r.records.Journal}
+	v := verdict{File: r.offers[owner].File}
 	if err := r.load(ctx, owner); err != nil {
 		v.Refusal = printable(err.Error())
 		return v
 	}
 	v.Verified, r.plan.Warnings = r.q.Replayed, nil
-	err := r.q.witnesses()
-	if err == nil && r.records.Journal && r.SignedWithoutJournal {
+	var err error
+	if v.Disk, err = r.q.witnesses(); err == nil && !v.Disk && r.SignedWithoutJournal {
 		err = errors.New("it may have signed without its journal")
 	}
 	if err == nil {
@@ -173,7 +175,7 @@ func (r *completion) judge() error {
 	for _, m := range r.members {
 		v := r.verdicts[m.ID]
 		if v.Refusal != "" {
-			return fmt.Errorf("%s rejects it, and can be left out with --without: %s", m.Name, printable(v.Refusal))
+			return fmt.Errorf("%s rejects it: %s", m.Name, printable(v.Refusal))
 		}
 		if v.NoWitness == "" {
 			witnesses = append(witnesses, ledger.RecoveryWitness{Signature: ledger.MemberSig{Member: m.ID}, Disk: v.Disk})

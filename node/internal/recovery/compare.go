@@ -76,7 +76,7 @@ func (q *Quench) holds(height uint64, head ledger.Hash) bool {
 // returns "" if there is none.
 func (q *Quench) contradiction(h SeatHistory) string {
 	what, height := "applied", h.Height
-	if !q.holds(h.Promise.Height, h.Promise.Head) {
+	if !q.holds(h.Promise.Height, h.Promise.Head) || q.Chosen.Journal && h.Term > q.Chosen.Term+oneRecovery {
 		what, height = "approved", h.Promise.Height
 	} else if q.holds(h.Height, h.Head) {
 		return ""

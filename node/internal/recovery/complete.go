@@ -34,10 +34,24 @@ const (
 	workDir     = "raft.recovery"
 	recordsFile = "records"
 	chosenFile  = "chosen"
+	proofFile   = "proof"
 )
 
 // signedFile is the name that chosenFile gets when the node signs it.
 func signedFile(a ledger.Approval) string { return "signed-" + a.Head.String()[:16] }
+
+// signedHistory reports whether the node has signed a recovery and has not run since. It also returns the history, if
+// that recovery was a complete one.
+func (n *StoppedNode) signedHistory() (signed bool, h SeatHistory, err error) {
+	note, err := ReadQuenchNote(n.Keys)
+	if err != nil || note.Signed == nil || note.Begun {
+		return false, h, err
+	}
+	if h, err = ReadHistory(filepath.Join(n.dir, workDir, signedFile(*note.Signed))); errors.Is(err, os.ErrNotExist) {
+		err = nil
+	}
+	return true, h, err
+}
 
 // Options are an operator's choices for a complete recovery. Members are given by name or ID.
 type Options struct {
@@ -74,6 +88,8 @@ type completion struct {
 	meeting *meeting.Meeting
 	records SeatHistory // this node's own
 	signed  bool
+
+	earlierProof []byte // that an earlier run has collected
 
 	offers   map[ledger.MemberID]offer
 	verdicts map[ledger.MemberID]verdict
@@ -140,7 +156,11 @@ func (r *completion) meet(ctx context.Context) (own offer, err error) {
 	if r.participants, err = r.node.findParticipants(end.state, r.Options); err != nil {
 		return own, err
 	}
-	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares}
+	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares, Signed: r.signed}
+	if r.earlierProof, err = os.ReadFile(r.path(proofFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return own, err
+	}
+	own.Proof = sha256.Sum256(r.earlierProof)
 	if own.File, err = meeting.Describe(offered.File); err != nil {
 		return own, err
 	}
@@ -153,13 +173,12 @@ func (r *completion) meet(ctx context.Context) (own offer, err error) {
 
 // prepare sets r.records, and returns the history to offer: the one that an earlier run has signed, or else the records.
 func (r *completion) prepare(ctx context.Context) (offered SeatHistory, err error) {
-	note, err := ReadQuenchNote(r.node.Keys)
-	if err != nil {
+	if r.signed, offered, err = r.node.signedHistory(); err != nil {
 		return offered, err
 	}
-	if r.signed = note.Signed != nil && !note.Begun; r.signed {
-		if offered, err = ReadHistory(r.path(signedFile(*note.Signed))); err != nil {
-			return offered, fmt.Errorf("this node has signed a manual recovery, so finish that with `coffer node disaster-recovery`: %w", err)
+	if r.signed {
+		if offered.File == "" {
+			return offered, errors.New("this node has signed a manual recovery, so finish that with `coffer node disaster-recovery`")
 		}
 		if r.records, err = ReadHistory(r.path(recordsFile)); err != nil {
 			return offered, err
@@ -238,12 +257,20 @@ func (r *completion) certify(ctx context.Context) (c ledger.Certificate, err err
 
 // apply begins the new log, once all participants have the same proof.
 func (r *completion) apply(ctx context.Context, proof ledger.RecoveryProof) (out Outcome, err error) {
+	// A member that is absent now may have applied the earlier proof, and must not end up with another head.
+	differs := func(m ledger.MemberID) bool { return r.offers[m].Proof != r.offers[r.node.self].Proof }
+	if earlier, ok := ledger.ParseRecoveryProof(r.earlierProof); ok && r.names(differs) == "" {
+		proof = earlier
+	} else if err := atomicfile.Write(r.path(proofFile), proof.Command()); err != nil {
+		return out, err
+	}
 	own := map[string]ledger.Hash{} // by signer, so that a difference names its cause
 	for _, m := range r.members {
 		own[m.ID.String()] = hashOf(
 			slices.DeleteFunc(slices.Clone(proof.Certificate.Signatures), func(s ledger.MemberSig) bool { return s.Member != m.ID }),
 			slices.DeleteFunc(slices.Clone(proof.Witnesses), func(w ledger.RecoveryWitness) bool { return w.Signature.Member != m.ID }))
 	}
+	own[""] = hashOf(proof) // An earlier proof also has the signatures of absent members.
 	proofs, err := meeting.Exchange(ctx, r.meeting, "proof", own)
 	if err != nil {
 		return out, err
@@ -251,6 +278,9 @@ func (r *completion) apply(ctx context.Context, proof ledger.RecoveryProof) (out
 	for _, m := range r.members {
 		if who := r.names(func(of ledger.MemberID) bool { return proofs[m.ID][of.String()] != own[of.String()] }); who != "" {
 			return out, fmt.Errorf("%s reports other signatures of %s than this node has received, so one of them is faulty", m.Name, who)
+		}
+		if proofs[m.ID][""] != own[""] {
+			return out, fmt.Errorf("%s reports another proof", m.Name)
 		}
 	}
 	if out.Head, _, err = r.q.begin(proof.Certificate, &proof); err != nil {

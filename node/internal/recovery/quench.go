@@ -39,15 +39,16 @@ type Quench struct {
 	// Overridden has a warning for each member that contradicts a history which was chosen by name.
 	Overridden []string
 
-	gone     []ledger.MemberID
-	own      ownLedger
-	parted   uint64 // from this height on, this node's records may differ from the chosen history
-	node     *StoppedNode
-	app      Ledger
-	archive  Archive
-	log      *raftlog.Store
-	replayed *consensus.Replayed
-	tail     []TailEntry
+	gone      []ledger.MemberID
+	own       ownLedger
+	parted    uint64 // from this height on, this node's records may differ from the chosen history
+	node      *StoppedNode
+	app       Ledger
+	archive   Archive
+	log       *raftlog.Store
+	replayed  *consensus.Replayed
+	tail      []TailEntry
+	tailBytes int
 }
 
 var (
@@ -90,7 +91,13 @@ func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err
 			}
 		}
 	}
-	if err := q.choose(of); err != nil {
+	// A node that has signed in a complete recovery can continue only from that history, even if its owner has left.
+	if _, q.Chosen, err = n.signedHistory(); err == nil && q.Chosen.File == "" {
+		err = q.choose(of)
+	} else {
+		of = q.Chosen.Self.String()
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := q.replay(); err != nil {

@@ -28,6 +28,8 @@ type seatAbout struct {
 
 	Journal   bool   `cbor:"3,keyasint,omitempty"` // the history comes from the member's journal
 	NoWitness string `cbor:"4,keyasint,omitempty"` // why it may lack a plan that the member has signed
+	// JournalEnd accompanies the history of a disk if the member's journal can witness too.
+	JournalEnd *consensus.Checkpoint `cbor:"5,keyasint,omitempty"`
 }
 
 func (n *StoppedNode) about() (h seatAbout, err error) {

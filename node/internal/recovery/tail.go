@@ -1,13 +1,14 @@
 package recovery
 
 import (
+	"bytes"
+	"encoding/gob"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
@@ -16,22 +17,28 @@ import (
 // with the first certificate of the new epoch.
 const (
 	tailFile = "recovered-entries"
-	// maxTail is about three minutes of an idle cluster's log. Certificates trail the log by less than a second.
-	maxTail = 4096
+	// maxTail is about an hour of an idle cluster's log, and leaves room in the node's recorder. A majority can extend
+	// the log for long without the quorum that certifies it.
+	maxTail      = logarchive.MaxLinks * 3 / 4
+	maxTailBytes = 32 << 20
 )
 
 // TailEntry is a log entry, with the epoch that was in force before it.
 type TailEntry struct {
-	Entry logarchive.Entry `cbor:"1,keyasint"`
-	Epoch uint64           `cbor:"2,keyasint"`
+	Entry logarchive.Entry
+	Epoch uint64
 }
 
 // noteTail remembers the last commands of the chosen history.
 func (q *Quench) noteTail(epoch uint64, commands ...[]byte) {
 	for _, c := range commands {
-		q.tail = append(q.tail, TailEntry{logarchive.Entry{Command: c}, epoch})
+		q.tail, q.tailBytes = append(q.tail, TailEntry{logarchive.Entry{Command: c}, epoch}), q.tailBytes+len(c)
 	}
-	q.tail = q.tail[max(0, len(q.tail)-maxTail):]
+	for len(q.tail) > maxTail || q.tailBytes > maxTailBytes {
+		q.tailBytes -= len(q.tail[0].Entry.Command)
+		q.tail[0] = TailEntry{}
+		q.tail = q.tail[1:]
+	}
 }
 
 // writeTail stores the remembered commands, which end at the given height, in the new Raft directory.
@@ -41,7 +48,11 @@ func (q *Quench) writeTail(height uint64) (err error) {
 			return err
 		}
 	}
-	return atomicfile.Write(filepath.Join(q.node.dir, "raft.new", tailFile), ledger.Marshal(q.tail))
+	var b bytes.Buffer // The ledger's decoder has the limits of a network message.
+	if err := gob.NewEncoder(&b).Encode(q.tail); err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(q.node.dir, "raft.new", tailFile), b.Bytes())
 }
 
 // Resume is called when the node in dir starts after a recovery. It removes the files that a repeated command would
@@ -56,5 +67,6 @@ func Resume(dir string) (tail []TailEntry, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return tail, ledger.Unmarshal(b, &tail)
+	err = gob.NewDecoder(bytes.NewReader(b)).Decode(&tail)
+	return tail, err
 }

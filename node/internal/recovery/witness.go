@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 )
 
@@ -36,7 +37,9 @@ func (n *StoppedNode) writeRecords(ctx context.Context, file string) (SeatHistor
 		case damage != nil || about.NoWitness != "" && h.NoWitness == "" || h.Height > max(disk.Height, disk.Promise.Height) && h.Term+oneRecovery > disk.Term:
 			return h, nil
 		default:
-			lacking = h.NoWitness
+			if lacking = h.NoWitness; lacking == "" {
+				about.JournalEnd = &consensus.Checkpoint{Height: h.Height, Head: h.Head}
+			}
 			if err := os.Remove(file); err != nil {
 				return h, err
 			}
@@ -69,23 +72,25 @@ func (n *StoppedNode) diskGap(disk SeatHistory, damage error) (string, error) {
 	return "", err
 }
 
-// witnesses returns nil if this node's own records are complete and lie within the chosen history.
+// witnesses succeeds if this node's disk, or else its journal, is complete and lies within the chosen history.
 //
-// All of its log counts, and not only what it has approved: a member signs under any certificate, and the record of
-// what it has applied does not survive a loss of power. Records below the history's first header lie within it,
+// All of a disk's log counts, and not only what it has approved: a member signs under any certificate, and the record
+// of what it has applied does not survive a loss of power. Records below the history's first header lie within it,
 // because the members of one epoch certify only one history.
-func (q *Quench) witnesses() error {
+func (q *Quench) witnesses() (disk bool, err error) {
 	own := q.own
-	switch {
+	switch within := q.holds(own.state.Height, own.state.Head); {
 	case own.NoWitness != "":
-		return errors.New(own.NoWitness)
-	case q.contradiction(own.SeatHistory) != "" || !q.holds(own.state.Height, own.state.Head):
-		return errors.New("its records contain entries that this history lacks")
+		return false, errors.New(own.NoWitness)
 	case !slices.EqualFunc(own.state.Flips, q.State.Flips[:min(len(own.state.Flips), len(q.State.Flips))],
 		func(a, b ledger.Certificate) bool { return a.Approval == b.Approval }):
-		return errors.New("its records contain an epoch that this history lacks")
+		return false, errors.New("its records contain an epoch that this history lacks")
+	case within && (own.Journal || q.contradiction(own.SeatHistory) == ""):
+		return !own.Journal, nil
+	case own.JournalEnd != nil && q.holds(own.JournalEnd.Height, own.JournalEnd.Head):
+		return false, nil
 	}
-	return nil
+	return false, errors.New("its records contain entries that this history lacks")
 }
 
 // printable makes a text safe to send and to show on a terminal.

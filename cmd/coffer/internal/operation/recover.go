@@ -78,10 +78,10 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 	switch {
 	case err != nil && out.Signed:
 		return fmt.Errorf("%w\nThis node has signed a recovery, so do not start it yet. Run the command again together with the other operators, "+
-			"all with --without NAME if a member keeps failing", err)
+			"all with --without NAME if a member keeps failing. If too few witnesses remain, finish with `coffer node disaster-recovery`", err)
 	case errors.Is(err, node.ErrIncomplete):
-		return fmt.Errorf("%w\nNothing was changed. If you cannot bring in the missing witnesses, follow \"Disaster recovery\" in docs/recovery.md, "+
-			"which uses `coffer node disaster-recovery`", err)
+		return fmt.Errorf("%w\nNothing was changed. Bring in the missing witnesses, or leave out a faulty member with --without NAME. "+
+			"Otherwise follow \"Disaster recovery\" in docs/recovery.md, which uses `coffer node disaster-recovery`", err)
 	case err != nil:
 		return keyError(err)
 	case out.Unfinished != "":
