@@ -148,8 +148,9 @@ func (w *wholeWorld) resolveReversal() {
 	if r.Batch == 0 {
 		return
 	}
-	if height := w.heights[Bitcoin]; w.oneIn(3) {
-		txid := At(&w.s.Batches, r.Batch).Newest().Bitcoin.TxID()
+	// A key rotation may have moved another input of the batch, whose transaction then cannot confirm.
+	if b, height := At(&w.s.Batches, r.Batch), w.heights[Bitcoin]; w.oneIn(3) && PayoutsOf(w.s).HoldsAll(b, b.Newest()) {
+		txid := b.Newest().Bitcoin.TxID()
 		w.attest(KindForeign, ForeignFact{Chain: Bitcoin, Resource: r.Outpoint, TxID: txid, Height: height, Block: w.block(Bitcoin)})
 	} else {
 		w.attest(KindConflict, ConflictFact{Batch: r.Batch, TxID: w.txID(), Height: height, Block: w.block(Bitcoin)})
