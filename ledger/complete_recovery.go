@@ -54,19 +54,20 @@ func (s *State) Recover(p RecoveryProof) (Result, error) {
 		return Result{}, err
 	}
 	x := &execution{s: s, verdicts: computed{}}
-	if code := x.guarded(succeeds(func(x *execution) { x.recoverCompletely(next, p.Certificate) }), func() {}); code != OK {
+	if code := x.guarded(succeeds(func(x *execution) { x.recoverCompletely(next, p) }), func() {}); code != OK {
 		return Result{}, fmt.Errorf("the recovery cannot be applied to this ledger state: %v", x.panics)
 	}
 	return x.close(command, OK, false, false), nil
 }
 
-func (x *execution) recoverCompletely(next Epoch, c Certificate) {
+func (x *execution) recoverCompletely(next Epoch, p RecoveryProof) {
 	s := x.s
 	if n, queued := s.Next, s.Changes; n != nil && n.Kind != NextRollback {
 		x.committee().DropNext(DroppedByQuench)
-		s.Changes = append([]SeatChange{*n.Change}, queued...) // It starts again without another vote.
+		s.Changes = slices.Concat([]SeatChange{*n.Change}, n.Companions, queued) // They start again without another vote.
 	}
-	x.enterRecoveryEpoch(next, c)
+	x.enterRecoveryEpoch(next, p.Certificate)
+	committeeOf(s).RefitChanges(p.Gone)
 	s.Recovered = append(slices.Clip(s.Recovered), next.Number)
 	x.queueRefresh()
 	if err := committeeOf(s).CheckCommittee(); err != nil {

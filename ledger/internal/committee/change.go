@@ -262,7 +262,7 @@ func (s *State) admitted(id core.MemberID) int {
 func (x *Execution) Leave(m core.MemberID, l Leave) core.Code {
 	s := x.State
 	e := s.Epoch()
-	if !e.Has(m) {
+	if !e.Has(m) || s.Has(core.JointChanges) && s.votedOut(m) { // Its own exit must not displace that vote.
 		return core.NotAllowed
 	}
 	c := SeatChange{Kind: ChangeLeave, Out: m, Row: l.Row, Since: s.Millis, From: s.Millis}

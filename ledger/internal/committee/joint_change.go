@@ -92,3 +92,27 @@ func (s *State) queued() int {
 	}
 	return len(*s.Changes)
 }
+
+// RefitChanges adapts the queued changes to a committee from which a recovery has removed members. The replacement
+// of such a member becomes an admission, and its eviction or exit is no longer needed.
+func (s *State) RefitChanges(gone []core.MemberID) {
+	var kept []SeatChange
+	for _, c := range *s.Changes {
+		if slices.Contains(gone, c.Out) {
+			if c.In == nil {
+				continue
+			}
+			c.Kind, c.Out = ChangeAdmit, core.MemberID{}
+		}
+		if next := s.after(c); len(gone) > 0 {
+			c.Row.N, c.Row.FactQuorum = next.N(), min(c.Row.FactQuorum, next.N()-next.C())
+		}
+		kept = append(kept, c)
+	}
+	*s.Changes = kept
+}
+
+// votedOut reports whether a vote to replace or evict a member is waiting to be carried out.
+func (s *State) votedOut(m core.MemberID) bool {
+	return slices.ContainsFunc(*s.Changes, func(c SeatChange) bool { return c.Out == m && c.Kind != ChangeLeave && c.Failed == 0 })
+}
