@@ -37,6 +37,7 @@ type link struct {
 
 	announced netip.AddrPort          // where the peer says that it listens; guarded by mu
 	reported  map[ID][]netip.AddrPort // the peer's addresses by the member that reports them; guarded by mu
+	returns   int                     // how often preferListed has ended a connection
 
 	out       outbox
 	in        inbound
@@ -225,7 +226,8 @@ func (h *Host) keepConnected(l *link) {
 	}
 }
 
-// dial tries the peer's listed address, and then one that a member has reported.
+// dial tries the peer's listed address, and then one that a member has reported. In the second
+// case, it returns when that connection has ended.
 func (h *Host) dial(l *link) error {
 	err := ErrNotConnected
 	if listed := l.address(); listed != nil {
@@ -234,7 +236,9 @@ func (h *Host) dial(l *link) error {
 		}
 	}
 	if reported := h.reportedAddress(l); reported != nil {
-		return h.dialAt(l, reported)
+		if err = h.dialAt(l, reported); err == nil {
+			h.preferListed(l)
+		}
 	}
 	return err
 }

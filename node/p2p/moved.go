@@ -17,7 +17,8 @@ import (
 // Two peers that have both moved dial each other's old address, so they learn the new ones from a
 // member that both can reach. The reported addresses are not signed, because a node behind NAT does
 // not know its own, and the handshake authenticates the peer anyway. Each member's report is kept
-// separately and only adds to the listed address, so a false one costs a failed dial.
+// separately and only adds to the listed address. A false one can name a relay that delays
+// messages, so the host returns to the listed address whenever it can.
 //
 // A request is the sender's listen address as text. A response is a sequence of entries, each of
 // which is a peer's ID, an IP address in 16 bytes, and a big-endian port.
@@ -151,6 +152,33 @@ func (h *Host) reportedAddress(l *link) ma.Multiaddr {
 		return nil
 	}
 	return a
+}
+
+// preferListed waits until a connection to a reported address ends, and ends it if the listed address accepts
+// connections. Another program may be listening there, so each interruption doubles the wait, up to an hour.
+func (h *Host) preferListed(l *link) {
+	for l.ctx.Err() == nil {
+		ctx, cancel := context.WithTimeout(l.ctx, askAddressesEvery<<min(l.returns, 11))
+		err := l.await(ctx, func() bool { return !l.up })
+		cancel()
+		if err == nil {
+			return
+		}
+		if listed := l.address(); listed != nil && accepts(l.ctx, listed) {
+			l.returns++
+			_ = h.host.Network().ClosePeer(l.pid) // The next dial replaces the connection.
+			return
+		}
+	}
+}
+
+func accepts(ctx context.Context, address ma.Multiaddr) bool {
+	protocol, host, err := manet.DialArgs(address)
+	if err != nil {
+		return false
+	}
+	c, err := (&net.Dialer{Timeout: askAddressesEvery}).DialContext(ctx, protocol, host)
+	return err == nil && c.Close() == nil
 }
 
 // remoteAddress returns the other end of a connection to the peer, and whether this host dialed it.
