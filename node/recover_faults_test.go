@@ -40,8 +40,13 @@ func TestRecoverFault_ApprovalAheadOfAnIntactJournal(t *testing.T) {
 	r.Tick(1000)
 	r.promises(0, r.State)
 	r.promises(1, r.State)
+	cursor := filepath.Join(r.dirs[0], "cursor-btc")
+	noError(t, os.WriteFile(cursor, nil, 0o600))
 	_, errs := r.recover(nil, 0, 1, 2, 3)
-	noError(t, errs[0])
+	noError(t, errs[:]...)
+	if _, err := os.Stat(cursor); err == nil {
+		t.Error("the node keeps a cursor that may omit the deposits of the dropped entries")
+	}
 }
 
 // A former leader has one entry that it never replicated, applied or approved.

@@ -283,6 +283,9 @@ func (r *completion) apply(ctx context.Context, proof ledger.RecoveryProof) (out
 			return out, fmt.Errorf("%s reports another proof", m.Name)
 		}
 	}
+	if err := r.node.forgetCursors(); err != nil {
+		return out, err
+	}
 	if out.Head, _, err = r.q.begin(proof.Certificate, &proof); err != nil {
 		return out, err
 	}

@@ -3,7 +3,11 @@ package recovery
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
@@ -90,6 +94,16 @@ func (n *StoppedNode) promise() (consensus.Promise, error) {
 	p, err := consensus.DecodePromise(b)
 	p.Verdicts = nil
 	return p, err
+}
+
+// forgetCursors makes the node scan each chain again from the ledger's scanned height. A cursor omits the deposits
+// and spends that were certified, and a recovery may have dropped those entries.
+func (n *StoppedNode) forgetCursors() error {
+	names, err := fs.Glob(os.DirFS(n.dir), "cursor-*")
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(filepath.Join(n.dir, name)))
+	}
+	return err
 }
 
 // name returns a member's name in the genesis, or else the beginning of its ID.
