@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var keep = flag.String("keep", "", "absolute path of a directory in which BenchmarkBusyMachine keeps its networks, their logs and the idle figures")
+var keep = flag.String("keep", "", "absolute path of a directory in which the benchmarks keep their networks, their logs and the idle figures")
 
 const busyCores, busyLoops = 2, 8
 
@@ -29,11 +29,8 @@ const busyCores, busyLoops = 2, 8
 // and then beside busy loops. It fails if a phase fails, and only reports the ratios. If the busy half runs alone, it
 // uses the idle figures that an earlier run left in the directory of -keep.
 func BenchmarkBusyMachine(b *testing.B) {
-	dir, program := cmp.Or(*keep, b.TempDir()), filepath.Join(b.TempDir(), "coffer")
+	dir, program := cmp.Or(*keep, b.TempDir()), buildCoffer(b)
 	check(b, os.MkdirAll(dir, 0o700))
-	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program, "../../../cmd/coffer").CombinedOutput(); err != nil {
-		b.Fatalf("%v: %s", err, out)
-	}
 	pin(b, busyCores)
 	idleFile := filepath.Join(dir, "idle.json")
 	b.Run("idle", func(b *testing.B) {
@@ -55,9 +52,25 @@ func BenchmarkBusyMachine(b *testing.B) {
 	})
 }
 
-// runPhases measures a new network below parent. Only an external test package can start one, because package testnet
-// imports package bench.
+func buildCoffer(b *testing.B) string {
+	program := filepath.Join(b.TempDir(), "coffer")
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program, "../../../cmd/coffer").CombinedOutput(); err != nil {
+		b.Fatalf("%v: %s", err, out)
+	}
+	return program
+}
+
 func runPhases(b *testing.B, program, parent string, idle bench.Phases) bench.Phases {
+	n, network := startNetwork(b, program, parent)
+	return bench.MeasurePhases(b, network, n.Dir, n.Built, idle, func(ctx context.Context) error {
+		_, err := n.Demo(ctx, os.Stdout)
+		return err
+	})
+}
+
+// startNetwork starts a new network below parent. Only an external test package can start one, because package testnet
+// imports package bench.
+func startNetwork(b *testing.B, program, parent string) (*testnet.Network, *bench.ScaleNetwork) {
 	dir, err := os.MkdirTemp(parent, filepath.Base(b.Name())+"-")
 	check(b, err)
 	fmt.Println("The logs are in", filepath.Join(dir, "logs"))
@@ -65,10 +78,10 @@ func runPhases(b *testing.B, program, parent string, idle bench.Phases) bench.Ph
 		Dir: dir, N: 4, M: 3, F: 1, Self: program, Progress: testnet.NewProgress(os.Stdout), Log: slog.Default(),
 	})
 	check(b, err)
-	defer n.Stop()
+	b.Cleanup(n.Stop)
 	control, err := testnet.DialControl(dir)
 	check(b, err)
-	network := &bench.ScaleNetwork{
+	return n, &bench.ScaleNetwork{
 		Network: bench.Network{Genesis: n.Genesis, Nodes: n.Nodes, Procs: []*testnet.Proc{n.Bitcoin.Proc, n.Ethereum.Proc}},
 		Bitcoin: n.Bitcoin.RPC(), Ethereum: n.Ethereum.Client(),
 		Faucet: func(ctx context.Context, asset, address, amount string) error {
@@ -76,10 +89,6 @@ func runPhases(b *testing.B, program, parent string, idle bench.Phases) bench.Ph
 			return err
 		},
 	}
-	return bench.MeasurePhases(b, network, dir, n.Built, idle, func(ctx context.Context) error {
-		_, err := n.Demo(ctx, os.Stdout)
-		return err
-	})
 }
 
 // pin restricts this process and its future children to a number of cores until the benchmark ends.
