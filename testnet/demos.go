@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"context"
+	"errors"
 	"io"
 	"path/filepath"
 
@@ -20,6 +21,7 @@ type (
 	Reconciled = demo.Reconciled // of the networks demo
 	Holding    = demo.Holding    // one asset in the ledger and on its chain
 	Escrowed   = demo.Escrowed   // of the escrow demo
+	Recovered  = demo.Recovered  // of the recovery demo
 )
 
 // Demo makes loans across the network's chains, checks every step on the chain nodes, and prints it to say.
@@ -47,6 +49,14 @@ func (n *Network) DemoEscrow(ctx context.Context, say io.Writer) (Escrowed, erro
 	return runDemo(ctx, n, demo.Escrow, say)
 }
 
+// DemoRecovery deletes every node's data directory while payouts are in flight, and recovers the cluster.
+func (n *Network) DemoRecovery(ctx context.Context, say io.Writer) (Recovered, error) {
+	if !n.Backups {
+		return Recovered{}, errors.New("the recovery demo deletes the nodes' data, and therefore requires Options.Backups")
+	}
+	return runDemo(ctx, n, demo.Recovery, say)
+}
+
 // MakeGuardians creates the guardians' keys that DemoTheft needs in Options.Guardians.
 func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
 
@@ -64,7 +74,8 @@ func (n *Network) forDemo() *demo.Network {
 		Nodes: n.Nodes, Venues: venueURLs(n.Prices.URL()), Bitcoin: n.Bitcoin, Ethereum: n.Ethereum,
 		ChainURLs: n.chainURLs(), Fund: n.Fund, StartNode: n.StartNode,
 		WaitReady: func(ctx context.Context) error { return n.until(ctx, "the nodes to accept requests", takesRequests) }, SetPrice: n.SetPrice,
-		Price: func(asset string) string { price, _ := n.Prices.Get(asset); return price },
+		Price:   func(asset string) string { price, _ := n.Prices.Get(asset); return price },
+		Recover: func(ctx context.Context) error { return n.Recover(ctx, nil) },
 	}
 	for _, g := range n.EscrowGuardians {
 		d.EscrowGuardians = append(d.EscrowGuardians, g.Proc())

@@ -51,6 +51,9 @@ type Options struct {
 	// offers escrow loans from its genesis, and an existing one after a vote for [Network.EscrowSettings].
 	Escrow bool
 
+	// Backups gives every node automatic backups and a journal outside its data directory. A resumed network keeps them.
+	Backups bool
+
 	Place Placement // where nodes run; zero: on loopback
 }
 
@@ -191,6 +194,11 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	}
 	if n.Genesis, err = node.LoadGenesis(n.nodeDir(0)); err != nil {
 		return nil, err
+	}
+	if n.Backups {
+		if err := n.configureBackups(len(members)); err != nil {
+			return nil, fmt.Errorf("configure backups: %w", err)
+		}
 	}
 	if err := n.startNodes(ctx, s); err != nil {
 		return nil, err

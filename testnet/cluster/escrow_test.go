@@ -106,11 +106,17 @@ func startWithGuardians(t *testing.T) *escrowNet {
 		n.net = orFail(testnet.Start(ctx, o))(t)
 		t.Cleanup(n.net.Stop)
 	})
+	n.supplyUSDT()
+	return n
+}
+
+// supplyUSDT opens the lender's account and sends its deposit.
+func (n *escrowNet) supplyUSDT() {
+	t := n.t
 	w := orFail(client.NewWallet(orFail(client.NewPin(orFail(n.at[0].Cluster(n.ctx))(t)))(t)))(t)
 	n.lender = holder{Client: orFail(client.New(n.apis[0], w.Pin()))(t), signer: w.SignerETH()}
 	n.lender.id = orFail(n.lender.Open(n.ctx, n.lender.signer))(t).ID
 	n.sendUSDT(n.lender, client.Supply, 100_000*oneDollar)
-	return n
 }
 
 func (n *escrowNet) sendUSDT(h holder, purpose string, units int64) {
@@ -183,12 +189,12 @@ func (n *escrowNet) untilPaid(b escrowBorrower) {
 	})
 }
 
-// repayAndRelease has the retired key sign a permit, whose use must halt nothing (rows 11 and 18).
+// repayAndRelease has the escrow's key sign a permit, whose use must halt nothing (rows 11 and 18).
 func (n *escrowNet) repayAndRelease(b escrowBorrower) {
 	t := n.t
 	e := n.untilEscrow(b, "a repayment is quoted", func(e *client.EscrowDetail) bool { return e.Repayment != nil && e.Repayment.Blocked == "" })
 	n.sendUSDT(b.holder, client.Repay, orFail(strconv.ParseInt(e.Repayment.Amount, 10, 64))(t))
-	coins, permits := n.untilEscrow(b, "the retired key has signed a permit", func(e *client.EscrowDetail) bool { return e.Releasable != "0" }).Permitted()
+	coins, permits := n.untilEscrow(b, "the cluster has signed a permit", func(e *client.EscrowDetail) bool { return e.Releasable != "0" }).Permitted()
 	release := orFail(b.contract.Sweep(escrow.Release, coins, b.signer.ID().Address, 2_000))(t)
 	raw := orFail(release.Finish(escrow.Signatures{Borrower: orFail(escrowwallet.Sign(release, b.wallet.BitcoinKey()))(t), Cluster: permits}))(t)
 	orFail(b.BroadcastRelease(n.ctx, raw))(t)

@@ -24,6 +24,7 @@ func TestNetworks(t *testing.T) {
 		{"stored", storedByTheFirstRelease},
 		{"rekey", rekey},
 		{"overlap", rotationDuringRecovery},
+		{"recovery", completeRecoveries},
 		{"theft", theft},
 		{"escrow", escrowDemo},
 		{"escrow-faults", escrowsUnderFaults},

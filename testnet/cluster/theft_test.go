@@ -16,6 +16,11 @@ import (
 // runDemo runs a demo in a new directory and decodes its last line. It calls rests when the demo prints restsAt.
 func runDemo(t *testing.T, name, restsAt string, rests func(), result any, flags ...string) (dir string) {
 	dir = filepath.Join(t.TempDir(), "net")
+	runDemoIn(t, dir, name, restsAt, rests, result, flags...)
+	return dir
+}
+
+func runDemoIn(t *testing.T, dir, name, restsAt string, rests func(), result any, flags ...string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	c := command(ctx, append([]string{"testnet", "--demo=" + name, "--json", "--dir", dir}, flags...)...)
@@ -32,7 +37,6 @@ func runDemo(t *testing.T, name, restsAt string, rests func(), result any, flags
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), result); err != nil {
 		t.Fatal(err)
 	}
-	return dir
 }
 
 // rekey rotates the keys under a running loan, on all four chains.

@@ -25,7 +25,7 @@ func (n *scaleNet) checkSafety(ctx context.Context, ids []uint64) error {
 		}
 		payouts = append(payouts, d.Outflow)
 	}
-	bitcoin, err := n.bitcoinReceipts(ctx)
+	bitcoin, err := n.Bitcoin.Receipts(ctx)
 	if err != nil {
 		return err
 	}
@@ -102,25 +102,4 @@ func (n *scaleNet) solanaBalance(ctx context.Context, of string) (*big.Int, erro
 		return last == nil
 	})
 	return new(big.Int).SetUint64(balance.Value), errors.Join(err, last)
-}
-
-// bitcoinReceipts returns the satoshis that each script has received in the whole chain.
-func (n *scaleNet) bitcoinReceipts(ctx context.Context) (map[string]int64, error) {
-	tip, err := n.Bitcoin.Height(ctx)
-	if err != nil {
-		return nil, err
-	}
-	receipts := map[string]int64{}
-	for height := range tip {
-		block, err := n.Bitcoin.Block(ctx, height+1)
-		if err != nil {
-			return nil, err
-		}
-		for _, tx := range block.Transactions {
-			for _, out := range tx.TxOut {
-				receipts[string(out.PkScript)] += out.Value
-			}
-		}
-	}
-	return receipts, nil
 }

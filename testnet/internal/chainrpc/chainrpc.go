@@ -176,3 +176,24 @@ func (r Bitcoin) Send(ctx context.Context, tx *wire.MsgTx) (chainhash.Hash, erro
 	}
 	return tx.TxHash(), r.Call(ctx, nil, "sendrawtransaction", hex.EncodeToString(raw.Bytes()))
 }
+
+// Receipts returns the satoshis that each script has received in the whole chain.
+func (r Bitcoin) Receipts(ctx context.Context) (map[string]int64, error) {
+	tip, err := r.Height(ctx)
+	if err != nil {
+		return nil, err
+	}
+	receipts := map[string]int64{}
+	for height := range tip {
+		block, err := r.Block(ctx, height+1)
+		if err != nil {
+			return nil, err
+		}
+		for _, tx := range block.Transactions {
+			for _, out := range tx.TxOut {
+				receipts[string(out.PkScript)] += out.Value
+			}
+		}
+	}
+	return receipts, nil
+}

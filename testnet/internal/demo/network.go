@@ -1,6 +1,6 @@
-// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey], [Networks] and [Escrow]. Each
-// drives a running [Network], checks its steps on the chain nodes, prints them as they pass, and returns a result that
-// prints a summary.
+// Package demo holds the demos of coffer testnet --demo: [Lending], [Theft], [Rekey], [Networks], [Escrow] and
+// [Recovery]. Each drives a running [Network], checks its steps on the chain nodes, prints them as they pass, and returns
+// a result that prints a summary.
 package demo
 
 import (
@@ -41,6 +41,7 @@ type Network struct {
 	Fund      func(ctx context.Context, symbol, to string, units uint64) error // sends SOL, USDC or ICP
 	StartNode func(ctx context.Context, i int, as ...string) error
 	WaitReady func(context.Context) error // returns when every node accepts requests
+	Recover   func(context.Context) error // recovers the stopped nodes from their backups and journals, and starts them
 }
 
 // Bitcoin is the Bitcoin node with its faucet.

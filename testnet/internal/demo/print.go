@@ -72,6 +72,7 @@ Try next:
   go run ./cmd/coffer testnet --demo=rekey       See all funds move to new keys after a leak.
   go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
   go run ./cmd/coffer testnet --demo=escrow      See loans against bitcoin that thieves cannot take.
+  go run ./cmd/coffer testnet --demo=recovery    See the cluster recover from the loss of all disks.
   docs/tutorial.md                               Make your first loan on the command line.
 `)
 }
@@ -144,6 +145,19 @@ func (r Escrowed) Print(w io.Writer) {
 Read next:
   docs/escrow.md      What an escrow loan protects against, and what lenders risk.
   docs/guardians.md   How to run a guardian that co-signs.
+`)
+}
+
+// Print writes the summary of the recovery demo and what to read next.
+func (r Recovered) Print(w io.Writer) {
+	if !r.printOutcome(w) {
+		return
+	}
+	paragraph(w, "", "The demo showed that backups and journals restore the keys and the ledger after the loss of every disk, with one command for each operator.")
+	fmt.Fprint(w, `
+Read next:
+  docs/backups.md    How to set up backups and a journal.
+  docs/recovery.md   How to recover a cluster.
 `)
 }
 

@@ -238,7 +238,7 @@ func (d *rotation) move(ctx context.Context, s *Step) error {
 }
 
 // reconciled waits for a successful reconciliation after a time, and returns the liabilities that it found.
-func (d *rotation) reconciled(ctx context.Context, asset string, after time.Time) (books fixed.Int, err error) {
+func (d *demo) reconciled(ctx context.Context, asset string, after time.Time) (books fixed.Int, err error) {
 	var asked time.Time
 	err = host.Poll(ctx, func() (bool, error) {
 		if time.Since(asked) > 5*time.Second {

@@ -55,7 +55,8 @@ funds, and guardians pay the depositors from the operators' bonds. With --demo=r
 moves all funds to new keys while a loan is running. With --demo=networks, it lends USDC on a
 rollup, credits a deposit that was sent over the other network, and returns a stray token. With
 --demo=escrow, escrow loans are repaid, liquidated, attacked with all key shares, and recovered
-without the cluster.`,
+without the cluster. With --demo=recovery, the data directories of all nodes are deleted while
+payouts are in flight, and the cluster recovers from backups and journals.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --escrow
@@ -102,6 +103,7 @@ without the cluster.`,
 					o.Chains = append(o.Chains, rollups[0])
 				}
 			}
+			o.Backups = demo == demoRecovery
 			o.Progress = testnet.NewProgress(cmd.ErrOrStderr())
 			if demo == demoLending {
 				o.Progress.Say("The demo takes about two minutes on two cores.")
@@ -151,6 +153,13 @@ without the cluster.`,
 				} else {
 					r.Print(out)
 				}
+			case demoRecovery:
+				var r testnet.Recovered
+				if r, err = n.DemoRecovery(cmd.Context(), say); asJSON {
+					printed = json.NewEncoder(out).Encode(r)
+				} else {
+					r.Print(out)
+				}
 			default:
 				var r testnet.Result
 				if r, err = n.Demo(cmd.Context(), say); asJSON {
@@ -175,7 +184,7 @@ without the cluster.`,
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
-	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, and --demo=escrow escrow loans")
+	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, and --demo=recovery the loss of all disks")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
 	cmd.AddCommand(newFaucetCmd(), newPriceCmd(), newMineCmd(), newStopCmd(), newStartCmd(), newOutageCmd(), newStrayCmd(), newEthNodeCmd())
@@ -191,18 +200,19 @@ const (
 	demoRekey     demoFlag = "rekey"
 	demoNetworks  demoFlag = "networks"
 	demoEscrow    demoFlag = "escrow"
+	demoRecovery  demoFlag = "recovery"
 )
 
 func (d *demoFlag) String() string { return cmp.Or(string(*d), "false") }
 func (d *demoFlag) Type() string   { return "bool" }
 func (d *demoFlag) Set(text string) error {
 	*d = demoFlag(strings.ToLower(typed.Clean(text)))
-	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks || *d == demoEscrow {
+	if *d == demoInsurance || *d == demoRekey || *d == demoNetworks || *d == demoEscrow || *d == demoRecovery {
 		return nil
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("expected --demo, --demo=insurance, --demo=rekey, --demo=networks or --demo=escrow")
+		return errors.New("expected --demo, --demo=insurance, --demo=rekey, --demo=networks, --demo=escrow or --demo=recovery")
 	}
 	if *d = ""; on {
 		*d = demoLending
