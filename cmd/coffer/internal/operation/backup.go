@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/secret"
 	"github.com/coffer-network/coffer/tss/keystore"
 	"github.com/spf13/cobra"
@@ -70,6 +71,7 @@ func keyError(err error) error {
 func newNodeBackupCmd() *cobra.Command {
 	var f nodeFlags
 	var keys backupKeys
+	var journal journalChecker
 	var out, verify string
 	var recipients []string
 	cmd := &cobra.Command{
@@ -84,7 +86,8 @@ the output shows which key shares were active when it last ran. --out can be on 
 or a network share.
 
 --verify decrypts a backup and checks each key share against the public commitments of its epoch.
-It starts no node and needs no --dir.
+It also replays the journal that the backup names, and fails if that is unreachable, damaged or
+closed. It starts no node and needs no --dir.
 
 Store each operator's backups separately. Anyone who can open the backups of m operators (the
 signing threshold) can spend all funds in custody.
@@ -102,7 +105,13 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 				if err != nil {
 					return keyError(err)
 				}
-				return printBackup(cmd, "verified", verify, h, f.json)
+				if err := journal.run(cmd.Context(), verify, ids); err != nil {
+					return err
+				}
+				return printVerified(cmd, verify, h, &journal, f.json)
+			}
+			if journal != (journalChecker{}) {
+				return cli.Usagef("the journal's flags apply only to --verify: a node's journal is set under [backup_to] in node.toml")
 			}
 			if f.dir == "" || out == "" {
 				return cli.Usagef("pass --dir and --out to write a backup, or --verify to check one")
@@ -126,6 +135,7 @@ Exits with code 3 if a passphrase or identity file is wrong.`,
 	f.bind(cmd)
 	delete(cmd.Flag("dir").Annotations, cobra.BashCompOneRequiredFlag) // --verify needs no directory.
 	keys.bind(cmd)
+	journal.bind(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "backup file to write, which must not exist yet")
 	cmd.Flags().StringVar(&verify, "verify", "", "backup file to verify")
 	cmd.Flags().StringSliceVar(&recipients, "recipient", nil, "age public key to encrypt to instead of a passphrase (repeatable)")
@@ -159,16 +169,22 @@ func recipientsOf(texts []string, keys backupKeys) ([]age.Recipient, error) {
 func newNodeRestoreCmd() *cobra.Command {
 	var f nodeFlags
 	var keys backupKeys
-	var from string
+	var from, listen string
 	var urls []string
 	var alone bool
 	cmd := &cobra.Command{
 		Use: "restore", Short: "Restore a member from its backup",
-		Long: `Restores a node from a backup into an empty directory, with a new keystore passphrase.
+		Long: `Restores a node from a backup, with a new keystore passphrase. The directory must not contain a
+node's files, but may contain others, such as lost+found or the backup itself.
+
+The restored node.toml has the old machine's addresses. On a new machine, pass --listen, and check
+the api setting and the chain endpoints. The other members need no change as long as the node can
+reach one that has not moved.
 
 The command first queries the nodes given with --node. It stops if one of them has heard from this
 member in the last seconds, or if the cluster is more than one epoch ahead of the backup. If no
-node of the cluster is reachable, pass --no-cluster instead.
+node of the cluster is reachable, pass --no-cluster instead, and continue with
+"coffer node recover" before you start the node.
 
 The node returns as a learner: it follows the log, but does not sign, approve or vote, because it
 no longer knows what it signed and approved after the backup. It becomes a full member again with
@@ -181,11 +197,14 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if alone == (len(urls) > 0) {
 				return cli.Usagef("pass either --node with the API address of another node, or --no-cluster if no node is reachable")
 			}
+			if err := p2p.CheckAddr(listen); err != nil {
+				return cli.Usagef("--listen must be an address such as /ip4/203.0.113.1/tcp/7101")
+			}
 			h, err := node.ReadBackupHeader(from)
 			if err != nil {
 				return err
 			}
-			o := node.RestoreOptions{Dir: f.dir, Alone: alone}
+			o := node.RestoreOptions{Dir: f.dir, Alone: alone, Listen: listen}
 			for _, u := range urls {
 				w, err := askWitness(cmd.Context(), u, h)
 				if err != nil {
@@ -207,7 +226,11 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			if err := printBackup(cmd, "restored", from, h, f.json); err != nil || f.json {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     start the node, then have another operator run: coffer vote refresh")
+			next := "start the node, then have another operator run: coffer vote refresh"
+			if alone {
+				next = "keep the node stopped, and run with the other operators: coffer node recover (see docs/recovery.md)"
+			}
+			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     "+next)
 			return nil
 		},
 	}
@@ -216,6 +239,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 	cmd.Flags().StringVar(&from, "from", "", "backup file to restore")
 	_ = cmd.MarkFlagRequired("from")
 	cmd.Flags().StringSliceVar(&urls, "node", nil, "API address of another node, to check that this member is offline (repeatable)")
+	cmd.Flags().StringVar(&listen, "listen", "", "multiaddr of the peer port on this machine, if it differs from the one in the backup")
 	cmd.Flags().BoolVar(&alone, "no-cluster", false, "restore without --node, because no node of the cluster is reachable")
 	return cmd
 }
@@ -248,23 +272,41 @@ func askWitness(ctx context.Context, url string, h node.BackupHeader) (node.Witn
 	return w, nil
 }
 
+func backupDocument(path string, h node.BackupHeader) map[string]any {
+	type key struct {
+		Key     string `json:"key"`
+		Epoch   uint64 `json:"epoch"`
+		M       uint64 `json:"m"`
+		N       uint64 `json:"n"`
+		Pub     string `json:"pub"`
+		InForce bool   `json:"in_force"`
+	}
+	keys := []key{}
+	for _, k := range h.Keys {
+		keys = append(keys, key{k.Key, k.Epoch, k.M, k.N, fmt.Sprintf("%x", k.Pub), k.InForce})
+	}
+	return map[string]any{"ok": true, "file": path, "cluster": h.Name, "node": h.Node.String(), "epoch": h.Epoch,
+		"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys}
+}
+
+func printVerified(cmd *cobra.Command, path string, h node.BackupHeader, journal *journalChecker, asJSON bool) (err error) {
+	if asJSON {
+		doc := backupDocument(path, h)
+		doc["ok"], doc["journal"] = journal.ok(), journal.result
+		err = json.NewEncoder(cmd.OutOrStdout()).Encode(doc)
+	} else {
+		err = printBackup(cmd, "verified", path, h, false)
+	}
+	if err != nil {
+		return err
+	}
+	return journal.finish(cmd.OutOrStdout(), asJSON)
+}
+
 func printBackup(cmd *cobra.Command, done, path string, h node.BackupHeader, asJSON bool) error {
 	out := cmd.OutOrStdout()
 	if asJSON {
-		type key struct {
-			Key     string `json:"key"`
-			Epoch   uint64 `json:"epoch"`
-			M       uint64 `json:"m"`
-			N       uint64 `json:"n"`
-			Pub     string `json:"pub"`
-			InForce bool   `json:"in_force"`
-		}
-		keys := []key{}
-		for _, k := range h.Keys {
-			keys = append(keys, key{k.Key, k.Epoch, k.M, k.N, fmt.Sprintf("%x", k.Pub), k.InForce})
-		}
-		return json.NewEncoder(out).Encode(map[string]any{"ok": true, "file": path, "cluster": h.Name, "node": h.Node.String(), "epoch": h.Epoch,
-			"height": h.Height, "created": time.UnixMilli(int64(h.Millis)).UTC(), "keys": keys})
+		return json.NewEncoder(out).Encode(backupDocument(path, h))
 	}
 	since := fmt.Sprintf("active since height %d according to the node's ledger", h.Height)
 	if h.Height == 0 {

@@ -21,7 +21,7 @@ func newNodeCmd() *cobra.Command {
 		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
 	}, newNodeInitCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
-		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeQuenchCmd())
+		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeRecoverCmd(), newNodeQuenchCmd())
 }
 
 // dirFlags are the flags of a command that works on a node's data directory.
@@ -208,6 +208,9 @@ func printCheck(cmd *cobra.Command, cfg node.Config, g ledger.Genesis, offline, 
 	fmt.Fprintf(out, "disk     %s free; %s\n", cli.Human(fmt.Sprint(free>>20), 0, "MiB"), cfg.Disk)
 	if to := cfg.BackupTo; to.Folder != "" {
 		fmt.Fprintf(out, "backup   to %s, encrypted to %s\n", to.Folder, strings.Join(to.Recipients, ", "))
+	}
+	if cfg.BackupTo.Journal != "" {
+		fmt.Fprintf(out, "journal  %s\n", cfg.BackupTo.Journal)
 	}
 	fmt.Fprintf(out, "listen   peers %s, api %s, operator %s\n", cfg.Listen, cfg.API, cfg.Operator)
 	return nil
