@@ -38,6 +38,9 @@ type Holding struct {
 
 	Snapshot *heldSnapshot `cbor:"6,keyasint,omitempty"` // nil if the entries begin at 1
 	About    []byte        `cbor:"7,keyasint,omitempty"` // defined by the caller
+
+	// Unproven means that the snapshot came from another member and may be false. Only Export sets it.
+	Unproven bool `cbor:"-"`
 }
 
 type heldSnapshot struct {
@@ -102,7 +105,7 @@ func Export(cfg Config, about []byte, w io.Writer) (Holding, error) {
 		defer state.Close()
 		h.Snapshot = &heldSnapshot{Version: uint8(m.Version), Index: m.Index, Term: m.Term,
 			Conf: raft.EncodeConfiguration(m.Configuration), ConfIndex: m.ConfigurationIndex, Size: m.Size}
-		first = m.Index + 1
+		first, h.Unproven = m.Index+1, c.snaps.unproven(m.Index) != 0
 	}
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(w, sum), 1<<20)

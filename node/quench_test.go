@@ -82,6 +82,7 @@ type ruin struct {
 	*cluster
 	genesis ledger.Genesis
 	dirs    [4]string
+	term    uint64 // that journals record
 }
 
 func noError(t testing.TB, errs ...error) {

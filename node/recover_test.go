@@ -48,7 +48,7 @@ func (l *certifiedLog) Certified() (ledger.Certificate, *ledger.State, bool) {
 }
 
 func (l *certifiedLog) Header(height uint64) (ledger.Header, error) { return l.headers[height-1], nil }
-func (l *certifiedLog) RaftPosition() (term, index uint64)          { return 1, l.state.Height }
+func (l *certifiedLog) RaftPosition() (term, index uint64)          { return l.term, l.state.Height }
 func (l *certifiedLog) CanBackUp() bool                             { return true }
 
 // journals gives each of the members a journal of the current log.
@@ -176,7 +176,9 @@ func TestRecoverKeepsWhatOnlyADiskHas(t *testing.T) {
 	r := newRuin(t)
 	r.journals(0, 2)
 	r.forks(1)
-	r.Tick(1000)
+	for range 70 { // The journals fall behind.
+		r.Tick(1000)
+	}
 	r.forks(0)
 	if p := r.wantRecovered(nil, 0, 1, 2, 3); witnessesOf(p) != "disk,disk,journal," {
 		t.Errorf("plan %+v", p)

@@ -112,14 +112,14 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 
 // examine downloads and replays a participant's history, and compares it with this node's records and chains.
 func (r *completion) examine(ctx context.Context, owner ledger.MemberID) verdict {
-	v := verdict{File: r.offers[owner].File}
+	v := verdict{File: r.offers[owner].File, Disk: !r.records.Journal}
 	if err := r.load(ctx, owner); err != nil {
 		v.Refusal = printable(err.Error())
 		return v
 	}
 	v.Verified, r.plan.Warnings = r.q.Replayed, nil
-	var err error
-	if v.Disk, err = r.q.witnesses(); err == nil && !v.Disk && r.SignedWithoutJournal {
+	err := r.q.witnesses()
+	if err == nil && !v.Disk && r.SignedWithoutJournal {
 		err = errors.New("it may have signed without its journal")
 	}
 	if err == nil {

@@ -59,6 +59,9 @@ func (o *ownLedger) replay(n *StoppedNode, dir string, height uint64) error {
 	return nil
 }
 
+// proven reports whether the node has computed or verified this ledger. A leader can have sent it a false one.
+func (o *ownLedger) proven() bool { return o.Journal || !o.Unproven && o.NoWitness == "" }
+
 func (o *ownLedger) close() {
 	if o.replayed != nil {
 		o.replayed.Close()
@@ -114,6 +117,9 @@ func (q *Quench) contradictions() (found []string, err error) {
 func (q *Quench) partingHeight() uint64 {
 	if q.contradiction(q.own.SeatHistory) == "" {
 		return q.State.Height + 1
+	}
+	if q.own.Journal && q.holds(q.own.Height, q.own.Head) {
+		return q.own.Height + 1
 	}
 	for height := q.State.Height; height > 0; height-- {
 		chosen, err := q.replayed.Head(height)

@@ -188,7 +188,7 @@ func (r *completion) prepare(ctx context.Context) (offered SeatHistory, err erro
 	if err := errors.Join(os.RemoveAll(r.path("")), os.Mkdir(r.path(""), 0o700), atomicfile.SyncDir(r.node.dir)); err != nil {
 		return offered, err
 	}
-	r.records, err = r.node.writeRecords(ctx, r.path(recordsFile))
+	r.records, err = r.node.writeRecords(ctx, r.path(recordsFile), journalLag)
 	return r.records, err
 }
 

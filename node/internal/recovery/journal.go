@@ -40,7 +40,7 @@ func (n *StoppedNode) exportJournal(ctx context.Context, w io.Writer, restore bo
 	if err != nil {
 		return h, err
 	}
-	h.Journal, h.NoWitness = true, printable(end.NoWitness)
+	h.Journal, h.epoch, h.NoWitness = true, end.State.Epoch().Number, printable(end.NoWitness)
 	h.Holding = consensus.Holding{
 		Cluster: end.State.Cluster, Self: n.self, Promise: promise, Term: end.Term, Index: end.Index,
 		Height: end.State.Height, Head: end.State.Head, About: ledger.Marshal(h.seatAbout),

@@ -92,7 +92,8 @@ func ReadQuench(n *StoppedNode, files, gone []string, of string) (_ *Quench, err
 		}
 	}
 	// A node that has signed in a complete recovery can continue only from that history, even if its owner has left.
-	if _, q.Chosen, err = n.signedHistory(); err == nil && q.Chosen.File == "" {
+	recoveredSince := func(h SeatHistory) bool { return h.Promise.Term > q.Chosen.Term+oneRecovery }
+	if _, q.Chosen, err = n.signedHistory(); err == nil && (q.Chosen.File == "" || slices.ContainsFunc(q.Seats, recoveredSince)) {
 		err = q.choose(of)
 	} else {
 		of = q.Chosen.Self.String()
@@ -203,7 +204,7 @@ func (q *Quench) replay() error {
 				return err
 			}
 		}
-		q.Replayed = q.Replayed || q.own.sampled == v.Height && q.own.digest == digestOf(a.State())
+		q.Replayed = q.Replayed || q.own.proven() && q.own.sampled == v.Height && q.own.digest == digestOf(a.State())
 		return nil
 	})
 	if err != nil {
@@ -269,7 +270,7 @@ func (q *Quench) unfinishedNote() (QuenchNote, error) {
 		return note, err
 	}
 	if epoch := q.Approval.Epoch; q.own.Promise.Epoch > epoch || note.Begun && note.Signed != nil && note.Signed.Epoch >= epoch {
-		return note, fmt.Errorf("this history ends in epoch %d, and this node has already run in a later one: write new files with --out, and choose a history of the newest epoch", epoch)
+		return note, fmt.Errorf("this history ends in epoch %d, and this node has already run in a later one: use current records, and a history of the newest epoch", epoch)
 	}
 	return note, nil
 }

@@ -19,6 +19,8 @@ type SeatHistory struct {
 	consensus.Holding
 	File string
 	seatAbout
+
+	epoch uint64 // at its end; set only by exportJournal
 }
 
 // seatAbout is the metadata that a member adds to its history.
@@ -28,8 +30,6 @@ type seatAbout struct {
 
 	Journal   bool   `cbor:"3,keyasint,omitempty"` // the history comes from the member's journal
 	NoWitness string `cbor:"4,keyasint,omitempty"` // why it may lack a plan that the member has signed
-	// JournalEnd accompanies the history of a disk if the member's journal can witness too.
-	JournalEnd *consensus.Checkpoint `cbor:"5,keyasint,omitempty"`
 }
 
 func (n *StoppedNode) about() (h seatAbout, err error) {
@@ -79,7 +79,7 @@ func (n *StoppedNode) exportDisk(w io.Writer, about seatAbout) (h SeatHistory, e
 func WriteHistory(n *StoppedNode, file string) (h SeatHistory, err error) {
 	defer n.Keys.Close()
 	if n.cfg.Journal != "" {
-		return n.writeRecords(context.Background(), file)
+		return n.writeRecords(context.Background(), file, 0)
 	}
 	h, err = writeNew(file, n.export)
 	return h, WithRemedy(err, n.dir)

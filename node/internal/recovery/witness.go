@@ -8,16 +8,20 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
 )
 
 // A witness is a member whose own records contain every plan that it has signed, and lie within the chosen history.
 // The records are its original disk or its journal (spec: consensus §6.6).
 
-// writeRecords writes the member's best records to a new history file: its disk, unless that is incomplete or older
-// than its journal. The result's NoWitness explains why neither can witness.
-func (n *StoppedNode) writeRecords(ctx context.Context, file string) (SeatHistory, error) {
+// journalLag is about ten seconds of an idle cluster's log. A complete recovery prefers a journal that trails the disk
+// by less, and gives up those entries. Every member can verify a journal by its certificates, whereas a disk has an
+// uncertified snapshot, and may end in entries that were never committed.
+const journalLag = 256
+
+// writeRecords writes the member's records to a new history file. It takes the journal if that trails the disk by
+// less than lag entries, or if the disk is incomplete. The result's NoWitness explains why neither can witness.
+func (n *StoppedNode) writeRecords(ctx context.Context, file string, lag uint64) (SeatHistory, error) {
 	about, err := n.about()
 	if err != nil {
 		return SeatHistory{}, err
@@ -29,17 +33,19 @@ func (n *StoppedNode) writeRecords(ctx context.Context, file string) (SeatHistor
 	lacking := "it has no journal"
 	if n.cfg.Journal != "" {
 		h, err := writeNew(file, func(w io.Writer) (SeatHistory, error) { return n.exportJournal(ctx, w, about.NoWitness != "") })
+		if h.NoWitness != "" {
+			lag = 0
+		}
+		current := h.Height+lag > max(disk.Height, disk.Promise.Height) && h.epoch >= disk.Promise.Epoch && h.Term+oneRecovery > disk.Term
 		switch {
 		case ctx.Err() != nil:
 			return h, ctx.Err()
 		case err != nil:
 			lacking = "its journal cannot be read: " + err.Error()
-		case damage != nil || about.NoWitness != "" && h.NoWitness == "" || h.Height > max(disk.Height, disk.Promise.Height) && h.Term+oneRecovery > disk.Term:
+		case damage != nil || about.NoWitness != "" && h.NoWitness == "" || current:
 			return h, nil
 		default:
-			if lacking = h.NoWitness; lacking == "" {
-				about.JournalEnd = &consensus.Checkpoint{Height: h.Height, Head: h.Head}
-			}
+			lacking = h.NoWitness
 			if err := os.Remove(file); err != nil {
 				return h, err
 			}
@@ -66,31 +72,30 @@ func (n *StoppedNode) diskGap(disk SeatHistory, damage error) (string, error) {
 		return "its log is damaged", err
 	case disk.Restored && !note.Begun:
 		return "it was restored from a backup", err
+	case disk.Unproven:
+		return "its snapshot was never verified", err
 	case disk.Index == 0 || disk.Index < disk.Promise.Index:
 		return "its log was lost", err
 	}
 	return "", err
 }
 
-// witnesses succeeds if this node's disk, or else its journal, is complete and lies within the chosen history.
+// witnesses returns nil if this node's records are complete and lie within the chosen history.
 //
 // All of a disk's log counts, and not only what it has approved: a member signs under any certificate, and the record
 // of what it has applied does not survive a loss of power. Records below the history's first header lie within it,
 // because the members of one epoch certify only one history.
-func (q *Quench) witnesses() (disk bool, err error) {
-	own := q.own
-	switch within := q.holds(own.state.Height, own.state.Head); {
+func (q *Quench) witnesses() error {
+	switch own := q.own; {
 	case own.NoWitness != "":
-		return false, errors.New(own.NoWitness)
+		return errors.New(own.NoWitness)
+	case !q.holds(own.state.Height, own.state.Head) || !own.Journal && q.contradiction(own.SeatHistory) != "":
+		return errors.New("its records contain entries that this history lacks")
 	case !slices.EqualFunc(own.state.Flips, q.State.Flips[:min(len(own.state.Flips), len(q.State.Flips))],
 		func(a, b ledger.Certificate) bool { return a.Approval == b.Approval }):
-		return false, errors.New("its records contain an epoch that this history lacks")
-	case within && (own.Journal || q.contradiction(own.SeatHistory) == ""):
-		return !own.Journal, nil
-	case own.JournalEnd != nil && q.holds(own.JournalEnd.Height, own.JournalEnd.Head):
-		return false, nil
+		return errors.New("its records contain an epoch that this history lacks")
 	}
-	return false, errors.New("its records contain entries that this history lacks")
+	return nil
 }
 
 // printable makes a text safe to send and to show on a terminal.

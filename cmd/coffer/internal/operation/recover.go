@@ -158,7 +158,7 @@ func showRecoveryPlan(w io.Writer, plan node.RecoveryPlan) error {
 		fmt.Fprintf(w, "%s is REMOVED from the committee.\n", name)
 	}
 	for _, name := range plan.Absent {
-		fmt.Fprintf(w, "%s does not take part. Payouts wait until it is back online or has been replaced.\n", name)
+		fmt.Fprintf(w, "%s does not take part. Payouts wait until it has been restored or replaced.\n", name)
 	}
 	for _, warning := range plan.Warnings {
 		fmt.Fprintf(w, "Warning: %s.\n", warning)
