@@ -54,4 +54,6 @@ until echo "user = admin:$admin" | curl -K - -sf -m 30 --noproxy '*' --aws-sigv4
 	fi
 	sleep 1
 done
+# For about 15 seconds after its election, the master waits for more volume servers and blocks uploads.
+sleep 20
 "$@"
