@@ -1,0 +1,126 @@
+package node
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+
+	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+// The journals lack the last seconds, in which members counted a deposit and then reported its block as scanned.
+// A faulty member offers the journals' history, followed by those reports alone.
+func TestRecoverSafety_OfferedTailCannotSkipADeposit(t *testing.T) {
+	t.Parallel()
+	c := plantest.Running(t)
+	deposit := c.Inflow(c.Open(plantest.WalletOf(t, 1)), "usdt.eth", "1000000000", "e")
+	tip := ledger.HeightReport{Chain: deposit.Chain, Height: deposit.Height + 600, Hash: "e"}
+	c.All(ledger.KindHeight, []ledger.HeightReport{tip})
+	r := ruinOf(t, clusterOf(c))
+	r.journals(0, 1, 2)
+	journaled := len(r.Log)
+	c.All(ledger.KindInflow, deposit)
+	counted := len(r.Log)
+	seen := map[string]chains.Observations{deposit.Chain: {
+		Tip: tip, Head: tip, Inflows: []chains.Seen{{Fact: deposit, Depth: 601}},
+		Scanned: &chains.Scan{Height: tip.Height, Addresses: uint64(c.State.Watched.Len())},
+	}}
+	for i, key := range c.Keys {
+		for _, s := range plan.Scanned(c.State, plan.World{Self: idOf(key), CaughtUp: true, Seen: seen}) {
+			c.Say(i, s.Kind, s.Body)
+		}
+	}
+	if !c.State.Counted(deposit.ID) {
+		t.Fatal("the true history has not counted the deposit")
+	}
+	reports := r.Log[counted:]
+	r.Log = r.Log[:journaled]
+	r.forks(3, reports...)
+	_, errs := r.recover(nil, 0, 1, 2, 3)
+	noError(t, errs[:3]...)
+	n, err := Open(testConfig(r.dirs[0]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	v := n.View()
+	noError(t, n.Close())
+	if first := plan.FirstBlock(v, deposit.Chain); !v.Counted(deposit.ID) && first > deposit.Height {
+		t.Errorf("the deposit in block %d is not counted, and every member scans from block %d", deposit.Height, first)
+	}
+}
+
+// Two members are in quarantine, and the operators give up a third. The ledger rejects that recovery.
+func TestRecoverSafety_NobodySignsWhatTheLedgerRejects(t *testing.T) {
+	t.Parallel()
+	c := plantest.Running(t, func(g *ledger.Genesis) { g.Params.RollbackSeconds = 60 })
+	old := slices.Clone(c.State.Epoch().Members)
+	for i, in := range old[:2] {
+		key := ed25519.NewKeyFromSeed(plantest.SeedOf("newcomer", i))
+		in.ID, in.Name, in.Operator = idOf(key), fmt.Sprint("new-", i), fmt.Sprint("new-", i)
+		c.Keys = append(c.Keys, key)
+		p := ledger.Proposal{Kind: ledger.ProposeReplace, Text: in.Name, Seats: &ledger.Seats{In: &in, Out: old[i].ID, Urgent: true, Row: c.State.Epoch().Row()}}
+		c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+		for voter := 1; voter < 4; voter++ {
+			if _, open := c.State.Ballots.Get(p.Hash().String()); open {
+				c.Say(voter, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
+			}
+		}
+		c.Tick(1000)
+		if c.Tick(1000); c.State.Next == nil {
+			t.Fatalf("replacement %d has not begun: %+v", i, c.State.Changes)
+		}
+		for _, k := range c.State.Next.Keys {
+			c.AllNext(ledger.KindShareReady, c.Ready(k))
+		}
+		for _, k := range c.State.Next.Keys {
+			for _, id := range k.Tests {
+				c.AllNext(ledger.KindTestSig, c.Test(id))
+			}
+		}
+		c.Say(0, ledger.KindFlip, c.Flip())
+		c.Keys = slices.DeleteFunc(c.Keys, func(k ed25519.PrivateKey) bool { return idOf(k) == old[i].ID })
+		slices.SortFunc(c.Keys, func(a, b ed25519.PrivateKey) int { return slices.Compare(a[32:], b[32:]) })
+		c.ProveTests()
+	}
+	c.Tick(70_000) // The rollback window ends.
+	r, lost := ruinOf(t, clusterOf(c)), []string{old[3].Name}
+	var members []int
+	peers := map[string]string{}
+	for i, key := range r.keys {
+		if idOf(key) != old[3].ID {
+			r.forks(i)
+			members, peers[idOf(key).String()] = append(members, i), unusedAddr()
+		}
+	}
+	run := func(gone []string) error {
+		_, errs := r.recover(func(i int, o *RecoveryOptions) {
+			o.Peers, o.Listen, o.Without, o.Gone = peers, peers[idOf(r.keys[i]).String()], lost, gone
+		}, members...)
+		return errs[members[0]]
+	}
+	first := run(lost)
+	if first == nil {
+		noError(t, r.start(members[0]))
+	} else if second := run(nil); second != nil {
+		t.Errorf("with --gone: %v\nthen with --without: %v", first, second)
+		s := &step{files: r.files(members...), gone: lost}
+		for _, i := range members {
+			noError(t, r.sign(i, s))
+		}
+		r.begin(s, members...)
+	}
+}
+
+// With m = 2, a recovery needs four witnesses or three disks.
+func TestRecoverSafety_JournalsDoNotDisqualifyDisks(t *testing.T) {
+	t.Parallel()
+	r := ruinOf(t, running(t, func(g *ledger.Genesis) { g.Epoch.M = 2 }))
+	r.journals(0)
+	for i := range 3 {
+		r.forks(i)
+	}
+	r.wantRecovered(nil, 0, 1, 2)
+}
