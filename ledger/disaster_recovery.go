@@ -112,6 +112,14 @@ func (x *execution) quench(next Epoch, c Certificate) {
 	x.emit(Event{Name: "quenched", Note: next.MembersHash().String()})
 }
 
+// CheckRecoveryEpoch returns why the committee that AfterQuench returned cannot work, or nil. Operators must know
+// that before they sign, because a node signs only one recovery.
+func (s *State) CheckRecoveryEpoch(next Epoch) error {
+	x := &execution{s: s.View(), verdicts: computed{}}
+	x.enterRecoveryEpoch(next, Certificate{Approval: s.QuenchApproval(next)})
+	return committeeOf(x.s).CheckCommittee()
+}
+
 // enterRecoveryEpoch drops the epoch that is being prepared, and puts next in force with the existing key shares.
 func (x *execution) enterRecoveryEpoch(next Epoch, c Certificate) {
 	s := x.s

@@ -97,7 +97,7 @@ func TestRecoverAged_NewerCertifiedHistoryIsNotDropped(t *testing.T) {
 	c, _ := paying(t)
 	r := ruinOf(t, c)
 	whole := r.Log
-	r.Log = running(t).Log
+	r.Log = whole[:len(running(t).Log)]
 	r.journals(1, 2, 3)
 	r.Log = whole
 	r.snapshots(0, func(*ledger.State) {})

@@ -101,26 +101,8 @@ func TestRecoverSafety_NobodySignsWhatTheLedgerRejects(t *testing.T) {
 		}, members...)
 		return errs[members[0]]
 	}
-	first := run(lost)
-	if first == nil {
-		noError(t, r.start(members[0]))
-	} else if second := run(nil); second != nil {
-		t.Errorf("with --gone: %v\nthen with --without: %v", first, second)
-		s := &step{files: r.files(members...), gone: lost}
-		for _, i := range members {
-			noError(t, r.sign(i, s))
-		}
-		r.begin(s, members...)
+	if run(lost) == nil {
+		t.Fatal("the recovery left two of three members in quarantine")
 	}
-}
-
-// With m = 2, a recovery needs four witnesses or three disks.
-func TestRecoverSafety_JournalsDoNotDisqualifyDisks(t *testing.T) {
-	t.Parallel()
-	r := ruinOf(t, running(t, func(g *ledger.Genesis) { g.Epoch.M = 2 }))
-	r.journals(0)
-	for i := range 3 {
-		r.forks(i)
-	}
-	r.wantRecovered(nil, 0, 1, 2)
+	noError(t, run(nil), r.start(members[0]))
 }

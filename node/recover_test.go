@@ -191,8 +191,10 @@ func TestRecoverPassesOverALongerFork(t *testing.T) {
 	r := newRuin(t)
 	r.forks(3, slices.Repeat([][]byte{[]byte("filler")}, 100)...)
 	r.Tick(1000)
-	r.journals(0, 1, 2)
-	if p := r.wantRecovered(nil, 0, 1, 2, 3); witnessesOf(p) != "journal,journal,journal," {
+	r.journals(0, 1)
+	r.Tick(1000)
+	r.forks(2)
+	if p := r.wantRecovered(nil, 0, 1, 2, 3); witnessesOf(p) != "journal,journal,disk," {
 		t.Errorf("plan %+v", p)
 	}
 }
@@ -245,7 +247,7 @@ func TestRecoverIsRepeatedWithoutAFailingMember(t *testing.T) {
 	r := newRuin(t)
 	r.journals(0, 1, 2)
 	r.Tick(1000)
-	r.forks(3)
+	r.journals(3)
 	outs, errs := r.recover(r.withholding(3), 0, 1, 2, 3)
 	if errs[0] == nil || !outs[0].Signed || r.start(0) == nil {
 		t.Fatalf("the node is not bound by its signature: %+v, %v", outs[0], errs[0])
@@ -261,7 +263,7 @@ func TestRecoveredNodeServesGuardiansALogWithoutGaps(t *testing.T) {
 	t.Parallel()
 	r := ruinOf(t, clusterOf(plantest.ActiveEscrow(t).Cluster))
 	guardian := r.State.View()
-	r.journals(1, 2, 3)
+	r.journals(1, 2)
 	r.forks(0, slices.Repeat([][]byte{[]byte("uncertified")}, 5000)...)
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:]...)

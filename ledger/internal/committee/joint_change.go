@@ -114,5 +114,6 @@ func (s *State) RefitChanges(gone []core.MemberID) {
 
 // votedOut reports whether a vote to replace or evict a member is waiting to be carried out.
 func (s *State) votedOut(m core.MemberID) bool {
-	return slices.ContainsFunc(*s.Changes, func(c SeatChange) bool { return c.Out == m && c.Kind != ChangeLeave && c.Failed == 0 })
+	changes := slices.Concat(*s.Changes, (*s.Next).changes())
+	return slices.ContainsFunc(changes, func(c SeatChange) bool { return c.Out == m && c.Kind != ChangeLeave && c.Failed == 0 })
 }

@@ -27,7 +27,18 @@ type offer struct {
 	Shares       []keystore.ShareID `cbor:"5,keyasint"`
 	Signed       bool               `cbor:"6,keyasint"` // in an earlier run
 	Proof        ledger.Hash        `cbor:"7,keyasint"` // the hash of the proof from an earlier run, or of no bytes
+	Journal      bool               `cbor:"8,keyasint"`
 }
+
+// before orders the offers of one epoch by height, but all journals first. The uncertified end of a disk's log is its
+// owner's choice, who could arrange the members' attestations in it so that they mean something else.
+func (o offer) before(other offer) int {
+	rank := map[bool]int{false: 1}
+	return cmp.Or(cmp.Compare(other.Epoch, o.Epoch), rank[o.Journal]-rank[other.Journal], cmp.Compare(other.Height, o.Height))
+}
+
+// errRejected means that a history has enough witnesses, but that a participant cannot continue from it.
+var errRejected = errors.New("rejects it")
 
 // verdict is a participant's opinion of one offered history.
 type verdict struct {
@@ -48,9 +59,10 @@ type Plan struct {
 	OpenPayouts  int           `json:"open_payouts"`
 	Participants []Participant `json:"participants"`
 	Removed      []string      `json:"removed,omitempty"`
-	Absent       []string      `json:"absent,omitempty"`   // members that remain, but do not take part
-	Warnings     []string      `json:"warnings,omitempty"` // of this node's chain check
-	OwnJournal   bool          `json:"own_journal"`        // this node witnesses with its journal
+	Absent       []string      `json:"absent,omitempty"`      // members that remain, but do not take part
+	Warnings     []string      `json:"warnings,omitempty"`    // of this node's chain check
+	PassedOver   []string      `json:"passed_over,omitempty"` // why preferable histories were not chosen
+	OwnJournal   bool          `json:"own_journal"`           // this node witnesses with its journal
 }
 
 // Participant is a node's part in a Plan.
@@ -62,7 +74,7 @@ type Participant struct {
 	KeyShares bool   `json:"key_shares"`
 }
 
-// choose examines the offered histories from the newest down, until one has enough witnesses. A false offer thus
+// choose examines the offered histories in order, until one has enough witnesses. A false offer thus
 // costs only time. The result is in r.q, r.verdicts and r.plan.
 func (r *completion) choose(ctx context.Context, own offer) (err error) {
 	if r.offers, err = meeting.Exchange(ctx, r.meeting, "records", own); err != nil {
@@ -73,10 +85,7 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 			r.names(func(ledger.MemberID) bool { return true }), who)
 	}
 	owners := slices.Clone(r.members)
-	slices.SortStableFunc(owners, func(a, b ledger.Member) int {
-		x, y := r.offers[a.ID], r.offers[b.ID]
-		return cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.Height, x.Height))
-	})
+	slices.SortStableFunc(owners, func(a, b ledger.Member) int { return r.offers[a.ID].before(r.offers[b.ID]) })
 	var reasons []string
 	for _, owner := range owners {
 		offered := r.offers[owner.ID]
@@ -94,10 +103,14 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 		err := r.judge()
 		if err == nil {
 			r.describe(owner)
+			r.plan.PassedOver = reasons
 			return nil
 		}
 		if reason := err.Error(); len(reasons) == 0 || !strings.HasSuffix(reasons[len(reasons)-1], reason) {
 			reasons = append(reasons, fmt.Sprintf("The history of %s at height %d: %s", owner.Name, offered.Height, reason))
+		}
+		if errors.Is(err, errRejected) {
+			break // One participant must not steer the others to a worse history.
 		}
 	}
 	if len(reasons) == 0 {
@@ -147,7 +160,7 @@ func (r *completion) load(ctx context.Context, owner ledger.MemberID) (err error
 	if err := q.replay(); err != nil {
 		return err
 	}
-	if q.State.Height != offered.Height || q.State.Epoch().Number != offered.Epoch {
+	if q.State.Height != offered.Height || q.State.Epoch().Number != offered.Epoch || q.Chosen.Journal != offered.Journal {
 		return fmt.Errorf("it ends at height %d of epoch %d, which is not what was announced", q.State.Height, q.State.Epoch().Number)
 	}
 	for m, o := range r.offers {
@@ -171,11 +184,12 @@ func (r *completion) judge() error {
 		signers, verified int
 		witnesses         []ledger.RecoveryWitness
 		reasons           []string
+		rejection         error
 	)
 	for _, m := range r.members {
 		v := r.verdicts[m.ID]
 		if v.Refusal != "" {
-			return fmt.Errorf("%s rejects it: %s", m.Name, printable(v.Refusal))
+			rejection, v.NoWitness = fmt.Errorf("%s %w: %s", m.Name, errRejected, printable(v.Refusal)), v.Refusal
 		}
 		if v.NoWitness == "" {
 			witnesses = append(witnesses, ledger.RecoveryWitness{Signature: ledger.MemberSig{Member: m.ID}, Disk: v.Disk})
@@ -197,7 +211,7 @@ func (r *completion) judge() error {
 	case verified <= e.F:
 		return fmt.Errorf("only %d members can verify its snapshot, but %d must", verified, e.F+1)
 	}
-	return nil
+	return rejection
 }
 
 // describe completes r.plan.

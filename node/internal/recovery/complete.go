@@ -156,7 +156,7 @@ func (r *completion) meet(ctx context.Context) (own offer, err error) {
 	if r.participants, err = r.node.findParticipants(end.state, r.Options); err != nil {
 		return own, err
 	}
-	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares, Signed: r.signed}
+	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares, Signed: r.signed, Journal: offered.Journal}
 	if r.earlierProof, err = os.ReadFile(r.path(proofFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return own, err
 	}
@@ -188,7 +188,11 @@ func (r *completion) prepare(ctx context.Context) (offered SeatHistory, err erro
 	if err := errors.Join(os.RemoveAll(r.path("")), os.Mkdir(r.path(""), 0o700), atomicfile.SyncDir(r.node.dir)); err != nil {
 		return offered, err
 	}
-	r.records, err = r.node.writeRecords(ctx, r.path(recordsFile), journalLag)
+	lag := uint64(journalLag)
+	if r.SignedWithoutJournal {
+		lag = 0
+	}
+	r.records, err = r.node.writeRecords(ctx, r.path(recordsFile), lag)
 	return r.records, err
 }
 

@@ -138,6 +138,9 @@ func (q *Quench) plan() (err error) {
 	if q.Next, err = q.State.AfterQuench(q.gone); err != nil {
 		return err
 	}
+	if err := q.State.CheckRecoveryEpoch(q.Next); err != nil {
+		return fmt.Errorf("the remaining committee could not work, so recover without --gone and replace members by vote: %w", err)
+	}
 	q.Approval = q.State.QuenchApproval(q.Next)
 	return q.weigh()
 }

@@ -30,7 +30,7 @@ func newNodeRecoverCmd() *cobra.Command {
 		Long: `Restarts a cluster in which several members, or all of them, have lost their disks. Stop all nodes.
 Every operator then runs this command at about the same time, with --from if their disk was lost.
 
-The commands connect to each other, choose the newest history among the disks and journals, and show
+The commands connect to each other, choose a complete history among the journals and disks, and show
 one plan. When all operators have confirmed it, start the nodes. The cluster refreshes its key
 shares and resumes payouts without a vote.
 
@@ -154,6 +154,9 @@ func showRecoveryPlan(w io.Writer, plan node.RecoveryPlan) error {
 	fmt.Fprintf(w, "\nThe cluster continues from the history of %s: height %d, %s (%s ago).\n",
 		plan.Of, plan.Height, plan.Time.Format(time.RFC3339), time.Since(plan.Time).Round(time.Second))
 	fmt.Fprintf(w, "Later requests are lost, but none of them was paid. Open payouts that will continue: %d.\n", plan.OpenPayouts)
+	for _, reason := range plan.PassedOver {
+		fmt.Fprintf(w, "Another history cannot be used. %s\n", reason)
+	}
 	for _, name := range plan.Removed {
 		fmt.Fprintf(w, "%s is REMOVED from the committee.\n", name)
 	}
