@@ -104,5 +104,5 @@ func TestRecoverSafety_NobodySignsWhatTheLedgerRejects(t *testing.T) {
 	if run(lost) == nil {
 		t.Fatal("the recovery left two of three members in quarantine")
 	}
-	noError(t, run(nil), r.start(members[0]))
+	noError(t, run(nil), r.start(c.State.Epoch().Seat(old[2].ID)))
 }
