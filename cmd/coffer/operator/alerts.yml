@@ -404,7 +404,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "This node does not sign because of its journal. To continue without it, remove journal from node.toml, reload, and make a backup."
+          summary: "This node does not sign because of its journal; to continue without it, remove journal from node.toml, reload, and make a backup."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#journalfails
       - alert: JournalSnapshotFails
         expr: coffer_journal_snapshot_failing > 0
