@@ -78,6 +78,13 @@ func (x *execution) recoverCompletely(next Epoch, p RecoveryProof) {
 		seat.Seq += min(skippedAttestations, ^seat.Seq) // It must not overflow.
 		s.Seats.put(id, seat)
 	}
+	for _, w := range p.Witnesses {
+		for i, c := range s.Chains[:min(len(s.Chains), len(w.Scanned))] {
+			if m := w.Signature.Member; w.Scanned[i] < s.ScannedBy(m, c.Name) {
+				x.scanned(m, []HeightReport{{Chain: c.Name, Height: w.Scanned[i]}})
+			}
+		}
+	}
 	for _, pool := range s.Pools.rw.Keys() {
 		s.extendGrace(pool) // A repayment may have been dropped, however short the outage was.
 	}

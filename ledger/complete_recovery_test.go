@@ -69,6 +69,10 @@ func TestRecoverRejectsAnInsufficientProof(t *testing.T) {
 		"a stranger": func(p *RecoveryProof) {
 			p.Witnesses = append(p.Witnesses[:2], SignCompleteness(MemberKey(9), p.Certificate.Approval, true))
 		},
+		"too many scanned heights": func(p *RecoveryProof) {
+			p.Witnesses[0] = SignCompleteness(c.Keys[0], p.Certificate.Approval, false, make([]uint64, MaxReports+1)...)
+		},
+		"an unsigned scanned height": func(p *RecoveryProof) { p.Witnesses[0].Scanned = []uint64{0} },
 		"a journal as a disk":        func(p *RecoveryProof) { p.Witnesses[0].Disk = true },
 		"an approval as a statement": func(p *RecoveryProof) { p.Witnesses[0].Signature = p.Certificate.Signatures[0] },
 		"another history":            func(p *RecoveryProof) { p.Witnesses[0] = SignCompleteness(c.Keys[0], Approval{}, false) },
@@ -286,6 +290,27 @@ func TestCompleteRecoveryDisarmsTheDroppedLog(t *testing.T) {
 	if code := c.Say(1, KindEvidence, contradiction(c, []int{0}, []int{0})); code != OK {
 		t.Errorf("an equivocation after the refresh: %s", code)
 	}
+}
+
+// The owner of a disk ends its history with a new payout, and with two attestations that a dropped batch of the same
+// number has expired. It adds its own after the payout has been signed.
+func TestCompleteRecoveryForgetsAPartlyAttestedExpiry(t *testing.T) {
+	c, w := OnFourChains(t), ETHWallet(7)
+	c.Supplied(w, "icp", "1000000000", ICPFee)
+	b := c.BatchOf(c.Withdraws(w, "icp", "10000000", PayeeICP, "100000").ID)
+	attest := func(member int) {
+		if code := c.Say(member, KindFinal, FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: OutcomeExpired}); code != OK {
+			t.Fatalf("member %d: %s", member, code)
+		}
+	}
+	attest(0)
+	attest(1)
+	recoverCompletely(c.Cluster)
+	attest(3)
+	endOutage(c.Cluster, 0)
+	c.ActivateNext()
+	c.Time(15_000)
+	wantResumed(c.Cluster, b)
 }
 
 func TestCompleteRecoveryGivesBorrowersGrace(t *testing.T) {

@@ -17,12 +17,17 @@ import (
 // A faulty member offers the journals' history, followed by those reports alone.
 func TestRecoverSafety_OfferedTailCannotSkipADeposit(t *testing.T) {
 	t.Parallel()
+	t.Run("a journal is chosen", func(t *testing.T) { offerTailWithoutDeposit(t, 0, 1, 2) })
+	t.Run("the disk is needed", func(t *testing.T) { offerTailWithoutDeposit(t, 0, 1) })
+}
+
+func offerTailWithoutDeposit(t *testing.T, journals ...int) {
 	c := plantest.Running(t)
 	deposit := c.Inflow(c.Open(plantest.WalletOf(t, 1)), "usdt.eth", "1000000000", "e")
 	tip := ledger.HeightReport{Chain: deposit.Chain, Height: deposit.Height + 600, Hash: "e"}
 	c.All(ledger.KindHeight, []ledger.HeightReport{tip})
 	r := ruinOf(t, clusterOf(c))
-	r.journals(0, 1, 2)
+	r.journals(journals...)
 	journaled := len(r.Log)
 	c.All(ledger.KindInflow, deposit)
 	counted := len(r.Log)

@@ -207,8 +207,8 @@ func (r *completion) confirm(ctx context.Context) (witnesses []ledger.RecoveryWi
 		return nil, err
 	}
 	own := confirmation{Plan: r.planHash()}
-	if v := r.verdicts[r.node.self]; v.NoWitness == "" {
-		own.Witness = new(ledger.SignCompleteness(r.node.key, r.q.Approval, v.Disk))
+	if r.verdicts[r.node.self].NoWitness == "" {
+		own.Witness = new(r.q.statement())
 	}
 	all, err := meeting.Exchange(ctx, r.meeting, "confirmation", own)
 	if err != nil {
