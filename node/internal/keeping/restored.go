@@ -32,7 +32,10 @@ func NewRestored(m worker.Member, keys *keystore.Keystore) (*Restored, error) {
 func (r *Restored) Learner() (is bool, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.why != "" && !r.began, r.why
+	if r.why != "" && r.began {
+		return false, "this node was restored from a backup, and signs again after the key share refresh that the recovery has started"
+	}
+	return r.why != "", r.why
 }
 
 // marked reports whether the keystore was restored and has no new active key shares yet.

@@ -159,7 +159,7 @@ func (d *disaster) resume(ctx context.Context, s *Step) error {
 	d.out.RecoverySeconds = time.Since(d.lost).Seconds()
 	s.what = fmt.Sprintf("The cluster refreshes its key shares and resumes. Bob's payouts are final %.0f s after the loss.", d.out.RecoverySeconds)
 	if d.out.DroppedRequests > 0 {
-		s.what += fmt.Sprintf(" The journals lack %d of his last requests, for which nothing was signed or debited.", d.out.DroppedRequests)
+		s.what += fmt.Sprintf(" The journals lack %d of the last requests, for which nothing was signed or debited.", d.out.DroppedRequests)
 	}
 	for _, r := range d.routes { // The audit checks that every chain also pays new requests.
 		if err := host.Poll(ctx, func() (bool, error) { return d.request(ctx, r) }); err != nil {
