@@ -24,6 +24,8 @@ type logArchive struct {
 	view func() *ledger.State
 	log  *slog.Logger
 
+	flushJournal func(ctx context.Context, height uint64)
+
 	recorder logarchive.Recorder
 	store    atomic.Pointer[logarchive.Store] // nil until the directory could be read
 
@@ -65,7 +67,7 @@ func (a *logArchive) run(ctx context.Context, certs certificates, disk *room) {
 	tick := time.NewTicker(logarchive.FlushEvery)
 	defer tick.Stop()
 	for {
-		a.report(a.step(certs, disk))
+		a.report(a.step(ctx, certs, disk))
 		if !worker.Wait(ctx, tick.C) {
 			return
 		}
@@ -73,7 +75,7 @@ func (a *logArchive) run(ctx context.Context, certs certificates, disk *room) {
 }
 
 // step stores the newly certified entries and prunes the archive.
-func (a *logArchive) step(certs certificates, disk *room) (err error) {
+func (a *logArchive) step(ctx context.Context, certs certificates, disk *room) (err error) {
 	store := a.store.Load()
 	if store == nil {
 		if store, err = logarchive.Open(a.dir); err != nil {
@@ -85,16 +87,25 @@ func (a *logArchive) step(certs certificates, disk *room) (err error) {
 	budget := disk.archiveBudget(store.Status().Bytes)
 	if c, ok := certs.Certificate(0); ok {
 		// Guardians without chain nodes need strong certificates, but a slow member must not delay the log.
-		// A certified entry thus waits for at most two steps, which the guardian's archiveLag relies on.
+		// A certified entry thus waits for at most two steps and the journal, which the guardian's archiveLag relies on.
 		strong, ok := certs.StrongCertificate()
 		previous := a.certified
 		a.certified = c.Approval.Height
 		if ok && strong.Approval.Height > previous {
 			c = strong
 		}
+		a.awaitJournal(ctx, c.Approval.Height)
 		err = a.recorder.Flush(store, c, a.view())
 	}
 	return errors.Join(err, store.Prune(budget))
+}
+
+// awaitJournal keeps guardians from reading entries that a recovery from the journal would drop, after which they would
+// see two histories. The wait is limited, because guardians take a payout for theft if they cannot read its plan.
+func (a *logArchive) awaitJournal(ctx context.Context, height uint64) {
+	ctx, cancel := context.WithTimeout(ctx, logarchive.FlushEvery)
+	defer cancel()
+	a.flushJournal(ctx, height)
 }
 
 func (a *logArchive) report(err error) {

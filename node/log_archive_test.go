@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"log/slog"
@@ -45,6 +46,7 @@ func newArchivingNode(t *testing.T) *archivingNode {
 	t.Cleanup(a.judges.close)
 	a.publish()
 	a.archive = &logArchive{dir: filepath.Join(t.TempDir(), "archive"), log: log, view: func() *ledger.State { v, _ := a.now(); return v }}
+	a.archive.flushJournal = func(context.Context, uint64) {}
 	server := httptest.NewServer(api.New(apitest.New(t), api.Config{Log: log, LogArchive: a.archive}))
 	t.Cleanup(server.Close)
 	disk := &room{}
@@ -68,7 +70,7 @@ func (n *archivingNode) apply(command string, signers int) ledger.Certificate {
 
 func (n *archivingNode) fetch(certs fixedCertificates, from uint64) (logarchive.Page, error) {
 	n.t.Helper()
-	if err := n.archive.step(certs, n.disk); err != nil {
+	if err := n.archive.step(n.t.Context(), certs, n.disk); err != nil {
 		n.t.Fatal(err)
 	}
 	return logarchive.Fetch(n.t.Context(), http.DefaultClient, n.url, from)
@@ -125,6 +127,23 @@ func TestLogArchivePrefersStrongCertificatesButDoesNotWaitForThem(t *testing.T) 
 	}
 }
 
+func TestLogArchiveWaitsForTheJournalUnlessItHangs(t *testing.T) {
+	n := newArchivingNode(t)
+	n.state.Params.Guardians = []string{"guardian"}
+	certs := fixedCertificates{newest: n.apply("first", 3)}
+	var awaited uint64
+	n.archive.flushJournal = func(ctx context.Context, height uint64) {
+		awaited = height
+		if _, err := n.archive.ReadEncoded(height); err == nil {
+			t.Error("guardians can read an entry before the journal has it")
+		}
+		<-ctx.Done()
+	}
+	if p, err := n.fetch(certs, n.state.Height); err != nil || p.Last() != awaited {
+		t.Fatalf("awaited height %d of %d: %v", awaited, n.state.Height, err)
+	}
+}
+
 func TestLogArchiveFailureDoesNotStopTheNode(t *testing.T) {
 	n := newArchivingNode(t)
 	n.state.Params.Guardians = []string{"guardian"}
@@ -132,7 +151,7 @@ func TestLogArchiveFailureDoesNotStopTheNode(t *testing.T) {
 	if err := os.WriteFile(n.archive.dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if n.archive.step(fixedCertificates{newest: n.apply("first", 3)}, n.disk) == nil {
+	if n.archive.step(t.Context(), fixedCertificates{newest: n.apply("first", 3)}, n.disk) == nil {
 		t.Fatal("the archive did not fail")
 	}
 	if _, err := logarchive.Fetch(t.Context(), http.DefaultClient, n.url, from); !errors.Is(err, logarchive.ErrBusy) {

@@ -132,13 +132,13 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	}.Keep(tuned.HistoryMiB))
 	n.app.history, n.app.log = n.history, n.log
 	n.app.records = archive.Open(filepath.Join(cfg.Dir, archiveDir), n.log, n.metrics.HistoryFailed)
-	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log}
 	if n.app.strikes, err = config.Strikes(cfg, n.app.state.Cluster); err != nil {
 		return nil, err
 	}
 	n.app.journal = journal.NewWriter(journal.Config{
 		Node: journalView{&n.backend}, Cluster: n.app.state.Cluster, Member: n.self, Keys: n.keys, Records: n.app.records, Log: n.log, Metrics: n.reg,
 	})
+	n.app.archive = &logArchive{dir: filepath.Join(cfg.Dir, "log-archive"), view: n.View, log: n.log, flushJournal: n.app.journal.Flush}
 	users := config.Users{Member: m, History: n.history, LimitDisk: func(l DiskLimits) { n.room.limit(l) }}
 	if n.settings, err = config.NewLive(cfg, g, users); err != nil {
 		return nil, err

@@ -19,8 +19,8 @@ const (
 	offerLasts = 6 * time.Hour
 	// archiveLag is how far an honest node's archive may trail a snapshot that any server offers. The
 	// node's next write may stop at an older strong certificate, and only the write after it covers
-	// everything that was certified. A third interval allows for the approvals' delivery and the disk.
-	archiveLag = 3 * logarchive.FlushEvery
+	// everything that was certified. Two more intervals allow for its journal, and for the approvals' delivery and the disk.
+	archiveLag = 4 * logarchive.FlushEvery
 )
 
 // trusts reports whether a snapshot can be trusted without its log: it is signed by more members than the

@@ -52,7 +52,7 @@ func (s *session) step(ctx context.Context) progress {
 	}
 	// The entries since the last root stay, so that a new journal need not wait for the next root.
 	s.recorder.Forget(c.Approval.RootHeight)
-	return progress{through: s.marked, needsBackup: s.needsBackup}
+	return progress{through: s.marked, stored: max(s.marked, s.end.last), needsBackup: s.needsBackup}
 }
 
 // flush extends the journal to the height of c, and marks it if a signer waits.

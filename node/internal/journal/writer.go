@@ -60,11 +60,12 @@ type Writer struct {
 // progress is the result of a step.
 type progress struct {
 	through     uint64 // plans up to this height may be signed
+	stored      uint64 // the journal has the log up to this height
 	needsBackup bool   // a journal could not be marked closed, and no backup records that yet
 	err         error
 }
 
-// unlimited is progress.through for a node without a journal.
+// unlimited is each height of progress for a node without a journal.
 const unlimited = math.MaxUint64
 
 var errNeedsBackup = errors.New("the previous journal could not be marked closed, so a new backup must record its closure: run `coffer node backup`")
@@ -113,16 +114,40 @@ func (w *Writer) Wait(ctx context.Context, height uint64) error {
 			return nil
 		}
 		if higher {
-			select {
-			case w.wake <- struct{}{}:
-			default:
-			}
+			w.stepNow()
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 			return fmt.Errorf("wait for the journal: %w", ctx.Err())
 		}
+	}
+}
+
+// Flush returns when the journal has the log up to a certified height, when it is failing, or when ctx ends.
+// Unlike Wait, it does not permit a signature.
+func (w *Writer) Flush(ctx context.Context, height uint64) {
+	for first := true; ctx.Err() == nil; first = false {
+		w.mu.Lock()
+		p, changed := w.progress, w.changed
+		w.mu.Unlock()
+		if p.stored >= height || p.err != nil {
+			return
+		}
+		if first {
+			w.stepNow()
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (w *Writer) stepNow() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
 	}
 }
 

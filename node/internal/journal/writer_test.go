@@ -31,6 +31,28 @@ func TestRunReleasesWaitingSigners(t *testing.T) {
 	}
 }
 
+func TestFlushWaitsOnlyForAWorkingJournal(t *testing.T) {
+	flush := func(change func(*member)) *member {
+		m := running(t)
+		m.tick(1000)
+		m.apply()
+		change(m)
+		ctx, cancel := context.WithCancel(t.Context())
+		var run sync.WaitGroup
+		run.Go(func() { m.Run(ctx, m.location, "") })
+		m.Flush(ctx, m.state.Height)
+		cancel()
+		run.Wait()
+		return m
+	}
+	m := flush(func(*member) {})
+	m.wantWitness(m.state.Head)
+
+	// The test hangs if these wait.
+	flush(func(m *member) { m.onPut = func(string, []byte) error { return errFull } })
+	flush(func(m *member) { m.location = "" })
+}
+
 // Writes fail at random, and take effect much later, while the node restarts and skips entries.
 func TestJournalCoversEverySignature(t *testing.T) {
 	for seed := range uint64(3) {
