@@ -1,0 +1,113 @@
+package node
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/plan/plantest"
+)
+
+// startsFrom returns the state with which member i starts.
+func (r *ruin) startsFrom(i int) *ledger.State {
+	n, err := Open(testConfig(r.dirs[i]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
+	noError(r.t, err)
+	defer func() { noError(r.t, n.Close()) }()
+	return n.View()
+}
+
+// A borrower repays during the first dip. The faulty node-4 keeps the dropped prices, leaves out the repayment,
+// and adds a liquidation. Every honest member has a journal, but node-3 is absent.
+func TestRecoverOffers_TailCannotSeizeARepaidEscrow(t *testing.T) {
+	t.Parallel()
+	l := plantest.ActiveEscrow(t)
+	l.Settle(l.Payment(), ledger.OutcomePaid)
+	l.Price(36_000)
+	lowRound := func() {
+		for asset, dollars := range map[string]uint64{"btc": 35_500, "eth": 2_500, "usdt.eth": 1} {
+			l.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: l.State.Time() / 15, Price: fixed.New(dollars * 100_000_000), Observed: l.State.Millis}})
+		}
+	}
+	l.Tick(15_000)
+	lowRound()
+	l.Tick(15_000)
+	r := ruinOf(t, clusterOf(l.Cluster))
+	r.journals(0, 1, 2)
+	journaled := len(r.Log)
+	at, _ := l.State.AddressOf(l.ID, ledger.Ethereum, ledger.PurposeRepay)
+	f := l.Inflow(l.ID, "usdt.eth", "25100000000", "e")
+	f.Address = at.Address
+	l.All(ledger.KindInflow, f)
+	repaid := len(r.Log)
+	lowRound()
+	g := l.State.Grammar()
+	if code := l.Run(l.Intent(plantest.WalletOf(t, plantest.LenderSeed), address.Command{
+		Action: address.ActionLiquidate, Amount: g.MaxAmount(f.Asset), Pool: f.Asset, CollateralPool: "btc",
+		Borrower:       address.EscrowID(r.genesis.ClusterName(), plantest.WalletOf(t, plantest.HolderSeed).ID, 0),
+		AutoWithdrawTo: plantest.WalletOf(t, 99).ID, MaxFee: g.Amount("btc", "0"),
+	})); code != ledger.Grace {
+		t.Fatalf("the liquidation in the true history: %s", code)
+	}
+	r.Log = slices.Delete(r.Log, journaled, repaid)
+	r.forks(3)
+	if _, errs := r.recover(nil, 0, 1, 3); errs[0] != nil {
+		t.Fatal(errs[0])
+	}
+	l.State, l.Seq = r.startsFrom(0).View(), l.Seq+1<<32
+	l.All(ledger.KindInflow, f) // The members find the repayment again.
+	if l.Tick(1000); l.Record().Phase == ledger.EscrowSeized {
+		l.Cosign()
+	}
+	l.WantPhase(ledger.EscrowActive)
+}
+
+// The faulty node-4 has the newest journal, and sends it to everybody but node-1. The other three journals suffice.
+func TestRecoverOffers_WithheldJournalCostsOnlyTime(t *testing.T) {
+	t.Parallel()
+	r := newRuin(t)
+	r.journals(0, 1, 2)
+	r.Tick(1000)
+	r.journals(3)
+	served := filepath.Join(r.dirs[3], "raft.recovery", "records")
+	keepCopy := func() { // node-4 serves the open file, and reads the copy.
+		whole, err := os.ReadFile(served)
+		noError(t, err, os.Link(served, served+".open"), os.WriteFile(served+".copy", whole, 0o600), os.Rename(served+".copy", served))
+	}
+	withhold := func() {
+		whole, err := os.ReadFile(served)
+		for _, dir := range r.dirs[1:] {
+			for got := []byte(nil); !bytes.Equal(got, whole); time.Sleep(10 * time.Millisecond) {
+				got, _ = os.ReadFile(filepath.Join(dir, "raft.recovery", "chosen"))
+			}
+		}
+		noError(t, err, os.Truncate(served+".open", 0))
+	}
+	_, errs := r.recover(func(i int, o *RecoveryOptions) {
+		o.Progress = func(text string) {
+			if step := map[int]func(){0: withhold, 3: keepCopy}[i]; step != nil && strings.HasPrefix(text, "Verifying the history of node-4") {
+				step()
+			}
+		}
+	}, 0, 1, 2, 3)
+	noError(t, errs[:3]...)
+}
+
+// A run without node-4 was interrupted after node-1 had signed. All four honest members then repeat the command.
+func TestRecoverOffers_SignedHistoryIsReachedBehindANewerOne(t *testing.T) {
+	t.Parallel()
+	r := newRuin(t)
+	r.journals(0, 1, 2)
+	r.Tick(1000)
+	r.journals(3)
+	r.recover(r.withholding(1, 2), 0, 1, 2)
+	_, errs := r.recover(nil, 0, 1, 2, 3)
+	noError(t, errs[:]...)
+}
