@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -37,9 +38,8 @@ func (s *State) Recover(p RecoveryProof) (Result, error) {
 	if err := s.MayRecover(); err != nil {
 		return Result{}, err
 	}
-	command := p.Command()
-	if len(command) > MaxCommand {
-		return Result{}, fmt.Errorf("the proof has %d bytes, but the limit is %d", len(command), MaxCommand)
+	if size := len(p.Command()); size > MaxCommand {
+		return Result{}, fmt.Errorf("the proof has %d bytes, but the limit is %d", size, MaxCommand)
 	}
 	next, err := s.certifiedRecovery(p.Certificate, p.Gone)
 	if err != nil {
@@ -53,11 +53,25 @@ func (s *State) Recover(p RecoveryProof) (Result, error) {
 	if err := s.CheckWitnesses(p.Witnesses); err != nil {
 		return Result{}, err
 	}
+	return s.applyRecovery(next, p)
+}
+
+// TryRecovery returns the reason why Recover would fail even with a valid proof, or nil. It does not change s.
+func (s *State) TryRecovery(gone []MemberID) error {
+	next, err := s.AfterQuench(gone)
+	if err := cmp.Or(s.MayRecover(), err); err != nil {
+		return err
+	}
+	_, err = s.View().applyRecovery(next, RecoveryProof{Certificate: Certificate{Approval: s.QuenchApproval(next)}, Gone: gone})
+	return err
+}
+
+func (s *State) applyRecovery(next Epoch, p RecoveryProof) (Result, error) {
 	x := &execution{s: s, verdicts: computed{}}
 	if code := x.guarded(succeeds(func(x *execution) { x.recoverCompletely(next, p) }), func() {}); code != OK {
 		return Result{}, fmt.Errorf("the recovery cannot be applied to this ledger state: %v", x.panics)
 	}
-	return x.close(command, OK, false, false), nil
+	return x.close(p.Command(), OK, false, false), nil
 }
 
 func (x *execution) recoverCompletely(next Epoch, p RecoveryProof) {
@@ -77,13 +91,6 @@ func (x *execution) recoverCompletely(next Epoch, p RecoveryProof) {
 		seat := s.Seats.at(id)
 		seat.Seq += min(skippedAttestations, ^seat.Seq) // It must not overflow.
 		s.Seats.put(id, seat)
-	}
-	for _, w := range p.Witnesses {
-		for i, c := range s.Chains[:min(len(s.Chains), len(w.Scanned))] {
-			if m := w.Signature.Member; w.Scanned[i] < s.ScannedBy(m, c.Name) {
-				x.scanned(m, []HeightReport{{Chain: c.Name, Height: w.Scanned[i]}})
-			}
-		}
 	}
 	for _, pool := range s.Pools.rw.Keys() {
 		s.extendGrace(pool) // A repayment may have been dropped, however short the outage was.

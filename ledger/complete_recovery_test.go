@@ -69,10 +69,6 @@ func TestRecoverRejectsAnInsufficientProof(t *testing.T) {
 		"a stranger": func(p *RecoveryProof) {
 			p.Witnesses = append(p.Witnesses[:2], SignCompleteness(MemberKey(9), p.Certificate.Approval, true))
 		},
-		"too many scanned heights": func(p *RecoveryProof) {
-			p.Witnesses[0] = SignCompleteness(c.Keys[0], p.Certificate.Approval, false, make([]uint64, MaxReports+1)...)
-		},
-		"an unsigned scanned height": func(p *RecoveryProof) { p.Witnesses[0].Scanned = []uint64{0} },
 		"a journal as a disk":        func(p *RecoveryProof) { p.Witnesses[0].Disk = true },
 		"an approval as a statement": func(p *RecoveryProof) { p.Witnesses[0].Signature = p.Certificate.Signatures[0] },
 		"another history":            func(p *RecoveryProof) { p.Witnesses[0] = SignCompleteness(c.Keys[0], Approval{}, false) },
@@ -92,6 +88,27 @@ func TestRecoverRejectsAnInsufficientProof(t *testing.T) {
 		if _, err := c.State.Recover(completeProof(c)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+// The queue is full, a key rotation waits, and a replacement is being prepared.
+func TestTryRecoveryAgreesWithRecover(t *testing.T) {
+	c := seated(t)
+	needsCompleteRecovery(c.Cluster)
+	if before := Marshal(c.State); c.State.TryRecovery(nil) != nil || !slices.Equal(before, Marshal(c.State)) {
+		t.Fatal("the trial fails, or changes the state")
+	}
+	for i := range 17 {
+		in := newcomer(4 + i)
+		c.decide(seatProposal(ProposeReplace, Seats{In: &in, Out: c.members()[0], Urgent: true, Row: c.State.Epoch().Row()}), c.members())
+		if i == 0 {
+			c.wait(10_000)
+		}
+	}
+	c.VoteRekey()
+	tried := c.State.TryRecovery(nil)
+	if _, err := c.State.Recover(completeProof(c.Cluster)); tried == nil && err != nil {
+		t.Errorf("the operators may sign, but: %.200v", err)
 	}
 }
 

@@ -22,26 +22,19 @@ type RecoveryWitness struct {
 	// Disk means that the records are the member's original disk, with its whole log and its persisted
 	// approval. Otherwise they are its journal.
 	Disk bool `cbor:"2,keyasint,omitempty"`
-	// Scanned has the member's scanned heights at the end of its own records, in the order of the history's chains.
-	// The history may add reports from a lost log without the deposits that preceded them, so these replace higher ones.
-	Scanned []uint64 `cbor:"3,keyasint,omitempty"`
 }
 
 // SignCompleteness signs a witness's statement with a node's identity key. a is the history's QuenchApproval.
-func SignCompleteness(key ed25519.PrivateKey, a Approval, disk bool, scanned ...uint64) RecoveryWitness {
-	w := RecoveryWitness{Disk: disk, Scanned: scanned}
-	w.Signature = MemberSig{Member: MemberID(key.Public().(ed25519.PublicKey)), Sig: core.Sign(key, completenessDomain, w.signed(a))}
-	return w
+func SignCompleteness(key ed25519.PrivateKey, a Approval, disk bool) RecoveryWitness {
+	return RecoveryWitness{Disk: disk, Signature: MemberSig{
+		Member: MemberID(key.Public().(ed25519.PublicKey)),
+		Sig:    core.Sign(key, completenessDomain, Marshal([]any{a, disk})),
+	}}
 }
 
-func (w RecoveryWitness) signed(a Approval) []byte {
-	w.Signature = MemberSig{}
-	return Marshal([]any{a, w})
-}
-
-// Verify reports whether the witness has signed a well-formed statement for the approval a.
+// Verify reports whether the witness has signed its statement for the approval a.
 func (w RecoveryWitness) Verify(a Approval) bool {
-	return len(w.Scanned) <= core.MaxReports && w.Signature.Member.Verify(completenessDomain, w.signed(a), w.Signature.Sig)
+	return w.Signature.Member.Verify(completenessDomain, Marshal([]any{a, w.Disk}), w.Signature.Sig)
 }
 
 // CheckWitnesses returns nil if the witnesses prove that no signature was planned after this state. That must hold in

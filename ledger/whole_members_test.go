@@ -493,7 +493,7 @@ func (w *wholeWorld) recoverCompletely() {
 	p := RecoveryProof{Certificate: certifiedByMembers(a, committee.MemberIDs(w.s.Epoch()))}
 	for _, seat := range w.s.Seating() {
 		if !w.oneIn(8) {
-			p.Witnesses = append(p.Witnesses, SignCompleteness(wholeNodes[seat.Member.ID], a, w.oneIn(2), 0, w.s.Height))
+			p.Witnesses = append(p.Witnesses, SignCompleteness(wholeNodes[seat.Member.ID], a, w.oneIn(2)))
 		}
 	}
 	enough, before := w.s.CheckWitnesses(p.Witnesses) == nil, Marshal(w.payments())

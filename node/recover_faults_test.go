@@ -68,7 +68,7 @@ func TestRecoverFault_NeededWitnessFailsAfterConfirming(t *testing.T) {
 	r := newRuin(t)
 	r.journals(0, 1)
 	r.Tick(1000)
-	r.forks(3)
+	r.journals(3)
 	r.recover(r.withholding(3), 0, 1, 2, 3)
 	s := &step{files: r.files(0, 1, 2)}
 	noError(t, r.sign(0, s), r.sign(1, s), r.sign(2, s))

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -25,7 +26,7 @@ func (r *ruin) startsFrom(i int) *ledger.State {
 }
 
 // A borrower repays during the first dip. The faulty node-4 keeps the dropped prices, leaves out the repayment,
-// and adds a liquidation. Every honest member has a journal, but node-3 is absent.
+// and adds a liquidation. Every honest member has a journal, but node-3 is absent at first.
 func TestRecoverOffers_TailCannotSeizeARepaidEscrow(t *testing.T) {
 	t.Parallel()
 	l := plantest.ActiveEscrow(t)
@@ -58,15 +59,46 @@ func TestRecoverOffers_TailCannotSeizeARepaidEscrow(t *testing.T) {
 	}
 	r.Log = slices.Delete(r.Log, journaled, repaid)
 	r.forks(3)
-	if _, errs := r.recover(nil, 0, 1, 3); errs[0] != nil {
-		t.Fatal(errs[0])
+	if _, errs := r.recover(nil, 0, 1, 3); !errors.Is(errs[0], ErrIncomplete) || !strings.Contains(errs[0].Error(), "it comes from a disk") {
+		t.Fatalf("without node-3: %v", errs[0])
 	}
+	_, errs := r.recover(nil, 0, 1, 2, 3)
+	noError(t, errs[:]...)
 	l.State, l.Seq = r.startsFrom(0).View(), l.Seq+1<<32
 	l.All(ledger.KindInflow, f) // The members find the repayment again.
 	if l.Tick(1000); l.Record().Phase == ledger.EscrowSeized {
 		l.Cosign()
 	}
 	l.WantPhase(ledger.EscrowActive)
+}
+
+// The members of these disks have no journal, and each log is longer than the previous one.
+func TestRecoverOffers_DisksOfUnequalLength(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		journals, disks []int
+		of              string
+	}{
+		{[]int{0, 1}, []int{2, 3}, "node-3"},
+		{nil, []int{1, 2, 3}, "node-4"},
+	} {
+		r := newRuin(t)
+		r.journals(test.journals...)
+		for _, i := range test.disks {
+			r.Tick(1000)
+			r.forks(i)
+		}
+		outs, errs := r.recover(nil, 0, 1, 2, 3)
+		noError(t, errs[:]...)
+		if outs[0].Plan.Of != test.of {
+			t.Errorf("%+v: plan %+v", test, outs[0].Plan)
+		}
+		if test.journals != nil { // The signatures replace the second disk.
+			_, errs = r.recover(nil, 0, 1, 2)
+			noError(t, errs[:]...)
+		}
+		noError(t, r.start(3))
+	}
 }
 
 // The faulty node-4 has the newest journal, and sends it to everybody but node-1. The other three journals suffice.

@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/ed25519"
 	"fmt"
-	"log/slog"
 	"slices"
 	"testing"
 
@@ -17,17 +16,12 @@ import (
 // A faulty member offers the journals' history, followed by those reports alone.
 func TestRecoverSafety_OfferedTailCannotSkipADeposit(t *testing.T) {
 	t.Parallel()
-	t.Run("a journal is chosen", func(t *testing.T) { offerTailWithoutDeposit(t, 0, 1, 2) })
-	t.Run("the disk is needed", func(t *testing.T) { offerTailWithoutDeposit(t, 0, 1) })
-}
-
-func offerTailWithoutDeposit(t *testing.T, journals ...int) {
 	c := plantest.Running(t)
 	deposit := c.Inflow(c.Open(plantest.WalletOf(t, 1)), "usdt.eth", "1000000000", "e")
 	tip := ledger.HeightReport{Chain: deposit.Chain, Height: deposit.Height + 600, Hash: "e"}
 	c.All(ledger.KindHeight, []ledger.HeightReport{tip})
 	r := ruinOf(t, clusterOf(c))
-	r.journals(journals...)
+	r.journals(0, 1, 2)
 	journaled := len(r.Log)
 	c.All(ledger.KindInflow, deposit)
 	counted := len(r.Log)
@@ -46,12 +40,10 @@ func offerTailWithoutDeposit(t *testing.T, journals ...int) {
 	reports := r.Log[counted:]
 	r.Log = r.Log[:journaled]
 	r.forks(3, reports...)
+	_ = r.wantUnchanged(func(i int, o *RecoveryOptions) { o.SignedWithoutJournal = i == 2 }, "it comes from a disk")
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:3]...)
-	n, err := Open(testConfig(r.dirs[0]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
-	noError(t, err)
-	v := n.View()
-	noError(t, n.Close())
+	v := r.startsFrom(0)
 	if first := plan.FirstBlock(v, deposit.Chain); !v.Counted(deposit.ID) && first > deposit.Height {
 		t.Errorf("the deposit in block %d is not counted, and every member scans from block %d", deposit.Height, first)
 	}

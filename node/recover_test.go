@@ -119,10 +119,7 @@ func (r *ruin) wantRecovered(change func(int, *RecoveryOptions), members ...int)
 	noError(r.t, errs[:]...)
 	first := outs[members[0]]
 	for _, i := range members {
-		n, err := Open(testConfig(r.dirs[i]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
-		noError(r.t, err)
-		v := n.View()
-		noError(r.t, n.Close())
+		v := r.startsFrom(i)
 		if v.Head != first.Head || v.Height != r.State.Height+1 || v.Quenched != nil || !v.AwaitsRefresh() || outs[i].Plan.Code != first.Plan.Code {
 			r.t.Errorf("member %d starts at height %d after %+v, but the log had height %d", i, v.Height, outs[i], r.State.Height)
 		}
@@ -171,15 +168,15 @@ func TestRecoverAllDisksFromTheNewestJournal(t *testing.T) {
 	}
 }
 
-func TestRecoverKeepsWhatOnlyADiskHas(t *testing.T) {
+func TestRecoverKeepsWhatOnlyDisksHave(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
 	r.journals(0, 2)
-	r.forks(1)
 	for range 70 { // The journals fall behind.
 		r.Tick(1000)
 	}
 	r.forks(0)
+	r.forks(1)
 	if p := r.wantRecovered(nil, 0, 1, 2, 3); witnessesOf(p) != "disk,disk,journal," {
 		t.Errorf("plan %+v", p)
 	}
@@ -191,8 +188,9 @@ func TestRecoverPassesOverALongerFork(t *testing.T) {
 	r := newRuin(t)
 	r.forks(3, slices.Repeat([][]byte{[]byte("filler")}, 100)...)
 	r.Tick(1000)
-	r.journals(0, 1)
+	r.journals(0)
 	r.Tick(1000)
+	r.journals(1)
 	r.forks(2)
 	if p := r.wantRecovered(nil, 0, 1, 2, 3); witnessesOf(p) != "journal,journal,disk," {
 		t.Errorf("plan %+v", p)
@@ -264,7 +262,9 @@ func TestRecoveredNodeServesGuardiansALogWithoutGaps(t *testing.T) {
 	r := ruinOf(t, clusterOf(plantest.ActiveEscrow(t).Cluster))
 	guardian := r.State.View()
 	r.journals(1, 2)
-	r.forks(0, slices.Repeat([][]byte{[]byte("uncertified")}, 5000)...)
+	for _, i := range []int{0, 3} {
+		r.forks(i, slices.Repeat([][]byte{[]byte("uncertified")}, 5000)...)
+	}
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:]...)
 	n, err := Open(testConfig(r.dirs[1]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))

@@ -27,18 +27,12 @@ type offer struct {
 	Shares       []keystore.ShareID `cbor:"5,keyasint"`
 	Signed       bool               `cbor:"6,keyasint"` // in an earlier run
 	Proof        ledger.Hash        `cbor:"7,keyasint"` // the hash of the proof from an earlier run, or of no bytes
-	Journal      bool               `cbor:"8,keyasint"`
 }
 
-// before orders the offers of one epoch by height, but all journals first. The uncertified end of a disk's log is its
-// owner's choice, who could arrange the members' attestations in it so that they mean something else.
+// before orders offers from the newest to the oldest.
 func (o offer) before(other offer) int {
-	rank := map[bool]int{false: 1}
-	return cmp.Or(cmp.Compare(other.Epoch, o.Epoch), rank[o.Journal]-rank[other.Journal], cmp.Compare(other.Height, o.Height))
+	return cmp.Or(cmp.Compare(other.Epoch, o.Epoch), cmp.Compare(other.Height, o.Height))
 }
-
-// errRejected means that a history has enough witnesses, but that a participant cannot continue from it.
-var errRejected = errors.New("rejects it")
 
 // verdict is a participant's opinion of one offered history.
 type verdict struct {
@@ -47,6 +41,7 @@ type verdict struct {
 	Verified  bool         `cbor:"3,keyasint"` // as Quench.Replayed
 	NoWitness string       `cbor:"4,keyasint"`
 	Disk      bool         `cbor:"5,keyasint"` // its records are its disk, and not its journal
+	HasEnd    bool         `cbor:"6,keyasint"` // its records contain the whole history, or it has signed it in an earlier run
 }
 
 // Plan is what the operators confirm.
@@ -61,7 +56,7 @@ type Plan struct {
 	Removed      []string      `json:"removed,omitempty"`
 	Absent       []string      `json:"absent,omitempty"`      // members that remain, but do not take part
 	Warnings     []string      `json:"warnings,omitempty"`    // of this node's chain check
-	PassedOver   []string      `json:"passed_over,omitempty"` // why preferable histories were not chosen
+	PassedOver   []string      `json:"passed_over,omitempty"` // why newer histories were not chosen
 	OwnJournal   bool          `json:"own_journal"`           // this node witnesses with its journal
 }
 
@@ -109,9 +104,6 @@ func (r *completion) choose(ctx context.Context, own offer) (err error) {
 		if reason := err.Error(); len(reasons) == 0 || !strings.HasSuffix(reasons[len(reasons)-1], reason) {
 			reasons = append(reasons, fmt.Sprintf("The history of %s at height %d: %s", owner.Name, offered.Height, reason))
 		}
-		if errors.Is(err, errRejected) {
-			break // One participant must not steer the others to a worse history.
-		}
 	}
 	if len(reasons) == 0 {
 		return fmt.Errorf("%w; as for this node, %s", errNoLedger, r.records.NoWitness)
@@ -131,6 +123,8 @@ func (r *completion) examine(ctx context.Context, owner ledger.MemberID) verdict
 		return v
 	}
 	v.Verified, r.plan.Warnings = r.q.Replayed, nil
+	_, notSigned := os.Stat(r.path(signedFile(r.q.Approval)))
+	v.HasEnd = r.q.ownHasEnd || r.signed && notSigned == nil
 	err := r.q.witnesses()
 	if err == nil && !v.Disk && r.SignedWithoutJournal {
 		err = errors.New("it may have signed without its journal")
@@ -160,7 +154,7 @@ func (r *completion) load(ctx context.Context, owner ledger.MemberID) (err error
 	if err := q.replay(); err != nil {
 		return err
 	}
-	if q.State.Height != offered.Height || q.State.Epoch().Number != offered.Epoch || q.Chosen.Journal != offered.Journal {
+	if q.State.Height != offered.Height || q.State.Epoch().Number != offered.Epoch {
 		return fmt.Errorf("it ends at height %d of epoch %d, which is not what was announced", q.State.Height, q.State.Epoch().Number)
 	}
 	for m, o := range r.offers {
@@ -168,7 +162,7 @@ func (r *completion) load(ctx context.Context, owner ledger.MemberID) (err error
 		h.Self, h.Shares = m, o.Shares
 		q.Seats = append(q.Seats, h)
 	}
-	if err := cmp.Or(q.State.MayRecover(), q.plan()); err != nil {
+	if err := cmp.Or(q.plan(), q.State.TryRecovery(r.gone)); err != nil {
 		return err
 	}
 	return q.maySign()
@@ -189,7 +183,7 @@ func (r *completion) judge() error {
 	for _, m := range r.members {
 		v := r.verdicts[m.ID]
 		if v.Refusal != "" {
-			rejection, v.NoWitness = fmt.Errorf("%s %w: %s", m.Name, errRejected, printable(v.Refusal)), v.Refusal
+			rejection, v.NoWitness = fmt.Errorf("%s rejects it: %s", m.Name, printable(v.Refusal)), v.Refusal
 		}
 		if v.NoWitness == "" {
 			witnesses = append(witnesses, ledger.RecoveryWitness{Signature: ledger.MemberSig{Member: m.ID}, Disk: v.Disk})
@@ -211,7 +205,28 @@ func (r *completion) judge() error {
 	case verified <= e.F:
 		return fmt.Errorf("only %d members can verify its snapshot, but %d must", verified, e.F+1)
 	}
-	return rejection
+	return cmp.Or(rejection, r.checkEnd())
+}
+
+// checkEnd returns nil if the owner of the examined history cannot have made up its end. No certificate covers the end
+// of a disk. Its owner could fill it with a selection of the lost attestations, such as a price without the repayment
+// before it, or a scanned height without the deposit. That is excluded if an honest member has the same entries, or if
+// so many disks lie within the history that no quorum can have applied anything else.
+func (r *completion) checkEnd() error {
+	e, holders, disks := r.q.State.Epoch(), 0, 0
+	for _, m := range e.Members {
+		v := r.verdicts[m.ID]
+		if v.HasEnd {
+			holders++
+		}
+		if v.Disk && v.NoWitness == "" {
+			disks++
+		}
+	}
+	if r.q.Chosen.Journal || holders > e.F || disks > e.N()-e.Q()+e.F {
+		return nil
+	}
+	return fmt.Errorf("it comes from a disk, so its last entries must be in the records of %d members, but are in those of %d", e.F+1, holders)
 }
 
 // describe completes r.plan.

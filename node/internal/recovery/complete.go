@@ -156,7 +156,7 @@ func (r *completion) meet(ctx context.Context) (own offer, err error) {
 	if r.participants, err = r.node.findParticipants(end.state, r.Options); err != nil {
 		return own, err
 	}
-	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares, Signed: r.signed, Journal: offered.Journal}
+	own = offer{Participants: r.digest(), Epoch: end.state.Epoch().Number, Height: end.state.Height, Shares: r.records.Shares, Signed: r.signed}
 	if r.earlierProof, err = os.ReadFile(r.path(proofFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return own, err
 	}
@@ -207,8 +207,8 @@ func (r *completion) confirm(ctx context.Context) (witnesses []ledger.RecoveryWi
 		return nil, err
 	}
 	own := confirmation{Plan: r.planHash()}
-	if r.verdicts[r.node.self].NoWitness == "" {
-		own.Witness = new(r.q.statement())
+	if v := r.verdicts[r.node.self]; v.NoWitness == "" {
+		own.Witness = new(ledger.SignCompleteness(r.node.key, r.q.Approval, v.Disk))
 	}
 	all, err := meeting.Exchange(ctx, r.meeting, "confirmation", own)
 	if err != nil {

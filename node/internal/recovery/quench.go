@@ -41,6 +41,7 @@ type Quench struct {
 
 	gone      []ledger.MemberID
 	own       ownLedger
+	ownHasEnd bool   // own contains the last entry of the chosen history
 	parted    uint64 // from this height on, this node's records may differ from the chosen history
 	node      *StoppedNode
 	app       Ledger
@@ -217,6 +218,8 @@ func (q *Quench) replay() error {
 	promised := consensus.Checkpoint{Height: q.own.Promise.Height, Head: q.own.Promise.Head}
 	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
 	q.parted = q.partingHeight()
+	head, err := q.own.replayed.Head(q.State.Height)
+	q.ownHasEnd = err == nil && head == q.State.Head && q.own.proven()
 	return nil
 }
 

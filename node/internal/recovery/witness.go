@@ -98,15 +98,6 @@ func (q *Quench) witnesses() error {
 	return nil
 }
 
-// statement signs that this node is a witness of the chosen history.
-func (q *Quench) statement() ledger.RecoveryWitness {
-	var scanned []uint64
-	for _, c := range q.State.Chains {
-		scanned = append(scanned, q.own.state.ScannedBy(q.node.self, c.Name))
-	}
-	return ledger.SignCompleteness(q.node.key, q.Approval, !q.own.Journal, scanned...)
-}
-
 // printable makes a text safe to send and to show on a terminal.
 func printable(text string) string {
 	const maxBytes = 400
