@@ -143,3 +143,32 @@ func TestRecoverOffers_SignedHistoryIsReachedBehindANewerOne(t *testing.T) {
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:]...)
 }
+
+// Two identical disks survive. One has a journal beside it, which is a second behind. One lost member had no journal.
+func TestRecoverOffers_DiskBesideAJournalCorroboratesOnRequest(t *testing.T) {
+	t.Parallel()
+	r := newRuin(t)
+	r.journals(0, 2)
+	r.Tick(1000)
+	r.forks(0)
+	r.forks(1)
+	_ = r.wantUnchanged(nil, "--signed-without-journal")
+	r.wantRecovered(func(i int, o *RecoveryOptions) { o.SignedWithoutJournal = i == 0 }, 0, 1, 2, 3)
+}
+
+// Three witnesses have signed a disk's history, whose snapshot is newer than the journals. The second disk then fails.
+func TestRecoverOffers_SignedSnapshotStaysVerified(t *testing.T) {
+	t.Parallel()
+	r := newRuin(t)
+	r.journals(0, 1)
+	r.Tick(1000)
+	r.snapshots(2, func(*ledger.State) {})
+	r.snapshots(3, func(*ledger.State) {})
+	if outs, errs := r.recover(r.withholding(3), 0, 1, 2, 3); !outs[0].Signed || !outs[1].Signed || !outs[2].Signed {
+		t.Fatal(errs)
+	}
+	if _, errs := r.recover(nil, 0, 1, 2); errs[0] != nil {
+		s := &step{files: r.files(0, 1, 2)}
+		t.Errorf("%v\nmanual recovery: %v; %v", errs[0], r.sign(2, s), r.sign(0, s))
+	}
+}

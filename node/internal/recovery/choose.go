@@ -41,7 +41,7 @@ type verdict struct {
 	Verified  bool         `cbor:"3,keyasint"` // as Quench.Replayed
 	NoWitness string       `cbor:"4,keyasint"`
 	Disk      bool         `cbor:"5,keyasint"` // its records are its disk, and not its journal
-	HasEnd    bool         `cbor:"6,keyasint"` // its records contain the whole history, or it has signed it in an earlier run
+	HasEnd    bool         `cbor:"6,keyasint"` // as Quench.hasEnd
 }
 
 // Plan is what the operators confirm.
@@ -122,9 +122,7 @@ func (r *completion) examine(ctx context.Context, owner ledger.MemberID) verdict
 		v.Refusal = printable(err.Error())
 		return v
 	}
-	v.Verified, r.plan.Warnings = r.q.Replayed, nil
-	_, notSigned := os.Stat(r.path(signedFile(r.q.Approval)))
-	v.HasEnd = r.q.ownHasEnd || r.signed && notSigned == nil
+	v.Verified, v.HasEnd, r.plan.Warnings = r.q.Replayed, r.q.hasEnd, nil
 	err := r.q.witnesses()
 	if err == nil && !v.Disk && r.SignedWithoutJournal {
 		err = errors.New("it may have signed without its journal")
@@ -208,10 +206,10 @@ func (r *completion) judge() error {
 	return cmp.Or(rejection, r.checkEnd())
 }
 
-// checkEnd returns nil if the owner of the examined history cannot have made up its end. No certificate covers the end
-// of a disk. Its owner could fill it with a selection of the lost attestations, such as a price without the repayment
-// before it, or a scanned height without the deposit. That is excluded if an honest member has the same entries, or if
-// so many disks lie within the history that no quorum can have applied anything else.
+// checkEnd keeps the owner of a disk, whose end no certificate covers, from filling it with a selection of the lost log:
+// a price without the repayment before it, or a scanned height without the deposit. Either an honest member must have the
+// same entries, or so many disks must lie within the history that no quorum has applied anything else. In the second
+// case, the owner can still choose among pending commands, as any leader can.
 func (r *completion) checkEnd() error {
 	e, holders, disks := r.q.State.Epoch(), 0, 0
 	for _, m := range e.Members {
@@ -226,7 +224,8 @@ func (r *completion) checkEnd() error {
 	if r.q.Chosen.Journal || holders > e.F || disks > e.N()-e.Q()+e.F {
 		return nil
 	}
-	return fmt.Errorf("it comes from a disk, so its last entries must be in the records of %d members, but are in those of %d", e.F+1, holders)
+	return fmt.Errorf("it comes from a disk, so its last entries must be in the records of %d members, but are in those of %d "+
+		"(a surviving disk beside a journal counts if its operator adds --signed-without-journal)", e.F+1, holders)
 }
 
 // describe completes r.plan.

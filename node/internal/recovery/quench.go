@@ -34,14 +34,14 @@ type Quench struct {
 	Next     ledger.Epoch  // the epoch that begins there
 	Approval ledger.Approval
 	Holders  []ledger.MemberID // the members who hold the current key shares
-	Replayed bool              // this node verified the state by its own ledger, its persisted approval or a checkpoint
+	Replayed bool              // this node verified the state by its own ledger, its persisted approval, a checkpoint or an earlier signature
 
 	// Overridden has a warning for each member that contradicts a history which was chosen by name.
 	Overridden []string
 
 	gone      []ledger.MemberID
 	own       ownLedger
-	ownHasEnd bool   // own contains the last entry of the chosen history
+	hasEnd    bool   // own contains the last entry of the chosen history, or this node has signed it
 	parted    uint64 // from this height on, this node's records may differ from the chosen history
 	node      *StoppedNode
 	app       Ledger
@@ -143,7 +143,12 @@ func (q *Quench) plan() (err error) {
 		return fmt.Errorf("the remaining committee could not work, so recover without --gone and replace members by vote: %w", err)
 	}
 	q.Approval = q.State.QuenchApproval(q.Next)
-	return q.weigh()
+	note, err := ReadQuenchNote(q.node.Keys)
+	// The members that vouched for a history when this node signed it in a complete recovery may have left since.
+	if _, manual := os.Stat(filepath.Join(q.node.dir, workDir, signedFile(q.Approval))); manual == nil && note.Signed != nil && *note.Signed == q.Approval {
+		q.Replayed, q.hasEnd = true, true
+	}
+	return cmp.Or(err, q.weigh())
 }
 
 // choose selects the history of the named member, or else the newest one.
@@ -219,7 +224,7 @@ func (q *Quench) replay() error {
 	q.Replayed = q.Replayed || q.replayed.Proves(promised) || slices.ContainsFunc(n.cfg.Checkpoints, q.replayed.Proves)
 	q.parted = q.partingHeight()
 	head, err := q.own.replayed.Head(q.State.Height)
-	q.ownHasEnd = err == nil && head == q.State.Head && q.own.proven()
+	q.hasEnd = err == nil && head == q.State.Head && q.own.proven()
 	return nil
 }
 
