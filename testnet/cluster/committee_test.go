@@ -375,7 +375,7 @@ func (c *change) join(i int) client.Newcomer {
 	if err := json.Unmarshal(cmd.out.Bytes(), &doc); err != nil {
 		c.t.Fatal(err)
 	}
-	c.primes(i, doc.Seat.ID, i)
+	c.primes(i, doc.Seat.ID, (i-1)%8+1) // A network with a ninth node leaves the first batch unused.
 	c.start(i)
 	c.add("http://" + api)
 	return doc.Seat
