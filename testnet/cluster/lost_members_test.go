@@ -40,6 +40,9 @@ func TestTwoLostMembersOfSeven(t *testing.T) {
 
 	lose(6)
 	lose(7)
+	c.until("both members count as offline", func() bool { // An earlier vote would start a resharing that needs node-7.
+		return len(slices.DeleteFunc(c.answer(0).Members, func(m client.Member) bool { return m.Present })) == 2
+	})
 	for _, i := range []int{6, 7} {
 		in := c.join(i + 2)
 		c.vote([]int{1, 2, 3, 4, 5}, "replace", fmt.Sprint("node-", i), in.ID, "--name", in.Name, "--operator", in.Operator, "--addr", in.Addr, "--urgent", "--text", "lost")
