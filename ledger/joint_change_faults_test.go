@@ -79,3 +79,16 @@ func TestLeaveDoesNotCancelAVotedEviction(t *testing.T) {
 	}
 	t.Fatal("after four rounds of votes in both orders, every resharing has needed the evicted member")
 }
+
+func TestSecondLossDuringAResharingIsReplacedAfterAnAbort(t *testing.T) {
+	o := newOutage(t, 2)
+	o.wait(10_000, o.lost[0])
+	o.decide(o.replacement(0, true), o.survivors)
+	if o.wait(10_000, o.lost[0]); !o.State.Next.Epoch.Has(o.lost[1]) {
+		t.Fatal("the first resharing does not need the second member")
+	}
+	o.wait(30_000, o.lost...)
+	o.pass(o.replacement(1, true), seatProposal(ProposeAbort, Seats{Epoch: o.State.Next.Epoch.Number}))
+	o.pass(o.replacement(0, true))
+	o.activate(o.State.Epoch().Row())
+}
