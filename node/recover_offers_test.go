@@ -172,3 +172,23 @@ func TestRecoverOffers_SignedSnapshotStaysVerified(t *testing.T) {
 		t.Errorf("%v\nmanual recovery: %v; %v", errs[0], r.sign(2, s), r.sign(0, s))
 	}
 }
+
+// Two honest disks have supplied the signed history. In the second run, a faulty member offers a snapshot of its end.
+func TestRecoverOffers_OtherFileKeepsTheGuardiansLog(t *testing.T) {
+	t.Parallel()
+	r := ruinOf(t, clusterOf(plantest.ActiveEscrow(t).Cluster))
+	guardian := r.State.View()
+	r.journals(1, 2)
+	r.Tick(1000)
+	r.forks(0)
+	r.forks(3)
+	outs, errs := r.recover(r.withholding(0, 3), 0, 1, 2, 3)
+	if !outs[1].Signed || outs[0].Plan.Of != "node-1" {
+		t.Fatal(outs, errs)
+	}
+	noError(t, os.RemoveAll(filepath.Join(r.dirs[0], "raft")))
+	r.snapshots(0, func(*ledger.State) {})
+	_, errs = r.recover(nil, 0, 1, 2)
+	noError(t, errs[:]...)
+	r.wantLogFor(guardian)
+}

@@ -267,6 +267,12 @@ func TestRecoveredNodeServesGuardiansALogWithoutGaps(t *testing.T) {
 	}
 	_, errs := r.recover(nil, 0, 1, 2, 3)
 	noError(t, errs[:]...)
+	r.wantLogFor(guardian)
+}
+
+// wantLogFor checks that node-2 serves every entry from a guardian's state through the recovery.
+func (r *ruin) wantLogFor(guardian *ledger.State) {
+	t := r.t
 	n, err := Open(testConfig(r.dirs[1]), r.genesis, []byte("p"), slog.New(slog.DiscardHandler))
 	noError(t, err)
 	defer func() { noError(t, n.Close()) }()

@@ -53,6 +53,21 @@ func (n *StoppedNode) signedHistory() (signed bool, h SeatHistory, err error) {
 	return true, h, err
 }
 
+// hasSigned reports whether a file equals the history of signedHistory. Another file with the same final state could
+// lack the entries that guardians need.
+func (n *StoppedNode) hasSigned(file string) (bool, error) {
+	_, h, err := n.signedHistory()
+	if err != nil || h.File == "" {
+		return false, err
+	}
+	signed, err := meeting.Describe(h.File)
+	if err != nil {
+		return false, err
+	}
+	offered, err := meeting.Describe(file)
+	return offered == signed, err
+}
+
 // Options are an operator's choices for a complete recovery. Members are given by name or ID.
 type Options struct {
 	Listen  string            // replaces the address in node.toml

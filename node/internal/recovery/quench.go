@@ -143,12 +143,7 @@ func (q *Quench) plan() (err error) {
 		return fmt.Errorf("the remaining committee could not work, so recover without --gone and replace members by vote: %w", err)
 	}
 	q.Approval = q.State.QuenchApproval(q.Next)
-	note, err := ReadQuenchNote(q.node.Keys)
-	// The members that vouched for a history when this node signed it in a complete recovery may have left since.
-	if _, manual := os.Stat(filepath.Join(q.node.dir, workDir, signedFile(q.Approval))); manual == nil && note.Signed != nil && *note.Signed == q.Approval {
-		q.Replayed, q.hasEnd = true, true
-	}
-	return cmp.Or(err, q.weigh())
+	return q.weigh()
 }
 
 // choose selects the history of the named member, or else the newest one.
@@ -225,7 +220,11 @@ func (q *Quench) replay() error {
 	q.parted = q.partingHeight()
 	head, err := q.own.replayed.Head(q.State.Height)
 	q.hasEnd = err == nil && head == q.State.Head && q.own.proven()
-	return nil
+	signed, err := n.hasSigned(q.Chosen.File)
+	if signed { // The members that vouched for it then may have left since.
+		q.Replayed, q.hasEnd = true, true
+	}
+	return err
 }
 
 // weigh checks that enough members hold the current key shares.

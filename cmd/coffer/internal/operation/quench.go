@@ -145,7 +145,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 	fmt.Fprintf(w, "\nThe cluster would continue from %s's history: height %d, %s (%s ago).\n",
 		q.Name(q.Chosen.Self), q.State.Height, q.Time().Format(time.RFC3339), time.Since(q.Time()).Round(time.Minute))
 	if q.Replayed {
-		fmt.Fprintln(w, "This node has verified that state against its own ledger, its last approval, a checkpoint or a certificate.")
+		fmt.Fprintln(w, "This node has verified that state against its own ledger, its last approval, a checkpoint or a certificate, or has signed it before.")
 	} else {
 		fmt.Fprintf(w, "This node cannot verify that state. Wait for %d other operators to sign first.\n", e.F+1)
 	}
