@@ -415,9 +415,8 @@ func TestVoteMindsChangeAndProposalsExpire(t *testing.T) {
 	if code := c.Yes(1, p); code != OK || At(&c.State.Ballots, p.Hash().String()).Passed == 0 {
 		t.Fatalf("%s: three are for it", code)
 	}
-	before := Frame(c.State)
-	if code := voteNo(c, 1, p); code != NotAllowed || Frame(c.State) != before {
-		t.Errorf("a no after it counted: %s", code)
+	if code := voteNo(c, 1, p); code != OK || At(&c.State.Ballots, p.Hash().String()).Passed == 0 {
+		t.Errorf("a single no after it counted: %s", code)
 	}
 	if code := c.Yes(3, p); code != OK {
 		t.Errorf("a late yes: %s", code)

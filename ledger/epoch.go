@@ -73,7 +73,7 @@ func (x *execution) planEpoch() {
 	}
 }
 
-// WhyNot says why a proposal about members, or one that lists something, cannot be
+// WhyNot says why a proposal about members, parameters, flags or listings cannot be
 // carried out now, with the numbers that decided; empty: it can, or is about something else.
 func (s *State) WhyNot(p Proposal) string {
 	if p.Add != nil && p.WellFormed() {
@@ -86,7 +86,7 @@ func (s *State) WhyNot(p Proposal) string {
 			return err.Error()
 		}
 	}
-	if err := s.MaySetFeeLimits(p.Changes); err != nil {
+	if err := s.whyNotSet(p); err != nil {
 		return err.Error()
 	}
 	if err := s.WhyNotAct(p); err != nil {

@@ -1,6 +1,9 @@
 package ledger
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -12,16 +15,8 @@ import (
 func (s *State) possible(p Proposal) Code {
 	switch p.Kind {
 	case ProposeSet:
-		pools, _, code := s.changed(p.Changes)
-		if code != OK {
-			return code
-		}
-		for _, n := range pools {
-			if n.Validate() != nil {
-				return BadParam
-			}
-		}
-		return OK
+		_, _, err := s.validlyChanged(p.Changes)
+		return codeOfChange(err)
 	case ProposeTreasury:
 		if s.MayPayFromTreasury(p.Pool, p.Grants) != nil {
 			return BadParam
@@ -75,11 +70,31 @@ func (s *State) possible(p Proposal) Code {
 	return Malformed
 }
 
+var errUnknownPool = errors.New("there is no pool")
+
+// codeOfChange returns the code with which the ledger reports an error of changed.
+func codeOfChange(err error) Code {
+	switch {
+	case err == nil:
+		return OK
+	case errors.Is(err, errUnknownPool):
+		return UnknownPool
+	}
+	return BadParam
+}
+
+// validlyChanged is changed with a check of the pools' bounds.
+func (s *State) validlyChanged(changes []Change) ([]PoolParam, Params, error) {
+	pools, all, err := s.changed(changes)
+	for _, p := range pools {
+		err = cmp.Or(err, p.Validate())
+	}
+	return pools, all, err
+}
+
 // changed returns the parameters of the pools named, and those of the cluster,
-// with the changes made: UNKNOWN_POOL, or BAD_PARAM for a name that is none, a
-// value in another spelling, a change that changes nothing, or bounds broken.
-// The bounds of pools are the caller's to check.
-func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code Code) {
+// with the changes made. The bounds of pools are the caller's to check.
+func (s *State) changed(changes []Change) (pools []PoolParam, all Params, err error) {
 	all = s.Params
 	for _, c := range changes {
 		if c.OfChain() && s.Has(core.MarketFees) {
@@ -88,22 +103,44 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, code C
 		rows := all.Settings()
 		if c.Pool != "" {
 			if !s.Pools.has(c.Pool) {
-				return nil, all, UnknownPool
+				return nil, all, fmt.Errorf("%w %q", errUnknownPool, c.Pool)
 			}
 			if len(pools) == 0 || pools[len(pools)-1].Asset != c.Pool {
 				pools = append(pools, s.Pools.at(c.Pool).Param)
 			}
 			rows = pools[len(pools)-1].Settings()
 		}
-		v, ok := core.SettingNamed(rows, c.Name)
-		if !ok || s.Version < c.Since() || v.Text() == c.Value || !v.Set(c.Value) {
-			return nil, all, BadParam
+		switch v, ok := core.SettingNamed(rows, c.Name); {
+		case !ok && c.Pool == "":
+			return nil, all, fmt.Errorf("the cluster has no parameter %q; a pool's parameter needs the pool's name", c.Name)
+		case !ok:
+			return nil, all, fmt.Errorf("a pool has no parameter %q", c.Name)
+		case s.Version < c.Since():
+			return nil, all, fmt.Errorf("%s requires protocol version %d", c.Name, c.Since())
+		case v.Text() == c.Value:
+			return nil, all, fmt.Errorf("%s has this value already; to keep it, vote no on any proposal that changes it", c.Name)
+		case !v.Set(c.Value):
+			return nil, all, fmt.Errorf("%s must be a whole number without leading zeros, or true or false if it is a switch", c.Name)
 		}
 	}
-	if all.Validate() != nil || s.MaySetFeeLimits(changes) != nil {
-		return nil, all, BadParam
+	if err := all.Validate(); err != nil {
+		return nil, all, err
 	}
-	return pools, all, OK
+	return pools, all, s.MaySetFeeLimits(changes)
+}
+
+// whyNotSet explains why a proposal cannot change its parameters or its flag, or returns nil.
+func (s *State) whyNotSet(p Proposal) (err error) {
+	switch on, code := s.flag(p.Pool, p.Flag); {
+	case !p.WellFormed() || code != OK:
+	case p.Kind == ProposeSet:
+		_, _, err = s.validlyChanged(p.Changes)
+	case p.Kind == ProposeStop && on:
+		err = errors.New("this restriction is in force already, so no further vote is needed")
+	case p.Kind == ProposeLift && !on:
+		err = errors.New("this restriction is not in force")
+	}
+	return err
 }
 
 // setting is what a change is about, as it stands.
@@ -263,6 +300,9 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if b.Stepping && !v.Falls(c.Value) {
 			continue // fell this far by other means
 		}
+		if c.Stepped() && v.Text() == c.Value && s.Has(core.RevocableVotes) {
+			continue // An earlier proposal's steps have just reached this value, and must end here.
+		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer
 		}
@@ -285,9 +325,9 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 	if len(now) == 0 {
 		return nil, 0, OK
 	}
-	pools, all, code := s.changed(now)
-	if code != OK {
-		return nil, 0, code
+	pools, all, err := s.changed(now)
+	if err != nil {
+		return nil, 0, codeOfChange(err)
 	}
 	limits, _ := s.changedFeeLimits(now) // changed has checked them
 	if slices.ContainsFunc(limits, s.paysAbove) {

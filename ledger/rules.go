@@ -23,6 +23,9 @@ const (
 	CoverLimit     = core.CoverLimit     // the theft cover limit bounds every claim
 
 	SinglePayment = core.SinglePayment // attested conflicts, and the votes that record a lost history's payouts
+
+	MergedVotes    = core.MergedVotes    // proposals that differ only in their reason share a ballot
+	RevocableVotes = core.RevocableVotes // members can cancel a proposal that has passed
 )
 
 // Has reports whether the protocol version in force has a feature.

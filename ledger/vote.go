@@ -22,7 +22,8 @@ type Vote struct {
 //	  │ └─quorum, twice needed─► open again, votes empty, First set
 //	  └─ProposalSeconds, or nobody for it──► over (expired, withdrawn)
 //
-// What falls in steps waits again after each, until nothing is Left.
+// What falls in steps waits again after each, until nothing is Left. From RevocableVotes on, Q no votes
+// cancel a ballot in any of these states.
 type Ballot struct {
 	Proposal Proposal   `cbor:"1,keyasint"`
 	By       MemberID   `cbor:"2,keyasint"` // who brought it
@@ -38,6 +39,9 @@ type Ballot struct {
 
 	Objections []Objection `cbor:"12,keyasint,omitempty"` // of depositors (veto.go)
 	Deposits   fixed.Int   `cbor:"13,keyasint,omitzero"`  // the depositors' total when it was opened, USD · 10⁸; from protocol version 4 on
+
+	// PassedHeight orders the ballots that passed at the same ledger time, from protocol version 5 on.
+	PassedHeight uint64 `cbor:"14,keyasint,omitempty"`
 }
 
 // Decided is a proposal that is over.
@@ -45,7 +49,7 @@ type Decided struct {
 	Proposal Proposal `cbor:"1,keyasint"`
 	By       MemberID `cbor:"2,keyasint"`
 	Millis   uint64   `cbor:"3,keyasint"` // ledger time
-	How      string   `cbor:"4,keyasint"` // "done", "refused", "expired", "withdrawn"
+	How      string   `cbor:"4,keyasint"` // one of the constants below
 	Code     Code     `cbor:"5,keyasint"` // of refused: why
 }
 
@@ -56,6 +60,9 @@ const (
 	DecidedExpired   = "expired"
 	DecidedWithdrawn = "withdrawn" // nobody was for it any more
 	DecidedVetoed    = "vetoed"    // by depositors
+
+	DecidedCancelled  = "cancelled"  // by Q no votes
+	DecidedSuperseded = "superseded" // a later proposal has set all that it had left to change
 )
 
 // Limits of votes. A member's share is small, so that none can use up what all
@@ -67,7 +74,7 @@ const (
 )
 
 // vote counts a member's word: NOT_ALLOWED from who is no member, about what is
-// not open, or against what already counted; TIMELOCK for a second quorum
+// not open, or before RevocableVotes against what already counted; TIMELOCK for a second quorum
 // before its time; LIMIT; or why the proposal is not possible.
 func (x *execution) vote(m MemberID, v Vote) Code {
 	s := x.s
@@ -103,6 +110,11 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && v.Proposal.RecordsPayout() && !s.Has(core.SinglePayment) {
 		return Malformed // Earlier releases require a batch.
 	}
+	if v.Proposal != nil && v.Yes && s.Has(core.MergedVotes) {
+		if same, ok := s.BallotFor(*v.Proposal); ok {
+			key, b, open = same.Proposal.Hash().String(), same, true
+		}
+	}
 	if !open {
 		if v.Proposal == nil {
 			return NotAllowed
@@ -120,9 +132,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 		x.emit(Event{Name: "proposal", Note: key})
 	}
 	switch {
-	case b.Passed != 0 && !v.Yes:
+	case b.Passed != 0 && !v.Yes && !s.Has(core.RevocableVotes):
 		return NotAllowed // it counted: whoever regrets it proposes the contrary
-	case v.Yes && b.First != 0 && s.Millis < b.First+s.Params.SocialiseSeconds*1000:
+	case v.Yes && s.betweenVotes(b):
 		return Timelock
 	case v.Yes:
 		b.Yes, b.No = core.WithMember(b.Yes, m), without(b.No, m)
@@ -130,12 +142,17 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 		b.Yes, b.No = without(b.Yes, m), core.WithMember(b.No, m)
 	}
 	s.Ballots.put(key, b)
-	if len(b.Yes) == 0 && b.First == 0 {
+	if len(b.Yes) == 0 && b.First == 0 && b.Passed == 0 {
 		x.decide(key, DecidedWithdrawn, OK)
 		return OK
 	}
 	x.count(key)
 	return OK
+}
+
+// betweenVotes reports whether a ballot has passed its first vote, and the second is not open yet.
+func (s *State) betweenVotes(b Ballot) bool {
+	return b.First != 0 && s.Millis < b.First+s.Params.SocialiseSeconds*1000
 }
 
 // mayPropose bounds what is open at once.
@@ -157,11 +174,10 @@ func (s *State) mayPropose(m MemberID) Code {
 func (x *execution) count(key string) {
 	s := x.s
 	b, t := s.Ballots.at(key), s.Terms(s.Ballots.at(key).Proposal)
-	yes := 0
-	for _, m := range b.Yes {
-		if s.mayDecide(m, b.Proposal) {
-			yes++
-		}
+	yes, no := s.CountedVotes(b)
+	if no >= s.Epoch().Q() && s.Has(core.RevocableVotes) {
+		x.decide(key, DecidedCancelled, OK)
+		return
 	}
 	if b.Passed != 0 || yes < t.Quorum {
 		return
@@ -173,11 +189,27 @@ func (x *execution) count(key string) {
 		return
 	}
 	b.Passed, b.Delay, b.Due = s.Millis, t.DelayMillis, s.Millis+t.DelayMillis
+	if s.Has(core.RevocableVotes) {
+		b.PassedHeight = s.Height
+	}
 	s.Ballots.put(key, b)
 	x.emit(Event{Name: "proposal-passed", Note: key})
 	if t.DelayMillis == 0 {
 		x.effect(key)
 	}
+}
+
+// CountedVotes returns the votes for and against a ballot that count now.
+func (s *State) CountedVotes(b Ballot) (yes, no int) {
+	counted := func(voters []MemberID) (n int) {
+		for _, m := range voters {
+			if s.mayDecide(m, b.Proposal) {
+				n++
+			}
+		}
+		return n
+	}
+	return counted(b.Yes), counted(b.No)
 }
 
 // mayDecide says whose yes counts: a member's of the epoch in force that is not
@@ -205,21 +237,28 @@ func (x *execution) countBallots() {
 func (x *execution) dueBallots() {
 	s := x.s
 	type due struct {
-		at  uint64
-		key string
+		at, passed uint64
+		key        string
 	}
 	var list []due
 	for _, key := range s.Ballots.keys() {
 		switch b := s.Ballots.at(key); {
+		case b.Stepping && b.Due <= s.Millis && s.Has(core.RevocableVotes):
+			// Steps go last. Otherwise they could take each day's step before a later proposal that ends them.
+			list = append(list, due{s.Millis + 1, b.PassedHeight, key})
 		case b.Passed != 0 && b.Due <= s.Millis:
-			list = append(list, due{b.Due, key})
+			list = append(list, due{b.Due, b.PassedHeight, key})
 		case b.Passed == 0 && b.Opened+s.Params.ProposalSeconds*1000 <= s.Millis:
 			x.decide(key, DecidedExpired, OK)
 		}
 	}
-	slices.SortFunc(list, func(a, b due) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
+	slices.SortFunc(list, func(a, b due) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.passed, b.passed), cmp.Compare(a.key, b.key))
+	})
 	for _, d := range list {
-		x.effect(d.key)
+		if x.s.Ballots.has(d.key) { // An earlier one in the list may have superseded it.
+			x.effect(d.key)
+		}
 	}
 }
 
@@ -251,6 +290,9 @@ func (x *execution) effect(key string) {
 		return
 	}
 	s.ParamsVersion++
+	if s.Has(core.RevocableVotes) {
+		x.endEarlierSteps(b)
+	}
 	if len(left) == 0 {
 		x.decide(key, DecidedDone, OK)
 		return

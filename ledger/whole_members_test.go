@@ -29,6 +29,9 @@ func (w *wholeWorld) propose(p Proposal) (Hash, Code) {
 	w.note("   members propose kind %d: %s", p.Kind, describeProposal(p))
 	code := w.say(w.member(), KindVote, Vote{Hash: hash, Yes: true, Proposal: &p})
 	w.trace[line] += ": " + string(code)
+	if same, ok := w.s.BallotFor(p); ok && w.s.Has(core.MergedVotes) {
+		hash = same.Proposal.Hash()
+	}
 	w.voteOn(hash, true)
 	return hash, code
 }
@@ -84,6 +87,33 @@ func (w *wholeWorld) decide(p Proposal) {
 func (w *wholeWorld) voteAgain() {
 	if key := pickOne(w, Keys(&w.s.Ballots)...); key != "" {
 		w.voteOn(At(&w.s.Ballots, key).Proposal.Hash(), !w.oneIn(3))
+	}
+}
+
+const reachedMergedVote = "a proposal counts for another one"
+
+// reconsider has members pass a cut, which one of them proposes again in other words. They may then
+// decide on another value, and finally vote against every pending proposal.
+func (w *wholeWorld) reconsider() {
+	pool := pickOne(w, LendingOf(w.s).Pools.Keys()...)
+	ltv := At(&w.s.Pools, pool).Param.LTV
+	cut := SetProposal(pool, core.SettingLTV, Decimal(ltv-min(ltv, 350)))
+	w.propose(cut)
+	cut.Text = fmt.Sprint("proposal ", w.next())
+	w.proposed[cut.Hash().String()] = cut.Kind
+	if w.say(w.member(), KindVote, Vote{Hash: cut.Hash(), Yes: true, Proposal: &cut}) == OK && !Has(&w.s.Ballots, cut.Hash().String()) {
+		w.reached[reachedMergedVote] = true
+	}
+	w.pass(pickOne(w, 1_000, w.s.Params.LowerSeconds*1000))
+	if w.oneIn(2) {
+		w.carry(SetProposal(pool, core.SettingLTV, Decimal(ltv+1)))
+	}
+	for _, key := range Keys(&w.s.Ballots) {
+		hash := At(&w.s.Ballots, key).Proposal.Hash()
+		w.note("   members vote against %.8s", key)
+		for _, m := range committee.MemberIDs(w.s.Epoch())[w.rng.IntN(2):] {
+			w.say(m, KindVote, Vote{Hash: hash})
+		}
 	}
 }
 

@@ -54,7 +54,7 @@ var wholeTopics = [][]wholeOperation{
 	},
 	{ // governance
 		(*wholeWorld).changeSetting, (*wholeWorld).changeSetting, (*wholeWorld).stopSomething,
-		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object,
+		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object, (*wholeWorld).reconsider,
 		(*wholeWorld).topUp, (*wholeWorld).refillFloat, (*wholeWorld).bookCoins, (*wholeWorld).list,
 	},
 	{ // treasuries and floats

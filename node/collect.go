@@ -79,6 +79,7 @@ var (
 	descWanted   = desc("coffer_coverage_wanted_bps", "Minimum bond coverage that is required, in basis points. Absent if there is no minimum.", "kind")
 	descBond     = desc("coffer_bond_days_left", "Days until a member's external bonds stop counting as coverage.", "member")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
+	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
 	descFree     = desc("coffer_disk_free_bytes", "Free disk space available to the data directory, in bytes.")
 	descDays     = desc("coffer_disk_days_left", "Days until this node rejects client requests for lack of disk space, at the last week's growth rate. Absent while disk usage is not growing.")
@@ -91,7 +92,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descAwaited, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
 	}, escrowDescs...) {
 		ch <- d
 	}
@@ -127,10 +128,19 @@ func (c collector) chainReads(v *ledger.State, reads map[string]api.ChainStatus,
 	}
 }
 
+// awaitedVotes counts the proposals that wait for a member's vote.
+func awaitedVotes(v *ledger.State, m ledger.MemberID) (n float64) {
+	for _, b := range v.Ballots.All() {
+		n += one(v.AwaitsVote(b, m))
+	}
+	return n
+}
+
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
 	gauge(descHeight, float64(v.Height))
+	gauge(descAwaited, awaitedVotes(v, st.Member))
 	gauge(descLag, float64(st.Commit-min(v.Height, st.Commit)))
 	gauge(descCertLag, float64(v.Height-min(raft.Certified.Height, v.Height)))
 	gauge(descLeading, one(raft.Leading))

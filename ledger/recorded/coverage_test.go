@@ -189,7 +189,11 @@ var versions = map[uint64]known{
 		attempts: []string{"eth retry", "eth bump"}, // AdequateFees: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
 
-		proposals: []ledger.ProposalKind{ledger.ProposeReplace, ledger.ProposeEvict}, // JointChanges: two members must be offline.
+		proposals: []ledger.ProposalKind{
+			ledger.ProposeReplace, ledger.ProposeEvict, // JointChanges: two members must be offline.
+			ledger.ProposeStop, // MergedVotes: the reasons must differ.
+			ledger.ProposeSet,  // RevocableVotes: one cut must be cancelled, and one superseded.
+		},
 	},
 }
 

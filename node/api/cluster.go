@@ -218,7 +218,7 @@ func (s *server) statusOf(v view) client.Status {
 		Rotation: v.rotation(), Escrows: v.offeredEscrows(), Local: st.LocalStatus,
 	}
 	out.Local.Sessions, out.Local.Started, out.Local.Keys = len(s.b.Sessions()), st.Started.UTC(), list(st.Keys)
-	out.Pin = st.Pin
+	out.Pin, out.Proposals = st.Pin, v.pendingProposals(st.Member)
 	if since, ok := v.Drilled(); since != 0 {
 		out.DrillDue = atOrNil(since + drillEvery)
 		if ok {

@@ -130,7 +130,7 @@ func TestEffectsNameChainsAndFloors(t *testing.T) {
 	}
 	w.expectRefusal(set("5"), "max_rate of chain eth must be between")
 	for want, p := range map[string]client.Proposal{
-		"chain eth: max_rate 10000000000 → 500000000000":                                                  set("500000000000"),
+		"chain eth: max_rate 10.00 gwei → 500.00 gwei":                                                    set("500000000000"),
 		"pool usdc.eth: the outflow caps have floors of 5,000.00 USDC per hour and 9,000.00 USDC per day": listingWithFloor(),
 	} {
 		if answer := w.propose(t, p); answer.Code != http.StatusOK {

@@ -29,19 +29,46 @@ func (s *server) voteList(_ context.Context, v view, _ *ReadInput) (*client.Vote
 	}
 	slices.SortStableFunc(out.Proposals, func(a, b client.Ballot) int { return a.Opened.Compare(b.Opened) })
 	for _, d := range v.Decided {
-		x := client.Decided{
-			Hash: d.Proposal.Hash().String(), Proposal: v.proposal(d.Proposal), By: v.name(d.By), Time: at(d.Millis), State: d.How,
-		}
-		if d.Code != ledger.OK {
-			x.Code = string(d.Code)
-		}
-		out.Decided = append(out.Decided, x)
+		out.Decided = append(out.Decided, v.decided(d))
 	}
 	for _, p := range v.Settings() {
+		shown := v.unitOf(ledger.Change{Pool: p.Pool, Name: p.Name}).show(p.Value)
 		out.Settings = append(out.Settings, client.Setting{Pool: p.Pool, Name: p.Name, Value: p.Value})
+		out.SettingsShown = append(out.SettingsShown, shown)
 	}
 	out.Paused = v.paused()
 	return out, nil
+}
+
+func (v view) decided(d ledger.Decided) client.Decided {
+	out := client.Decided{
+		Hash: d.Proposal.Hash().String(), Proposal: v.proposal(d.Proposal), By: v.name(d.By), Time: at(d.Millis), State: d.How,
+	}
+	if d.Code != ledger.OK {
+		out.Code = string(d.Code)
+	}
+	return out
+}
+
+// pendingProposals summarizes the ballots for the status of a member's node.
+func (v view) pendingProposals(m ledger.MemberID) (all []client.PendingProposal) {
+	for key, b := range v.Ballots.All() {
+		p := client.PendingProposal{Hash: key, Needs: v.Terms(b.Proposal).Quorum, Effective: atOrNil(b.Due), AwaitsVote: v.AwaitsVote(b, m)}
+		p.Yes, _ = v.CountedVotes(b)
+		if effects := v.remainingEffects(b); len(effects) > 1 {
+			p.Summary = effects[0] + ", and more"
+		} else {
+			p.Summary = strings.Join(effects, "")
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// remainingEffects leaves out the changes of a ballot that are complete or superseded.
+func (v view) remainingEffects(b ledger.Ballot) []string {
+	b.Proposal.Changes = b.Left
+	return v.effects(b.Proposal)
 }
 
 // paused is who pauses all outflows now.
@@ -58,7 +85,12 @@ func (v view) ballot(key string, b ledger.Ballot) client.Ballot {
 	out := client.Ballot{
 		Hash: key, Proposal: v.proposal(b.Proposal), By: v.name(b.By), Opened: at(b.Opened), State: "open",
 		Yes: v.names(b.Yes), No: v.names(b.No), Needs: t.Quorum, DelaySeconds: t.DelayMillis / 1000,
-		Effects: v.effects(b.Proposal), Expires: atOrNil(b.Opened + v.Params.ProposalSeconds*1000), ObjectedBps: v.ObjectedBps(b),
+		Effects: v.remainingEffects(b), Expires: atOrNil(b.Opened + v.Params.ProposalSeconds*1000), ObjectedBps: v.ObjectedBps(b),
+	}
+	out.Tally = &client.Tally{Twice: t.Twice}
+	out.Tally.Yes, out.Tally.No = v.CountedVotes(b)
+	if v.Has(ledger.RevocableVotes) {
+		out.Tally.ToCancel = v.Epoch().Q()
 	}
 	if v.Vetoable(b) {
 		out.ObjectUntil = atOrNil(b.Passed + b.Delay/2)
@@ -213,7 +245,7 @@ func (v view) effects(p ledger.Proposal) []string {
 		} else if c.Pool != "" {
 			of = "pool " + c.Pool
 		}
-		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, old, c.Value))
+		out = append(out, fmt.Sprintf("%s: %s %s → %s", of, c.Name, v.unitOf(c).show(old), v.unitOf(c).show(c.Value)))
 	}
 	return append(out, v.escrowEffects(p.Changes)...)
 }
@@ -307,6 +339,7 @@ func NewControl(b Controller, cfg Config) http.Handler {
 	vote := post("vote", "/vote", "Submit a proposal, or vote on one")
 	vote.MaxBodyBytes = ledger.MaxCommand // A settlement lists up to 500 payments.
 	huma.Register(api, vote, c.vote)
+	huma.Register(api, post("vote-preview", "/vote/preview", "Show what a change of parameters would do, without proposing it"), c.previewChanges)
 	huma.Register(api, post("vote-rules", "/vote/rules", "Vote for or against a new protocol version"), c.voteRules)
 	huma.Register(api, post("pause", "/pause", "Pause all payouts for up to an hour"), c.pause)
 	huma.Register(api, post("leave", "/leave", "Leave the committee"), c.leave)
@@ -330,36 +363,6 @@ type control struct {
 
 type said struct{ Body client.Said }
 
-func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*said, error) {
-	v := ledger.Vote{Yes: in.Body.Yes}
-	switch p := in.Body.Proposal; {
-	case (p != nil) == (in.Body.Hash != ""):
-		return nil, c.problem(ledger.Malformed, "expected either a proposal or a hash")
-	case p == nil:
-		if err := v.Hash.UnmarshalText([]byte(in.Body.Hash)); err != nil {
-			return nil, c.problem(ledger.Malformed, "hash: "+err.Error())
-		}
-	default:
-		l, why := c.proposal(*p)
-		if why == "" && !v.Yes {
-			why = "a new proposal must be submitted with a yes vote"
-		}
-		if why != "" {
-			return nil, c.problem(ledger.Malformed, why)
-		}
-		if err := (view{c.b.View()}).mayPropose(l); err != nil {
-			p := c.problem(ledger.BadParam, "")
-			p.Detail = err.Error()
-			return nil, p
-		}
-		v.Hash, v.Proposal = l.Hash(), &l
-	}
-	if err := c.ready(ctx, v); err != nil {
-		return nil, c.problem(ledger.NotAllowed, err.Error())
-	}
-	return c.say(ctx, ledger.KindVote, v, hex.EncodeToString(v.Hash[:]))
-}
-
 // proposal reads one, or says why it cannot. The lift of a halt names the cause
 // that this node shows, unless the operator named one.
 func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
@@ -378,6 +381,12 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	slices.SortFunc(out.Changes, func(a, b ledger.Change) int {
 		return slices.Compare([]string{a.Pool, a.Name}, []string{b.Pool, b.Name})
 	})
+	if p.Amount != "" {
+		var err error
+		if p.Amount, err = (view{c.b.View()}).amountUnit(p).read(p.Amount); err != nil {
+			return out, err.Error()
+		}
+	}
 	var read bool
 	if out.Act, read = act(kind, p); !ok || !read || !known && p.Flag != "" {
 		return out, "proposal: unknown kind or flag, or invalid amount"
@@ -498,9 +507,7 @@ func (c control) say(ctx context.Context, kind ledger.Kind, body any, hash strin
 		about := ""
 		switch b := body.(type) {
 		case ledger.Vote:
-			if b.Proposal != nil {
-				about = c.b.View().WhyNot(*b.Proposal)
-			}
+			about = view{c.b.View()}.whyRejected(b)
 		case ledger.Drill:
 			about = map[ledger.Code]string{
 				ledger.BadParam:     "a drill with this name has already been recorded",

@@ -385,6 +385,13 @@ groups:
         annotations:
           summary: "Writes to the log are so slow that this node rejects requests."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskslow
+      - alert: VoteAwaited
+        expr: coffer_votes_awaited > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "A proposal awaits this member's vote."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
         for: 1h

@@ -53,7 +53,7 @@ const (
 )
 
 // Proposal is a change that members vote on. They sign its hash, which covers the text, so the same
-// change with another reason is a different proposal.
+// change with another reason has a different hash.
 type Proposal struct {
 	Kind    ProposalKind `cbor:"1,keyasint"`
 	Text    string       `cbor:"2,keyasint"`            // the public reason
@@ -82,6 +82,18 @@ const proposalDomain = "coffer/proposal/1"
 // Hash returns the proposal's identifier.
 func (p Proposal) Hash() Hash {
 	return sha256.Sum256(append([]byte(proposalDomain), storage.Marshal(p)...))
+}
+
+// SameEffect reports whether two proposals differ at most in their reason.
+func (p Proposal) SameEffect(other Proposal) bool {
+	other.Text = p.Text
+	return p.Kind == other.Kind && p.Hash() == other.Hash()
+}
+
+// Mergeable reports whether a proposal sets a state, so that making it twice asks for the same as
+// making it once. The others pay or book an amount, where only the reason may tell two payments apart.
+func (p Proposal) Mergeable() bool {
+	return p.Kind == ProposeSet || p.Kind == ProposeStop || p.Kind == ProposeLift || p.Kind == ProposeResume || p.Seats != nil || p.Add != nil
 }
 
 // PublicText reports whether t is a valid public reason: not empty, within MaxProposalText, and
@@ -182,6 +194,11 @@ func (c Change) Since() uint64 {
 
 // IsFloor reports whether a change is about the floor of an outflow cap.
 func (c Change) IsFloor() bool { return c.Name == settingCapHourFloor || c.Name == settingCapDayFloor }
+
+// AffectsHealth reports whether a change alters the health factor of open loans when it takes effect.
+func (c Change) AffectsHealth() bool {
+	return c.Name == SettingLT || c.Name == "one_price" || c.Name == "unfinal_counts"
+}
 
 // Stepped reports whether a change concerns a pool's LTV or liquidation threshold. Borrowers rely
 // on these, so they may fall only in steps.

@@ -108,6 +108,10 @@ const (
 	MinCollateral Feature = 5
 	// CompleteRecovery makes a disaster recovery whose history is proven complete an ordinary change of epoch.
 	CompleteRecovery Feature = 5
+	// MergedVotes counts a proposal as a yes to a pending one that differs only in its reason.
+	MergedVotes Feature = 5
+	// RevocableVotes lets Q members cancel a proposal that has passed, and a later proposal end its steps.
+	RevocableVotes Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.

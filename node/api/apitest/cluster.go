@@ -113,6 +113,7 @@ func of(t testing.TB, g ledger.Genesis) *Cluster {
 		x, y := id(a), id(b)
 		return slices.Compare(x[:], y[:])
 	})
+	c.status.Member = id(c.members[0])
 	c.ecdsa = secp256k1.PrivKeyFromBytes(seed("ecdsa", 0))
 	c.ed25519 = ed25519.NewKeyFromSeed(seed("ed25519", 0))
 	for i, k := range c.members {

@@ -181,6 +181,7 @@ type Status struct {
 	Drilled    *time.Time           `json:"drilled,omitempty" doc:"The time at which the last recovery drill with the current key shares was recorded. Absent if there has been none."`
 	DrillDue   *time.Time           `json:"drillDue,omitempty" doc:"The time at which the next recovery drill is due. Absent until the cluster has keys."`
 	Rules      Rules                `json:"rules"`
+	Proposals  []PendingProposal    `json:"proposals,omitempty" doc:"The proposals that are open, or have passed and are not complete."`
 	Needs      []Need               `json:"needs,omitempty" doc:"What a new cluster still needs before it can make its first loan, in the order in which to provide it. Absent if nothing is missing."`
 	Local      LocalStatus          `json:"local"`
 }

@@ -23,7 +23,7 @@ type Setting struct {
 // Proposal is what members vote on.
 type Proposal struct {
 	Kind    string    `json:"kind" enum:"set,stop,lift,socialise,resume,waive,settle,leave-hold,cancel,top-up,gas-float,btc-float,book,abandon,debit,admit,replace,evict,refresh,abort,rollback,rekey,chain,asset,treasury" doc:"set changes parameters. stop and lift set and clear a flag. socialise spreads a pool's deficit over its depositors. resume ends a pause. waive cancels a member's penalty. settle deducts what guardians have paid from the depositors' accounts. leave-hold and cancel resolve a batch of payouts. top-up, gas-float and btc-float fund the vaults. book credits an unattributed balance to the treasury. abandon lets a disaster recovery end without a retired vault. debit charges an account for a payout whose request was lost in a disaster. admit, replace, evict, refresh, abort and rollback change the committee or its key shares. rekey replaces the keys. chain and asset list a new chain or asset. treasury pays accounts from a pool's treasury. settle, abandon, debit, rekey and treasury require protocol version 4."`
-	Text    string    `json:"text" doc:"The public reason for the proposal. It is part of what the members vote on." maxLength:"280"`
+	Text    string    `json:"text" doc:"The public reason for the proposal. If a pending proposal differs only in its reason, and does not pay or book an amount, the vote counts for that one." maxLength:"280"`
 	Changes []Setting `json:"changes,omitempty" doc:"For set, the parameters to change." maxItems:"16"`
 	Pool    string    `json:"pool,omitempty" doc:"For stop, lift, socialise and treasury, the pool. If it is absent, stop and lift apply to the whole cluster."`
 	Flag    string    `json:"flag,omitempty" doc:"For stop and lift, the flag: paused, frozen, borrow-off, withdraw-off or halt."`
@@ -102,6 +102,51 @@ type Ballot struct {
 
 	ObjectedBps uint64     `json:"objectedBps" doc:"The share of deposits whose owners have vetoed the proposal with an Object request, in basis points. A share above 50% stops the proposal."`
 	ObjectUntil *time.Time `json:"objectUntil,omitempty" doc:"The time until which depositors can veto the proposal. Absent if they cannot."`
+
+	Tally *Tally `json:"tally,omitempty" doc:"The votes that count. Absent before release 0.5.0."`
+}
+
+// Tally counts the votes on a proposal, without those of members who may not decide it.
+type Tally struct {
+	Yes      int  `json:"yes" doc:"The number of yes votes that count."`
+	No       int  `json:"no" doc:"The number of no votes that count."`
+	ToCancel int  `json:"toCancel,omitempty" doc:"The number of no votes that cancel the proposal, even after it has passed. Absent before protocol version 5."`
+	Twice    bool `json:"twice,omitempty" doc:"True if the proposal must pass two votes."`
+}
+
+// PendingProposal is the summary of a Ballot in a node's status.
+type PendingProposal struct {
+	Hash       string     `json:"hash" doc:"The proposal's hash."`
+	Summary    string     `json:"summary" doc:"A description of the proposal's first change."`
+	Yes        int        `json:"yes" doc:"The number of yes votes that count."`
+	Needs      int        `json:"needs" doc:"The number of yes votes required."`
+	Effective  *time.Time `json:"effective,omitempty" doc:"The time at which the proposal, or its next step, takes effect. Absent until it has passed."`
+	AwaitsVote bool       `json:"awaitsVote" doc:"True if this node's member can vote on the proposal, and has not."`
+}
+
+// Changes is the body of POST /vote/preview.
+type Changes struct {
+	Changes []Setting `json:"changes" doc:"The parameters to change." maxItems:"16"`
+}
+
+// ChangesPreview is what a proposal to change parameters would do.
+type ChangesPreview struct {
+	Meta
+	Changes      []Setting `json:"changes" doc:"The new values, in basis points, base units or the unit of time of each parameter."`
+	Effects      []string  `json:"effects" doc:"The old and the new value of each parameter, with their units."`
+	Needs        int       `json:"needs" doc:"The number of yes votes required."`
+	DelaySeconds uint64    `json:"delaySeconds" doc:"The delay between the deciding vote and the change, in seconds."`
+	Unhealthy    int       `json:"unhealthyLoans" doc:"The number of healthy loans that the new values would make unhealthy at current prices."`
+	Unpriced     int       `json:"unpricedLoans" doc:"The number of loans that could not be checked, because a price is missing."`
+}
+
+// PreviewChanges checks a change of parameters, and proposes nothing.
+func (c *Control) PreviewChanges(ctx context.Context, changes []Setting) (*ChangesPreview, error) {
+	out := new(ChangesPreview)
+	if _, err := c.post(ctx, "/vote/preview", Changes{Changes: changes}, out); err != nil {
+		return nil, err
+	}
+	return out, nil
 }
 
 // Decided is a proposal that is over.
@@ -110,7 +155,7 @@ type Decided struct {
 	Proposal Proposal  `json:"proposal"`
 	By       string    `json:"by" doc:"The member that submitted the proposal."`
 	Time     time.Time `json:"time" doc:"The ledger time at which the proposal ended."`
-	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed" doc:"How the proposal ended."`
+	State    string    `json:"state" enum:"done,refused,expired,withdrawn,vetoed,cancelled,superseded" doc:"How the proposal ended. From protocol version 5 on, members can cancel it, and a later proposal can supersede its steps."`
 	Code     string    `json:"code,omitempty" doc:"For the state refused, the code that says why."`
 }
 
@@ -128,6 +173,9 @@ type Votes struct {
 	Proposals     []Ballot  `json:"proposals" doc:"The pending proposals, oldest first."`
 	Decided       []Decided `json:"decided" doc:"The last 32 proposals that ended."`
 	Settings      []Setting `json:"settings" doc:"The current values of the parameters that proposals can change. repay_grace_sec is deprecated and has no effect."`
+
+	// This is not a field of Setting, because programs compare settings with the changes that they proposed.
+	SettingsShown []string `json:"settingsShown,omitempty" doc:"The values of settings with their units, for display, in the same order."`
 }
 
 // Votes reads proposals and the parameters in force.
@@ -150,6 +198,19 @@ type Said struct {
 	Meta
 	Hash     string `json:"hash,omitempty" doc:"The proposal's hash."`
 	LogIndex uint64 `json:"logIndex"`
+
+	Outcome *VoteOutcome `json:"outcome,omitempty" doc:"For a vote, the state of the proposal afterward."`
+}
+
+// VoteOutcome is the state of a proposal after a vote.
+type VoteOutcome struct {
+	Merged     bool     `json:"merged,omitempty" doc:"True if the proposal counted as a yes to an earlier one with another reason."`
+	Ballot     *Ballot  `json:"ballot,omitempty" doc:"The proposal, if it is pending."`
+	Decided    *Decided `json:"decided,omitempty" doc:"The proposal, if it has ended."`
+	Quorum     int      `json:"quorum,omitempty" doc:"For a proposal that was carried out, refused or cancelled, the number of votes that this took."`
+	Duplicates []string `json:"duplicates,omitempty" doc:"The hashes of other pending proposals that have the same effect."`
+
+	Preview *ChangesPreview `json:"preview,omitempty" doc:"For a yes to a change of parameters, its effect on the state before the vote."`
 }
 
 // ControlSocket is the name of a node's control socket in its directory.
@@ -190,6 +251,11 @@ func (c *Control) Vote(ctx context.Context, hash string, yes bool) (*Said, error
 					return nil, fmt.Errorf("more than one open proposal begins with %q", hash)
 				}
 				found = b.Hash
+			}
+		}
+		for _, d := range v.Decided { // The node then says how it has ended.
+			if found == "" && len(hash) >= 8 && strings.HasPrefix(d.Hash, hash) {
+				found = d.Hash
 			}
 		}
 		if found == "" {

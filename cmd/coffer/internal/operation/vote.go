@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/spf13/cobra"
@@ -27,15 +25,22 @@ Every proposal has a public reason (--text). Most take effect only after a delay
 who disagree can withdraw first. Proposals that stop something take effect immediately. The delays
 in these help texts are the defaults, and a cluster's genesis can set others.
 
+If a pending proposal differs from yours only in its reason, yours counts as a yes to it. Proposals
+that pay or book an amount, or decide a payout, are never merged: agree with "coffer vote yes".
+You can write an amount with its unit, such as '0.5 BTC'.
+
 "coffer votes" shows the open proposals, who has agreed, and when they take effect.`,
-		Example: "  coffer vote param ltv=7400 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",
+		Example: "  coffer vote param ltv=74% --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",
 	}, newVoteParamCmd(), newVoteFlagCmd(), newVoteSocialiseCmd(), newVoteSettleCmd(), newVoteTreasuryCmd(), newVoteSchemeCmd(),
 		newVoteHaltCmd(), newVoteUnhaltCmd(), newVoteResumeCmd(), newVoteWaiveCmd(),
 		newVoteAdmitCmd(), newVoteReplaceCmd(), newVoteEvictCmd(), newVoteRefreshCmd(), newVoteRekeyCmd(), newVoteAbortCmd(), newVoteRollbackCmd(),
 		newVoteHoldCmd(), newVoteCancelCmd(), newVoteTopUpCmd(), newVoteFloatCmd(), newVoteBookCmd(), newVoteAbandonCmd(), newVoteDebitCmd(), newVoteRulesCmd(), newVoteChainCmd(), newVoteAssetCmd(), newVoteYesCmd(true), newVoteYesCmd(false))
 }
 
-const reasonUsage = "public reason, which becomes part of the proposal"
+const (
+	reasonUsage = "public reason, which becomes part of the proposal"
+	poolUsage   = "pool that the proposal applies to (default: the whole cluster)"
+)
 
 var errNoReason = cli.Usagef("--text is required: give the public reason for the proposal")
 
@@ -52,90 +57,13 @@ func proposeCmd(cmd *cobra.Command, pooled bool, read func(pool string, args []s
 			return errNoReason
 		}
 		p.Text = text
-		return s.ShowSaid(c.Propose(ctx, p))
+		return propose(ctx, s, c, p)
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	if pooled {
-		cmd.Flags().StringVar(&pool, "pool", "", "pool that the proposal applies to (default: the whole cluster)")
+		cmd.Flags().StringVar(&pool, "pool", "", poolUsage)
 	}
 	return cmd
-}
-
-func newVoteParamCmd() *cobra.Command {
-	var chain string
-	cmd := proposeCmd(&cobra.Command{
-		Use: "param NAME=VALUE...", Aliases: []string{"set"}, Short: "Propose to change one or more parameters",
-		Long: `Proposes new values for parameters of one pool (--pool), of one chain (--chain) or of the whole
-cluster. Give the values in basis points, base units or seconds, as "coffer votes --settings" shows
-them. You can also write a ratio as a percentage, such as ltv=74%.
-
-A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
-
-  min_rate, max_rate  the lowest and highest fee rate: satoshis per 1,000 virtual bytes on Bitcoin,
-                      wei per gas on EVM networks, and micro-lamports per compute unit on Solana
-  min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
-  float               the size to which fees refill each gas float, in wei or lamports
-
-Escrow loans have these parameters of the cluster, which require protocol version 4. Set all of them
-in one proposal to enable escrow loans. An open escrow keeps its guardians and ratios.
-
-  escrow_guardians    the guardians' public keys, separated by commas, or none
-  escrow_quorum       how many of them sign a liquidation, which must be more than half
-  escrow_debt_cap     the limit on all open loans, in whole dollars; 0 allows no new loan
-  escrow_max_loan     the limit on one loan, in whole dollars
-  escrow_ltv          the LTV limit, such as 60%
-  escrow_lt           the liquidation threshold, such as 70%
-  escrow_bonus        the liquidation bonus, such as 8%
-  escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
-
-From protocol version 5 on, the optional escrow_fixed_rate_bps is the yearly interest of new escrow
-loans, such as 9%. Its default of 0 stands for the pool's rate at its optimal utilization. Neither
-can exceed escrow_rate_bps, and an open loan keeps its rate.
-
-The parameter repay_grace_sec is deprecated and has no effect. It is still accepted.
-
-The delay depends on the change. If a proposal has several changes, the longest delay applies to
-all.
-
-  a lower cap                                      none
-  a lower cap_hour_floor or cap_day_floor          none
-  a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
-  guardians, guardian_quorum                       7 days
-  escrow_guardians, escrow_quorum                  7 days
-  a lower theft_cover_bps                          7 days (2 days before protocol version 4)
-  anything else, such as higher caps and rates     2 days`,
-		Example: "  coffer vote param ltv=7400 lt=7900 --pool btc --text 'thin order books' --dir ./n1\n  coffer vote param price_max_age=90 --text 'rounds are reliable' --dir ./n1\n  coffer vote param max_rate=1000000000000 --chain eth --text 'allow 1,000 gwei' --dir ./n1",
-		Args:    cli.Args(cobra.MinimumNArgs(1)),
-	}, true, func(pool string, a []string) (client.Proposal, error) {
-		p := client.Proposal{Kind: "set"}
-		for _, x := range a {
-			name, value, ok := strings.Cut(x, "=")
-			if !ok || name == "" {
-				return p, cli.Usagef("%q: expected NAME=VALUE", x)
-			}
-			value, err := settingValue(name, value)
-			if err != nil {
-				return p, cli.Usagef("%s: %w", name, err)
-			}
-			switch ofChain := isChainSetting(name); {
-			case chain != "" && pool != "":
-				return p, cli.Usagef("--chain and --pool cannot be combined: make two proposals")
-			case chain != "" && !ofChain: // A pool can have the same name as its chain.
-				return p, cli.Usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
-			case chain == "" && ofChain:
-				return p, cli.Usagef("%s is a parameter of a chain: name the chain with --chain", name)
-			}
-			p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
-		}
-		return p, nil
-	})
-	cmd.Flags().StringVar(&chain, "chain", "", "chain that the proposal applies to, such as eth")
-	return cmd
-}
-
-// isChainSetting reports whether a parameter belongs to a chain.
-func isChainSetting(name string) bool {
-	return ledger.Change{Pool: ledger.Ethereum, Name: name}.OfChain()
 }
 
 func newVoteFlagCmd() *cobra.Command {
@@ -226,17 +154,26 @@ func newVoteWaiveCmd() *cobra.Command {
 }
 
 func newVoteYesCmd(yes bool) *cobra.Command {
-	word, short := "yes", "Vote for an open proposal"
+	word, short, more := "yes", "Vote for an open proposal", ""
 	if !yes {
-		word, short = "no", "Vote against an open proposal, or withdraw your vote before it passes"
+		word, short = "no", "Vote against a proposal, or to cancel one that has passed"
+		more = `
+
+This replaces your yes vote, if you cast one. From protocol version 5 on, a quorum of no votes
+cancels a proposal, even while it waits for its delay or takes effect in steps. Completed steps
+stay in force.`
 	}
 	return session.ControlCommand(&cobra.Command{
 		Use: word + " HASH", Short: short,
-		Long:    short + ".\n\nHASH is the proposal's hash as \"coffer votes\" shows it, or a unique prefix of it.",
+		Long:    short + ".\n\nHASH is the proposal's hash as \"coffer votes\" shows it, or a unique prefix of it." + more,
 		Example: "  coffer vote " + word + " 3b1f0c52 --dir ./n2",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
-		return s.ShowSaid(c.Vote(ctx, strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"), yes))
+		said, err := c.Vote(ctx, strings.TrimPrefix(strings.ToLower(typed.Clean(a[0])), "0x"), yes)
+		if err != nil {
+			return err
+		}
+		return showTally(s, said)
 	})
 }
 
@@ -316,7 +253,10 @@ func newVotesCmd() *cobra.Command {
 
 func settingRows(p *cli.Printer, v *client.Votes) {
 	p.Row("POOL", "PARAMETER", "VALUE")
-	for _, x := range v.Settings {
+	for i, x := range v.Settings {
+		if i < len(v.SettingsShown) && x.Value != "" && v.SettingsShown[i] != x.Value {
+			x.Value += " (" + v.SettingsShown[i] + ")"
+		}
 		if isChainSetting(x.Name) {
 			x.Pool = "chain " + x.Pool
 		}
@@ -325,14 +265,6 @@ func settingRows(p *cli.Printer, v *client.Votes) {
 		}
 		p.Row(cli.OrDash(x.Pool), x.Name, cli.OrDash(x.Value))
 	}
-}
-
-// proposalStates explain the states of a proposal whose names in the API do not explain themselves.
-var proposalStates = map[string]string{
-	"first passed": "passed the first of two votes",
-	"waiting":      "passed, waiting for its delay to end",
-	"stepping":     "passed, taking effect in steps",
-	"refused":      "could not be applied",
 }
 
 func voteRows(p *cli.Printer, v *client.Votes) {
@@ -344,14 +276,9 @@ func voteRows(p *cli.Printer, v *client.Votes) {
 	}
 	for _, b := range v.Proposals {
 		p.Row("proposal", fmt.Sprintf("%s by %s: %s", b.Hash, b.By, b.Proposal.Text))
-		for _, e := range b.Effects {
-			p.Row("  changes", e)
-		}
-		p.Row("  state", cmp.Or(proposalStates[b.State], b.State))
-		p.Row("  yes", fmt.Sprintf("%d of %d: %s", len(b.Yes), b.Needs, cli.OrDash(strings.Join(b.Yes, ", "))))
-		if len(b.No) > 0 {
-			p.Row("  no", strings.Join(b.No, ", "))
-		}
+		effectRows(p, "  changes", b.Effects)
+		p.Row("  state", view.ProposalState(b.State))
+		tallyRows(p, "  ", b)
 		switch {
 		case b.Effective != nil:
 			p.Row("  takes effect", b.Effective.Format(time.RFC3339))
@@ -370,11 +297,7 @@ func voteRows(p *cli.Printer, v *client.Votes) {
 		}
 	}
 	for _, d := range v.Decided {
-		how := cmp.Or(proposalStates[d.State], d.State)
-		if d.Code != "" {
-			how += " because " + view.Reason(d.Code)
-		}
-		p.Row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, how, d.Time.Format(time.RFC3339), d.Proposal.Text))
+		p.Row("decided", fmt.Sprintf("%.8s %s at %s: %s", d.Hash, ending(d), d.Time.Format(time.RFC3339), d.Proposal.Text))
 	}
 }
 

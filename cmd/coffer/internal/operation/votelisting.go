@@ -45,7 +45,7 @@ func listingCmd(cmd *cobra.Command, read func(ctx context.Context, c *client.Con
 			p.Kind, p.Add.Asset, p.Add.Pool = "asset", keysOf(g.Assets[0]), keysOf(g.Pools[0])
 		}
 		printWarnings(cmd, g)
-		return s.ShowSaid(c.Propose(ctx, p))
+		return propose(ctx, s, c, p)
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	return cmd

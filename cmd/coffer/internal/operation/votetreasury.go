@@ -47,7 +47,7 @@ The proposal requires protocol version 4.`,
 		if err != nil {
 			return err
 		}
-		return s.ShowSaid(c.Propose(ctx, client.Proposal{Kind: "treasury", Text: text, Pool: asset.ID, Grants: grants}))
+		return propose(ctx, s, c, client.Proposal{Kind: "treasury", Text: text, Pool: asset.ID, Grants: grants})
 	})
 	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
 	return cmd

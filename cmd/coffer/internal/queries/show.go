@@ -230,6 +230,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	}
 	p.Row("node", fmt.Sprintf("%s (%s), version %s", st.Name, st.Role, cli.OrDash(st.Version)))
 	view.RulesRows(p, &st.Rules)
+	view.ProposalRows(p, st.Proposals)
 	p.Row("leader", cli.OrDash(st.Leader))
 	p.Row("applied", fmt.Sprintf("log entry %d, %d behind", st.Applied, st.Lag))
 	p.Row("cluster", st.Cluster)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,9 @@ func RulesRows(p *cli.Printer, r *client.Rules) {
 			what += ", pending until every node supports it"
 		}
 		p.Row("  vote of "+v.By, what+": "+v.Text)
+	}
+	if slices.ContainsFunc(r.Votes, func(v client.RulesVote) bool { return v.To == r.Votes[0].To && v.Text != r.Votes[0].Text }) {
+		p.Row("  warning", "votes on a protocol version add up only if their reasons are equal: vote again with the same --text")
 	}
 	switch {
 	case r.Decided != nil || newest == r.InForce:

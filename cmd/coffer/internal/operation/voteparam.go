@@ -1,0 +1,127 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address/typed"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+func newVoteParamCmd() *cobra.Command {
+	var text, pool, chain string
+	var dryRun bool
+	cmd := session.ControlCommand(&cobra.Command{
+		Use: "param NAME=VALUE...", Aliases: []string{"set"}, Short: "Propose to change one or more parameters",
+		Long: `Proposes new values for parameters of one pool (--pool), of one chain (--chain) or of the whole
+cluster. It shows the old and new values, and how many loans they would make unhealthy. It does not
+ask for confirmation, so run it with --dry-run first.
+
+Write each value with its unit, as in ltv=74%, cap_day='5 BTC', price_max_age=90s or
+max_rate='500 gwei'. The value none removes a cap. A bare number is in basis points, base units or
+seconds, so cap_day=5 means five satoshis. "coffer votes --settings" shows both forms.
+
+A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
+
+  min_rate, max_rate  the lowest and highest fee rate: satoshis per 1,000 virtual bytes on Bitcoin,
+                      wei per gas on EVM networks, and micro-lamports per compute unit on Solana
+  min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
+  float               the size to which fees refill each gas float, in wei or lamports
+
+Escrow loans have these parameters of the cluster, which require protocol version 4. Set all of them
+in one proposal to enable escrow loans. An open escrow keeps its guardians and ratios.
+
+  escrow_guardians    the guardians' public keys, separated by commas, or none
+  escrow_quorum       how many of them sign a liquidation, which must be more than half
+  escrow_debt_cap     the limit on all open loans, in whole dollars; 0 allows no new loan
+  escrow_max_loan     the limit on one loan, in whole dollars
+  escrow_ltv          the LTV limit, such as 60%
+  escrow_lt           the liquidation threshold, such as 70%
+  escrow_bonus        the liquidation bonus, such as 8%
+  escrow_rate_bps     the most yearly interest that a liquidation collects, such as 30%
+
+From protocol version 5 on, the optional escrow_fixed_rate_bps is the yearly interest of new escrow
+loans, such as 9%. Its default of 0 stands for the pool's rate at its optimal utilization. Neither
+can exceed escrow_rate_bps, and an open loan keeps its rate.
+
+The parameter repay_grace_sec is deprecated and has no effect. It is still accepted.
+
+The delay depends on the change. If a proposal has several changes, the longest delay applies to
+all.
+
+  a lower cap                                      none
+  a lower cap_hour_floor or cap_day_floor          none
+  a lower ltv or lt (liquidation threshold)        7 days, then the value falls by 100 bps a day
+  guardians, guardian_quorum                       7 days
+  escrow_guardians, escrow_quorum                  7 days
+  a lower theft_cover_bps                          7 days (2 days before protocol version 4)
+  anything else, such as higher caps and rates     2 days`,
+		Example: "  coffer vote param ltv=74% lt=79% --pool btc --dry-run --dir ./n1\n  coffer vote param cap_day='5 BTC' --pool btc --text 'limit the damage of a theft' --dir ./n1\n  coffer vote param max_rate='1000 gwei' --chain eth --text 'gas is expensive' --dir ./n1",
+		Args:    cli.Args(cobra.MinimumNArgs(1)),
+	}, func(ctx context.Context, s *session.Session, c *client.Control, a []string) error {
+		p, err := paramProposal(pool, chain, a)
+		if err != nil {
+			return err
+		}
+		if dryRun {
+			return showDryRun(ctx, s, c, p.Changes)
+		}
+		if p.Text = text; text == "" {
+			return errNoReason
+		}
+		return propose(ctx, s, c, p)
+	})
+	cmd.Flags().StringVar(&text, "text", "", reasonUsage)
+	cmd.Flags().StringVar(&pool, "pool", "", poolUsage)
+	cmd.Flags().StringVar(&chain, "chain", "", "chain that the proposal applies to, such as eth")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect of the changes, and propose nothing")
+	return cmd
+}
+
+func showDryRun(ctx context.Context, s *session.Session, c *client.Control, changes []client.Setting) error {
+	preview, err := c.PreviewChanges(ctx, changes)
+	if err != nil {
+		return err
+	}
+	return s.Show(preview, func(p *cli.Printer) {
+		previewRows(p, preview)
+		p.Row("terms", fmt.Sprintf("it needs %s, and then takes effect %s", cli.Counting(preview.Needs, "vote"), afterDelay(preview.DelaySeconds)))
+		p.Row("next", "nothing was proposed; to propose this, repeat the command with --text and without --dry-run")
+	})
+}
+
+// paramProposal reads arguments of the form NAME=VALUE. The node converts the units that depend on its ledger.
+func paramProposal(pool, chain string, a []string) (client.Proposal, error) {
+	p := client.Proposal{Kind: "set"}
+	for _, x := range a {
+		name, value, ok := strings.Cut(x, "=")
+		if !ok || name == "" {
+			return p, cli.Usagef("%q: expected NAME=VALUE, with quotes around a value that has a space, as in cap_day='5 BTC'", x)
+		}
+		value, err := settingValue(name, value)
+		if err != nil {
+			return p, cli.Usagef("%s: %w", name, err)
+		}
+		switch ofChain := isChainSetting(name); {
+		case chain != "" && pool != "":
+			return p, cli.Usagef("--chain and --pool cannot be combined: make two proposals")
+		case chain != "" && !ofChain: // A pool can have the same name as its chain.
+			return p, cli.Usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
+		case chain == "" && ofChain:
+			return p, cli.Usagef("%s is a parameter of a chain: name the chain with --chain", name)
+		}
+		p.Changes = append(p.Changes, client.Setting{Pool: cmp.Or(pool, strings.ToLower(typed.Clean(chain))), Name: name, Value: value})
+	}
+	return p, nil
+}
+
+// isChainSetting reports whether a parameter belongs to a chain.
+func isChainSetting(name string) bool {
+	return ledger.Change{Pool: ledger.Ethereum, Name: name}.OfChain()
+}

@@ -1,0 +1,69 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file decides what happens when several proposals concern the same thing.
+
+// BallotFor returns the pending ballot for which a proposal counts as a yes, because both have the
+// same effect. From MergedVotes on the ledger applies this itself, and before that nodes do.
+//
+// A ballot that has passed qualifies too, so that a late member does not open a duplicate. Of
+// several ballots, the one with the most votes is chosen, and then the oldest.
+func (s *State) BallotFor(p Proposal) (best Ballot, found bool) {
+	if !p.Mergeable() {
+		return best, false
+	}
+	for _, b := range s.Ballots.All() {
+		if !b.Proposal.SameEffect(p) || b.Passed != 0 && s.overtaken(b) {
+			continue
+		}
+		if !found || cmp.Or(cmp.Compare(len(b.Yes), len(best.Yes)), cmp.Compare(best.Opened, b.Opened)) > 0 {
+			best, found = b, true
+		}
+	}
+	return best, found
+}
+
+// overtaken reports whether a passed ballot may no longer have the last word on all its parameters.
+func (s *State) overtaken(b Ballot) bool {
+	for _, other := range s.Ballots.All() {
+		if b.passedBefore(other) && slices.ContainsFunc(b.Left, other.sets) {
+			return true
+		}
+	}
+	return len(b.Left) < len(b.Proposal.Changes)
+}
+
+// passedBefore reports whether both ballots have passed, and b did so first.
+func (b Ballot) passedBefore(other Ballot) bool {
+	return b.Passed != 0 && cmp.Or(cmp.Compare(b.Passed, other.Passed), cmp.Compare(b.PassedHeight, other.PassedHeight)) < 0
+}
+
+// sets reports whether a ballot has yet to set the parameter of a change.
+func (b Ballot) sets(c Change) bool {
+	return slices.ContainsFunc(b.Left, func(own Change) bool { return own.Pool == c.Pool && own.Name == c.Name })
+}
+
+// endEarlierSteps takes the LTV limits and liquidation thresholds that a ballot has just set out of
+// the ballots that passed before it, whether or not their steps have begun. Their other changes stay.
+func (x *execution) endEarlierSteps(later Ballot) {
+	s := x.s
+	for _, key := range s.Ballots.keys() {
+		b := s.Ballots.at(key)
+		if !b.passedBefore(later) {
+			continue
+		}
+		left := slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool { return c.Stepped() && later.sets(c) })
+		switch {
+		case len(left) == len(b.Left):
+		case len(left) == 0:
+			x.decide(key, DecidedSuperseded, OK)
+		default:
+			b.Left = left
+			s.Ballots.put(key, b)
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package ledger_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+// voteDay is the length of a day in the clusters of this file, in milliseconds.
+const voteDay = 10_000
+
+// votingCluster has the default delays in days of ten seconds, and a BTC pool with an LTV limit of 40%
+// and a liquidation threshold of 80%.
+func votingCluster(t *testing.T, version uint64) *Cluster {
+	t.Helper()
+	c, _, _ := Lent(t, func(g *Genesis) {
+		g.Version, g.Pools[0].LTV = version, 4000
+		g.Params.SetSeconds, g.Params.LowerSeconds, g.Params.StepSeconds = 20, 70, 10
+	})
+	return c
+}
+
+func withReason(p Proposal, reason any) Proposal {
+	p.Text = fmt.Sprint("reason ", reason)
+	return p
+}
+
+func voteAgainst(c *Cluster, p Proposal, members ...int) {
+	c.T.Helper()
+	for _, i := range members {
+		if code := c.Say(i, KindVote, Vote{Hash: p.Hash()}); code != OK {
+			c.T.Fatalf("member %d votes no: %s", i, code)
+		}
+	}
+}
+
+func bitcoinParams(c *Cluster) PoolParam { return At(&c.State.Pools, "btc").Param }
+
+func TestHaltVotesWithDifferentReasonsAddUp(t *testing.T) {
+	for version, want := range map[uint64]string{4: "", 5: "vote: reason 0"} {
+		c := votingCluster(t, version)
+		for i, member := range []int{0, 0, 1, 2} {
+			if c.State.HaltCause("") != "" {
+				t.Fatal("one member was counted twice")
+			}
+			if code := c.Propose(member, withReason(StopProposal("", FlagHalt), i)); code != OK {
+				t.Fatal(code)
+			}
+		}
+		if got := c.State.HaltCause(""); got != want {
+			t.Errorf("version %d: the halt is %q, want %q", version, got, want)
+		}
+	}
+}
+
+func TestOnlyEqualSettingsAreMerged(t *testing.T) {
+	booking := ActProposal(ProposeBook, OutflowAct{Coin: fmt.Sprintf("%064x:0", 1), Amount: Num("1000000")})
+	for name, pair := range map[string][2]Proposal{
+		"a booking":     {booking, booking},
+		"another value": {SetProposal("btc", "base", "80"), SetProposal("btc", "base", "800")},
+		"another pool":  {StopProposal("btc", FlagHalt), StopProposal("", FlagHalt)},
+	} {
+		c := votingCluster(t, 5)
+		for i, p := range pair {
+			if code := c.Propose(i, withReason(p, i)); code != OK {
+				t.Fatalf("%s: %s", name, code)
+			}
+		}
+		if c.State.Ballots.Len() != 2 {
+			t.Errorf("%s was merged", name)
+		}
+	}
+}
+
+func TestLateProposalJoinsAPassedOneUnlessThatIsOvertaken(t *testing.T) {
+	c, first := votingCluster(t, 5), SetProposal("btc", "base", "500")
+	c.Carried(first)
+	if code := c.Propose(3, withReason(first, "late")); code != OK || c.State.Ballots.Len() != 1 {
+		t.Fatalf("%s, %d ballots", code, c.State.Ballots.Len())
+	}
+	c.Tick(1000)
+	c.Carried(SetProposal("btc", "base", "600"))
+	c.Tick(1000)
+	c.Carried(withReason(first, "after all"))
+	c.Tick(3 * voteDay)
+	if got := bitcoinParams(c).Base; got != 500 {
+		t.Errorf("the base rate is %d, but the last decision was 500", got)
+	}
+}
+
+func TestQuorumCancelsAPassedProposal(t *testing.T) {
+	typo := SetProposal("btc", "base", "8000")
+	for _, against := range [][]int{{0, 1}, {0, 0, 3}, {0, 1, 2}, {3, 2, 1}} {
+		c := votingCluster(t, 5)
+		c.Carried(typo)
+		voteAgainst(c, typo, against...)
+		c.Tick(3 * voteDay)
+		base, how := uint64(8000), DecidedDone
+		if len(slices.Compact(against)) == 3 {
+			base, how = 0, DecidedCancelled
+		}
+		if bitcoinParams(c).Base != base || c.LastDecided().How != how {
+			t.Errorf("against %v: base rate %d, %s", against, bitcoinParams(c).Base, c.LastDecided().How)
+		}
+	}
+	c := votingCluster(t, 4)
+	c.Carried(typo)
+	before := Frame(c.State)
+	if code := c.Say(0, KindVote, Vote{Hash: typo.Hash()}); code != NotAllowed || Frame(c.State) != before {
+		t.Errorf("version 4: %s", code)
+	}
+}
+
+func TestCancellingKeepsCompletedSteps(t *testing.T) {
+	c, cut := votingCluster(t, 4), SetProposal("btc", "lt", "4500")
+	c.Carried(cut)
+	c.VoteRules(5)
+	c.Tick(6 * voteDay)
+	voteAgainst(c, cut, 0, 1)
+	c.Restart()
+	voteAgainst(c, cut, 3)
+	c.Tick(5 * voteDay)
+	if got := bitcoinParams(c).LT; got != 7800 || c.State.Ballots.Len() != 0 {
+		t.Errorf("the threshold is %d after two steps, with %d ballots", got, c.State.Ballots.Len())
+	}
+}
+
+func TestLaterProposalEndsEarlierSteps(t *testing.T) {
+	cut := SetProposal("btc", "lt", "4500")
+	start := votingCluster(t, 5)
+	start.Carried(cut)
+	// The later value lies above, at or below the step that the cut has reached by then. Its reason
+	// varies the order of the hashes.
+	for _, after := range []uint64{voteDay, 8*voteDay + 3000, 9 * voteDay} {
+		for _, want := range []uint64{8100, 7900, 7200, 7100, 7000, 6900, 6500} {
+			c := start.Apart()
+			c.Tick(after)
+			c.Carried(withReason(SetProposal("btc", "lt", Decimal(want)), after))
+			c.Tick(9 * voteDay)
+			if Has(&c.State.Ballots, cut.Hash().String()) {
+				t.Fatalf("%d after %d ms: the cut goes on", want, after)
+			}
+			for c.State.Ballots.Len() > 0 {
+				c.Tick(voteDay)
+			}
+			if got := bitcoinParams(c).LT; got != want {
+				t.Errorf("%d after %d ms: the threshold ends at %d", want, after, got)
+			}
+		}
+	}
+}
+
+func TestLaterProposalLeavesTheStepsOfOtherParameters(t *testing.T) {
+	for version, wantLT := range map[uint64]uint64{4: 7500, 5: 8100} {
+		c, cut := votingCluster(t, version), SetProposal("btc", "lt", "7500")
+		cut.Changes = append(cut.Changes, Change{Pool: "btc", Name: "ltv", Value: "3000"})
+		c.Carried(cut)
+		c.Tick(7 * voteDay)
+		c.Carried(SetProposal("btc", "lt", "8100"))
+		c.Tick(12 * voteDay)
+		if p := bitcoinParams(c); p.LT != wantLT || p.LTV != 3000 {
+			t.Errorf("version %d: LTV limit %d, threshold %d", version, p.LTV, p.LT)
+		}
+	}
+}
