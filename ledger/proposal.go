@@ -118,7 +118,7 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, err er
 		case s.Version < c.Since():
 			return nil, all, fmt.Errorf("%s requires protocol version %d", c.Name, c.Since())
 		case v.Text() == c.Value:
-			return nil, all, fmt.Errorf("%s has this value already; to keep it, vote no on any proposal that changes it", c.Name)
+			return nil, all, fmt.Errorf("%s has this value already; from protocol version 5 on, no votes can cancel a pending change", c.Name)
 		case !v.Set(c.Value):
 			return nil, all, fmt.Errorf("%s must be a whole number without leading zeros, or true or false if it is a switch", c.Name)
 		}
@@ -136,11 +136,25 @@ func (s *State) whyNotSet(p Proposal) (err error) {
 	case p.Kind == ProposeSet:
 		_, _, err = s.validlyChanged(p.Changes)
 	case p.Kind == ProposeStop && on:
-		err = errors.New("this restriction is in force already, so no further vote is needed")
+		err = s.alreadyStopped(p)
 	case p.Kind == ProposeLift && !on:
 		err = errors.New("this restriction is not in force")
 	}
 	return err
+}
+
+// alreadyStopped explains why a restriction that is in force cannot be proposed.
+func (s *State) alreadyStopped(stop Proposal) error {
+	for key, b := range s.Ballots.All() {
+		switch p := b.Proposal; {
+		case p.Kind != ProposeLift || p.Pool != stop.Pool || p.Flag != stop.Flag || b.Passed == 0:
+		case s.Has(core.RevocableVotes):
+			return fmt.Errorf("this restriction is in force, but proposal %.8s is going to lift it: vote no on that proposal", key)
+		default:
+			return fmt.Errorf("this restriction is in force, but proposal %.8s is going to lift it: pause payouts if necessary, and vote again afterward", key)
+		}
+	}
+	return errors.New("this restriction is in force already")
 }
 
 // setting is what a change is about, as it stands.
@@ -300,8 +314,8 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if b.Stepping && !v.Falls(c.Value) {
 			continue // fell this far by other means
 		}
-		if c.Stepped() && v.Text() == c.Value && s.Has(core.RevocableVotes) {
-			continue // An earlier proposal's steps have just reached this value, and must end here.
+		if v.Text() == c.Value && s.Has(core.RevocableVotes) {
+			continue // An earlier proposal has reached this value, which must not defeat its correction.
 		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer

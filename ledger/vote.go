@@ -243,9 +243,6 @@ func (x *execution) dueBallots() {
 	var list []due
 	for _, key := range s.Ballots.keys() {
 		switch b := s.Ballots.at(key); {
-		case b.Stepping && b.Due <= s.Millis && s.Has(core.RevocableVotes):
-			// Steps go last. Otherwise they could take each day's step before a later proposal that ends them.
-			list = append(list, due{s.Millis + 1, b.PassedHeight, key})
 		case b.Passed != 0 && b.Due <= s.Millis:
 			list = append(list, due{b.Due, b.PassedHeight, key})
 		case b.Passed == 0 && b.Opened+s.Params.ProposalSeconds*1000 <= s.Millis:
@@ -280,6 +277,10 @@ func (x *execution) effect(key string) {
 		})
 	})
 	s := x.s
+	// A ballot that waits for its first step counts too. Otherwise earlier ones could take every day's step before it.
+	if (code == OK || code == Timelock) && s.Has(core.RevocableVotes) {
+		x.endEarlierSteps(b)
+	}
 	switch {
 	case code == Timelock:
 		b.Due = next
@@ -290,9 +291,6 @@ func (x *execution) effect(key string) {
 		return
 	}
 	s.ParamsVersion++
-	if s.Has(core.RevocableVotes) {
-		x.endEarlierSteps(b)
-	}
 	if len(left) == 0 {
 		x.decide(key, DecidedDone, OK)
 		return

@@ -17,7 +17,7 @@ func (s *State) BallotFor(p Proposal) (best Ballot, found bool) {
 		return best, false
 	}
 	for _, b := range s.Ballots.All() {
-		if !b.Proposal.SameEffect(p) || b.Passed != 0 && s.overtaken(b) {
+		if !b.Proposal.SameEffect(p) || b.Passed != 0 && s.outdated(b) {
 			continue
 		}
 		if !found || cmp.Or(cmp.Compare(len(b.Yes), len(best.Yes)), cmp.Compare(best.Opened, b.Opened)) > 0 {
@@ -27,14 +27,15 @@ func (s *State) BallotFor(p Proposal) (best Ballot, found bool) {
 	return best, found
 }
 
-// overtaken reports whether a passed ballot may no longer have the last word on all its parameters.
-func (s *State) overtaken(b Ballot) bool {
+// outdated reports whether passing a ballot again would differ from having passed it: it may no
+// longer have the last word on all its parameters, or its delay has changed with their values.
+func (s *State) outdated(b Ballot) bool {
 	for _, other := range s.Ballots.All() {
 		if b.passedBefore(other) && slices.ContainsFunc(b.Left, other.sets) {
 			return true
 		}
 	}
-	return len(b.Left) < len(b.Proposal.Changes)
+	return len(b.Left) < len(b.Proposal.Changes) || b.Delay != s.Terms(b.Proposal).DelayMillis
 }
 
 // passedBefore reports whether both ballots have passed, and b did so first.
@@ -47,7 +48,7 @@ func (b Ballot) sets(c Change) bool {
 	return slices.ContainsFunc(b.Left, func(own Change) bool { return own.Pool == c.Pool && own.Name == c.Name })
 }
 
-// endEarlierSteps takes the LTV limits and liquidation thresholds that a ballot has just set out of
+// endEarlierSteps takes the LTV limits and liquidation thresholds that a due ballot sets out of
 // the ballots that passed before it, whether or not their steps have begun. Their other changes stay.
 func (x *execution) endEarlierSteps(later Ballot) {
 	s := x.s

@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
@@ -164,5 +165,102 @@ func TestLaterProposalLeavesTheStepsOfOtherParameters(t *testing.T) {
 		if p := bitcoinParams(c); p.LT != wantLT || p.LTV != 3000 {
 			t.Errorf("version %d: LTV limit %d, threshold %d", version, p.LTV, p.LT)
 		}
+	}
+}
+
+func proposeEach(c *Cluster, p Proposal, members ...int) {
+	c.T.Helper()
+	for _, i := range members {
+		if code := c.Propose(i, p); code != OK {
+			c.T.Fatalf("member %d proposes: %s", i, code)
+		}
+	}
+}
+
+func TestHaltVoteNamesAWaitingLift(t *testing.T) {
+	c, halt := votingCluster(t, 5), StopProposal("", FlagHalt)
+	c.Carried(halt)
+	c.Carried(Proposal{Kind: ProposeLift, Text: "false alarm", Flag: FlagHalt, Halt: c.State.HaltCause("")})
+	if advice := c.State.WhyNot(halt); !strings.Contains(advice, "is going to lift it: vote no") {
+		t.Error(advice)
+	}
+}
+
+func TestCorrectionMayRepeatAnotherValue(t *testing.T) {
+	c := votingCluster(t, 5)
+	cut := func(lt string) Proposal {
+		p := SetProposal("btc", "base", "300")
+		p.Changes = append(p.Changes, Change{Pool: "btc", Name: "lt", Value: lt})
+		return p
+	}
+	c.Carried(cut("4500"))
+	c.Tick(voteDay)
+	c.Carried(cut("7500"))
+	c.Tick(45 * voteDay)
+	if got := bitcoinParams(c).LT; got != 7500 {
+		t.Errorf("the threshold is %d, want 7500; the correction was %s", got, c.State.Decided[0].How)
+	}
+}
+
+func TestImmediateCapDoesNotJoinAWaitingBallot(t *testing.T) {
+	c := votingCluster(t, 5)
+	c.Carried(SetProposal("btc", "cap_day", "100000000"))
+	c.Carried(SetProposal("btc", "cap_day", "50000000000"))
+	c.Tick(2*voteDay - 1000)
+	meant := SetProposal("btc", "cap_day", "500000000")
+	c.Carried(meant)
+	c.Tick(2000)
+	delay := c.State.Terms(meant).DelayMillis
+	proposeEach(c, withReason(meant, "lower it now"), 0, 1, 2)
+	if got := bitcoinParams(c).CapDay.String(); got != "500000000" {
+		t.Errorf("the cap is %s after a quorum lowered it with a delay of %d ms", got, delay)
+	}
+}
+
+func TestCutDoesNotJoinABallotThatWillBeRefused(t *testing.T) {
+	c, meant := votingCluster(t, 5), SetProposal("btc", "lt", "8200")
+	c.Carried(SetProposal("btc", "lt", "8500"))
+	c.Tick(voteDay)
+	c.Carried(meant)
+	c.Tick(voteDay + 1000)
+	proposeEach(c, withReason(meant, "now as a cut"), 0, 1, 2)
+	c.Tick(15 * voteDay)
+	if got := bitcoinParams(c).LT; got != 8200 {
+		t.Errorf("the threshold is %d, and the last proposal was %s", got, c.LastDecided().How)
+	}
+}
+
+func TestOldVotesDoNotEndANewPause(t *testing.T) {
+	c, resume := votingCluster(t, 5), Proposal{Kind: ProposeResume, Text: "maintenance is over"}
+	pause := func(member int, seconds uint64) {
+		if code := c.Say(member, KindPause, Pause{Seconds: seconds}); code != OK {
+			t.Fatal(code)
+		}
+	}
+	pause(3, 5)
+	proposeEach(c, resume, 0, 1)
+	c.Tick(10_000)
+	pause(0, 3600)
+	proposeEach(c, withReason(resume, "I see no theft"), 2)
+	if _, _, paused := c.State.PausedBy(); !paused {
+		t.Error("one new proposal ended the pause, with the pausing member's vote on an earlier pause")
+	}
+}
+
+func TestStaggeredStepsDoNotDelayTheLaterProposal(t *testing.T) {
+	c := votingCluster(t, 5)
+	c.Carried(SetProposal("btc", "ltv", "500"))
+	c.Tick(voteDay / 2)
+	c.Carried(SetProposal("btc", "lt", "4500"))
+	c.Tick(voteDay)
+	later := SetProposal("btc", "lt", "6000")
+	later.Changes = append(later.Changes, Change{Pool: "btc", Name: "ltv", Value: "2000"}, Change{Pool: "btc", Name: "rf", Value: "1234"})
+	c.Carried(later)
+	halves := 0
+	for ; bitcoinParams(c).RF != 1234 && halves < 100; halves++ {
+		c.Tick(voteDay / 2)
+	}
+	if halves > 2*9 {
+		t.Errorf("a proposal with a delay of 7 days took effect after %d days", halves/2)
 	}
 }

@@ -23,6 +23,8 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 		subject = *v.Proposal
 		if same, ok := before.BallotFor(subject); ok && subject.WellFormed() {
 			subject = same.Proposal
+		} else if b.Passed != 0 && subject.Mergeable() {
+			return nil, c.problem(ledger.NotAllowed, "this proposal has passed, and is partly complete or overtaken by a later one: give another reason to propose it again")
 		}
 		if !before.Has(ledger.MergedVotes) && subject.Hash() != v.Hash {
 			v = ledger.Vote{Hash: subject.Hash(), Yes: true}

@@ -54,7 +54,7 @@ func (v view) decided(d ledger.Decided) client.Decided {
 func (v view) pendingProposals(m ledger.MemberID) (all []client.PendingProposal) {
 	for key, b := range v.Ballots.All() {
 		p := client.PendingProposal{Hash: key, Needs: v.Terms(b.Proposal).Quorum, Effective: atOrNil(b.Due), AwaitsVote: v.AwaitsVote(b, m)}
-		p.Yes, _ = v.CountedVotes(b)
+		p.Yes, p.No = v.CountedVotes(b)
 		if effects := v.remainingEffects(b); len(effects) > 1 {
 			p.Summary = effects[0] + ", and more"
 		} else {

@@ -92,8 +92,9 @@ func (p Proposal) SameEffect(other Proposal) bool {
 
 // Mergeable reports whether a proposal sets a state, so that making it twice asks for the same as
 // making it once. The others pay or book an amount, where only the reason may tell two payments apart.
+// ProposeResume does not name its pause, so that old votes could end a new one.
 func (p Proposal) Mergeable() bool {
-	return p.Kind == ProposeSet || p.Kind == ProposeStop || p.Kind == ProposeLift || p.Kind == ProposeResume || p.Seats != nil || p.Add != nil
+	return p.Kind == ProposeSet || p.Kind == ProposeStop || p.Kind == ProposeLift || p.Seats != nil || p.Add != nil
 }
 
 // PublicText reports whether t is a valid public reason: not empty, within MaxProposalText, and
@@ -197,7 +198,7 @@ func (c Change) IsFloor() bool { return c.Name == settingCapHourFloor || c.Name 
 
 // AffectsHealth reports whether a change alters the health factor of open loans when it takes effect.
 func (c Change) AffectsHealth() bool {
-	return c.Name == SettingLT || c.Name == "one_price" || c.Name == "unfinal_counts"
+	return c.Name == SettingLT || c.Name == "unfinal_counts"
 }
 
 // Stepped reports whether a change concerns a pool's LTV or liquidation threshold. Borrowers rely

@@ -119,6 +119,7 @@ type PendingProposal struct {
 	Hash       string     `json:"hash" doc:"The proposal's hash."`
 	Summary    string     `json:"summary" doc:"A description of the proposal's first change."`
 	Yes        int        `json:"yes" doc:"The number of yes votes that count."`
+	No         int        `json:"no" doc:"The number of no votes that count."`
 	Needs      int        `json:"needs" doc:"The number of yes votes required."`
 	Effective  *time.Time `json:"effective,omitempty" doc:"The time at which the proposal, or its next step, takes effect. Absent until it has passed."`
 	AwaitsVote bool       `json:"awaitsVote" doc:"True if this node's member can vote on the proposal, and has not."`

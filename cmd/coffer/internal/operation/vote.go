@@ -26,8 +26,8 @@ who disagree can withdraw first. Proposals that stop something take effect immed
 in these help texts are the defaults, and a cluster's genesis can set others.
 
 If a pending proposal differs from yours only in its reason, yours counts as a yes to it. Proposals
-that pay or book an amount, or decide a payout, are never merged: agree with "coffer vote yes".
-You can write an amount with its unit, such as '0.5 BTC'.
+that pay or book an amount, decide a payout or end a pause are never merged: agree with
+"coffer vote yes". You can write an amount with its unit, such as '0.5 BTC'.
 
 "coffer votes" shows the open proposals, who has agreed, and when they take effect.`,
 		Example: "  coffer vote param ltv=74% --pool btc --text 'thin order books' --dir ./n1\n  coffer vote yes 3b1f0c52 --dir ./n2",

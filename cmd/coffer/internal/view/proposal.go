@@ -28,6 +28,9 @@ func ProposalRows(p *cli.Printer, proposals []client.PendingProposal) {
 		if b.Effective != nil {
 			state = "passed, next change at " + b.Effective.Format(time.RFC3339)
 		}
+		if b.No > 0 {
+			state += fmt.Sprintf(", %d against", b.No)
+		}
 		if b.AwaitsVote {
 			state += `, AWAITS THIS MEMBER'S VOTE: see "coffer votes"`
 		}
