@@ -93,6 +93,7 @@
 //
 //	vote.go, veto.go      counting votes and depositors' vetoes
 //	proposal.go           the terms and effects of proposals
+//	threshold_cut.go      the schedule of passed cuts of a liquidation threshold
 //	listing.go            adding chains and assets
 //	fee_limits.go         votes on a chain's fee limits
 //	treasury.go           payments from a pool's treasury

@@ -121,6 +121,7 @@ func (v view) pool(id string) (client.Pool, ledger.Code) {
 	if r, ok := v.Rates.Get(a.Chain); ok {
 		out.PayoutFee.Age = v.age(r.Millis)
 	}
+	out.ThresholdCut = v.thresholdCut(id)
 	v.limits(&out, m)
 	return out, ledger.OK
 }

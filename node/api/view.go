@@ -94,6 +94,7 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 	out := client.Health{
 		Collateral: h.CollValue.String(), Debt: h.DebtValue.String(), Borrowable: h.Borrowable.String(),
 		MaxLTV: small(h.MaxLTV), LiquidationLTV: small(h.LiquidationLTV), Positions: []client.Position{},
+		AfterCuts: v.afterCuts(a.ID),
 	}
 	if _, escrowed := v.Escrows.Get(a.ID); escrowed {
 		out.Borrowable = "0"

@@ -29,6 +29,7 @@ type watchedAccount struct {
 	height uint64 // of the last evaluation
 	known  bool   // whether level has been determined
 	level  client.Level
+	cuts   string // the targets of the pending cuts that were reported
 }
 
 // newHealthWatch takes the levels as the query has them; "" selects the defaults.
@@ -48,7 +49,7 @@ func newHealthWatch(accounts map[ledger.AccountID]bool, levels string) (*healthW
 	return w, nil
 }
 
-// changes evaluates the accounts whose turn it is, and returns a frame for each changed level.
+// changes evaluates the accounts whose turn it is, and returns a frame for each changed level or cut.
 func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 	for visited, evaluated := 0, 0; visited < len(w.accounts) && evaluated < evaluationsPerTick; visited++ {
 		a := &w.accounts[w.next]
@@ -57,7 +58,7 @@ func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 			continue
 		}
 		a.height = v.Height
-		if !v.indebted(a.id) && a.level == 0 && (a.known || !w.reportAll) {
+		if !v.indebted(a.id) && a.level == 0 && (a.known || !w.reportAll) && a.cuts == "" && len(v.ThresholdCutsOf(a.id)) == 0 {
 			a.known = true
 			continue
 		}
@@ -67,15 +68,18 @@ func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 			continue
 		}
 		frame.Level = w.levels.Next(a.level, healthFactor)
+		cuts := frame.AfterCuts.Targets()
 		switch {
-		case !a.known && (w.reportAll || frame.Level != 0):
+		case !a.known && (w.reportAll || frame.Level != 0 || cuts != ""):
 			frame.Change = client.HealthInitial
 		case frame.Level.Worse(a.level):
 			frame.Change = client.HealthFell
 		case a.level.Worse(frame.Level):
 			frame.Change = client.HealthRecovered
+		case cuts != a.cuts:
+			frame.Change = client.HealthCut
 		}
-		a.known, a.level = true, frame.Level
+		a.known, a.level, a.cuts = true, frame.Level, cuts
 		if frame.Change != "" {
 			frames = append(frames, frame)
 		}
@@ -92,6 +96,7 @@ func (v view) indebted(id ledger.AccountID) bool {
 func (v view) healthFrame(id ledger.AccountID) (frame client.HealthFrame, healthFactor *big.Int, ok bool) {
 	positions, h := v.PositionOf(id)
 	frame = client.HealthFrame{Account: id, LogIndex: v.Height, Time: v.now(), Collateral: h.CollValue.String(), Debt: h.DebtValue.String()}
+	frame.AfterCuts = v.afterCuts(id)
 	if h.HF == nil {
 		return frame, nil, !v.indebted(id)
 	}

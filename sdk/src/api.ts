@@ -2762,6 +2762,8 @@ export interface components {
             amount: string;
         };
         Health: {
+            /** @description Present while a passed vote is due to lower the liquidation threshold of the loan's collateral. */
+            afterCuts?: components["schemas"]["HealthAfterCuts"];
             /** @description The value that the account can still borrow, in USD with 8 decimals. */
             borrowableValue: string;
             /** @description The value of the collateral, in USD with 8 decimals. */
@@ -2802,14 +2804,27 @@ export interface components {
             /** @description True if the LTV has reached 80% of the loan-to-value limit. */
             warning: boolean;
         };
+        HealthAfterCuts: {
+            /** @description The cuts that affect the loan's collateral, ascending by pool. */
+            cuts: components["schemas"]["ThresholdCut"][];
+            /** @description The health factor after the last step at the current prices and balances, as a WAD (18 decimals). A simple loan that is not granted yet is valued by its terms. Null if a price is missing. */
+            healthFactor: string | null;
+            /**
+             * @description The health factor with two decimals, for display.
+             * @example 0.75
+             */
+            healthFactorShown: string | null;
+        };
         HealthFrame: {
             /** @description The account ID: 32 hex digits. */
             account: string;
+            /** @description Present while a passed vote is due to lower the liquidation threshold of the loan's collateral. */
+            afterCuts?: components["schemas"]["HealthAfterCuts"];
             /**
-             * @description How the warning level changed. initial reports the level at the start of the stream.
+             * @description How the warning level changed. initial reports the level at the start of the stream. cut means that the level is unchanged, but a cut in afterCuts has passed, has a new target or has ended.
              * @enum {string}
              */
-            change: "initial" | "fell" | "recovered";
+            change: "initial" | "fell" | "recovered" | "cut";
             /** @description The value of the collateral, in USD with 8 decimals. */
             collateralValue: string;
             /** @description The value of the debt, in USD with 8 decimals. */
@@ -4101,6 +4116,8 @@ export interface components {
             supplyRate: string;
             /** @description The asset's symbol, for display. */
             symbol: string;
+            /** @description Present while a passed vote is due to lower the liquidation threshold. */
+            thresholdCut?: components["schemas"]["ThresholdCut"];
             /** @description The pool's utilization, as a RAY (27 decimals). */
             utilisation: string;
         };
@@ -4222,6 +4239,8 @@ export interface components {
             supplyRate: string;
             /** @description The asset's symbol, for display. */
             symbol: string;
+            /** @description Present while a passed vote is due to lower the liquidation threshold. */
+            thresholdCut?: components["schemas"]["ThresholdCut"];
             /** @description The pool's utilization, as a RAY (27 decimals). */
             utilisation: string;
         };
@@ -5517,6 +5536,25 @@ export interface components {
             text: string;
             /** @description The same request as a JSON string for eth_signTypedData_v4. */
             typedData?: string;
+        };
+        ThresholdCut: {
+            /**
+             * Format: date-time
+             * @description The earliest time at which the threshold reaches targetBps.
+             */
+            lastStep: string;
+            /**
+             * Format: date-time
+             * @description The earliest time of the next step. A step lowers the threshold by at most 100 basis points.
+             */
+            nextStep: string;
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /**
+             * Format: int64
+             * @description The liquidation threshold after the last step, in basis points. If several proposals have passed, it is the lowest.
+             */
+            targetBps: number;
         };
         TokenBalance: {
             /** @description The account's deposit or repayment address that received the token. */

@@ -74,6 +74,9 @@ export function health(collateral: readonly Holding[], debt: readonly Holding[])
   }
 }
 
+/** Returns a pool with the liquidation threshold that its pending cut leads to, for use with `health` and `soldBelow`. */
+export const afterCut = (pool: Pool): Pool => (pool.thresholdCut ? { ...pool, liquidationThresholdBps: pool.thresholdCut.targetBps } : pool)
+
 /** Returns the largest new loan from `pool` against this collateral, within its liquidity and borrow cap. */
 export function mostLoan(collateral: readonly Holding[], pool: Pool): string {
   const high = toUnits(pool.price?.high ?? '0', usd)

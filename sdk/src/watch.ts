@@ -9,7 +9,7 @@ type Schemas = components['schemas']
 export type Frame = { node: string } & (
   | ({ kind: 'ledger' } & Schemas['LedgerFrame']) // all events of one LogIndex
   | ({ kind: 'local' } & Schemas['LocalFrame']) // local to this node: unconfirmed deposits and signing sessions
-  | ({ kind: 'health' } & Schemas['HealthFrame']) // an account's health factor passed a warning level, or is already below one
+  | ({ kind: 'health' } & Schemas['HealthFrame']) // an account's warning level, or a passed cut of its liquidation threshold
   | ({ kind: 'beat' } & Schemas['Beat']) // the stream is alive
   | ({ kind: 'reset' } & Schemas['Reset']) // events were missed, so read the snapshots again
 )

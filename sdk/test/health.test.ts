@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
-import { type Holding, health, mostLoan, type Pool, soldBelow, toDecimal } from '../src/index.js'
+import { afterCut, type Holding, health, mostLoan, type Pool, soldBelow, toDecimal } from '../src/index.js'
 
 interface Position {
   decimals: string
@@ -69,4 +69,11 @@ test('what is not healthy is never shown as 1.00', () => {
   const shown = (collateral: string): string | null =>
     health([{ pool: btc, amount: collateral }], [{ pool: btc, amount: '1000' }]).healthFactorShown
   assert.deepEqual(['996', '999.99999999', '1000', '1004.9', '1005', '2000'].map(shown), ['0.99', '0.99', '1.00', '1.00', '1.01', '2.00'])
+})
+
+test('afterCut gives the health that a passed cut implies', () => {
+  const now = pool({ decimals: '8', price: '100000000', supply: '0', debt: '0', lt: '7400', ltv: '7000' })
+  const factor = (p: Pool) => health([{ pool: afterCut(p), amount: '500' }], [{ pool: now, amount: '300' }]).healthFactorShown
+  assert.equal(factor(now), '1.23')
+  assert.equal(factor({ ...now, thresholdCut: { pool: 'btc', targetBps: 4500, nextStep: '', lastStep: '' } }), '0.75')
 })

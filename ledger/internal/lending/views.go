@@ -68,6 +68,14 @@ func (s *State) Health(id core.AccountID) (Health, core.Code) {
 	return v.WeighAccount(a, AsClosed)
 }
 
+// HealthFactorOf returns the health factor of a loan with these amounts, or nil if it cannot be valued.
+func (s *State) HealthFactorOf(collateralPool string, collateral fixed.Int, debtPool string, debt fixed.Int) *fixed.Int {
+	legs := []Leg{s.EmptyLeg(collateralPool, AsClosed), s.EmptyLeg(debtPool, AsClosed)}
+	legs[0].Collateral, legs[1].Debt = collateral, debt
+	h, _ := weigh(legs) // HF is nil after an error.
+	return h.HF
+}
+
 // PositionOf returns an account's positions, ascending by pool, and its health.
 func (s *State) PositionOf(id core.AccountID) ([]PositionView, HealthView) {
 	v := s.Host.Synced(id)

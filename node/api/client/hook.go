@@ -52,6 +52,8 @@ type hookState struct {
 	Place   int    `json:"place"`
 	// Levels are the warning levels that were posted last, by account.
 	Levels map[string]Level `json:"levels,omitempty"`
+	// Cuts are the targets of the pending threshold cuts that were posted last, by account.
+	Cuts map[string]string `json:"cuts,omitempty"`
 }
 
 // hookRun is a running Hook. One goroutine posts the events, and alone changes the position and the

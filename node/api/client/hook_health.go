@@ -17,6 +17,9 @@ import (
 // maxHealthAccounts is well above the 64 topics of a stream, because the account of a wallet can change.
 const maxHealthAccounts = 1024
 
+// maxTargetsBytes bounds what one account adds to the state file. It allows for cuts in over 100 pools.
+const maxTargetsBytes = 4096
+
 func (h Hook) accountTopics() (topics []string) {
 	for topic := range strings.SplitSeq(strings.Join(h.Topics, ","), ",") {
 		if kind, _, _ := strings.Cut(topic, ":"); strings.EqualFold(typed.Clean(kind), "account") {
@@ -47,6 +50,9 @@ func (q *healthQueue) add(f Frame) error {
 	if _, err := ParseAccount(x.Account); err != nil {
 		return fmt.Errorf("invalid frame from %s: %w", f.Node, err)
 	}
+	if len(x.AfterCuts.Targets()) > maxTargetsBytes {
+		return fmt.Errorf("invalid frame from %s: too many threshold cuts", f.Node)
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if _, known := q.latest[x.Account]; !known && len(q.latest) == maxHealthAccounts {
@@ -73,7 +79,7 @@ type healthRetry struct {
 	due   time.Time
 }
 
-// postHealth posts each warning level that differs from the one posted last. Each account has its own
+// postHealth posts each warning level or cut that differs from the one posted last. Each account has its own
 // pause after a failure, and a new level is posted at once.
 func (h *hookRun) postHealth(ctx context.Context, q *healthQueue) error {
 	retries := map[string]healthRetry{}
@@ -82,7 +88,7 @@ func (h *hookRun) postHealth(ctx context.Context, q *healthQueue) error {
 		for _, x := range q.frames() {
 			retry, failedBefore := retries[x.Account]
 			delete(retries, x.Account)
-			if x.Level == h.state.Levels[x.Account] {
+			if x.Level == h.state.Levels[x.Account] && x.AfterCuts.Targets() == h.state.Cuts[x.Account] {
 				continue
 			}
 			if !failedBefore || retry.level != x.Level {
@@ -116,6 +122,8 @@ func (h *hookRun) postLevel(ctx context.Context, x HealthFrame, pause time.Durat
 	x.Change = HealthRecovered
 	if x.Level.Worse(h.state.Levels[x.Account]) {
 		x.Change = HealthFell
+	} else if x.Level == h.state.Levels[x.Account] {
+		x.Change = HealthCut
 	}
 	if err := h.deliver(ctx, fmt.Sprintf("health-%s-%d", x.Account, x.LogIndex), HookEvent{FrameHealth, x.Time, x}, pause); err != nil {
 		return err
@@ -127,6 +135,12 @@ func (h *hookRun) postLevel(ctx context.Context, x HealthFrame, pause time.Durat
 	}
 	if h.state.Levels[x.Account] = x.Level; x.Level == 0 {
 		delete(h.state.Levels, x.Account)
+	}
+	if h.state.Cuts == nil {
+		h.state.Cuts = map[string]string{}
+	}
+	if h.state.Cuts[x.Account] = x.AfterCuts.Targets(); x.AfterCuts == nil {
+		delete(h.state.Cuts, x.Account)
 	}
 	return h.state.save(h.State)
 }

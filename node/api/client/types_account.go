@@ -20,6 +20,8 @@ type Health struct {
 	Positions         []Position `json:"positions" doc:"The account's position in each pool."`
 
 	Delay *LiquidationDelay `json:"liquidationDelay,omitempty" doc:"Present while the health factor is below 1 but liquidation is delayed."`
+
+	AfterCuts *HealthAfterCuts `json:"afterCuts,omitempty" doc:"Present while a passed vote is due to lower the liquidation threshold of the loan's collateral."`
 }
 
 // LiquidationDelay explains why an unhealthy account cannot be liquidated yet.

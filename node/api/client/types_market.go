@@ -78,6 +78,8 @@ type Pool struct {
 	RateModel *RateModel `json:"rateModel,omitempty" doc:"The parameters that determine the borrow APR from the utilization. Nodes of release 0.3.0 and earlier omit it."`
 
 	PricedAs string `json:"pricedAs,omitempty" doc:"The symbol whose price the asset has, if it is not its own."`
+
+	ThresholdCut *ThresholdCut `json:"thresholdCut,omitempty" doc:"Present while a passed vote is due to lower the liquidation threshold."`
 }
 
 // RateModel describes a pool's borrow APR as two straight lines that meet at the optimal utilization.

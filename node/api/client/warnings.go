@@ -104,6 +104,7 @@ const (
 	HealthInitial   = "initial"
 	HealthFell      = "fell"
 	HealthRecovered = "recovered"
+	HealthCut       = "cut"
 )
 
 // HealthFrame reports an account's warning level. The node computes it from its current state:
@@ -112,13 +113,15 @@ type HealthFrame struct {
 	Account           string             `json:"account"`
 	LogIndex          uint64             `json:"logIndex" doc:"The log index of the state that was evaluated. Do not resume a stream from it."`
 	Time              time.Time          `json:"time" doc:"The ledger time."`
-	Change            string             `json:"change" enum:"initial,fell,recovered" doc:"How the warning level changed. initial reports the level at the start of the stream."`
+	Change            string             `json:"change" enum:"initial,fell,recovered,cut" doc:"How the warning level changed. initial reports the level at the start of the stream. cut means that the level is unchanged, but a cut in afterCuts has passed, has a new target or has ended."`
 	Level             Level              `json:"levelBps" doc:"The lowest warning level that the health factor has fallen below, in basis points: 12000 is 1.2, and 0 means none. A warning ends when the health factor is 3% above its level."`
 	HealthFactor      *string            `json:"healthFactor" doc:"The health factor as a WAD (18 decimals), or null if there is no debt."`
 	HealthFactorShown *string            `json:"healthFactorShown" example:"1.14"`
 	Collateral        string             `json:"collateralValue" doc:"The value of the collateral, in USD with 8 decimals."`
 	Debt              string             `json:"debtValue" doc:"The value of the debt, in USD with 8 decimals."`
 	LiquidationPrices []LiquidationPrice `json:"liquidationPrices,omitempty" doc:"The liquidation price of each asset whose price alone can cause a liquidation."`
+
+	AfterCuts *HealthAfterCuts `json:"afterCuts,omitempty" doc:"Present while a passed vote is due to lower the liquidation threshold of the loan's collateral."`
 }
 
 // LiquidationPrice is the price of one asset at which an account can be liquidated.

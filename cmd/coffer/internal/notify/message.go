@@ -37,6 +37,7 @@ const (
 var (
 	digitsPattern = regexp.MustCompile(`^[0-9]{1,78}$`)
 	symbolPattern = regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`)
+	poolPattern   = regexp.MustCompile(`^[a-z0-9.-]{1,32}$`)
 	codePattern   = regexp.MustCompile(`^[A-Z0-9_]{1,32}$`)
 )
 

@@ -50,6 +50,7 @@ type accountState struct {
 	Level   client.Level `json:"level,omitempty"`
 	Warned  time.Time    `json:"warned,omitzero"`
 	Unknown bool         `json:"unknown,omitempty"`
+	Cuts    []toldCut    `json:"cuts,omitempty"`
 }
 
 func loadState(file string) (state, error) {

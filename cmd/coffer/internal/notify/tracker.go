@@ -47,6 +47,7 @@ type reading struct {
 	unknown      bool     // The node has no such account.
 	healthFactor *big.Int // WAD; nil without debt
 	figures      string
+	cuts         []client.ThresholdCut
 }
 
 // snapshot is the result of polling one node.
@@ -119,6 +120,10 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 		previous, known := n.Levels[id]
 		if !valued || known && !advanced { // A stalled node has nothing new to say.
 			continue
+		}
+		if h != nil && h.AfterCuts != nil {
+			r.cuts = h.AfterCuts.Cuts
+			out = append(out, t.polledCuts(node, id, h.AfterCuts, now)...)
 		}
 		level := t.levels.Next(previous, r.healthFactor)
 		n.Levels[id], n.readings[id] = level, r
@@ -251,6 +256,7 @@ func (t *tracker) review(now time.Time) (out []Message) {
 func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
 	var worst client.Level
 	var lowest reading
+	var cuts []client.ThresholdCut
 	current, unknown := 0, 0
 	for _, name := range t.nodes {
 		n := t.Nodes[name]
@@ -262,6 +268,7 @@ func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
 			return nil // This node has yet to answer.
 		}
 		current++
+		cuts = append(cuts, r.cuts...)
 		if r.unknown {
 			unknown++
 		}
@@ -276,6 +283,7 @@ func (t *tracker) reviewAccount(id string, now time.Time) (out []Message) {
 		return nil
 	}
 	told := t.Accounts[id]
+	told.forgetEndedCuts(cuts)
 	if unknown < current {
 		told.Unknown = false
 	} else if !told.Unknown && slices.Contains(t.accounts, id) { // A loan that a node listed may have been pruned.

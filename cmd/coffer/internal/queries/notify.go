@@ -30,8 +30,8 @@ func newNotifyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "notify [ACCOUNT…]", Short: "Send warnings about your loans by ntfy, Telegram or email",
 		Long: `Watches accounts until you stop it. It sends a message when a health factor falls or recovers, a
-loan is liquidated, an escrow loan is nearly due, a deposit is suspended, or the nodes stop
-providing current data.
+loan is liquidated, an escrow loan is nearly due, a deposit is suspended, a vote lowers your
+liquidation threshold, or the nodes stop providing current data.
 
 ACCOUNT is an account ID or a wallet address. The default is all accounts of your wallet file.
 A wallet's simple and escrow loans are watched too, including those that you open later. At most 64

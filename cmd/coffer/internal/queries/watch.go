@@ -218,6 +218,12 @@ func healthLines(data []byte) ([]string, error) {
 		}
 	}
 	lines := []string{fmt.Sprintf("%d  %s  health factor %s: account %s", x.LogIndex, x.Time.Format(time.RFC3339), state, x.Account)}
+	for _, line := range view.CutLines(x.AfterCuts) {
+		lines = append(lines, "  "+line)
+	}
+	if x.Change == client.HealthCut && x.AfterCuts == nil {
+		lines = append(lines, "  No further cut of a liquidation threshold affects this account.")
+	}
 	if x.Level == 0 {
 		return lines, nil
 	}

@@ -27,6 +27,16 @@ func TestWatchTranslatesEvents(t *testing.T) {
 	}
 }
 
+func TestWatchShowsAThresholdCut(t *testing.T) {
+	const cut = `{"pool":"btc","targetBps":7350,"nextStep":"2030-01-02T03:04:05Z","lastStep":"2030-01-02T03:04:05Z"}`
+	for after, want := range map[string]string{`{"cuts":[` + cut + `]}`: "btc to 73.5%\n  at 2030-01-02T03:04:05Z.", "null": "No further cut"} {
+		lines, err := healthLines([]byte(`{"change":"cut","afterCuts":` + after + `}`))
+		if text := strings.Join(lines, "\n"); err != nil || !strings.Contains(text, want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestWatchShowsHealth(t *testing.T) {
 	lines, err := healthLines([]byte(`{"account":"ab","logIndex":9,"change":"fell","levelBps":12000,"healthFactor":"1199000000000000000",
 		"collateralValue":"3000000000000","debtValue":"2000000000000","liquidationPrices":[{"pool":"btc","liquidationPrice":"2500000000000"}]}`))

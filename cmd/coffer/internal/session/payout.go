@@ -213,6 +213,9 @@ func (s *Session) ShowPreview(p *client.Preview, a client.Asset) {
 	}
 	s.showTerms(p)
 	s.showPenalty(p)
+	for _, line := range view.CutLines(p.After.AfterCuts) {
+		s.Note("%s", line)
+	}
 }
 
 // showTerms prints the position that an indebted account would have: how close it is to its limits, what

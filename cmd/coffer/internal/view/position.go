@@ -82,6 +82,9 @@ func HealthRows(p *cli.Printer, h client.Health) {
 		hf = *h.HealthFactorShown
 	}
 	p.Row("health factor", hf)
+	for _, line := range CutLines(h.AfterCuts) {
+		p.Under(line)
+	}
 	if h.LTV != nil && !cli.IsZero(h.Debt) {
 		p.Row("LTV", fmt.Sprintf("%s (limit %s, liquidation threshold %s)", cli.Bps(*h.LTV), cli.Bps(h.MaxLTV), cli.Bps(h.LiquidationLTV)))
 	}

@@ -1,0 +1,107 @@
+package ledger
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+)
+
+// ThresholdCut is a reduction of a pool's liquidation threshold that has passed its vote and is not complete.
+// Its times are the earliest possible: an outage or the steps of another proposal can delay it.
+type ThresholdCut struct {
+	Pool       string
+	TargetBps  uint64 // the lowest threshold that a passed proposal sets
+	NextMillis uint64 // ledger time of the next step
+	LastMillis uint64 // ledger time of the step that reaches the target
+}
+
+// votedThreshold is one ballot's target for a pool, with the earliest time of its next step.
+type votedThreshold struct{ bps, dueMillis uint64 }
+
+// ThresholdCuts returns the pending cuts, ascending by pool.
+func (s *State) ThresholdCuts() (cuts []ThresholdCut) {
+	if s.Ballots.len() == 0 {
+		return nil
+	}
+	voted := map[string][]votedThreshold{}
+	for _, b := range s.Ballots.All() {
+		falling, due := s.nextStep(b)
+		for _, c := range falling {
+			if bps, err := strconv.ParseUint(c.Value, 10, 64); err == nil && c.Name == core.SettingLT {
+				voted[c.Pool] = append(voted[c.Pool], votedThreshold{bps, due})
+			}
+		}
+	}
+	for _, pool := range slices.Sorted(maps.Keys(voted)) {
+		cuts = append(cuts, s.scheduleCut(pool, voted[pool]))
+	}
+	return cuts
+}
+
+// nextStep returns the ratios that carryOutChanges will lower for a ballot, and the earliest time of that step.
+func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
+	if b.Passed == 0 || b.Delay < s.Params.LowerSeconds*1000 { // A cut with a shorter delay is refused.
+		return nil, 0
+	}
+	dueMillis = max(b.Due, s.Millis)
+	for _, c := range b.Left {
+		if !c.Stepped() {
+			continue
+		}
+		if v, ok := s.setting(c); ok && v.Falls(c.Value) {
+			falling = append(falling, c)
+			if last, ok := s.Lowered.get(c.Pool + "/" + c.Name); ok {
+				dueMillis = max(dueMillis, last+s.Params.StepSeconds*1000)
+			}
+		}
+	}
+	return falling, dueMillis
+}
+
+// scheduleCut follows a pool's threshold step by step, each toward the lowest target that is due by then.
+// All targets must be below the current threshold, and there must be at least one.
+func (s *State) scheduleCut(pool string, voted []votedThreshold) ThresholdCut {
+	slices.SortFunc(voted, func(a, b votedThreshold) int { return cmp.Compare(a.dueMillis, b.dueMillis) })
+	threshold, millis := s.Pools.at(pool).Param.LT, voted[0].dueMillis
+	cut := ThresholdCut{Pool: pool, TargetBps: threshold, NextMillis: millis}
+	for i, v := range voted {
+		cut.TargetBps, millis = min(cut.TargetBps, v.bps), max(millis, v.dueMillis)
+		for threshold > cut.TargetBps && (i == len(voted)-1 || millis < voted[i+1].dueMillis) {
+			threshold -= min(threshold-cut.TargetBps, core.MaxStepBps)
+			cut.LastMillis, millis = millis, millis+s.Params.StepSeconds*1000
+		}
+	}
+	return cut
+}
+
+// ThresholdCutsOf returns the pending cuts that affect an account's loan. A simple loan that can still be granted
+// is affected too. An escrow loan is not, because its contract fixes its threshold.
+func (s *State) ThresholdCutsOf(id AccountID) []ThresholdCut {
+	return slices.DeleteFunc(s.ThresholdCuts(), func(c ThresholdCut) bool {
+		if a := s.Accounts.at(id); a.Indebted() {
+			return a.Position(c.Pool).Supply.IsZero()
+		}
+		l, ok := s.Loans.get(id)
+		return !ok || l.Phase != LoanWaiting || s.Millis > l.Until || l.CollateralPool != c.Pool
+	})
+}
+
+// HealthFactorAfterCuts returns an account's health factor after the cuts at the current prices and balances, or nil
+// without debt or prices. A simple loan that waits to be granted is valued by its terms.
+func (s *State) HealthFactorAfterCuts(id AccountID, cuts []ThresholdCut) *fixed.Int {
+	v := s.scratch(id)
+	for _, c := range cuts {
+		p := v.Pools.at(c.Pool)
+		p.Param.LT = c.TargetBps
+		v.Pools.put(c.Pool, p)
+	}
+	if l, ok := s.Loans.get(id); ok && l.Phase == LoanWaiting && !s.Accounts.at(id).Indebted() {
+		return lendingOf(v).HealthFactorOf(l.CollateralPool, l.Collateral, l.Pool, l.Amount)
+	}
+	h, _ := lendingOf(v).Health(id)
+	return h.HF
+}
