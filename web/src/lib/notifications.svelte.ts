@@ -7,6 +7,7 @@ import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk
 import { net } from './cluster.svelte.ts'
 import { short } from './format.ts'
 import { healthOf } from './health.ts'
+import { cutKeys, cutWarning } from './threshold-cut.ts'
 import { escrowNews, type Observed, type Told, warnings } from './warnings.ts'
 
 const storageKey = 'coffer.warnings'
@@ -48,6 +49,7 @@ async function observe(c: Coffer, id: string): Promise<Observed | undefined> {
     loss: list.activities.find(x => x.kind === 'liquidated' || x.kind === 'repay-with-collateral')?.id ?? '',
     suspended: a.health.positions.some(p => p.suspense) && a.escrow?.ending !== 'repaid', // A full repayment always leaves some excess.
     escrow: a.escrow && escrowNews(a.escrow),
+    cut: a.health.afterCuts && { ...cutKeys(a.health.afterCuts), text: cutWarning(a.health.afterCuts, all) },
   }
 }
 

@@ -19,6 +19,8 @@ export interface Told {
   suspended: boolean
   /** The newest message about an escrow loan. */
   escrow?: string | undefined
+  /** The pending cuts of liquidation thresholds, and whether they would take the health factor below 1. */
+  cut?: { targets: string[]; urgent: boolean; text: string } | undefined
 }
 
 export interface Observed extends Omit<Told, 'level'> {
@@ -55,5 +57,11 @@ export function warnings(told: Told, now: Observed): { told: Told; messages: str
   if (now.loss !== '' && now.loss !== told.loss) messages.push('Some of your collateral was sold to repay your debt.')
   if (now.suspended && !told.suspended) messages.push('A deposit was suspended instead of credited.')
   if (now.escrow && now.escrow !== told.escrow) messages.push(now.escrow)
-  return { told: { level, loss: now.loss || told.loss, suspended: now.suspended, ...(now.escrow && { escrow: now.escrow }) }, messages }
+  let cut = now.cut
+  if (cut && (cut.targets.some(target => !told.cut?.targets.includes(target)) || (cut.urgent && !told.cut?.urgent))) messages.push(cut.text)
+  else if (cut && told.cut?.urgent) cut = { ...cut, urgent: true } // A wavering price must not repeat the warning.
+  return {
+    told: { level, loss: now.loss || told.loss, suspended: now.suspended, ...(now.escrow && { escrow: now.escrow }), ...(cut && { cut }) },
+    messages,
+  }
 }

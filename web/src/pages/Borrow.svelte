@@ -266,7 +266,7 @@ function next() {
 
         <aside class="part" aria-label="Loan overview">
           {#await later then m}
-            <m.LoanOverview {give} {take} {quote} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
+            <m.LoanOverview {give} {take} {quote} collateral={f.collateral} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
             <m.Steps {give} {take} {returning} />
           {/await}
         </aside>

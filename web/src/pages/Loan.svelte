@@ -21,6 +21,7 @@ import LoanTerms from '../parts/LoanTerms.svelte'
 import LowHealth from '../parts/LowHealth.svelte'
 import Manage from '../parts/Manage.svelte'
 import Slip from '../parts/Slip.svelte'
+import ThresholdCut from '../parts/ThresholdCut.svelte'
 import Transfers from '../parts/Transfers.svelte'
 import Warnings from '../parts/Warnings.svelte'
 
@@ -76,6 +77,7 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
       <LoanHeadline {view} asked={transfer !== undefined} />
 
       <LowHealth account={id} shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
+      <ThresholdCut after={v.account.health.afterCuts} pools={view.pools} />
 
       {#if view.runs && !view.paid}
         <section class="part">

@@ -12,6 +12,7 @@ import Icon from '../parts/Icon.svelte'
 import MarketTable from '../parts/MarketTable.svelte'
 import RateCurve from '../parts/RateCurve.svelte'
 import RateHistory from '../parts/RateHistory.svelte'
+import ThresholdCut from '../parts/ThresholdCut.svelte'
 
 const all = pools()
 const pool = $derived(all.value?.find(p => p.id === route.id))
@@ -92,6 +93,7 @@ const operations = { supply: 'Supplying', withdraw: 'Withdrawing', borrow: 'Borr
             <dt>Liquidation penalty<small>The liquidation bonus, which you pay on top of the debt repaid</small></dt>
             <dd>{bps(pool.liquidationBonusBps - 10_000)}</dd>
           </dl>
+          <ThresholdCut after={pool.thresholdCut && { cuts: [pool.thresholdCut], healthFactorShown: null }} pools={[pool]} />
         </section>
         <section class="part">
           <header><h2>Limits and reserves</h2></header>

@@ -2,7 +2,7 @@
 // Everything that one wallet or one account has, with what needs attention first.
 import { untrack } from 'svelte'
 import { live } from '../lib/cluster.svelte.ts'
-import { bare, usd, when } from '../lib/format.ts'
+import { bare, short, usd, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
 import { isWallet, readPortfolio } from '../lib/mine.svelte.ts'
 import { totals } from '../lib/portfolio.ts'
@@ -14,6 +14,7 @@ import LoanHistory from './LoanHistory.svelte'
 import Loans from './Loans.svelte'
 import LowHealth from './LowHealth.svelte'
 import PendingTransfers from './PendingTransfers.svelte'
+import ThresholdCut from './ThresholdCut.svelte'
 
 /** `subject` is a wallet in CAIP-10 form or an account ID. It must not change. */
 const props: { subject: string } = $props()
@@ -60,6 +61,13 @@ const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || 
     {:else}
       {#each detailed as { account } (account.id)}
         <LowHealth account={account.id} shown={healthOf(account.health, pools)} delay={account.health.liquidationDelay} />
+      {/each}
+      {#each holdings as { account } (account.id)}
+        <ThresholdCut
+          after={account.health.afterCuts}
+          {pools}
+          label={holdings.length > 1 ? `${account.loan ? 'Loan' : 'Account'} ${short(account.id)}: ` : ''}
+        />
       {/each}
       <div class="facts">
         <p class="part">Net value<b>{sum.negative ? '−' : ''}{usd(sum.net)}</b></p>

@@ -1,22 +1,24 @@
 <script lang="ts">
 // The figures of a loan that is being entered. They are estimates until a node has quoted it.
-import { type health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
+import { afterCut, health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { bps, coins, percent, ticker, when } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
 import Health from './Health.svelte'
 import Term from './Term.svelte'
+import ThresholdCut from './ThresholdCut.svelte'
 
 interface Props {
   give: Pool
   take: Pool
+  collateral: string
   borrowed: string
   estimate: ReturnType<typeof health>
   sold: ReturnType<typeof soldBelow>
   quote: LiveQuote
 }
-const { give, take, borrowed, estimate, sold, quote }: Props = $props()
+const { give, take, collateral, borrowed, estimate, sold, quote }: Props = $props()
 
 const told = $derived(quote.value?.prepared.preview)
 /** The node's fee for this loan, or until it answers the pool's usual one. */
@@ -25,6 +27,12 @@ const command = $derived(quote.value?.prepared.command)
 const maxFee = $derived(command && 'maxFee' in command ? command.maxFee : undefined)
 /** For a payment link with an amount, the maximum fee is borrowed on top of what was entered. */
 const debt = $derived(command && 'amount' in command ? command.amount : borrowed)
+const afterCuts = $derived(
+  give.thresholdCut && {
+    cuts: [give.thresholdCut],
+    ...health([{ pool: afterCut(give), amount: collateral }], [{ pool: take, amount: debt }]),
+  },
+)
 function received(deducted = '0'): string {
   const rest = toUnits(debt, take.decimals) - toUnits(deducted, take.decimals)
   return coins(toDecimal(rest > 0n ? rest : 0n, take.decimals), take)
@@ -32,6 +40,7 @@ function received(deducted = '0'): string {
 </script>
 
 <Health shown={worse(told?.after, estimate)} symbol={ticker(give)} today={give.price?.low ?? '0'} {sold} />
+<ThresholdCut after={afterCuts} pools={[give]} />
 <table>
   <thead>
     <tr>

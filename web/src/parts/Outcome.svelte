@@ -6,6 +6,7 @@ import { healthOf } from '../lib/health.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
 import { onNetwork } from '../lib/words.ts'
+import ThresholdCut from './ThresholdCut.svelte'
 
 const { quote }: { quote: Quote } = $props()
 
@@ -70,3 +71,4 @@ const after = $derived(escrow?.healthFactorShown ?? (preview.after && factor(pre
     <dd>{bps(preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>
   {/if}
 </dl>
+<ThresholdCut after={preview.after?.afterCuts} pools={quote.pools} />

@@ -1,6 +1,6 @@
 <script lang="ts">
 // The fee of an action that no node can preview, such as a transfer, and the health factor before and after it.
-import type { Pool } from 'coffer-sdk'
+import { afterCut, type Pool } from 'coffer-sdk'
 import type { Snippet } from 'svelte'
 import { healthOf } from '../lib/health.ts'
 import { type Change, healthAfter } from '../lib/position.ts'
@@ -30,6 +30,9 @@ const {
       {healthOf(health, pools) ?? 'No debt'} <span aria-hidden="true">→</span><span class="out">changes to</span>
       <b>{healthAfter(health, pools, changes) ?? 'No debt'}</b>
       <small>at the current prices</small>
+      {#if health.afterCuts}
+        <small>After the threshold cut: {healthAfter(health, pools.map(afterCut), changes) ?? 'No debt'}</small>
+      {/if}
     {/if}
   </dd>
 </dl>

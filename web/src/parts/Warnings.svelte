@@ -38,8 +38,8 @@ async function toggle(box: HTMLInputElement) {
     <p class="says" role="alert">{problem}</p>
   {/if}
   <p class="small">
-    You are warned when the health factor falls below {levels.slice(0, -1).join(', ')} or {levels.at(-1)}, when collateral is sold, and when
-    a deposit is suspended.
+    You are warned when the health factor falls below {levels.slice(0, -1).join(', ')} or {levels.at(-1)}, when collateral is sold, when a
+    deposit is suspended, and when a vote lowers your liquidation threshold.
     {escrow ? 'You are also warned two weeks, one week and one day before the loan is due, and when you can release your bitcoin.' : ''}
     <b>This works only while a Coffer page is open and your device is awake.</b>
     To be warned by ntfy, Telegram or email, run <code>coffer notify {account}</code> on a machine that stays on.
