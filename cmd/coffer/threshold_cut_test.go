@@ -22,7 +22,7 @@ func TestThresholdCutIsShown(t *testing.T) {
 	}
 
 	// A simple loan is valued by its terms, however much of its collateral has arrived.
-	c.prints("open-loan 15000 usdt.eth --collateral 1 --collateral-asset btc --to "+ethPayee, schedule, "would then be 1.50")
+	c.prints("open-loan 15000 usdt.eth --collateral 1 --refund-to "+btcPayee+" --to "+ethPayee, schedule, "would then be 1.50")
 	for id := range c.View().Loans.All() {
 		c.Deposit(id, "btc", ledger.PurposeSupply, 10_000_000)
 		c.prints("show "+id, schedule, "would then be 1.50")
