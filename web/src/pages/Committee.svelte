@@ -255,9 +255,11 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
               <p>Reason given by {b.by}: “<bdi>{plain(b.proposal.text)}</bdi>”</p>
             {/if}
             <p class="small">
-              {b.yes.length} of {b.needs} required votes{b.expires ? ` · expires ${when(b.expires)}` : ''}{b.effective
-                ? ` · takes effect ${when(b.effective)}`
-                : ''}
+              {#if b.effective}
+                Passed · takes effect {when(b.effective)}
+              {:else}
+                {b.tally?.yes ?? b.yes.length} of {b.needs} required votes{b.expires ? ` · expires ${when(b.expires)}` : ''}
+              {/if}
             </p>
             {#if b.objectUntil}
               <p class="small">

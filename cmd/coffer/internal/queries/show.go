@@ -51,6 +51,7 @@ func newMarketsCmd() *cobra.Command {
 			capTable(p, pools.Pools)
 			p.Gap()
 			for _, x := range pools.Pools {
+				thresholdCutRows(p, x)
 				if !cli.IsZero(x.Deficit) {
 					p.Row(x.ID, view.DeficitOf(x)+", which lenders bear unless covered")
 				}
