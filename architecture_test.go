@@ -95,6 +95,7 @@ var rooms = []struct {
 	{"node/internal/polling", []string{"chains", "ledger/..."}, "a schedule is tested with a virtual clock, so it knows no node and no adapter", nil},
 	{"node/internal/recovery", []string{"consensus", "consensus/raftlog", "ledger", "node/history", "node/internal/datadir", "node/internal/journal", "node/internal/logarchive", "node/internal/meeting", "node/p2p", "tss/keystore"}, "recovery works on a stopped node, without its workers", nil},
 	{"node/internal/meeting", []string{"ledger", "node/p2p"}, "it carries the messages of operators' commands without knowing their meaning", nil},
+	{"node/internal/peerstatus", []string{"chains", "ledger", "node/api/client", "node/internal/config", "node/p2p"}, "what peers claim is only displayed, so it cannot reach consensus or the workers", nil},
 	{"node/internal/metrics", []string{"chains", "consensus", "tss"}, "workers count their events here, so it knows no worker", nil},
 	{"node/internal/worker", []string{"chains", "ledger", "node/internal/metrics", "node/p2p"}, "all workers share it, so it knows none of them", nil},
 	{"node/internal/worker/workertest", []string{"chains", "ledger", "node/internal/adapters", "node/internal/metrics", "node/internal/worker", "node/p2p", "node/plan/plantest", "tss/keystore"}, "the tests of all workers use it, so it knows none of them", nil},

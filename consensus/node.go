@@ -190,6 +190,10 @@ type Config struct {
 	// knows a rules version. Without it everybody does.
 	Knows func(m ledger.MemberID, rules uint64) bool
 
+	// ClaimsOtherGenesis reports whether a node claims a different genesis. It only selects the reason that is
+	// logged for rejected entries, and may be nil.
+	ClaimsOtherGenesis func(ledger.MemberID) bool
+
 	// SignSlot signs what this node sends as leader, with its identity key.
 	SignSlot func(Slot) ledger.MemberSig
 	// SignComplaint signs a complaint with the node's identity key; without it

@@ -81,6 +81,7 @@ func entryHash(e *raft.Log) ledger.Hash {
 
 var (
 	errUnsigned = errors.New("the entries lack the leader's signature for their log positions")
+	errGenesis  = errors.New("the leader and the follower each report a different genesis: see coffer status")
 	errDeposed  = errors.New("no longer the leader of that term")
 )
 
@@ -190,6 +191,9 @@ func (f *fence) vouched(cmd *raft.AppendEntriesRequest) (*raft.AppendEntriesRequ
 	for i, e := range cmd.Entries {
 		s := signedSlot{Slot: SlotOf(f.c.cfg.Cluster, leader, cmd.Term, e)}
 		if copy(s.sig[:], e.Extensions) != len(s.sig) || len(e.Extensions) != len(s.sig) || !f.c.witness.knows(s) && !s.verify(s.sig) {
+			if claims := f.c.cfg.ClaimsOtherGenesis; claims != nil && claims(leader) {
+				return nil, errGenesis
+			}
 			return nil, fmt.Errorf("entry %d: %w", e.Index, errUnsigned)
 		}
 		bare := *e

@@ -32,6 +32,8 @@ type backend struct {
 	member
 	started time.Time
 
+	startedWithShares bool
+
 	judges *verifier
 	cons   *consensus.Consensus
 	peers  *p2p.Host
@@ -175,6 +177,7 @@ func (n *backend) Status() api.NodeStatus {
 		st.Care = append(st.Care, fmt.Sprintf("archive: %d of %d segments are missing, and the node is asking the other members for them", missing, v.Archive.Segments))
 	}
 	n.alarms(&st, s)
+	n.describePeers(&st)
 	if pp, err := n.keys.PreParams(); err == nil {
 		st.PreParams = pp
 	}

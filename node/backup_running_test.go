@@ -48,7 +48,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 		go func() { defer close(done); _ = srv.Serve(l) }()
 		return func() { srv.Close(); <-done }
 	}
-	stop := serve(controlled(api.NewControl(alive{apitest.New(t).Member(0), n}, api.Config{}), n, nil, nil, nil))
+	stop := serve(controlled(api.NewControl(alive{apitest.New(t).Member(0), n}, api.Config{}), n, nil, nil, nil, nil))
 	to, by := datadirtest.CheapPassphrase(t, backupPass)
 	file := filepath.Join(t.TempDir(), "n1.backup")
 	h, err := Backup(dir, file, []byte("p"), to)

@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/localsocket"
+	"github.com/coffer-network/coffer/node/internal/peerstatus"
 )
 
 // order handles a control command that concerns the process and not the ledger, such as a reload. It is served on
@@ -27,9 +28,10 @@ import (
 type order func(*http.Request) (any, error)
 
 // controlled returns the handler of the control socket, which passes all other paths to rest.
-func controlled(rest http.Handler, backups *keeping.Backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error) http.Handler {
+func controlled(rest http.Handler, backups *keeping.Backups, settings *config.Live, stops *stops, rescan func(chain string, height uint64) error, peers func() peerstatus.Report) http.Handler {
 	orders := map[string]order{
 		"/backed-up":   func(*http.Request) (any, error) { return struct{}{}, backups.BackedUp() },
+		"/peers":       func(*http.Request) (any, error) { return peers(), nil },
 		"/reload":      func(r *http.Request) (any, error) { return settings.Reload(r.Context()) },
 		"/may-restart": func(r *http.Request) (any, error) { return stops.mayRestart(r.Context()) },
 		"/rescan/{chain}/{height}": func(r *http.Request) (any, error) {

@@ -264,7 +264,7 @@ func TestRescanOverTheSocket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := &http.Server{Handler: controlled(http.NotFoundHandler(), nil, nil, nil, rescan)}
+	srv := &http.Server{Handler: controlled(http.NotFoundHandler(), nil, nil, nil, rescan, nil)}
 	go func() { _ = srv.Serve(l) }()
 	defer func() { _ = srv.Close() }()
 	if err := Rescan(t.Context(), dir, "doge", 5); err == nil || !strings.Contains(err.Error(), "doge") {

@@ -115,6 +115,8 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	if n.restored, err = keeping.NewRestored(m, n.keys); err != nil {
 		return nil, err
 	}
+	shares, _ := n.keys.Shares() // Only for display. The keeper reports unreadable key shares.
+	n.startedWithShares = len(shares) > 0
 	n.backups = keeping.NewBackups(m, cfg.Dir, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
 	n.self = ledger.MemberID(n.key.Public().(ed25519.PublicKey))
 	if seat := g.Epoch.Seat(n.self); seat >= 0 {
@@ -148,7 +150,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		genesis = append(genesis, founder.ID)
 	}
 	peers := configuredPeers(cfg, n.app.state, nil, nil)
-	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(tuned.AliveAfter), Agent: ThisRelease().agent(), Log: n.log}); err != nil {
+	if n.peers, err = p2p.New(p2p.Config{Key: n.key, Listen: cfg.Listen, Peers: peers, AliveAfter: time.Duration(tuned.AliveAfter), Agent: ThisRelease().agent(), Genesis: n.app.state.Cluster, Log: n.log}); err != nil {
 		if errors.Is(err, p2p.ErrListen) {
 			err = fmt.Errorf("%w (%s)", err, listenAdvice("listen"))
 		}
@@ -223,7 +225,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 		SignSlot:      func(s consensus.Slot) ledger.MemberSig { return consensus.SignSlot(n.key, s) },
 		SignComplaint: func(x consensus.Complaint) ledger.MemberSig { return consensus.SignComplaint(n.key, x) },
 		Alive:         func(m ledger.MemberID) bool { return n.peers.Alive(p2p.ID(m)) },
-		MayVote:       func() bool { is, _ := n.restored.Learner(); return !is }, Knows: n.programs.know,
+		MayVote:       func() bool { is, _ := n.restored.Learner(); return !is }, Knows: n.programs.know, ClaimsOtherGenesis: n.claimsOtherGenesis,
 		Clock: mishap.Now, Settings: consensus.Settings{HeartbeatTimeout: raftTimeout, ElectionTimeout: raftTimeout}, Logger: n.log,
 	}))
 	if err != nil {
@@ -303,7 +305,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run}
+	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run, n.logGenesisMismatch}
 	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
 	loops["collect"] = signing.NewCollections(workerView{&n.member}, n.observer).Run
 	if _, ok := n.liar.(Saboteur); ok {
@@ -357,7 +359,7 @@ func (n *Node) Run(ctx context.Context) error {
 		servers = append(servers, n.serve(n.operator, api.NewOperator(&n.backend, api.Config{Log: n.log, Version: Version},
 			api.Operator{Token: token, Hosts: n.cfg.OperatorHosts, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), MetricsToken: scraper})))
 	}
-	servers = append(servers, n.serve(n.control, profiled(controlled(api.NewControl(&n.backend, api.Config{Log: n.log, Version: Version}), n.backups, n.settings, n.stops, n.observer.Rescan))))
+	servers = append(servers, n.serve(n.control, profiled(controlled(api.NewControl(&n.backend, api.Config{Log: n.log, Version: Version}), n.backups, n.settings, n.stops, n.observer.Rescan, n.peerReport))))
 	n.log.Info("node started", slog.String("name", n.cfg.Name), slog.String("api", n.public.Addr().String()), slog.String("peer", n.peers.Addr()))
 
 	select {

@@ -115,7 +115,7 @@ func TestDoctor(t *testing.T) {
 			Failed  int
 			Results []node.Diagnosis
 		}
-		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 6 || cli.ExitCode(t.Context(), err) != cli.ExitFailed || err == nil {
+		if json.Unmarshal([]byte(out), &report) != nil || report.OK || report.Failed != 6 || len(report.Results) != 7 || cli.ExitCode(t.Context(), err) != cli.ExitFailed || err == nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		for i, want := range []string{"certificate is not valid", "rejected the credentials", "wrong network", "does not use TLS", "cannot be used"} {
@@ -125,7 +125,7 @@ func TestDoctor(t *testing.T) {
 		}
 		out, _ = runDoctor(t, dir)
 		t.Log(out)
-		for _, want := range []string{"no valid price for ICP", "FAILED   ICP", `\x1b[2J ok all good xxxxx`, "6 failed checks, ", "has no journal"} {
+		for _, want := range []string{"no valid price for ICP", "FAILED   ICP", `\x1b[2J ok all good xxxxx`, "6 failed checks, ", "warning  a  unreachable", "has no journal"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("want %q in the report", want)
 			}

@@ -73,7 +73,7 @@ func (v view) members(st NodeStatus) []client.Member {
 		seat, _ := v.Seats.Get(m.ID.String())
 		c := client.Member{
 			ID: m.ID.String(), Name: m.Name, Operator: m.Operator, LastHeard: atOrNil(seat.Heard),
-			Present: v.present(seat) && !slices.Contains(st.Gone, m.ID), Heights: []client.Height{},
+			Present: v.present(seat) && !slices.Contains(st.Gone, m.ID), Heights: []client.Height{}, Connection: st.Connections[m.ID],
 		}
 		if heard := st.Heard[m.ID].UTC(); heard.After(at(seat.Heard)) {
 			c.LastHeard = &heard
@@ -214,7 +214,7 @@ func (s *server) statusOf(v view) client.Status {
 		LedgerTime: v.now(), Now: st.Now.UTC(), CatchingUp: v.Catching, Halted: v.stopped(), Paused: v.paused(),
 		Members: v.members(st), Chains: v.chains(st.Chains), Prices: map[string]*client.Price{}, Open: map[string]uint64{},
 		OpenSince: map[string]time.Time{}, Caps: v.capsLeft(), Custody: v.custody(), BorrowOff: v.BorrowOff,
-		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(),
+		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(st),
 		Rotation: v.rotation(), Escrows: v.offeredEscrows(), Local: st.LocalStatus,
 	}
 	out.Local.Sessions, out.Local.Started, out.Local.Keys = len(s.b.Sessions()), st.Started.UTC(), list(st.Keys)

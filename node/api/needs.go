@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,9 +16,9 @@ import (
 // needs lists what a new cluster lacks for its first loan, in the order in which it can be provided. After the first
 // payout or loan, it lists only what floats and newly listed chains lack, because alerts and status lines cover the
 // rest.
-func (v view) needs() []client.Need {
+func (v view) needs(st NodeStatus) []client.Need {
 	if len(v.keys()) == 0 {
-		return v.needsForKeys()
+		return v.needsForKeys(st)
 	}
 	out := slices.Concat(v.needsFloats(), v.needsBuyers(), v.needsFollowers())
 	for _, p := range v.Pools.All() {
@@ -55,11 +56,23 @@ func (v view) needs() []client.Need {
 	return out
 }
 
-func (v view) needsForKeys() (out []client.Need) {
+func (v view) needsForKeys(st NodeStatus) (out []client.Need) {
 	for _, m := range v.Epoch().Members {
-		if seat, _ := v.Seats.Get(m.ID.String()); seat.Millis == 0 {
-			out = append(out, client.Need{Kind: "member", What: fmt.Sprintf("member %s, which has never been online. Key generation needs every member, and the others expect this one at %s", m.Name, m.Addr)})
+		seat, _ := v.Seats.Get(m.ID.String())
+		var why string
+		switch connection := st.Connections[m.ID]; {
+		case connection == client.ConnectionDifferentGenesis:
+			why = "reports a different genesis than this node. Generating the cluster's keys needs the same genesis on every member"
+		case connection == client.ConnectionUnreachable, connection == "" && seat.Millis == 0:
+			why = "is unreachable. Generating the cluster's keys needs every member, and the genesis lists this one at " + cmp.Or(m.Addr, "no address")
+		case seat.Millis != 0:
+			continue
+		case connection == client.ConnectionPreparingKeys:
+			why = "is preparing to generate the cluster's keys. This takes a few minutes once most members are connected"
+		default:
+			why = "is connected. This node has not yet applied the log entries with the cluster's keys"
 		}
+		out = append(out, client.Need{Kind: "member", What: fmt.Sprintf("member %s, which %s", m.Name, why)})
 	}
 	if len(out) == 0 {
 		out = append(out, client.Need{Kind: "keys", What: "the cluster's keys. The members are generating them, which takes several minutes, and every member must stay online"})

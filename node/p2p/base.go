@@ -33,7 +33,7 @@ type base struct {
 }
 
 // newBase returns a host that owns the resource manager and does not listen yet.
-func newBase(key crypto.PrivKey, gater connmgr.ConnectionGater, resources network.ResourceManager, agent string) (*base, error) {
+func newBase(key crypto.PrivKey, gater connmgr.ConnectionGater, resources network.ResourceManager, agent string, secure handshaker) (*base, error) {
 	id, err := peer.IDFromPrivateKey(key)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func newBase(key crypto.PrivKey, gater connmgr.ConnectionGater, resources networ
 		return nil, err
 	}
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: yamux.DefaultTransport}}
-	secure, err := noise.New(noise.ID, key, muxers)
+	secure.Transport, err = noise.New(noise.ID, key, nil)
 	if err != nil {
 		return nil, err
 	}

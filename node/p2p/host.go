@@ -66,6 +66,9 @@ type Config struct {
 
 	Agent string // what this node says of its program on each connection
 
+	// Genesis is the hash that the host reports in every handshake, also to strangers. Zero means none.
+	Genesis [32]byte
+
 	Log *slog.Logger
 }
 
@@ -161,7 +164,7 @@ func newHost(cfg Config, silence time.Duration) (*Host, error) {
 		cancel()
 		return nil, fmt.Errorf("p2p: %w", err)
 	}
-	h.host, err = newBase(key, newGater(h.allowed, h.refuse), resources, cfg.Agent)
+	h.host, err = newBase(key, newGater(h.allowed, h.refuse), resources, cfg.Agent, handshaker{genesis: cfg.Genesis, note: h.noteGenesis})
 	if err != nil {
 		cancel()
 		return nil, fmt.Errorf("p2p: start: %w", err)

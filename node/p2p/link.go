@@ -39,6 +39,9 @@ type link struct {
 	reported  map[ID][]netip.AddrPort // the peer's addresses by the member that reports them; guarded by mu
 	returns   int                     // how often preferListed has ended a connection
 
+	genesis     [32]byte  // the peer's claim in its latest handshake; guarded by mu
+	handshakeAt time.Time // guarded by mu
+
 	out       outbox
 	in        inbound
 	received  received

@@ -19,7 +19,17 @@ type Member struct {
 	Present   bool       `json:"present"`
 	Heights   []Height   `json:"heights"`
 	Blamed    *Blamed    `json:"blamed,omitempty" doc:"Misbehavior in signing that has been proven against the member since it joined."`
+
+	Connection string `json:"connection,omitempty" enum:"connected,preparing-keys,unreachable,different-genesis" doc:"The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim. Nodes of earlier releases omit this field."`
 }
+
+// These are the values of Member.Connection.
+const (
+	ConnectionConnected        = "connected"
+	ConnectionPreparingKeys    = "preparing-keys"
+	ConnectionUnreachable      = "unreachable"
+	ConnectionDifferentGenesis = "different-genesis"
+)
 
 // Blamed describes a member's invalid signing messages that more than f members have verified.
 type Blamed struct {

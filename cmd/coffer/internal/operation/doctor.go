@@ -18,11 +18,14 @@ func newNodeDoctorCmd() *cobra.Command {
 	var f dirFlags
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Test the chain endpoints, price venues and journal",
+		Use: "doctor", Short: "Test the chain endpoints, price venues, journal and peers",
 		Long: `Makes every kind of call that the node needs to each chain endpoint and price venue in node.toml,
 and decodes recent blocks. It reports what is wrong and what to do about it, such as too little
 history, a missing method, a low limit, the wrong network or a chain node that lags. It also
 writes, reads and deletes a small test object in the journal, and warns if the node has no journal.
+
+It then tests the connection to each other member. A member with a different genesis is a failure.
+An unreachable member is only a warning, because it may not have started yet.
 
 The command changes nothing else and needs no passphrase. You can run it before the first start or
 while the node is running. It tests broadcasting with one byte, which cannot be a transaction.
@@ -55,7 +58,11 @@ Exits with code 1 if a check fails. Warnings do not change the exit code.`,
 			if err != nil {
 				return fmt.Errorf("configuration: %w", err)
 			}
-			return newDoctorReport(notes, results, ctx.Err() != nil).print(cmd.OutOrStdout(), f.json)
+			peers, err := node.DiagnosePeers(ctx, cfg, g)
+			if err != nil {
+				return fmt.Errorf("test the peers: %w", err)
+			}
+			return newDoctorReport(notes, append(results, peers), ctx.Err() != nil).print(cmd.OutOrStdout(), f.json)
 		},
 	}
 	f.bind(cmd)

@@ -236,6 +236,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	p.Row("checkpoint", cli.OrDash(cmp.Or(st.Pin, st.Checkpoint)))
 	p.Row("committee", fmt.Sprintf("epoch %d: %d of %d must sign, %d may be offline, %d may be Byzantine", st.Epoch, st.M, st.N, st.N-st.M, st.F))
 	switch {
+	case st.Epoch == 0 && len(st.Needs) > 0: // There are no keys to sign with yet.
 	case st.MaySpare > 0:
 		p.Row("spare signers", fmt.Sprint(st.MaySpare))
 	case st.MaySpare == 0:
@@ -248,10 +249,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	}
 	p.Row("ledger time", ledgerTime(st, now))
 	for _, m := range st.Members {
-		state := "active"
-		if !m.Present {
-			state = "OFFLINE"
-		}
+		state := memberState(m)
 		for _, x := range st.Seats {
 			if x.Member == m.ID && x.State != "active" {
 				state += ", " + x.State
@@ -375,6 +373,25 @@ var (
 	epochKinds   = view.Labels{"keygen": "key generation", "rekey": "key rotation"}
 	epochEndings = view.Labels{"vote": "by vote", "deadline": "at its deadline", "tries": "after too many attempts", "rollback": "by a rollback"}
 )
+
+// memberState combines a member's attestations with the responding node's connection to it.
+func memberState(m client.Member) string {
+	state := "OFFLINE"
+	if m.Present {
+		state = "active"
+	}
+	switch {
+	case m.Connection == client.ConnectionDifferentGenesis:
+		return "DIFFERENT GENESIS than this node"
+	case m.Connection == client.ConnectionPreparingKeys:
+		return "preparing keys"
+	case m.Connection == client.ConnectionUnreachable:
+		return state + ", unreachable from this node"
+	case m.Connection == client.ConnectionConnected && !m.Present:
+		return "connected but NOT ATTESTING"
+	}
+	return state
+}
 
 // committeeRows prints the progress of a committee change and the members that it waits for.
 func committeeRows(p *cli.Printer, st *client.Status) {
