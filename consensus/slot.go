@@ -81,7 +81,7 @@ func entryHash(e *raft.Log) ledger.Hash {
 
 var (
 	errUnsigned = errors.New("the entries lack the leader's signature for their log positions")
-	errGenesis  = errors.New("the leader and the follower each report a different genesis: see coffer status")
+	errGenesis  = errors.New("the leader and the follower disagree about the genesis: see coffer status")
 	errDeposed  = errors.New("no longer the leader of that term")
 )
 

@@ -387,6 +387,13 @@ func TestFence_UnsignedEntries(t *testing.T) {
 				t.Errorf("%s: %v, want %v", name, err, x.want)
 			}
 		}
+		// The claim of a different genesis changes the reason for a rejection, but rejects no valid entry.
+		f.fence.c.cfg.ClaimsOtherGenesis = func(m ledger.MemberID) bool { return m == boss.id }
+		foreign := good()
+		foreign.Entries[0].Extensions[5]++
+		if err := handle(foreign); !errors.Is(err, errGenesis) {
+			t.Errorf("a leader that claims a different genesis: %v", err)
+		}
 		if got, _ := f.log.LastIndex(); got != last || f.term() != term {
 			t.Fatalf("raft saw a refused request: it ends at %d, want %d", got, last)
 		}

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -20,6 +22,7 @@ func listPeers(c Config, v *ledger.State, self ledger.MemberID) peerstatus.Repor
 			r.Peers = append(r.Peers, peerstatus.Peer{ID: p.ID, Name: worker.Name(v, p.ID), Addr: p.Addr})
 		}
 	}
+	slices.SortStableFunc(r.Peers, func(a, b peerstatus.Peer) int { return strings.Compare(a.Name, b.Name) })
 	return r
 }
 

@@ -388,7 +388,7 @@ func memberState(m client.Member) string {
 	case m.Connection == client.ConnectionUnreachable:
 		return state + ", unreachable from this node"
 	case m.Connection == client.ConnectionConnected && !m.Present:
-		return "connected but NOT ATTESTING"
+		return "connected, awaiting its attestation"
 	}
 	return state
 }
