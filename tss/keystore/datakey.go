@@ -24,6 +24,16 @@ func (k *Keystore) dataKeyPath(id ShareID) string {
 	return filepath.Join(k.dir, keysDir, hex.EncodeToString(idKey(prefixDataKey, id))+".key")
 }
 
+// HoldsKeyShares reports whether the keystore in dir has any key share that is not wiped. It needs no
+// passphrase, and the keystore may be open in another process.
+func HoldsKeyShares(dir string) (bool, error) {
+	files, err := os.ReadDir(filepath.Join(dir, keysDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return len(files) > 0, err
+}
+
 func (k *Keystore) dataKeyAD(id ShareID) []byte { return k.recordAD(prefixDataKey, id, 0, nil) }
 
 func (k *Keystore) dataKey(id ShareID, create bool) ([]byte, error) {

@@ -83,12 +83,30 @@ func LoadGenesis(dir string) (ledger.Genesis, error) {
 	return g, nil
 }
 
-// SaveGenesis writes dir's genesis.
+// SaveGenesis writes dir's genesis. It never replaces the genesis of a node that holds key shares.
 func SaveGenesis(dir string, g ledger.Genesis) error {
 	if err := g.Validate(); err != nil {
 		return fmt.Errorf("genesis: %w", err)
 	}
+	if err := checkReplaceable(dir, g); err != nil {
+		return err
+	}
 	return atomicfile.Write(filepath.Join(dir, GenesisFile), ledger.Marshal(g))
+}
+
+func checkReplaceable(dir string, g ledger.Genesis) error {
+	holds, err := keystore.HoldsKeyShares(filepath.Join(dir, "keystore"))
+	if err != nil || !holds {
+		return err
+	}
+	switch stored, err := LoadGenesis(dir); {
+	case errors.Is(err, os.ErrNotExist):
+	case err != nil:
+		return fmt.Errorf("the node in %s holds key shares, so its genesis cannot be replaced; if %s is damaged, copy that file from another member: %w", dir, GenesisFile, err)
+	case stored.Hash() != g.Hash():
+		return fmt.Errorf("the node in %s holds key shares of the cluster %s, so its genesis cannot be replaced: change a parameter with `coffer vote param`, or use a new directory for a new cluster", dir, stored.ClusterName())
+	}
+	return nil
 }
 
 // RaftMarks stores the Raft mark of package consensus in the keystore, where it survives the loss
