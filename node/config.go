@@ -30,6 +30,9 @@ func LoadConfig(dir string) (Config, error) { return config.Load(dir) }
 // file, and then returns false.
 func InitSettings(dir string) (made bool, err error) { return config.Init(dir) }
 
+// SetListen changes the multiaddr of the peer port in dir's node.toml, and keeps the rest of the file.
+func SetListen(dir, listen string) error { return config.SetAddresses(dir, listen, nil) }
+
 // ReadTOML decodes a file that an operator edited, however their editor saved it. A key that into
 // does not have is an error. Errors name the line and the key, but never a value. If edit is not
 // nil, it may rewrite the text before it is decoded.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -10,7 +11,10 @@ import (
 
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/config"
+	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/p2p"
+	"github.com/coffer-network/coffer/tss/keystore"
 )
 
 // JoinOptions make the directory of a node that is to join a running cluster.
@@ -46,7 +50,8 @@ func (o JoinOptions) checkpoints() ([]consensus.Checkpoint, error) {
 }
 
 // Join makes identity, keystore, genesis.cbor and node.toml, and returns the member
-// id. It refuses a directory that holds a node. What is missing in node.toml is for
+// id. It refuses a directory whose node already belongs to a cluster, and keeps the identity
+// of one that Init has just created. What is missing in node.toml is for
 // the operator to fill in: Config.Validate names it.
 func Join(o JoinOptions) (id ledger.MemberID, cluster ledger.Hash, err error) {
 	var g ledger.Genesis
@@ -57,40 +62,52 @@ func Join(o JoinOptions) (id ledger.MemberID, cluster ledger.Hash, err error) {
 	if err := o.Check(); err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
-	c, err := o.config(g)
+	c, found, err := o.config()
 	if err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
-	if id, err = Init(o.Dir, o.Passphrase); err != nil {
+	if id, err = o.identity(); err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
 	if err := SaveGenesis(o.Dir, g); err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
-	if err := c.Save(); err != nil {
+	if found {
+		err = c.Save()
+	} else {
+		err = config.SaveNewcomer(c, g.Chains)
+	}
+	if err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
 	return id, cluster, nil
 }
 
-func (o JoinOptions) config(g ledger.Genesis) (c Config, err error) {
-	from := o.Model
-	if from == "" {
-		from = o.Dir
-	} else if from = filepath.Dir(from); filepath.Base(o.Model) != "node.toml" {
-		return c, fmt.Errorf("%s must be the node.toml file in a node's data directory", o.Model)
+// identity creates the node's identity, unless the directory has one that no cluster uses yet.
+func (o JoinOptions) identity() (ledger.MemberID, error) {
+	id, err := ReadIdentity(o.Dir)
+	if err != nil {
+		return Init(o.Dir, o.Passphrase)
 	}
-	switch c, err = LoadConfig(from); {
-	case errors.Is(err, fs.ErrNotExist) && o.Model == "":
-		for _, ch := range g.Chains {
-			c.Chains = append(c.Chains, ChainConfig{Name: ch.Name})
-		}
-	case err != nil:
-		return c, err
+	holds, err := keystore.HoldsKeyShares(filepath.Join(o.Dir, "keystore"))
+	if err != nil {
+		return id, err
+	}
+	if _, err := os.Stat(filepath.Join(o.Dir, datadir.GenesisFile)); holds || !errors.Is(err, fs.ErrNotExist) {
+		return id, fmt.Errorf("%s already contains a node of a cluster: use a new directory", o.Dir)
+	}
+	return id, CheckPassphrase(o.Dir, o.Passphrase)
+}
+
+// config returns the new node's settings, and whether they are based on a file of the operator.
+func (o JoinOptions) config() (c Config, found bool, err error) {
+	c, err = config.LoadFile(cmp.Or(o.Model, filepath.Join(o.Dir, "node.toml")), o.Dir)
+	if found = err == nil; !found && (o.Model != "" || !errors.Is(err, fs.ErrNotExist)) {
+		return c, found, err
 	}
 	c.Dir, c.Name, c.Listen, c.API, c.Operator = o.Dir, o.Name, o.Listen, o.API, ""
 	if c.Checkpoints, err = o.checkpoints(); err != nil {
-		return c, err
+		return c, found, err
 	}
 	c.Peers = map[string]string{}
 	for _, m := range o.Peers {
@@ -99,7 +116,7 @@ func (o JoinOptions) config(g ledger.Genesis) (c Config, err error) {
 		}
 	}
 	if len(c.Peers) == 0 {
-		return c, errors.New("no member's address is known, so this node cannot fetch the log")
+		return c, found, errors.New("no member's address is known, so this node cannot fetch the log")
 	}
-	return c, os.MkdirAll(o.Dir, 0o700)
+	return c, found, os.MkdirAll(o.Dir, 0o700)
 }

@@ -39,7 +39,7 @@ func Check(g ledger.Genesis, now time.Time) error {
 	if g.Millis > uint64(now.Add(maxClockLead).UnixMilli()) {
 		errs = append(errs, fmt.Errorf("the start time (Millis) is in the future, and the ledger's clock would stand still until then: the current time is %d", now.UnixMilli()))
 	}
-	errs = append(errs, checkMembers(g.Epoch.Members))
+	errs = append(errs, CheckMembers(g.Epoch.Members))
 	// The remaining checks rely on valid network IDs and tokens.
 	if err := checkAsVotes(g); err != nil {
 		return errors.Join(append(errs, err)...)
@@ -141,7 +141,8 @@ func possibleChains(s *ledger.State, name string) []ledger.ChainParam {
 	return proposed
 }
 
-func checkMembers(members []ledger.Member) error {
+// CheckMembers returns the mistakes in the members of a new genesis, joined into one error.
+func CheckMembers(members []ledger.Member) error {
 	var errs []error
 	for i, m := range members {
 		admission := ledger.Proposal{Kind: ledger.ProposeAdmit, Text: "genesis", Seats: &ledger.Seats{In: &m}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
+	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/coffer-network/coffer/node/secret"
 )
@@ -50,7 +51,9 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 		return notes, CheckSeatless(c, id)
 	}
 	told := g.Epoch.Members[seat].Addr
-	if here, there := portOf(c.Listen), portOf(told); here != there && here != "0" {
+	if told != "" && !isLoopback(told) && (c.Listen == "" || isLoopback(c.Listen)) {
+		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but the node accepts only local connections: set listen = '/ip4/0.0.0.0/tcp/%s' in node.toml", told, portOf(told)))
+	} else if here, there := portOf(c.Listen), portOf(told); here != there && here != "0" {
 		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but the node listens on %s: this works only if the port is forwarded", told, c.Listen))
 	}
 	return notes, nil
@@ -63,6 +66,12 @@ func CheckSeatless(c Config, id ledger.MemberID) error {
 		return nil
 	}
 	return fmt.Errorf("this node's identity %s is not a member in the genesis; to join a running cluster, create the node with `coffer node join`", id)
+}
+
+// isLoopback reports whether a multiaddr can be reached only from this machine.
+func isLoopback(addr string) bool {
+	parts := strings.Split(addr, "/")
+	return len(parts) > 2 && loopback.Is(parts[2])
 }
 
 // portOf returns the last part of a multiaddr.

@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/tomlfile"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/node/secret"
+	"github.com/coffer-network/coffer/node/venues"
 	"github.com/coffer-network/coffer/web"
 	"github.com/pelletier/go-toml/v2"
 )
@@ -120,12 +121,18 @@ func (d *Duration) UnmarshalText(b []byte) error {
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
 // Load reads dir's node.toml.
-func Load(dir string) (Config, error) {
-	var c Config
-	if err := tomlfile.Read(dir+"/node.toml", &c, nil); err != nil {
+func Load(dir string) (Config, error) { return LoadFile(dir+"/node.toml", dir) }
+
+// LoadFile reads the settings for the node in dir from a file with any name.
+func LoadFile(file, dir string) (Config, error) {
+	c := Config{API: defaultAPI}
+	if err := tomlfile.Read(file, &c, nil); err != nil {
 		return Config{}, fmt.Errorf("configuration: %w", err)
 	}
 	c.Dir = dir
+	if c.Venues == nil && c.Prices == nil { // A file that has either key uses only the sources that it lists.
+		c.Venues = venues.Names()
+	}
 	c.spell()
 	for _, path := range c.paths() {
 		var err error
@@ -185,7 +192,7 @@ func (c Config) validate(g ledger.Genesis) error {
 	}
 	for _, want := range g.Chains { // the status reports missing endpoints of chains that a vote listed
 		if len(c.endpointsOf(want.Name)) == 0 {
-			return fmt.Errorf("no endpoint is configured for chain %s: add a [[chain]] table with its name and url to node.toml", want.Name)
+			return errNoEndpoint(want.Name)
 		}
 	}
 	for _, a := range g.Assets {
@@ -226,6 +233,10 @@ func (c Config) validate(g ledger.Genesis) error {
 		return err
 	}
 	return alert.Validate(c.Alerts, c.listing(g))
+}
+
+func errNoEndpoint(chain string) error {
+	return fmt.Errorf("no endpoint is configured for chain %s: add a [[chain]] table with its name and url to node.toml", chain)
 }
 
 // MetricsToken reads the token that grants access to /metrics in addition to the operator's token. It returns an

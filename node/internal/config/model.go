@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,8 @@ import (
 	"github.com/coffer-network/coffer/node/venues"
 	"github.com/pelletier/go-toml/v2"
 )
+
+const defaultAPI = "127.0.0.1:7001"
 
 // WithDefaults returns c with the default for each timing and size that is missing or zero.
 func WithDefaults(c Config) Config {
@@ -35,7 +38,7 @@ func WithDefaults(c Config) Config {
 // example returns a configuration in which every key has its default or an example value.
 func example() Config {
 	c := Config{
-		Name: "node-5", Listen: "/ip4/127.0.0.1/tcp/7101", API: "127.0.0.1:7001", Operator: "127.0.0.1:7201",
+		Name: "node-5", Listen: "/ip4/127.0.0.1/tcp/7101", API: defaultAPI, Operator: "127.0.0.1:7201",
 		OperatorHosts: []string{"host.docker.internal"}, MetricsToken: "/etc/coffer-metrics-token", Proxies: []string{"127.0.0.1"},
 		APIs: []string{"https://node-1.example.org", "https://node-2.example.org"},
 		Chains: []ChainConfig{
@@ -70,14 +73,14 @@ const begunChains = 2
 // settingWords contains the comments of a new node.toml, by key. docs/config.md has the details.
 var settingWords = map[string]string{
 	"name":               "The node's name. Needed only if the node is not listed in the genesis.",
-	"listen":             "The address on which the node listens for peers. The other members must be able to reach it,\nso enter this machine's address.",
+	"listen":             "The address on which the node listens for peers. The other members must be able to reach it.\nThe --addr flag of coffer node init and coffer node join sets it.",
 	"api":                "The address of the public HTTP API.",
 	"operator":           "The address of the operator listener, which serves metrics and diagnostics. It must be a\nloopback address. Default: disabled.",
 	"operator_hosts":     "Additional host names under which local clients reach the operator listener.",
 	"metrics_token_file": "A file with a bearer token that grants access to /metrics only. The file's group may read it.\nDefault: none, so only DIR/operator-token is accepted, which changes at every start.",
 	"proxies":            "Addresses or networks of trusted reverse proxies in front of the API.",
 	"apis":               "Public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.",
-	"venues":             "Exchanges from which the node reads prices. Every asset needs at least three price sources,\ncounting both venues and prices.",
+	"venues":             "Exchanges from which the node reads prices. Every asset needs at least three price sources,\ncounting both venues and prices. Default: all of these, unless prices is set.",
 	"prices":             "URLs of additional price servers. {asset} is replaced with the asset's symbol.",
 	"screen":             "The URL of a service that screens deposits and payouts. Default: no screening.",
 	"checkpoints":        "Checkpoints (HEIGHT:HEAD) from other operators, as coffer status shows them. The node follows\nonly a history that contains all of them.",
@@ -132,8 +135,37 @@ var settingWords = map[string]string{
 }
 
 // settingsModel returns a node.toml that shows every key.
-func settingsModel() ([]byte, error) {
-	all, err := toml.Marshal(example())
+func settingsModel() ([]byte, error) { return commented(example(), begun, begunChains) }
+
+// SaveNewcomer writes a commented node.toml with the name, addresses, checkpoints and peers of c, and with an
+// entry for each chain, in which the operator enters their endpoint.
+func SaveNewcomer(c Config, chains []ledger.ChainParam) error {
+	all, enabled := example(), maps.Clone(begun)
+	all.Name, all.Listen, all.API, all.Peers = c.Name, c.Listen, c.API, c.Peers
+	enabled["name"], enabled["peers"] = true, true
+	if len(c.Checkpoints) > 0 {
+		all.Checkpoints, enabled["checkpoints"] = c.Checkpoints, true
+	}
+	local := Config{Chains: all.Chains[:begunChains]}
+	all.Chains = nil
+	for _, p := range chains {
+		entry := ChainConfig{Name: p.Name}
+		if usual := local.endpointsOf(p.Name); len(usual) > 0 {
+			entry = usual[0]
+		}
+		all.Chains = append(all.Chains, entry)
+	}
+	text, err := commented(all, enabled, len(chains))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(c.Dir, "node.toml"), text, 0o600)
+}
+
+// commented encodes c with an explanation of each key. Only the enabled keys and the first enabledChains
+// endpoints are not commented out.
+func commented(c Config, enabled map[string]bool, enabledChains int) ([]byte, error) {
+	all, err := toml.Marshal(c)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +201,7 @@ func settingsModel() ([]byte, error) {
 			fmt.Fprintf(&out, "# %s\n", strings.ReplaceAll(words, "\n", "\n# "))
 		}
 		said[key] = true
-		if !begun[key] || table == "chain" && chains > begunChains {
+		if !enabled[key] || table == "chain" && chains > enabledChains {
 			out.WriteString("# ")
 		}
 		out.WriteString(line)

@@ -47,7 +47,7 @@ func TestEscrowSettingsAreReadAsPeopleTypeThem(t *testing.T) {
 func modelWithEscrows(t *testing.T, replace ...string) (ledger.Genesis, error) {
 	t.Helper()
 	var model bytes.Buffer
-	if err := writeGenesisModel(&model, []string{"bitcoin", "ethereum"}, nil); err != nil {
+	if err := (modelValues{networks: []string{"bitcoin", "ethereum"}}).write(&model); err != nil {
 		t.Fatal(err)
 	}
 	keys := apitest.EscrowGuardians()

@@ -24,10 +24,10 @@ import (
 // agree on the file, each makes it, and compares the cluster string.
 func newNodeGenesisCmd() *cobra.Command {
 	var dir, from, cluster string
-	var networks, guardians []string
+	var model modelValues
 	var check, asJSON bool
 	cmd := &cobra.Command{
-		Use: "genesis", Short: "Create, check or show a cluster's genesis",
+		Use: "genesis [CODE...]", Short: "Create, check or show a cluster's genesis",
 		Long: `The genesis is the initial configuration that all nodes of a cluster share. The flags select what
 this command does:
 
@@ -37,32 +37,37 @@ this command does:
                           sepolia, hoodi, base-sepolia, arbitrum-sepolia, optimism-sepolia,
                           solana-devnet). Write any other EVM network as NAME:ID:KIND, such as
                           mynet:eip155:12345:evm. KIND is evm, op or nitro.
+  CODE... --dir DIR       With --networks, complete the template. The members come from their member
+                          codes, and the start heights from the endpoints in DIR/node.toml.
   --guardians KEYS        With --networks, insure deposits against theft. The cluster then accepts
                           supply only while the operators' external bonds cover 125% of it.
-  --from FILE --check     Validate the edited template and print a summary. Write nothing.
+  --from FILE --check     Validate the file and print a summary. Write nothing.
   --from FILE --dir DIR   Validate it, print the summary and write DIR/genesis.cbor.
   --dir DIR               Print the genesis in DIR as TOML.
 
 Every operator creates genesis.cbor from the same file. Compare the "cluster" line of the summary:
-it must be identical on every machine.
+it must be identical on every machine. The command never replaces the genesis of a node that is
+running or holds key shares.
 
 The file is checked for mistakes that no vote could correct. To recreate the genesis of an existing
 cluster that has such a mistake, pass its "cluster" line with --cluster.
 
 A pool without an outflow cap gets the default of 5% of custody per hour and 20% per day.`,
-		Example: "  coffer node genesis --networks signet,sepolia > genesis.toml\n  coffer node genesis --from genesis.toml --check\n  coffer node genesis --from genesis.toml --dir ./n1",
-		Args:    cli.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Example: "  coffer node genesis --networks signet,sepolia --dir ./n1 CODE1 CODE2 CODE3 CODE4 > genesis.toml\n  coffer node genesis --from genesis.toml --check\n  coffer node genesis --from genesis.toml --dir ./n1",
+		Args:    cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, codes []string) error {
 			switch {
-			case networks != nil && (from != "" || dir != "" || cluster != "" || check || asJSON):
-				return cli.Usagef("--networks prints a template and cannot be combined with other flags, except --guardians")
-			case networks != nil:
-				err := writeGenesisModel(cmd.OutOrStdout(), networks, guardians)
-				if err == nil && guardians == nil {
-					fmt.Fprintln(cmd.ErrOrStderr(), noGuardiansWarning)
-				}
-				return err
-			case guardians != nil:
+			case model.networks != nil && (from != "" || cluster != "" || check || asJSON):
+				return cli.Usagef("--networks prints a template and cannot be combined with --from, --cluster, --check or --json")
+			case model.networks != nil && dir != "" && len(codes) == 0:
+				return cli.Usagef("--networks with --dir requires the member codes of all operators as arguments")
+			case model.networks != nil:
+				return printGenesisModel(cmd, model, codes, dir)
+			case len(codes) > 0:
+				return cli.Usagef("arguments are member codes, which require --networks; to read a file, pass --from FILE")
+			case model.challenge != "":
+				return cli.Usagef("--signet-challenge requires --networks")
+			case model.guardians != nil:
 				return cli.Usagef("--guardians requires --networks; in an existing file, set Guardians under [Params]")
 			case check && (from == "" || dir != ""):
 				return cli.Usagef("--check requires --from FILE, and cannot be combined with --dir because it writes nothing")
@@ -101,8 +106,9 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 	}
 	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the node")
 	cmd.Flags().StringVar(&from, "from", "", "TOML file to create the genesis from")
-	cmd.Flags().StringSliceVar(&networks, "networks", nil, "print a template for these public networks, such as signet,sepolia")
-	cmd.Flags().StringSliceVar(&guardians, "guardians", nil, "with --networks, the public keys of the guardians, separated by commas")
+	cmd.Flags().StringSliceVar(&model.networks, "networks", nil, "print a template for these public networks, such as signet,sepolia")
+	cmd.Flags().StringSliceVar(&model.guardians, "guardians", nil, "with --networks, the public keys of the guardians, separated by commas")
+	cmd.Flags().StringVar(&model.challenge, "signet-challenge", "", "with --networks, the challenge of a custom signet in hex")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "with --from, the existing cluster that the file must describe")
 	cmd.Flags().BoolVar(&check, "check", false, "with --from, validate and summarize the file without writing anything")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
@@ -178,6 +184,8 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 	}
 	for _, p := range g.Pools { // in percent, so that a mistaken 75 for 75% is visible
 		fmt.Fprintf(out, "ratios   %s: LTV limit %s, liquidation threshold %s\n", p.Asset, cli.Bps(p.LTV), cli.Bps(p.LT))
+		fmt.Fprintf(out, "interest %s: %s a year at no utilization, %s at %s, %s at full utilization; reserve factor %s\n",
+			p.Asset, cli.Bps(p.Base), cli.Bps(p.Base+p.S1), cli.Bps(p.Opt), cli.Bps(p.Base+p.S1+p.S2), cli.Bps(p.RF))
 		describeCaps(out, g, p)
 	}
 	if target := g.Params.TargetHF; !target.IsZero() {
@@ -228,7 +236,8 @@ func span(seconds uint64) string {
 }
 
 const noGuardiansWarning = `Warning: this genesis names no guardians, so deposits are not insured against theft by the operators.
-To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints.`
+To insure them, add --guardians KEY,KEY,KEY with the keys that "coffer guardian init" prints,
+or vote for guardians later.`
 
 // genesisCoverText describes whether a genesis insures deposits against theft.
 func genesisCoverText(g ledger.Genesis) string {

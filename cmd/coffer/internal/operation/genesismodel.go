@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	_ "embed"
+	"encoding/hex"
 	"io"
 	"regexp"
 	"slices"
@@ -30,10 +31,18 @@ var networkAliases = map[string]string{
 	"ic": "icp", "internet-computer": "icp",
 }
 
-// writeGenesisModel writes a genesis template for production use on public networks. It has placeholders
-// for the values that only the operators know.
-func writeGenesisModel(out io.Writer, networks, guardians []string) error {
-	on, further, err := readNetworks(networks)
+// modelValues are the operators' choices for a genesis template. Only the networks are required.
+type modelValues struct {
+	networks, guardians []string
+	challenge           string // of a custom signet
+	members             []ledger.Member
+	starts              map[string]uint64 // by chain name
+}
+
+// write writes a genesis template for production use on public networks. It has placeholders
+// for the values that are missing.
+func (v modelValues) write(out io.Writer) error {
+	on, further, err := readNetworks(v.networks)
 	if err != nil {
 		return err
 	}
@@ -48,6 +57,11 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 	}
 	test := slices.ContainsFunc(on, func(n address.Network) bool { return n.Test }) ||
 		slices.ContainsFunc(further, func(n address.Rollup) bool { return n.Test })
+	challenge, err := hex.DecodeString(strings.TrimPrefix(typed.Clean(v.challenge), "0x"))
+	if err != nil || len(challenge) > 0 && !slices.Contains(names, "signet") {
+		return cli.Usagef("--signet-challenge must be in hex, and requires signet in --networks")
+	}
+	guardians := v.guardians
 	if guardians != nil {
 		if of[address.NamespaceBitcoin] == nil {
 			return cli.Usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
@@ -63,7 +77,11 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 			name = "coffer-test"
 		}
 	}
-	model := template.New("").Funcs(template.FuncMap{"issuedToken": genesischeck.IssuedToken})
+	size := cmp.Or(len(v.members), 4)
+	byzantine := (size - 1) / 3
+	// Hoodi has no well-known test USDT, so a genesis that must work without edits omits that asset.
+	usdt := v.members == nil || !slices.Contains(names, "hoodi")
+	model := v.newTemplate()
 	template.Must(model.New("network").Parse(networkModel))
 	return template.Must(model.Parse(genesisModel)).Execute(out, map[string]any{
 		"Networks": strings.Join(names, ", "), "Name": name,
@@ -71,6 +89,16 @@ func writeGenesisModel(out io.Writer, networks, guardians []string) error {
 		"Bitcoin": of[address.NamespaceBitcoin], "Ethereum": of[address.NamespaceEthereum],
 		"Solana": of[address.NamespaceSolana], "ICP": of[address.NamespaceICP],
 		"Guardians": guardians, "GuardianQuorum": len(guardians)/2 + 1,
+		"Founders": v.members, "F": byzantine, "M": recommendedThreshold(size, byzantine),
+		"Challenge": hex.EncodeToString(challenge), "USDT": usdt,
+	})
+}
+
+// newTemplate returns an empty template with the functions that the models call.
+func (v modelValues) newTemplate() *template.Template {
+	return template.New("").Funcs(template.FuncMap{
+		"issuedToken": genesischeck.IssuedToken,
+		"start":       func(chain string) uint64 { return v.starts[chain] },
 	})
 }
 
@@ -157,9 +185,13 @@ var placeholderLine = regexp.MustCompile(`(?m)^\w+ = '<.*$`)
 
 // MainNetworkModel returns the model genesis for all main networks, with zero values in place of
 // its placeholders.
-func MainNetworkModel() (g ledger.Genesis, err error) {
+func MainNetworkModel() (ledger.Genesis, error) {
+	return modelValues{networks: []string{"bitcoin", "ethereum", "solana", "icp"}}.decode()
+}
+
+func (v modelValues) decode() (g ledger.Genesis, err error) {
 	var model bytes.Buffer
-	if err := writeGenesisModel(&model, []string{"bitcoin", "ethereum", "solana", "icp"}, nil); err != nil {
+	if err := v.write(&model); err != nil {
 		return g, err
 	}
 	return decodeModel(model.Bytes())

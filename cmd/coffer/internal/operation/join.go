@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -22,12 +23,14 @@ func newNodeJoinCmd() *cobra.Command {
 	var f nodeFlags
 	var o node.JoinOptions
 	var from []string
-	var hash, operator, addr string
+	var hash string
+	var member memberFlags
 	cmd := &cobra.Command{
 		Use: "join", Short: "Set up a new node to join a running cluster",
 		Long: `Downloads the genesis from a running node, checks it against --genesis, and creates the new node's
-identity and keystore. It then prints the "coffer vote admit" command that a quorum of operators
-must approve. To take the place of a failed member, use "coffer vote replace" with the same ID.
+identity and keystore, unless "coffer node init" has already done so. It then prints the member code,
+and the "coffer vote admit" command that a quorum of operators must approve. To take the place of a
+failed member, use "coffer vote replace" with the same code.
 
 Get the genesis hash from more than one operator. They can print it with "sha256sum genesis.cbor"
 in their node's data directory.
@@ -42,20 +45,26 @@ The new node starts as a follower: it receives the log, but holds no key shares,
 attestations do not count. After the vote has passed and the first quarantine has ended, the keys
 are reshared to include it. No address changes.
 
---config names a node.toml with your chain endpoints and price venues. Without it, the command
-writes a node.toml for you to complete.`,
+The command writes a node.toml, in which you enter your chain endpoints and backup destination. If
+you already have these settings in a file, pass it with --config.`,
 		Example: `  coffer node join --dir ./n5 --from http://127.0.0.1:7001 --genesis 9f2c… --name node-5 \
-    --operator 'Eve' --listen /ip4/10.0.0.5/tcp/7105 --api 127.0.0.1:7005`,
+    --operator Eve --addr node.example.org`,
 		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			hash = strings.TrimPrefix(strings.ToLower(typed.Clean(hash)), "0x")
 			if b, err := hex.DecodeString(hash); err != nil || len(b) != 32 {
 				return cli.Usagef("--genesis %q: expected the SHA-256 of genesis.cbor in hex; get it from another operator", hash)
 			}
+			if err := member.normalize(); err != nil {
+				return err
+			}
+			if !cmd.Flags().Changed("addr") && !cmd.Flags().Changed("listen") {
+				return cli.Usagef("--addr is required: pass the address at which other nodes reach this one")
+			}
+			o.Name, o.Listen = member.name, cmp.Or(member.listen, listenerFor(member.addr))
 			if err := o.Check(); err != nil {
 				return cli.Usagef("%w", err)
 			}
-			line := client.Newcomer{Name: o.Name, Operator: operator, Addr: cmp.Or(addr, o.Listen)}
 			genesis, peers, err := genesisFrom(cmd.Context(), from, hash)
 			if err != nil {
 				return err
@@ -67,17 +76,26 @@ writes a node.toml for you to complete.`,
 			o.Dir, o.Genesis, o.Peers = f.dir, genesis, peers
 			id, cluster, err := node.Join(o)
 			if err != nil {
+				return keyError(err)
+			}
+			m, err := member.apply(f.dir)
+			if err != nil {
 				return err
 			}
-			line.ID = id.String()
+			code, line := encodeMemberCode(m), client.Newcomer{ID: id.String(), Name: m.Name, Operator: m.Operator, Addr: m.Addr}
 			if f.json {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "seat": line, "genesis": cluster.String(), "dir": f.dir})
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "seat": line, "genesis": cluster.String(), "dir": f.dir, "code": code})
 			}
 			out := cmd.OutOrStdout()
 			fmt.Fprintln(out, "member ", id)
 			fmt.Fprintln(out, "genesis", cluster)
-			fmt.Fprintf(out, "vote    coffer vote admit %s --name %s --operator %s --addr %s --text 'why' --dir ./n1\n", id, quoted(line.Name), quoted(line.Operator), line.Addr)
-			fmt.Fprintf(out, "next    Send the vote command above to the other operators.\n        Run coffer node start --dir %s --check, then start the node without --check.\n", f.dir)
+			fmt.Fprintln(out, "code   ", code)
+			flag, advice := thresholdAdvice(cmd.Context(), from)
+			fmt.Fprintf(out, "vote    coffer vote admit %s%s --text %s\n%s", code, flag, quoted(m.Operator+" joins as "+m.Name), advice)
+			fmt.Fprintf(out, `next    Send the vote command to a member's operator, who runs it with their own --dir.
+        Enter your chain endpoints and backup destination in %s.
+        Run coffer node doctor --dir %s, and then start the node.
+`, filepath.Join(f.dir, "node.toml"), quoted(f.dir))
 			return nil
 		},
 	}
@@ -86,16 +104,34 @@ writes a node.toml for you to complete.`,
 	fs.StringArrayVar(&from, "from", nil, "API address of a running node (repeatable; the first that responds is used)")
 	fs.StringVar(&hash, "genesis", "", "SHA-256 of the genesis in hex, obtained from other operators")
 	fs.StringArrayVar(&o.Checkpoints, "checkpoint", nil, "HEIGHT:HEAD that coffer status shows on another operator's node (repeatable; all must match)")
-	fs.StringVar(&o.Name, "name", "", "display name of the new member")
-	fs.StringVar(&operator, "operator", "", "name of the operator; each operator can run only one member")
-	fs.StringVar(&o.Listen, "listen", "", "multiaddr on which to listen for peers, such as /ip4/10.0.0.5/tcp/7105")
-	fs.StringVar(&addr, "addr", "", "multiaddr at which other nodes reach this one (default: the value of --listen)")
+	member.bind(cmd)
 	fs.StringVar(&o.API, "api", "127.0.0.1:7001", "host:port of the node's public API")
-	fs.StringVar(&o.Model, "config", "", "node.toml to copy chain endpoints and price venues from")
-	for _, name := range []string{"from", "genesis", "name", "operator", "listen"} {
+	fs.StringVar(&o.Model, "config", "", "file in the format of node.toml to copy your settings from")
+	for _, name := range []string{"from", "genesis", "name", "operator"} {
 		_ = cmd.MarkFlagRequired(name)
 	}
 	return cmd
+}
+
+// thresholdAdvice returns the flag that gives the enlarged committee its recommended signing threshold, and a line
+// that explains it. Both are empty if the threshold is high enough or no node reports it.
+func thresholdAdvice(ctx context.Context, from []string) (flag, advice string) {
+	for _, base := range from {
+		c, err := client.New(base, nil)
+		if err != nil {
+			continue
+		}
+		st, err := c.Status(ctx)
+		if err != nil {
+			continue
+		}
+		n := st.N + 1
+		if m := recommendedThreshold(n, st.F); m > st.M {
+			return fmt.Sprint(" --m ", m), fmt.Sprintf("        With --m, %d of %d members must sign. Without it, any %d of them could take all funds.\n", m, n, st.M)
+		}
+		break
+	}
+	return "", ""
 }
 
 func genesisFrom(ctx context.Context, from []string, hash string) (genesis []byte, peers []ledger.Member, err error) {

@@ -70,7 +70,7 @@ func rollupNames() (names []string) {
 // place of its placeholders.
 func networkEntries(n address.Rollup) (g ledger.Genesis, err error) {
 	var text bytes.Buffer
-	all := template.Must(template.New("").Parse(networkModel + `{{template "chain" .}}{{template "assets" .}}{{template "pools" .}}`))
+	all := template.Must(modelValues{}.newTemplate().Parse(networkModel + `{{template "chain" .}}{{template "assets" .}}{{template "pools" .}}`))
 	if err := all.Execute(&text, n); err != nil {
 		return g, err
 	}

@@ -20,7 +20,7 @@ func newNodeCmd() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "node", Short: "Set up, run and recover a node",
 		Example: "  coffer node init --dir ./n1\n  coffer node start --dir ./n1 --check",
-	}, newNodeInitCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
+	}, newNodeInitCmd(), newNodeCodeCmd(), newNodeGenesisCmd(), NodeStartCommand(nil), newNodeDoctorCmd(), newNodeBackupCmd(), newNodeRestoreCmd(), newNodeDrillCmd(), newNodeJoinCmd(), newNodeLeaveCmd(), newNodeStrikeCmd(),
 		newNodeReloadCmd(), newNodeRescanCmd(), newNodeMayRestartCmd(), newNodePassphraseCmd(), newNodeRepairCmd(), newNodeRefetchCmd(), newNodeRecoverCmd(), newNodeQuenchCmd())
 }
 
@@ -60,17 +60,24 @@ func (f *nodeFlags) bind(cmd *cobra.Command) {
 
 func newNodeInitCmd() *cobra.Command {
 	var f nodeFlags
+	var member memberFlags
 	cmd := &cobra.Command{
 		Use: "init", Short: "Create a new node's identity and keystore",
-		Long: `Creates the identity key and the encrypted keystore of a new node, and prints its member ID, which
-you enter in the genesis. Unless the directory already has a node.toml, the command also writes
-one that shows every setting and its default.
+		Long: `Creates the identity key and the encrypted keystore of a new node, and prints its member ID and
+member code. Send the code to the operator who creates the genesis. It contains the ID, --operator,
+--addr and --name, and no secret. "coffer node code" prints it again or corrects it.
+
+Unless the directory already has a node.toml, the command also writes one that shows every setting
+and its default. Without --addr or --listen, the node accepts only local connections.
 
 You enter the keystore's passphrase twice on the terminal, or supply it with --passphrase-file or
 --passphrase-command. It is never read from a flag or an environment variable.`,
-		Example: "  coffer node init --dir ./n1",
+		Example: "  coffer node init --dir ./n1 --operator Alice --addr node.example.org",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := member.normalize(); err != nil {
+				return err
+			}
 			pass, err := f.readNew()
 			if err != nil {
 				return err
@@ -84,17 +91,32 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 			if err != nil {
 				return err
 			}
-			if f.json {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "member": id.String(), "dir": f.dir})
+			m, err := member.apply(f.dir)
+			if err != nil {
+				return fmt.Errorf(`%w; the node was created, so continue with "coffer node code"`, err)
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "member", id)
+			code := encodeMemberCode(m)
+			if f.json {
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "member": id.String(), "dir": f.dir, "code": code})
+			}
+			out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
+			fmt.Fprintln(out, "member", id)
+			if member == (memberFlags{}) { // Scripts for earlier releases expect only the line above on stdout.
+				out = notes
+			}
+			fmt.Fprintln(out, "code  ", code)
+			fmt.Fprintln(notes, describeMember(m))
+			if m.Addr == "" {
+				fmt.Fprintf(notes, "To let other nodes connect, run: coffer node code --dir %s --operator NAME --addr ADDRESS\n", quoted(f.dir))
+			}
 			if made {
-				fmt.Fprintf(cmd.ErrOrStderr(), "Next, enter this machine's address and your chain endpoints in %s.\n", filepath.Join(f.dir, "node.toml"))
+				fmt.Fprintf(notes, "Next, enter your chain endpoints and backup destination in %s.\n", filepath.Join(f.dir, "node.toml"))
 			}
 			return nil
 		},
 	}
 	f.bind(cmd)
+	member.bind(cmd)
 	return cmd
 }
 

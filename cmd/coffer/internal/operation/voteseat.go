@@ -1,7 +1,12 @@
 package operation
 
 import (
+	"cmp"
+	"fmt"
+	"io"
+	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -54,12 +59,37 @@ func newcomer(cmd *cobra.Command, in *client.Newcomer) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&in.Name, "name", "", "display name of the new member")
 	f.StringVar(&in.Operator, "operator", "", "name of the operator; each operator can run only one member")
-	f.StringVar(&in.Addr, "addr", "", "multiaddr at which peers first reach the new node")
+	f.StringVar(&in.Addr, "addr", "", "address at which peers first reach the new node, as host:port or a multiaddr")
 	return cmd
 }
 
-func described(in *client.Newcomer, id string) error {
-	switch in.ID = id; {
+// memberCodeStart also matches a code whose prefix is damaged, because a member ID in hex has no such letter.
+var memberCodeStart = regexp.MustCompile(`(?i)^\W*co|[g-wyz].{64}`)
+
+// described completes in from a member ID, or from a member code that the shell may have split into several words.
+// Flags take precedence over the code.
+func described(notes io.Writer, in *client.Newcomer, words []string) error {
+	if !strings.HasPrefix(in.Addr, "/") { // The node validates a multiaddr.
+		addr, err := parsePublicAddress(in.Addr)
+		if err != nil {
+			return cli.Usagef("--addr: %w", err)
+		}
+		in.Addr = addr.String()
+	}
+	if in.ID = words[0]; len(words) > 1 || memberCodeStart.MatchString(in.ID) {
+		members, err := parseMemberCodes(words...)
+		if err != nil {
+			return cli.Usagef("%w", err)
+		}
+		if len(members) > 1 {
+			return cli.Usagef("expected one member code, but found %d: propose one new member at a time", len(members))
+		}
+		m := members[0]
+		m.Operator, m.Addr = cmp.Or(in.Operator, m.Operator), cmp.Or(in.Addr, m.Addr)
+		*in = client.Newcomer{ID: m.ID.String(), Name: cmp.Or(in.Name, m.Name, fmt.Sprintf("node-%.8s", m.ID)), Operator: m.Operator, Addr: m.Addr}
+		fmt.Fprintln(notes, describeMember(m))
+	}
+	switch {
 	case in.Name == "":
 		return cli.Usagef("--name is required: pass the name of the new member")
 	case in.Operator == "":
@@ -68,46 +98,47 @@ func described(in *client.Newcomer, id string) error {
 	return nil
 }
 
-func newVoteAdmitCmd() *cobra.Command {
+func newVoteAdmitCmd() (cmd *cobra.Command) {
 	var in client.Newcomer
 	return newcomer(seatCmd(&cobra.Command{
-		Use: "admit ID", Short: "Propose to admit a new member",
-		Long: `ID is the member ID that "coffer node join" or "coffer node init" printed on the new machine.
+		Use: "admit CODE", Short: "Propose to admit a new member",
+		Long: `CODE is the member code that "coffer node join" or "coffer node init" printed on the new machine.
+--name, --operator and --addr override its values. With these flags, a member ID is enough.
 
 After the proposal passes, the node follows the log without key shares until its first quarantine
 has ended and the cluster receives its clock attestations. All keys are then reshared to include
 it. No address changes. Only one node can be admitted at a time.
 
-The signing threshold stays the same unless you pass --m. "coffer votes" shows the resulting
-threshold and committee size.`,
-		Example: `  coffer vote admit 3b1f… --name node-5 --operator Eve --addr /ip4/10.0.0.5/tcp/7101 --m 4 \
-    --text 'Eve joins' --dir ./n1`,
-		Args: cli.Args(cobra.ExactArgs(1)),
+The signing threshold stays the same unless you pass --m. From four members to five, pass --m 4, or
+any three of the five could take all funds. "coffer votes" shows the resulting threshold and
+committee size.`,
+		Example: "  coffer vote admit coffer1abk… --m 4 --text 'Eve joins' --dir ./n1",
+		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, "admit", true, func(s *client.Seats, a []string) error {
 		s.In = &in
-		return described(&in, a[0])
+		return described(cmd.ErrOrStderr(), &in, a)
 	}), &in)
 }
 
-func newVoteReplaceCmd() *cobra.Command {
+func newVoteReplaceCmd() (cmd *cobra.Command) {
 	var in client.Newcomer
 	var urgent bool
-	cmd := newcomer(seatCmd(&cobra.Command{
-		Use: "replace MEMBER ID", Short: "Propose to replace a member with a new node",
-		Long: `MEMBER is the name or ID of the member to replace. ID is the member ID that "coffer node join" or
-"coffer node init" printed on the new machine.
+	cmd = newcomer(seatCmd(&cobra.Command{
+		Use: "replace MEMBER CODE", Short: "Propose to replace a member with a new node",
+		Long: `MEMBER is the name or ID of the member to replace. CODE is the member code that "coffer node join"
+or "coffer node init" printed on the new machine. --name, --operator and --addr override its values.
+With these flags, a member ID is enough.
 
 The outgoing member is not needed, because any m of the others (the signing threshold) can reshare
 the keys. The size of the committee stays the same.
 
 --urgent skips the first quarantine. Use it when the outgoing member has already failed. The
 second quarantine still applies, during which the outflow caps are reduced to a quarter.`,
-		Example: `  coffer vote replace node-4 3b1f… --name node-4b --operator Dan --urgent \
-    --text 'disk lost' --dir ./n1`,
-		Args: cli.Args(cobra.ExactArgs(2)),
+		Example: "  coffer vote replace node-4 coffer1abk… --urgent --text 'disk lost' --dir ./n1",
+		Args:    cli.Args(cobra.MinimumNArgs(2)),
 	}, "replace", true, func(s *client.Seats, a []string) error {
 		s.In, s.Out, s.Urgent = &in, a[0], urgent
-		return described(&in, a[1])
+		return described(cmd.ErrOrStderr(), &in, a[1:])
 	}), &in)
 	cmd.Flags().BoolVar(&urgent, "urgent", false, "skip the first quarantine")
 	return cmd
