@@ -28,7 +28,7 @@ func newNodeJoinCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "join", Short: "Set up a new node to join a running cluster",
 		Long: `Downloads the genesis from a running node, checks it against --genesis, and creates the new node's
-identity and keystore, unless "coffer node init" has already done so. It then prints the member code,
+identity and keystore, unless "coffer node init" has done so. It then prints the member code,
 and the "coffer vote admit" command that a quorum of operators must approve. To take the place of a
 failed member, use "coffer vote replace" with the same code.
 
