@@ -146,12 +146,12 @@ func SaveNewcomer(c Config, chains []ledger.ChainParam) error {
 	if len(c.Checkpoints) > 0 {
 		all.Checkpoints, enabled["checkpoints"] = c.Checkpoints, true
 	}
-	local := Config{Chains: all.Chains[:begunChains]}
-	all.Chains = nil
+	bitcoin := all.Chains[0] // It shows the keys for credentials.
+	bitcoin.URL, all.Chains = "", nil
 	for _, p := range chains {
 		entry := ChainConfig{Name: p.Name}
-		if usual := local.endpointsOf(p.Name); len(usual) > 0 {
-			entry = usual[0]
+		if p.Name == bitcoin.Name {
+			entry = bitcoin
 		}
 		all.Chains = append(all.Chains, entry)
 	}
