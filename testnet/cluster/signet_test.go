@@ -152,10 +152,13 @@ func prove(h *wire.BlockHeader) chainhash.Hash {
 // blocks mines n blocks, which take a second or two each.
 func (s *signet) blocks(t *testing.T, ctx context.Context, n int) {
 	t.Helper()
-	for range n { // A call for several blocks would time out.
-		if err := s.rpc.Call(ctx, nil, "generatetoaddress", 1, s.mine, 100_000_000); err != nil {
+	const tries = 2_000_000 // A block needs about five million, and an unlucky search would outlast the call's timeout.
+	for n > 0 {
+		var mined []string
+		if err := s.rpc.Call(ctx, &mined, "generatetoaddress", 1, s.mine, tries); err != nil {
 			t.Fatal(err)
 		}
+		n -= len(mined)
 	}
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -17,13 +18,16 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+	"github.com/coffer-network/coffer/node"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet"
 	"github.com/ethereum/go-ethereum/common"
 )
 
 // manualLeadsToTheFirstLoan runs the commands of docs/start.md in four directories that represent four machines, up to
-// the payout of a first loan. It uses a private signet and a chain with Sepolia's rules. It changes only the delays in
-// the model genesis, as an operator could.
+// the payout of a first loan. It then insures the cluster, and a fifth operator joins by docs/committee.md. It uses a
+// private signet and a chain with Sepolia's rules. In the genesis, it changes only the delays and the token's contract.
 func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m := readManual(t)
 	ctx := m.ctx
@@ -35,91 +39,50 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	t.Cleanup(func() { _ = prices.Stop(context.Background()) })
 	m.step("two chains and a price server")
 
-	m.each("coffer --version")
-	m.each("(umask 077")
-	ids := m.each("coffer node init")
-	var peers, apis []int
-	for i := range ids {
-		peers, apis = append(peers, freePort(t)), append(apis, freePort(t))
-		m.edit(i, "node/node.toml",
-			"listen = '/ip4/127.0.0.1/tcp/7101'", fmt.Sprintf("listen = '/ip4/127.0.0.1/tcp/%d'", peers[i]),
-			"127.0.0.1:7001", fmt.Sprint("127.0.0.1:", apis[i]),
-			"http://127.0.0.1:8332", strings.Replace(btc.rpc.URL, "//", "//u:p@", 1),
-			"http://127.0.0.1:8545", eth.url,
-			"venues = ['bitfinex', 'bitstamp', 'coinbase', 'crypto.com', 'gemini', 'kraken']", "venues = []",
-			"# prices = ['https://prices.example.org/{asset}']", fmt.Sprintf("prices = ['%[1]s/venue/alpha/{asset}', '%[1]s/venue/beta/{asset}', '%[1]s/venue/gamma/{asset}']", prices.URL()))
+	m.bitcoin, m.ethereum = strings.Replace(btc.rpc.URL, "//", "//u:p@", 1), eth.url
+	m.settings = []string{
+		// The test must not contact public exchanges.
+		"venues = ['bitfinex', 'bitstamp', 'coinbase', 'crypto.com', 'gemini', 'kraken']", "venues = []",
+		"# prices = ['https://prices.example.org/{asset}']", fmt.Sprintf("prices = ['%[1]s/venue/alpha/{asset}', '%[1]s/venue/beta/{asset}', '%[1]s/venue/gamma/{asset}']", prices.URL()),
 	}
 
-	var guardians []string
-	for i := range 3 { // Guardians need only a directory for this page, so they borrow the operators' machines.
-		guardians = append(guardians, regexp.MustCompile(`[0-9a-f]{64}`).FindString(m.types(i, "coffer guardian init")))
+	m.each("(umask 077")
+	words := []string{"--dir", "--signet-challenge " + signetChallenge + " --dir"}
+	for i := range founders { // All of them have a DNS name, so nobody connects unless names are resolved.
+		code := memberCode.FindString(m.types(i, "coffer node init", "NAME", fmt.Sprint("operator ", i+1), "HOST", fmt.Sprint("localhost:", freePort(t))))
+		if again := m.types(i, "coffer node code"); again != code+"\n" {
+			t.Errorf("the member code was %q, and is now %q", code, again)
+		}
+		words = append(words, fmt.Sprint("CODE", i+1), code)
+		m.configures(i, "http://127.0.0.1:8332", m.bitcoin, "http://127.0.0.1:8545", m.ethereum)
 	}
-	m.types(0, "coffer node genesis --networks", "KEY1,KEY2,KEY3", strings.Join(guardians, ","))
-	height, err := eth.sim.Client().BlockNumber(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	changes := []string{
-		"# Challenge = ", "Challenge = ",
-		"'<current height of signet, from bitcoin-cli getblockcount>'", fmt.Sprint(len(signetNonces)),
-		"'<current height of sepolia in decimal, from eth_blockNumber>'", fmt.Sprint(height),
+	m.types(0, "coffer node genesis --networks", words...)
+	m.edit(0, "genesis.toml",
 		"0xaA8E23Fb1079EA71e0a56F48a2aA51851D8433D0", eth.token.Hex(),
-		"LiftSeconds = 3_600", "LiftSeconds = 3",
-	}
-	for i, id := range ids {
-		changes = append(changes,
-			fmt.Sprintf("<member ID that coffer node init printed on machine %d>", i+1), strings.Fields(id)[1],
-			fmt.Sprintf("<operator of machine %d, different for each member>", i+1), fmt.Sprint("operator ", i+1),
-			fmt.Sprintf("<peer address of machine %[1]d, such as /ip4/203.0.113.%[1]d/tcp/7101>", i+1), fmt.Sprint("/ip4/127.0.0.1/tcp/", peers[i]))
-	}
-	m.edit(0, "genesis.toml", changes...)
-	for i := 1; i < len(ids); i++ {
+		"LiftSeconds = 3_600", "LiftSeconds = 3", "SetSeconds = 172_800", "SetSeconds = 3",
+		"LowerSeconds = 604_800", "LowerSeconds = 3", "AdmitSeconds = 604_800", "AdmitSeconds = 3")
+	for i := 1; i < founders; i++ {
 		if err := copyProgram(m.at(0, "genesis.toml"), m.at(i, "genesis.toml")); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if said := m.each("coffer node genesis --from genesis.toml --check")[3]; !strings.Contains(said, "takes at least 36 hours") || !strings.Contains(said, "a custom signet") {
-		t.Errorf("the genesis in words:\n%s", said)
-	}
-	if said := m.each("coffer node genesis --from genesis.toml --dir"); len(slices.Compact(said)) != 1 {
-		t.Errorf("different clusters:\n%s", strings.Join(said, "\n"))
+	summaries := slices.Compact(m.each("coffer node genesis --from genesis.toml --dir"))
+	for _, want := range []string{"takes at least 36 hours", "a custom signet", "/dns/localhost/", fmt.Sprintf("read from height %d, final after", len(signetNonces))} {
+		if len(summaries) != 1 || !strings.Contains(summaries[0], want) {
+			t.Fatalf("want the same summary everywhere, with %q:\n%s", want, strings.Join(summaries, "\n"))
+		}
 	}
 
-	if said := m.each("coffer node start --dir ./node --check")[2]; strings.Count(said, "reachable and on the correct network") != 2 {
-		t.Errorf("--check of the start:\n%s", said)
-	}
-	// The edits above left only loopback addresses in node.toml. A busy machine can miss a venue's timeout.
-	m.until("coffer node doctor finds no failure", func() bool {
-		said, err := m.shell(0, m.line("coffer node doctor")).CombinedOutput()
-		if err != nil {
-			t.Logf("%s", said)
-		}
-		return err == nil
-	})
-	for i := range ids {
+	for i := range founders - 1 {
 		m.starts(i)
 	}
-	for i, port := range apis {
-		m.env[i] = strings.ReplaceAll(m.line("export COFFER_API"), "7001", fmt.Sprint(port))
-		m.add(strings.TrimPrefix(m.env[i], "export COFFER_API="))
-	}
+	m.correctsWrongGenesis(founders - 1)
 	m.step("four nodes are started")
 	btc.blocks(t, ctx, 7) // Fee rates need six blocks.
-	m.until("keys are made", func() bool {
-		needs := m.needs(1)
-		return len(needs) > 0 && !strings.Contains(needs[0], "never been online") && !strings.Contains(needs[0], "the cluster's keys")
-	})
+	m.inForce(1, 1, 0, 1, 2, 3)
 	m.step("keys are made")
 
-	vote := func(begins string) {
-		t.Helper()
-		hash := regexp.MustCompile(`[0-9a-f]{64}`).FindString(m.types(0, begins))
-		for i := 1; i < 3; i++ {
-			m.types(i, "coffer votes")
-			m.types(i, "coffer vote yes", "HASH", hash)
-		}
-	}
-	vote("coffer vote flag borrow-off on")
+	m.passes("coffer vote flag borrow-off on")
 	var floats, votes int
 	m.until("votes and floats are asked for", func() bool {
 		floats, votes = 0, 0
@@ -139,26 +102,13 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 			eth.send(t, &to, big.NewInt(1e17), nil)
 		}
 	}
-	vote("coffer vote flag borrow-off off")
-	m.needsOnly("external bonds")
-	m.step("the floats are there, and borrowing is on")
-
-	for i, key := range operatorBondKeys {
-		btc.send(t, ctx, addressIn(m.types(i, "coffer bond script", "KEY", key)), 10_000_000)
-	}
-	btc.blocks(t, ctx, 7)
-	m.until("all bonds count", func() bool {
-		listed, err := m.say(0, "coffer bond")
-		return err == nil && strings.Count(listed, " days ") == len(operatorBondKeys)
-	})
+	m.passes("coffer vote flag borrow-off off")
 	m.needsOnly("liquidity to lend")
-	m.step("the external bonds are locked")
+	m.step("the floats are there, and borrowing is on")
 
 	m.types(0, "coffer wallet new --file lender.json")
 	m.types(0, "coffer account open --file lender.json")
 	eth.sendToken(t, addressIn(m.types(0, "coffer deposit-address usdt.eth")), 10_000e6)
-	m.needsOnly("bonds against bad debt")
-	m.types(0, "coffer bond lock")
 	m.until("nothing is needed", func() bool { return len(m.needs(0)) == 0 })
 	m.step("there is something to lend")
 	m.types(1, "coffer wallet new --file alice.json")
@@ -176,12 +126,144 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	if needs := m.needs(3); len(needs) > 0 {
 		t.Errorf("needed after the first loan: %q", needs)
 	}
+	m.insures(btc)
 	for _, line := range m.lines {
 		if !m.typed[line] {
 			t.Errorf("docs/start.md has the command %q, which this test did not run", line)
 		}
 	}
+
+	borrow := m.line("coffer borrow")
+	m.admitsFifth()
+	m.stop[3]() // Four of five must sign, so every payout now needs the newcomer.
+	before := eth.tokensOf(t, to)
+	if _, err := m.say(1, strings.Replace(borrow, "ADDRESS", to, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if got := eth.tokensOf(t, to) - before; got < 60e6 || got >= 100e6 {
+		t.Errorf("a second loan of 100 USDT paid %d units", got)
+	}
+	m.step("node-5 has signed a payout")
 }
+
+// correctsWrongGenesis starts a node with a different genesis, and then applies the remedy in docs/start.md.
+func (m *manual) correctsWrongGenesis(machine int) {
+	const agreed, wrong = "LiftSeconds = 3", "LiftSeconds = 4"
+	m.edit(machine, "genesis.toml", agreed, wrong)
+	m.types(machine, "coffer node genesis --from")
+	m.runs(machine)
+	m.answer(machine)
+	applied := m.answer(0).Applied
+	m.until("the others extend their log", func() bool { return m.status(0).Applied > applied+10 })
+	m.stop[machine]()
+	m.edit(machine, "genesis.toml", wrong, agreed)
+	m.types(machine, "coffer node genesis --from")
+	m.starts(machine)
+}
+
+// insures follows the optional part of docs/start.md.
+func (m *manual) insures(btc *signet) {
+	t, ctx := m.t, m.ctx
+	var guardians []string
+	for i := range 3 { // Guardians need only a directory for this page, so they borrow the operators' machines.
+		guardians = append(guardians, regexp.MustCompile(`[0-9a-f]{64}`).FindString(m.types(i, "coffer guardian init")))
+	}
+	slices.Sort(guardians)
+	m.passes("coffer vote param guardians", "KEY1,KEY2,KEY3", strings.Join(guardians, ","))
+	m.awaitsSetting("guardian_quorum", "2")
+	for i, key := range operatorBondKeys {
+		btc.send(t, ctx, addressIn(m.types(i, "coffer bond script", "KEY", key)), 10_000_000)
+	}
+	btc.blocks(t, ctx, 7)
+	m.until("all bonds count", func() bool {
+		listed, err := m.say(0, "coffer bond")
+		return err == nil && strings.Count(listed, " days ") == len(operatorBondKeys)
+	})
+	m.types(0, "coffer bond lock")
+	m.passes("coffer vote param theft_cover_bps")
+	m.awaitsSetting("theft_cover_bps", "12500")
+	m.until("the insured cluster needs nothing", func() bool { return len(m.needs(0)) == 0 })
+	m.step("the deposits are insured")
+}
+
+// admitsFifth follows the section on joining in docs/committee.md, whose commands replace those in m.lines.
+func (m *manual) admitsFifth() {
+	const newcomer = founders
+	_, section, _ := strings.Cut(readFile(m.t, "../../docs/committee.md"), "## Join a running cluster")
+	section, _, _ = strings.Cut(section, "\n## ")
+	m.lines = append(pageCommands(strings.NewReplacer("\\\n", "", "DIR", "./node").Replace(section)),
+		m.line("export COFFER_API"), m.line("coffer votes"), m.line("coffer vote yes"))
+
+	checkpoint := func(machine int) string {
+		return regexp.MustCompile(`\d+:[0-9a-f]{64}\S*`).FindString(m.types(machine, "coffer status"))
+	}
+	m.types(newcomer, "(umask 077")
+	printed := m.types(newcomer, "coffer node join --dir ./node", "URL", m.apis[0], "HASH", strings.Fields(m.types(1, "sha256sum"))[0],
+		"CHECKPOINT1", checkpoint(1), "CHECKPOINT2", checkpoint(2), "YOUR NAME", "Eve", "HOST", fmt.Sprint("127.0.0.1:", freePort(m.t)))
+	code := memberCode.FindString(printed)
+	if want := "coffer vote admit " + code + " --m 4 --text 'Eve joins as node-5'\n"; !strings.Contains(printed, want) {
+		m.t.Errorf("want %q in:\n%s", want, printed)
+	}
+	m.configures(newcomer, "'btc'\nurl = '", "'btc'\nurl = '"+m.bitcoin, "'eth'\nurl = '", "'eth'\nurl = '"+m.ethereum)
+	m.passes("coffer vote admit CODE", "CODE", code)
+	m.starts(newcomer)
+	m.inForce(2, 2, 0, 1, 2, 3, newcomer)
+	if st := m.answer(newcomer); st.M != 4 || st.N != 5 {
+		m.t.Fatalf("%d of %d must sign, want 4 of 5", st.M, st.N)
+	}
+	m.until("node-5 votes", func() bool { return m.answer(newcomer).Role != "non-voter" })
+}
+
+// configures enters the endpoints and a backup destination in a machine's node.toml. Because all machines are one,
+// it also gives the node its own API port, and pre-parameters that save CPU time.
+func (m *manual) configures(machine int, endpoints ...string) {
+	m.t.Helper()
+	backupKey, err := age.GenerateX25519Identity()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	api, dir := fmt.Sprint("127.0.0.1:", freePort(m.t)), m.at(machine, "node")
+	m.edit(machine, "node/node.toml", slices.Concat(endpoints, m.settings, []string{
+		"127.0.0.1:7001", api,
+		"# [backup_to]", fmt.Sprintf("[backup_to]\nfolder = '%s'\nrecipients = ['%s']", m.t.TempDir(), backupKey.Recipient()),
+	})...)
+	m.env[machine] = strings.ReplaceAll(m.line("export COFFER_API"), "127.0.0.1:7001", api)
+	m.add("http://" + api)
+	id, err := node.ReadIdentity(dir)
+	passphrase := strings.TrimSpace(readFile(m.t, m.at(machine, "pass")))
+	if err := errors.Join(err, givePrimes(dir, []byte(passphrase), id, machine+1), os.Symlink(dir, m.home(machine+1))); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// passes has the first operator make a proposal, and two others agree.
+func (m *manual) passes(begins string, instead ...string) {
+	m.t.Helper()
+	var said client.Said
+	if err := json.Unmarshal([]byte(m.types(0, begins, append(instead, "--dir", "--json --dir")...)), &said); err != nil {
+		m.t.Fatal(err)
+	}
+	for i := 1; i < 3; i++ {
+		m.types(i, "coffer votes")
+		m.types(i, "coffer vote yes", "HASH", said.Hash)
+	}
+}
+
+// awaitsSetting waits until a parameter has the value on all founders' nodes.
+func (m *manual) awaitsSetting(name, value string) {
+	m.t.Helper()
+	for i := range founders {
+		m.until(name+" is "+value, func() bool {
+			var votes client.Votes
+			return m.change.at[i].Get(m.ctx, "/v1/votes", nil, &votes) == nil &&
+				slices.ContainsFunc(votes.Settings, func(s client.Setting) bool { return s.Name == name && s.Value == value })
+		})
+	}
+}
+
+const founders = 4
+
+var memberCode = regexp.MustCompile(`coffer1[a-z2-7]+`)
 
 // operatorBondKeys are x-only public keys that stand for the operators' wallets.
 var operatorBondKeys = []string{
@@ -191,12 +273,16 @@ var operatorBondKeys = []string{
 	"e493dbf1c10d80f3581e4904930b1404cc6c13900ee0758474fa94abe8c4cd13",
 }
 
-// manual runs docs/start.md as four operators would.
+// manual runs the commands of the manual as the founders and a newcomer would.
 type manual struct {
 	*change
 	lines []string
 	typed map[string]bool
-	env   [4]string // the line that exports COFFER_API on each machine
+	env   [founders + 1]string // the line that exports COFFER_API on each machine
+	stop  [founders + 1]func()
+
+	bitcoin, ethereum string   // the URLs of the chain nodes
+	settings          []string // pairs of old and new text in every node.toml
 }
 
 func readManual(t *testing.T) *manual {
@@ -267,7 +353,7 @@ func (m *manual) line(begins string) string {
 	m.t.Helper()
 	i := slices.IndexFunc(m.lines, func(l string) bool { return strings.HasPrefix(l, begins) })
 	if i < 0 {
-		m.t.Fatalf("docs/start.md has no line %q", begins)
+		m.t.Fatalf("the manual has no line %q", begins)
 	}
 	m.typed[m.lines[i]] = true
 	return m.lines[i]
@@ -306,13 +392,13 @@ func (m *manual) types(machine int, begins string, instead ...string) string {
 	return out
 }
 
-// each runs a command on every machine at once.
+// each runs a command on every founder's machine at once.
 func (m *manual) each(begins string) []string {
 	m.t.Helper()
 	line := m.line(begins)
-	said, errs := make([]string, len(m.env)), make([]error, len(m.env))
+	said, errs := make([]string, founders), make([]error, founders)
 	var all sync.WaitGroup
-	for i := range m.env {
+	for i := range founders {
 		all.Go(func() { said[i], errs[i] = m.say(i, line) })
 	}
 	all.Wait()
@@ -322,10 +408,23 @@ func (m *manual) each(begins string) []string {
 	return said
 }
 
-// starts runs a machine's node until the test ends.
+// starts checks a machine's node, and then runs it.
 func (m *manual) starts(machine int) {
 	m.t.Helper()
-	log, err := os.OpenFile(filepath.Join(m.dir, "logs", fmt.Sprint("node-", machine+1, ".log")), os.O_CREATE|os.O_WRONLY, 0o600)
+	m.until("coffer node doctor finds no failure", func() bool { // A busy machine can miss a venue's timeout.
+		said, err := m.shell(machine, m.line("coffer node doctor")).CombinedOutput()
+		if err != nil {
+			m.t.Logf("%s", said)
+		}
+		return err == nil
+	})
+	m.runs(machine)
+}
+
+// runs runs a machine's node until the test stops it or ends.
+func (m *manual) runs(machine int) {
+	m.t.Helper()
+	log, err := os.OpenFile(filepath.Join(m.dir, "logs", fmt.Sprint("node-", machine+1, ".log")), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -334,11 +433,12 @@ func (m *manual) starts(machine int) {
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}
-	m.t.Cleanup(func() {
+	m.stop[machine] = sync.OnceFunc(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()
 		log.Close()
 	})
+	m.t.Cleanup(m.stop[machine])
 }
 
 // needs returns what coffer status reports as still missing.
