@@ -1430,6 +1430,8 @@ export interface components {
              * @enum {string}
              */
             state: "open" | "first passed" | "waiting" | "stepping";
+            /** @description The votes that count. Absent before release 0.5.0. */
+            tally?: components["schemas"]["Tally"];
             /** @description The members that voted for the proposal. */
             yes: string[];
         };
@@ -1931,10 +1933,10 @@ export interface components {
             hash: string;
             proposal: components["schemas"]["Proposal"];
             /**
-             * @description How the proposal ended.
+             * @description How the proposal ended. From protocol version 5 on, members can cancel it, and a later proposal can supersede its steps.
              * @enum {string}
              */
-            state: "done" | "refused" | "expired" | "withdrawn" | "vetoed";
+            state: "done" | "refused" | "expired" | "withdrawn" | "vetoed" | "cancelled" | "superseded";
             /**
              * Format: date-time
              * @description The ledger time at which the proposal ended.
@@ -3429,6 +3431,11 @@ export interface components {
         Member: {
             /** @description Misbehavior in signing that has been proven against the member since it joined. */
             blamed?: components["schemas"]["Blamed"];
+            /**
+             * @description The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim. Nodes of earlier releases omit this field.
+             * @enum {string}
+             */
+            connection?: "connected" | "preparing-keys" | "unreachable" | "different-genesis";
             /** @description The newest block that the member has attested on each chain. */
             heights: components["schemas"]["Height"][];
             /** @description The member's public key, in hex. */
@@ -4002,6 +4009,34 @@ export interface components {
             waitsFor?: string[];
             /** @description Why the change has not started. */
             why?: string;
+        };
+        PendingProposal: {
+            /** @description True if this node's member can vote on the proposal, and has not. */
+            awaitsVote: boolean;
+            /**
+             * Format: date-time
+             * @description The time at which the proposal, or its next step, takes effect. Absent until it has passed.
+             */
+            effective?: string;
+            /** @description The proposal's hash. */
+            hash: string;
+            /**
+             * Format: int64
+             * @description The number of yes votes required.
+             */
+            needs: number;
+            /**
+             * Format: int64
+             * @description The number of no votes that count.
+             */
+            no: number;
+            /** @description A description of the proposal's first change. */
+            summary: string;
+            /**
+             * Format: int64
+             * @description The number of yes votes that count.
+             */
+            yes: number;
         };
         Pool: {
             /** @description Always true. The fields paused, frozen and borrowEnabled say what the pool accepts. */
@@ -4619,7 +4654,7 @@ export interface components {
             seats?: components["schemas"]["Seats"];
             /** @description For settle, the guardians' order. */
             settle?: components["schemas"]["Settlement"];
-            /** @description The public reason for the proposal. It is part of what the members vote on. */
+            /** @description The public reason for the proposal. If a pending proposal differs only in its reason, and does not pay or book an amount, the vote counts for that one. */
             text: string;
             /** @description For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. For debit, the transaction that made the payout. */
             txid?: string;
@@ -5422,6 +5457,8 @@ export interface components {
             prices: {
                 [key: string]: components["schemas"]["Price"] | (null);
             };
+            /** @description The proposals that are open, or have passed and are not complete. */
+            proposals?: components["schemas"]["PendingProposal"][];
             /** @description True if this node should receive traffic. */
             ready: boolean;
             /** @description The node's current Raft role, such as leader, follower or non-voter. */
@@ -5456,6 +5493,25 @@ export interface components {
             signature: string;
             /** @description The request message, exactly as the wallet signed it. */
             text: string;
+        };
+        Tally: {
+            /**
+             * Format: int64
+             * @description The number of no votes that count.
+             */
+            no: number;
+            /**
+             * Format: int64
+             * @description The number of no votes that cancel the proposal, even after it has passed. Absent before protocol version 5.
+             */
+            toCancel?: number;
+            /** @description True if the proposal must pass two votes. */
+            twice?: boolean;
+            /**
+             * Format: int64
+             * @description The number of yes votes that count.
+             */
+            yes: number;
         };
         Terms: {
             /** @description The account ID: 32 hex digits. */
@@ -5728,6 +5784,8 @@ export interface components {
             proposals: components["schemas"]["Ballot"][];
             /** @description The current values of the parameters that proposals can change. repay_grace_sec is deprecated and has no effect. */
             settings: components["schemas"]["Setting"][];
+            /** @description The values of settings with their units, for display, in the same order. */
+            settingsShown?: string[];
         };
         Waiting: {
             /** @description The current state of the condition, for display. */
