@@ -118,7 +118,7 @@ func (s *State) changed(changes []Change) (pools []PoolParam, all Params, err er
 		case s.Version < c.Since():
 			return nil, all, fmt.Errorf("%s requires protocol version %d", c.Name, c.Since())
 		case v.Text() == c.Value:
-			return nil, all, fmt.Errorf("%s has this value already; from protocol version 5 on, no votes can cancel a pending change", c.Name)
+			return nil, all, fmt.Errorf("%s has this value already; to stop a pending change, use coffer vote no HASH", c.Name)
 		case !v.Set(c.Value):
 			return nil, all, fmt.Errorf("%s must be a whole number without leading zeros, or true or false if it is a switch", c.Name)
 		}
@@ -333,7 +333,7 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		}
 		now = append(now, c)
 	}
-	if next > s.Millis {
+	if next > s.Millis && !s.Has(core.RevocableVotes) {
 		return nil, next, Timelock
 	}
 	if len(now) == 0 {
@@ -357,6 +357,9 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if code := lendingOf(s).SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {
 			return nil, 0, code
 		}
+	}
+	if next > s.Millis { // The caller discards the changes, but now knows that they are valid.
+		return nil, next, Timelock
 	}
 	return left, s.Millis + s.Params.StepSeconds*1000, lendingOf(s).RefreshRates()
 }

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 
@@ -14,13 +15,14 @@ import (
 // Its times are the earliest possible: an outage or the steps of another proposal can delay it.
 type ThresholdCut struct {
 	Pool       string
-	TargetBps  uint64 // the lowest threshold that a passed proposal sets
+	TargetBps  uint64 // the lowest threshold that the passed proposals lead to
 	NextMillis uint64 // ledger time of the next step
 	LastMillis uint64 // ledger time of the step that reaches the target
 }
 
-// votedThreshold is one ballot's target for a pool, with the earliest time of its next step.
-type votedThreshold struct{ bps, dueMillis uint64 }
+// votedThreshold is one ballot's target for a pool, with the earliest time of its next step, and the time at which a
+// later ballot ends its steps.
+type votedThreshold struct{ bps, dueMillis, endMillis uint64 }
 
 // ThresholdCuts returns the pending cuts, ascending by pool.
 func (s *State) ThresholdCuts() (cuts []ThresholdCut) {
@@ -32,12 +34,14 @@ func (s *State) ThresholdCuts() (cuts []ThresholdCut) {
 		falling, due := s.nextStep(b)
 		for _, c := range falling {
 			if bps, err := strconv.ParseUint(c.Value, 10, 64); err == nil && c.Name == core.SettingLT {
-				voted[c.Pool] = append(voted[c.Pool], votedThreshold{bps, due})
+				voted[c.Pool] = append(voted[c.Pool], votedThreshold{bps, due, s.stepsEnd(b, c)})
 			}
 		}
 	}
 	for _, pool := range slices.Sorted(maps.Keys(voted)) {
-		cuts = append(cuts, s.scheduleCut(pool, voted[pool]))
+		if cut := s.scheduleCut(pool, voted[pool]); cut.LastMillis != 0 {
+			cuts = append(cuts, cut)
+		}
 	}
 	return cuts
 }
@@ -62,20 +66,34 @@ func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
 	return falling, dueMillis
 }
 
-// scheduleCut follows a pool's threshold step by step, each toward the lowest target that is due by then.
-// All targets must be below the current threshold, and there must be at least one.
-func (s *State) scheduleCut(pool string, voted []votedThreshold) ThresholdCut {
-	slices.SortFunc(voted, func(a, b votedThreshold) int { return cmp.Compare(a.dueMillis, b.dueMillis) })
-	threshold, millis := s.Pools.at(pool).Param.LT, voted[0].dueMillis
-	cut := ThresholdCut{Pool: pool, TargetBps: threshold, NextMillis: millis}
-	for i, v := range voted {
-		cut.TargetBps, millis = min(cut.TargetBps, v.bps), max(millis, v.dueMillis)
-		for threshold > cut.TargetBps && (i == len(voted)-1 || millis < voted[i+1].dueMillis) {
-			threshold -= min(threshold-cut.TargetBps, core.MaxStepBps)
-			cut.LastMillis, millis = millis, millis+s.Params.StepSeconds*1000
+// stepsEnd returns the time at which endEarlierSteps will take a change out of a ballot.
+func (s *State) stepsEnd(b Ballot, c Change) uint64 {
+	end := uint64(math.MaxUint64)
+	for _, later := range s.Ballots.All() {
+		if b.passedBefore(later) && later.Sets(c) && s.Has(core.RevocableVotes) {
+			end = min(end, later.Due)
 		}
 	}
-	return cut
+	return end
+}
+
+// scheduleCut follows a pool's threshold step by step, each toward the lowest target that is active then.
+// LastMillis is 0 if no step will be taken.
+func (s *State) scheduleCut(pool string, voted []votedThreshold) ThresholdCut {
+	cut := ThresholdCut{Pool: pool, TargetBps: s.Pools.at(pool).Param.LT}
+	for earliest := s.Millis; ; earliest = cut.LastMillis + s.Params.StepSeconds*1000 {
+		millis, toward := uint64(math.MaxUint64), cut.TargetBps
+		for _, v := range voted {
+			if at := max(earliest, v.dueMillis); v.bps < cut.TargetBps && at < v.endMillis && (at < millis || at == millis && v.bps < toward) {
+				millis, toward = at, v.bps
+			}
+		}
+		if toward == cut.TargetBps {
+			return cut
+		}
+		cut.TargetBps -= min(cut.TargetBps-toward, core.MaxStepBps)
+		cut.NextMillis, cut.LastMillis = cmp.Or(cut.NextMillis, millis), millis
+	}
 }
 
 // ThresholdCutsOf returns the pending cuts that affect an account's loan. A simple loan that can still be granted

@@ -79,12 +79,20 @@ func TestThresholdCutsIgnoreOtherBallots(t *testing.T) {
 	}
 }
 
-func TestThresholdCutsNameTheLowestTarget(t *testing.T) {
-	c := young(t)
-	c.Carried(SetProposal("btc", "lt", "7600"))
-	leap(c, 60)
-	c.Carried(SetProposal("btc", "lt", "7800"))
-	if cuts := c.State.ThresholdCuts(); len(cuts) != 1 || cuts[0].TargetBps != 7600 {
-		t.Errorf("%+v", cuts)
+func TestThresholdCutsAllowForCorrections(t *testing.T) {
+	for _, version := range []uint64{4, 5} {
+		for _, correction := range []string{"6500", "7500", "7950", "8100"} {
+			c := votingCluster(t, version)
+			c.Carried(SetProposal("btc", "lt", "7000"))
+			c.Tick(voteDay)
+			c.Carried(SetProposal("btc", "lt", correction))
+			told := bitcoinParams(c).LT
+			for _, cut := range c.State.ThresholdCuts() {
+				told = cut.TargetBps
+			}
+			if lowest := finishBallots(c); told != lowest {
+				t.Errorf("version %d, corrected to %s: announced %d, but reached %d", version, correction, told, lowest)
+			}
+		}
 	}
 }

@@ -113,6 +113,9 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	if v.Proposal != nil && v.Yes && s.Has(core.MergedVotes) {
 		if same, ok := s.BallotFor(*v.Proposal); ok {
 			key, b, open = same.Proposal.Hash().String(), same, true
+			if b.Proposal.Kind == ProposeStop && !slices.Contains(b.Yes, m) {
+				b.No = nil // This may be a new emergency, so those who rejected the first alarm are asked again.
+			}
 		}
 	}
 	if !open {

@@ -31,7 +31,7 @@ func (s *State) BallotFor(p Proposal) (best Ballot, found bool) {
 // longer have the last word on all its parameters, or its delay has changed with their values.
 func (s *State) outdated(b Ballot) bool {
 	for _, other := range s.Ballots.All() {
-		if b.passedBefore(other) && slices.ContainsFunc(b.Left, other.sets) {
+		if b.passedBefore(other) && slices.ContainsFunc(b.Left, other.Sets) {
 			return true
 		}
 	}
@@ -43,8 +43,8 @@ func (b Ballot) passedBefore(other Ballot) bool {
 	return b.Passed != 0 && cmp.Or(cmp.Compare(b.Passed, other.Passed), cmp.Compare(b.PassedHeight, other.PassedHeight)) < 0
 }
 
-// sets reports whether a ballot has yet to set the parameter of a change.
-func (b Ballot) sets(c Change) bool {
+// Sets reports whether a ballot has yet to set the parameter of a change.
+func (b Ballot) Sets(c Change) bool {
 	return slices.ContainsFunc(b.Left, func(own Change) bool { return own.Pool == c.Pool && own.Name == c.Name })
 }
 
@@ -57,7 +57,7 @@ func (x *execution) endEarlierSteps(later Ballot) {
 		if !b.passedBefore(later) {
 			continue
 		}
-		left := slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool { return c.Stepped() && later.sets(c) })
+		left := slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool { return c.Stepped() && later.Sets(c) })
 		switch {
 		case len(left) == len(b.Left):
 		case len(left) == 0:

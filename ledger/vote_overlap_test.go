@@ -264,3 +264,44 @@ func TestStaggeredStepsDoNotDelayTheLaterProposal(t *testing.T) {
 		t.Errorf("a proposal with a delay of 7 days took effect after %d days", halves/2)
 	}
 }
+
+func finishBallots(c *Cluster) (lowestThreshold uint64) {
+	lowestThreshold = bitcoinParams(c).LT
+	for c.State.Ballots.Len() > 0 {
+		c.Tick(voteDay / 2)
+		lowestThreshold = min(lowestThreshold, bitcoinParams(c).LT)
+	}
+	return lowestThreshold
+}
+
+func TestNewHaltVoteAlertsThoseWhoRejectedAnOldOne(t *testing.T) {
+	c, old := votingCluster(t, 5), withReason(StopProposal("", FlagHalt), "false alarm")
+	proposeEach(c, old, 0)
+	voteAgainst(c, old, 1, 2)
+	c.Tick(voteDay)
+	proposeEach(c, withReason(old, "theft in progress"), 3)
+	alerted := 0
+	for _, b := range c.State.Ballots.All() {
+		for _, m := range c.State.Epoch().Members {
+			if c.State.AwaitsVote(b, m.ID) {
+				alerted++
+			}
+		}
+	}
+	if c.State.HaltCause("") == "" && alerted == 0 {
+		t.Error("the new halt vote neither halts nor alerts anyone")
+	}
+}
+
+func TestRefusedProposalDoesNotEndACut(t *testing.T) {
+	c := votingCluster(t, 5)
+	c.Carried(SetProposal("btc", "lt", "6000"))
+	c.Tick(voteDay + voteDay/2)
+	later := SetProposal("btc", "cap_hour", "500000000")
+	later.Changes = append(later.Changes, Change{Pool: "btc", Name: "lt", Value: "5500"})
+	c.Carried(later)
+	c.Carried(SetProposal("btc", "cap_day", "100000000")) // The later proposal's hourly cap is now invalid.
+	if lowest := finishBallots(c); lowest > 6000 {
+		t.Errorf("cuts to 6000 and 5500 passed, but the threshold stays at %d: %s, then %s", lowest, c.State.Decided[1].How, c.LastDecided().How)
+	}
+}

@@ -39,7 +39,7 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 	}
 	after := view{c.b.View()}
 	if p, o := after.outcome(subject, before.Millis); o != nil {
-		o.Merged, o.Duplicates = in.Body.Proposal != nil && p.Text != in.Body.Proposal.Text, after.duplicates(p)
+		o.Merged, o.Overlaps = in.Body.Proposal != nil && p.Text != in.Body.Proposal.Text, after.overlaps(p)
 		if v.Yes && p.Kind == ledger.ProposeSet {
 			o.Preview, _ = before.previewOfChanges(p) // There is none if a value has been reached since the proposal was made.
 		}
@@ -120,10 +120,11 @@ func (v view) decidingVotes(d ledger.Decided) int {
 	return 0
 }
 
-// duplicates returns the hashes of the other pending proposals that have the same effect as p.
-func (v view) duplicates(p ledger.Proposal) (hashes []string) {
+// overlaps returns the hashes of the other pending proposals that have the same effect as p, or set one of its parameters.
+func (v view) overlaps(p ledger.Proposal) (hashes []string) {
+	own := p.Hash().String()
 	for other, b := range v.Ballots.All() {
-		if b.Proposal.Text != p.Text && b.Proposal.SameEffect(p) {
+		if other != own && (b.Proposal.SameEffect(p) || slices.ContainsFunc(p.Changes, b.Sets)) {
 			hashes = append(hashes, other)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // ThresholdCut is a reduction of a pool's liquidation threshold that has passed its vote and is not complete.
 type ThresholdCut struct {
 	Pool     string    `json:"pool"`
-	Target   uint64    `json:"targetBps" doc:"The liquidation threshold after the last step, in basis points. If several proposals have passed, it is the lowest."`
+	Target   uint64    `json:"targetBps" doc:"The liquidation threshold after the last step, in basis points. If several proposals have passed, it is the lowest that they lead to."`
 	NextStep time.Time `json:"nextStep" doc:"The earliest time of the next step. A step lowers the threshold by at most 100 basis points."`
 	LastStep time.Time `json:"lastStep" doc:"The earliest time at which the threshold reaches targetBps."`
 }

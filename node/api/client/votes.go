@@ -205,11 +205,11 @@ type Said struct {
 
 // VoteOutcome is the state of a proposal after a vote.
 type VoteOutcome struct {
-	Merged     bool     `json:"merged,omitempty" doc:"True if the proposal counted as a yes to an earlier one with another reason."`
-	Ballot     *Ballot  `json:"ballot,omitempty" doc:"The proposal, if it is pending."`
-	Decided    *Decided `json:"decided,omitempty" doc:"The proposal, if it has ended."`
-	Quorum     int      `json:"quorum,omitempty" doc:"For a proposal that was carried out, refused or cancelled, the number of votes that this took."`
-	Duplicates []string `json:"duplicates,omitempty" doc:"The hashes of other pending proposals that have the same effect."`
+	Merged   bool     `json:"merged,omitempty" doc:"True if the proposal counted as a yes to an earlier one with another reason."`
+	Ballot   *Ballot  `json:"ballot,omitempty" doc:"The proposal, if it is pending."`
+	Decided  *Decided `json:"decided,omitempty" doc:"The proposal, if it has ended."`
+	Quorum   int      `json:"quorum,omitempty" doc:"For a proposal that was carried out, refused or cancelled, the number of votes that this took."`
+	Overlaps []string `json:"overlaps,omitempty" doc:"The hashes of other pending proposals that have the same effect, or set one of the same parameters."`
 
 	Preview *ChangesPreview `json:"preview,omitempty" doc:"For a yes to a change of parameters, its effect on the state before the vote."`
 }

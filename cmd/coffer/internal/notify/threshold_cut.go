@@ -12,7 +12,7 @@ import (
 const (
 	// maxCutsShown bounds a message, and what it adds to the state. Further cuts follow in the next message.
 	maxCutsShown = 8
-	// sameCutWithin is how far apart two reports of one cut's last step may be, since each step is slightly late.
+	// sameCutWithin is how far apart two reports of one cut's step may be, since each step is slightly late.
 	sameCutWithin = time.Hour
 )
 
@@ -20,6 +20,7 @@ const (
 type toldCut struct {
 	Pool         string `json:"pool"`
 	TargetBps    uint64 `json:"targetBps"`
+	NextStepUnix int64  `json:"nextStepUnix"`
 	LastStepUnix int64  `json:"lastStepUnix"`
 	Urgent       bool   `json:"urgent,omitempty"` // The health factor after the cut was below 1.
 }
@@ -31,7 +32,8 @@ func (told toldCut) hasTargetOf(c client.ThresholdCut) bool {
 // covers reports whether a report adds nothing to what the user knows. One that is earlier or more serious does, so
 // that a node cannot suppress a warning by understating the cut first.
 func (told toldCut) covers(c client.ThresholdCut, urgent bool) bool {
-	return told.hasTargetOf(c) && (told.Urgent || !urgent) && time.Unix(told.LastStepUnix, 0).Sub(c.LastStep) < sameCutWithin
+	return told.hasTargetOf(c) && (told.Urgent || !urgent) &&
+		time.Unix(told.NextStepUnix, 0).Sub(c.NextStep) < sameCutWithin && time.Unix(told.LastStepUnix, 0).Sub(c.LastStep) < sameCutWithin
 }
 
 // polledCuts returns one message for the pending cuts of an account that the user does not know of.
@@ -47,7 +49,7 @@ func (t *tracker) polledCuts(node, id string, h *client.HealthAfterCuts, now tim
 	for _, c := range h.Cuts {
 		known := slices.ContainsFunc(account.Cuts, func(told toldCut) bool { return told.covers(c, m.Urgent) })
 		if !known && len(fresh) < maxCutsShown && poolPattern.MatchString(c.Pool) {
-			fresh = append(fresh, toldCut{c.Pool, c.Target, c.LastStep.Unix(), m.Urgent})
+			fresh = append(fresh, toldCut{c.Pool, c.Target, c.NextStep.Unix(), c.LastStep.Unix(), m.Urgent})
 			m.Text += t.Nodes[node].market.describeCut(c)
 		}
 	}

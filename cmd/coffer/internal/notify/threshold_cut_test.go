@@ -48,3 +48,18 @@ func TestAThresholdCutIsReportedOnce(t *testing.T) {
 	poll("it is canceled", nil, 0)
 	poll("it passes again", cut(4000, last, unsafe), 1)
 }
+
+func TestOneNodeCannotHideTheStartOfACut(t *testing.T) {
+	const day = 24 * time.Hour
+	s := newScene(t)
+	first, last := s.now.Add(7*day), s.now.Add(41*day)
+	poll := func(node string, next time.Time, factor string) []Message {
+		cuts := &client.HealthAfterCuts{Cuts: []client.ThresholdCut{{Pool: "btc", Target: 4500, NextStep: next, LastStep: last}}, HealthFactor: &factor}
+		health := &client.Health{HealthFactor: new("1600000000000000000"), AfterCuts: cuts}
+		return s.polled(node, snapshot{s.Nodes[node].Height + 1, pools(false), map[string]*client.Health{account: health}, nil, true}, s.now)
+	}
+	lie := poll(s.nodes[0], last, "990000000000000000")
+	if len(poll(s.nodes[1], first, "900000000000000000"))+len(poll(s.nodes[2], first, "900000000000000000")) == 0 {
+		t.Errorf("the steps begin at %s, but the only message is: %s", first, lie[0].Text)
+	}
+}

@@ -24,8 +24,8 @@ cluster. It shows the old and new values, and how many loans they would make unh
 ask for confirmation, so run it with --dry-run first.
 
 Write each value with its unit, as in ltv=74%, cap_day='5 BTC', price_max_age=90s or
-max_rate='500 gwei'. The value none removes a cap. A bare number is in basis points, base units or
-seconds, so cap_day=5 means five satoshis. "coffer votes --settings" shows both forms.
+max_rate='500 gwei'. A bare number is in basis points, base units or seconds, so cap_day=5 means
+five satoshis. "coffer votes --settings" shows both forms. The values none, 0 and 0% remove a cap.
 
 A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
 

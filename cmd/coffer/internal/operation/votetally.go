@@ -43,8 +43,8 @@ func showTally(s *session.Session, said *client.Said) error {
 		if d := o.Decided; d != nil {
 			resultRows(p, *d, o.Quorum)
 		}
-		for _, hash := range o.Duplicates {
-			p.Row("warning", fmt.Sprintf(`the pending proposal %.8s has the same effect and is counted separately: unless you want both, end one with "coffer vote no"`, hash))
+		for _, hash := range o.Overlaps {
+			p.Row("warning", fmt.Sprintf(`the pending proposal %.8s has the same effect or sets the same parameter: unless you want both, end one with "coffer vote no"`, hash))
 		}
 	})
 }
