@@ -29,7 +29,7 @@ func initWith(dir string, passphrase []byte, o keystore.Options) (ledger.MemberI
 		return ledger.MemberID{}, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); !errors.Is(err, os.ErrNotExist) {
-		return ledger.MemberID{}, fmt.Errorf("%s already contains a node", dir)
+		return ledger.MemberID{}, fmt.Errorf("%s already contains a node: print or correct its member code with `coffer node code`", dir)
 	}
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -72,9 +72,12 @@ func Join(o JoinOptions) (id ledger.MemberID, cluster ledger.Hash, err error) {
 	if err := SaveGenesis(o.Dir, g); err != nil {
 		return id, cluster, fmt.Errorf("join: %w", err)
 	}
-	if found {
+	switch {
+	case o.Model != "":
 		err = c.Save()
-	} else {
+	case found:
+		err = config.UpdateNewcomer(c)
+	default:
 		err = config.SaveNewcomer(c, g.Chains)
 	}
 	if err != nil {
@@ -94,7 +97,7 @@ func (o JoinOptions) identity() (ledger.MemberID, error) {
 		return id, err
 	}
 	if _, err := os.Stat(filepath.Join(o.Dir, datadir.GenesisFile)); holds || !errors.Is(err, fs.ErrNotExist) {
-		return id, fmt.Errorf("%s already contains a node of a cluster: use a new directory", o.Dir)
+		return id, fmt.Errorf("%s already contains a node of a cluster: print or correct its member code with `coffer node code`, or use a new directory", o.Dir)
 	}
 	return id, CheckPassphrase(o.Dir, o.Passphrase)
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,7 +78,7 @@ func TestGenesisOfAMemberIsNeverReplaced(t *testing.T) {
 	refused("is running")
 	share := keystore.KeyShare{ID: keystore.ShareID{Key: "test", Epoch: 1}, Curve: "test", M: 3, Pub: []byte{1}, Secret: []byte{1}}
 	noError(t, n.keys.StageKeyShare(share), n.Close())
-	refused("holds key shares of the cluster " + g.ClusterName())
+	refused("holds key shares")
 	noError(t, SaveGenesis(dir, g), os.WriteFile(file, []byte("noise"), 0o600))
 	refused("is damaged")
 
@@ -85,5 +86,29 @@ func TestGenesisOfAMemberIsNeverReplaced(t *testing.T) {
 	if _, _, err := Join(joinOptions(dir, other)); err == nil {
 		t.Error("a node with key shares and no genesis joined another cluster")
 	}
-	noError(t, SaveGenesis(dir, g)) // A lost file can be recreated.
+	noError(t, SaveGenesis(dir, other)) // A lost file can be recreated, even from a wrong draft.
+	if err := SaveGenesis(dir, g); err == nil || !strings.Contains(err.Error(), "copy that file") || strings.Contains(err.Error(), other.ClusterName()) {
+		t.Errorf("want a remedy, and no claim about the owner of the key shares: %v", err)
+	}
+	noError(t, os.Remove(file), SaveGenesis(dir, g))
+}
+
+func TestMemberIDsAreFixedOnceTheNodeHasRun(t *testing.T) {
+	g, keys := testGenesis(testStart)
+	for i := range g.Epoch.Members {
+		g.Epoch.Members[i].Addr = ""
+	}
+	other := g
+	other.Epoch.Members = slices.Clone(g.Epoch.Members)
+	other.Epoch.Members[1].ID[31]++
+	dir := datadirtest.Dir(t, keys[0], testPassphrase)
+	noError(t, SaveGenesis(dir, other), SaveGenesis(dir, g))
+	n, err := Open(testConfig(dir), g, []byte(testPassphrase), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	noError(t, n.Close())
+	if err := SaveGenesis(dir, other); err == nil || !strings.Contains(err.Error(), "other member IDs") {
+		t.Errorf("with another member ID: %v", err)
+	}
+	g.Epoch.Members[1].Operator = "corrected"
+	noError(t, SaveGenesis(dir, g))
 }

@@ -92,3 +92,23 @@ func TestPeersInStatusLogAndDoctor(t *testing.T) {
 	expect(status, "this node has a different genesis than most members")
 	expect(log.String, "this node has a different genesis than most members")
 }
+
+func TestMemberWithoutAddressConnectsToADNSName(t *testing.T) {
+	_, keys := testGenesis(testStart)
+	for i := range 2 {
+		a, err := p2p.New(p2p.Config{Key: keys[i], Peers: []p2p.Peer{{ID: idOf(keys[1-i]), Role: p2p.Member}}})
+		noError(t, err)
+		t.Cleanup(func() { _ = a.Close() })
+		peer := p2p.Peer{ID: a.ID(), Role: p2p.Member, Addr: strings.Replace(a.Addr(), "ip4/127.0.0.1", "dns/localhost", 1)}
+		_, err = p2p.Probe(t.Context(), peer)
+		noError(t, err)
+		b, err := p2p.New(p2p.Config{Key: keys[1-i], Peers: []p2p.Peer{peer}})
+		noError(t, err)
+		t.Cleanup(func() { _ = b.Close() })
+		for deadline := time.Now().Add(time.Minute); !b.Connected(a.ID()); time.Sleep(100 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("no connection")
+			}
+		}
+	}
+}

@@ -74,11 +74,28 @@ func (c *Chain) probeBlocks(ctx context.Context) (uint64, *btcutil.Block, error)
 	return best, newest, err
 }
 
-func (c *Chain) probeSync(ctx context.Context, newest *btcutil.Block, now time.Time) chains.Finding {
-	var info struct {
-		Blocks  int64 `json:"blocks"`
-		Headers int64 `json:"headers"`
+// syncState is a part of the result of getblockchaininfo.
+type syncState struct {
+	Blocks          int64 `json:"blocks"`
+	Headers         int64 `json:"headers"`
+	InitialDownload bool  `json:"initialblockdownload"`
+}
+
+func (c *Chain) isPrivate() bool { return c.network == address.Regtest || c.param.Challenge != "" }
+
+// CheckSynced fails with chains.ErrBehind if the chain node is still syncing. On a private network only missing
+// blocks count, because Bitcoin Core also reports an initial download if nobody has mined for a day.
+func (c *Chain) CheckSynced(ctx context.Context) error {
+	var info syncState
+	err := c.rpc.call(ctx, &info, "getblockchaininfo")
+	if info.Headers-info.Blocks > 1 || info.InitialDownload && !c.isPrivate() {
+		return chains.ErrBehind
 	}
+	return err
+}
+
+func (c *Chain) probeSync(ctx context.Context, newest *btcutil.Block, now time.Time) chains.Finding {
+	var info syncState
 	if err := c.rpc.call(ctx, &info, "getblockchaininfo"); err != nil {
 		return probe.Result(err, "")
 	}
@@ -86,7 +103,7 @@ func (c *Chain) probeSync(ctx context.Context, newest *btcutil.Block, now time.T
 		return probe.Fail(nil, probe.Sync, "the chain node lags: it has %d more blocks to download", missing)
 	}
 	stalled := stalledBlock
-	if c.network == address.Regtest || c.param.Challenge != "" {
+	if c.isPrivate() {
 		stalled = math.MaxInt64 // The owner of a private network decides when it has a block.
 	}
 	return probe.Age("block", newest.MsgBlock().Header.Timestamp, now, lateBlock, stalled)

@@ -38,7 +38,7 @@ func (r *rollup) confirmsBlocks(ctx context.Context, o chains.Observations) (boo
 	defer known.mu.Unlock()
 	ok, err := r.compareBlocks(ctx, known, o)
 	if errors.Is(err, chains.ErrBehind) { // It lacks a block, which may be a false one.
-		return false, r.checkSynced(ctx)
+		return false, r.CheckSynced(ctx)
 	}
 	if err != nil {
 		known.head = ""
@@ -57,7 +57,7 @@ func (r *rollup) compareBlocks(ctx context.Context, known *confirmations, o chai
 		final, safe := found[0].Height, max(found[0].Height, found[1].Height)
 		// One endpoint alone must not make a block safe or final. A stalled one's head falls below finality.
 		if o.Head.Height > safe || o.Tip.Height > final || final > o.Head.Height+o.Behind+maxLead {
-			return false, r.checkSynced(ctx)
+			return false, r.CheckSynced(ctx)
 		}
 		for height, hash := range map[uint64]string{o.Head.Height: o.Head.Hash, o.Tip.Height: o.Tip.Hash} {
 			if hash == "" || hash == found[0].Hash || hash == found[1].Hash {

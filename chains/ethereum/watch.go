@@ -453,7 +453,7 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	}
 	balances, err := c.balances(ctx, owners, o.Tip.Hash)
 	if asRPC(err) { // A node that is syncing has blocks before it has their state.
-		return false, cmp.Or(c.checkSynced(ctx), err)
+		return false, cmp.Or(c.CheckSynced(ctx), err)
 	}
 	if err != nil {
 		return false, transport(err)
@@ -474,7 +474,7 @@ func (c *Chain) confirmsHead(ctx context.Context, o chains.Observations) (bool, 
 		return false, err
 	}
 	if err != nil || hash != o.Head.Hash {
-		return false, c.checkSynced(ctx)
+		return false, c.CheckSynced(ctx)
 	}
 	if best, err := c.Best(ctx); err != nil || best > o.Head.Height+o.Behind+maxLead {
 		return false, err // A stalled endpoint's newest block is in the best chain too.
@@ -482,8 +482,8 @@ func (c *Chain) confirmsHead(ctx context.Context, o chains.Observations) (bool, 
 	return true, nil
 }
 
-// checkSynced fails with chains.ErrBehind if the chain node says that it is still syncing.
-func (c *Chain) checkSynced(ctx context.Context) error {
+// CheckSynced fails with chains.ErrBehind if the chain node says that it is still syncing.
+func (c *Chain) CheckSynced(ctx context.Context) error {
 	syncing := any(false)
 	if err := c.rpc.CallContext(ctx, &syncing, "eth_syncing"); err != nil && !asRPC(err) {
 		return transport(err)

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -83,5 +86,22 @@ func TestPassphraseCommand(t *testing.T) {
 	saveGenesis(t, dir, testGenesis())
 	if _, err := nodeCmd(t, "start", "--check", "--dir", dir, "--passphrase-command", "echo wrong"); cli.ExitCode(t.Context(), err) != cli.ExitPassphrase {
 		t.Errorf("--check with a wrong passphrase: %v", err)
+	}
+}
+
+func TestRepeatingTheGuideKeepsThePassphrase(t *testing.T) {
+	for _, page := range []string{"start.md", "committee.md"} {
+		line := regexp.MustCompile(`(?m)^.*urandom.*> pass.*$`).Find(must(os.ReadFile("../../docs/" + page)))
+		dir := t.TempDir()
+		run := func() []byte {
+			cmd := exec.Command("sh", "-c", string(line))
+			cmd.Dir = dir
+			_ = cmd.Run() // A refusal to overwrite is the desired result.
+			return must(os.ReadFile(filepath.Join(dir, "pass")))
+		}
+		must(node.InitDrawn(dir, run()))
+		if err := node.CheckPassphrase(dir, run()); err != nil {
+			t.Errorf("%s: after the block is repeated: %v", page, err)
+		}
 	}
 }

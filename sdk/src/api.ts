@@ -5608,7 +5608,7 @@ export interface components {
             pool: string;
             /**
              * Format: int64
-             * @description The liquidation threshold after the last step, in basis points. If several proposals have passed, it is the lowest.
+             * @description The liquidation threshold after the last step, in basis points. If several proposals have passed, it is the lowest that they lead to.
              */
             targetBps: number;
         };

@@ -46,7 +46,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 		"# prices = ['https://prices.example.org/{asset}']", fmt.Sprintf("prices = ['%[1]s/venue/alpha/{asset}', '%[1]s/venue/beta/{asset}', '%[1]s/venue/gamma/{asset}']", prices.URL()),
 	}
 
-	m.each("(umask 077")
+	m.each("(set -C; umask 077")
 	words := []string{"--dir", "--signet-challenge " + signetChallenge + " --dir"}
 	for i := range founders { // All of them have a DNS name, so nobody connects unless names are resolved.
 		code := memberCode.FindString(m.types(i, "coffer node init", "NAME", fmt.Sprint("operator ", i+1), "HOST", fmt.Sprint("localhost:", freePort(t))))
@@ -197,7 +197,7 @@ func (m *manual) admitsFifth() {
 	checkpoint := func(machine int) string {
 		return regexp.MustCompile(`\d+:[0-9a-f]{64}\S*`).FindString(m.types(machine, "coffer status"))
 	}
-	m.types(newcomer, "(umask 077")
+	m.types(newcomer, "(set -C; umask 077")
 	printed := m.types(newcomer, "coffer node join --dir ./node", "URL", m.apis[0], "HASH", strings.Fields(m.types(1, "sha256sum"))[0],
 		"CHECKPOINT1", checkpoint(1), "CHECKPOINT2", checkpoint(2), "YOUR NAME", "Eve", "HOST", fmt.Sprint("127.0.0.1:", freePort(m.t)))
 	code := memberCode.FindString(printed)

@@ -16,11 +16,31 @@ import (
 // peers, which maps hexadecimal member IDs to multiaddrs, into [peers]. All other settings and the
 // comments are kept. After an error the file is unchanged.
 func SetAddresses(dir, listen string, peers map[string]string) error {
+	return update(dir, func(text []byte) ([]byte, error) { return withAddresses(text, listen, peers) })
+}
+
+// UpdateNewcomer is SetAddresses that also sets the name, the API address and any checkpoints of c.
+func UpdateNewcomer(c Config) error {
+	values := map[string]any{"name": c.Name, "api": c.API}
+	if len(c.Checkpoints) > 0 {
+		values["checkpoints"] = c.Checkpoints
+	}
+	return update(c.Dir, func(text []byte) (_ []byte, err error) {
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			if text, err = tomlfile.Set(text, "", key, values[key]); err != nil {
+				return nil, err
+			}
+		}
+		return withAddresses(text, c.Listen, c.Peers)
+	})
+}
+
+func update(dir string, edit func([]byte) ([]byte, error)) error {
 	path := filepath.Join(dir, "node.toml")
 	var updated []byte
 	// Read decodes the edited text, so only a file that loads is written.
 	err := tomlfile.Read(path, new(Config), func(text []byte) (_ []byte, err error) {
-		updated, err = withAddresses(text, listen, peers)
+		updated, err = edit(text)
 		return updated, err
 	})
 	if err != nil {

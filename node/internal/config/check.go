@@ -50,13 +50,24 @@ func (c Config) Check(g ledger.Genesis) (notes []string, err error) {
 	if seat < 0 {
 		return notes, CheckSeatless(c, id)
 	}
-	told := g.Epoch.Members[seat].Addr
-	if told != "" && !isLoopback(told) && (c.Listen == "" || isLoopback(c.Listen)) {
-		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but the node accepts only local connections: set listen = '/ip4/0.0.0.0/tcp/%s' in node.toml", told, portOf(told)))
-	} else if here, there := portOf(c.Listen), portOf(told); here != there && here != "0" {
-		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but the node listens on %s: this works only if the port is forwarded", told, c.Listen))
+	addr := g.Epoch.Members[seat].Addr
+	if why := c.ListenMismatch(addr); why != "" {
+		notes = append(notes, fmt.Sprintf("the genesis gives this node's address as %s, but %s", addr, why))
 	}
 	return notes, nil
+}
+
+// ListenMismatch explains why peers that dial the multiaddr addr may not reach the node's listener. It returns an
+// empty string if the two fit, or if addr is empty.
+func (c Config) ListenMismatch(addr string) string {
+	switch port := portOf(c.Listen); {
+	case addr == "":
+	case !isLoopback(addr) && (c.Listen == "" || isLoopback(c.Listen)):
+		return fmt.Sprintf("the node accepts only local connections: set listen = '/ip4/0.0.0.0/tcp/%s' in node.toml", portOf(addr))
+	case port != portOf(addr) && port != "0":
+		return fmt.Sprintf("the node listens on %s: this works only if the port is forwarded", c.Listen)
+	}
+	return ""
 }
 
 // CheckSeatless checks the configuration of a node that is not a member in the genesis. It fails unless the node

@@ -73,7 +73,7 @@ const begunChains = 2
 // settingWords contains the comments of a new node.toml, by key. docs/config.md has the details.
 var settingWords = map[string]string{
 	"name":               "The node's name. Needed only if the node is not listed in the genesis.",
-	"listen":             "The address on which the node listens for peers. The other members must be able to reach it.\nThe --addr flag of coffer node init and coffer node join sets it.",
+	"listen":             "The address on which the node listens for peers. The other members must be able to reach it.",
 	"api":                "The address of the public HTTP API.",
 	"operator":           "The address of the operator listener, which serves metrics and diagnostics. It must be a\nloopback address. Default: disabled.",
 	"operator_hosts":     "Additional host names under which local clients reach the operator listener.",

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
@@ -83,7 +84,8 @@ func LoadGenesis(dir string) (ledger.Genesis, error) {
 	return g, nil
 }
 
-// SaveGenesis writes dir's genesis. It never replaces the genesis of a node that holds key shares.
+// SaveGenesis writes dir's genesis. It never replaces the genesis of a node that holds key shares, and never
+// changes the member IDs that a Raft log has recorded as voters.
 func SaveGenesis(dir string, g ledger.Genesis) error {
 	if err := g.Validate(); err != nil {
 		return fmt.Errorf("genesis: %w", err)
@@ -95,16 +97,20 @@ func SaveGenesis(dir string, g ledger.Genesis) error {
 }
 
 func checkReplaceable(dir string, g ledger.Genesis) error {
+	stored, loadErr := LoadGenesis(dir)
+	if errors.Is(loadErr, os.ErrNotExist) || loadErr == nil && stored.Hash() == g.Hash() {
+		return nil
+	}
 	holds, err := keystore.HoldsKeyShares(filepath.Join(dir, "keystore"))
-	if err != nil || !holds {
+	if err != nil {
 		return err
 	}
-	switch stored, err := LoadGenesis(dir); {
-	case errors.Is(err, os.ErrNotExist):
-	case err != nil:
-		return fmt.Errorf("the node in %s holds key shares, so its genesis cannot be replaced; if %s is damaged, copy that file from another member: %w", dir, GenesisFile, err)
-	case stored.Hash() != g.Hash():
-		return fmt.Errorf("the node in %s holds key shares of the cluster %s, so its genesis cannot be replaced: change a parameter with `coffer vote param`, or use a new directory for a new cluster", dir, stored.ClusterName())
+	if holds { // The stored genesis need not be the one that the key shares belong to.
+		return fmt.Errorf("the node in %s holds key shares, so its genesis cannot be replaced: change a parameter with `coffer vote param`, or use a new directory for a new cluster; if %s is damaged or wrong, stop the node and copy that file from another member", dir, GenesisFile)
+	}
+	sameIDs := slices.EqualFunc(stored.Epoch.Members, g.Epoch.Members, func(a, b ledger.Member) bool { return a.ID == b.ID })
+	if _, err := os.Stat(filepath.Join(dir, "raft", "log")); err == nil && loadErr == nil && !sameIDs {
+		return fmt.Errorf("the node in %s has run with other member IDs, which its Raft log has recorded: set up the cluster again in new directories", dir)
 	}
 	return nil
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
-// Set returns text with a string assigned to a key of a top-level table, or of the root if table is
+// Set returns text with a value assigned to a key of a top-level table, or of the root if table is
 // empty. All other statements and all comments are kept. Keys are compared without regard to case.
-func Set(text []byte, table, key, value string) ([]byte, error) {
+func Set(text []byte, table, key string, value any) ([]byte, error) {
 	text, err := typed.File(text)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func Set(text []byte, table, key, value string) ([]byte, error) {
 func replaceValue(text []byte, start, end int, value any) ([]byte, error) {
 	old := text[start:end]
 	for _, at := range token.FindAllIndex(old, -1) {
-		if old[at[0]] == '#' {
+		if old[at[0]] == '#' && !bytes.ContainsRune(bytes.TrimSpace(old[at[0]:]), '\n') { // Earlier comments are inside the value.
 			old = old[:at[0]]
 			break
 		}

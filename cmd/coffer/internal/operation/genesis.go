@@ -47,7 +47,7 @@ this command does:
 
 Every operator creates genesis.cbor from the same file. Compare the "cluster" line of the summary:
 it must be identical on every machine. The command never replaces the genesis of a node that is
-running or holds key shares.
+running or holds key shares. Once the node has run, the member IDs cannot change.
 
 The file is checked for mistakes that no vote could correct. To recreate the genesis of an existing
 cluster that has such a mistake, pass its "cluster" line with --cluster.
@@ -97,6 +97,9 @@ A pool without an outflow cap gets the default of 5% of custody per hour and 20%
 				return err
 			}
 			printWarnings(cmd, g)
+			if id, err := node.ReadIdentity(dir); !check && err == nil && !g.Epoch.Has(id) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the node in %s is not a member in this genesis. Its member ID is %s.\n", dir, id)
+			}
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"ok": true, "cluster": g.ClusterName(), "genesis": g.Hash()})
 			}

@@ -46,7 +46,8 @@ attestations do not count. After the vote has passed and the first quarantine ha
 are reshared to include it. No address changes.
 
 The command writes a node.toml, in which you enter your chain endpoints and backup destination. If
-you already have these settings in a file, pass it with --config.`,
+the directory already has one, it keeps the settings for which you pass no flag. --config copies
+another file instead, except for its name, listeners, checkpoints and peers.`,
 		Example: `  coffer node join --dir ./n5 --from http://127.0.0.1:7001 --genesis 9f2c… --name node-5 \
     --operator Eve --addr node.example.org`,
 		Args: cli.Args(cobra.NoArgs),
@@ -61,7 +62,17 @@ you already have these settings in a file, pass it with --config.`,
 			if !cmd.Flags().Changed("addr") && !cmd.Flags().Changed("listen") {
 				return cli.Usagef("--addr is required: pass the address at which other nodes reach this one")
 			}
-			o.Name, o.Listen = member.name, cmp.Or(member.listen, listenerFor(member.addr))
+			if listen, _ := parsePeerAddress(member.listen); listen.dialable() {
+				member.addr = cmp.Or(member.addr, member.listen)
+			}
+			var own node.Config
+			if o.Model == "" {
+				own, _ = node.LoadConfig(f.dir) // Join reports an invalid file.
+			}
+			if !cmd.Flags().Changed("api") {
+				o.API = cmp.Or(own.API, o.API)
+			}
+			o.Name, o.Listen = member.name, cmp.Or(member.listen, own.Listen, listenerFor(member.addr))
 			if err := o.Check(); err != nil {
 				return cli.Usagef("%w", err)
 			}
@@ -78,7 +89,7 @@ you already have these settings in a file, pass it with --config.`,
 			if err != nil {
 				return keyError(err)
 			}
-			m, err := member.apply(f.dir)
+			m, err := member.apply(cmd, f.dir)
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -91,7 +92,12 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 			if err != nil {
 				return err
 			}
-			m, err := member.apply(f.dir)
+			withDefaults := member
+			withDefaults.operator = cmp.Or(member.operator, fmt.Sprintf("operator-%.8s", id))
+			if own, _ := node.LoadConfig(f.dir); made || own.Listen == "" { // Setting listen reports an invalid file.
+				withDefaults.listen = cmp.Or(member.listen, listenerFor(member.addr))
+			}
+			m, err := withDefaults.apply(cmd, f.dir)
 			if err != nil {
 				return fmt.Errorf(`%w; the node was created, so continue with "coffer node code"`, err)
 			}
@@ -107,7 +113,7 @@ You enter the keystore's passphrase twice on the terminal, or supply it with --p
 			fmt.Fprintln(out, "code  ", code)
 			fmt.Fprintln(notes, describeMember(m))
 			if m.Addr == "" {
-				fmt.Fprintf(notes, "To let other nodes connect, run: coffer node code --dir %s --operator NAME --addr ADDRESS\n", quoted(f.dir))
+				fmt.Fprintf(notes, "To let other nodes connect, run: coffer node code --dir %s --operator NAME --addr ADDRESS --listen 0.0.0.0\n", quoted(f.dir))
 			}
 			if made {
 				fmt.Fprintf(notes, "Next, enter your chain endpoints and backup destination in %s.\n", filepath.Join(f.dir, "node.toml"))

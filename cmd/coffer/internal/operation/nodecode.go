@@ -29,15 +29,16 @@ func newNodeCodeCmd() *cobra.Command {
 with a checksum. It contains no secret. "coffer node genesis", "coffer vote admit" and
 "coffer vote replace" accept it.
 
-Pass a flag to change that value. --addr also updates listen in node.toml, unless you chose that
-setting yourself. A new code does not change an existing genesis or committee.`,
+--operator, --addr and --name change the code, and an empty --addr removes the address. --listen
+changes listen in node.toml, which is not part of the code. The command warns if the two addresses
+do not fit. A new code does not change an existing genesis or committee.`,
 		Example: "  coffer node code --dir ./n1\n  coffer node code --dir ./n1 --addr node.example.org:7101",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := flags.normalize(); err != nil {
 				return err
 			}
-			m, err := flags.apply(f.dir)
+			m, err := flags.apply(cmd, f.dir)
 			if err != nil {
 				return err
 			}
@@ -58,7 +59,7 @@ func (f *memberFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.name, "name", "", "display name of the new member")
 	cmd.Flags().StringVar(&f.operator, "operator", "", "name of the operator; each operator can run only one member")
 	cmd.Flags().StringVar(&f.addr, "addr", "", "address at which other nodes reach this one: an IP address or DNS name with an optional port (default 7101), or a multiaddr")
-	cmd.Flags().StringVar(&f.listen, "listen", "", "address on which to listen for peers (default: --addr if this machine has that IP address, or else its port on all interfaces)")
+	cmd.Flags().StringVar(&f.listen, "listen", "", "address on which to listen for peers (default: listen in node.toml; for a new file, --addr if this machine has that IP address, or else its port on all interfaces)")
 }
 
 // normalize validates the flags and converts the addresses to multiaddrs.
@@ -80,26 +81,28 @@ func (f *memberFlags) normalize() error {
 
 // apply returns the description of the node in dir. It stores what the normalized flags change, including
 // listen in node.toml.
-func (f memberFlags) apply(dir string) (ledger.Member, error) {
+func (f memberFlags) apply(cmd *cobra.Command, dir string) (ledger.Member, error) {
 	old, err := storedMember(dir)
-	if err != nil || f == (memberFlags{}) {
+	if err != nil {
 		return old, err
 	}
-	m := ledger.Member{ID: old.ID, Name: cmp.Or(f.name, old.Name), Operator: cmp.Or(f.operator, old.Operator), Addr: cmp.Or(f.addr, old.Addr)}
-	if listen, _ := parsePeerAddress(f.listen); m.Addr == "" && listen.dialable() {
-		m.Addr = f.listen
+	m := ledger.Member{ID: old.ID, Name: cmp.Or(f.name, old.Name), Operator: cmp.Or(f.operator, old.Operator), Addr: f.addr}
+	if !cmd.Flags().Changed("addr") {
+		m.Addr = cmp.Or(f.addr, old.Addr)
 	}
-	cfg, err := node.LoadConfig(dir)
-	if err != nil {
-		return m, err
-	}
-	if cfg.Listen == "" || cfg.Listen == listenerFor("localhost") || cfg.Listen == listenerFor(old.Addr) {
-		f.listen = cmp.Or(f.listen, listenerFor(f.addr))
+	if m.Operator == "" {
+		return m, cli.Usagef("the node in %s has no member code yet: pass --operator and --addr", dir)
 	}
 	if f.listen != "" {
 		if err := node.SetListen(dir, f.listen); err != nil {
 			return m, err
 		}
+	}
+	if cfg, err := node.LoadConfig(dir); err == nil && cfg.ListenMismatch(m.Addr) != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the member code has the address %s, but %s.\nTo correct either address, run coffer node code with --addr or --listen.\n", typed.Printable(m.Addr), cfg.ListenMismatch(m.Addr))
+	}
+	if m == old {
+		return m, nil
 	}
 	return m, atomicfile.Write(filepath.Join(dir, memberCodeFile), []byte(encodeMemberCode(m)+"\n"))
 }
@@ -110,7 +113,8 @@ func listenerFor(addr string) string {
 	return a.listener().String()
 }
 
-// storedMember returns the description of the node in dir, or the default if none is stored.
+// storedMember returns the description of the node in dir from its stored code, or else from the genesis.
+// Without either, only the ID is set.
 func storedMember(dir string) (ledger.Member, error) {
 	id, err := node.ReadIdentity(dir)
 	if err != nil {
@@ -119,7 +123,10 @@ func storedMember(dir string) (ledger.Member, error) {
 	path := filepath.Join(dir, memberCodeFile)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return ledger.Member{ID: id, Operator: fmt.Sprintf("operator-%.8s", id)}, nil
+		if g, err := node.LoadGenesis(dir); err == nil && g.Epoch.Has(id) {
+			return g.Epoch.Members[g.Epoch.Seat(id)], nil
+		}
+		return ledger.Member{ID: id}, nil
 	} else if err != nil {
 		return ledger.Member{}, err
 	}
