@@ -70,11 +70,21 @@ func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
 func (s *State) stepsEnd(b Ballot, c Change) uint64 {
 	end := uint64(math.MaxUint64)
 	for _, later := range s.Ballots.All() {
-		if b.passedBefore(later) && later.Sets(c) && s.Has(core.RevocableVotes) {
+		if b.passedBefore(later) && later.Sets(c) && s.Has(core.RevocableVotes) && s.expectedToApply(later) {
 			end = min(end, later.Due)
 		}
 	}
 	return end
+}
+
+// expectedToApply reports whether nothing speaks against a passed ballot today. In doubt, borrowers must hear of the
+// cut that it would have ended.
+func (s *State) expectedToApply(b Ballot) bool {
+	_, _, err := s.validlyChanged(slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool {
+		v, ok := s.setting(c)
+		return ok && v.Text() == c.Value
+	}))
+	return err == nil && len(b.Objections) == 0 && s.Terms(b.Proposal).DelayMillis <= b.Delay
 }
 
 // scheduleCut follows a pool's threshold step by step, each toward the lowest target that is active then.

@@ -96,3 +96,17 @@ func TestThresholdCutsAllowForCorrections(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidCorrectionDoesNotHideACut(t *testing.T) {
+	c := votingCluster(t, 5)
+	c.Carried(SetProposal("btc", "lt", "6000"))
+	later := SetProposal("btc", "cap_hour", "500000000")
+	later.Changes = append(later.Changes, Change{Pool: "btc", Name: "lt", Value: "7900"})
+	c.Carried(later)
+	c.Carried(SetProposal("btc", "cap_day", "100000000")) // The correction's hourly cap is now invalid.
+	c.Tick(6 * voteDay)
+	told := c.State.ThresholdCuts()
+	if lowest := finishBallots(c); len(told) != 1 || told[0].TargetBps != lowest {
+		t.Errorf("announced %+v on day 6, but the threshold fell to %d", told, lowest)
+	}
+}

@@ -64,7 +64,7 @@ func (c Config) ListenMismatch(addr string) string {
 	case addr == "":
 	case !isLoopback(addr) && (c.Listen == "" || isLoopback(c.Listen)):
 		return fmt.Sprintf("the node accepts only local connections: set listen = '/ip4/0.0.0.0/tcp/%s' in node.toml", portOf(addr))
-	case port != portOf(addr) && port != "0":
+	case port != portOf(addr) && port != "0", strings.HasPrefix(addr, "/ip") && strings.HasPrefix(addr, "/ip6/") != strings.HasPrefix(c.Listen, "/ip6/"):
 		return fmt.Sprintf("the node listens on %s: this works only if the port is forwarded", c.Listen)
 	}
 	return ""
