@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 
@@ -19,6 +18,9 @@ type ThresholdCut struct {
 	NextMillis uint64 // ledger time of the next step
 	LastMillis uint64 // ledger time of the step that reaches the target
 }
+
+// neverMillis is later than every ledger time.
+const neverMillis = ^uint64(0)
 
 // votedThreshold is one ballot's target for a pool, with the earliest time of its next step, and the time at which a
 // later ballot ends its steps.
@@ -68,7 +70,7 @@ func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
 
 // stepsEnd returns the time at which endEarlierSteps will take a change out of a ballot.
 func (s *State) stepsEnd(b Ballot, c Change) uint64 {
-	end := uint64(math.MaxUint64)
+	end := neverMillis
 	for _, later := range s.Ballots.All() {
 		if b.passedBefore(later) && later.Sets(c) && s.Has(core.RevocableVotes) && s.expectedToApply(later) {
 			end = min(end, later.Due)
@@ -92,7 +94,7 @@ func (s *State) expectedToApply(b Ballot) bool {
 func (s *State) scheduleCut(pool string, voted []votedThreshold) ThresholdCut {
 	cut := ThresholdCut{Pool: pool, TargetBps: s.Pools.at(pool).Param.LT}
 	for earliest := s.Millis; ; earliest = cut.LastMillis + s.Params.StepSeconds*1000 {
-		millis, toward := uint64(math.MaxUint64), cut.TargetBps
+		millis, toward := neverMillis, cut.TargetBps
 		for _, v := range voted {
 			if at := max(earliest, v.dueMillis); v.bps < cut.TargetBps && at < v.endMillis && (at < millis || at == millis && v.bps < toward) {
 				millis, toward = at, v.bps
