@@ -123,6 +123,7 @@ func (r *rollup) turn(s *sim) bool {
 		r.Outage(false)
 	case !r.noticed && s.reference.Stalled(rollupName):
 		r.noticed = true
+		r.downUntil = max(r.downUntil, s.step+150) // Payouts on other chains need time to finish during the outage.
 		s.rep.Outages++
 	}
 	return false
