@@ -112,6 +112,14 @@ const (
 	MergedVotes Feature = 5
 	// RevocableVotes lets Q members cancel a proposal that has passed, and a later proposal end its steps.
 	RevocableVotes Feature = 5
+	// GasWindow limits an EVM vault's unmined gas, bumps only a sender's lowest nonce, and never cancels for price.
+	GasWindow Feature = 5
+	// EtherDuringSweeps credits the ether at a deposit address while transactions from or to it are open.
+	EtherDuringSweeps Feature = 5
+	// AssetSequences numbers the transfers of each asset on the Internet Computer separately.
+	AssetSequences Feature = 5
+	// ChainHalts confines the halt after a deep fork to its chain, whose supply then secures and pays for nothing.
+	ChainHalts Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.
