@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -344,12 +345,17 @@ func (x *execution) useSequence(vault Watch) Code {
 		return Halted
 	}
 	feeCap, from := rate.Tip+2*rate.Rate, s.Senders.at(vault.Address)
+	cost, free := payoutsOf(s).TransferCost(vault.Chain), true
+	if s.Has(core.GasWindow) {
+		committed, fits := payoutsOf(s).EthereumSlot(vault.Chain, vault.Address, payouts.TransferGas)
+		cost, free = addCapped(cost, committed), fits
+	}
 	switch {
 	case feeCap > c.MaxRate:
 		return FeeTooHigh
-	case from.Float.Less(payoutsOf(s).TransferCost(vault.Chain)):
+	case from.Float.Less(cost):
 		return NoLiquidity
-	case from.Open >= payouts.MaxSenderInFlight:
+	case from.Open >= payouts.MaxSenderInFlight || !free:
 		return OutflowCap
 	}
 	x.payouts().PlanEmptyTransfer(vault, rate)

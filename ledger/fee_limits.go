@@ -8,6 +8,24 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
+// feeLimits returns the parameters of a chain that votes can change under the protocol version in force.
+func (s *State) feeLimits(name string) core.FeeLimits {
+	chain, _ := s.Chain(name)
+	limits := chain.FeeLimits()
+	if !IsEVM(name) || !s.Has(core.GasWindow) {
+		return limits
+	}
+	limits.GasWindow = core.DefaultGasWindow(chain)
+	if s.Added != nil {
+		for _, voted := range s.Added.Fees {
+			if voted.Chain == name && voted.GasWindow != 0 {
+				limits.GasWindow = voted.GasWindow
+			}
+		}
+	}
+	return limits
+}
+
 // MaySetFeeLimits returns why the changes that concern chains cannot be made, or nil. It ignores the others.
 func (s *State) MaySetFeeLimits(changes []Change) error {
 	_, err := s.changedFeeLimits(changes)
@@ -20,14 +38,14 @@ func (s *State) changedFeeLimits(changes []Change) (all []core.FeeLimits, err er
 		if !c.OfChain() {
 			continue
 		}
-		chain, listed := s.Chain(c.Pool)
+		_, listed := s.Chain(c.Pool)
 		switch {
 		case !s.Has(core.MarketFees):
 			return nil, fmt.Errorf("changing a chain's fee limits requires protocol version %d, and this cluster runs version %d", core.MarketFees.Since(), s.Version)
 		case !listed:
 			return nil, fmt.Errorf("%s belongs to a chain, and no chain %.40q is listed", c.Name, c.Pool)
 		case len(all) == 0 || all[len(all)-1].Chain != c.Pool:
-			all = append(all, chain.FeeLimits())
+			all = append(all, s.feeLimits(c.Pool))
 		}
 		if err := all[len(all)-1].Change(c); err != nil {
 			return nil, err

@@ -11,6 +11,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
+// EtherDuringSweeps is the feature with which members attest InflowFact.Balance.
+const EtherDuringSweeps = core.EtherDuringSweeps
+
 // inflow counts a deposit. Nothing an inflow carries can be refused: what
 // cannot be credited goes to a claimable suspense balance.
 func (x *execution) inflow(m MemberID, f InflowFact) Code {
@@ -19,6 +22,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		return Malformed
 	}
 	a, ok := s.Asset(f.Asset)
+	if !f.Balance.IsZero() && (!s.Has(core.EtherDuringSweeps) || !a.IsNative()) {
+		return Malformed
+	}
 	if !ok || a.Chain != f.Chain || !s.Pools.has(f.Asset) {
 		return UnknownPool
 	}
@@ -271,7 +277,7 @@ func (x *execution) swept(o Outflow, paid bool, kept fixed.Int) {
 
 // nativeInflow counts what a deposit address received since it was last counted.
 // f.Amount is all that it ever did. DUPLICATE_INFLOW: no more than was counted.
-// BELOW_MIN: not worth a sweep yet. HALTED: transactions of ours are under way.
+// BELOW_MIN: not worth a sweep yet. HALTED: the balance does not prove that amount yet.
 func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	s := x.s
 	from := s.SenderOn(f.Chain, f.Address)
@@ -280,11 +286,15 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return Malformed
 	case s.Counted(f.ID) || !from.Received.Less(f.Amount):
 		return DuplicateInflow
+	case !f.Balance.IsZero(): // The member's replica may have lacked a gas transfer.
+		if proven, _ := payoutsOf(s).NativeReceived(f.Chain, f.Address, f.Height, f.Balance); proven.Less(f.Amount) {
+			return Halted
+		}
 	case !from.IsSettled(f.Height):
 		return Halted
 	}
 	more := must(fixed.Sub(f.Amount, from.Received))
-	if !payoutsOf(s).WorthSweep(f.Chain, more, from) {
+	if !payoutsOf(s).WorthCounting(f.Chain, more, from) {
 		return BelowMin
 	}
 	if !x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
@@ -297,11 +307,13 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
 		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
 	}
+	remainder := from.Partial && !from.Unswept.Less(s.Pools.at(f.Asset).Param.MinSupply)
+	from.Received, from.Partial = f.Amount, from.GasOpen > 0
 	if s.Retired(w.Key) {
-		x.awaitEtherSweep(in, f.Amount)
+		x.awaitEtherSweep(in, from)
 		return OK
 	}
-	from.Received, from.Unswept = f.Amount, must(fixed.Add(from.Unswept, more))
+	from.Unswept = must(fixed.Add(from.Unswept, more))
 	s.Senders.rw.Store(from)
 	p := s.Pools.at(f.Asset)
 	p.Unswept = must(fixed.Add(p.Unswept, more))
@@ -309,7 +321,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	key := f.Address + "/" + f.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
 	payoutsOf(s).SweepDue(key)
-	x.credit(in)
+	x.creditPart(in, remainder) // The pool's minimum applies to both parts together.
 	return OK
 }
 

@@ -97,7 +97,7 @@ func (s *State) validlyChanged(changes []Change) ([]PoolParam, Params, error) {
 func (s *State) changed(changes []Change) (pools []PoolParam, all Params, err error) {
 	all = s.Params
 	for _, c := range changes {
-		if c.OfChain() && s.Has(core.MarketFees) {
+		if c.OfChain() && s.Version >= c.Since() {
 			continue
 		}
 		rows := all.Settings()
@@ -164,8 +164,7 @@ func (s *State) setting(c Change) (core.Param, bool) {
 		return core.SettingNamed(p.Settings(), c.Name)
 	}
 	if c.OfChain() {
-		chain, _ := s.Chain(c.Pool)
-		limits := chain.FeeLimits()
+		limits := s.feeLimits(c.Pool)
 		return core.SettingNamed(limits.Settings(), c.Name)
 	}
 	p := s.Pools.at(c.Pool).Param
@@ -377,7 +376,7 @@ func (s *State) Settings() []Setting {
 		}
 	}
 	for _, c := range s.Chains {
-		limits := c.FeeLimits()
+		limits := s.feeLimits(c.Name)
 		for _, v := range limits.Settings() {
 			out = append(out, Setting{Pool: c.Name, Name: v.Name, Value: v.Text()})
 		}

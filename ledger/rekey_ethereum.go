@@ -25,11 +25,10 @@ func (x *execution) foreignNonce(m MemberID, f ForeignFact) Code {
 }
 
 // awaitEtherSweep records ether that a retired address has received. A thief may take it, so it
-// is credited only when its sweep is final. received is all that the address has ever received.
-func (x *execution) awaitEtherSweep(in Inflow, received fixed.Int) {
+// is credited only when its sweep is final.
+func (x *execution) awaitEtherSweep(in Inflow, from Sender) {
 	s := x.s
-	from := s.SenderOn(in.Chain, in.Address).Receive(in.Fee)
-	from.Received, from.Uncredited = received, must(fixed.Add(from.Uncredited, in.Amount))
+	from.Uncredited = must(fixed.Add(from.Uncredited, in.Amount))
 	s.Senders.rw.Store(from)
 	in.State = InflowWaiting
 	s.Inflows.put(in.ID, in)
@@ -45,9 +44,10 @@ func (x *execution) awaitEtherSweep(in Inflow, received fixed.Int) {
 
 // creditSweptEther credits the deposits of a final sweep that awaitEtherSweep has recorded.
 func (x *execution) creditSweptEther(o Outflow) {
+	least := x.s.Pools.at(o.Asset).Param.MinSupply
 	for _, id := range o.Carries {
 		if in := x.s.Inflows.at(id); in.Incoming() {
-			x.credit(in)
+			x.creditPart(in, x.s.Has(EtherDuringSweeps) && in.Amount.Less(least) && !o.Gross.Less(least)) // It may have been counted in parts.
 		}
 	}
 }

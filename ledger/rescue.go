@@ -13,6 +13,7 @@ import (
 // hidesEther reports whether a halt or a member's pause has held up a sweep or return of one of the account's
 // addresses on an EVM network. Members cannot count ether there until it is final (NativeReceived), so the
 // ledger cannot know whether a top-up has arrived, and treats this as an outage for the account.
+// From protocol version 5 on, only a return hides ether.
 func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 	if q.Unswept == nil {
 		q.Unswept = map[AccountID]bool{}
@@ -25,7 +26,8 @@ func hidesEther(q *lending.QueuedPayouts, s *State, id AccountID) bool {
 		}
 		for _, outflow := range open {
 			o := s.Outflows.rw.Row(outflow)
-			if o.Kind != OutflowSweep && o.Kind != OutflowReturn || o.Created >= pausedUntil && !s.haltedFor(o.Asset) {
+			hides := o.Kind == OutflowReturn || o.Kind == OutflowSweep && !s.Has(core.EtherDuringSweeps)
+			if !hides || o.Created >= pausedUntil && !s.haltedFor(o.Asset) {
 				continue
 			}
 			asset, _ := s.Asset(o.Asset)

@@ -372,7 +372,11 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 		}
 		var there fixed.Int
 		if from := s.SenderOn(a.Chain, addr); a.IsNative() {
-			there = must(fixed.Sub(from.Unswept, from.Unswept.Min(payoutsOf(s).Overdraft(from))))
+			if there = from.Unswept; from.Open > 0 && s.Has(core.EtherDuringSweeps) {
+				waiting, _ := payoutsOf(s).WaitingEther(addr, a.ID)
+				there = there.Min(waiting) // The open sweep may have taken the rest.
+			}
+			there = must(fixed.Sub(there, there.Min(payoutsOf(s).Overdraft(from))))
 		} else if from.Returned != 0 {
 			continue // An unlisted token's code may take these tokens at any time.
 		}

@@ -264,6 +264,8 @@ func (h *payoutsHost) AwaitsRefresh() bool { return (*State)(h).AwaitsRefresh() 
 
 func (h *payoutsHost) SequenceEnd(sender string) uint64 { return (*State)(h).sequenceEnd(sender) }
 
+func (h *payoutsHost) GasWindow(chain string) uint64 { return (*State)(h).feeLimits(chain).GasWindow }
+
 func escrowsOf(s *State) *escrows.State {
 	return &escrows.State{
 		Env:         s.env(),

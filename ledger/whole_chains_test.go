@@ -220,8 +220,11 @@ func (w *wholeWorld) countEther() {
 		from, height := w.s.SenderOn(chain, at), w.heights[chain]
 		balance, err := fixed.Sub(Must(fixed.Add(w.received[key], from.Gas)), from.Spent)
 		if total, word := w.s.NativeReceivedOn(chain, at, height, balance); err == nil && word == NativeMore && !w.finalizesNothing(chain) {
+			if !w.s.Has(EtherDuringSweeps) {
+				balance = fixed.Int{}
+			}
 			w.agree(KindInflow, InflowFact{
-				Chain: chain, ID: NativeIDOn(chain, at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(chain),
+				Chain: chain, ID: NativeIDOn(chain, at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(chain), Balance: balance,
 			})
 			w.checkExpectedEther()
 		}
@@ -509,7 +512,7 @@ func (w *wholeWorld) leaveUnmined(b Batch) {
 	if b.Chain == Bitcoin {
 		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, payouts.MaxDescendantSats)})
 	}
-	if IsEVM(b.Chain) && w.s.Has(core.AdequateFees) {
+	if IsEVM(b.Chain) && w.s.Has(core.GasWindow) {
 		w.feeScale[b.Chain], w.losses = w.feeScale[b.Chain]+1, true
 	}
 	w.heights[Bitcoin] += payouts.FirstBumpBlocks

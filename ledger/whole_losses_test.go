@@ -491,6 +491,9 @@ func (w *wholeWorld) payFromTreasury() {
 func (w *wholeWorld) changeFeeLimit() {
 	chain, _ := w.s.Chain(w.chain())
 	limits := chain.FeeLimits()
+	if w.s.Has(core.GasWindow) && IsEVM(chain.Name) {
+		limits.GasWindow = core.DefaultGasWindow(chain)
+	}
 	if v := pickOne(w, limits.Settings()...); v.Name != "" {
 		now := Num(v.Text())
 		value := pickOne(w, fixed.Int{}, Num("1"), Num("20000"), HalfOf(now), AddCapped(now, now), AddCapped(now, Num("1")), fixed.Max)

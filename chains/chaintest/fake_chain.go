@@ -412,6 +412,7 @@ func (f *Fake) natives(v chains.View, head uint64, tip ledger.HeightReport, fina
 		if total, word := v.Native(a, tip.Height, final.balances[a+"/"+f.native]); word == ledger.NativeMore {
 			seen = append(seen, chains.Seen{Depth: head - tip.Height + 1, Fact: ledger.InflowFact{
 				Chain: f.name, ID: ledger.NativeIDOn(f.name, a, tip.Height), Address: a, Asset: f.native, Amount: total, Height: tip.Height, Block: tip.Hash,
+				Balance: final.balances[a+"/"+f.native],
 			}})
 		}
 	}

@@ -85,7 +85,8 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 		maps.Copy(small, *before)
 	}
 	for _, a := range slices.Sorted(maps.Keys(wei)) {
-		total, word := v.Native(a, tip.Height, wei[a])
+		balance := wei[a]
+		total, word := v.Native(a, tip.Height, balance)
 		switch {
 		case word == ledger.NativeNothing || word == ledger.NativeSmall:
 			delete(wei, a)
@@ -98,7 +99,7 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 		delete(small, a)
 		in := chains.Seen{Depth: head.Height - tip.Height + 1, Fact: ledger.InflowFact{
 			Chain: c.name, ID: ledger.NativeIDOn(c.name, a, tip.Height), Address: a, Asset: c.native,
-			Amount: total, Height: tip.Height, Block: tip.Hash,
+			Amount: total, Height: tip.Height, Block: tip.Hash, Balance: balance,
 		}}
 		switch {
 		case word == ledger.NativeMore:

@@ -52,6 +52,8 @@ func (v view) unitOf(c ledger.Change) unit {
 		return capUnit(ratioUnit(0))
 	case "same_asset_dust", "cap_hour_floor", "cap_day_floor", "min_supply", "min_borrow", "min_withdraw", "float":
 		return coinUnit(asset)
+	case "gas_window":
+		return scaledUnit(0, "gas")
 	case "min_coin":
 		return bitcoinUnit
 	case "min_rate", "max_rate", "min_tip":

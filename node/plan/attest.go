@@ -6,6 +6,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // Statement is the content of an attestation that this member wants to make.
@@ -252,6 +253,9 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		}
 		if native, ok := v.Native(c.Name); ok && ledger.IsEVM(c.Name) && in.Fact.Asset == native.ID && !w.CaughtUp {
 			continue // Its amount depends on the cluster's own transactions, which this replica may lack.
+		}
+		if !v.Has(ledger.EtherDuringSweeps) {
+			in.Fact.Balance = fixed.Int{} // Older releases cannot read it.
 		}
 		if w.Screened != nil && !w.Screened[in.Fact.ID] {
 			continue // The deposit is withheld until it passes screening.

@@ -570,7 +570,7 @@ func (a *auditor) creditNative(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
 	in, _ := a.inflowRecord(id)
 	from := a.s.reference.SenderOn(in.Chain, in.Address)
-	if sent := a.sent(in.Chain, in.Address, e.Asset, in.Height); sent != from.Received || a.credited[id] {
+	if sent := a.sent(in.Chain, in.Address, e.Asset, in.Height); sent.Less(from.Received) || sent != from.Received && from.IsSettled(in.Height) || a.credited[id] {
 		return fmt.Errorf("inflow %s: %s were sent to %s by %d, %s are counted", id, sent, in.Address, in.Height, from.Received)
 	}
 	a.credited[id] = true

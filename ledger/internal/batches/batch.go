@@ -39,6 +39,10 @@ type Batch struct {
 	Cancel   string    `cbor:"17,keyasint"` // if it is to be cancelled: VoteRefund or VoteRequeue for its outflows
 	Stuck    uint64    `cbor:"13,keyasint"` // ledger time since when a bump would exceed the cap, ms, or 0
 
+	// On an EVM network, from protocol version 5 on.
+	PassedOver uint64 `cbor:"19,keyasint,omitempty"` // how long it has stayed unmined although it could have been mined, ms
+	Checked    uint64 `cbor:"20,keyasint,omitempty"` // ledger time up to which that is counted, ms
+
 	Reversal  *Reversal `cbor:"195,keyasint,omitempty"` // Bitcoin: its anchor left the chain; from protocol version 4 on
 	Confirmed *Spend    `cbor:"196,keyasint,omitempty"` // Bitcoin: final spend during a hold; from version 4 on
 }
@@ -90,6 +94,9 @@ type Attempt struct {
 	Ethereum *EthereumTx     `cbor:"13,keyasint"`
 	Numbered *NumberedTx     `cbor:"19,keyasint,omitempty"`
 	Escrow   *EscrowSigning  `cbor:"20,keyasint,omitempty"`
+
+	// FloatPays marks an EVM transaction of protocol version 5 or later, which can cost no pool anything.
+	FloatPays bool `cbor:"21,keyasint,omitempty"`
 }
 
 // EscrowSigning names what a BatchEscrow signs, with one signature for each coin.

@@ -85,7 +85,7 @@ func (x *Execution) Retry(b batches.Batch) {
 		return
 	}
 	span := min(2*(a.Deadline-a.Millis), MaxAttemptMillis)
-	if a.Ethereum != nil && x.State.Has(core.AdequateFees) {
+	if a.Ethereum != nil && x.State.Has(core.GasWindow) {
 		// No periodic bump resets the deadline any more, and the cancellation of a nonce gap waits for it.
 		span = min(span, 2*x.State.Params.AttemptMillis)
 	}

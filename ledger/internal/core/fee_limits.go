@@ -13,11 +13,13 @@ const (
 	SettingMaxRate = "max_rate"
 	SettingMinTip  = "min_tip"
 	SettingFloat   = "float"
+
+	SettingGasWindow = "gas_window"
 )
 
 // OfChain reports whether a change is about a chain, whose name is in Pool.
 func (c Change) OfChain() bool {
-	return c.Pool != "" && (c.Name == SettingMinRate || c.Name == SettingMaxRate || c.Name == SettingMinTip || c.Name == SettingFloat)
+	return c.Pool != "" && (c.Name == SettingMinRate || c.Name == SettingMaxRate || c.Name == SettingMinTip || c.Name == SettingFloat || c.Name == SettingGasWindow)
 }
 
 // FeeLimits are the parameters of a chain that a vote has replaced.
@@ -27,6 +29,20 @@ type FeeLimits struct {
 	MaxRate uint64    `cbor:"3,keyasint"`
 	MinTip  uint64    `cbor:"4,keyasint"`
 	Float   fixed.Int `cbor:"5,keyasint"`
+
+	GasWindow uint64 `cbor:"6,keyasint,omitempty"` // of an EVM network, from protocol version 5 on
+}
+
+// gasWindowBounds reach from one plain transfer to 16 transactions of the largest size.
+var gasWindowBounds = [2]uint64{21_000, 32_000_000}
+
+// DefaultGasWindow returns how much gas a vault's unmined transactions may have until a vote changes that. It is
+// enough for 16 plain transfers or five token payouts, and on a rollup, where gas is cheap, for 16 token payouts.
+func DefaultGasWindow(c ChainParam) uint64 {
+	if c.IsRollup() {
+		return 16 * 100_000
+	}
+	return 16 * 21_000
 }
 
 // FeeLimits returns the parameters that votes can change.
@@ -50,6 +66,9 @@ func (l *FeeLimits) Settings() []Param {
 	if address.FamilyOf(l.Chain).Float {
 		all = append(all, Param{SettingMinTip, &l.MinTip}, Param{SettingFloat, &l.Float})
 	}
+	if l.GasWindow != 0 {
+		all = append(all, Param{SettingGasWindow, &l.GasWindow})
+	}
 	return all
 }
 
@@ -65,7 +84,7 @@ func (l *FeeLimits) Change(c Change) error {
 		return fmt.Errorf("%s of chain %s must be a whole number", c.Name, l.Chain)
 	}
 	all := address.FamilyOf(l.Chain).FeeBounds
-	bounds := map[string][2]uint64{SettingMinRate: all.MinRate, SettingMinTip: all.MinTip, SettingMaxRate: all.MaxRate}[c.Name]
+	bounds := map[string][2]uint64{SettingMinRate: all.MinRate, SettingMinTip: all.MinTip, SettingMaxRate: all.MaxRate, SettingGasWindow: gasWindowBounds}[c.Name]
 	if rate, isRate := v.To.(*uint64); isRate && (*rate < bounds[0] || *rate > bounds[1]) {
 		return fmt.Errorf("%s of chain %s must be between %d and %d", c.Name, l.Chain, bounds[0], bounds[1])
 	}

@@ -92,8 +92,6 @@ const (
 
 // The features of protocol version 5.
 const (
-	// AdequateFees keeps an EVM transaction from being bumped while its fee is adequate.
-	AdequateFees Feature = 5
 	// JointChanges carries out the changes that remove several offline members in one epoch.
 	JointChanges Feature = 5
 	// LockedWithdrawals keeps the shares of a queued payout in the pool, where they bear losses, until it is planned.

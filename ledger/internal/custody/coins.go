@@ -92,6 +92,10 @@ type InflowFact struct {
 	Amount  fixed.Int `cbor:"5,keyasint"`
 	Height  uint64    `cbor:"6,keyasint"`
 	Block   string    `cbor:"7,keyasint"`
+
+	// Balance is the ether at Address at Height, from protocol version 5 on. It lets the ledger
+	// check Amount while transactions of that address are open.
+	Balance fixed.Int `cbor:"8,keyasint,omitzero"`
 }
 
 const BtcAsset = "btc"

@@ -41,6 +41,8 @@ type Sender struct {
 	// Returned is 0 unless the address has returned an unlisted token, whose code may take its listed ones. Solvency
 	// checks then expect none of them there, and deposits up to this height protect no loan before their sweep.
 	Returned uint64 `cbor:"15,keyasint,omitempty"`
+	// Partial means that ether was last counted while gas was under way, so that some may be left to count.
+	Partial bool `cbor:"16,keyasint,omitempty"`
 }
 
 // SenderOn returns the record of one of the cluster's addresses on a chain. A deposit address has a record

@@ -6,6 +6,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // Borrowed returns a cluster with a planned borrow of 1,000 USDT.
@@ -72,14 +73,27 @@ func (e *Ethers) At(id ledger.AccountID, p ledger.Purpose) string {
 	return w.Address
 }
 
+// WidenGasWindow lets Ethereum's vaults have 16 unmined transactions of any size, as a vote could.
+func (c *Cluster) WidenGasWindow() {
+	if chain, _ := c.State.Chain(ledger.Ethereum); c.State.Has(core.GasWindow) {
+		limits := chain.FeeLimits()
+		limits.GasWindow = 32_000_000
+		c.State.Added = &ledger.Added{Fees: []core.FeeLimits{limits}}
+	}
+}
+
 // Word returns what members would attest about an address at the newest final height.
 func (e *Ethers) Word(addr string) (ledger.InflowFact, ledger.NativeWord) {
 	e.Mine(ledger.Ethereum, 32)
 	h := At(&e.State.Tips, ledger.Ethereum).Height
 	total, word := e.State.NativeReceived(addr, h, e.Wei[addr])
-	return ledger.InflowFact{
+	f := ledger.InflowFact{
 		Chain: ledger.Ethereum, ID: ledger.NativeID(addr, h), Address: addr, Asset: "eth", Amount: total, Height: h, Block: "final",
-	}, word
+	}
+	if e.State.Has(ledger.EtherDuringSweeps) {
+		f.Balance = e.Wei[addr]
+	}
+	return f, word
 }
 
 // Counts attests what an address has received.

@@ -149,6 +149,7 @@ func TestOutflowCapOwnReasonBlocksNobody(t *testing.T) {
 // account while another waits, want 2000 of 10,000".
 func TestOutflowCapQuarter(t *testing.T) {
 	c, ws := capped(t, 4)
+	c.WidenGasWindow()
 	var greedy []uint64
 	for range 7 {
 		greedy = append(greedy, c.Leave(ws[0], 1_000))

@@ -4,7 +4,7 @@
 //   - Queue: table.go, queue.go, wait.go, the borrower's collateral (gates.go), outflow caps
 //     (caps.go, caps_turn.go) and pauses (pause.go).
 //   - Planning: plan.go, gas estimates (gas.go, estimates.go), later attempts (replace.go,
-//     fee_absurd.go) and the scheduling of protocol versions 1 and 2 (legacy.go).
+//     fee_absurd.go) and the rules of older protocol versions (legacy*.go).
 //   - The check before signing: verify.go.
 //   - Settlement: facts.go, settle.go, states.go, liabilities.go and loss.go.
 //   - Decisions by vote: votes.go, hold.go and floats.go.

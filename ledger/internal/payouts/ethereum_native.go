@@ -14,6 +14,7 @@ import (
 
 // NativeReceived returns the total ether that a deposit address had received by a final height, given its
 // balance at that height. All members that have applied the facts up to that height compute the same result.
+// While a sweep or its gas is under way, the result is a lower bound, and the remainder is counted later.
 func (s *State) NativeReceived(chain, addr string, height uint64, balance fixed.Int) (fixed.Int, custody.NativeWord) {
 	w := s.Watched.At(chain + "/" + addr)
 	native, listed := s.Native(chain)
@@ -21,22 +22,64 @@ func (s *State) NativeReceived(chain, addr string, height uint64, balance fixed.
 		return fixed.Int{}, custody.NativeNothing
 	}
 	from := s.Custody.SenderOn(chain, addr)
-	if !from.IsSettled(height) {
+	settled := from.IsSettled(height)
+	if !settled && (!s.Has(core.EtherDuringSweeps) || height < from.Settled || from.Returned == returnOpen) {
 		return fixed.Int{}, custody.NativeLater
 	}
-	var c fixed.Calc
-	all := c.Add(balance, from.Spent)
-	if c.Err() != nil || all.Less(from.Gas) {
+	all, err := fixed.Add(balance, from.Spent)
+	if err != nil {
 		return fixed.Int{}, custody.NativeNothing
 	}
-	total := c.Sub(all, from.Gas)
-	if !from.Received.Less(total) {
+	total := minus(all, from.Gas)
+	if !settled && from.Received.Less(total) {
+		total = minus(total, s.gasUnderWay(chain, addr, height))
+	}
+	switch more := minus(total, from.Received); {
+	case !more.IsZero() && s.WorthCounting(chain, more, from):
+		return total, custody.NativeMore
+	case !settled:
+		return fixed.Int{}, custody.NativeLater
+	case more.IsZero():
 		return total, custody.NativeNothing
 	}
-	if !s.WorthSweep(chain, storage.Must(fixed.Sub(total, from.Received)), from) {
-		return total, custody.NativeSmall
+	return total, custody.NativeSmall
+}
+
+// gasUnderWay returns the most that open transactions can have added to an address's balance at a final height.
+// If its own transaction is mined by then, the final fact is seconds away, and no balance counts before that.
+func (s *State) gasUnderWay(chain, addr string, height uint64) (wei fixed.Int) {
+	for _, open := range []*storage.Table[uint64, uint64]{s.Live, s.OnHold} {
+		for id := range open.All() {
+			b := s.Batches.Row(id)
+			if b.Chain != chain {
+				continue
+			}
+			if o := s.Outflows.Row(b.Outflows[0]); o.Kind == core.OutflowGas && o.To == addr {
+				wei = plus(wei, o.Net)
+			} else if o.From == addr && !b.Done && b.Spent != nil && b.Spent.Height <= height {
+				return fixed.Max
+			}
+		}
 	}
-	return total, custody.NativeMore
+	return wei
+}
+
+// WorthCounting reports whether more ether at an address is credited now. Behind an open sweep, it needs
+// a sweep of its own, and must be worth twice its charge for that.
+func (s *State) WorthCounting(chain string, more fixed.Int, from custody.Sender) bool {
+	return s.WorthSweep(chain, more, from) && (from.Open == 0 || !more.Less(times(2, s.NativeCharge(chain, from))))
+}
+
+// WaitingEther returns the ether at a deposit address that no sweep carries yet.
+func (s *State) WaitingEther(addr, asset string) (credited, uncredited fixed.Int) {
+	for _, id := range s.Waiting.At(addr + "/" + asset) {
+		if in := s.Inflows.At(id); in.Incoming() {
+			uncredited = plus(uncredited, in.Amount)
+		} else {
+			credited = plus(credited, in.Amount)
+		}
+	}
+	return credited, uncredited
 }
 
 // WorthSweep reports whether the ether at an address, plus more, is worth SweepMultiple times the

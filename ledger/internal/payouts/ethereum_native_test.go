@@ -92,7 +92,7 @@ func TestNativeDeposit(t *testing.T) {
 	}
 	// A deposit that arrives in the meantime is not mistaken for anything else.
 	e.Give(addr, "300000000000000000")
-	if late, word := e.Word(addr); word != NativeLater || e.Say(0, KindInflow, late) == OK {
+	if late, word := e.Word(addr); (word == NativeMore) != e.State.Has(EtherDuringSweeps) || (e.Say(0, KindInflow, late) == OK) != (word == NativeMore) {
 		t.Errorf("word %d while a sweep is under way", word)
 	}
 	lands(e, sweep, OutcomePaid)
@@ -154,6 +154,45 @@ func TestAllNativeCoinCanLeave(t *testing.T) {
 	}
 }
 
+// Gas that is under way is never credited, even if members attest it, and no ether is left uncounted afterward.
+func TestEtherIsCountedWhileGasIsUnderWay(t *testing.T) {
+	NeedsRules(t, EtherDuringSweeps.Since())
+	e := NewEthers(t)
+	id := e.Open(ETHWallet(5))
+	addr := e.At(id, PurposeSupply)
+	e.All(KindInflow, e.InflowTo(id, "usdt.eth", PurposeSupply, "500000000"))
+	e.Tick(1000)
+	gas := e.Payment()
+	e.Give(addr, OneEther)
+	stale, _ := e.Word(addr)
+	for _, stale.Balance = range []fixed.Int{Num(OneEther), {}} {
+		if stale.Amount = Num(OneEther); e.Say(0, KindInflow, stale) != Halted {
+			t.Errorf("with the balance %s, an amount that may include the gas is accepted", stale.Balance)
+		}
+	}
+	first := e.Counts(addr)
+	if want := LessOrZero(Num(OneEther), gas.Newest().Ethereum.Value); first.Amount != want {
+		t.Fatalf("counted %s, want %s", first.Amount, want)
+	}
+	lands(e, gas, OutcomePaid)
+	e.Tick(1000)
+	lands(e, e.Payment(), OutcomePaid)
+	e.Tick(1000)
+	e.Counts(addr)
+	if has := LendingOf(e.State).SuppliedIn(id, "eth"); has != LessOrZero(Num(OneEther), At(&e.State.Inflows, first.ID).Fee) {
+		t.Errorf("supplied %s after the remainder", has)
+	}
+	e.Tick(1000)
+	sweep := e.Payment()
+	e.Give(addr, OneEther)
+	second := At(&e.State.Inflows, e.Counts(addr).ID)
+	lands(e, sweep, OutcomePaid)
+	if unswept := At(&e.State.Pools, "eth").Unswept; unswept != second.Amount || second.Fee.IsZero() {
+		t.Errorf("%s wei are unswept after the earlier sweep, but the top-up is %+v", unswept, second)
+	}
+	exact(e, addr)
+}
+
 // Gas that we send for a token's sweep is no deposit, before, while and after it is
 // spent; nor is a deposit gas. Seen failing without Gas in NativeReceived, and
 // with balances of any height (Settled).
@@ -172,7 +211,7 @@ func TestNativeBesideTokens(t *testing.T) {
 	e.Wei[addr] = Must(fixed.Sub(e.Wei[addr], tx.Value))
 	lands(e, gas, OutcomePaid)
 	e.Give(addr, OneEther)
-	if _, word := e.Word(addr); word != NativeLater {
+	if _, word := e.Word(addr); (word == NativeMore) != e.State.Has(EtherDuringSweeps) {
 		t.Errorf("word %d while the sweep waits", word)
 	}
 	e.Tick(1000)

@@ -101,6 +101,12 @@ func TestPausedReturnDelaysLiquidationLikeAPausedSweep(t *testing.T) {
 				r.run(1)
 			}
 			_, word := r.State.NativeReceivedOn(network, r.addressOf(w), At(&r.State.Tips, network).Height, Num("9000000000000000000"))
+			if held == "sweep" && r.State.Has(EtherDuringSweeps) {
+				if why, _ := r.State.LiquidationDelay(id); word != NativeMore || why != "" {
+					t.Errorf("behind a paused sweep: word %v, delay %q", word, why)
+				}
+				return
+			}
 			if word != NativeLater || !Has(&r.State.Dips, id) {
 				t.Fatalf("setup: word %v, unhealthy %v", word, Has(&r.State.Dips, id))
 			}

@@ -36,6 +36,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	if terms.feeCap > c.MaxRate {
 		return core.FeeTooHigh
 	}
+	terms.feeCap = min(terms.feeCap, s.feeCapLimit(a.Chain, false))
 	from, ok := s.Custody.SenderOf(o)
 	if !ok {
 		return core.Halted
@@ -44,7 +45,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	fee := fixed.Int{}
 	switch o.Kind {
 	case core.OutflowReturn:
-		return x.planReturn(o, from, rate)
+		return x.planReturn(o, from, rate, terms)
 	case core.OutflowSweep:
 		if a.IsNative() { // The swept ether pays the fee.
 			if fee = terms.cost(gas); terms.extra != 0 {
@@ -56,10 +57,18 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			if !fee.Less(o.Gross) {
 				return core.FeeTooHigh
 			}
+			if s.Has(core.GasWindow) && !s.Custody.Retired(from.Key) && !fee.IsZero() {
+				// The hot vault's float reimburses that fee. Without it, the sweep makes do with its prepaid gas.
+				if committed, _ := s.EthereumSlot(a.Chain, o.To, 0); s.Senders.At(o.To).Float.Less(plus(committed, fee)) {
+					if terms, fee = terms.within(gas, sender.Float), (fixed.Int{}); terms.feeCap <= rate.Rate {
+						return core.NoLiquidity
+					}
+				}
+			}
 			break
 		}
 		// The gas that was sent to the address limits the fee cap.
-		if terms = terms.within(gas, sender.Float); terms.feeCap < rate.Rate+1 {
+		if terms = terms.within(gas, s.gasOfSweep(o, sender)); terms.feeCap < rate.Rate+1 {
 			return core.FeeTooHigh
 		}
 	case core.OutflowGas:
@@ -93,7 +102,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		case a.IsNative():
 			cost = storage.Must(fixed.Add(cost, o.Gross))
 		}
-		committed, free := s.ethereumSlot(a.Chain, sender)
+		committed, free := s.EthereumSlot(a.Chain, from.Address, gas)
 		if !o.OwnCoin(a) {
 			cost = storage.Must(fixed.Add(cost, committed))
 		}
@@ -138,7 +147,7 @@ func (x *Execution) openBatch(from custody.Watch, o core.Outflow, fee fixed.Int,
 	if kind == batches.AttemptCancel {
 		x.Move(x.State.Outflows.At(o.ID), core.Cancelling)
 	}
-	x.committee().OpenAttempt(b, batches.Attempt{Kind: kind, Ethereum: &tx})
+	x.committee().OpenAttempt(b, batches.Attempt{Kind: kind, Ethereum: &tx, FloatPays: x.State.Has(core.GasWindow)})
 }
 
 // chargedGas is the part of a payout's gas limit that its owner pays for. From protocol version 4 on, a
@@ -149,27 +158,6 @@ func (s *State) chargedGas(a core.AssetParam, limit uint64) uint64 {
 		return limit
 	}
 	return limit - limit/5
-}
-
-// ethereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
-// returns the most that its open transactions take from its float. From protocol version 3 on a
-// transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
-func (s *State) ethereumSlot(chain string, vault custody.Sender) (committed fixed.Int, free bool) {
-	if s.Version < 3 || vault.Open == 0 {
-		return committed, vault.Open < MaxSenderInFlight
-	}
-	unmined := 0
-	for id := range s.Live.All() {
-		b := s.Batches.Row(id)
-		if b.Chain != chain || b.Newest().Ethereum.From != vault.Address {
-			continue
-		}
-		if b.Spent == nil {
-			unmined++
-		}
-		committed = plus(committed, s.takesFromFloat(*b))
-	}
-	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
 }
 
 // planFailed deals with fees that have risen beyond the chain's limit or beyond a sweep's gas.
@@ -187,7 +175,7 @@ func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, co
 		x.expireReturn(o)
 		return true
 	case x.State.aboveMaxRate(a.Chain):
-		if x.State.Has(core.MarketFees) {
+		if x.State.Has(core.MarketFees) && !x.State.Has(core.GasWindow) {
 			x.releaseAddress(o)
 		}
 		return true // Nothing is planned on the chain, whatever its owner signed.

@@ -42,17 +42,6 @@ func (s *State) BlocksRecovery(vault string) bool {
 	return code != core.OK || from.Next < end && from.Float.Less(cost)
 }
 
-// holdsUpRecovery reports whether a batch of an awaited vault would stay below the base fee even after a
-// bump. A bump is limited by the fee budget and the recorded balance, but a cancel follows the gas price.
-func (s *State) holdsUpRecovery(b batches.Batch) bool {
-	tx, base := b.Newest().Ethereum, s.Rates.At(b.Chain).Rate
-	if !s.awaited(tx.From) || b.Newest().Cancels() || tx.FeeCap >= base {
-		return false
-	}
-	bumped, _, code := s.replaceEthereum(b, batches.AttemptBump)
-	return code != core.OK || bumped.FeeCap < base
-}
-
 // UseUpNonces plans the next empty transfer of a retired vault, if one is due. It reports whether
 // all nonces below end are finally used.
 func (x *Execution) UseUpNonces(vault string, end uint64) bool {

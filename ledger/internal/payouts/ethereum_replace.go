@@ -4,14 +4,17 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
+// Only a sender's lowest unmined nonce follows the gas price, within MaxRate and the sender's funds (spec:
+// outflows §4.1). If later nonces were bumped too, they would reserve the funds that the first one needs.
+
 const (
-	// BumpMillis is the ledger time without a spend after which an Ethereum fee may be bumped.
-	// MaxFeeMultiple limits the fee cap relative to the first attempt (see feeCeiling).
-	BumpMillis     = 180_000
-	MaxFeeMultiple = 5
+	bumpMillis = 60_000 // between two transactions of a batch
+	// refusedMillis is how long a network may pass over a transaction that pays enough.
+	refusedMillis = core.HourMillis
+	// lostFeeMultiple times today's fee cap is the most that a disaster recovery bids against a lost transaction.
+	lostFeeMultiple = 5
 )
 
 func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
@@ -20,10 +23,13 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 		x.againReturn(b, over)
 		return
 	}
-	late := s.Millis >= b.Planned+BumpMillis
-	due := late && !b.Full(false)
-	if (due && s.holdsUpRecovery(b) || late && s.pricedOut(b)) && x.Replace(b, batches.AttemptCancel) {
+	if !s.Has(core.GasWindow) {
+		x.legacyAgainEthereum(b, over)
 		return
+	}
+	due := s.Millis >= b.Planned+bumpMillis
+	if due && s.Millis >= b.Checked+bumpMillis {
+		b = x.detectRefusal(b)
 	}
 	// An unused nonce blocks every later one (spec: outflows §4.2).
 	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > max(b.Newest().Deadline, b.Planned)+s.Params.AttemptMillis {
@@ -31,130 +37,90 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	}
 }
 
-// feeAdequate reports whether a batch is an EVM transaction that a bump would not help to get mined. Such a
-// bump would only end its signing sessions. It returns false before protocol version 5.
-func (s *State) feeAdequate(b batches.Batch) bool {
+// detectRefusal adds up the time in which a batch could have been mined, and has it canceled after refusedMillis.
+// It does not run during a halt or a pause, so a long gap counts as a few minutes only.
+func (x *Execution) detectRefusal(b batches.Batch) batches.Batch {
+	s := x.State
+	if s.minable(b) {
+		b.Stuck = 0
+		if advances := s.Millis-s.Tips.At(b.Chain).Millis <= refusedMillis/2; advances && s.lowestNonce(b) {
+			b.PassedOver += min(s.Millis-max(b.Checked, b.Planned), 5*bumpMillis)
+		}
+	}
+	if b.PassedOver >= refusedMillis && b.Cancel == "" && !b.Newest().Cancels() {
+		b.Cancel = core.VoteRefund
+		x.event(b, "cancel-unmined")
+	}
+	b.Checked = s.Millis
+	s.Batches.Put(b.ID, b)
+	return b
+}
+
+// minable reports whether a batch's newest transaction has its gas, and pays what a block requires today.
+func (s *State) minable(b batches.Batch) bool {
 	tx := b.Newest().Ethereum
-	switch {
-	case tx == nil || !s.Has(core.AdequateFees):
-		return false
-	case tx.Sequence < s.Host.SequenceEnd(tx.From):
-		return false // A disaster recovery may have to outbid a lost transaction, whose fee is unknown.
-	case s.has(b, tx.From).Less(plus(tx.Reserved(), tx.Value)):
-		return false // Trying a bump is what sends the missing gas.
-	}
-	rate := s.Rates.At(b.Chain)
-	today := s.termsAt(b.Chain, rate.Tip+2*rate.Rate)
-	// Mempools can hold the newest transaction or, after a reprice, an earlier one that it cannot replace.
-	for _, a := range b.Attempts {
-		pending := a.Ethereum
-		if replacesFee(tx.FeeCap, pending.FeeCap) && replacesFee(tx.Tip, pending.Tip) {
-			continue
-		}
-		if pending.FeeCap < today.feeCap || pending.Tip < rate.Tip || pending.Extra < today.extra || pending.DataGas < today.dataGas {
-			return false
-		}
-	}
-	return true
+	rate, fresh := s.FreshRate(b.Chain)
+	return fresh && tx.FeeCap >= rate.Rate+rate.Tip && tx.Tip >= rate.Tip && tx.Extra+tx.DataGas >= rate.Data &&
+		(s.fromVault(tx.From) || !s.feeFunds(b, b.Newest().Cancels()).Less(tx.Reserved()))
 }
 
-// replacesFee reports whether a tip or fee cap is high enough for a mempool to accept it in place of an old one.
-func replacesFee(fee, old uint64) bool { return fee > old && fee*100 >= old*110 }
+func (s *State) needsBump(b batches.Batch, rate core.FeeRate) bool {
+	tx, today := b.Newest().Ethereum, s.termsAt(b.Chain, rate.Tip+2*rate.Rate)
+	if tx.Sequence < s.Host.SequenceEnd(tx.From) && s.Millis >= b.Planned+3*bumpMillis {
+		today.feeCap *= lostFeeMultiple // A mempool may hold a transaction of the lost history, whose fee is unknown.
+	}
+	return (tx.FeeCap < today.feeCap || tx.Extra < today.extra || tx.DataGas < today.dataGas || !s.minable(b)) && s.lowestNonce(b)
+}
 
+// outbid returns the lowest fee cap or tip with which a mempool accepts a replacement.
+func outbid(fee uint64) uint64 { return max((fee*110+99)/100, fee+1) }
+
+// replace changes the fees of a batch's transaction, or turns it into a cancel. A payee's amount never changes.
 func (ethereumPlanner) replace(x *Execution, b batches.Batch, next *batches.Attempt) (short fixed.Int, code core.Code) {
-	next.Ethereum, short, code = x.State.replaceEthereum(b, next.Kind)
-	return short, code
-}
-
-// replaceEthereum builds the next transaction of a batch, with the same nonce. Its tip and fee cap
-// exceed those of every earlier attempt by at least 10%, as nodes require (spec: outflows §4.1).
-// The increase is not charged to the payee, whose amount never changes.
-func (s *State) replaceEthereum(b batches.Batch, kind batches.AttemptKind) (next *batches.EthereumTx, short fixed.Int, code core.Code) {
-	c, _ := s.Chain(b.Chain)
-	today, ok := s.FreshRate(b.Chain)
-	if !ok {
-		return nil, short, core.Halted
+	s := x.State
+	if !s.Has(core.GasWindow) {
+		next.Ethereum, short, code = s.legacyReplaceEthereum(b, next.Kind)
+		return short, code
 	}
-	tx := *b.Newest().Ethereum
-	var tipMax, capMax uint64
+	tx, cancel := *b.Newest().Ethereum, next.Kind == batches.AttemptCancel
+	firstCancel := cancel && !b.Newest().Cancels()
+	rate, fresh := s.FreshRate(b.Chain)
+	if !fresh || !firstCancel && !s.needsBump(b, rate) {
+		return short, core.Halted
+	}
+	var least, tip uint64
 	for _, a := range b.Attempts {
-		tipMax, capMax = max(tipMax, a.Ethereum.Tip), max(capMax, a.Ethereum.FeeCap)
+		least, tip = max(least, outbid(a.Ethereum.FeeCap)), max(tip, outbid(a.Ethereum.Tip))
 	}
-	tip := max(today.Tip, (tipMax*110+99)/100, tipMax+1)
-	feeCap := max(tip+2*today.Rate, (capMax*110+99)/100, capMax+1)
-	most := min(c.MaxRate, s.feeCeiling(b, kind, min(c.MaxRate, today.Tip+2*today.Rate)))
-	evacuates := kind == batches.AttemptCancel && s.Custody.Retired(b.Key)
-	if evacuates {
-		most = c.MaxRate // The moves have later nonces, and wait for this one.
-	}
-	if kind == batches.AttemptReprice && today.Tip+2*today.Rate < capMax {
-		feeCap = today.Tip + 2*today.Rate
-		tip = min(today.Tip, feeCap)
-	} else if feeCap > most {
-		// The market price may exceed this payout's limit, but a replacement that outbids the
-		// earlier attempts is still useful.
-		feeCap = most
-		tip = min(tip, feeCap)
-		outbids := replacesFee(feeCap, capMax) && replacesFee(tip, tipMax)
-		// During a halt nobody signs the payment, so its first cancel may be all that can use the nonce.
-		if !outbids && (!evacuates || b.Newest().Cancels()) {
-			return nil, short, core.FeeTooHigh
-		}
-	}
-	gas := tx.Gas - tx.DataGas
-	if kind == batches.AttemptCancel {
+	gas, limit, feeCap := tx.Gas-tx.DataGas, s.feeCapLimit(b.Chain, cancel), least
+	if firstCancel {
 		tx.To, tx.Value, tx.Data, gas = tx.From, fixed.Int{}, nil, TransferGas
+		least = min(least, limit) // An older payment may leave no room. Either transaction may then confirm.
+	} else {
+		tip = max(tip, rate.Tip)
+		least, feeCap = max(least, rate.Rate), max(least, tip+2*rate.Rate)
 	}
-	s.termsAt(b.Chain, feeCap).applyTo(&tx, gas, tip)
-	cost := plus(tx.Reserved(), tx.Value)
-	if kind != batches.AttemptCancel && feeCap > capMax && !s.mayBump(b, feeCap, cost) {
-		return nil, short, core.FeeTooHigh
+	terms, funds := s.termsAt(b.Chain, min(feeCap, limit)), s.feeFunds(b, cancel)
+	// The moves of a key rotation wait for a first cancel, which costs no more than the payment would have taken.
+	if funds.Less(terms.cost(gas)) && least <= limit && (!firstCancel || !s.Custody.Retired(b.Key)) {
+		short, terms = minus(terms.cost(gas), funds), terms.within(gas, funds)
 	}
-	if have := s.has(b, tx.From); have.Less(cost) {
-		// For a recovery, unrecorded ether may pay for a cancel. A cancel never becomes cheaper, so
-		// the first one only outbids the payment, and later ones only follow the gas price.
-		recovers := evacuates && (s.awaited(tx.From) || s.Senders.At(tx.From).Abandoned)
-		if !recovers || b.Newest().Cancels() && capMax >= today.Tip+today.Rate {
-			return nil, storage.Must(fixed.Sub(cost, have)), core.NoLiquidity
-		}
-		if !b.Newest().Cancels() {
-			tx.FeeCap = min(feeCap, (capMax*110+99)/100)
-			tx.Tip = min(tip, tx.FeeCap)
-		}
-	}
-	return &tx, short, core.OK
-}
-
-// has returns the wei that a sender may spend on a batch's transaction: its float, plus the pool's
-// ether if the batch moves that.
-func (s *State) has(b batches.Batch, from string) fixed.Int {
-	o, sender := s.Outflows.At(b.Outflows[0]), s.Custody.SenderOn(b.Chain, from)
-	a, _ := s.Asset(o.Asset)
 	switch {
-	case o.OwnCoin(a):
-		return storage.Must(fixed.Add(sender.Float, storage.Must(fixed.Add(s.nativeFree(a), s.MostTaken(b, a)))))
-	case a.IsNative() && o.Kind == core.OutflowSweep:
-		have := plus(plus(sender.Float, sender.Unswept), sender.Uncredited)
-		if b.Newest().Ethereum.Extra != 0 {
-			have = minus(have, sender.Due) // An earlier data fee has exceeded the address's gas.
-		}
-		return have
-	case s.fromVault(from) && s.Custody.RetiredAt(b.Chain, from):
-		native, _ := s.Native(b.Chain)
-		return s.vaultBalance(from, native)
+	case terms.feeCap >= least:
+		terms.applyTo(&tx, gas, tip)
+		next.Ethereum, next.FloatPays = &tx, true
+		return fixed.Int{}, core.OK
+	case !firstCancel && s.minable(b):
+		return fixed.Int{}, core.NoLiquidity
 	}
-	return sender.Float
+	return short, core.FeeTooHigh
 }
 
-// moreGas sends a sweep's address the gas that a fee bump needs, since it was funded exactly for
-// the first attempt. Only one such transfer is open at a time, and the sweep waits for it.
-// The cancel of a return is funded alike, because its address is blocked until it is mined.
-func (x *Execution) moreGas(b batches.Batch, wei fixed.Int) {
-	o := x.State.Outflows.At(b.Outflows[0])
-	if o.Kind != core.OutflowSweep && o.Kind != core.OutflowReturn || o.After != 0 && x.State.Outflows.At(o.After).State != core.Paid || x.State.unfunded(b.Chain, o.From) {
-		return
+// feeCapLimit returns the highest fee cap of a transaction. A payment leaves room for its cancel.
+func (s *State) feeCapLimit(chain string, cancel bool) uint64 {
+	c, _ := s.Chain(chain)
+	if cancel || !s.Has(core.GasWindow) {
+		return c.MaxRate
 	}
-	o, _ = x.State.chargeMoreGas(o, wei)
-	o.After = x.sendGas(b.Chain, o.From, wei, 0)
-	x.State.Outflows.Put(o.ID, o)
+	return c.MaxRate * 10 / 11
 }

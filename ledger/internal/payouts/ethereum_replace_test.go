@@ -36,7 +36,7 @@ func TestOnlyAnInadequateFeeIsBumped(t *testing.T) {
 }
 
 func TestAnAdequateTransactionIsRetried(t *testing.T) {
-	NeedsRules(t, core.AdequateFees.Since())
+	NeedsRules(t, core.GasWindow.Since())
 	c, _, _, b := Borrowed(t)
 	c.Say(0, KindRefusal, Refusal{Batch: b.ID, Reason: "a limit"})
 	_, refused := c.Newest(b)
@@ -51,7 +51,7 @@ func TestAnAdequateTransactionIsRetried(t *testing.T) {
 }
 
 func TestAnAdequateCancellationKeepsItsFee(t *testing.T) {
-	NeedsRules(t, core.AdequateFees.Since())
+	NeedsRules(t, core.GasWindow.Since())
 	c, _, _, b := Borrowed(t)
 	b.Cancel = VoteRefund
 	PayoutsOf(c.State).Batches.Put(b.ID, b)
@@ -67,21 +67,81 @@ func TestAnAdequateCancellationKeepsItsFee(t *testing.T) {
 	}
 }
 
-// A reprice with a lower fee cap cannot replace the first transaction, whose tip of one gwei may be too low.
-func TestARepriceIsBumpedIfAnInadequateTransactionBlocksIt(t *testing.T) {
-	NeedsRules(t, core.AdequateFees.Since())
-	for tip, want := range map[uint64]AttemptKind{Gwei: AttemptReprice, Gwei + 1: AttemptBump} {
-		c, _, _, b := Borrowed(t)
-		c.Some(2, KindFeeAbsurd, FeeAbsurd{Batch: b.ID})
-		waitAtFee(c, 4, 1, tip)
-		if _, a := c.Newest(b); a.Kind != want {
-			t.Errorf("at a tip of %d the attempt is a %s, want a %s", tip, a.Kind, want)
+// The sequencer refuses one payout at any price. At the higher base fee, today's fee cap is close to MaxRate.
+func TestARefusedPayoutIsCanceledAfterAnHour(t *testing.T) {
+	NeedsRules(t, core.GasWindow.Since())
+	for kind, baseFee := range map[string]uint64{address.KindOP: 99 * Gwei / 10, address.KindNitro: networkRate} {
+		r := newRollup(t, kind, func(g *Genesis) { g.Chains[0].MinRate = baseFee })
+		first, second := r.user(1), r.user(2)
+		had := LendingOf(r.State).SuppliedIn(AccountOf(r.Cluster, first), networkEther)
+		refused := r.take(first, address.ActionWithdraw, networkEther, "10000000000000000")
+		r.outcome = func(o Outflow) Outcome { return map[bool]Outcome{false: OutcomePaid}[o.ID == refused] }
+		r.run(4)
+		other := r.take(second, address.ActionWithdraw, networkToken, "100000000")
+		if r.run(55 * MarketMinute); r.StateOf(refused) != Planned || r.StateOf(other) != Planned {
+			t.Fatalf("%s: within the hour, the payouts are %s and %s", kind, r.StateOf(refused), r.StateOf(other))
+		}
+		batch := r.BatchOf(refused).ID
+		if r.run(8 * MarketMinute); r.StateOf(refused) != Refunded || r.StateOf(other) != Paid {
+			t.Fatalf("%s: after the hour, the payouts are %s and %s", kind, r.StateOf(refused), r.StateOf(other))
+		}
+		if b := At(&r.State.Batches, batch); b.Bodies() != 2 || b.Newest().FeeRate()*10 < b.Attempts[0].FeeRate()*11 {
+			t.Errorf("%s: %d transactions, with fee caps from %d to %d", kind, b.Bodies(), b.Attempts[0].FeeRate(), b.Newest().FeeRate())
+		}
+		if has := LendingOf(r.State).SuppliedIn(AccountOf(r.Cluster, first), networkEther); has != had || !At(&r.State.Pools, networkEther).FeeLosses.IsZero() {
+			t.Errorf("%s: the user has %s of %s wei, or the pool paid for the cancel", kind, has, had)
+		}
+		r.checkBooks()
+	}
+}
+
+func TestNothingIsCanceledWhileAChainStandsStill(t *testing.T) {
+	c, _, _, b := Borrowed(t, UnderRules(5))
+	waitAtFee(c, 70, Gwei, Gwei)
+	if b, _ = c.Newest(b); b.Bodies() != 1 {
+		t.Errorf("%d transactions", b.Bodies())
+	}
+}
+
+func TestOnlyTheLowestNonceIsBumped(t *testing.T) {
+	c, w, _, first := Borrowed(t, UnderRules(5))
+	c.Accepts(w, c.BorrowUSDT("100000000"))
+	c.Tick(1000)
+	waitAtFee(c, 3, 2*Gwei, Gwei)
+	if open := c.Payments(); open[0].Bodies() != 2 || open[1].Bodies() != 1 {
+		t.Fatalf("%d and %d transactions", open[0].Bodies(), open[1].Bodies())
+	}
+	c.Pay(first)
+	if c.Tick(1000); c.Payment().Bodies() != 2 {
+		t.Error("the second nonce is not bumped once it is the lowest")
+	}
+}
+
+func TestMembersVoteOnTheGasWindow(t *testing.T) {
+	for window, want := range map[string]int{"": 3, "21000": 1, "500000": 5} {
+		c, _, w := Lent(t, UnderRules(5))
+		if window != "" {
+			c.Carried(SetProposal(Ethereum, core.SettingGasWindow, window))
+			waitAtFee(c, 2, Gwei, Gwei)
+			c.Restart()
+			c.RefreshFees()
+		}
+		for range 6 {
+			c.Accepts(w, c.BorrowUSDT("100000000"))
+		}
+		if c.Tick(1000); len(c.Payments()) != want {
+			t.Errorf("the window %q holds %d payouts of 100,000 gas, want %d", window, len(c.Payments()), want)
+		}
+	}
+	for version, change := range map[uint64]Change{4: {Pool: Ethereum, Value: "500000"}, 5: {Pool: Ethereum, Value: "0"}} {
+		if change.Name = core.SettingGasWindow; Running(t, UnderRules(version)).State.MaySetFeeLimits([]Change{change}) == nil {
+			t.Errorf("version %d accepts %+v", version, change)
 		}
 	}
 }
 
 func TestRollupsBumpOnlyForAHigherDataFee(t *testing.T) {
-	NeedsRules(t, core.AdequateFees.Since())
+	NeedsRules(t, core.GasWindow.Since())
 	for _, kind := range []string{address.KindOP, address.KindNitro} {
 		r := newRollup(t, kind)
 		w := r.user(1)

@@ -127,7 +127,7 @@ func (x *Execution) loseUncredited(chain, at string) {
 	s := x.State
 	for _, id := range s.Queued(chain) {
 		if o := s.Outflows.At(id); o.Kind == core.OutflowSweep && o.From == at {
-			x.withdrawSweep(o)
+			x.withdrawSweep(o, false)
 		}
 	}
 	from := s.Custody.SenderOn(chain, at)
@@ -164,11 +164,11 @@ func (s *State) markUncredited(ids []string, state core.InflowState, sweep uint6
 	}
 }
 
-// admitUncredited makes the uncredited ether of an address the pool's, when its sweep is final.
-func (s *State) admitUncredited(asset string, from custody.Sender) custody.Sender {
-	p := s.Pools.At(asset)
-	p.Unswept = plus(p.Unswept, from.Uncredited)
+// admitUncredited makes the uncredited ether of a final sweep the pool's. later is the amount that waits for the next one.
+func (s *State) admitUncredited(asset string, from custody.Sender, later fixed.Int) custody.Sender {
+	p, wei := s.Pools.At(asset), minus(from.Uncredited, later)
+	p.Unswept = plus(p.Unswept, wei)
 	s.Pools.Put(asset, p)
-	from.Unswept, from.Uncredited = plus(from.Unswept, from.Uncredited), fixed.Int{}
+	from.Unswept, from.Uncredited = plus(from.Unswept, wei), minus(from.Uncredited, wei)
 	return from
 }

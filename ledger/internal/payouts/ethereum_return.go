@@ -178,7 +178,7 @@ func (x *Execution) StartReturn(r core.TokenReturn, at, to string, maxFee fixed.
 	var after uint64
 	if !cost.float.IsZero() {
 		gas, _ := s.Custody.Vault(chain.Name, address.RoleGas)
-		committed, _ := s.ethereumSlot(chain.Name, s.Senders.At(gas.Address))
+		committed, _ := s.EthereumSlot(chain.Name, gas.Address, 0)
 		if left := minus(s.Senders.At(gas.Address).Float, plus(committed, cost.float)); times(4, left).Less(chain.Float) {
 			return core.NoLiquidity // The last quarter of the float is kept for sweeps, on which repayments depend.
 		}
@@ -224,10 +224,10 @@ func (x *Execution) chargeReturn(r core.TokenReturn, pool core.AssetParam) core.
 }
 
 // planReturn plans the only attempt of a return, at the fees that its gas pays for.
-func (x *Execution) planReturn(o core.Outflow, from custody.Watch, rate core.FeeRate) core.Code {
+func (x *Execution) planReturn(o core.Outflow, from custody.Watch, rate core.FeeRate, terms feeTerms) core.Code {
 	s := x.State
 	sender := s.Custody.SenderOn(from.Chain, from.Address)
-	terms := s.termsAt(from.Chain, rate.Tip+2*rate.Rate).within(ReturnGas, sender.Float)
+	terms = terms.within(ReturnGas, s.gasOfSweep(o, sender))
 	if terms.feeCap <= rate.Rate {
 		return core.FeeTooHigh
 	}

@@ -17,7 +17,7 @@ func (ethereumPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, 
 	if len(a.Ethereum.Data) == 0 && f.Outcome == OutcomePaid {
 		value = a.Ethereum.Value
 	}
-	from := x.nativeSpent(s.Outflows.At(b.Outflows[0]), s.Custody.SenderOn(b.Chain, a.Ethereum.From), value, f.Fee, s.heightOf(b.Chain, f))
+	from := x.nativeSpent(s.Outflows.At(b.Outflows[0]), a, s.Custody.SenderOn(b.Chain, a.Ethereum.From), value, f.Fee, s.heightOf(b.Chain, f))
 	if from.Open > 0 && s.fromVault(from.Address) {
 		from.Open--
 	}
@@ -80,8 +80,16 @@ func (s *State) etherArriving(vault string) (wei fixed.Int) {
 	return wei
 }
 
+// vaultSpent debits a vault's float.
+func (s *State) vaultSpent(chain string, vault custody.Sender, wei fixed.Int) custody.Sender {
+	if native, _ := s.Native(chain); s.Custody.RetiredAt(chain, vault.Address) {
+		wei = wei.Min(plus(s.vaultBalance(vault.Address, native), s.etherArriving(vault.Address))) // Unrecorded ether has paid the rest.
+	}
+	return vault.Spend(wei)
+}
+
 // nativeSpent debits a sender with the ether that a final transaction used: its fee, and its value if it succeeded.
-func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee fixed.Int, height uint64) custody.Sender {
+func (x *Execution) nativeSpent(o core.Outflow, attempt batches.Attempt, from custody.Sender, value, fee fixed.Int, height uint64) custody.Sender {
 	s := x.State
 	used := storage.Must(fixed.Add(value, fee))
 	a, _ := s.Asset(o.Asset)
@@ -89,23 +97,22 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 		if o.OwnCoin(a) {
 			return from // The pool's ether pays the gas, which Execution.settle books.
 		}
-		if s.Custody.RetiredAt(a.Chain, from.Address) {
-			native, _ := s.Native(a.Chain)
-			have := plus(s.vaultBalance(from.Address, native), s.etherArriving(from.Address))
-			used = used.Min(have) // Unrecorded ether has paid the rest.
-		}
-		return from.Spend(used)
+		return s.vaultSpent(a.Chain, from, used)
 	}
 	from.Spent, from.Settled = storage.Must(fixed.Add(from.Spent, used)), max(from.Settled, height)
 	if !a.IsNative() || o.Kind == core.OutflowReturn {
 		return from.Spend(used)
 	}
+	later, laterUncredited := s.WaitingEther(from.Address, o.Asset)
 	if !value.IsZero() && !from.Uncredited.IsZero() {
-		from = s.admitUncredited(o.Asset, from)
+		from = s.admitUncredited(o.Asset, from, laterUncredited)
+	}
+	if attempt.FloatPays && value.IsZero() { // A cancel uses the address's gas first.
+		from, used = from.Spend(used.Min(from.Float)), minus(used, from.Float)
 	}
 	// The pool's unswept ether is used first: the value reaches the hot vault, whose float reimburses
 	// the fee. Any amount beyond the pool's ether comes from gas that was sent to the address.
-	took := core.Lesser(used, from.Unswept)
+	took := core.Lesser(used, minus(from.Unswept, later))
 	from.Unswept = storage.Must(fixed.Sub(from.Unswept, took))
 	from = from.Spend(storage.Must(fixed.Sub(used, took)))
 	p := s.Pools.At(o.Asset)
@@ -114,12 +121,12 @@ func (x *Execution) nativeSpent(o core.Outflow, from custody.Sender, value, fee 
 	float := s.Senders.At(o.To).Spend(storage.Must(fixed.Sub(took, value)))
 	// Unused gas is too little for a sweep of its own. While it belongs to the pool, a sole
 	// supplier could not withdraw everything, so the float buys it.
-	if left := from.Unswept; s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(a.Chain, from.Address)) {
+	if left := minus(from.Unswept, later); s.Version >= 2 && !value.IsZero() && (!float.Float.Less(left) || s.Custody.RetiredAt(a.Chain, from.Address)) {
 		p = s.Pools.At(o.Asset)
 		p.Unswept = storage.Must(fixed.Sub(p.Unswept, left))
 		s.Pools.Put(o.Asset, p)
 		from, float = from.Receive(left), float.Spend(left)
-		from.Unswept = fixed.Int{}
+		from.Unswept = minus(from.Unswept, left)
 	}
 	s.Senders.Put(o.To, float)
 	return from

@@ -151,9 +151,12 @@ func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Co
 }
 
 // NativeCharge returns the amount that a deposit of ether pays for its sweep. It stays at the address as
-// gas. Ether that joins an earlier deposit which is not swept yet pays nothing.
+// gas. Ether that joins an earlier deposit which waits for its sweep pays nothing.
 func (s *State) NativeCharge(chain string, from custody.Sender) fixed.Int {
 	cost, code := s.gasCost(chain, TransferGas)
+	if native, _ := s.Native(chain); from.Open > 0 && !s.Waiting.Has(from.Address+"/"+native.ID) {
+		return cost // The gas at the address belongs to the open sweep.
+	}
 	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() || !from.Uncredited.IsZero() {
 		return fixed.Int{}
 	}
@@ -165,23 +168,6 @@ func (s *State) NativeCharge(chain string, from custody.Sender) fixed.Int {
 func (s *State) sweepPrepaid(chain string, from custody.Sender) bool {
 	cost, code := s.gasCost(chain, TransferGas)
 	return code == core.OK && !times(2, from.Float).Less(cost)
-}
-
-// chargeMoreGas adds a further gas transfer to what a token's sweep charges, up to half of the
-// amount that it carries. It reports whether the charge covers the whole transfer.
-func (s *State) chargeMoreGas(o core.Outflow, wei fixed.Int) (core.Outflow, bool) {
-	a, _ := s.Asset(o.Asset)
-	fee, code := s.gasCost(a.Chain, TransferGas)
-	if s.Version < 3 || code != core.OK || a.IsNative() {
-		return o, false
-	}
-	more, code := s.FeeIn(a, storage.Must(fixed.Add(wei, fee)))
-	if code != core.OK {
-		return o, false
-	}
-	charge, half := storage.Must(fixed.Add(o.Charge, more)), storage.Must(fixed.DivFloor(o.Gross, fixed.New(2)))
-	o.Charge = o.Charge.Max(charge.Min(half))
-	return o, o.Charge == charge
 }
 
 // refuelSweep deals with a queued sweep on Ethereum that lacks gas because fees have risen. It gets
@@ -196,42 +182,25 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 		return
 	}
 	wei := plus(storage.Must(fixed.Sub(cost, from.Float)), s.Overdraft(from))
-	if o, covered := s.chargeMoreGas(o, wei); covered && !s.unfunded(a.Chain, o.From) {
-		o.After = x.sendGas(a.Chain, o.From, wei, 0)
-		s.Outflows.Put(o.ID, o)
-		return
-	}
-	x.withdrawSweep(o)
-}
-
-// releaseAddress withdraws a sweep, or a queued gas transfer together with its sweep. Above MaxRate they
-// cannot start, and ether at their address is not counted meanwhile. A large sweep that has received
-// its gas stays, because its charge for that gas would be lost.
-func (x *Execution) releaseAddress(o core.Outflow) {
-	s := x.State
-	if o.Kind == core.OutflowSweep {
-		a, _ := s.Asset(o.Asset)
-		if least, _ := s.worthCarrying(a, o.Gas); o.After == 0 || o.Gross.Less(least) {
-			x.withdrawSweep(o)
+	switch {
+	case !s.Has(core.GasWindow):
+		if !x.legacyFuel(o, wei) {
+			x.withdrawSweep(o, false)
 		}
-	}
-	if o.Kind != core.OutflowGas || o.Gas == 0 { // Only a sweep's first transfer has a gas limit.
-		return
-	}
-	for _, id := range s.Queued(s.chainOf(o)) {
-		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
-			x.dropGas(o)
-			x.withdrawSweep(sweep)
+	case a.IsNative() || !x.fuel(o, o.From, wei, false):
+		if s.Outflows.At(o.After).State == core.Paid { // The gas that has arrived stays for the next sweep.
+			s.chargeLater(s.largestFirst(o.Carries)[0], minus(o.Charge, s.chargedEarlier(o.Carries)))
 		}
+		x.withdrawSweep(o, false)
 	}
 }
 
 // withdrawSweep takes a sweep out of the queue, and has its deposits wait again.
-func (x *Execution) withdrawSweep(o core.Outflow) {
+func (x *Execution) withdrawSweep(o core.Outflow, failed bool) {
 	s := x.State
 	from := s.Custody.SenderOn(s.chainOf(o), o.From)
 	from.Open--
 	s.Senders.Store(from)
-	s.Uncarry(x.Move(o, core.Refunded), false)
+	s.Uncarry(x.Move(o, core.Refunded), failed)
 	s.sweepEnded(o)
 }

@@ -17,6 +17,7 @@ import (
 // transfer pays the net amount to the address that was signed.
 func TestEthereumPlan(t *testing.T) {
 	c, w, o, b := Borrowed(t)
+	c.WidenGasWindow()
 	tx := b.Newest().Ethereum
 	hot := c.Hot()
 	if tx.From != hot.Address || tx.Sequence != 0 || b.Anchor != EthereumAnchor(hot.Address, 0) || tx.ChainID != 1337 || tx.To != TokenContract {
@@ -53,6 +54,7 @@ func TestEthereumPlan(t *testing.T) {
 // Sixteen in flight per sender: the next waits and comes when one is final.
 func TestEthereumInFlight(t *testing.T) {
 	c, lender, borrower := Lent(t)
+	c.WidenGasWindow()
 	for range MaxAccountOpen {
 		c.Accepts(borrower, c.BorrowUSDT("10000000"), func(a *address.Command) { a.MaxFee = c.State.Grammar().Amount("usdt.eth", "5000000") })
 	}

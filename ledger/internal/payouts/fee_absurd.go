@@ -16,11 +16,8 @@ const absurdFactor = 3
 func (s *State) absurd(b batches.Batch) bool {
 	a := b.Newest()
 	e, ok := s.Committee.EpochNumber(a.Epoch)
-	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) {
+	if !ok || len(a.Absurd) < e.F+1 || b.Full(false) || !s.reprices(b.Chain) {
 		return false
-	}
-	if a.Cancels() && s.feeAdequate(b) {
-		return false // Repricing a cancel can only raise its fee.
 	}
 	rate, ok := s.FreshRate(b.Chain)
 	if !ok {
@@ -31,6 +28,11 @@ func (s *State) absurd(b batches.Batch) bool {
 		is = rate.Tip + 2*rate.Rate
 	}
 	return 3*is <= 2*was || 2*is >= 3*was
+}
+
+// reprices reports whether absurd fees are corrected on a chain. An EVM transaction pays only the current base fee.
+func (s *State) reprices(chain string) bool {
+	return !core.Numbered(chain) && (!core.IsEVM(chain) || !s.Has(core.GasWindow))
 }
 
 // FeeAbsurd records a member's report that the fee rate of a batch's newest attempt is absurd.
@@ -54,7 +56,7 @@ func (x *Execution) FeeAbsurd(m core.MemberID, f FeeAbsurd) core.Code {
 // FeeIsAbsurd reports whether a member whose own estimate is r should attest that an attempt's fee
 // is absurd. It clamps the estimate to the chain's limits, as the ledger does.
 func (s *State) FeeIsAbsurd(chain string, a batches.Attempt, r core.FeeReport) bool {
-	if core.Numbered(chain) {
+	if !s.reprices(chain) {
 		return false
 	}
 	p, _ := s.Chain(chain)

@@ -32,8 +32,8 @@ func (x *Execution) refillGasVault(network string) {
 	if gas.Next == 0 {
 		limit = newAccountGas
 	}
-	hotCommitted, _ := s.ethereumSlot(network, hot)
-	gasCommitted, _ := s.ethereumSlot(network, gas)
+	hotCommitted, _ := s.EthereumSlot(network, hot.Address, 0)
+	gasCommitted, _ := s.EthereumSlot(network, gas.Address, 0)
 	spare, left := minus(hot.Float, hotCommitted), minus(gas.Float, gasCommitted)
 	for _, w := range s.Custody.RetiredVaults(network, address.RoleGas) {
 		left = plus(left, s.Senders.At(w.Address).Float) // It is about to move.

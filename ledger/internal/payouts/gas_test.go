@@ -297,6 +297,7 @@ func TestUnansweredEstimatesHoldUpNobody(t *testing.T) {
 			}
 			e := withEther(t, ws...)
 			e.Deposit(AccountOf(e.Cluster, ws[0]), "usdt.eth", PurposeSupply, "5000000000")
+			e.WidenGasWindow()
 			e.Estimating = true // by hand from here on
 			for _, w := range ws[1:] {
 				for range tc.each {

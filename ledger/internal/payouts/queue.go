@@ -29,6 +29,7 @@ type queueTurn struct {
 	sample   uint64         // beyond maxFailedPlans, one payout in so many is tried
 	behind   map[string]int // payouts that wait behind another one, by asset
 	full     []string       // assets whose vault has no slot for a further payout
+	crowded  []string       // EVM vaults whose window has no room for the next outflow, which smaller ones must not pass
 }
 
 // sampled reports whether a payout belongs to the few of a backlog that this turn examines.
@@ -175,9 +176,16 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 // planOrRequest plans an outflow, for real or on a copy. If that fails, it requests what is
 // missing: an estimate, more gas, or larger coins.
 func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code core.Code) {
-	if keep {
+	from, _ := x.State.Custody.SenderOf(o)
+	switch {
+	case slices.Contains(t.crowded, from.Address):
+		code = core.OutflowCap
+	case keep:
 		code = x.try(func(x *Execution) core.Code { return x.plan(o) })
-	} else {
+		if code == core.OutflowCap && core.IsEVM(from.Chain) && x.State.Has(core.GasWindow) {
+			t.crowded = append(t.crowded, from.Address)
+		}
+	default:
 		code = x.Host.Trial().plan(o)
 	}
 	if code == core.OK {

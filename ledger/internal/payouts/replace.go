@@ -69,15 +69,9 @@ func (x *Execution) retryOrReplace(b batches.Batch, over, due bool) (waits bool)
 			return true
 		}
 	}
-	adequate := x.State.feeAdequate(b)
-	if adequate && !reprice && b.Stuck != 0 {
-		b = x.State.Batches.At(b.ID)
-		b.Stuck = 0
-		x.State.Batches.Put(b.ID, b)
-	}
 	switch {
 	case reprice && x.Replace(b, batches.AttemptReprice):
-	case due && !adequate && x.Replace(b, batches.AttemptBump):
+	case due && x.Replace(b, batches.AttemptBump):
 	case over:
 		x.committee().Retry(x.State.Batches.At(b.ID))
 	}
@@ -111,14 +105,14 @@ func (x *Execution) Replace(b batches.Batch, kind batches.AttemptKind) bool {
 		x.committee().OpenAttempt(x.State.Batches.At(b.ID), next)
 		return core.OK
 	})
-	if !short.IsZero() {
-		x.moreGas(b, short)
-	}
 	if code == core.FeeTooHigh && b.Stuck == 0 {
 		b = x.State.Batches.At(b.ID)
 		b.Stuck = x.State.Millis
 		x.State.Batches.Put(b.ID, b)
 		x.event(b, "stuck-at-cap")
+	}
+	if !short.IsZero() {
+		x.moreGas(b, kind == batches.AttemptCancel, short)
 	}
 	return code == core.OK
 }

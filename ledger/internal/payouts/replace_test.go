@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
@@ -303,6 +304,12 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 		c.Some(2, KindFeeAbsurd, f)
 		c.Tick(1)
 		now, a := c.Newest(b)
+		if chain == Ethereum && c.State.Has(core.GasWindow) {
+			if a.Body != body {
+				t.Errorf("an EVM transaction was repriced: %+v", a)
+			}
+			continue
+		}
 		if a.Body != body+1 || a.FeeRate() >= was || a.Kind != AttemptReprice {
 			t.Fatalf("%s: attempt %+v at %d after %d", chain, a, a.FeeRate(), was)
 		}
@@ -324,6 +331,10 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 func TestFault31_FirstMinesAfterBumps(t *testing.T) {
 	c, _, o, b := Borrowed(t)
 	first := *b.Newest().Ethereum
+	interval, most := uint64(payouts.BumpMillis), payouts.MaxFeeMultiple*first.FeeCap
+	if chain, _ := c.State.Chain(Ethereum); c.State.Has(core.GasWindow) {
+		interval, most = 60_000, chain.MaxRate*10/11
+	}
 	for i := range 40 {
 		was, a := c.Newest(b)
 		for At(&c.State.Batches, b.ID).Stuck == 0 && len(At(&c.State.Batches, b.ID).Attempts) == len(was.Attempts) {
@@ -338,19 +349,19 @@ func TestFault31_FirstMinesAfterBumps(t *testing.T) {
 		if now.Stuck != 0 {
 			break
 		}
-		if waited := now.Planned - was.Planned; waited < payouts.BumpMillis || waited > payouts.BumpMillis+30_000 {
+		if waited := now.Planned - was.Planned; waited < interval || waited > interval+30_000 {
 			t.Fatalf("bump %d after %d ms", i, waited)
 		}
 		old, tx := a.Ethereum, next.Ethereum
 		if next.Body != a.Body+1 || tx.Sequence != first.Sequence || tx.To != first.To || string(tx.Data) != string(first.Data) {
 			t.Fatalf("bump %d: %+v", i, next)
 		}
-		if tx.FeeCap*100 < old.FeeCap*110 || tx.Tip*100 < old.Tip*110 || tx.FeeCap > payouts.MaxFeeMultiple*first.FeeCap {
+		if tx.FeeCap*100 < old.FeeCap*110 || tx.Tip*100 < old.Tip*110 || tx.FeeCap > most {
 			t.Errorf("bump %d: %d and %d after %d and %d", i, tx.FeeCap, tx.Tip, old.FeeCap, old.Tip)
 		}
 	}
 	now, a := c.Newest(b)
-	if now.Stuck == 0 || a.Ethereum.FeeCap <= 4*first.FeeCap {
+	if now.Stuck == 0 || a.Ethereum.FeeCap <= most*4/5 {
 		t.Fatalf("after %d transactions it is at %d of %d, stuck %d", len(now.Attempts), a.Ethereum.FeeCap, first.FeeCap, now.Stuck)
 	}
 	// The first mines after all the bumps (spec: outflows §10, 31).

@@ -55,7 +55,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	}
 	asset, _ := s.Asset(o.Asset)
 	if o.OwnCoin(asset) || o.Account != "" && asset.PaysItself() {
-		taken = s.afterFloat(b, o, f.Outcome, cost)
+		taken = s.afterFloat(b, a, o, f.Outcome, cost)
 	}
 	switch {
 	case o.Kind == core.OutflowReturn:
@@ -73,7 +73,9 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if paid != mined { // It became final before it was attested as mined, or was mined and failed.
 			x.gasArrived(o, paid)
 		}
-		if !paid {
+		if !paid && b.Cancel == core.VoteRefund {
+			x.dropRefusedGas(o)
+		} else if !paid {
 			x.Move(o, core.Queued)
 		}
 	case o.Kind == core.OutflowMerge && core.IsEVM(b.Chain): // It only used up a nonce.
@@ -115,7 +117,11 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	case b.Cancel == "" && failsForGood(s.PlanGates(o)):
-		x.giveBack(o, cost, taken)
+		if a.FloatPays {
+			x.Refund(o, fixed.Int{}, true)
+		} else {
+			x.giveBack(o, cost, taken)
+		}
 	default:
 		// The payout is proven unpaid and still owed, so it is requeued for a new anchor, which on
 		// Bitcoin is its heir. The pool bears the cost of the cancel, unless a float pays it.

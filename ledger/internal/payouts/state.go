@@ -94,6 +94,8 @@ type Host interface {
 	AwaitsRefresh() bool
 	// SequenceEnd returns the first nonce of an Ethereum address that no disaster recovery has to use up.
 	SequenceEnd(sender string) uint64
+	// GasWindow returns how much gas the unmined transactions of a vault on an EVM network may have.
+	GasWindow(chain string) uint64
 	// ComesBack reports whether a disaster recovery expects a coin to return to custody.
 	ComesBack(outpoint string) bool
 	// DefersLoss notes a spent coin and the part of it that became Deficit, and reports whether its cover

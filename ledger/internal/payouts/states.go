@@ -106,3 +106,10 @@ func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	x.FreeHeir(o.ID)
 	s.Host.ForgetUnplanned(o)
 }
+
+// Refundable reports whether a queued payout may be refunded on request or on expiry. One that was planned before
+// is proven unpaid. On Ethereum a gas spike may have requeued it, with a Max fee that will never be enough again.
+func (s *State) Refundable(o core.Outflow) bool {
+	a, _ := s.Asset(o.Asset)
+	return o.Binding == 0 || s.Has(core.MarketFees) && core.IsEVM(a.Chain) && *s.OutflowsHalt == ""
+}

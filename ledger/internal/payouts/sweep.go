@@ -36,7 +36,7 @@ const (
 	maxSweepsOpen       = 128
 	sweepPatienceMillis = 1_800_000
 
-	// Ether is only counted while nothing else is under way at its address. So the sweep of a
+	// Before protocol version 5, ether is only counted while nothing is under way at its address. So the sweep of a
 	// token amount below smallSweepMultiple times the minimum waits sweepGapMillis after the
 	// sweep before it; otherwise a series of small gifts would keep ether there uncounted.
 	smallSweepMultiple = 16
@@ -221,7 +221,7 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 		return true // an address on Ethereum has one sweep at a time, and is due again when that is final
 	}
 	if core.IsEVM(a.Chain) && s.Has(core.MarketFees) && s.aboveMaxRate(a.Chain) {
-		return false // A sweep that cannot be planned would keep ether at its address from being counted.
+		return false // A sweep that cannot be planned would occupy its address.
 	}
 	ask := s.Gas.At(key)
 	ids, rest := s.selectDeposits(key, ask.Failures)
@@ -237,10 +237,10 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 		if cost.estimated && from.Gas.IsZero() && from.Received.IsZero() {
 			s.SweepGas.Put(a.ID, cost.Gas+cost.FundingGas)
 		}
-		if part := storage.Must(fixed.DivFloor(total, fixed.New(smallSweepMultiple))); s.Millis < from.Swept+SweepGapMillis && part.Less(cost.Least) {
-			s.SweepDue(key)
-			return true
-		}
+	}
+	if core.IsEVM(a.Chain) && s.leavesGap(a, at, total, cost) {
+		s.SweepDue(key)
+		return true
 	}
 	if s.Sum(s.Waiting.At(key)).Less(cost.Least) && !a.IsNative() {
 		return true // dust is not even estimated
@@ -279,6 +279,19 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	return true
 }
 
+// leavesGap reports whether a sweep on an EVM network waits so that members can count the ether at its address. Ether
+// that was credited during the previous sweep may have left a remainder, which then needs no sweep of its own.
+func (s *State) leavesGap(a core.AssetParam, at string, total fixed.Int, cost sweepCost) bool {
+	from := s.Custody.SenderOn(a.Chain, at)
+	switch {
+	case s.Millis >= from.Swept+SweepGapMillis:
+		return false
+	case s.Has(core.EtherDuringSweeps):
+		return from.Partial
+	}
+	return a.Token != "" && storage.Must(fixed.DivFloor(total, fixed.New(smallSweepMultiple))).Less(cost.Least)
+}
+
 func (x *Execution) requestSweepEstimates(t *sweepTurn, key string) bool {
 	s, a := x.State, t.asset
 	if t.slots.free(a.ID) < 2 {
@@ -313,7 +326,8 @@ func (x *Execution) createSweep(a core.AssetParam, at string, ids, rest []string
 	s := x.State
 	key := at + "/" + a.ID
 	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
-	o := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: s.Sum(ids), To: hot.Address, From: at, Carries: ids, Gas: cost.Gas, Charge: cost.Charge}
+	o := core.Outflow{Kind: core.OutflowSweep, Asset: a.ID, Gross: s.Sum(ids), To: hot.Address, From: at, Carries: ids, Gas: cost.Gas}
+	o.Charge = plus(cost.Charge, s.chargedEarlier(ids))
 	sweeperOf(a.Chain).startSweep(x, &o, hot, cost)
 	s.Gas.Delete(key)
 	s.Gas.Delete(key + fundingSuffix)

@@ -15,7 +15,7 @@ import (
 // Setting is a parameter's value, or the value that a proposal gives it. Names
 // and units: coffer votes --settings.
 type Setting struct {
-	Pool  string `json:"pool,omitempty" doc:"The pool that the parameter belongs to. For min_rate, max_rate, min_tip and float, it is the name of a chain. Absent for a parameter of the whole cluster."`
+	Pool  string `json:"pool,omitempty" doc:"The pool that the parameter belongs to. For min_rate, max_rate, min_tip, float and gas_window, it is the name of a chain. Absent for a parameter of the whole cluster."`
 	Name  string `json:"name" doc:"The parameter's name."`
 	Value string `json:"value" doc:"The parameter's value, such as an integer, true or false."`
 }

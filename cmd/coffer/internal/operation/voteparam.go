@@ -33,6 +33,7 @@ A chain has these parameters, which require protocol version 4. Bitcoin has only
                       wei per gas on EVM networks, and micro-lamports per compute unit on Solana
   min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
   float               the size to which fees refill each gas float, in wei or lamports
+  gas_window          the most gas that a vault on an EVM network has unmined (protocol version 5)
 
 Escrow loans have these parameters of the cluster, which require protocol version 4. Set all of them
 in one proposal to enable escrow loans. An open escrow keeps its guardians and ratios.
@@ -112,7 +113,7 @@ func paramProposal(pool, chain string, a []string) (client.Proposal, error) {
 		case chain != "" && pool != "":
 			return p, cli.Usagef("--chain and --pool cannot be combined: make two proposals")
 		case chain != "" && !ofChain: // A pool can have the same name as its chain.
-			return p, cli.Usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip or float", name)
+			return p, cli.Usagef("%q is not a parameter of a chain: expected min_rate, max_rate, min_tip, float or gas_window", name)
 		case chain == "" && ofChain:
 			return p, cli.Usagef("%s is a parameter of a chain: name the chain with --chain", name)
 		}

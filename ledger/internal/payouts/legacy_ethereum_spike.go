@@ -4,10 +4,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// A fee is fixed when its transaction is planned, and gas can rise before that is mined. From protocol
-// version 4 on, two rules apply under the newest keys:
+// A fee is fixed when its transaction is planned, and gas can rise before that is mined. Under protocol
+// version 4, two rules apply under the newest keys:
 //
 //  1. The float pays what the fee does not cover, so a vault replaces a transaction only if its float
 //     can pay for all of its open ones.
@@ -67,31 +68,22 @@ func (s *State) pricedOut(b batches.Batch) bool {
 	if !s.floatPaysRise(b) || o.Account == "" && !o.RefillsGasVault() || b.Newest().Cancels() || b.Newest().Ethereum.FeeCap >= base {
 		return false
 	}
-	if bumped, _, code := s.replaceEthereum(b, batches.AttemptBump); code == core.OK && bumped.FeeCap >= base && !b.Full(false) {
+	if bumped, _, code := s.legacyReplaceEthereum(b, batches.AttemptBump); code == core.OK && bumped.FeeCap >= base && !b.Full(false) {
 		return false
 	}
-	cancel, _, code := s.replaceEthereum(b, batches.AttemptCancel)
+	cancel, _, code := s.legacyReplaceEthereum(b, batches.AttemptCancel)
 	return code == core.OK && cancel.FeeCap >= base && s.floatCovers(b, cancel.Reserved())
 }
 
 // floatCovers reports whether a vault's float can pay an amount for a batch beside its other open ones.
 func (s *State) floatCovers(b batches.Batch, wei fixed.Int) bool {
 	vault := s.Custody.SenderOn(b.Chain, b.Newest().Ethereum.From)
-	committed, _ := s.ethereumSlot(b.Chain, vault)
-	return !vault.Float.Less(plus(minus(committed, s.takesFromFloat(b)), wei))
+	committed, _ := s.legacyEthereumSlot(b.Chain, vault)
+	return !vault.Float.Less(plus(minus(committed, s.legacyTakesFromFloat(b)), wei))
 }
 
-// ownFunds returns the funds that pay for a vault's batch before the float does: the amount of a user's ether payout.
-func (s *State) ownFunds(b batches.Batch) fixed.Int {
-	o := s.Outflows.Row(b.Outflows[0])
-	if a, _ := s.Asset(o.Asset); o.OwnCoin(a) {
-		return o.Gross
-	}
-	return fixed.Int{}
-}
-
-// takesFromFloat is the most that a vault's open batch takes from its float.
-func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
+// legacyTakesFromFloat is the most that a vault's open batch takes from its float.
+func (s *State) legacyTakesFromFloat(b batches.Batch) fixed.Int {
 	ether, _ := s.Native(b.Chain)
 	own, tx := s.ownFunds(b), b.Newest().Ethereum
 	switch {
@@ -105,9 +97,9 @@ func (s *State) takesFromFloat(b batches.Batch) fixed.Int {
 	return minus(s.MostTaken(b, ether), own)
 }
 
-// afterFloat has the float pay what a final payout of ether has cost beyond the user's part, and returns
+// legacyAfterFloat has the float pay what a final payout of ether has cost beyond the user's part, and returns
 // what is left for the pool. A young pool's treasury could not pay for a spike, and the pool would freeze.
-func (s *State) afterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cost fixed.Int) fixed.Int {
+func (s *State) legacyAfterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cost fixed.Int) fixed.Int {
 	if !s.floatPaysRise(b) {
 		return cost
 	}
@@ -124,9 +116,45 @@ func (s *State) afterFloat(b batches.Batch, o core.Outflow, outcome Outcome, cos
 	return minus(cost, part)
 }
 
-// Refundable reports whether a queued payout may be refunded on request or on expiry. One that was planned before
-// is proven unpaid. On Ethereum a gas spike may have requeued it, with a Max fee that will never be enough again.
-func (s *State) Refundable(o core.Outflow) bool {
-	a, _ := s.Asset(o.Asset)
-	return o.Binding == 0 || s.Has(core.MarketFees) && core.IsEVM(a.Chain) && *s.OutflowsHalt == ""
+// legacyEthereumSlot reports whether a vault on Ethereum may have one more transaction in flight, and
+// returns the most that its open transactions take from its float. From protocol version 3 on a
+// transaction gives up its slot when it is mined, not a quarter of an hour later when it is final.
+func (s *State) legacyEthereumSlot(chain string, vault custody.Sender) (committed fixed.Int, free bool) {
+	if s.Version < 3 || vault.Open == 0 {
+		return committed, vault.Open < MaxSenderInFlight
+	}
+	unmined := 0
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Chain != chain || b.Newest().Ethereum.From != vault.Address {
+			continue
+		}
+		if b.Spent == nil {
+			unmined++
+		}
+		committed = plus(committed, s.legacyTakesFromFloat(*b))
+	}
+	return committed, unmined < MaxSenderInFlight && vault.Open < maxEthereumOpen
+}
+
+// releaseAddress withdraws a sweep, or a queued gas transfer together with its sweep. Above MaxRate they
+// cannot start, and ether at their address is not counted meanwhile. A large sweep that has received
+// its gas stays, because its charge for that gas would be lost.
+func (x *Execution) releaseAddress(o core.Outflow) {
+	s := x.State
+	if o.Kind == core.OutflowSweep {
+		a, _ := s.Asset(o.Asset)
+		if least, _ := s.worthCarrying(a, o.Gas); o.After == 0 || o.Gross.Less(least) {
+			x.withdrawSweep(o, false)
+		}
+	}
+	if o.Kind != core.OutflowGas || o.Gas == 0 { // Only a sweep's first transfer has a gas limit.
+		return
+	}
+	for _, id := range s.Queued(s.chainOf(o)) {
+		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
+			x.dropGas(o)
+			x.withdrawSweep(sweep, false)
+		}
+	}
 }

@@ -1,0 +1,113 @@
+package payouts
+
+import (
+	"slices"
+
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/batches"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
+)
+
+// moreGas handles a sender that lacks wei to get a batch's payment or cancel mined. The newest vaults
+// wait for their floats. Every other sender gets its gas from the gas vault.
+func (x *Execution) moreGas(b batches.Batch, cancel bool, wei fixed.Int) {
+	s := x.State
+	if !s.Has(core.GasWindow) {
+		x.legacyMoreGas(b, wei)
+		return
+	}
+	o, from := s.Outflows.At(b.Outflows[0]), b.Newest().Ethereum.From
+	switch vault := s.fromVault(from); {
+	case vault && !s.Custody.Retired(b.Key):
+	case vault && !cancel:
+		// A move's value cannot shrink to pay for a bump, and the gas vault itself may be the one that moves.
+		x.Replace(b, batches.AttemptCancel)
+	default:
+		// After a day, the price is no longer a spike, and the nonce would stay open forever.
+		x.fuel(o, from, wei, cancel || s.Host.Quenching() || s.Millis >= o.Created+core.DayMillis)
+	}
+}
+
+// fuel queues gas for the sender of an outflow, if the deposits there can pay for it or if it is needed anyway.
+func (x *Execution) fuel(o core.Outflow, at string, wei fixed.Int, anyway bool) bool {
+	s := x.State
+	a, _ := s.Asset(o.Asset)
+	cost := plus(wei, s.TransferCost(a.Chain))
+	payer, charge, paid := s.gasPayer(o, cost)
+	if gas, _ := s.Custody.GasVaultFor(a.Chain, at); !paid && !anyway || gas.Address == at || s.unfunded(a.Chain, at) ||
+		s.Custody.SenderOn(a.Chain, at).GasOpen > 0 || s.sweepFloatOf(a.Chain, at).Less(plus(s.newSweepTurn(a, false).committed, cost)) {
+		return false
+	}
+	if payer == "" {
+		o.Charge = plus(o.Charge, charge)
+	} else {
+		s.chargeLater(payer, charge)
+	}
+	if after := x.sendGas(a.Chain, at, wei, 0); !s.fromVault(at) {
+		o.After = after
+		s.Outflows.Put(o.ID, o)
+	}
+	return true
+}
+
+// gasPayer finds who pays for more gas of a sweep: its own deposits, or those that wait behind it, of which it
+// returns the largest. They must be worth a sweep today, and keep at least half. Deposits of every asset
+// qualify, or a stranded gift would hold them up. Ether is credited already, so the float pays for it.
+func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge fixed.Int, ok bool) {
+	canPay := func(a core.AssetParam, amount, charged fixed.Int) bool {
+		least, code := s.worthCarrying(a, max(a.Gas, TransferGas))
+		price, _ := s.FeeIn(a, wei)
+		if ok = code == core.OK && !amount.Less(least.Max(times(2, plus(charged, price)))); ok && !a.IsNative() {
+			charge = price
+		}
+		return ok
+	}
+	own, _ := s.Asset(o.Asset)
+	if o.Kind != core.OutflowSweep || o.State == core.Cancelling || canPay(own, o.Gross, o.Charge) {
+		return "", charge, ok
+	}
+	for _, a := range s.Assets {
+		ids := slices.DeleteFunc(s.largestFirst(s.Waiting.At(o.From+"/"+a.ID)), func(id string) bool { return s.Inflows.Row(id).Doubtful })
+		if a.Chain == own.Chain && len(ids) > 0 && canPay(a, s.Sum(ids), s.chargedEarlier(ids)) {
+			return ids[0], charge, true
+		}
+	}
+	return "", charge, false
+}
+
+// chargeLater records what a waiting deposit owes for gas. The sweep that carries it collects that.
+func (s *State) chargeLater(deposit string, charge fixed.Int) {
+	in := s.Inflows.At(deposit)
+	in.Fee = plus(in.Fee, charge)
+	s.Inflows.Put(deposit, in)
+}
+
+func (s *State) chargedEarlier(deposits []string) (sum fixed.Int) {
+	for _, id := range deposits {
+		sum = plus(sum, s.Inflows.Row(id).Fee)
+	}
+	return sum
+}
+
+// gasOfSweep returns the gas at a sweep's address. A gas transfer is booked when its nonce is mined, even
+// by a cancel, and a sweep that relied on that would spend the ether that was deposited there.
+func (s *State) gasOfSweep(o core.Outflow, from custody.Sender) fixed.Int {
+	gas := s.Outflows.At(o.After)
+	if a, _ := s.Batches.At(gas.Batch).BodySpent(); gas.State == core.Mined && a.Cancels() && s.Has(core.GasWindow) {
+		return minus(from.Float, gas.Net)
+	}
+	return from.Float
+}
+
+// dropRefusedGas gives up a gas transfer that the network has refused, and counts that as a failure of its sweep.
+// Repeating it forever would keep blocking the gas vault.
+func (x *Execution) dropRefusedGas(gas core.Outflow) {
+	s := x.State
+	x.dropGas(gas)
+	for _, id := range s.Queued(s.chainOf(gas)) {
+		if o := s.Outflows.At(id); o.Kind == core.OutflowSweep && o.After == gas.ID {
+			x.withdrawSweep(o, true)
+		}
+	}
+}
