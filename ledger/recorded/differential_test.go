@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func TestSameResultsAsRelease(t *testing.T) {
 	run(t, source, "tar", "-xf", archive)
 	copyDirectories(t, source, replayProgram, "ledger/internal/transcript")
 
-	counts := replayAll(t, buildReplay(t, source), transcribe(t))
+	counts := replayAll(t, buildReplay(t, source), transcribe(t, ""))
 	for _, what := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%7d %s", counts[what], what)
 	}
@@ -89,19 +90,21 @@ type job struct {
 	file    string
 }
 
-// transcribe runs each test of scenarioPackages under each released version. Each run is a process of
-// its own, because a test of a newer feature may panic or never end.
-func transcribe(t *testing.T) []job {
+// transcribe runs each test of scenarioPackages that matches a pattern under each released version. Each run is
+// a process of its own, because a test of a newer feature may panic or never end.
+func transcribe(t *testing.T, pattern string) []job {
 	t.Helper()
 	dir := *transcripts
 	if dir == "" {
 		dir = t.TempDir()
 	}
 	var jobs []job
+	selected := regexp.MustCompile(pattern)
 	for _, pkg := range scenarioPackages {
 		program := filepath.Join(t.TempDir(), "tests")
 		run(t, repository, "go", "test", "-c", "-o", program, pkg)
 		tests := strings.Fields(run(t, filepath.Join(repository, pkg), program, "-test.list", "^Test"))
+		tests = slices.DeleteFunc(tests, func(test string) bool { return !selected.MatchString(test) })
 		for v := ledger.FirstRules; v <= released; v++ {
 			add := func(kind, name, test string, more ...string) {
 				jobs = append(jobs, job{

@@ -18,7 +18,11 @@ import (
 	"github.com/coffer-network/coffer/internal/series"
 )
 
-var mutation = flag.Bool("mutation", false, "measure which version checks the differential test notices")
+var (
+	mutation       = flag.Bool("mutation", false, "measure which version checks the differential test notices")
+	mutationChecks = flag.String("mutation.checks", "", "regular expression that selects the version checks to mutate")
+	mutationTests  = flag.String("mutation.tests", "", "regular expression that selects the tests whose log entries are used")
+)
 
 // mustNotice are version checks that decide amounts of money and that the recorded logs miss. Each
 // feature must be noticed too.
@@ -37,7 +41,7 @@ var mustNotice = []string{
 // the ledger at a time behave as under the newest version, as if the check had been forgotten, and
 // looks for a log entry whose head or state then differs from the transcript.
 func TestVersionChecksAreNoticed(t *testing.T) {
-	if !*mutation || !series.Long() {
+	if !*mutation || !series.Long() && *mutationChecks == "" {
 		t.Skip("this test takes minutes; run it with COFFER_LONG=1 and -mutation")
 	}
 	source := t.TempDir()
@@ -50,8 +54,12 @@ func TestVersionChecksAreNoticed(t *testing.T) {
 	} {
 		run(t, ".", "cp", from, filepath.Join(source, to))
 	}
-	checks := mutateChecks(t, filepath.Join(source, "ledger"))
-	counts := replayAll(t, buildReplay(t, source), transcribe(t))
+	selected := regexp.MustCompile(*mutationChecks)
+	checks := mutateChecks(t, filepath.Join(source, "ledger"), selected)
+	if len(checks) == 0 {
+		t.Fatalf("no version check matches %q", selected)
+	}
+	counts := replayAll(t, buildReplay(t, source), transcribe(t, *mutationTests))
 
 	noticed, features := 0, map[string]bool{}
 	for _, c := range checks {
@@ -61,6 +69,7 @@ func TestVersionChecksAreNoticed(t *testing.T) {
 		}
 		if caught {
 			noticed++
+			t.Logf("noticed: %s", c.name)
 		} else {
 			t.Logf("not noticed in %d tries: %s", counts["reached "+c.name], c.name)
 		}
@@ -72,6 +81,9 @@ func TestVersionChecksAreNoticed(t *testing.T) {
 		}
 	}
 	for _, name := range mustNotice {
+		if !selected.MatchString(name) {
+			continue
+		}
 		if !slices.ContainsFunc(checks, func(c check) bool { return c.name == name }) {
 			t.Errorf("there is no check %q: update mustNotice", name)
 		} else if counts["noticed "+name] == 0 {
@@ -86,8 +98,8 @@ type check struct {
 	feature string // empty if the check compares the version with a number
 }
 
-// mutateChecks passes every version check in the sources of the ledger through core.Mutate.
-func mutateChecks(t *testing.T, ledgerDir string) (checks []check) {
+// mutateChecks passes the selected version checks in the sources of the ledger through core.Mutate.
+func mutateChecks(t *testing.T, ledgerDir string, selected *regexp.Regexp) (checks []check) {
 	t.Helper()
 	table, err := os.ReadFile(filepath.Join(ledgerDir, "internal", "core", "version.go"))
 	if err != nil {
@@ -109,7 +121,7 @@ func mutateChecks(t *testing.T, ledgerDir string) (checks []check) {
 			t.Fatal(err)
 		}
 		name, _ := filepath.Rel(ledgerDir, path)
-		found := mutateFile(filepath.ToSlash(name), file, features)
+		found := mutateFile(filepath.ToSlash(name), file, features, selected)
 		if len(found) == 0 {
 			continue
 		}
@@ -127,7 +139,7 @@ func mutateChecks(t *testing.T, ledgerDir string) (checks []check) {
 	return checks
 }
 
-func mutateFile(name string, file *ast.File, features map[string]bool) (checks []check) {
+func mutateFile(name string, file *ast.File, features map[string]bool, selected *regexp.Regexp) (checks []check) {
 	seen := map[string]int{}
 	for _, declaration := range file.Decls {
 		function, ok := declaration.(*ast.FuncDecl)
@@ -140,6 +152,9 @@ func mutateFile(name string, file *ast.File, features map[string]bool) (checks [
 			c := check{fmt.Sprintf("%s %s: %s", name, function.Name.Name, text), feature}
 			if seen[c.name]++; seen[c.name] > 1 {
 				c.name += fmt.Sprintf(" (%d)", seen[c.name])
+			}
+			if !selected.MatchString(c.name) {
+				return ast.NewIdent("(" + text + ")")
 			}
 			checks = append(checks, c)
 			return ast.NewIdent(fmt.Sprintf("mutants.Mutate(%q, %s, %s)", c.name, text, newest))

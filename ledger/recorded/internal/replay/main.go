@@ -100,7 +100,8 @@ func apply(before *ledger.State, e transcript.Entry) (*ledger.State, error) {
 	return s, nil
 }
 
-func execute(s *ledger.State, e transcript.Entry) (ledger.Result, error) {
+// execute applies an entry. The test of the version checks extends it with what the last release lacks.
+var execute = func(s *ledger.State, e transcript.Entry) (ledger.Result, error) {
 	if e.Recovery {
 		var certificate ledger.Certificate
 		if err := ledger.Unmarshal(e.Command, &certificate); err != nil {
