@@ -1,7 +1,6 @@
 package ledgertest
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -21,7 +20,7 @@ import (
 )
 
 // This file runs a ledger with the settings of the model genesis, beside chains that take their
-// usual time. Ethereum mines a transaction only if it pays the base fee, and keeps real balances.
+// usual time. Ethereum is modeled in market_ethereum.go, and its observers in market_members.go.
 
 // Time passes in rounds of 15 seconds.
 const (
@@ -107,16 +106,20 @@ type Market struct {
 	*Cluster
 	Observe func(*ledger.State, ledger.Result) // It is optional, and sees the commands that Attest and Request apply.
 
-	Round       int
-	Price       map[string]float64 // USD
-	Gwei, Tip   float64            // Ethereum's base fee and tip
-	due         map[int][]func()
-	Mined       map[uint64]bool      // batches
-	Charged     map[uint64]fixed.Int // what Ethereum took, by outflow
-	ether       map[string]fixed.Int // on the chain, by vault
-	etherAt     map[uint64][2]fixed.Int
-	users       int
-	WeighsEther bool // members attest the vaults' ether, one round late
+	Round     int
+	Price     map[string]float64 // USD
+	Gwei, Tip float64            // Ethereum's base fee and tip
+	due       map[int][]func()
+	Mined     map[uint64]bool      // by batch; a test can set it to keep the chain from mining a batch
+	Charged   map[uint64]fixed.Int // what Ethereum took, by outflow
+	users     int
+	ethereum  ethereumChain
+
+	// WeighsEther has members reconcile Ethereum's assets, and sign only while custody is proven.
+	WeighsEther bool
+	// Refuses is optional, and reports whether Ethereum leaves a transaction unmined at any price.
+	// The transaction stays in the mempool, so its replacement must still outbid it.
+	Refuses func(*ledger.EthereumTx) bool
 }
 
 type MarketUser struct {
@@ -129,14 +132,15 @@ type trusting struct{}
 
 func (trusting) Verdict(ledger.SignatureCheck) bool { return true }
 
-func NewMarket(t *testing.T, change ...func(*ledger.Genesis)) *Market {
+func NewMarket(t testing.TB, change ...func(*ledger.Genesis)) *Market {
 	m := &Market{
 		Cluster: Running(t, append([]func(*ledger.Genesis){modelSettings}, change...)...), Gwei: 1, Tip: 0.01,
 		Price: map[string]float64{"btc": 100_000, "eth": 4_000, "sol": 200, "icp": 5, "usdt.eth": 1, "usdc.sol": 1},
-		due:   map[int][]func(){}, Mined: map[uint64]bool{}, Charged: map[uint64]fixed.Int{}, ether: map[string]fixed.Int{}, etherAt: map[uint64][2]fixed.Int{},
+		due:   map[int][]func(){}, Mined: map[uint64]bool{}, Charged: map[uint64]fixed.Int{}, ethereum: newEthereumChain(),
 	}
 	for _, role := range address.ChainOf(ledger.Ethereum).Vaults {
-		m.ether[m.Vault(ledger.Ethereum, role).Address] = m.Vault(ledger.Ethereum, role).Float
+		vault := m.Vault(ledger.Ethereum, role)
+		m.ethereum.credit(holding{"eth", vault.Address}, 0, vault.Float)
 	}
 	m.Run(16 * MarketMinute)
 	sol, _ := m.State.Chain(ledger.Solana)
@@ -224,7 +228,7 @@ func (m *Market) Step() {
 	m.Attest(ledger.KindClock, ledger.Clock{Millis: m.State.Millis + 7_500})
 	if r%MarketMinute == 1 {
 		m.Attest(ledger.KindFee, []ledger.FeeReport{
-			{Chain: ledger.Bitcoin, Rate: 5_000}, {Chain: ledger.Ethereum, Rate: uint64(m.Gwei * Gwei), Tip: uint64(m.Tip * Gwei)},
+			{Chain: ledger.Bitcoin, Rate: 5_000}, m.ethereumFee(),
 			{Chain: ledger.ICP, Rate: 1}, {Chain: ledger.Solana, Rate: 1_000, Tip: MarkerFor},
 		})
 	}
@@ -241,7 +245,7 @@ func (m *Market) Step() {
 		f()
 	}
 	delete(m.due, m.Round)
-	m.weighEther()
+	m.observeEthereum()
 	m.EstimateGas()
 	m.MineBlocks()
 }
@@ -251,73 +255,57 @@ func (m *Market) EstimateGas() {
 	asks := m.State.GasAsks()
 	for _, of := range slices.Sorted(maps.Keys(asks)) {
 		need := map[string]uint64{ledger.ICP: ICPFee, ledger.Solana: solanaPaymentFee}[asks[of].Chain]
-		if need == 0 && len(asks[of].Data) > 0 {
-			need = TokenTransferGas + TokenTransferGas/64 // An estimate is a little too high.
+		if need == 0 {
+			need = m.estimateOnEthereum(asks[of])
 		}
-		estimates = append(estimates, ledger.GasReport{Of: of, Gas: cmp.Or(need, 21_000)})
+		estimates = append(estimates, ledger.GasReport{Of: of, Gas: need})
 	}
 	for some := range slices.Chunk(estimates, core.MaxReports) {
 		m.Attest(ledger.KindGas, some)
 	}
 }
 
-func (m *Market) weighEther() {
-	if c := At(&m.State.Solvency, "eth").Open; m.WeighsEther && c != nil && len(c.At) == 0 && m.Round%MarketMinute == 3 {
-		at := m.etherAt[c.Height]
-		m.Attest(ledger.KindBalance, ledger.BalanceFact{Asset: "eth", Asked: c.Asked, Height: c.Height, Block: "e", Amount: Must(fixed.Add(at[0], at[1])), AtGas: at[1]})
-	}
-}
-
-// MineBlocks confirms the newest transaction of each batch that a chain accepts.
+// MineBlocks broadcasts the newest transaction of each batch, and mines what the chains accept.
 func (m *Market) MineBlocks() {
-	stuck := map[string]bool{} // Ethereum senders with an underpriced transaction
 	for id := range m.State.Live.All() {
 		b := At(&m.State.Batches, id)
 		if b.Kind != ledger.BatchPay || m.Mined[id] {
 			continue
 		}
-		spent, final := m.SpentFact(b), m.FinalFact(b, ledger.OutcomePaid)
-		if spent.Body, final.Body = b.Newest().Body, b.Newest().Body; b.Newest().Cancels() {
+		if b.Chain == ledger.Ethereum {
+			m.broadcast(b)
+			continue
+		}
+		final := m.FinalFact(b, ledger.OutcomePaid)
+		if b.Newest().Cancels() {
 			final.Outcome = ledger.OutcomeSelf
 		}
-		switch tx := b.Newest().Ethereum; {
-		case tx != nil && (stuck[tx.From] || float64(tx.FeeCap) < m.Gwei*Gwei):
-			stuck[tx.From] = true
-			continue
-		case tx != nil:
-			final.Fee, spent.Height, final.Height = m.ExecuteOnEthereum(tx), m.EthereumHeight(), m.EthereumHeight()
-			m.Charged[b.Outflows[0]] = final.Fee
-		case b.Chain == ledger.Solana:
+		switch b.Chain {
+		case ledger.Solana:
 			final.Fee = fixed.New(solanaPaymentFee)
-		case b.Chain == ledger.ICP:
+		case ledger.ICP:
 			final.Fee = fixed.New(ICPFee)
 		}
-		m.Mined[id] = true
-		delay := marketDelays[b.Chain]
-		m.after(delay.mined, func() { m.Attest(ledger.KindSpent, spent) })
-		m.after(delay.mined+delay.final, func() { m.Attest(ledger.KindFinal, final) })
+		m.confirm(b.Chain, final)
 	}
-	m.etherAt[m.EthereumHeight()] = [2]fixed.Int{m.ether[m.Vault(ledger.Ethereum, address.RoleHot).Address], m.ether[m.Vault(ledger.Ethereum, address.RoleGas).Address]}
+	m.mineEthereum()
 }
 
-// ExecuteOnEthereum moves the vaults' ether, and returns the fee.
-func (m *Market) ExecuteOnEthereum(tx *ledger.EthereumTx) fixed.Int {
-	used := uint64(21_000)
-	if len(tx.Data) > 0 {
-		used = TokenTransferGas
-	}
-	fee := Must(fixed.Mul(fixed.New(used), fixed.New(min(tx.FeeCap, uint64(m.Gwei*Gwei)+tx.Tip))))
-	if had, isVault := m.ether[tx.From]; isVault {
-		left, err := fixed.Sub(had, Must(fixed.Add(fee, tx.Value)))
-		if err != nil {
-			m.T.Fatalf("a vault with %s wei cannot pay for %+v", had, tx)
-		}
-		m.ether[tx.From] = left
-	}
-	if had, isVault := m.ether[tx.To]; isVault {
-		m.ether[tx.To] = Must(fixed.Add(had, tx.Value))
-	}
-	return fee
+// confirm has members attest a mined transaction, and later its finality.
+func (m *Market) confirm(chain string, final ledger.FinalFact) {
+	m.Mined[final.Batch] = true
+	delay := marketDelays[chain]
+	m.after(delay.mined, func() {
+		m.Attest(ledger.KindSpent, ledger.SpentFact{Batch: final.Batch, Body: final.Body, Height: final.Height, Block: final.Block})
+	})
+	m.after(delay.mined+delay.final, func() { m.Attest(ledger.KindFinal, final) })
+}
+
+// Rotate votes for a key rotation and activates the new keys. The following rounds move the funds.
+func (m *Market) Rotate() {
+	m.Estimating = true // The market's members estimate gas, not those of the Cluster.
+	m.Rekey()
+	m.Estimating = false
 }
 
 func (m *Market) Coins(asset string, v fixed.Int) float64 {
@@ -354,13 +342,26 @@ func (m *Market) Funded(asset string, coins float64) MarketUser {
 	return u
 }
 
+// Send makes a deposit that members can attest at once. On Ethereum it is placed in the newest final block.
 func (m *Market) Send(u MarketUser, asset string, coins float64) {
 	f := m.InflowTo(u.ID, asset, ledger.PurposeSupply, m.Units(asset, coins))
+	if f.Chain == ledger.Ethereum {
+		m.ethereum.credit(holding{asset, f.Address}, m.FinalHeight(), f.Amount)
+	}
 	if asset == "eth" {
-		f.Height = m.FinalHeight()
-		f.ID, f.Amount = ledger.NativeID(f.Address, f.Height), Must(fixed.Add(f.Amount, CustodyOf(m.State).Senders.At(f.Address).Received))
+		m.countEther(f.Address)
+		return
 	}
 	m.Attest(ledger.KindInflow, f)
+}
+
+// Liquidate requests the largest possible liquidation of a borrower.
+func (m *Market) Liquidate(by, borrower MarketUser, debt, collateral string) ledger.Code {
+	g := m.State.Grammar()
+	return m.Request(by, address.Command{
+		Action: address.ActionLiquidate, Pool: debt, CollateralPool: collateral, Amount: g.MaxAmount(debt), MaxFee: g.Amount(collateral, "0"),
+		Borrower: address.AccountID(m.State.Genesis.ClusterName(), borrower.Wallet.ID),
+	})
 }
 
 // Payout returns a borrow or a withdrawal whose Max fee is a quarter of its amount.
