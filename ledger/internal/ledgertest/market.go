@@ -114,6 +114,7 @@ type Market struct {
 	Charged   map[uint64]fixed.Int // what Ethereum took, by outflow
 	users     int
 	ethereum  ethereumChain
+	signed    map[uint64][]ledger.Batch // by batch: as it was when each transaction was signed, highest fee cap first
 
 	// WeighsEther has members reconcile Ethereum's assets, and sign only while custody is proven.
 	WeighsEther bool
@@ -136,7 +137,7 @@ func NewMarket(t testing.TB, change ...func(*ledger.Genesis)) *Market {
 	m := &Market{
 		Cluster: Running(t, append([]func(*ledger.Genesis){modelSettings}, change...)...), Gwei: 1, Tip: 0.01,
 		Price: map[string]float64{"btc": 100_000, "eth": 4_000, "sol": 200, "icp": 5, "usdt.eth": 1, "usdc.sol": 1},
-		due:   map[int][]func(){}, Mined: map[uint64]bool{}, Charged: map[uint64]fixed.Int{}, ethereum: newEthereumChain(),
+		due:   map[int][]func(){}, Mined: map[uint64]bool{}, Charged: map[uint64]fixed.Int{}, ethereum: newEthereumChain(), signed: map[uint64][]ledger.Batch{},
 	}
 	for _, role := range address.ChainOf(ledger.Ethereum).Vaults {
 		vault := m.Vault(ledger.Ethereum, role)
@@ -265,7 +266,7 @@ func (m *Market) EstimateGas() {
 	}
 }
 
-// MineBlocks broadcasts the newest transaction of each batch, and mines what the chains accept.
+// MineBlocks broadcasts the transactions of the open batches, and mines what the chains accept.
 func (m *Market) MineBlocks() {
 	for id := range m.State.Live.All() {
 		b := At(&m.State.Batches, id)
@@ -304,6 +305,7 @@ func (m *Market) confirm(chain string, final ledger.FinalFact) {
 // Rotate votes for a key rotation and activates the new keys. The following rounds move the funds.
 func (m *Market) Rotate() {
 	m.Estimating = true // The market's members estimate gas, not those of the Cluster.
+	m.Tick(1_000)       // A rotation needs the fourth member, which is otherwise silent.
 	m.Rekey()
 	m.Estimating = false
 }

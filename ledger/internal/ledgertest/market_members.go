@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -104,11 +105,28 @@ func (m *Market) estimateOnEthereum(ask ledger.GasAsk) uint64 {
 	return TokenTransferGas + TokenTransferGas/64 // An estimate is a little too high.
 }
 
-// broadcast sends the newest transaction of a batch, if members would sign it.
+// broadcast signs the newest transaction of a batch if members would, and sends all signed ones.
 func (m *Market) broadcast(b ledger.Batch) {
-	if !m.WeighsEther || m.State.Unproven(b) == "" {
-		m.submit(b)
+	signed := m.signed[b.ID]
+	if !slices.ContainsFunc(signed, func(old ledger.Batch) bool { return old.Newest().Body == b.Newest().Body }) && m.signs(b) {
+		signed = slices.Insert(signed, 0, b)
+		slices.SortStableFunc(signed, func(x, y ledger.Batch) int { return cmp.Compare(y.Newest().FeeRate(), x.Newest().FeeRate()) })
+		m.signed[b.ID] = signed
 	}
+	for _, version := range signed {
+		m.submit(version)
+	}
+}
+
+// signs reports whether the newest transaction of a batch passes the signers' checks.
+func (m *Market) signs(b ledger.Batch) bool {
+	a := b.Newest()
+	var pays []ledger.Payment
+	if p := PaymentOf(a.Ethereum); !p.Amount.IsZero() {
+		pays = append(pays, p)
+	}
+	proven := !m.WeighsEther || m.State.Unproven(b) == ""
+	return proven && m.State.VerifySpend(b.ID, a.K, []string{a.Ethereum.Anchor(b.Chain)}, pays) == nil
 }
 
 // DepositAddress returns a user's newest supply address on Ethereum.

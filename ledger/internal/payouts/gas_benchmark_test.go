@@ -60,9 +60,9 @@ func measureSpike(b *testing.B, version uint64, gwei float64) {
 	b.ReportMetric(float64(waited)/MarketMinute, "wait-minutes")
 }
 
-// measureThroughput keeps the queue filled at 1 gwei, and counts the payouts that are mined in two hours.
+// measureThroughput keeps the queue filled at 1 gwei, and counts the payouts that are mined in half an hour.
 func measureThroughput(b *testing.B, version uint64, asset string) {
-	const hours, backlog = 2, 48
+	const rounds, backlog = 30 * MarketMinute, 40
 	m := NewMarket(b, UnderRules(version), withoutPoolCaps)
 	var users []MarketUser
 	for range 40 {
@@ -70,13 +70,13 @@ func measureThroughput(b *testing.B, version uint64, asset string) {
 	}
 	m.Run(MarketHour)
 	before, next := len(m.Charged), 0
-	for range hours * MarketHour {
+	for range rounds {
 		for ; m.State.Queue.Len() < backlog; next++ {
 			m.Take(users[next%len(users)], address.ActionWithdraw, asset, 60/m.Price[asset])
 		}
 		m.Step()
 	}
-	b.ReportMetric(float64(len(m.Charged)-before)/hours, "payouts/hour")
+	b.ReportMetric(float64(len(m.Charged)-before)*MarketHour/rounds, "payouts/hour")
 }
 
 func withoutPoolCaps(g *Genesis) {
