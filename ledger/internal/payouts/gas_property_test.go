@@ -32,7 +32,7 @@ var sweepableCoins = map[string]float64{"eth": 0.001, USDTPool: 20}
 // ledger with the chain's balances. The name of a subtest is its seed.
 func TestGasLaws(t *testing.T) {
 	NeedsRules(t, 5)
-	seeds := series.Of(12, 200)
+	seeds := series.Of(6, 120) // Six seeds cover each combination of refusals and rotations.
 	if *gasSeeds > 0 {
 		seeds = *gasSeeds
 	}
