@@ -15,6 +15,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
@@ -292,7 +293,7 @@ func TestEthereumReplacementsByCommands(t *testing.T) {
 	c.All(KindFee, []FeeReport{{Chain: Ethereum, Rate: 5 * Gwei, Tip: 2 * Gwei}})
 	c.Some(2, KindFeeAbsurd, FeeAbsurd{Batch: b.ID, Body: b.Newest().Body})
 	c.Tick(1000)
-	if _, a := c.Newest(b); a.Kind != AttemptReprice {
+	if _, a := c.Newest(b); (a.Kind == AttemptReprice) == c.State.Has(core.GasWindow) {
 		t.Errorf("attempt %s after absurd fees", a.Kind)
 	}
 	c.Carried(ActProposal(ProposeCancel, OutflowAct{Batch: b.ID, Outcome: VoteRefund}))

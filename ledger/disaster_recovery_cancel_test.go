@@ -119,7 +119,7 @@ func (w *evmWorld) batchFrom(sender string) int {
 func drainedBesideASweep(t *testing.T) (w *evmWorld, hot string) {
 	w = newEVMWorld(t)
 	hot = w.vault(address.RoleHot)
-	payout := w.withdraw("eth", "5000000000000000000")
+	payout := w.withdraw("eth", At(&w.State.Pools, "eth").Cash.String())
 	w.until("the pool has no ether", func() bool { return w.StateOf(payout) == Paid })
 	deposit := w.depositAddress()
 	w.receive(deposit, evmToken, thousandUSDT)

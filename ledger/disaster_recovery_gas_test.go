@@ -16,7 +16,7 @@ import (
 func lowFloatWorld(t *testing.T, floatGwei uint64) (w *evmWorld, hot string) {
 	w = newEVMWorld(t)
 	hot = w.vault(address.RoleHot)
-	payout := w.withdraw("eth", "5000000000000000000")
+	payout := w.withdraw("eth", At(&w.State.Pools, "eth").Cash.String())
 	w.until("the pool has no ether", func() bool { return w.StateOf(payout) == Paid })
 	from := CustodyOf(w.State).Senders.At(hot)
 	spent := Must(fixed.Sub(from.Float, fixed.New(floatGwei*Gwei))) // the fees of earlier payouts

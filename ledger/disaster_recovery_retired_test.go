@@ -120,7 +120,7 @@ func TestRotationLeavesNoLostPayoutValid(t *testing.T) {
 func emptiedVault(t *testing.T) (w *evmWorld, hot string, signedUpTo uint64) {
 	w = newEVMWorld(t)
 	hot = w.vault(address.RoleHot)
-	payout := w.withdraw("eth", "5000000000000000000")
+	payout := w.withdraw("eth", At(&w.State.Pools, "eth").Cash.String())
 	w.until("the pool has no ether", func() bool { return w.StateOf(payout) == Paid })
 	w.State.OutflowsHalt, w.frozen[hot] = "a precaution", true
 	w.beginRecovery()

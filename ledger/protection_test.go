@@ -414,6 +414,13 @@ func TestEtherProtectsALoanUntilTheHeldUpSweepIsFinal(t *testing.T) {
 		l.say(l.member(), KindPause, Pause{Seconds: 600})
 		l.send("eth", 500_000)
 		l.fallTo(58)
+		if l.s.Has(EtherDuringSweeps) {
+			l.reportBlocks()
+			if l.countEther(); l.liquidation() != Healthy {
+				l.fail("the ether does not cure the loan", "during a pause")
+			}
+			return
+		}
 		if code := l.liquidation(); code != Grace {
 			l.fail("the pause does not protect", "%s", code)
 		}

@@ -10,6 +10,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -375,8 +376,8 @@ func evmPayoutAtMaxRate(t *testing.T, base *evmWorld) {
 		w.Tick(1000)
 		w.bumpToLimit(payout)
 		chain, _ := w.State.Chain(Ethereum)
-		if feeCap := w.BatchOf(payout).Newest().Ethereum.FeeCap; feeCap*110 <= chain.MaxRate*100 {
-			t.Fatalf("a cancel can outbid the fee cap of %d wei", feeCap)
+		if feeCap := w.BatchOf(payout).Newest().Ethereum.FeeCap; (feeCap*110 <= chain.MaxRate*100) != w.State.Has(core.GasWindow) {
+			t.Fatalf("the fee cap of %d wei must leave room for a cancel from protocol version 5 on, and not before", feeCap)
 		}
 		want := Queued
 		if signed { // The payment wins against its cancel.

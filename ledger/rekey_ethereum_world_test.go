@@ -215,8 +215,8 @@ func (w *evmWorld) step() {
 	}
 	w.attestThefts()
 	for _, at := range w.deposits {
-		if total, word := w.State.NativeReceived(at, height, w.holds(at, "eth")); word == NativeMore {
-			w.All(KindInflow, InflowFact{Chain: Ethereum, ID: NativeID(at, height), Address: at, Asset: "eth", Amount: total, Height: height, Block: "block"})
+		if f, word := EtherFact(w.State, Ethereum, at, height, "block", w.holds(at, "eth")); word == NativeMore {
+			w.All(KindInflow, f)
 		}
 	}
 	w.RefreshFees()

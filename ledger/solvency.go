@@ -372,11 +372,10 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 		}
 		var there fixed.Int
 		if from := s.SenderOn(a.Chain, addr); a.IsNative() {
-			if there = from.Unswept; from.Open > 0 && s.Has(core.EtherDuringSweeps) {
-				waiting, _ := payoutsOf(s).WaitingEther(addr, a.ID)
-				there = there.Min(waiting) // The open sweep may have taken the rest.
+			if waiting, _ := payoutsOf(s).WaitingEther(addr, a.ID); from.Open > 0 && waiting.Less(from.Unswept) && s.Has(core.EtherDuringSweeps) {
+				continue // An open sweep carries a part of this ether.
 			}
-			there = must(fixed.Sub(there, there.Min(payoutsOf(s).Overdraft(from))))
+			there = must(fixed.Sub(from.Unswept, from.Unswept.Min(payoutsOf(s).Overdraft(from))))
 		} else if from.Returned != 0 {
 			continue // An unlisted token's code may take these tokens at any time.
 		}

@@ -216,16 +216,10 @@ func (w *wholeWorld) transferAs(id string, to Watch, asset string, amount fixed.
 func (w *wholeWorld) countEther() {
 	for _, key := range slices.Sorted(maps.Keys(w.received)) {
 		chain, at := address.CutNetwork(key)
-		native, _ := w.s.Native(chain)
 		from, height := w.s.SenderOn(chain, at), w.heights[chain]
 		balance, err := fixed.Sub(Must(fixed.Add(w.received[key], from.Gas)), from.Spent)
-		if total, word := w.s.NativeReceivedOn(chain, at, height, balance); err == nil && word == NativeMore && !w.finalizesNothing(chain) {
-			if !w.s.Has(EtherDuringSweeps) {
-				balance = fixed.Int{}
-			}
-			w.agree(KindInflow, InflowFact{
-				Chain: chain, ID: NativeIDOn(chain, at, height), Address: at, Asset: native.ID, Amount: total, Height: height, Block: w.block(chain), Balance: balance,
-			})
+		if f, word := EtherFact(w.s, chain, at, height, w.block(chain), balance); err == nil && word == NativeMore && !w.finalizesNothing(chain) {
+			w.agree(KindInflow, f)
 			w.checkExpectedEther()
 		}
 	}

@@ -39,6 +39,9 @@ type Inflow struct {
 	Fee        fixed.Int `cbor:"14,keyasint,omitzero"`  // deducted for its sweep; Amount is the remainder
 	Doubtful   bool      `cbor:"15,keyasint,omitempty"` // the estimate of its sweep failed, so it may not be there
 	MergedInto string    `cbor:"16,keyasint,omitempty"` // for InflowSmall: the deposit that its amount was added to
+
+	// Owed is what its sweep deducts for gas that was sent earlier, from protocol version 5 on.
+	Owed fixed.Int `cbor:"17,keyasint,omitzero"`
 }
 
 // InflowState is the state of an attested deposit.

@@ -95,7 +95,7 @@ type InflowFact struct {
 
 	// Balance is the ether at Address at Height, from protocol version 5 on. It lets the ledger
 	// check Amount while transactions of that address are open.
-	Balance fixed.Int `cbor:"8,keyasint,omitzero"`
+	Balance fixed.Int `cbor:"8,keyasint,omitzero" json:",omitzero"`
 }
 
 const BtcAsset = "btc"

@@ -85,13 +85,16 @@ func (c *Cluster) WidenGasWindow() {
 // Word returns what members would attest about an address at the newest final height.
 func (e *Ethers) Word(addr string) (ledger.InflowFact, ledger.NativeWord) {
 	e.Mine(ledger.Ethereum, 32)
-	h := At(&e.State.Tips, ledger.Ethereum).Height
-	total, word := e.State.NativeReceived(addr, h, e.Wei[addr])
-	f := ledger.InflowFact{
-		Chain: ledger.Ethereum, ID: ledger.NativeID(addr, h), Address: addr, Asset: "eth", Amount: total, Height: h, Block: "final",
-	}
-	if e.State.Has(ledger.EtherDuringSweeps) {
-		f.Balance = e.Wei[addr]
+	return EtherFact(e.State, ledger.Ethereum, addr, At(&e.State.Tips, ledger.Ethereum).Height, "final", e.Wei[addr])
+}
+
+// EtherFact returns what members conclude from the balance of a deposit address in a final block.
+func EtherFact(s *ledger.State, chain, addr string, height uint64, block string, balance fixed.Int) (ledger.InflowFact, ledger.NativeWord) {
+	native, _ := s.Native(chain)
+	total, word := s.NativeReceivedOn(chain, addr, height, balance)
+	f := ledger.InflowFact{Chain: chain, ID: ledger.NativeIDOn(chain, addr, height), Address: addr, Asset: native.ID, Amount: total, Height: height, Block: block}
+	if s.Has(ledger.EtherDuringSweeps) {
+		f.Balance = balance
 	}
 	return f, word
 }

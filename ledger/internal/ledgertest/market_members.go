@@ -36,11 +36,8 @@ func (m *Market) observeEthereum() {
 // countEther attests the deposit that an address's final balance shows, if there is one.
 func (m *Market) countEther(at string) {
 	height := m.FinalHeight()
-	total, word := m.State.NativeReceived(at, height, m.BalanceAt("eth", at, height))
-	if word == ledger.NativeMore && !m.State.Counted(ledger.NativeID(at, height)) {
-		m.Attest(ledger.KindInflow, ledger.InflowFact{
-			Chain: ledger.Ethereum, ID: ledger.NativeID(at, height), Address: at, Asset: "eth", Amount: total, Height: height, Block: "e",
-		})
+	if f, word := EtherFact(m.State, ledger.Ethereum, at, height, "e", m.BalanceAt("eth", at, height)); word == ledger.NativeMore && !m.State.Counted(f.ID) {
+		m.Attest(ledger.KindInflow, f)
 	}
 }
 

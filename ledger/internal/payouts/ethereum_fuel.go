@@ -79,13 +79,13 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 // chargeLater records what a waiting deposit owes for gas. The sweep that carries it collects that.
 func (s *State) chargeLater(deposit string, charge fixed.Int) {
 	in := s.Inflows.At(deposit)
-	in.Fee = plus(in.Fee, charge)
+	in.Owed = plus(in.Owed, charge)
 	s.Inflows.Put(deposit, in)
 }
 
 func (s *State) chargedEarlier(deposits []string) (sum fixed.Int) {
 	for _, id := range deposits {
-		sum = plus(sum, s.Inflows.Row(id).Fee)
+		sum = plus(sum, s.Inflows.Row(id).Owed)
 	}
 	return sum
 }

@@ -7,6 +7,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -156,7 +157,7 @@ func TestRefillOfANewGasVaultHoldsUpNoPayout(t *testing.T) {
 	}
 }
 
-// spike has payouts planned at 0.08 gwei, and canceled at 500. They are paid when the base fee returns.
+// spike has payouts planned at 0.08 gwei, before a rise to 500. Protocol version 4 cancels them, and pays them afterward.
 func spike(m *Market, u MarketUser, asset string, payouts int, coins float64) {
 	m.T.Helper()
 	var ids []uint64
@@ -167,7 +168,7 @@ func spike(m *Market, u MarketUser, asset string, payouts int, coins float64) {
 	m.Run(45 * MarketMinute)
 	m.Gwei, m.Tip = 0.08, 0.01
 	for _, id := range ids {
-		if !m.PaidWithin(MarketHour, id) || At(&m.State.Outflows, id).Binding != 1 {
+		if !m.PaidWithin(MarketHour, id) || (At(&m.State.Outflows, id).Binding == 0) != m.State.Has(core.GasWindow) {
 			m.T.Fatalf("after the spike: %+v", At(&m.State.Outflows, id))
 		}
 	}
@@ -256,7 +257,7 @@ func parked(m *Market, u MarketUser, coins float64) uint64 {
 }
 
 func TestLoweredCapAppliesToAPayoutThatIsQueuedAgain(t *testing.T) {
-	m := NewMarket(t)
+	m := NewMarket(t, UnderRules(4))
 	m.Gwei = 0.08
 	u := m.Funded(USDTPool, 100_000)
 	id := parked(m, u, 25_000)
@@ -311,6 +312,7 @@ func TestBumpedPayoutsThatRevertDoNotFreezeTheEtherPool(t *testing.T) {
 		final := m.FinalFact(b, OutcomeReverted)
 		final.Body, final.Fee, final.Height = b.Newest().Body, m.ExecuteOnEthereum(&tx), m.EthereumHeight()
 		m.Attest(KindFinal, final)
+		m.Step() // The next nonce is now the lowest.
 	}
 	m.Run(20 * MarketMinute)
 	etherPoolIsSound(m, lender)
@@ -333,16 +335,16 @@ func TestVotedCancelsInASpikeDoNotFreezeTheEtherPool(t *testing.T) {
 	etherPoolIsSound(m, lender)
 }
 
-// Nobody signs for three hours at 0.02 gwei, so bumps use up the payment's transactions. Then gas rises.
-func TestPayoutWithoutBumpsLeftHoldsUpNobody(t *testing.T) {
-	m := NewMarket(t)
+// Nobody signs for three hours at 0.02 gwei, which must not use up the batch's transactions. Then gas rises.
+func TestLongUnsignedPayoutHoldsUpNobody(t *testing.T) {
+	m := NewMarket(t, UnderRules(5))
 	m.Gwei, m.Tip = 0.02, 0.001
 	first, second := m.Funded(USDTPool, 5_000), m.Funded(USDTPool, 5_000)
 	id := m.Take(first, address.ActionWithdraw, USDTPool, 1_000)
 	m.Mined[m.State.NextBatch] = true
 	m.Run(3*MarketHour + 15*MarketMinute)
 	batch := At(&m.State.Outflows, id).Batch
-	if m.StateOf(id) != Planned {
+	if m.StateOf(id) != Cancelling {
 		t.Fatalf("setup: %s", m.StateOf(id))
 	}
 	m.Gwei = 20
@@ -350,7 +352,7 @@ func TestPayoutWithoutBumpsLeftHoldsUpNobody(t *testing.T) {
 	m.Run(20 * MarketMinute)
 	if later := m.Take(second, address.ActionWithdraw, USDTPool, 1_000); !m.PaidWithin(4*MarketHour, later) {
 		b := At(&m.State.Batches, batch)
-		t.Errorf("after four hours at 20 gwei a payout is %s, behind one with %d transactions, a fee cap of %d wei and no cancel",
+		t.Errorf("after four hours at 20 gwei a payout is %s, behind one with %d transactions, a fee cap of %d wei",
 			m.StateOf(later), b.Bodies(), b.Newest().Ethereum.FeeCap)
 	}
 }

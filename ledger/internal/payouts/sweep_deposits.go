@@ -26,7 +26,7 @@ func (s *State) mergeSmallest(ids []string) []string {
 	for _, id := range ids[MaxWaitingAtAddress:] {
 		in := s.Inflows.At(id)
 		into.Amount = storage.Must(fixed.Add(into.Amount, in.Amount))
-		into.Fee = plus(into.Fee, in.Fee)
+		into.Owed = plus(into.Owed, in.Owed)
 		into.Height, into.Reverts, into.Doubtful = max(into.Height, in.Height), max(into.Reverts, in.Reverts), into.Doubtful || in.Doubtful
 		into.Millis = min(into.Millis, in.Millis) // Coins that are owed to a loan stay so (ledger/rescue.go).
 		in.State, in.MergedInto = core.InflowSmall, into.ID
