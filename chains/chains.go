@@ -294,6 +294,7 @@ type Observations struct {
 	// Stuck says why backward work cannot proceed with this endpoint: a rescan, or the verification of coins
 	// or the search for them. New blocks are still followed, but the view is incomplete and nothing may be
 	// signed on it. The work still counts in Again, so a caller that waits for Again to reach 0 must check Stuck.
+	// It also holds the causes of MarkBlind, which do not count in Again.
 	Stuck error
 }
 

@@ -65,7 +65,8 @@ type Chain struct {
 	ours      programs
 	index     *follow.Index
 
-	searches conflictSearches
+	searches  conflictSearches
+	freshness follow.Freshness
 }
 
 // New returns the adapter for one of Bitcoin's networks; it talks to nobody yet.
@@ -168,6 +169,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	withholdBonds(v, s, &o)
 	o.Tip = o.Head
 	o.Fee = c.fee(s, behind)
+	if b := c.best.Load(); b != nil && !c.isPrivate() {
+		o.MarkBlind(c.freshness.Check(time.Now(), b.height, b.unixSeconds, stalledBlock))
+	}
 	if behind == 0 {
 		o.Descendants = c.descendants(ctx, v, s.Spends)
 		o.Conflicts, o.ConflictError = c.conflicts(ctx, v.Reversed, s)
@@ -294,8 +298,9 @@ func (c *Chain) checkNetwork(ctx context.Context) error {
 
 // best is the block that the node last named so: its height is asked for once.
 type best struct {
-	hash   string
-	height uint64
+	hash        string
+	height      uint64
+	unixSeconds int64
 }
 
 // Best implements follow.Source.
@@ -309,6 +314,7 @@ func (c *Chain) Best(ctx context.Context) (uint64, error) {
 	}
 	var header struct {
 		Height int64 `json:"height"`
+		Time   int64 `json:"time"`
 	}
 	if err := c.rpc.call(ctx, &header, "getblockheader", hash, true); err != nil {
 		return 0, err
@@ -316,7 +322,7 @@ func (c *Chain) Best(ctx context.Context) (uint64, error) {
 	if header.Height < 0 {
 		return 0, fmt.Errorf("%w: best block at height %d", chains.ErrEndpoint, header.Height)
 	}
-	c.best.Store(&best{hash, uint64(header.Height)})
+	c.best.Store(&best{hash, uint64(header.Height), header.Time})
 	return uint64(header.Height), nil
 }
 

@@ -3,6 +3,7 @@ package ethereum
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -79,6 +80,8 @@ func (c *Chain) blocks(ctx context.Context, from, to uint64) ([]json.RawMessage,
 	return raw, c.rpc.ask(ctx, &c.whole, batch)
 }
 
+var errBlockFormat = fmt.Errorf("%w: %w", chains.ErrEndpoint, chains.ErrBlockFormat)
+
 // parseBlock returns a block that is what its hash promises, whatever the node says: the header
 // vouches for the transactions, and none was left out.
 func parseBlock(raw json.RawMessage) (*types.Header, types.Transactions, error) {
@@ -93,14 +96,16 @@ func parseBlock(raw json.RawMessage) (*types.Header, types.Transactions, error) 
 	if header == nil {
 		return nil, nil, fmt.Errorf("%w: the block is missing", chains.ErrEndpoint)
 	}
-	if err := bounded.JSON(raw, &body); err != nil {
+	if err := bounded.JSON(raw, &body); errors.Is(err, types.ErrTxTypeNotSupported) {
+		return nil, nil, fmt.Errorf("%w: %w", errBlockFormat, err)
+	} else if err != nil {
 		return nil, nil, fmt.Errorf("%w: body: %w", chains.ErrEndpoint, err)
 	}
 	if slices.Contains(body.Transactions, nil) {
 		return nil, nil, fmt.Errorf("%w: a transaction is null", chains.ErrEndpoint)
 	}
 	if header.Hash() != body.Hash {
-		return nil, nil, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", chains.ErrEndpoint, body.Hash, header.Hash())
+		return nil, nil, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", errBlockFormat, body.Hash, header.Hash())
 	}
 	if root := types.DeriveSha(body.Transactions, trie.NewStackTrie(nil)); root != header.TxHash {
 		return nil, nil, fmt.Errorf("%w: the transactions have root %s, but the header has %s", chains.ErrEndpoint, root, header.TxHash)
@@ -279,7 +284,7 @@ func (c *Chain) execution(ctx context.Context, block string) (*executed, error) 
 		return nil, err
 	}
 	if header.Hash().Hex() != block || len(txs) != len(x.receipts) || types.DeriveSha(x.receipts, trie.NewStackTrie(nil)) != header.ReceiptHash {
-		return nil, fmt.Errorf("%w: the receipts do not match the block header", chains.ErrEndpoint)
+		return nil, fmt.Errorf("%w: the receipts do not match the block header", errBlockFormat)
 	}
 	x.txs = txs
 	var n uint // the number that a log has is not in the header's sum

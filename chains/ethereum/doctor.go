@@ -64,7 +64,7 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 			})
 		})
 		r.Check("logs", func() chains.Finding { return c.probeLogs(ctx, busy) })
-		r.Check("finality", func() chains.Finding { return c.probeFinality(ctx, head) })
+		r.Check("finality", func() chains.Finding { return c.probeFinality(ctx, head, now) })
 		r.Check("balances", func() chains.Finding { return c.probeBalances(ctx, head) })
 		for _, token := range slices.Sorted(maps.Keys(c.tokens)) {
 			r.Check(c.tokens[token], func() chains.Finding { return c.probeToken(ctx, token, head) })
@@ -147,7 +147,7 @@ func (c *Chain) probeLogs(ctx context.Context, b sample) chains.Finding {
 		"only filters that name a contract are accepted")
 }
 
-func (c *Chain) probeFinality(ctx context.Context, head sample) chains.Finding {
+func (c *Chain) probeFinality(ctx context.Context, head sample, now time.Time) chains.Finding {
 	w, err := c.says(ctx, head.hash())
 	if err != nil {
 		return probe.Result(err, "")
@@ -155,7 +155,12 @@ func (c *Chain) probeFinality(ctx context.Context, head sample) chains.Finding {
 	if w.final == nil {
 		return probe.Fail(nil, "Check that the consensus client is running and in sync.", "the endpoint reports no finalized block")
 	}
-	if _, err := c.balances(ctx, []string{address.EthereumAddress(stranger(0))}, w.final.Hash.Hex()); err != nil {
+	if f, failed := c.probeFinalityAge(now, w.finalized()); failed {
+		return f
+	}
+	if _, err := c.balances(ctx, []string{address.EthereumAddress(stranger(0))}, w.final.Hash.Hex()); errors.Is(err, chains.ErrTransport) {
+		return probe.Result(err, "")
+	} else if err != nil {
 		return probe.Fail(err, "Use a chain node that keeps the state of at least the last 128 blocks.",
 			"too little history: balances at the finalized block %d cannot be read", uint64(w.final.Number))
 	}

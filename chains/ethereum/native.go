@@ -36,7 +36,7 @@ const (
 )
 
 // natives are the native deposits that the view's ledger has not counted, at the
-// finalized height. A node that has no state of it says nothing, as of floats.
+// finalized height.
 func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip ledger.HeightReport) ([]chains.Seen, error) {
 	if v.Native == nil || v.Watched == nil || c.native == "" || tip.Hash == "" {
 		return nil, nil
@@ -66,9 +66,6 @@ func (c *Chain) natives(ctx context.Context, s *follow.State, v chains.View, tip
 	wei := maps.Clone(known.wei)
 	ask = slices.DeleteFunc(ask, func(a string) bool { _, ok := wei[a]; return ok })
 	balances, err := c.balances(ctx, ask, tip.Hash)
-	if asRPC(err) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -27,11 +27,12 @@ import (
 
 // rented is a hosted endpoint of a network with the main network's block time. It counts its requests.
 type rented struct {
-	now    time.Duration // since its first block
-	blocks []*types.Header
-	txs    types.Transactions
-	full   json.RawMessage // the transactions of every block
-	hashes json.RawMessage
+	now     time.Duration // since its first block
+	genesis time.Time
+	blocks  []*types.Header
+	txs     types.Transactions
+	full    json.RawMessage // the transactions of every block
+	hashes  json.RawMessage
 
 	requests, calls, bytes int
 }
@@ -47,6 +48,7 @@ var busy = flag.Uint64("busy", 3, "transactions in a block of TestRequestsADay; 
 func newRented(t *testing.T, w *rented) *httptest.Server {
 	t.Helper()
 	key := ecdsaKey(secp256k1.PrivKeyFromBytes([]byte("a stranger who fills all blocks.")))
+	w.genesis = time.Now().Add(-before * slot)
 	var hashes []common.Hash
 	for n := range *busy {
 		tx, err := types.SignNewTx(key, types.LatestSignerForChainID(big.NewInt(1)), &types.DynamicFeeTx{
@@ -77,7 +79,7 @@ func (w *rented) head() uint64 { return before + uint64(w.now/slot) }
 func (w *rented) header(height uint64) *types.Header {
 	for n := uint64(len(w.blocks)); n <= height; n++ {
 		h := &types.Header{
-			Number: new(big.Int).SetUint64(n), Difficulty: new(big.Int), GasLimit: 60_000_000, GasUsed: 30_000_000, Time: n * 12, BaseFee: big.NewInt(gwei),
+			Number: new(big.Int).SetUint64(n), Difficulty: new(big.Int), GasLimit: 60_000_000, GasUsed: 30_000_000, Time: uint64(w.genesis.Unix()) + n*12, BaseFee: big.NewInt(gwei),
 			UncleHash: types.EmptyUncleHash, TxHash: types.DeriveSha(w.txs, trie.NewStackTrie(nil)), Extra: []byte{},
 			ReceiptHash: types.DeriveSha(w.receipts(n, common.Hash{}), trie.NewStackTrie(nil)),
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // A rollup has too many blocks to read them all. Its follower finds deposits in the logs of ranges of safe blocks
@@ -74,6 +72,7 @@ type survey struct {
 	at                  time.Time
 	latest, safe, final header
 	fee                 *ledger.FeeReport
+	stale               error // chains.ErrStale if finality has stalled
 }
 
 // due reports whether a pause that began at a time is over.
@@ -195,11 +194,14 @@ func (r *rollup) takeSurvey(ctx context.Context) error {
 	}
 	// Without fee reports, the ledger plans nothing on the network and protects its borrowers. Nitro makes no
 	// blocks without traffic, so a chain that has finalized all of its blocks may only be quiet.
-	quiet := r.param.Kind == address.KindNitro && next.final.Hash == next.latest.Hash
+	quiet := r.quiet(next.latest, next.final)
 	if quiet || next.at.Sub(r.advanced) < stalledAfter {
 		if next.fee, err = r.feeReport(ctx, next.latest); err != nil {
 			return fmt.Errorf("fee: %w", err)
 		}
+	}
+	if next.stale, err = r.staleness(ctx, next); err != nil {
+		return err
 	}
 	r.survey = next
 	lag := next.latest.made().Sub(next.final.made())
@@ -251,20 +253,11 @@ func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o 
 	if o.Behind > 0 {
 		return o, nil
 	}
-	if fee := r.survey.fee; fee != nil {
+	if fee := r.survey.fee; fee != nil && !errors.Is(o.Stuck, chains.ErrNoState) {
 		report := *fee
 		o.Fee = &report
 	}
-	if o.Floats, err = r.floats(ctx, v, o.Tip, 0); err != nil {
-		return o, fmt.Errorf("balance: %w", err)
-	}
-	ether, err := r.natives(ctx, s.State, v, o.Tip)
-	if err != nil {
-		return o, fmt.Errorf("native deposits: %w", err)
-	}
-	o.Inflows = append(o.Inflows, ether...)
-	if small := r.small.Load(); small != nil {
-		o.Small = slices.Collect(maps.Values(*small))
-	}
-	return o, nil
+	o.MarkBlind(r.survey.stale)
+	err = r.observeBalances(ctx, s.State, v, &o)
+	return o, err
 }

@@ -133,9 +133,11 @@ func (r *rollup) audit(ctx context.Context, s *rollupState, v chains.View, more 
 	if len(a.Changed) == 0 && a.Next < s.Known {
 		if err := r.compareBalances(ctx, s, v); errors.Is(err, chains.ErrTransport) {
 			return fmt.Errorf("balances: %w", err)
-		} else if err != nil {
-			a.Open = false // The endpoint lacks the state. The next round covers these blocks too.
+		} else if err != nil && s.behind() > 0 {
+			a.Open = false // The follower's finalized block is old. The next round covers these blocks too.
 			return nil
+		} else if err != nil {
+			return fmt.Errorf("%w: %w", chains.ErrNoState, err)
 		}
 	}
 	for first := true; a.left() > 0; first = false {

@@ -59,7 +59,7 @@ func parseHeader(raw json.RawMessage) (header, error) {
 	}
 	switch {
 	case full.Hash() != named.Hash:
-		return header{}, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", chains.ErrEndpoint, named.Hash, full.Hash())
+		return header{}, fmt.Errorf("%w: the block hash %s differs from the header's hash %s", errBlockFormat, named.Hash, full.Hash())
 	case full.BaseFee == nil || !full.BaseFee.IsUint64() || !full.Number.IsInt64():
 		return header{}, fmt.Errorf("%w: number %s, base fee %s", chains.ErrEndpoint, full.Number, full.BaseFee)
 	}
@@ -333,7 +333,7 @@ func (r *rollup) addReceipts(ctx context.Context, b *rollupBlock, receipts []rol
 	if len(receipts) == 0 {
 		return errNoReceipt
 	}
-	mismatch := fmt.Errorf("%w: the receipts do not match the block header", chains.ErrEndpoint)
+	mismatch := fmt.Errorf("%w: the receipts do not match the block header", errBlockFormat)
 	if len(receipts) != len(b.txs) {
 		return mismatch
 	}

@@ -1,6 +1,7 @@
 package ethereum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -44,7 +45,12 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 	}) {
 		return
 	}
-	run.Check("sync", func() chains.Finding { return r.probeSync(ctx, head, now) })
+	run.Check("sync", func() chains.Finding {
+		if r.quiet(latest, final) && now.Sub(latest.made()) > lateBlock {
+			return probe.Warn(nil, "Compare the newest block with a block explorer.", "the network is idle, or the chain node has stopped at block %d", latest.Height)
+		}
+		return r.probeSync(ctx, sample{header: cmp.Or(latest.full, head.header)}, now)
+	})
 	run.Check("history", func() chains.Finding {
 		const advice = "Use a chain node that keeps the bodies, receipts and logs of this block and all later ones."
 		var follower chains.Cursor
@@ -57,7 +63,7 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 		})
 	})
 	run.Check("logs", func() chains.Finding { return r.probeRanges(ctx, head.header.Number.Uint64()) })
-	run.Check("finality", func() chains.Finding { return r.probeState(ctx, latest, safe, final) })
+	run.Check("finality", func() chains.Finding { return r.probeState(ctx, now, latest, safe, final) })
 	run.Check("balances", func() chains.Finding {
 		if _, err := r.readEach(ctx, "", strangers(1), stateOf(head)); err != nil {
 			return probe.Result(probe.Named("eth_getBalance", err), "")
@@ -86,7 +92,7 @@ func (r *rollup) diagnose(ctx context.Context, run *probe.Run, cur chains.Cursor
 func (r *rollup) probeRanges(ctx context.Context, last uint64) chains.Finding {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, err := r.transfers(ctx, last-min(last, rangeBlocks-1), last, strangers(rangeAddresses)); err != nil {
+	if err := r.measureLimits(ctx, last); err != nil {
 		return probe.Result(probe.Named("eth_getLogs", err), "")
 	}
 	switch l := r.limits; {
@@ -100,13 +106,44 @@ func (r *rollup) probeRanges(ctx context.Context, last uint64) chains.Finding {
 	return probe.Pass("accepts %d blocks and %d recipients in one query", rangeBlocks, rangeAddresses)
 }
 
-// probeState checks that the chain node has the state of the finalized block, and of the last neededState.
-func (r *rollup) probeState(ctx context.Context, latest, safe, final header) chains.Finding {
+// measureLimits lowers the limits until one query succeeds. It waits out a rate limit for as long as it makes progress.
+func (r *rollup) measureLimits(ctx context.Context, last uint64) error {
+	q := &logSearch{rollup: r}
+	for l, waited := r.logLimits(), false; ; l = r.limits {
+		from := last - min(last, l.blocks-1)
+		_, err := r.query(ctx, from, last, unusedTopics(l.addresses), l.listedOnly)
+		if tooMuch(err) {
+			_, err = q.learn(ctx, from, last, l.addresses, l.listedOnly)
+		}
+		switch {
+		case r.limits != l:
+			waited = false
+		case rateLimited(err) && !waited:
+			waited = true
+			time.Sleep(time.Second)
+		default:
+			return transport(err)
+		}
+	}
+}
+
+// probeState checks that finality advances, and that the chain node has the state of the finalized block
+// and of the last neededState.
+func (r *rollup) probeState(ctx context.Context, now time.Time, latest, safe, final header) chains.Finding {
 	const advice = "Configure the chain node to keep at least an hour of state, or use an archive node."
 	if safe.Hash == "" || final.Hash == "" {
 		return probe.Fail(nil, "Check that the rollup node is running and follows Ethereum.", "the endpoint reports no safe or no finalized block")
 	}
-	if _, err := r.holdings(ctx, "", strangers(1), final.Hash); err != nil {
+	mark, err := r.finalityMark(ctx, now, latest, final)
+	if err != nil {
+		return probe.Result(err, "")
+	}
+	if f, failed := r.probeFinalityAge(now, mark); failed && !r.quiet(latest, final) {
+		return f
+	}
+	if _, err := r.holdings(ctx, "", strangers(1), final.Hash); errors.Is(err, chains.ErrTransport) {
+		return probe.Result(err, "")
+	} else if err != nil {
 		return probe.Fail(err, advice, "too little history: balances at the finalized block %d cannot be read", final.Height)
 	}
 	if lag := latest.made().Sub(final.made()); lag >= localFinality && lag < neededState {

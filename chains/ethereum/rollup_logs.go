@@ -43,15 +43,16 @@ func (r *rollup) logLimits() logLimits {
 // logSearch collects the Transfer events of a range.
 type logSearch struct {
 	*rollup
-	limits logLimits
-	logs   []types.Log
+	logs []types.Log
 	// crowded are the heights of the blocks that have more events than one answer holds, each with an empty hash.
 	crowded map[uint64]string
 }
 
 // transfers returns the Transfer events to some addresses in a range, and learns the endpoint's limits on the way.
+// They are kept even if it fails, because a rate limit may never allow all the queries that a long range needs.
 func (r *rollup) transfers(ctx context.Context, from, to uint64, addresses []string) (*logSearch, error) {
-	q := &logSearch{rollup: r, limits: r.logLimits(), crowded: map[uint64]string{}}
+	r.limits = r.logLimits()
+	q := &logSearch{rollup: r, crowded: map[uint64]string{}}
 	recipients := make([]common.Hash, len(addresses))
 	for i, a := range addresses {
 		recipients[i] = common.HexToHash(a)
@@ -59,11 +60,10 @@ func (r *rollup) transfers(ctx context.Context, from, to uint64, addresses []str
 	if err := q.collect(ctx, from, to, recipients, false); err != nil {
 		var slow net.Error
 		if errors.As(err, &slow) && slow.Timeout() && ctx.Err() == nil {
-			r.limits.blocks = max((to-from+1)/2, 1)
+			r.limits.blocks = max(min(to-from+1, r.limits.blocks)/2, 1)
 		}
 		return nil, err
 	}
-	r.limits = q.limits
 	return q, nil
 }
 
@@ -133,11 +133,14 @@ func (q *logSearch) learn(ctx context.Context, from, to uint64, recipients int, 
 		q.limits.addresses = recipients / 2
 		return true, nil
 	}
+	if tooMuch(err) && !listed && len(q.tokens) > 0 {
+		err = try(1, true)
+	}
 	switch {
+	case err == nil:
+		q.limits.listedOnly = true
 	case !tooMuch(err):
 		return false, err
-	case !listed && len(q.tokens) > 0 && try(1, true) == nil:
-		q.limits.listedOnly = true
 	case from < to:
 		q.limits.blocks = (to - from + 1) / 2
 	default:

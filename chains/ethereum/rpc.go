@@ -27,7 +27,28 @@ type caller struct {
 
 // CallContext makes one call.
 func (n caller) CallContext(ctx context.Context, result any, method string, args ...any) error {
-	return n.at.Hide(n.Client.CallContext(ctx, &nonEmpty{result}, method, args...))
+	return n.at.Hide(decodeRejection(n.Client.CallContext(ctx, &nonEmpty{result}, method, args...)))
+}
+
+// rejection is a JSON-RPC error that arrived with an HTTP error status. It implements rpc.Error.
+type rejection struct{ *endpoint.RPCError }
+
+func (r rejection) Error() string  { return r.Message }
+func (r rejection) ErrorCode() int { return r.Code }
+
+// decodeRejection returns the JSON-RPC error in a response whose HTTP status blames the content of the request, as
+// gateways send it. Other statuses concern credentials, limits or the gateway itself, and say nothing about the call.
+// A batch needs no decoding, because ask splits a rejected one into single calls.
+func decodeRejection(err error) error {
+	var response rpc.HTTPError
+	if !errors.As(err, &response) || response.StatusCode != http.StatusBadRequest && response.StatusCode != http.StatusUnprocessableEntity {
+		return err
+	}
+	var body endpoint.RPCResponse
+	if bounded.JSON(response.Body, &body) != nil || body.Error == nil || body.Error.Code == 0 {
+		return err
+	}
+	return rejection{body.Error}
 }
 
 // BatchCallContext makes several calls in one request.

@@ -72,6 +72,8 @@ type Chain struct {
 	last    atomic.Pointer[executed]
 	vaults  atomic.Pointer[[]string] // of the latest view
 
+	freshness follow.Freshness
+
 	progress follow.Progress
 	index    *follow.Index
 	payments payments
@@ -213,18 +215,13 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if o.Gas, err = c.estimates(ctx, v.Gas); err != nil {
 		return o, nil, fmt.Errorf("gas: %w", err)
 	}
-	if o.Floats, err = c.floats(ctx, v, o.Tip, behind); err != nil {
-		return o, nil, fmt.Errorf("balance: %w", err)
-	}
 	if behind == 0 {
-		more, err := c.natives(ctx, s, v, o.Tip)
-		if err != nil {
-			return o, nil, fmt.Errorf("native deposits: %w", err)
+		if err := c.observeBalances(ctx, s, v, &o); err != nil {
+			return o, nil, err
 		}
-		o.Inflows = append(o.Inflows, more...)
-		if small := c.small.Load(); small != nil {
-			o.Small = slices.Collect(maps.Values(*small))
-		}
+	}
+	if w := c.word.Load(); w != nil {
+		o.MarkBlind(c.checkFinality(time.Now(), w.finalized()))
 	}
 	return o, s.Cursor(), nil
 }
@@ -265,8 +262,17 @@ type word struct {
 	final *struct {
 		Number hexutil.Uint64 `json:"number"`
 		Hash   common.Hash    `json:"hash"`
+		Time   hexutil.Uint64 `json:"timestamp"`
 	}
 	tip *hexutil.Big
+}
+
+// finalized returns the height and time of the finalized block, or zeros if there is none.
+func (w *word) finalized() header {
+	if w.final == nil {
+		return header{}
+	}
+	return header{Height: uint64(w.final.Number), Time: uint64(w.final.Time)}
 }
 
 func (c *Chain) says(ctx context.Context, head string) (*word, error) {
@@ -398,18 +404,13 @@ func (c *Chain) fee(ctx context.Context, s *follow.State, behind uint64) (*ledge
 	return &ledger.FeeReport{Chain: c.name, Rate: head.Rate, Tip: w.tip.ToInt().Uint64()}, nil
 }
 
-// floats asks at the finalized height, so that all members say the same. A node
-// that has no state of that height any more says nothing: it must not keep the
-// rest of the picture from being seen.
-func (c *Chain) floats(ctx context.Context, v chains.View, tip ledger.HeightReport, behind uint64) ([]ledger.FloatFact, error) {
-	if tip.Hash == "" || behind > 0 || len(v.Floats) == 0 {
+// floats asks at the finalized height, so that all members say the same.
+func (c *Chain) floats(ctx context.Context, v chains.View, tip ledger.HeightReport) ([]ledger.FloatFact, error) {
+	if tip.Hash == "" || len(v.Floats) == 0 {
 		return nil, nil
 	}
 	wei, err := c.balances(ctx, v.Floats, tip.Hash)
 	if err != nil {
-		if asRPC(err) {
-			err = nil
-		}
 		return nil, err
 	}
 	var out []ledger.FloatFact

@@ -9,6 +9,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains/internal/endpoint"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -34,6 +35,8 @@ type Chain struct {
 	sure     atomic.Pointer[map[ledger.InflowFact]bool] // deposits that the last call of Confirms confirmed
 	prices   atomic.Pointer[prices]
 	accounts sync.Map // token accounts of the cluster's addresses, by owner and mint
+
+	freshness follow.Freshness
 }
 
 // listed is a token of the classic Token program.

@@ -108,14 +108,11 @@ func (c *Chain) probeSync(ctx context.Context, head spot, now time.Time) chains.
 }
 
 func (c *Chain) blockTime(ctx context.Context, slot uint64) (time.Time, error) {
-	var b struct {
-		Time *int64 `json:"blockTime"`
-	}
-	err := c.node.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
-	if err != nil || b.Time == nil {
+	_, made, err := c.node.datedBlock(ctx, slot)
+	if made == 0 {
 		return time.Time{}, cmp.Or(err, errors.New("getBlock: the block has no time"))
 	}
-	return time.Unix(*b.Time, 0), nil
+	return time.Unix(made, 0), nil
 }
 
 func (c *Chain) probeHistory(ctx context.Context, cur chains.Cursor, head spot) chains.Finding {

@@ -245,18 +245,25 @@ type spot struct {
 }
 
 func (c *client) block(ctx context.Context, slot uint64) (spot, error) {
+	b, _, err := c.datedBlock(ctx, slot)
+	return b, err
+}
+
+// datedBlock also returns the block's time, or 0 if the node does not know it.
+func (c *client) datedBlock(ctx context.Context, slot uint64) (_ spot, unixSeconds int64, _ error) {
 	var b struct {
+		Time   int64   `json:"blockTime"`
 		Height *uint64 `json:"blockHeight"`
 		Hash   string  `json:"blockhash"`
 	}
 	err := c.call(ctx, &b, "getBlock", slot, options(0, map[string]any{"transactionDetails": "none", "rewards": false, "maxSupportedTransactionVersion": 1}))
 	if err != nil {
-		return spot{}, err
+		return spot{}, 0, err
 	}
 	if _, err := parseKey(b.Hash); err != nil || b.Height == nil || *b.Height > slot {
-		return spot{}, fmt.Errorf("%w: block of slot %d has hash %.50q", chains.ErrEndpoint, slot, b.Hash)
+		return spot{}, 0, fmt.Errorf("%w: block of slot %d has hash %.50q", chains.ErrEndpoint, slot, b.Hash)
 	}
-	return spot{slot, *b.Height, b.Hash}, nil
+	return spot{slot, *b.Height, b.Hash}, b.Time, nil
 }
 
 // below finds the block at a height by counting back from a known block at or above that height.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gagliardetto/solana-go"
 
@@ -25,6 +26,8 @@ const (
 	stepNumbers = 20_000
 	// maxEvents limits the size of the chain view. Each event is a transaction for which somebody paid a fee.
 	maxEvents = 1 << 17
+	// finalityLimit is how long the finalized height may stand still. It normally advances every second.
+	finalityLimit = 10 * time.Minute
 )
 
 // state is the follower's state, which the cursor encodes. Everything in it is final, so an event is removed
@@ -89,8 +92,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		return o, nil, err
 	}
 	head := s.head()
+	var made int64
 	if slot != head.Slot {
-		if head, err = c.node.block(ctx, slot); err != nil {
+		if head, made, err = c.node.datedBlock(ctx, slot); err != nil {
 			return o, nil, err
 		}
 		if was := s.head(); head.Height <= was.Height {
@@ -149,6 +153,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if s.Rescan != nil && v.Watched != nil {
 		o.Again = v.Watched.Registered() - min(s.Next, v.Watched.Registered())
 	}
+	o.MarkBlind(c.freshness.Check(time.Now(), head.Height, made, finalityLimit))
 	return o, s.cursor(), nil
 }
 

@@ -105,6 +105,9 @@ func Result(err error, format string, args ...any) chains.Finding {
 	if Missing(err) {
 		return Fail(err, missingAdvice, missingSummary)
 	}
+	if errors.Is(err, chains.ErrBlockFormat) {
+		return Fail(err, "If the network has had a hard fork, upgrade Coffer. Otherwise use another endpoint.", "a block cannot be verified")
+	}
 	if err != nil {
 		return Fail(err, Replace, "a call failed, or its response cannot be decoded")
 	}

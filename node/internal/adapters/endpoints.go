@@ -126,7 +126,9 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		// A call reads a limited number of blocks beyond the cursor, which does not advance while the endpoints
 		// differ.
 		newest := o.Head.Height + o.Behind
-		if says := e.note(x, newest, err == nil, err); err == nil && says && e.agreed(ctx, x, v, o) {
+		// An endpoint without state cannot confirm the others' balances, so its own view does not show that it works.
+		says := errors.Is(o.Stuck, chains.ErrNoState) || e.note(x, newest, err == nil, err)
+		if err == nil && says && e.agreed(ctx, x, v, o) {
 			if o.Stuck == nil {
 				return o, next, nil
 			}
@@ -267,7 +269,7 @@ func Describe(err error) string {
 	if asset := new(chains.AssetError); errors.As(err, &asset) {
 		return asset.Error()
 	}
-	for _, e := range []error{ErrUnconfirmed, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
+	for _, e := range []error{chains.ErrBlockFormat, ErrUnconfirmed, chains.ErrCredentials, chains.ErrTransport, chains.ErrBehind, chains.ErrDeepFork, chains.ErrEndpoint, chains.ErrPicture, chains.ErrCursor} {
 		if errors.Is(err, e) {
 			return e.Error()
 		}

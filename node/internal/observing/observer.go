@@ -285,6 +285,16 @@ const coinsMissing = "the chain node lacks coins that the ledger holds"
 // historyStuck is a chain's status while its follower cannot do its backward work.
 const historyStuck = "older blocks or coins cannot be read from the chain node"
 
+// stuckStatus is a chain's status while its view is incomplete. It contains no text from the endpoint.
+func stuckStatus(stuck error) string {
+	for _, cause := range []error{chains.ErrStale, chains.ErrNoState, chains.ErrBlockFormat} {
+		if errors.Is(stuck, cause) {
+			return cause.Error()
+		}
+	}
+	return historyStuck
+}
+
 func (n *Observer) noteChain(name string, height uint64, o chains.Observations, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -315,7 +325,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 			slog.String("chain", name), slog.Int("coins", len(o.Missing)), slog.String("first", o.Missing[0]))
 	}
 	if o.Stuck != nil && n.seen[name].Stuck == nil {
-		n.Log().Warn(historyStuck, slog.String("chain", name), slog.Any("err", o.Stuck))
+		n.Log().Warn(stuckStatus(o.Stuck), slog.String("chain", name), slog.Any("err", o.Stuck))
 	}
 	if st.Failing != "" && !o.Forked && !unreachable && len(o.Missing) == 0 && o.Stuck == nil {
 		n.Log().Info("the chain is readable again", slog.String("chain", name))
@@ -328,7 +338,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 		st.Failing = coinsMissing
 	}
 	if o.Stuck != nil {
-		st.Failing = historyStuck // An incomplete view does not count as read, so signing stops and the alert fires.
+		st.Failing = stuckStatus(o.Stuck) // An incomplete view does not count as read, so signing stops and the alert fires.
 	} else {
 		st.Read = time.Now()
 	}
