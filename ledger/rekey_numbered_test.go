@@ -109,7 +109,13 @@ func TestRekeyNumberedPayoutWaitsForTheMove(t *testing.T) {
 	if c.StateOf(sol) != Queued || c.StateOf(icp) != Queued {
 		t.Fatalf("before the moves, the payouts are %s and %s", c.StateOf(sol), c.StateOf(icp))
 	}
-	c.until("the moves have expired", func() bool { return CustodyOf(c.State).Senders.At(c.firstVault("icp").at).Next > 4 })
+	c.until("the moves have expired", func() bool {
+		var used uint64
+		for _, sequence := range []uint64{0, TokenSequence(""), TokenSequence(CKUSDC)} {
+			used += c.State.NextNumber(Watch{Address: c.firstVault("icp").at}, sequence) - sequence
+		}
+		return used > 4
+	})
 	c.deliver()
 	c.rest()
 	if c.StateOf(sol) != Paid || c.StateOf(icp) != Paid {

@@ -29,6 +29,8 @@ type Chain struct {
 	Keeps     uint64 // native base units that stay permanently at a swept address
 	Units     uint64 // compute units that the most expensive payment needs
 
+	TokenLedgers bool // each token has its own blocks, which can be unavailable while the rest of the chain works
+
 	Rent      uint64    // if not 0, the tip is rent in native base units, and at most this
 	FeeBounds FeeBounds // zero if its fees are fixed
 

@@ -25,7 +25,7 @@ type ICPAccount struct {
 var icp = Chain{
 	Name: ChainICP, Namespace: NamespaceICP, Rules: 2, Key: KeyEd25519, Vaults: []string{RoleHot}, Deposit: RoleDeposit, Root: true,
 	Numbered: true, TryMillis: 240_000, // The chain accepts an envelope for five minutes.
-	Most:    1 << 48,
+	Most: 1 << 48, TokenLedgers: true,
 	network: alone(NetworkIC),
 	control: icpControl, sameOwner: icpSameOwner, memos: true,
 	check: func(_, address string) error {

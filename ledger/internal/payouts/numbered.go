@@ -87,7 +87,8 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	case byFloat(a, o) && !s.affords(hot, o, cost):
 		return core.NoLiquidity // The operators' float cannot pay the fee.
 	}
-	tx := batches.NumberedTx{Number: sender.Next, Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis, Move: o.Kind == core.OutflowMove}
+	sequence := s.sequenceFor(a)
+	tx := batches.NumberedTx{Number: s.NextNumber(hot, sequence), Amount: storage.Must(fixed.Sub(o.Gross, fee)), Created: s.Millis, Move: o.Kind == core.OutflowMove}
 	if !address.ChainOf(a.Chain).Float {
 		tx.Fee = fixed.New(cost)
 	}
@@ -96,8 +97,9 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		return code
 	}
 	s.Gas.Delete(GasKey(o.ID))
-	sender.Next, sender.Open = sender.Next+1, sender.Open+1
+	sender.Open++
 	s.Senders.Put(sender.Address, sender)
+	s.useNumber(hot, sequence)
 	b := x.NewBatch(a.Chain, next.NumberedAnchor(), hot, []core.Outflow{o}, []fixed.Int{fee})
 	next.Kind = batches.AttemptFirst
 	x.committee().OpenAttempt(b, next)

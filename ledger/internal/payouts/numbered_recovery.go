@@ -11,14 +11,23 @@ import (
 const freeNumbers = 100
 
 // FreeAnchors returns the next anchors of a numbered chain's vault, which must be unused on the chain.
+// It covers every sequence under every protocol version, because old data may predate an upgrade.
 func (s *State) FreeAnchors(chain string) (names []string) {
 	hot, ok := s.Custody.Vault(chain, address.RoleHot)
 	if !ok {
 		return nil
 	}
-	next, signer := s.Senders.At(hot.Address).Next, s.signer(hot).Address
-	for n := next; n < next+freeNumbers; n++ {
-		names = append(names, batches.NumberedAnchor(signer, n))
+	signer, sequences := s.signer(hot).Address, []uint64{0}
+	for _, a := range s.Assets {
+		if a.Chain == chain && address.ChainOf(chain).TokenLedgers {
+			sequences = append(sequences, TokenSequence(a.Token))
+		}
+	}
+	for _, sequence := range sequences {
+		next := s.NextNumber(hot, sequence)
+		for n := next; n < next+freeNumbers; n++ {
+			names = append(names, batches.NumberedAnchor(signer, n))
+		}
 	}
 	return names
 }
@@ -42,7 +51,7 @@ func (x *Execution) LoseNumbers() {
 		}
 		for _, vault := range s.allVaults(c.Name) {
 			sender := s.Senders.At(vault.Address)
-			sender.Next += LostNumbers
+			sender.Next += LostNumbers // NextNumber applies this to the sequences of all assets.
 			s.Senders.Put(sender.Address, sender)
 		}
 	}
