@@ -18,6 +18,8 @@ type book struct {
 	c      *Chain
 	id     []byte // canister
 	native bool   // the ICP ledger, whose block format is older than ICRC-3
+
+	isolated bool // a token with its own sequence of payment numbers
 }
 
 // tip is a ledger's newest certified block, with the time of the certificate.
@@ -61,7 +63,7 @@ const tokenPage = 100
 // queryTip returns one replica's tip, and up to n blocks from a height on if its reply has them.
 func (b *book) queryTip(ctx context.Context, from, n uint64) (t tip, some []block, err error) {
 	if b.native {
-		v, err := b.c.query(ctx, b.id, "query_encoded_blocks", wire.Rec(map[string]any{"start": from, "length": n}), b.c.cacheBuster())
+		v, err := b.query(ctx, b.id, "query_encoded_blocks", wire.Rec(map[string]any{"start": from, "length": n}), b.c.cacheBuster())
 		if err != nil {
 			return t, nil, err
 		}
@@ -78,7 +80,7 @@ func (b *book) queryTip(ctx context.Context, from, n uint64) (t tip, some []bloc
 		}
 		return tip{length: length, hash: hex.EncodeToString(cert.Data(b.id)), time: cert.Time}, some, nil
 	}
-	v, err := b.c.query(ctx, b.id, "icrc3_get_tip_certificate", b.c.cacheBuster())
+	v, err := b.query(ctx, b.id, "icrc3_get_tip_certificate", b.c.cacheBuster())
 	if err != nil {
 		return t, nil, err
 	}
@@ -132,7 +134,7 @@ func (b *book) ask(ctx context.Context, from, n uint64) ([]block, error) {
 		return b.values(ctx, b.id, "icrc3_get_blocks", want, from, true)
 	}
 	want := wire.Rec(map[string]any{"start": from, "length": n})
-	v, err := b.c.query(ctx, b.id, "query_encoded_blocks", want)
+	v, err := b.query(ctx, b.id, "query_encoded_blocks", want)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +151,7 @@ func (b *book) ask(ctx context.Context, from, n uint64) ([]block, error) {
 		if !ok || from < start || from-start >= length {
 			continue
 		}
-		v, err := b.c.query(ctx, at.Canister, at.Method, wire.Rec(map[string]any{"start": from, "length": min(n, length-(from-start))}))
+		v, err := b.query(ctx, at.Canister, at.Method, wire.Rec(map[string]any{"start": from, "length": min(n, length-(from-start))}))
 		if err != nil {
 			return nil, err
 		}
@@ -160,7 +162,7 @@ func (b *book) ask(ctx context.Context, from, n uint64) ([]block, error) {
 
 // values requests ICRC-3 blocks. If the ledger has archived them, it queries the archive that the ledger names.
 func (b *book) values(ctx context.Context, canister []byte, method string, ask []any, from uint64, archives bool) ([]block, error) {
-	v, err := b.c.query(ctx, canister, method, ask)
+	v, err := b.query(ctx, canister, method, ask)
 	if err != nil {
 		return nil, err
 	}

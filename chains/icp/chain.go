@@ -39,7 +39,8 @@ type Chain struct {
 	now    func() time.Time
 	at     *endpoint.Endpoint
 
-	verifier *wire.Verifier
+	verifier  *wire.Verifier
+	sequences map[string]uint64 // each asset's own sequence of payment numbers, by canister
 
 	mu     sync.Mutex
 	dead   map[string]uint64 // anchors proven unpaid, with the expiry of their newest envelope
@@ -48,6 +49,7 @@ type Chain struct {
 	certifiedAt map[string]uint64       // time of the newest verified certificate in ns, by canister
 	searches    map[string]*search      // unfinished searches for expired payouts, by canister
 	placed      map[uint64]follow.Block // results of source.before since the last successful step
+	pausedUntil map[string]time.Time    // of isolated tokens that failed slowly, by canister
 
 	firstTip   atomic.Uint64            // time of the first tip of ICP's ledger that was read, in ns
 	currentFor atomic.Pointer[[]string] // the vaults for which a step has shown the ledger to be current
@@ -66,6 +68,7 @@ func New(cfg Config) (*Chain, error) {
 	}
 	c := &Chain{name: cfg.Chain.Name, param: cfg.Chain, assets: map[string]string{}, root: cfg.RootKey, now: cfg.Now, at: at, dead: map[string]uint64{}, recent: map[string]recent{}}
 	c.certifiedAt, c.searches, c.placed = map[string]uint64{}, map[string]*search{}, map[uint64]follow.Block{}
+	c.sequences, c.pausedUntil = map[string]uint64{}, map[string]time.Time{}
 	if c.now == nil {
 		c.now = time.Now
 	}
@@ -86,7 +89,7 @@ func New(cfg Config) (*Chain, error) {
 		if other, ok := c.assets[string(canister)]; ok {
 			return nil, fmt.Errorf("icp: %s and %s are the same token", other, a.ID)
 		}
-		c.assets[string(canister)] = a.ID
+		c.assets[string(canister)], c.sequences[string(canister)] = a.ID, ledger.TokenSequence(a.Token)
 	}
 	return c, nil
 }

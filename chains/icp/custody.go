@@ -43,7 +43,7 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	if i < 0 {
 		return h, fmt.Errorf("%w: unknown asset", chains.ErrNoBalance)
 	}
-	b := c.book(p.Books[i].Canister)
+	b := c.bookIn(v, p.Books[i].Canister)
 	s, err := follow.Load(p.Books[0].State, c.param.CAIP2, c.param.Start)
 	if err != nil {
 		return h, err
@@ -74,7 +74,11 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 			waits[a.ID], vaults[a.ID] = ask.Waits(v, text), n < len(v.Vaults)
 		}
 	}
-	holds, err := b.balances(ctx, accounts, since, later)
+	var holds map[string]fixed.Int
+	err = b.guard(func() (err error) {
+		holds, err = b.balances(ctx, accounts, since, later)
+		return err
+	})
 	if err != nil {
 		return h, err
 	}

@@ -45,7 +45,7 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 			return probe.Pass("verified a certified balance, which takes the same path as a broadcast")
 		})
 		r.Check(name+" fees", func() chains.Finding {
-			terms, err := c.terms(ctx, b.id)
+			terms, err := b.terms(ctx)
 			return probe.Result(err, "a transfer costs %d base units", terms.fee)
 		})
 	}

@@ -34,13 +34,18 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 			out = append(out, ledger.GasReport{Of: of})
 			continue
 		}
+		b := c.bookIn(v, canister)
 		t, ok := known[string(canister)]
 		if !ok {
 			if slices.Contains(unreadable, string(canister)) {
 				continue
 			}
-			t, err = c.terms(ctx, canister)
-			if errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, canister, err) {
+			err = b.guard(func() (err error) {
+				t, err = b.terms(ctx)
+				return err
+			})
+			if errors.Is(err, errStopped) || b.concernsOnlyToken(ctx, err) {
+				unreadable = append(slices.Clip(unreadable), string(canister))
 				continue // The next step asks again.
 			}
 			if err != nil {
@@ -52,8 +57,12 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 			t.fee = 0
 		}
 		if v.IsRetired(ask.From) {
-			lacks, err := c.book(canister).lacks(ctx, ask)
-			if errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, canister, err) {
+			var lacks bool
+			err := b.guard(func() (err error) {
+				lacks, err = b.lacks(ctx, ask)
+				return err
+			})
+			if errors.Is(err, errStopped) || b.concernsOnlyToken(ctx, err) {
 				continue
 			}
 			if err != nil {
@@ -74,7 +83,7 @@ func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
 	if err != nil || from.Owner == nil && !b.native {
 		return false, err
 	}
-	has, err := b.balance(ctx, from, b.c.query)
+	has, err := b.balance(ctx, from, b.query)
 	return has.Less(ask.Value), err
 }
 
@@ -96,8 +105,8 @@ type terms struct {
 	minter string
 }
 
-func (c *Chain) terms(ctx context.Context, canister []byte) (t terms, err error) {
-	fee, err := c.query(ctx, canister, "icrc1_fee")
+func (b *book) terms(ctx context.Context) (t terms, err error) {
+	fee, err := b.query(ctx, b.id, "icrc1_fee")
 	if err != nil {
 		return t, err
 	}
@@ -106,7 +115,7 @@ func (c *Chain) terms(ctx context.Context, canister []byte) (t terms, err error)
 		return t, fmt.Errorf("%w: fee: %w", chains.ErrEndpoint, err)
 	}
 	t.fee, _ = units.Uint64()
-	minter, err := c.query(ctx, canister, "icrc1_minting_account")
+	minter, err := b.query(ctx, b.id, "icrc1_minting_account")
 	if err != nil {
 		return t, err
 	}

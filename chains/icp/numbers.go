@@ -25,8 +25,12 @@ type recent struct {
 
 // Consumed implements chains.Chain. A number is consumed if a recent block of any listed ledger canister
 // shows a transfer from the vault with that number.
+//
+// If the resources name the sequence of exactly one asset, the question concerns that asset alone. Only its
+// canister is then searched, also for numbers of the shared sequence, and it must answer.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	keys := make([]string, len(resources))
+	sequences := map[uint64]bool{}
 	for i, name := range resources {
 		sender, n, _ := strings.Cut(name, ":")
 		from, err := address.ParseICPAccount(sender)
@@ -34,15 +38,23 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 		if err != nil || notNumber != nil || ledger.NumberedAnchor(sender, number) != name {
 			return nil, fmt.Errorf("check payout numbers on %s: invalid resource %.80q", c.name, name)
 		}
-		keys[i] = paidBy(from.ID, number)
+		keys[i], sequences[ledger.SequenceOf(number)] = paidBy(from.ID, number), true
+	}
+	delete(sequences, 0)
+	canisters := slices.Sorted(maps.Keys(c.assets))
+	named := slices.DeleteFunc(slices.Clone(canisters), func(id string) bool { return !sequences[c.sequences[id]] })
+	alone := len(sequences) == 1 && len(named) > 0
+	if alone {
+		canisters = named
 	}
 	used := map[string]bool{}
-	for _, canister := range slices.Sorted(maps.Keys(c.assets)) {
+	for _, canister := range canisters {
 		b := c.book([]byte(canister))
+		b.isolated = alone && !b.native
 		soon, cancel := b.bound(ctx)
 		spent, err := b.recent(soon)
 		cancel()
-		if errors.Is(err, errStopped) && !b.native || c.concernsOnlyToken(ctx, b.id, err) {
+		if !alone && (errors.Is(err, errStopped) && !b.native || b.concernsOnlyToken(ctx, err)) {
 			continue
 		}
 		if err != nil {

@@ -188,10 +188,14 @@ type numbering struct {
 	name  string // the key of the sequence in the ledger
 	next  uint64 // the number that the ledger assigns next
 	gives bool   // the view has this sequence
+
+	ownNext  uint64 // the next number in the asset's own sequence
+	separate bool   // the ledger numbers new transfers in that sequence
 }
 
 // senderOf returns the sender as the ledger canister of an asset sees it.
-func (c *Chain) senderOf(v chains.View, asset string) sender {
+func (c *Chain) senderOf(v chains.View, canister []byte) sender {
+	asset, own := c.assets[string(canister)], c.sequences[string(canister)]
 	s := sender{pays: map[string]bool{}, anchors: map[string]string{}, exact: map[string]string{}, vaults: map[string]numbering{}, retired: v.IsRetired}
 	for _, text := range v.Vaults {
 		a, err := address.ParseICPAccount(text)
@@ -203,6 +207,9 @@ func (c *Chain) senderOf(v chains.View, asset string) sender {
 			continue
 		}
 		n := numbering{name: a.String()}
+		if next, used := v.Sequence(ledger.NumberedAnchor(n.name, own)); own != 0 && ledger.SequenceOf(next) == own {
+			n.ownNext, n.separate = next, used
+		}
 		if n.next, n.gives = v.Sequence(n.name); n.gives {
 			s.vaults[a.ID] = n
 		}
@@ -249,10 +256,12 @@ func (s sender) imitates(resource, identity string) bool {
 }
 
 // unplanned reports whether a spend uses a number that the ledger has not assigned yet, and so cannot have planned.
+// That includes every number in the sequence of another asset.
 func (s sender) unplanned(p follow.Spend) bool {
 	number, err := numberIn(p.Resource)
 	n := s.numberingOf(p.Resource)
-	return n.gives && err == nil && number >= n.next
+	assigned := number < n.next || ledger.SequenceOf(n.ownNext) <= number && number < n.ownNext
+	return n.gives && err == nil && !assigned
 }
 
 func numberIn(resource string) (uint64, error) {

@@ -2,86 +2,120 @@ package icp
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
-	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // Each token has its own canister, often on another subnet than ICP's. That subnet can be upgraded
 // or stall, and the canister can stop or misbehave. This should not hold up the other assets.
 //
-// But all assets share one sequence of payment numbers, so a token's blocks can be the only sign
-// that this node restarted from old data and would repeat a payout of another asset. A token's
-// failure is therefore excused only while the ledger is known to be current, or if it is stopped.
+// A token with its own sequence of payment numbers is isolated: whatever goes wrong with it makes
+// only that token unreadable. legacy_tokens.go has the rules for a shared sequence.
 
 const (
-	// settleTime covers the life of an envelope that was signed before the start, expiryMargin, and
-	// the two minutes by which the first certificate may be old.
-	settleTime = 7 * time.Minute
-	// tokenTimeout bounds the wait for a token whose failure would be excused.
-	tokenTimeout = 10 * time.Second
 	// tokenLead is how far a token's block may be dated after ICP's certified time before the token
-	// counts as failing. Until then the whole chain counts as behind.
+	// counts as failing. Until then it counts as behind.
 	tokenLead = 30 * time.Second
+	// tokenQueryTimeout bounds one query about an isolated token. A replica usually answers within a second.
+	tokenQueryTimeout = 5 * time.Second
+	// tokenTurn is the time after which a step starts no further page of an isolated token's blocks.
+	tokenTurn = 2 * time.Second
+	// tokenStepTimeout bounds the work that cannot be divided, such as the 50 queries that find a token's start.
+	tokenStepTimeout = 40 * time.Second
+
+	// A token that took more than slowFailure to fail is skipped for pauseFactor times as long, up to maxPause.
+	slowFailure = time.Second
+	pauseFactor = 12
+	maxPause    = 4 * time.Minute
 )
 
-// showsCurrent reports whether a step proves that no payout from before the start bears a number
-// that the ledger has given to an open batch, or will give: it has read every canister to a tip
-// after settleTime, no batch is open, and no block bears a number that is still to be given.
-func (c *Chain) showsCurrent(ctx context.Context, v chains.View, o chains.Observations, steps []*source) bool {
-	settled := c.firstTip.Load() + uint64(settleTime)
-	if !steps[0].current.gives || len(v.Anchors) > 0 || o.Behind > 0 || o.Again > 0 || len(o.Unreadable) > 0 ||
-		slices.ContainsFunc(steps, func(s *source) bool { return s.tip.time < settled || s.holdsUnplanned() }) {
-		return false
+// errPaused means that a token is not queried, because its last failure delayed the other assets.
+var errPaused = errors.New("the token's ledger was recently too slow")
+
+// bookIn returns the reader of a ledger canister, which is isolated if the view numbers its token separately.
+func (c *Chain) bookIn(v chains.View, canister []byte) *book {
+	b := c.book(canister)
+	b.isolated = !b.native && c.senderOf(chains.View{Vaults: v.Vaults, Sequence: v.Sequence}, canister).current.separate
+	return b
+}
+
+// query is Chain.query for the ledger canister or one of its archives.
+func (b *book) query(ctx context.Context, canister []byte, method string, args ...any) (any, error) {
+	if b.isolated {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, tokenQueryTimeout)
+		defer cancel()
 	}
-	// The cursor can be newer than the ledger, so the blocks that Consumed reads are checked too.
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	return b.c.query(ctx, canister, method, args...)
+}
+
+// guard runs work for which the other assets wait. It pauses an isolated token whose work fails slowly.
+func (b *book) guard(work func() error) error {
+	if !b.isolated {
+		return work()
+	}
+	c, began := b.c, b.c.now()
+	c.mu.Lock()
+	paused := began.Before(c.pausedUntil[string(b.id)])
+	c.mu.Unlock()
+	if paused {
+		return errPaused
+	}
+	err := work()
+	if err == nil || errors.Is(err, errEarly) || errors.Is(err, chains.ErrNoBalance) { // Healthy tokens cause these too.
+		return err
+	}
+	if took := c.now().Sub(began); took > slowFailure {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.pausedUntil[string(b.id)] = began.Add(took + min(pauseFactor*took, maxPause))
+	}
+	return err
+}
+
+// followIsolated is follow for an isolated token. It fails if backward work is stuck, but still returns
+// the observations of new blocks then.
+func (c *Chain) followIsolated(ctx context.Context, s *source) (o chains.Observations, err error) {
+	ctx, cancel := context.WithTimeout(ctx, tokenStepTimeout)
 	defer cancel()
-	for _, s := range steps {
-		spent, err := s.recent(ctx)
+	spent, end := c.at.Budget(stepRequests), c.now().Add(tokenTurn)
+	s.exhausted = func() bool { return spent() || c.now().After(end) }
+	err = s.guard(func() error {
+		seen, err := c.follow(ctx, s)
 		if err != nil {
-			return false // The next step tries again.
+			return err
 		}
-		for resource := range spent {
-			if account, _, _ := strings.Cut(resource, ":"); s.vaults[account].gives && s.unplanned(follow.Spend{Resource: resource}) {
-				return false
-			}
-		}
-	}
-	return true
+		o = seen
+		return o.Stuck
+	})
+	return o, err
 }
 
-// recheck forgets that the ledger is current if the vaults have changed, or if the cursor, which
-// all endpoints share, holds an unplanned payment of a token. ICP's own ledger is never left out.
-func (c *Chain) recheck(v chains.View, steps []*source) {
-	if vaults := c.currentFor.Load(); vaults != nil && (!slices.Equal(*vaults, v.Vaults) || slices.ContainsFunc(steps[1:], (*source).holdsUnplanned)) {
-		c.currentFor.Store(nil)
+// addIsolated runs one step on an isolated token and adds the result to o. A token that is only behind counts
+// as unreadable, because Behind would stop the payouts of all assets.
+func (c *Chain) addIsolated(ctx context.Context, s *source, o *chains.Observations) (failed bool) {
+	more, err := c.followIsolated(ctx, s)
+	o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
+	switch {
+	case errors.Is(err, errEarly), err == nil && more.Behind > 0:
+		o.Unreadable = append(o.Unreadable, c.assets[string(s.id)])
+	case err != nil:
+		return true
+	case more.Again > 0:
+		o.Again, o.Scanned = o.Again+more.Again, nil // A token's rescan has no height on the ICP ledger.
 	}
-}
-
-func (c *Chain) isCurrent() bool { return c.currentFor.Load() != nil }
-
-func (s *source) holdsUnplanned() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.state.Spends)), s.unplanned)
-}
-
-// bound limits the wait for a token whose failure would be excused.
-func (b *book) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	if b.native || !b.c.isCurrent() {
-		return ctx, func() {}
-	}
-	return context.WithTimeout(ctx, tokenTimeout)
+	return false
 }
 
 // concernsOnlyToken reports whether a call continues after an error about a canister. If the endpoint
 // itself has failed, the requests about ICP's ledger fail too.
-func (c *Chain) concernsOnlyToken(ctx context.Context, canister []byte, err error) bool {
-	return err != nil && !c.isNative(canister) && c.isCurrent() && ctx.Err() == nil
+func (b *book) concernsOnlyToken(ctx context.Context, err error) bool {
+	return err != nil && !b.native && (b.isolated || b.c.isCurrent()) && ctx.Err() == nil
 }
 
 // reportUnreadable adds the canisters that a step could not read to its observations.
@@ -105,7 +139,7 @@ func (c *Chain) VerifyTokens(ctx context.Context) error {
 			err = b.back(ctx, t, func(block) bool { return true })
 		}
 		if err == nil {
-			_, err = c.terms(ctx, b.id)
+			_, err = b.terms(ctx)
 		}
 		if err != nil {
 			return &chains.AssetError{Asset: c.assets[id], Reason: "the canister " + address.Principal(b.id) + " does not answer as an ICRC-1 ledger with certified ICRC-3 blocks"}

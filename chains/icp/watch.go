@@ -71,7 +71,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	c.recheck(v, steps)
 	var tokens sync.WaitGroup
 	for i := 1; i < len(steps); i++ {
-		tokens.Go(func() { errs[i] = steps[i].askTip(ctx) })
+		tokens.Go(func() { errs[i] = steps[i].guard(func() error { return steps[i].askTip(ctx) }) })
 	}
 	tokens.Wait()
 	// The ICP ledger is queried last, because the blocks of tokens are reported at its heights.
@@ -80,7 +80,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	}
 	var unreadable []string // canisters
 	for i, err := range errs {
-		if id := steps[i].id; i > 0 && errors.Is(err, errStopped) || c.concernsOnlyToken(ctx, id, err) {
+		if id := steps[i].id; i > 0 && errors.Is(err, errStopped) || steps[i].concernsOnlyToken(ctx, err) {
 			steps[i], unreadable = nil, append(unreadable, string(id))
 		} else if err != nil {
 			return o, nil, fmt.Errorf("%s: %w", address.Principal(id), err)
@@ -91,12 +91,18 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			continue
 		}
 		s.icp, s.exhausted = steps[0], exhausted
+		if s.isolated {
+			if failed := c.addIsolated(ctx, s, &o); failed {
+				unreadable = append(unreadable, string(s.id))
+			}
+			continue
+		}
 		more, err := c.follow(ctx, s)
 		if errors.Is(err, errEarly) {
 			o.Behind++
 			continue
 		}
-		if c.concernsOnlyToken(ctx, s.id, err) {
+		if s.concernsOnlyToken(ctx, err) {
 			unreadable = append(unreadable, string(s.id))
 			continue
 		}
@@ -110,7 +116,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if more.Again > 0 {
 			o.Scanned = nil // A token's rescan has no height on the ICP ledger.
 		}
-		if c.concernsOnlyToken(ctx, s.id, more.Stuck) { // It stops the payouts of this token alone.
+		if s.concernsOnlyToken(ctx, more.Stuck) { // It stops the payouts of this token alone.
 			unreadable, more.Again, more.Stuck = append(unreadable, string(s.id)), 0, nil
 		}
 		o.Stuck = errors.Join(o.Stuck, more.Stuck)
@@ -118,7 +124,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
 	c.reportUnreadable(&o, unreadable)
-	if !c.isCurrent() && c.showsCurrent(ctx, v, o, steps) {
+	if !steps[0].current.separate && !c.isCurrent() && c.showsCurrent(ctx, v, o, steps) {
 		c.currentFor.Store(&v.Vaults)
 	}
 	c.forget(v)
@@ -183,7 +189,7 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 
 // begin loads the follower's state for one ledger canister.
 func (c *Chain) begin(v chains.View, r *read) (*source, error) {
-	s := &source{book: c.book(r.Canister), sender: c.senderOf(v, c.assets[string(r.Canister)]), view: v, read: r}
+	s := &source{book: c.bookIn(v, r.Canister), sender: c.senderOf(v, r.Canister), view: v, read: r}
 	if s.native {
 		s.start = c.param.Start
 	}

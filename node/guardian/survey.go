@@ -208,7 +208,7 @@ func (s *survey) pooled() func(coin string) bool {
 // readToTip reads a chain to its tip. It returns the newest cursor even if it fails.
 func readToTip(ctx context.Context, adapter chains.Chain, chain string, view chains.View, cursor chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	deadline, left, stalls := time.Now().Add(readBudget), uint64(math.MaxUint64), 0
-	for {
+	for tokenSteps := 0; ; {
 		seen, next, err := adapter.Watch(ctx, view, cursor)
 		if err != nil {
 			return seen, cursor, err
@@ -216,6 +216,10 @@ func readToTip(ctx context.Context, adapter chains.Chain, chain string, view cha
 		cursor = next
 		unread := seen.Behind + seen.Again
 		if unread == 0 {
+			if len(seen.Unreadable) > 0 && tokenSteps < retries && pause(ctx) { // The token may only be catching up.
+				tokenSteps++
+				continue
+			}
 			return seen, cursor, nil
 		}
 		stalled := unread >= left

@@ -43,12 +43,19 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		view.Coin, view.Reversed = v.Follows, v.ReversedAnchors()
 		view.Escrow = func(f ledger.InflowFact) bool { return atEscrow(v, f) }
 	case c.Numbered:
-		vaults := map[string]ledger.Sender{}
+		vaults := map[string]ledger.Watch{}
 		for _, w := range slices.Concat(v.VaultsOf(chain, address.RoleHot), v.RetiredVaults(chain, address.RoleHot)) {
-			vaults[w.PaidAt()], _ = v.Senders.Get(w.Address)
+			vaults[w.PaidAt()] = w
 		}
-		view.Sequence = func(a string) (uint64, bool) { s, ok := vaults[a]; return s.Next, ok }
-		view.Emptied = func(a, asset string) bool { return v.RetiredAt(chain, a) && vaults[a].Holding(asset).Amount.IsZero() }
+		view.Sequence = func(name string) (uint64, bool) {
+			vault, _, _ := strings.Cut(name, ":")
+			w, ours := vaults[vault]
+			sequence := ledger.AnchorSequence(name)
+			return v.NextNumber(w, sequence), ours && (sequence == 0 || v.Has(ledger.AssetSequences))
+		}
+		view.Emptied = func(a, asset string) bool {
+			return v.RetiredAt(chain, a) && v.SenderOn(chain, vaults[a].Address).Holding(asset).Amount.IsZero()
+		}
 	default:
 		view.Native = NativeReceived(v, chain)
 		view.Sequence = func(a string) (uint64, bool) {

@@ -44,12 +44,12 @@ func NewBroadcaster(m worker.Member, sigs *Signatures) *Broadcaster {
 }
 
 // Run broadcasts the transactions for which this node holds all signatures, until ctx ends. All transactions of a
-// batch may be sent, because they consume the same anchor. Each chain has its own goroutine, so that a slow chain
+// batch may be sent, because they consume the same anchor. Each lane has its own goroutine, so that a slow chain
 // node delays no other chain. Run calls advanced as worker.Supervise requires.
 func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	progress := map[string]*atomic.Bool{} // by chain: whether its goroutine has advanced
+	progress := map[lane]*atomic.Bool{} // whether the lane's goroutine has advanced
 	for {
 		if !slices.ContainsFunc(slices.Collect(maps.Values(progress)), func(p *atomic.Bool) bool { return !p.Load() }) {
 			advanced()
@@ -59,10 +59,10 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 		}
 		v := w.View()
 		for _, b := range plan.Broadcasts(v) {
-			if progress[b.Chain] == nil {
+			if l := laneOf(b); progress[l] == nil {
 				p := new(atomic.Bool)
-				progress[b.Chain] = p
-				sending.Go(func() { w.runChain(ctx, b.Chain, func() { p.Store(true) }) })
+				progress[l] = p
+				sending.Go(func() { w.runLane(ctx, l, func() { p.Store(true) }) })
 			}
 		}
 		w.forget(v)
@@ -72,16 +72,16 @@ func (w *Broadcaster) Run(ctx context.Context, advanced func()) {
 	}
 }
 
-// runChain broadcasts the transactions of one chain, oldest first, until ctx ends.
-func (w *Broadcaster) runChain(ctx context.Context, chain string, advanced func()) {
+// runLane broadcasts the transactions of one lane, oldest first, until ctx ends.
+func (w *Broadcaster) runLane(ctx context.Context, l lane, advanced func()) {
 	sent := map[inputKey]sending{}
-	param, _ := w.View().Chain(chain)
+	param, _ := w.View().Chain(l.chain)
 	rollup := param.IsRollup()
 	for {
 		advanced()
 		live, gaps := map[inputKey]bool{}, nonceGaps{}
 		for _, b := range plan.Broadcasts(w.View()) {
-			if b.Chain != chain {
+			if laneOf(b) != l {
 				continue
 			}
 			tx, filled := b.Newest().Ethereum, false

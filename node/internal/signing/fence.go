@@ -66,12 +66,25 @@ func (f *Fence) Check(ctx context.Context, v *ledger.State, name string, c chain
 		return err
 	}
 	if name != ledger.Bitcoin {
-		return checkUnspent(ctx, name, c, slices.Concat(spends, freeResources(v, name)))
+		return checkUnspent(ctx, name, c, slices.Concat(spends, withoutOtherAssets(freeResources(v, name), spends)))
 	}
 	if err := checkUnspent(ctx, name, c, spends); err != nil {
 		return err
 	}
 	return f.checkCoins(ctx, v, c)
+}
+
+// withoutOtherAssets removes the numbers of other assets if a transfer is numbered in its own asset's sequence, so
+// that their ledger canisters are not queried. The shared numbers stay: a forgotten payment may have used one.
+func withoutOtherAssets(free, spends []string) []string {
+	if len(spends) != 1 {
+		return free
+	}
+	own := ledger.AnchorSequence(spends[0])
+	return slices.DeleteFunc(free, func(name string) bool {
+		sequence := ledger.AnchorSequence(name)
+		return own != 0 && sequence != 0 && sequence != own
+	})
 }
 
 // checkPicture fails if the observer has seen a spend of a coin or nonce that the ledger considers free.
@@ -150,6 +163,9 @@ func (w *Signer) checkView(v *ledger.State, b ledger.Batch) error {
 		return fmt.Errorf("this node's view of chain %s is not current: %s", b.Chain, why)
 	}
 	unreadable := w.Observer.Picture(b.Chain).Unreadable
+	if len(unreadable) > 0 && address.FamilyOf(b.Chain).TokenLedgers && v.Has(ledger.AssetSequences) && ledger.AnchorSequence(b.Anchor) == 0 {
+		return fmt.Errorf("this node cannot read the transactions of %s, which shared its payment numbers with this batch", unreadable[0])
+	}
 	for _, id := range b.Outflows {
 		if o, _ := v.Outflows.Get(id); slices.Contains(unreadable, o.Asset) {
 			return fmt.Errorf("this node cannot read the transactions of %s", o.Asset)

@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// sharedFence is the fence that all of a Signer's jobs on one chain use. Jobs of other chains never wait for it.
+// sharedFence is the fence that all of a Signer's jobs in one lane use. Jobs of other lanes never wait for it.
 type sharedFence struct {
 	turn  chan struct{} // held during a query; a channel, so that a cancelled job stops waiting
 	coins Fence         // guarded by turn

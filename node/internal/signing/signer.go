@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,7 +34,7 @@ type Signer struct {
 
 	mu       sync.Mutex
 	failedAt map[plan.AttemptKey]time.Time
-	fences   map[string]*sharedFence // by chain
+	fences   map[lane]*sharedFence
 
 	lastECDSA atomic.Int64 // the duration of the latest ECDSA session that succeeded
 }
@@ -78,7 +79,7 @@ type accusing interface {
 
 // NewSigner returns a Signer that does nothing until it runs.
 func NewSigner(m worker.Member, needs Needs) *Signer {
-	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}, fences: map[string]*sharedFence{}}
+	return &Signer{Member: m, Needs: needs, failedAt: map[plan.AttemptKey]time.Time{}, fences: map[lane]*sharedFence{}}
 }
 
 // Run starts a goroutine for each attempt that the schedule admits, and cancels those that the ledger no longer
@@ -333,7 +334,7 @@ func (w *Signer) inputs(v *ledger.State, j plan.Job) (inputs []chains.ToSign, sp
 // checkFence compares a chain with the ledger.
 func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch, spends []string) error {
 	chain := b.Chain
-	fence := w.fenceOf(chain) // before the adapter, so that a new fence never remembers the answers of an old endpoint
+	fence := w.fenceOf(laneOf(b)) // before the adapter, so that a new fence never remembers the answers of an old endpoint
 	c, ok := w.Chain(chain)
 	if !ok {
 		return fmt.Errorf("this node does not follow chain %q", chain)
@@ -358,16 +359,16 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 func (w *Signer) ForgetFence(chain string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.fences, chain)
+	maps.DeleteFunc(w.fences, func(l lane, _ *sharedFence) bool { return l.chain == chain })
 }
 
-func (w *Signer) fenceOf(chain string) *sharedFence {
+func (w *Signer) fenceOf(l lane) *sharedFence {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.fences[chain] == nil {
-		w.fences[chain] = newSharedFence()
+	if w.fences[l] == nil {
+		w.fences[l] = newSharedFence()
 	}
-	return w.fences[chain]
+	return w.fences[l]
 }
 
 // signed reports whether this node holds all signatures of a task.
