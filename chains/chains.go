@@ -130,6 +130,9 @@ type Cursor []byte
 // View is what a ledger wants to be looked at on one chain. What may be large
 // is asked for by name, so that a view costs nothing to make. An adapter does
 // not keep it beyond the call.
+//
+// On ICP, Sequence also accepts the anchor of the first number of an asset's own sequence. It then
+// returns the next number of that sequence, and whether the protocol version uses it.
 type View struct {
 	Watched  Watched                                       // addresses of ours; nil: none
 	Anchors  []Anchor                                      // of batches that are not done
@@ -267,7 +270,7 @@ type Observations struct {
 	Floats  []ledger.FloatFact
 	Ignored []Ignored
 
-	// Unreadable are the tokens whose own ledger could not be read in this step (ICP). The picture
+	// Unreadable are the tokens whose own ledger could not be read to its tip in this step (ICP). The picture
 	// lacks their deposits and spends, so it neither contradicts a fact about them nor allows a payout.
 	Unreadable []string
 

@@ -71,7 +71,7 @@ var (
 	descRunning  = desc("coffer_sessions_running", "Signing sessions that this node has joined and not finished.")
 	descChainAge = desc("coffer_chain_height_age_seconds", "Seconds of ledger time since a quorum last attested a new block of the chain, or since the genesis if it has attested none.", "chain")
 	descOutage   = desc("coffer_chain_outage_seconds", "Age of the finalized height beyond which nothing is planned on a further EVM network. Absent for other chains.", "chain")
-	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet. Absent until the cluster has keys.", "chain")
+	descRead     = desc("coffer_chain_read_age_seconds", "Seconds since this node last read the chain from its chain node, or since the node started if it has not read it yet. Absent until the cluster has keys. An unreadable ICP token has a series of its own, such as icp/usdc.icp.", "chain")
 	descRateAge  = desc("coffer_fee_rate_age_seconds", "Seconds of ledger time since members last agreed on the chain's fee rate.", "chain")
 	descPriceAge = desc("coffer_price_age_seconds", "Seconds of ledger time since members last agreed on the asset's price.", "asset")
 	descCap      = desc("coffer_cap_left_ratio", "Remaining fraction of an outflow cap, from 0 to 1.", "asset", "window")
@@ -162,6 +162,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	c.chainReads(v, c.n.observer.Status(), gauge)
+	for token, since := range c.n.observer.UnreadTokens() {
+		gauge(descRead, c.age(since), token)
+	}
 	gauge(descHalted, one(st.Halted != ""), "node")
 	gauge(descRunning, float64(len(c.n.Sessions())))
 	for kind, age := range c.figures.ages(time.Now()) {

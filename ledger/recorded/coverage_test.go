@@ -183,6 +183,7 @@ var versions = map[uint64]known{
 		upgrades:  []uint64{1, 2, 3},
 	},
 	// Version 5 is open. Add what it introduces here; its logs are recorded when it is released.
+	// AssetSequences changes the bytes of every ICP attempt that version 2 lists.
 	// CompleteRecovery is not an entry of a Raft log. The differential test must learn to replay it at the release.
 	5: {
 		codes:    []ledger.Code{ledger.BelowMinCollateral},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -109,16 +110,19 @@ func (e *endpoints) note(x *source, head uint64, has bool, err error) bool {
 	return x.counts()
 }
 
-// Watch implements chains.Chain. If backward work is stuck at one endpoint, the next one continues from its
-// cursor. The last confirmed view is returned if none can do the work.
+// Watch implements chains.Chain. If backward work is stuck or a token is unreadable at one endpoint, the next one
+// continues from its cursor. If no confirmed view is complete, the last of the most complete ones is returned.
 func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (chains.Observations, chains.Cursor, error) {
 	e.mu.Lock()
 	e.turn++
 	e.mu.Unlock()
 	var failed error
-	var stuck chains.Observations
+	var partial *chains.Observations
 	reached := c
 	for _, x := range slices.Concat(e.order()) {
+		if _, bad := e.order(); partial != nil && partial.Stuck == nil && slices.Contains(bad, x) {
+			continue // The other assets must not wait for an endpoint that is down.
+		}
 		o, next, err := x.Watch(ctx, v, reached)
 		if ctx.Err() != nil {
 			return chains.Observations{}, c, ctx.Err()
@@ -129,10 +133,12 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		// An endpoint without state cannot confirm the others' balances, so its own view does not show that it works.
 		says := errors.Is(o.Stuck, chains.ErrNoState) || e.note(x, newest, err == nil, err)
 		if err == nil && says && e.agreed(ctx, x, v, o) {
-			if o.Stuck == nil {
+			if gaps(o) == 0 {
 				return o, next, nil
 			}
-			stuck, reached = o, next
+			if partial == nil || gaps(o) <= gaps(*partial) {
+				partial, reached = &o, next
+			}
 			continue
 		}
 		if err == nil {
@@ -140,10 +146,18 @@ func (e *endpoints) Watch(ctx context.Context, v chains.View, c chains.Cursor) (
 		}
 		failed = errors.Join(failed, err)
 	}
-	if stuck.Stuck != nil {
-		return stuck, reached, nil
+	if partial != nil {
+		return *partial, reached, nil
 	}
 	return chains.Observations{}, c, failed
+}
+
+// gaps returns the number of assets for which a view is incomplete.
+func gaps(o chains.Observations) int {
+	if o.Stuck != nil {
+		return math.MaxInt
+	}
+	return len(o.Unreadable)
 }
 
 // agreed reports whether another endpoint confirms o, or no other endpoint counts.

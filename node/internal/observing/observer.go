@@ -38,6 +38,7 @@ type Observer struct {
 	scales scales
 	strays strays
 	hints  polling.Hints
+	tokens unreadTokens
 
 	// Approved returns the height of this node's persisted approval. It may be nil, and must be set before Follow
 	// is called.
@@ -353,6 +354,7 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 	}
 	n.status[name] = st
 	n.seen[name], n.seenAt[name] = o, height
+	n.tokens.note(name, o.Unreadable, time.Now())
 	n.strays.note(name, o.Ignored, time.Now())
 	for _, i := range o.Ignored {
 		if key := name + i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {
