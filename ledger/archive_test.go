@@ -125,8 +125,8 @@ func TestRecordsStayWhileTheyAreNeeded(t *testing.T) {
 func TestAForkBelowArchivedRecordsHaltsPayouts(t *testing.T) {
 	c, _ := usedCluster(t, UnderRules(NewestRules))
 	archived(c)
-	if c.All(KindDeepFork, DeepForkFact{Chain: Bitcoin}); records(c.State) != 0 || c.State.OutflowsHalt == "" {
-		t.Errorf("%d records, halt %q", records(c.State), c.State.OutflowsHalt)
+	if c.All(KindDeepFork, DeepForkFact{Chain: Bitcoin}); records(c.State) != 0 || c.State.HaltCause("") == "" {
+		t.Errorf("%d records, halt %q", records(c.State), c.State.HaltCause(""))
 	}
 }
 

@@ -42,6 +42,8 @@ func (x *execution) lockBond(r Request) Code {
 		return NotAllowed
 	case p.Paused:
 		return Paused
+	case custodyOf(s).OnHaltedChain(r.Pool): // A bond covers the losses of other chains too.
+		return Halted
 	case p.Impaired.Open && s.Has(core.FairDeficits): // The balance beyond the deficit limit has to pay for withdrawals.
 		return DeficitLimit
 	}

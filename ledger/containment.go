@@ -168,7 +168,7 @@ func (x *execution) chainPanicked(chain, what string) {
 		return
 	}
 	why := string(Broken) + ": " + what
-	if earlier := s.HaltCause(holder); earlier != "" {
+	if earlier := custodyOf(s).HaltCause(holder); earlier != "" {
 		why += "; before that: " + earlier
 	}
 	custodyOf(s).SetHalt(holder, why)
@@ -176,7 +176,11 @@ func (x *execution) chainPanicked(chain, what string) {
 
 // backedWithoutBrokenChains returns HALTED if an account's debt is only covered when collateral on a
 // chain that a panic has halted is counted. The recorded balances of such a chain cannot be trusted.
+// Neither can those of a chain with a ChainHalt.
 func (s *State) backedWithoutBrokenChains(id AccountID) Code {
+	if len(s.HaltedChains) > 0 && lendingOf(s).BackedWithoutHaltedChains(id) != OK {
+		return Halted
+	}
 	if s.Panics.Count == 0 {
 		return OK
 	}

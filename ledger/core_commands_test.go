@@ -335,8 +335,8 @@ func TestDaysByCommands(t *testing.T) {
 func TestAnchorConsumedByCommands(t *testing.T) {
 	c, _, o, b := PlannedWithdrawal(t)
 	c.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: b.Anchor, TxID: "thief", Height: At(&c.State.Tips, Bitcoin).Height, Block: "b"})
-	if got := At(&c.State.Outflows, o.ID).State; got != Hold || c.State.OutflowsHalt == "" {
-		t.Errorf("outflow %s, halt %q", got, c.State.OutflowsHalt)
+	if got := At(&c.State.Outflows, o.ID).State; got != Hold || c.State.HaltCause("") == "" {
+		t.Errorf("outflow %s, halt %q", got, c.State.HaltCause(""))
 	}
 }
 
@@ -349,8 +349,8 @@ func TestSpentDepositIsUndoneByCommands(t *testing.T) {
 	c.All(KindSpent, c.SpentFact(b))
 	c.All(KindFinal, c.FinalFact(b, OutcomePaid))
 	c.Undo(f)
-	if !strings.Contains(c.State.OutflowsHalt, f.ID) {
-		t.Errorf("halt %q", c.State.OutflowsHalt)
+	if !strings.Contains(c.State.HaltCause(""), f.ID) {
+		t.Errorf("halt %q", c.State.HaltCause(""))
 	}
 }
 

@@ -151,12 +151,12 @@ func TestFault11_DeepFork(t *testing.T) {
 	c, _, o, b := PlannedWithdrawal(t)
 	c.All(KindSpent, c.SpentFact(b))
 	c.Some(2, KindDeepFork, DeepForkFact{Chain: Bitcoin})
-	if c.State.OutflowsHalt != "" {
+	if c.State.HaltCause("") != "" {
 		t.Fatal("two members stopped everything")
 	}
 	c.All(KindDeepFork, DeepForkFact{Chain: Bitcoin})
-	if got := At(&c.State.Outflows, o.ID).State; c.State.OutflowsHalt == "" || got != Hold {
-		t.Errorf("halt %q, outflow %s", c.State.OutflowsHalt, got)
+	if got := At(&c.State.Outflows, o.ID).State; c.State.HaltCause("") == "" || got != Hold {
+		t.Errorf("halt %q, outflow %s", c.State.HaltCause(""), got)
 	}
 	spends, pays := Reads(c, b)
 	if c.State.VerifySpend(b.ID, 0, spends, pays) == nil {
@@ -213,8 +213,8 @@ func TestUndoneDepositComesBackSpent(t *testing.T) {
 	for i := range 4 { // its spend is known: nobody stole it
 		c.Say(i, KindForeign, ForeignFact{Chain: Bitcoin, Resource: f.ID, TxID: "t", Height: 1, Block: "b"})
 	}
-	if c.State.OutflowsHalt != "" {
-		t.Fatalf("halted: %s", c.State.OutflowsHalt)
+	if c.State.HaltCause("") != "" {
+		t.Fatalf("halted: %s", c.State.HaltCause(""))
 	}
 	again := f
 	again.Block, again.Height = "block-again", At(&c.State.Tips, Bitcoin).Height

@@ -125,7 +125,7 @@ func (s *State) WantsCosign(c Cosign) (bool, Code) { return escrowsOf(s).WantsCo
 
 // EscrowStopped returns the reason why a pause or a halt keeps the members from signing a BatchEscrow, or "".
 func (s *State) EscrowStopped(b Batch) string {
-	return escrowsOf(s).Stopped(b.Newest().Escrow.TxID != "")
+	return escrowsOf(s).Stopped(*b.Newest().Escrow)
 }
 
 // VerifyEscrow returns what a member signs for attempt k of a BatchEscrow, or why it must not. A member signs

@@ -502,7 +502,6 @@ func (s *State) AddressesOf(id, chain string, purpose Purpose) (all []Watch) {
 
 // HaltOf returns why the payouts of an asset are halted, or "". Stopped covers halts of all payouts.
 func (s *State) HaltOf(asset string) string                { return custodyOf(s).HaltOf(asset) }
-func (s *State) HaltCause(asset string) string             { return custodyOf(s).HaltCause(asset) }
 func (s *State) RecentInflows(chain string) []RecentInflow { return custodyOf(s).RecentInflows(chain) }
 
 // Package lending.

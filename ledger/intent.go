@@ -206,7 +206,7 @@ func (x *execution) cancelOutflow(r Request) Code {
 	if o.State != Queued || !payoutsOf(x.s).Refundable(o) {
 		return NotAllowed
 	}
-	if x.s.quenching() || x.s.InDoubt(o) {
+	if x.s.quenching() || x.s.InDoubt(o) || payoutsOf(x.s).ProofInDoubt(o) {
 		return Halted // it may have been paid
 	}
 	x.payouts().Refund(o, fixed.Int{}, true)

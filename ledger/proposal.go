@@ -27,6 +27,7 @@ func (s *State) possible(p Proposal) Code {
 		switch {
 		case code != OK:
 			return code
+		case s.ChainLiftedBy(p) != "":
 		case on == (p.Kind == ProposeStop), p.Halt != "" && p.Halt != s.HaltCause(p.Pool):
 			return BadParam
 		}
@@ -182,7 +183,7 @@ func (s *State) flag(pool string, f Flag) (on bool, code Code) {
 	}
 	switch {
 	case f == FlagHalt:
-		return s.HaltCause(pool) != "", OK
+		return custodyOf(s).HaltCause(pool) != "", OK
 	case f == FlagPaused:
 		return p.Paused, OK
 	case f == FlagFrozen:
@@ -280,7 +281,7 @@ func (x *execution) carryOut(b Ballot) (left []Change, next uint64, code Code) {
 	case p.Flag == FlagHalt && stop:
 		custodyOf(s).SetHalt(p.Pool, "vote: "+p.Text)
 	case p.Flag == FlagHalt:
-		custodyOf(s).SetHalt(p.Pool, "")
+		s.liftHalt(p)
 	case p.Pool == "":
 		s.BorrowOff = stop
 	case p.Flag == FlagPaused:

@@ -213,11 +213,13 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	}
 }
 
-// liquidationPossible reports whether pauses and prices allow a liquidation of these legs. While
+// liquidationPossible reports whether pauses, halts and prices allow a liquidation of these legs. While
 // they do not, a delay keeps nobody waiting, and is not counted.
 func (s *State) liquidationPossible(legs []lending.Leg) bool {
 	return !s.Catching &&
-		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Debt.IsZero() && lendingOf(s).Seizable(l.Pool) }) &&
+		slices.ContainsFunc(legs, func(l lending.Leg) bool {
+			return !l.Debt.IsZero() && lendingOf(s).Seizable(l.Pool) && !custodyOf(s).OnHaltedChain(l.Pool)
+		}) &&
 		slices.ContainsFunc(legs, func(l lending.Leg) bool { return !l.Collateral.IsZero() && l.LT > 0 && lendingOf(s).Seizable(l.Pool) })
 }
 

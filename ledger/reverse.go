@@ -40,7 +40,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 	}
 	k, held := s.Coins.get(f.ID)
 	if !held { // its spend is final, which rests on it
-		x.payouts().Halt(custodyOf(s).Cause(CauseDepositUndone, f.ID))
+		x.payouts().HaltChain(in.Chain, CauseDepositUndone, f.ID)
 		return OK
 	}
 	if b, ok := s.Batches.get(k.Batch); ok && b.Anchor == f.ID {
@@ -70,7 +70,7 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 	if _, ok := s.Chain(f.Chain); !ok {
 		return Malformed
 	}
-	if s.OutflowsHalt != "" || !x.committee().CountFact(m, KindDeepFork, f, s.Epoch().Q()) {
+	if !s.WantsDeepFork(f.Chain) || !x.committee().CountFact(m, KindDeepFork, f, s.Epoch().Q()) {
 		return OK
 	}
 	for _, id := range s.Live.keys() {
@@ -78,7 +78,7 @@ func (x *execution) deepFork(m MemberID, f DeepForkFact) Code {
 			x.payouts().Hold(b, HeldFork, b.Spent.Height, custodyOf(s).Cause(CauseForked, f.Chain))
 		}
 	}
-	x.payouts().Halt(custodyOf(s).Cause(CauseForked, f.Chain))
+	x.payouts().HaltChain(f.Chain, CauseForked, f.Chain)
 	return OK
 }
 
@@ -109,8 +109,8 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 		return x.heldBatchConfirmed(m, f, b, a)
 	}
 	k, held := s.Coins.get(f.Resource)
-	held = held && k.State != CoinSpent                                                               // whose spend is known
-	if f.Chain == Bitcoin && !held || f.Chain != Bitcoin && (s.OutflowsHalt != "" || s.quenching()) { // then each sequence has a batch that says so
+	held = held && k.State != CoinSpent                                                                                                     // whose spend is known
+	if f.Chain == Bitcoin && !held || f.Chain != Bitcoin && (s.OutflowsHalt != "" || s.quenching() || s.NonceOnHold(f.Chain, f.Resource)) { // then each sequence has a batch that says so
 		return OK
 	}
 	if !x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {

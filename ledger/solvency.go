@@ -396,8 +396,8 @@ func (s *State) waitingAt(a AssetParam, c *Check, last string) string {
 	return last
 }
 
-// Halts is HaltOf for a batch: of any asset that it pays or pays with.
-func (s *State) Halts(b Batch) string { return payoutsOf(s).HaltOfBatch(b) }
+// Halts is HaltOf for a batch: of any asset that it pays or pays with, or of a chain that secures its payouts.
+func (s *State) Halts(b Batch) string { return payoutsOf(s).SigningHalt(b) }
 
 // Unproven says why no member may sign a batch of payments for want of solvency
 // (spec: committee S5): an asset is halted, or it has no good balance that was asked
@@ -406,7 +406,7 @@ func (s *State) Unproven(b Batch) string {
 	if s.Evacuates(b) {
 		return ""
 	}
-	if why := payoutsOf(s).HaltOfBatch(b); why != "" {
+	if why := s.Halts(b); why != "" {
 		return "HALTED, " + why
 	}
 	for _, id := range b.Outflows {

@@ -153,6 +153,9 @@ type State struct {
 	LostHistory *LostHistory `cbor:"195,keyasint,omitempty"` // while a lost history's payouts can be recorded (lost_payouts.go); replaced, never written to
 	Debited     numberByName `cbor:"196,keyasint,omitzero"`  // "asset/transaction/account" of payouts whose requests were lost, with the ledger time of the debit, ms
 
+	HaltedChains []ChainHalt  `cbor:"230,keyasint,omitempty"` // in the order of their causes (chain_halt.go); replaced, never written to
+	RepaidInHalt amountByName `cbor:"231,keyasint,omitzero"`  // "account/pool": debt that was repaid during the halt of the pool's chain
+
 	// Escrow loans (internal/escrows). Each index names the loan's account.
 	Escrows       escrowByAccount  `cbor:"210,keyasint,omitzero"`
 	EscrowCoins   escrowCoinByName `cbor:"211,keyasint,omitzero"`  // by outpoint
@@ -242,6 +245,7 @@ func (s *State) share() {
 	s.Delays.share()
 	s.Pledges.share()
 	s.Ceilings.share()
+	s.RepaidInHalt.share()
 	s.Reinstatable.share()
 	s.Recoveries.share()
 	s.Seen.share()

@@ -80,6 +80,7 @@ func lendingPartOf(s *State) lending.State {
 		Delays:        delayByAccountRows(&s.Delays),
 		Pledges:       numberByNameRows(&s.Pledges),
 		Ceilings:      amountByNameRows(&s.Ceilings),
+		RepaidInHalt:  amountByNameRows(&s.RepaidInHalt),
 		Reinstatable:  reinstatableByNameRows(&s.Reinstatable),
 		Recoveries:    recoveryByAccountRows(&s.Recoveries),
 		Offers:        offerByNameRows(&s.Offers),
@@ -170,6 +171,7 @@ func custodyPartOf(s *State) custody.State {
 		Moves:        moveByNameRows(&s.Moves),
 		CoinsIn:      &s.CoinsIn,
 		Panics:       &s.Panics,
+		HaltedChains: &s.HaltedChains,
 		VaultKeys:    &s.vaultKeys,
 		Tombstones:   &s.Tombstones.rw,
 	}

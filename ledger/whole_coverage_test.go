@@ -77,7 +77,7 @@ func wantedCoverage(t *testing.T) map[string]string {
 	for _, name := range []string{reachedCoveredDebt, reachedLastSupply, reachedGradualFall, reachedArchive, reachedRescanned} {
 		wanted[name] = name
 	}
-	for _, name := range []string{reachedMergedVote, "event proposal-" + DecidedCancelled, "event proposal-" + DecidedSuperseded} {
+	for _, name := range []string{reachedPayoutBesideHalt, reachedMergedVote, "event proposal-" + DecidedCancelled, "event proposal-" + DecidedSuperseded} {
 		wanted[name] = name
 	}
 	for _, name := range slices.Concat(networkGoals, returnGoals, escrowGoals, liquidationGoals) {

@@ -73,7 +73,7 @@ var wholeTopics = [][]wholeOperation{
 	},
 	{ // trouble on chains
 		onPayment((*wholeWorld).contradict), (*wholeWorld).spendUnplanned, (*wholeWorld).reorganise, (*wholeWorld).checkCustody,
-		(*wholeWorld).toggleOutage, (*wholeWorld).toggleToken, (*wholeWorld).togglePriceFeed, (*wholeWorld).leaveHold,
+		(*wholeWorld).toggleOutage, (*wholeWorld).toggleToken, (*wholeWorld).togglePriceFeed, (*wholeWorld).leaveHold, (*wholeWorld).forkChain,
 	},
 	{ // payouts that could be paid twice
 		(*wholeWorld).reverseAnchor, (*wholeWorld).resolveReversal, (*wholeWorld).resolveReversal, (*wholeWorld).leaveHold, (*wholeWorld).recordLostPayout,

@@ -242,6 +242,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
 	complete, checkEscrows, checkLenders := w.unarchived(), w.watchEscrows(), w.greedy.watchLenders()
+	halted := w.s.HaltedChains
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
@@ -251,6 +252,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	w.followTokenReturns(r) // checkArchiving verifies the invariants, which depend on this.
 	w.checkArchiving(complete, raw, r)
 	w.checkPlans(r)
+	w.checkHaltedChains(halted, r)
 	checkEscrows(r)
 	if books {
 		w.checkLosses(version, pools, r)

@@ -125,14 +125,10 @@ func (v view) needsFloats() (out []client.Need) {
 
 // needsVotes lists the operations that members have stopped, and that need a vote to resume.
 func (v view) needsVotes() (out []client.Need) {
-	stopped := func(pool string, flag ledger.Flag, what, command string) {
-		if pool != "" {
-			what += " in pool " + pool
-			command += " --pool " + pool
-		}
-		n := client.Need{Kind: "vote", What: fmt.Sprintf("a vote to resume %s, which the members stopped. Run coffer vote %s --text 'reason' --dir DIR", what, command)}
+	need := func(what, by, command string, lifts func(ledger.Proposal) bool) {
+		n := client.Need{Kind: "vote", What: fmt.Sprintf("a vote to resume %s, which %s stopped. Run coffer vote %s --text 'reason' --dir DIR", what, by, command)}
 		for hash, b := range v.Ballots.All() {
-			if b.Proposal.Kind != ledger.ProposeLift || b.Proposal.Pool != pool || b.Proposal.Flag != flag {
+			if !lifts(b.Proposal) {
 				continue
 			}
 			if n.What = fmt.Sprintf("more votes to resume %s: %d of the required %d members have voted yes. The others can run coffer vote yes %.8s --dir DIR", what, len(b.Yes), v.Terms(b.Proposal).Quorum, hash); b.Passed != 0 {
@@ -141,15 +137,31 @@ func (v view) needsVotes() (out []client.Need) {
 		}
 		out = append(out, n)
 	}
-	if v.HaltCause("") != "" {
+	stopped := func(pool string, flag ledger.Flag, what, command string) {
+		if pool != "" {
+			what += " in pool " + pool
+			command += " --pool " + pool
+		}
+		need(what, "the members", command, func(p ledger.Proposal) bool {
+			return p.Kind == ledger.ProposeLift && p.Pool == pool && p.Flag == flag && v.ChainLiftedBy(p) == ""
+		})
+	}
+	if v.OutflowsHalt != "" {
 		stopped("", ledger.FlagHalt, "all payouts", "unhalt")
+	}
+	for _, h := range v.HaltedChains {
+		command := "unhalt"
+		if coin, ok := v.Native(h.Chain); ok && h.Cause != v.HaltCause("") {
+			command += " --pool " + coin.ID
+		}
+		need("payouts on chain "+h.Chain, "the ledger", command, func(p ledger.Proposal) bool { return v.ChainLiftedBy(p) == h.Chain })
 	}
 	if v.BorrowOff {
 		stopped("", ledger.FlagBorrowOff, "borrowing", "flag borrow-off off")
 	}
 	for id, p := range v.Pools.All() {
 		switch {
-		case v.HaltCause(id) != "":
+		case v.HaltCause(id) != v.HaltOfChain(p.Chain): // The asset has a halt of its own.
 			stopped(id, ledger.FlagHalt, "payouts", "unhalt")
 		case p.Paused:
 			stopped(id, ledger.FlagPaused, "operations", "flag paused off")

@@ -284,6 +284,8 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	}
 	if halt := v.halted(o.Asset); halt != "" {
 		wait(client.Waiting{What: "halt", Have: halt})
+	} else if o.State == ledger.Queued && v.ReliesOnHaltedChain(o) {
+		wait(client.Waiting{What: "halt", Have: "this payout depends on collateral or a repayment on a halted chain"})
 	} else if v.AwaitsRefresh() {
 		wait(client.Waiting{What: "halt", Have: v.QuenchWaits()})
 	} else if b, ok := v.Batches.Get(o.Batch); ok && o.State == ledger.Planned && v.Unproven(b) != "" {

@@ -787,6 +787,9 @@ func (v view) because(c *address.Command, x ledger.RefusalRecord) string {
 			return why
 		}
 	}
+	if a, _ := v.Asset(c.Pool); x.Code == ledger.Halted && v.HaltOfChain(a.Chain) != "" {
+		return "chain " + a.Chain + " is halted, so its assets cannot be paid out or spent until the operators vote to resume it"
+	}
 	if a, _ := v.Asset(c.Pool); x.Code == ledger.Halted && v.Stalled(a.Chain) {
 		chain, _ := v.Chain(a.Chain)
 		return networkName(chain) + " has an outage, so nothing can be paid out there until it finalizes blocks again"

@@ -205,6 +205,9 @@ func (v view) effects(p ledger.Proposal) []string {
 	if p.Pool != "" {
 		where = "pool " + p.Pool
 	}
+	if chain := v.ChainLiftedBy(p); chain != "" {
+		where = "chain " + chain
+	}
 	switch p.Kind {
 	case ledger.ProposeStop:
 		return []string{fmt.Sprintf("%s: %s off → on", where, flagWords[p.Flag])}

@@ -341,7 +341,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 			}
 		}
 	}
-	if w.Forked[c.Name] && v.OutflowsHalt == "" {
+	if w.Forked[c.Name] && v.WantsDeepFork(c.Name) {
 		say(ledger.KindDeepFork, ledger.DeepForkFact{Chain: c.Name})
 	}
 	for _, f := range o.Floats {
@@ -415,7 +415,7 @@ func isDepositAt(v *ledger.State, w ledger.Watch, f ledger.InflowFact) bool {
 // report is enough for a sequence of nonces, because it halts all payouts.
 func ours(v *ledger.State, chain, resource string) bool {
 	if chain != ledger.Bitcoin {
-		return v.OutflowsHalt == "" || v.RetiredNonce(chain, resource)
+		return v.OutflowsHalt == "" && !v.NonceOnHold(chain, resource) || v.RetiredNonce(chain, resource)
 	}
 	return v.Follows(resource)
 }

@@ -536,7 +536,9 @@ func TestPlanWhatChainsTakeBack(t *testing.T) {
 		t.Fatal("no halt")
 	}
 	expect(t, "booked", c.plan(stolen(true, true)))
-	expect(t, "halted", c.plan(forked))
+	expect(t, "forked during a halt", c.plan(forked), ledger.KindDeepFork)
+	c.Some(3, ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
+	expect(t, "the fork is recorded", c.plan(forked))
 }
 
 // The operators' coins at the pool's address: at finality, until genesis' float is

@@ -158,7 +158,7 @@ func TestEscrow11_ReleaseHaltsNothing(t *testing.T) {
 func TestEscrow13_CollectionCompletesDuringAHaltWithoutOneMember(t *testing.T) {
 	l := plantest.ActiveEscrow(t)
 	l.Seize()
-	l.All(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Ethereum})
+	l.State.OutflowsHalt = "vote: a test"
 	if l.Cosign(); l.State.OutflowsHalt == "" || escrowJobs(l) != 1 {
 		t.Fatalf("%d jobs during the halt %q, want 1", escrowJobs(l), l.State.OutflowsHalt)
 	}

@@ -30,7 +30,7 @@ func Scanned(v *ledger.State, w World) []Statement {
 		height -= height % scannedStep
 		// A disaster recovery halts payouts, and a follower may have forgotten deposits that only the lost
 		// history had counted. The height therefore does not rise during a halt.
-		if height < last || height > last && v.OutflowsHalt == "" {
+		if height < last || height > last && v.OutflowsHalt == "" && v.HaltOfChain(c.Name) == "" {
 			reports = append(reports, ledger.HeightReport{Chain: c.Name, Height: height})
 		}
 	}

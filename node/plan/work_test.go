@@ -62,6 +62,13 @@ func TestPlanSigning(t *testing.T) {
 	if js := Signing(c.State, plantest.IDOf(c.Keys[0])); len(js) != 1 || js[0].Batch.ID != b.ID || js[0].Attempt.K != 1 {
 		t.Errorf("after a retry %+v", js)
 	}
+	for _, chain := range []string{ledger.Bitcoin, ledger.Ethereum} {
+		forked := c.State.View()
+		forked.HaltedChains = []ledger.ChainHalt{{Chain: chain, Cause: "test"}}
+		if signs := len(Signing(forked, plantest.IDOf(c.Keys[0]))) == 1; signs != (chain != b.Chain) {
+			t.Errorf("while %s is halted, a payment on %s is signed: %v", chain, b.Chain, signs)
+		}
+	}
 	halted := c.State.View()
 	halted.OutflowsHalt = "test"
 	if len(Signing(halted, plantest.IDOf(c.Keys[0]))) != 0 {

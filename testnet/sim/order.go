@@ -132,8 +132,8 @@ func (s *sim) commit(raw []byte) {
 	if r.Code == ledger.Broken {
 		s.fail("BROKEN at height %d: %s", r.Header.Height, s.reference.OutflowsHalt)
 	}
-	if why := s.reference.OutflowsHalt; why != "" && !s.cfg.robbed && !strings.HasPrefix(why, "HOLD: "+ledger.CauseNoPayment) {
-		s.fail("outflows halted at height %d: %s", r.Header.Height, s.reference.OutflowsHalt)
+	if why := s.reference.HaltCause(""); why != "" && !s.cfg.robbed && !strings.HasPrefix(why, "HOLD: "+ledger.CauseNoPayment) {
+		s.fail("outflows halted at height %d: %s", r.Header.Height, why)
 	}
 	if err := s.reference.Check(); err != nil {
 		s.fail("check at height %d: %w", r.Header.Height, err)

@@ -292,10 +292,10 @@ func aboutHold(p ledger.Proposal) bool {
 	return p.Kind == ledger.ProposeLeaveHold || p.Kind == ledger.ProposeLift && p.Flag == ledger.FlagHalt && strings.HasPrefix(p.Halt, "HOLD")
 }
 
-// heldUp is what a batch on HOLD has halted: everything, or its token.
+// heldUp is what a batch on HOLD has halted: everything, its chain or its token.
 func heldUp(st *ledger.State) (pool, why string) {
-	if st.OutflowsHalt != "" {
-		return "", st.OutflowsHalt
+	if why := st.HaltCause(""); why != "" {
+		return "", why
 	}
 	for _, a := range st.Assets {
 		if why := st.HaltCause(a.ID); strings.HasPrefix(why, "HOLD") {

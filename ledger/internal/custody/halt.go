@@ -13,13 +13,16 @@ import (
 const SolvencySeconds = 600
 
 // HaltOf returns why nothing of an asset may be planned or signed, or "". A halt of a chain's
-// native asset also halts the assets whose fees it pays.
+// native asset also halts the assets whose fees it pays, and a ChainHalt all assets of its chain.
 func (s *State) HaltOf(asset string) string {
 	a, _ := s.Asset(asset)
 	for _, id := range s.SpentWith(a) {
 		if why := s.Solvency.At(id).Halt; why != "" {
 			return id + ": " + why
 		}
+	}
+	if why := s.ChainHalt(a.Chain).Cause; why != "" {
+		return a.Chain + ": " + why
 	}
 	if s.Panics.Count == 0 {
 		return ""

@@ -21,6 +21,7 @@ type State struct {
 	Solvency     *storage.Table[string, Solvency]
 	Moves        *storage.Table[string, Move]
 	CoinsIn      *uint64
+	HaltedChains *[]ChainHalt
 	Panics       *Panics
 	VaultKeys    *map[string][]string
 	Tombstones   *storage.Tombstones

@@ -28,7 +28,9 @@ func (x *Execution) CancelWaiting() {
 
 // standsStill reports whether an escrow must get no permit, and its liquidation must not begin, be co-signed or time out.
 func (s *State) standsStill(e Escrow) bool {
-	return s.Host.MayLackPayouts(e.Contract.Terms.Asset) || s.Host.AwaitsDebit(e.ID()) || e.Phase == Seized && s.Host.AwaitsDebit(e.Collection.Liquidator)
+	asset := e.Contract.Terms.Asset
+	return s.Host.MayLackPayouts(asset) || s.Payouts.Custody.OnHaltedChain(asset) ||
+		s.Host.AwaitsDebit(e.ID()) || e.Phase == Seized && s.Host.AwaitsDebit(e.Collection.Liquidator)
 }
 
 // UndoLiquidationsBy undoes an account's SEIZED liquidations.

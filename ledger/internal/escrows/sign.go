@@ -37,7 +37,8 @@ type Signing struct {
 
 // Stopped returns the reason why the cluster may not sign permits or a collection now, or "". Only a pause or a
 // bug stops a collection, because lenders lose while it waits and it takes nothing out of custody.
-func (s *State) Stopped(collection bool) string {
+func (s *State) Stopped(plan batches.EscrowSigning) string {
+	collection, asset := plan.TxID != "", s.Escrows.At(plan.Account).Contract.Terms.Asset
 	_, _, paused := s.Payouts.PausedBy()
 	switch p := &s.Payouts; {
 	case paused || p.Custody.Broken() || !collection && *p.OutflowsHalt != "":
@@ -46,6 +47,8 @@ func (s *State) Stopped(collection bool) string {
 		return ""
 	case s.Host.Quenching():
 		return "a disaster recovery is in progress"
+	case p.Custody.OnHaltedChain(asset): // The repayment may no longer exist.
+		return p.Custody.HaltOf(asset)
 	}
 	return s.Payouts.Custody.HaltOf(custody.BtcAsset)
 }
@@ -91,7 +94,7 @@ func (s *State) Verify(batch, k uint64) (Signing, error) {
 	if a.K != k {
 		return Signing{}, fmt.Errorf("batch %d: attempt %d has been superseded by attempt %d", batch, k, a.K)
 	}
-	if why := s.Stopped(a.Escrow.TxID != ""); why != "" {
+	if why := s.Stopped(*a.Escrow); why != "" {
 		return Signing{}, errors.New(why)
 	}
 	return signing, nil
@@ -113,7 +116,7 @@ func (x *Execution) planSigning(e *Escrow) (waits bool) {
 	} else if s.permitBatches() >= maxPermitBatches || s.standsStill(*e) {
 		return true
 	}
-	if s.Stopped(e.Phase == Collecting) != "" {
+	if s.Stopped(plan) != "" {
 		return true
 	}
 	e.Batch, e.Permitted = *s.Payouts.NextBatch, e.Permitted || plan.TxID == ""

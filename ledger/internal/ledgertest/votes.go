@@ -135,14 +135,16 @@ func (c *Cluster) Agreed(k ledger.ProposalKind, a ledger.OutflowAct) ledger.Deci
 	return c.LastDecided()
 }
 
-// Unhalt lifts the halt of payouts by vote.
+// Unhalt lifts the global halt and those of chains, with one vote each.
 func (c *Cluster) Unhalt() {
 	c.T.Helper()
-	c.Carried(ledger.Proposal{Kind: ledger.ProposeLift, Text: "looked at", Flag: ledger.FlagHalt, Halt: c.State.OutflowsHalt})
-	c.Tick(6_000)
-	if c.State.OutflowsHalt != "" {
-		c.T.Fatalf("halted: %s", c.State.OutflowsHalt)
+	for range 1 + len(c.State.HaltedChains) {
+		c.Carried(ledger.Proposal{Kind: ledger.ProposeLift, Text: "looked at", Flag: ledger.FlagHalt, Halt: c.State.HaltCause("")})
+		if c.Tick(6_000); c.State.HaltCause("") == "" {
+			return
+		}
 	}
+	c.T.Fatalf("halted: %s", c.State.HaltCause(""))
 }
 
 // ForeignHold returns a cluster with a payout on HOLD, because a final foreign transaction consumed its anchor.

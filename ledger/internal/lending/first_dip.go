@@ -117,7 +117,7 @@ func (s *State) exposure(a accounts.Account, queued *QueuedPayouts) (code core.C
 	var debtPool, collPool string
 	for _, l := range legs {
 		reliable := s.liquidationPriceCode(l.Pool) == core.OK
-		if !l.Debt.IsZero() && (reliable || debtPool == "") {
+		if !l.Debt.IsZero() && (reliable && !s.Host.OnHaltedChain(l.Pool) || debtPool == "") {
 			debtPool = l.Pool
 		}
 		if !l.Collateral.IsZero() && bad.IsZero() && (reliable || collPool == "") {

@@ -132,6 +132,8 @@ func (s *fixture) noteDips() {
 
 // The methods of Host.
 
+func (s *fixture) OnHaltedChain(string) bool { return false }
+
 func (s *fixture) View() *State { return s.clone().state() }
 
 func (s *fixture) Scratch(id core.AccountID) *State {

@@ -263,11 +263,14 @@ func (s *State) Liquidate(actor, borrower core.AccountID, debtPool, collPool str
 }
 
 // spared returns the first reason why no liquidation of a borrower is possible, for any liquidator
-// and amount: GRACE, PRICE_STALE or PRICE_SUSPECT (spec: lending §6.6, steps 4 and 5).
+// and amount: HALTED, GRACE, PRICE_STALE or PRICE_SUSPECT (spec: lending §6.6, steps 4 and 5).
 //
 // From protocol version 3 on, only the prices of the repaid and seized assets must be reliable, if
 // the health factor is below 1 even with generous values for the other positions.
 func (s *State) spared(debtor accounts.Account, debtPool, collPool string, queued *QueuedPayouts) core.Code {
+	if s.Host.OnHaltedChain(debtPool) {
+		return core.Halted
+	}
 	h, weighed := s.WeighAccount(debtor, Generous)
 	if weighed == core.OK && s.graced(debtor, h) {
 		return core.Grace
@@ -356,12 +359,10 @@ func (l *Liquidation) convert(coll, debt Leg, counted, owed, debtSupplyIndex, de
 
 // ActorGates checks the gates of a liquidator who has debt of their own.
 func (s *State) ActorGates(id core.AccountID) core.Code {
-	a := s.Accounts.At(id)
-	if !a.Indebted() {
-		return core.OK
-	}
-	if code := s.PassGates(a, s.Params.LiquidationAge, Health.Gate); code != core.OK {
-		return code
+	if a := s.Accounts.At(id); a.Indebted() {
+		if code := s.PassGates(a, s.Params.LiquidationAge, Health.Gate); code != core.OK {
+			return code
+		}
 	}
 	return s.Host.BackedWithoutBrokenChains(id)
 }

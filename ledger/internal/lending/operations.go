@@ -159,7 +159,7 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 // Neither a pause nor a freeze blocks it. If the excess was suspended, reason indicates why.
 func (s *State) Repay(id core.AccountID, pool string, amount fixed.Int) (left fixed.Int, reason string, code core.Code) {
 	s.Sync()
-	_, paid, code := s.payDebt(id, pool, amount)
+	paid, code := s.payOwnDebt(id, pool, amount)
 	if code != core.OK {
 		return left, "", code
 	}
@@ -512,7 +512,7 @@ func (s *State) repayFromSupply(id core.AccountID, pool string, amount fixed.Int
 	if code := s.Store(&c, a, at, p); code != core.OK {
 		return paid, code
 	}
-	if _, _, code := s.payDebt(id, pool, paid); code != core.OK {
+	if _, code := s.payOwnDebt(id, pool, paid); code != core.OK {
 		return paid, code
 	}
 	p = s.Pools.At(pool)

@@ -51,7 +51,7 @@ func (x *Execution) applySuspense(id core.AccountID, pool string, since uint64) 
 	if reinstated := x.ReinstateAtPar(id, pool, entry.Amount, since); s.Seizable(pool) {
 		x.ReinstateByValue(id, pool, c.Sub(entry.Amount, reinstated), since)
 	}
-	_, repaid, code := s.payDebt(id, pool, entry.Amount)
+	repaid, code := s.payOwnDebt(id, pool, entry.Amount)
 	if code != core.OK {
 		return code
 	}

@@ -27,6 +27,7 @@ type State struct {
 	ReversalDebts *storage.Table[string, ReversalDebt]
 	Delays        *storage.Table[core.AccountID, Delay]
 	Pledges       *storage.Table[string, uint64]
+	RepaidInHalt  *storage.Table[string, fixed.Int]
 	Ceilings      *storage.Table[string, fixed.Int]
 	Reinstatable  *storage.Table[string, Reinstatable]
 	Recoveries    *storage.Table[core.AccountID, Recovery]
@@ -59,7 +60,9 @@ type Host interface {
 
 	// HaltOf returns why payouts of an asset are halted, or "".
 	HaltOf(asset string) string
-	// BackedWithoutBrokenChains rejects an account whose debt needs collateral on a chain that a bug has halted.
+	// OnHaltedChain reports whether the balances of an asset are in doubt, because its chain contradicts the ledger.
+	OnHaltedChain(asset string) bool
+	// BackedWithoutBrokenChains rejects an account whose debt needs collateral on a chain that a bug or a fork has halted.
 	BackedWithoutBrokenChains(id core.AccountID) core.Code
 	// ReservedIn returns the sum of a pool's open payouts and of HeldForCollections.
 	ReservedIn(pool string) fixed.Wide

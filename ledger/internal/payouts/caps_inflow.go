@@ -43,7 +43,7 @@ func (s *State) RefillByInflow(asset string) {
 		return
 	}
 	amount := row.Inflow.TakeFinal()
-	if row.Halt == "" && *s.OutflowsHalt == "" && !s.Host.Quenching() {
+	if row.Halt == "" && *s.OutflowsHalt == "" && !s.Custody.OnHaltedChain(asset) && !s.Host.Quenching() {
 		row.Inflow.Reconciled = plus(row.Inflow.Reconciled, amount)
 		b := s.buckets(asset)
 		b.Hour, b.Day = b.Hour.reducedBy(amount), b.Day.reducedBy(amount)

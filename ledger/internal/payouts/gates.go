@@ -11,7 +11,7 @@ import (
 // (spec: outflows R-12). A payout whose gates cannot be evaluated waits, and one that fails them is refunded.
 // It updates o if further shares are locked for it.
 func (x *Execution) refused(o *core.Outflow) bool {
-	if x.State.Host.InDoubt(*o) || x.State.Host.AwaitsDebit(o.Account) {
+	if x.State.Host.InDoubt(*o) || x.State.ProofInDoubt(*o) || x.State.Host.AwaitsDebit(o.Account) {
 		return true
 	}
 	if x.State.Host.Revoked(*o) {
@@ -78,7 +78,11 @@ func (s *State) PlanGates(o core.Outflow) core.Code {
 			return code
 		}
 	}
-	return s.Lending.Gates(o.Account)
+	code := s.Lending.Gates(o.Account)
+	if code == core.OK && s.ReliesOnHaltedChain(o) {
+		return core.Halted
+	}
+	return code
 }
 
 type gateState uint8
@@ -102,6 +106,8 @@ func (s *State) batchGates(b batches.Batch) gateState {
 			return gatesWait
 		case failsForGood(s.PlanGates(o)):
 			return gatesFail
+		case s.ReliesOnHaltedChain(o):
+			return gatesFail // It waits in the queue instead, where it blocks no nonce and no other payout.
 		case s.PlanGates(o) != core.OK:
 			worst = gatesWait
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Hold puts a batch on hold and halts payouts. Only a vote ends the hold.
@@ -29,11 +30,14 @@ func (x *Execution) Hold(b batches.Batch, cause batches.HoldCause, height uint64
 	if cause == batches.HeldForeign {
 		x.Host.Hidden(b)
 	}
-	halted := "" // Halt all assets.
-	if o := x.State.Outflows.At(b.Outflows[0]); cause == batches.HeldUnclear && x.State.isToken(o) && x.State.Version >= 2 {
-		halted = o.Asset // The problem concerns only this token.
+	switch o := x.State.Outflows.At(b.Outflows[0]); {
+	case cause == batches.HeldForeign: // The same members hold the keys of all chains.
+		x.State.Custody.SetHalt("", "HOLD: "+why)
+	case cause == batches.HeldUnclear && x.State.isToken(o) && x.State.Version >= 2:
+		x.State.Custody.SetHalt(o.Asset, "HOLD: "+why) // The problem concerns only this token.
+	default:
+		x.State.Custody.HaltChain(custody.ChainHalt{Chain: b.Chain, Cause: "HOLD: " + why})
 	}
-	x.State.Custody.SetHalt(halted, "HOLD: "+why)
 	x.Emit(core.Event{Name: "hold", Batch: b.ID, Note: why})
 }
 

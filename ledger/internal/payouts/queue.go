@@ -243,7 +243,8 @@ func (x *Execution) trimQueue(added core.Outflow) core.Code {
 func (x *Execution) Expire(queued []uint64) {
 	for _, id := range queued {
 		o := x.State.Outflows.At(id)
-		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) && !x.State.Host.InDoubt(o) {
+		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) &&
+			!x.State.Host.InDoubt(o) && !x.State.ProofInDoubt(o) {
 			x.Refund(o, fixed.Int{}, o.Stall != 0)
 		}
 	}

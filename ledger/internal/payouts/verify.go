@@ -25,8 +25,8 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 		return fmt.Errorf("batch %d is already settled", batch)
 	case s.Stopped() != "" && !s.Evacuates(b):
 		return errors.New(s.Stopped())
-	case s.HaltOfBatch(b) != "":
-		return fmt.Errorf("batch %d: %s", batch, s.HaltOfBatch(b))
+	case s.SigningHalt(b) != "":
+		return fmt.Errorf("batch %d: %s", batch, s.SigningHalt(b))
 	case b.Newest().K != k:
 		return fmt.Errorf("batch %d: attempt %d has been superseded by attempt %d", batch, k, b.Newest().K)
 	case !slices.Contains(spends, b.Anchor):

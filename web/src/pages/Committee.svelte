@@ -73,6 +73,7 @@ const gone = $derived(rows.filter(r => !r.up))
 const spare = $derived(best ? Math.min(best.maySpare, best.n - gone.length - best.m) : 0)
 const covered = $derived((best?.custody ?? []).filter(x => Number(x.missing) === 0 && x.good && net.now - Date.parse(x.good) < 600_000))
 const short = $derived((best?.custody ?? []).filter(x => Number(x.missing) > 0))
+const halted = $derived((best?.custody ?? []).filter(x => x.halted))
 const open = $derived(Object.values(best?.openOutflows ?? {}).reduce((a, b) => a + b, 0))
 const sessions = $derived([...new Map(answering.flatMap(n => n.sessions).map(s => [s.session, s])).values()])
 
@@ -111,6 +112,8 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       <b class="wrap">Payouts are waiting for more signers.</b>
     {:else if best.halted || best.paused}
       <b>Payouts are {best.halted ? 'halted' : 'paused'}.</b>
+    {:else if halted.length > 0}
+      <b class="wrap">Payouts of some assets are halted.</b>
     {:else if answering.some(n => n.status?.local.signingDelayedSince)}
       <b class="wrap">Payouts are delayed by failing signing sessions.</b>
     {:else}
@@ -123,6 +126,9 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
   {#if best.halted || best.paused}
     <p class="risk" role="alert">{best.halted ? `Payouts are halted: ${best.halted}` : `${best.paused?.by} has paused payouts.`}</p>
   {/if}
+  {#each halted.filter(x => !short.includes(x)) as x (x.asset)}
+    <p class="risk" role="alert">Payouts of {x.asset} are halted: {x.halted}</p>
+  {/each}
   {#each short as x (x.asset)}
     <p class="risk" role="alert">
       {const coin = $derived(net.client?.assets[x.asset] ?? { symbol: x.asset, decimals: 18 })}

@@ -124,6 +124,9 @@ func newVoteUnhaltCmd() *cobra.Command {
 that has no pool, such as ETH that only pays for gas. The proposal applies to the halt that your
 node shows now, and not to any later one.
 
+If there is no such halt, the command lifts the halt of one chain, such as after a deep fork. With
+--pool, that is the asset's chain. Each halt needs its own vote.
+
 Payouts of an asset resume only after the next reconciliation shows that custody covers what the
 ledger owes. If it does not, the asset is halted again.`,
 		Example: "  coffer vote unhalt --text 'explained: see the incident report' --dir ./n1\n  coffer vote unhalt --pool btc --text 'the coins were brought back' --dir ./n1",

@@ -55,7 +55,7 @@ var CodeTexts = map[ledger.Code]string{
 	ledger.Frozen:              "the pool is frozen",
 	ledger.GasUnknown:          "the gas that the payout needs is not known",
 	ledger.Grace:               "a grace period delays the liquidation",
-	ledger.Halted:              "payouts are halted or the network fee is unknown",
+	ledger.Halted:              "payouts or a chain are halted, or the network fee is unknown",
 	ledger.HasDebt:             "the account still has debt",
 	ledger.HealthFactor:        "the health factor would be too low",
 	ledger.Healthy:             "the borrower's health factor is not below 1",
