@@ -10,6 +10,19 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
+func TestChainHaltNeedsOneVoteInANewCluster(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	w.Say(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
+	st, err := w.client.Status(w.ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	votes := slices.DeleteFunc(st.Needs, func(n client.Need) bool { return n.Kind != "vote" })
+	if len(votes) != 1 || !strings.Contains(votes[0].What, "payouts on chain btc") {
+		t.Errorf("needed votes: %+v", votes)
+	}
+}
+
 func TestChainHaltIsReported(t *testing.T) {
 	w := serve(t, apitest.NewWithKeys(t))
 	loan, err := w.client.Borrow(w.ctx, w.wallet.SignerBTC(), w.borrower(), client.Payout{Pool: "usdt.eth", Amount: "1000000000", To: payee})
@@ -25,10 +38,6 @@ func TestChainHaltIsReported(t *testing.T) {
 		if strings.Contains(c.Halted, "a reorganization of btc") != (c.Asset == "btc") {
 			t.Errorf("the halt of %s is %q", c.Asset, c.Halted)
 		}
-	}
-	votes := slices.DeleteFunc(st.Needs, func(n client.Need) bool { return n.Kind != "vote" })
-	if len(votes) != 1 || !strings.Contains(votes[0].What, "payouts on chain btc") {
-		t.Errorf("needed votes: %+v", votes)
 	}
 	why, err := w.client.Why(w.ctx, loan.Outflow)
 	if err != nil || len(why.WaitingFor) == 0 || !strings.Contains(why.WaitingFor[0].Have, "halted chain") {
