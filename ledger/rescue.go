@@ -53,7 +53,7 @@ func queuedOf(q *lending.QueuedPayouts, s *State, a Account) (all []Outflow) {
 		}
 	}
 	for _, id := range q.ByAccount[a.ID] {
-		if o := s.Outflows.at(id); o.State == Queued && (o.Binding == 0 || s.OutflowsHalt == "") && !s.InDoubt(o) {
+		if o := s.Outflows.at(id); o.State == Queued && (o.Binding == 0 || s.OutflowsHalt == "") && !s.InDoubt(o) && !payoutsOf(s).ProofInDoubt(o) {
 			all = append(all, o)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // they stand: nothing that could be forgotten to be set is kept (spec: committee
 // §12). Ages are ledger time's, except where only this node knows.
 //
-// A payout in HOLD halts all, which shows in coffer_halted. Why not a histogram of
+// A payout in HOLD halts its chain or all, which shows in coffer_halted. Why not a histogram of
 // outflow ages: the alert asks for the oldest, and a histogram that is made anew at
 // each scrape has no rate to take.
 type collector struct {
@@ -51,7 +51,7 @@ var (
 	descBlamed   = desc("coffer_member_proofs_total", "Signing protocol violations by a member that f+1 members have verified since it joined.", "peer")
 	descSpare    = desc("coffer_members_spare", "Reachable members in excess of the signing threshold m. Signing stops while this is negative.")
 	descHeard    = desc("coffer_member_last_heard_seconds", "Seconds since this node last received a message from the peer, or since the node started if it has received none.", "peer")
-	descHalted   = desc("coffer_halted", "1 for each active cause that stops payouts. The causes broken, halt, hold and vote stop all payouts, and node means that this node does not sign.", "why")
+	descHalted   = desc("coffer_halted", "1 for each active cause that stops payouts. The causes broken and vote stop all payouts, halt and hold stop all or those of one chain, and node means that this node does not sign.", "why")
 	descAsset    = desc("coffer_asset_halted", "1 while payouts of the asset are halted, for example because custody is below liabilities.", "asset")
 	descCustody  = desc("coffer_custody_units", "Custody balance that a quorum last attested, including payouts in flight, in base units.", "asset")
 	descOwed     = desc("coffer_liabilities_units", "Balance that the ledger expected in custody at the same block, including the unattributed balance, in base units.", "asset")
@@ -210,8 +210,13 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 		gauge(descDrill, seconds(since))
 	}
 	why, _, _ := strings.Cut(v.OutflowsHalt, ":")
+	active := map[string]bool{why: true}
+	for _, h := range v.HaltedChains {
+		why, _, _ = strings.Cut(h.Cause, ":")
+		active[why] = true
+	}
 	for _, w := range []string{"BROKEN", "HALT", "HOLD", "vote"} {
-		gauge(descHalted, one(why == w), strings.ToLower(w))
+		gauge(descHalted, one(active[w]), strings.ToLower(w))
 	}
 	if v.Panics.Count > 0 {
 		gauge(descPanic, seconds(v.Panics.Last))

@@ -189,6 +189,7 @@ var versions = map[uint64]known{
 		codes:    []ledger.Code{ledger.BelowMinCollateral},
 		attempts: []string{"eth retry", "eth bump"}, // GasWindow: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
+		kinds:    []ledger.Kind{ledger.KindDeepFork}, // ChainHalts: another chain must pay during the halt.
 
 		proposals: []ledger.ProposalKind{
 			ledger.ProposeReplace, ledger.ProposeEvict, // JointChanges: two members must be offline.

@@ -68,7 +68,7 @@ groups:
         expr: coffer_halted{why=~"halt|hold|vote"} == 1
         labels: {severity: page}
         annotations:
-          summary: "All payouts are halted until a vote lifts the halt."
+          summary: "All payouts, or those of one chain, are halted until a vote lifts the halt."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowshalted
       - alert: NodeSignsNothing
         expr: coffer_halted{why="node"} == 1
