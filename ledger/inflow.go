@@ -307,7 +307,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Address: f.Address, Account: w.Account,
 		Purpose: w.Purpose, Amount: more, Fee: charge, Height: f.Height, Millis: s.Millis,
 	}
-	remainder := from.Partial && !from.Unswept.Less(s.Pools.at(f.Asset).Param.MinSupply)
+	remainder := from.Partial
 	from.Received, from.Partial = f.Amount, from.GasOpen > 0
 	if s.Retired(w.Key) {
 		x.awaitEtherSweep(in, from)
@@ -321,7 +321,7 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 	key := f.Address + "/" + f.Asset
 	s.Waiting.put(key, append(slices.Clone(s.Waiting.at(key)), f.ID))
 	payoutsOf(s).SweepDue(key)
-	x.creditPart(in, remainder) // The pool's minimum applies to both parts together.
+	x.creditPart(in, remainder) // The first part has met the pool's minimum.
 	return OK
 }
 

@@ -35,7 +35,7 @@ func (x *Execution) fuel(o core.Outflow, at string, wei fixed.Int, anyway bool) 
 	a, _ := s.Asset(o.Asset)
 	cost := plus(wei, s.TransferCost(a.Chain))
 	payer, charge, paid := s.gasPayer(o, cost)
-	if gas, _ := s.Custody.GasVaultFor(a.Chain, at); !paid && !anyway || gas.Address == at || s.unfunded(a.Chain, at) ||
+	if gas, _ := s.Custody.GasVaultFor(a.Chain, at); !paid && !anyway || gas.Address == at || s.unfunded(a.Chain, at) || s.aboveMaxRate(a.Chain) ||
 		s.Custody.SenderOn(a.Chain, at).GasOpen > 0 || s.sweepFloatOf(a.Chain, at).Less(plus(s.newSweepTurn(a, false).committed, cost)) {
 		return false
 	}
@@ -53,19 +53,26 @@ func (x *Execution) fuel(o core.Outflow, at string, wei fixed.Int, anyway bool) 
 
 // gasPayer finds who pays for more gas of a sweep: its own deposits, or those that wait behind it, of which it
 // returns the largest. They must be worth a sweep today, and keep at least half. Deposits of every asset
-// qualify, or a stranded gift would hold them up. Ether is credited already, so the float pays for it.
+// qualify, or a stranded gift would hold them up.
 func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge fixed.Int, ok bool) {
 	canPay := func(a core.AssetParam, amount, charged fixed.Int) bool {
 		least, code := s.worthCarrying(a, max(a.Gas, TransferGas))
 		price, _ := s.FeeIn(a, wei)
-		if ok = code == core.OK && !amount.Less(least.Max(times(2, plus(charged, price)))); ok && !a.IsNative() {
-			charge = price
+		if code != core.OK || amount.Less(least.Max(times(2, plus(charged, price)))) {
+			return false
 		}
-		return ok
+		if a.IsNative() {
+			return s.floatFuelsEther(a, o.From, amount, wei)
+		}
+		charge = price
+		return true
 	}
 	own, _ := s.Asset(o.Asset)
-	if o.Kind != core.OutflowSweep || o.State == core.Cancelling || canPay(own, o.Gross, o.Charge) {
-		return "", charge, ok
+	if o.Kind != core.OutflowSweep || o.State == core.Cancelling {
+		return "", charge, false
+	}
+	if canPay(own, o.Gross, o.Charge) {
+		return "", charge, true
 	}
 	for _, a := range s.Assets {
 		ids := slices.DeleteFunc(s.largestFirst(s.Waiting.At(o.From+"/"+a.ID)), func(id string) bool { return s.Inflows.Row(id).Doubtful })
@@ -74,6 +81,15 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 		}
 	}
 	return "", charge, false
+}
+
+// floatFuelsEther reports whether the float pays wei to get credited ether swept, whose owner cannot be charged any
+// more. It does if that is urgent, or costs at most 1/256 of the amount or of the float's size.
+func (s *State) floatFuelsEther(ether core.AssetParam, at string, amount, wei fixed.Int) bool {
+	c, _ := s.Chain(ether.Chain)
+	p := s.Pools.At(ether.ID)
+	payoutsWait := plus(p.Cash, p.Suspended).Less(p.Unswept)
+	return payoutsWait || s.Custody.RetiredAt(c.Name, at) || !c.Float.Max(amount).Less(times(256, wei))
 }
 
 // chargeLater records what a waiting deposit owes for gas. The sweep that carries it collects that.
@@ -100,14 +116,8 @@ func (s *State) gasOfSweep(o core.Outflow, from custody.Sender) fixed.Int {
 	return from.Float
 }
 
-// dropRefusedGas gives up a gas transfer that the network has refused, and counts that as a failure of its sweep.
-// Repeating it forever would keep blocking the gas vault.
-func (x *Execution) dropRefusedGas(gas core.Outflow) {
-	s := x.State
-	x.dropGas(gas)
-	for _, id := range s.Queued(s.chainOf(gas)) {
-		if o := s.Outflows.At(id); o.Kind == core.OutflowSweep && o.After == gas.ID {
-			x.withdrawSweep(o, true)
-		}
-	}
+// backsOff reports whether a refused gas transfer has yet to wait, because each try blocks the gas vault for an
+// hour. The first repetition is immediate, since the cause may have been an outage. Then it waits 7 hours, 63, and so on.
+func (s *State) backsOff(gas core.Outflow) bool {
+	return gas.Waited != 0 && s.Millis < gas.Waited+refusedMillis<<(3*min(gas.Binding-1, 3))-refusedMillis
 }

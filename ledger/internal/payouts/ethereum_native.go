@@ -64,10 +64,18 @@ func (s *State) gasUnderWay(chain, addr string, height uint64) (wei fixed.Int) {
 	return wei
 }
 
-// WorthCounting reports whether more ether at an address is credited now. Behind an open sweep, it needs
-// a sweep of its own, and must be worth twice its charge for that.
+// WorthCounting reports whether more ether at an address is credited now. It must be worth twice its charge, and
+// worth a sweep unless it is the remainder of a deposit. A deposit is not split below the pool's minimum.
 func (s *State) WorthCounting(chain string, more fixed.Int, from custody.Sender) bool {
-	return s.WorthSweep(chain, more, from) && (from.Open == 0 || !more.Less(times(2, s.NativeCharge(chain, from))))
+	if !s.Has(core.EtherDuringSweeps) {
+		return s.WorthSweep(chain, more, from)
+	}
+	native, _ := s.Native(chain)
+	charge := s.NativeCharge(chain, from)
+	if _, fresh := s.FreshRate(chain); !fresh || more.Less(times(2, charge)) {
+		return false
+	}
+	return from.Partial || s.WorthSweep(chain, more, from) && (from.GasOpen == 0 || !minus(more, charge).Less(s.Pools.At(native.ID).Param.MinSupply))
 }
 
 // WaitingEther returns the ether at a deposit address that no sweep carries yet.

@@ -72,6 +72,9 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			return core.FeeTooHigh
 		}
 	case core.OutflowGas:
+		if s.backsOff(o) {
+			return core.Halted
+		}
 	case core.OutflowMove:
 		if !known {
 			return core.GasUnknown // No gas is sent for a token that cannot move.

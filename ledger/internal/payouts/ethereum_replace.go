@@ -29,7 +29,10 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	}
 	due := s.Millis >= b.Planned+bumpMillis
 	if due && s.Millis >= b.Checked+bumpMillis {
-		b = x.detectRefusal(b)
+		if x.cancelIfRefused(b) {
+			return
+		}
+		b = s.Batches.At(b.ID)
 	}
 	// An unused nonce blocks every later one (spec: outflows §4.2).
 	if waits := x.retryOrReplace(b, over, due); waits && s.Millis > max(b.Newest().Deadline, b.Planned)+s.Params.AttemptMillis {
@@ -37,23 +40,28 @@ func (ethereumPlanner) again(x *Execution, b batches.Batch, over bool) {
 	}
 }
 
-// detectRefusal adds up the time in which a batch could have been mined, and has it canceled after refusedMillis.
-// It does not run during a halt or a pause, so a long gap counts as a few minutes only.
-func (x *Execution) detectRefusal(b batches.Batch) batches.Batch {
+// cancelIfRefused adds up the time in which a vault's payment could have been mined, and cancels it after
+// refusedMillis. It does not run during a halt or a pause, so a long gap counts as a few minutes only.
+// A sweep is left alone: it holds up only its own address, whose cancel a sequencer would refuse too.
+func (x *Execution) cancelIfRefused(b batches.Batch) bool {
 	s := x.State
-	if s.minable(b) {
+	payment := s.fromVault(b.Newest().Ethereum.From) && !b.Newest().Cancels() && b.Cancel == ""
+	if s.minable(b) && (!payment || b.PassedOver < refusedMillis) {
 		b.Stuck = 0
-		if advances := s.Millis-s.Tips.At(b.Chain).Millis <= refusedMillis/2; advances && s.lowestNonce(b) {
+		if advances := s.Millis-s.Tips.At(b.Chain).Millis <= refusedMillis/2; payment && advances && s.lowestNonce(b) {
 			b.PassedOver += min(s.Millis-max(b.Checked, b.Planned), 5*bumpMillis)
 		}
 	}
-	if b.PassedOver >= refusedMillis && b.Cancel == "" && !b.Newest().Cancels() {
-		b.Cancel = core.VoteRefund
-		x.event(b, "cancel-unmined")
-	}
 	b.Checked = s.Millis
 	s.Batches.Put(b.ID, b)
-	return b
+	if !payment || b.PassedOver < refusedMillis || !x.Replace(b, batches.AttemptCancel) {
+		return false
+	}
+	b = s.Batches.At(b.ID)
+	b.Cancel = core.VoteRefund
+	s.Batches.Put(b.ID, b)
+	x.event(b, "cancel-unmined")
+	return true
 }
 
 // minable reports whether a batch's newest transaction has its gas, and pays what a block requires today.

@@ -127,7 +127,7 @@ func (x *Execution) loseUncredited(chain, at string) {
 	s := x.State
 	for _, id := range s.Queued(chain) {
 		if o := s.Outflows.At(id); o.Kind == core.OutflowSweep && o.From == at {
-			x.withdrawSweep(o, false)
+			x.withdrawSweep(o)
 		}
 	}
 	from := s.Custody.SenderOn(chain, at)

@@ -185,22 +185,22 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 	switch {
 	case !s.Has(core.GasWindow):
 		if !x.legacyFuel(o, wei) {
-			x.withdrawSweep(o, false)
+			x.withdrawSweep(o)
 		}
 	case a.IsNative() || !x.fuel(o, o.From, wei, false):
 		if s.Outflows.At(o.After).State == core.Paid { // The gas that has arrived stays for the next sweep.
 			s.chargeLater(s.largestFirst(o.Carries)[0], minus(o.Charge, s.chargedEarlier(o.Carries)))
 		}
-		x.withdrawSweep(o, false)
+		x.withdrawSweep(o)
 	}
 }
 
 // withdrawSweep takes a sweep out of the queue, and has its deposits wait again.
-func (x *Execution) withdrawSweep(o core.Outflow, failed bool) {
+func (x *Execution) withdrawSweep(o core.Outflow) {
 	s := x.State
 	from := s.Custody.SenderOn(s.chainOf(o), o.From)
 	from.Open--
 	s.Senders.Store(from)
-	s.Uncarry(x.Move(o, core.Refunded), failed)
+	s.Uncarry(x.Move(o, core.Refunded), false)
 	s.sweepEnded(o)
 }

@@ -189,6 +189,7 @@ func (w *gasWorld) runTurbulence(refusals bool, rotations int) {
 		if slices.Contains(rotateAt, round) {
 			w.note("key rotation")
 			w.Rotate()
+			w.checkedStep() // Accounts get their new addresses.
 		}
 		w.stressLoan(round - topUpAt)
 		w.checkedStep()

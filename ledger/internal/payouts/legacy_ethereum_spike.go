@@ -145,7 +145,7 @@ func (x *Execution) releaseAddress(o core.Outflow) {
 	if o.Kind == core.OutflowSweep {
 		a, _ := s.Asset(o.Asset)
 		if least, _ := s.worthCarrying(a, o.Gas); o.After == 0 || o.Gross.Less(least) {
-			x.withdrawSweep(o, false)
+			x.withdrawSweep(o)
 		}
 	}
 	if o.Kind != core.OutflowGas || o.Gas == 0 { // Only a sweep's first transfer has a gas limit.
@@ -154,7 +154,7 @@ func (x *Execution) releaseAddress(o core.Outflow) {
 	for _, id := range s.Queued(s.chainOf(o)) {
 		if sweep := s.Outflows.At(id); sweep.Kind == core.OutflowSweep && sweep.After == o.ID {
 			x.dropGas(o)
-			x.withdrawSweep(sweep, false)
+			x.withdrawSweep(sweep)
 		}
 	}
 }

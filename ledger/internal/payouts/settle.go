@@ -73,9 +73,10 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		if paid != mined { // It became final before it was attested as mined, or was mined and failed.
 			x.gasArrived(o, paid)
 		}
-		if !paid && b.Cancel == core.VoteRefund {
-			x.dropRefusedGas(o)
-		} else if !paid {
+		if !paid {
+			if b.Cancel == core.VoteRefund {
+				o.Waited = s.Millis // The network has refused it (backsOff).
+			}
 			x.Move(o, core.Queued)
 		}
 	case o.Kind == core.OutflowMerge && core.IsEVM(b.Chain): // It only used up a nonce.

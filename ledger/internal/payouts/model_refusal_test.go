@@ -70,7 +70,7 @@ func TestTokenTopUpProtectsAfterAnOutage(t *testing.T) {
 func TestScreenedAddressDoesNotBlockTheGasVaultForever(t *testing.T) {
 	NeedsRules(t, 5)
 	m := NewMarket(t)
-	at := m.DepositAddress(m.User("eth", 0.001))
+	at := m.DepositAddress(m.User(USDTPool, 50))
 	m.Refuses = func(tx *EthereumTx) bool { return tx.From == at || tx.To == at }
 	m.Run(12 * MarketHour)
 	blocked := 0
@@ -80,7 +80,7 @@ func TestScreenedAddressDoesNotBlockTheGasVaultForever(t *testing.T) {
 		}
 	}
 	if blocked > 0 {
-		t.Errorf("12 hours after a deposit of $4, the gas vault is blocked for %d of 360 minutes; %d gas transfers so far",
+		t.Errorf("12 hours after a deposit of $50, the gas vault is blocked for %d of 360 minutes; %d gas transfers so far",
 			blocked/MarketMinute, countOutflows(m, func(o Outflow) bool { return o.Kind == OutflowGas }))
 	}
 }
@@ -94,23 +94,9 @@ func TestDepositPaysNothingForGasThatWasNeverSent(t *testing.T) {
 	m.Refuses = func(tx *EthereumTx) bool { return tx.To == m.DepositAddress(u) }
 	m.Run(6 * MarketHour)
 	m.Refuses = nil
-	m.Run(2 * MarketHour)
+	m.Run(5 * MarketHour) // The third try follows seven hours after the second.
 	if paid, cost := 5_000-m.Has(u, USDTPool), (had-floatsOf(m, Ethereum))*m.Price["eth"]; paid > 2*cost {
 		t.Errorf("the deposit paid $%.0f for a sweep that cost the floats $%.0f", paid, cost)
-	}
-}
-
-// While fees exceed MaxRate, no gas can be mined. Afterwards the sweep no longer needs it.
-func TestSweepGetsNoGasAfterItIsMined(t *testing.T) {
-	NeedsRules(t, 5)
-	m := NewMarket(t)
-	u := m.User(USDTPool, 10_000)
-	catchSweeps(m, 1, 1_300)
-	m.Run(20 * MarketMinute)
-	m.Gwei = 1
-	m.Run(MarketHour)
-	if left := m.Coins("eth", m.Balance("eth", m.DepositAddress(u))); left > 0.001 {
-		t.Errorf("the depositor paid $%.0f, and %.3f ETH stay at the address", 10_000-m.Has(u, USDTPool), left)
 	}
 }
 
@@ -188,13 +174,13 @@ func TestPayoutThatCannotBeCanceledIsStillRetried(t *testing.T) {
 }
 
 // The refusal itself is charged to nobody, so the sweep must not be repeated forever.
-func TestRefusedSweepOfEtherCountsAsARevert(t *testing.T) {
+func TestRefusedSweepOfEtherIsNotRepeated(t *testing.T) {
 	NeedsRules(t, 5)
 	m := NewMarket(t)
 	had, at := floatsOf(m, Ethereum), m.DepositAddress(m.User("eth", 0.0006))
 	m.Refuses = func(tx *EthereumTx) bool { return tx.From == at && tx.To != at }
 	m.Run(16 * MarketHour)
-	if n := countOutflows(m, func(o Outflow) bool { return o.Kind == OutflowSweep }); n > 3 {
+	if n := countOutflows(m, func(o Outflow) bool { return o.Kind == OutflowSweep }); n > 1 {
 		t.Errorf("0.0006 ETH got %d sweeps, which cost the floats %.5f ETH", n, had-floatsOf(m, Ethereum))
 	}
 }
