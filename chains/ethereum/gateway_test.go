@@ -126,3 +126,40 @@ func TestUnknownBlockFormatSuggestsAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestGatewayFailureIsNoMissingState(t *testing.T) {
+	f := newFollower(t, address.KindOP, 1)
+	behindGateway(f, func(w http.ResponseWriter, body string) string {
+		if strings.Contains(body, "eth_getTransactionCount") {
+			w.WriteHeader(http.StatusBadGateway)
+			return ""
+		}
+		return body
+	})
+	probetest.Expect(t, complaints(f), "finality", chains.Failed, "a call failed")
+}
+
+func TestFollowerCatchesUpUnderLogAndRateLimits(t *testing.T) {
+	for _, burst := range []int{5, 6, 10} {
+		f, left := newFollower(t, address.KindOP, 4), 0
+		f.maxRange = 10
+		f.spoil = func(method string, body []byte) []byte {
+			if method == "eth_getLogs" {
+				if left--; left < 0 {
+					return refused(body, "rate limit exceeded")
+				}
+			}
+			return body
+		}
+		f.chain.param.Start = f.latest() - 2*minute
+		id, found := f.deposit(t, testToken, keyAddress(1), 100), false
+		for step := 0; step < 200 && !found; step++ {
+			left, f.clock = burst, f.clock.Add(2*time.Second)
+			o, _ := f.try()
+			found = hasInflow(o, id)
+		}
+		if !found {
+			t.Errorf("with %d queries in a row, the follower never found the deposit", burst)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/probe/probetest"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/testnet/icpnode"
 )
 
@@ -157,5 +158,44 @@ func TestFrozenLedgerIsReported(t *testing.T) {
 			t.Errorf("%s is frozen: unreadable %v, %v", asset, o.Unreadable, err)
 		}
 		probetest.Expect(t, e.Diagnose(t.Context(), e.cursor, w.now()), asset+" blocks", chains.Failed, "lags")
+	}
+}
+
+// An overloaded subnet answers queries, but lets update calls time out. The other assets wait for each of them.
+func TestCustodyStopsAfterAFailedBalanceCall(t *testing.T) {
+	w, e := withSequences(t)
+	w.fund(t, icpnode.ICP, payee, 1)
+	w.pass(5 * time.Second)
+	e.look(t)
+	ask := chains.Ask{Asset: "ckx"}
+	for i := range byte(40) {
+		ask.At = append(ask.At, address.Principal([]byte{i, 1}))
+	}
+	var calls atomic.Int64
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if !asksFor(r, "icrc1_balance_of") {
+			return false
+		}
+		calls.Add(1)
+		out.WriteHeader(http.StatusGatewayTimeout)
+		return true
+	})
+	if _, err := e.Custody(t.Context(), e.view, e.cursor, ask); err == nil || calls.Load() == 0 || calls.Load() > 8 {
+		t.Errorf("%d calls, want one round of at most 8: %v", calls.Load(), err)
+	}
+}
+
+func TestTokenThatStatesNoFeeIsUnreadable(t *testing.T) {
+	w, e := withSequences(t)
+	e.view.Gas = map[string]ledger.GasAsk{"payout": {Chain: param.Name, To: vault, Data: []byte(token)}}
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		if !asksFor(r, "icrc1_fee") {
+			return false
+		}
+		out.WriteHeader(http.StatusInternalServerError)
+		return true
+	})
+	if o := e.look(t); len(o.Gas) > 0 || !slices.Equal(o.Unreadable, []string{"ckx"}) {
+		t.Errorf("estimates %v, unreadable %v", o.Gas, o.Unreadable)
 	}
 }
