@@ -288,7 +288,7 @@ const feeWindowMillis = 600_000 // at most ×2 or ÷2 per window
 
 func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 	s := x.s
-	if len(reports) == 0 || len(reports) > core.MaxReports {
+	if len(reports) == 0 || len(reports) > core.MaxReports || slices.ContainsFunc(reports, s.malformedUnread) {
 		return Malformed
 	}
 	for _, r := range reports {
@@ -300,6 +300,7 @@ func (x *execution) fees(m MemberID, reports []FeeReport) Code {
 		seat.Fees = core.Upsert(seat.Fees, r, func(f FeeReport) string { return f.Chain })
 		s.Seats.put(m.String(), seat)
 		x.closeFee(r.Chain)
+		s.noteUnreadTokens(r)
 	}
 	return OK
 }

@@ -69,6 +69,10 @@ type FeeReport struct {
 	// Data is what a rollup charges now for the largest transaction that the cluster sends, beyond the gas
 	// of its execution. It is wei on the OP Stack, including the operator fee, and gas on Arbitrum.
 	Data uint64 `cbor:"5,keyasint,omitempty"`
+
+	// Unread lists the tokens whose deposits the member has not been able to see for some minutes, sorted and
+	// separated by spaces. It needs AssetSequences, and is a string so that reports stay comparable.
+	Unread string `cbor:"6,keyasint,omitempty"`
 }
 
 // HeightReport is a member's best block of a chain (Ethereum: finalized).

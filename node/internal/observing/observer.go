@@ -353,8 +353,12 @@ func (n *Observer) noteChain(name string, height uint64, o chains.Observations, 
 		n.Log().Warn("cannot read the ledgers of some tokens, so their deposits and payouts wait", slog.String("chain", name), slog.Any("assets", o.Unreadable))
 	}
 	n.status[name] = st
-	n.seen[name], n.seenAt[name] = o, height
 	n.tokens.note(name, o.Unreadable, time.Now())
+	if unread := n.tokens.outages(name, time.Now()); o.Fee != nil && unread != "" && n.View().Has(ledger.AssetSequences) {
+		report := *o.Fee
+		report.Unread, o.Fee = unread, &report
+	}
+	n.seen[name], n.seenAt[name] = o, height
 	n.strays.note(name, o.Ignored, time.Now())
 	for _, i := range o.Ignored {
 		if key := name + i.TxID + i.Address; !n.ignored[key] && len(n.ignored) < maxIgnored {

@@ -3,6 +3,8 @@ package observing
 import (
 	"cmp"
 	"maps"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -21,6 +23,21 @@ func (u *unreadTokens) note(chain string, assets []string, now time.Time) {
 		since[name] = cmp.Or((*u)[chain][name], now)
 	}
 	(*u)[chain] = since
+}
+
+// tokenOutageAfter exceeds the adapter's longest pause, so that one slow failure starts no grace period.
+const tokenOutageAfter = 5 * time.Minute
+
+// outages returns ledger.FeeReport.Unread for a chain.
+func (u *unreadTokens) outages(chain string, now time.Time) string {
+	var assets []string
+	for name, since := range (*u)[chain] {
+		if now.Sub(since) > tokenOutageAfter {
+			assets = append(assets, strings.TrimPrefix(name, chain+"/"))
+		}
+	}
+	slices.Sort(assets)
+	return strings.Join(assets, " ")
 }
 
 // UnreadTokens returns since when each unreadable token has been so, by "chain/asset".
