@@ -109,11 +109,11 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	}
 	out := make(map[string]fixed.Int, len(accounts))
 	var mu sync.Mutex
-	var calls errgroup.Group
+	calls, asking := errgroup.WithContext(ctx) // After a failure, each further round would add its own timeout.
 	calls.SetLimit(callsAtOnce)
 	for id, a := range accounts {
 		calls.Go(func() error {
-			has, err := b.balance(ctx, a, b.c.ask)
+			has, err := b.balance(asking, a, b.c.ask)
 			mu.Lock()
 			defer mu.Unlock()
 			out[id] = has

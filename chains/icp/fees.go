@@ -13,12 +13,11 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// fees returns the fees of the transfers that are about to be planned. A fee is 0 if the transfer cannot be
+// fees adds to o the fees of the transfers that are about to be planned. A fee is 0 if the transfer cannot be
 // made: a transfer to the minting account would burn the coins, only the ICP ledger supports account
 // identifiers, and a sender under a retired key may lack the funds.
-func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([]ledger.GasReport, error) {
+func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string, o *chains.Observations) error {
 	known := map[string]terms{} // by canister
-	var out []ledger.GasReport
 	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
 		ask := v.Gas[of]
 		if ask.Chain != c.name {
@@ -31,7 +30,7 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 			_, ours = v.Watched.From(to.ID)
 		}
 		if err != nil || c.assets[string(canister)] == "" || to.Owner == nil && !ours && !c.isNative(canister) {
-			out = append(out, ledger.GasReport{Of: of})
+			o.Gas = append(o.Gas, ledger.GasReport{Of: of})
 			continue
 		}
 		b := c.bookIn(v, canister)
@@ -46,10 +45,13 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 			})
 			if errors.Is(err, errStopped) || b.concernsOnlyToken(ctx, err) {
 				unreadable = append(slices.Clip(unreadable), string(canister))
+				if asset := c.assets[string(canister)]; b.isolated && !slices.Contains(o.Unreadable, asset) {
+					o.Unreadable = append(o.Unreadable, asset) // Nothing can be swept or paid without its fee.
+				}
 				continue // The next step asks again.
 			}
 			if err != nil {
-				return nil, err
+				return err
 			}
 			known[string(canister)] = t
 		}
@@ -66,15 +68,15 @@ func (c *Chain) fees(ctx context.Context, v chains.View, unreadable []string) ([
 				continue
 			}
 			if err != nil {
-				return nil, err
+				return err
 			}
 			if lacks {
 				t.fee = 0
 			}
 		}
-		out = append(out, ledger.GasReport{Of: of, Gas: t.fee})
+		o.Gas = append(o.Gas, ledger.GasReport{Of: of, Gas: t.fee})
 	}
-	return out, nil
+	return nil
 }
 
 // lacks reports whether the sender of a transfer is known to hold less than its value.
@@ -89,14 +91,15 @@ func (b *book) lacks(ctx context.Context, ask ledger.GasAsk) (bool, error) {
 
 // Estimate returns the current fee of a payment in base units of its asset, or 0 if the recipient cannot be paid.
 func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error) {
-	told, err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}}, nil)
-	if err == nil && len(told) == 0 {
+	var o chains.Observations
+	err := c.fees(ctx, chains.View{Gas: map[string]ledger.GasAsk{"": ask}}, nil, &o)
+	if err == nil && len(o.Gas) == 0 {
 		err = errStopped
 	}
 	if err != nil {
 		return 0, fmt.Errorf("fee on %s: %w", c.name, err)
 	}
-	return told[0].Gas, nil
+	return o.Gas[0].Gas, nil
 }
 
 // terms are a ledger's transfer fee and its minting account.

@@ -128,7 +128,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		c.currentFor.Store(&v.Vaults)
 	}
 	c.forget(v)
-	if o.Gas, err = c.fees(ctx, v, unreadable); err != nil {
+	if err = c.fees(ctx, v, unreadable, &o); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
 	if o.Behind == 0 {
