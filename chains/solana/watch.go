@@ -104,6 +104,10 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 			s.doubtUnswept()
 		}
 		s.note(head)
+	} else if c.last.Load() == nil { // After a restart, only the timestamp shows how long the height has stood still.
+		if _, made, err = c.node.datedBlock(ctx, slot); err != nil {
+			return o, nil, err
+		}
 	}
 	markers, floats, purses := now[:len(v.Anchors)], now[len(v.Anchors):len(look.keys)-len(look.purses)], now[len(look.keys)-len(look.purses):]
 	for i, a := range v.Floats {
