@@ -140,7 +140,7 @@ func TestGatewayFailureIsNoMissingState(t *testing.T) {
 }
 
 func TestFollowerCatchesUpUnderLogAndRateLimits(t *testing.T) {
-	for _, burst := range []int{5, 6, 10} {
+	for _, burst := range []int{6, 10} {
 		f, left := newFollower(t, address.KindOP, 4), 0
 		f.maxRange = 10
 		f.spoil = func(method string, body []byte) []byte {

@@ -149,7 +149,9 @@ func (r *rollup) probeState(ctx context.Context, now time.Time, latest, safe, fi
 	if lag := latest.made().Sub(final.made()); lag >= localFinality && lag < neededState {
 		blocks := (latest.Height - min(latest.Height, final.Height)) * uint64(neededState/time.Second) / uint64(lag/time.Second)
 		search := nonceSearch{rollup: r, sender: strangers(1)[0], counts: map[uint64]uint64{}}
-		if _, err := search.count(ctx, latest.Height-min(latest.Height, blocks)); err != nil {
+		if _, err := search.count(ctx, latest.Height-min(latest.Height, blocks)); errors.Is(err, chains.ErrTransport) {
+			return probe.Result(err, "")
+		} else if err != nil {
 			return probe.Warn(err, advice, "has the state of the finalized block %d, but not that of an hour ago", final.Height)
 		}
 	}
