@@ -246,3 +246,15 @@ func TestFirstReadingFromALaggingReplica(t *testing.T) {
 	e.view.Anchors, e.view.Sequence = []chains.Anchor{anchor(again)}, func(string) (uint64, bool) { return 3, true }
 	w.refusesRepeat(t, e, again, 3)
 }
+
+// Otherwise both batches expire, and are paid again under new numbers.
+func TestNumberOfAnotherAssetsBatchIsUnplanned(t *testing.T) {
+	w, e := withSequences(t)
+	e.send(t, w.plan(1, 0, nil))
+	w.pass(time.Minute)
+	e.view.Anchors = []chains.Anchor{anchor(w.plan(0, 0, nil)), anchor(w.plan(1, 0, inToken))}
+	w.failToken()
+	if got, _ := e.spend(t, ledger.NumberedAnchor(vault, 1)); !got.Foreign || !got.Final || got.Batch != 0 {
+		t.Errorf("the forgotten payout is shown as %+v", got)
+	}
+}

@@ -193,6 +193,33 @@ func TestFenceFindsAForgottenPayoutInEitherSequence(t *testing.T) {
 	}
 }
 
+// The outdated ledger has given the forgotten payout's number to a sweep, which pays from another account.
+func TestFenceFindsAForgottenPayoutUnderASweepsNumber(t *testing.T) {
+	for _, version := range []uint64{4, 5} {
+		m := newICPMember(t, version)
+		b := m.withdrawal()
+		o, _ := m.State.Outflows.Get(b.Outflows[0])
+		at, _ := m.State.AddressOf(o.Account, ledger.ICP, ledger.PurposeSupply)
+		height, err := m.network.Fund(icpnode.ICP, at.PaidAt(), 100_0000_0000)
+		m.check(err)
+		m.observe()
+		deposit := slices.IndexFunc(m.seen.Inflows, func(in chains.Seen) bool { return in.Fact.Height == height })
+		m.All(ledger.KindInflow, m.seen.Inflows[deposit].Fact)
+		m.Tick(1000)
+		m.Tick(1000)
+		forgotten := *b.Newest().Numbered
+		forgotten.Number++
+		if slices.Contains(m.State.FreeAnchors(ledger.ICP), ledger.NumberedAnchor(forgotten.Payer.Address, forgotten.Number)) {
+			t.Fatal("the sweep has not been planned")
+		}
+		m.send(ledger.Attempt{Numbered: &forgotten})
+		m.observe()
+		if err := m.maySign(b); !errors.Is(err, ErrFence) {
+			t.Errorf("version %d repeats the payout: %v", version, err)
+		}
+	}
+}
+
 // hangingToken answers no question about the token's numbers until it is released.
 type hangingToken struct{ hangingChain }
 
