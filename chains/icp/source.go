@@ -1,6 +1,7 @@
 package icp
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -181,6 +182,10 @@ type sender struct {
 	vaults  map[string]numbering // vaults whose next number is in the view, by identifier
 	current numbering            // of the principal whose key is not retired
 	retired func(account string) bool
+
+	// payers has the anchors of the current key's batches, each with the paidBy of its transfer. That is empty
+	// if the batch pays on another canister.
+	payers map[string]string
 }
 
 // numbering is the sequence of one principal's numbers.
@@ -197,6 +202,7 @@ type numbering struct {
 func (c *Chain) senderOf(v chains.View, canister []byte) sender {
 	asset, own := c.assets[string(canister)], c.sequences[string(canister)]
 	s := sender{pays: map[string]bool{}, anchors: map[string]string{}, exact: map[string]string{}, vaults: map[string]numbering{}, retired: v.IsRetired}
+	s.payers = map[string]string{}
 	for _, text := range v.Vaults {
 		a, err := address.ParseICPAccount(text)
 		if err != nil {
@@ -221,6 +227,13 @@ func (c *Chain) senderOf(v chains.View, canister []byte) sender {
 		if p := newest(a).Numbered; p != nil {
 			from := payer(p)
 			s.pays[from], s.anchors[paidBy(from, p.Number)] = true, a.Name
+			switch {
+			case v.IsRetired(p.Payer.Address):
+			case bytes.Equal(c.canister(p.Token), canister):
+				s.payers[a.Name] = paidBy(from, p.Number)
+			default:
+				s.payers[a.Name] = ""
+			}
 			if identity, err := c.identity(newest(a)); err == nil && v.IsRetired(p.Payer.Address) {
 				s.exact[paidBy(from, p.Number)] = identity
 			}
@@ -256,11 +269,15 @@ func (s sender) imitates(resource, identity string) bool {
 }
 
 // unplanned reports whether a spend uses a number that the ledger has not assigned yet, and so cannot have planned.
-// That includes every number in the sequence of another asset.
+// That includes every number in the sequence of another asset, and that of a batch which pays from another account
+// or on another canister: an outdated ledger can assign a number before any member has read its earlier use.
 func (s sender) unplanned(p follow.Spend) bool {
 	number, err := numberIn(p.Resource)
 	n := s.numberingOf(p.Resource)
 	assigned := number < n.next || ledger.SequenceOf(n.ownNext) <= number && number < n.ownNext
+	if planned, open := s.payers[ledger.NumberedAnchor(n.name, number)]; open && planned != p.Resource {
+		assigned = false
+	}
 	return n.gives && err == nil && !assigned
 }
 

@@ -94,11 +94,24 @@ func checkPicture(v *ledger.State, chain string, picture chains.Observations) er
 		free = freeResources(v, chain)
 	}
 	for _, s := range picture.Spends {
-		if k, ok := v.Coins.Get(s.Anchor); ok && chain == ledger.Bitcoin && freeCoin(v, k) || slices.Contains(free, s.Anchor) {
+		if k, ok := v.Coins.Get(s.Anchor); ok && chain == ledger.Bitcoin && freeCoin(v, k) || slices.Contains(free, s.Anchor) || reassigned(v, chain, s) {
 			return fmt.Errorf("%w: %s, by %s at height %d", ErrFence, s.Anchor, s.TxID, s.Height)
 		}
 	}
 	return nil
+}
+
+// reassigned reports whether an unplanned transfer has used a number that the ledger has since given to an open batch.
+func reassigned(v *ledger.State, chain string, s chains.SeenSpend) bool {
+	if !s.Foreign || s.Batch != 0 || !address.FamilyOf(chain).TokenLedgers {
+		return false
+	}
+	for id := range v.Live.All() {
+		if b, _ := v.Batches.Get(id); b.Anchor == s.Anchor && !v.Evacuates(b) {
+			return true
+		}
+	}
+	return false
 }
 
 const (
