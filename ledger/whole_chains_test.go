@@ -99,6 +99,9 @@ func (w *wholeWorld) reportFees() {
 	for _, c := range w.s.Chains {
 		r, agreed := usual[c.Name], At(&w.s.Rates, c.Name)
 		r.Chain, r.Rate = c.Name, min(r.Rate*w.feeScale[c.Name], c.MaxRate)
+		if _, listed := w.s.Asset("usdc.icp"); c.Name == ICP && listed && w.feeScale[ICP] > 1 && w.s.Has(AssetSequences) {
+			r.Unread = "usdc.icp" // Fees are fixed there, so a spike stands for a failing token.
+		}
 		if !w.outages[c.Name] && (r.Rate != agreed.Rate || r.Data != agreed.Data || w.s.Millis-agreed.Millis > w.s.Params.FeeMaxAgeMillis/2) {
 			reports = append(reports, r)
 		}
