@@ -5191,7 +5191,7 @@ export interface components {
         Setting: {
             /** @description The parameter's name. */
             name: string;
-            /** @description The pool that the parameter belongs to. For min_rate, max_rate, min_tip and float, it is the name of a chain. Absent for a parameter of the whole cluster. */
+            /** @description The pool that the parameter belongs to. For min_rate, max_rate, min_tip, float and gas_window, it is the name of a chain. Absent for a parameter of the whole cluster. */
             pool?: string;
             /** @description The parameter's value, such as an integer, true or false. */
             value: string;
