@@ -25,18 +25,15 @@ func (x *Execution) moreGas(b batches.Batch, cancel bool, wei fixed.Int) {
 		x.Replace(b, batches.AttemptCancel)
 	default:
 		// After a day, the price is no longer a spike, and the nonce would stay open forever.
-		x.fuel(o, from, wei, cancel || s.Host.Quenching() || s.Millis >= o.Created+core.DayMillis)
+		x.fuel(o, from, wei, cancel || s.Millis >= o.Created+core.DayMillis)
 	}
 }
 
 // fuel queues gas for the sender of an outflow, if the deposits there can pay for it or if it is needed anyway.
 func (x *Execution) fuel(o core.Outflow, at string, wei fixed.Int, anyway bool) bool {
 	s := x.State
-	a, _ := s.Asset(o.Asset)
-	cost := plus(wei, s.TransferCost(a.Chain))
-	payer, charge, paid := s.gasPayer(o, cost)
-	if gas, _ := s.Custody.GasVaultFor(a.Chain, at); !paid && !anyway || gas.Address == at || s.unfunded(a.Chain, at) || s.aboveMaxRate(a.Chain) ||
-		s.Custody.SenderOn(a.Chain, at).GasOpen > 0 || s.sweepFloatOf(a.Chain, at).Less(plus(s.newSweepTurn(a, false).committed, cost)) {
+	payer, charge, ok := s.mayFuel(o, at, wei, anyway)
+	if !ok {
 		return false
 	}
 	if payer == "" {
@@ -44,14 +41,25 @@ func (x *Execution) fuel(o core.Outflow, at string, wei fixed.Int, anyway bool) 
 	} else {
 		s.chargeLater(payer, charge)
 	}
-	if after := x.sendGas(a.Chain, at, wei, 0); !s.fromVault(at) {
+	if after := x.sendGas(s.chainOf(o), at, wei, 0); !s.fromVault(at) {
 		o.After = after
 		s.Outflows.Put(o.ID, o)
 	}
 	return true
 }
 
-// gasPayer finds who pays for more gas of a sweep: its own deposits, or those that wait behind it, of which it
+func (s *State) mayFuel(o core.Outflow, at string, wei fixed.Int, anyway bool) (payer string, charge fixed.Int, ok bool) {
+	a, _ := s.Asset(o.Asset)
+	gas, _ := s.Custody.GasVaultFor(a.Chain, at)
+	if gas.Address == at || s.unfunded(a.Chain, at) || s.aboveMaxRate(a.Chain) || s.Custody.SenderOn(a.Chain, at).GasOpen > 0 {
+		return "", charge, false
+	}
+	cost := plus(wei, s.TransferCost(a.Chain))
+	payer, charge, ok = s.gasPayer(o, cost)
+	return payer, charge, (ok || anyway) && !s.sweepFloatOf(a.Chain, at).Less(plus(s.newSweepTurn(a, false).committed, cost))
+}
+
+// gasPayer finds who pays for more gas of a sweep: its own deposits, or those that wait behind its nonce, of which it
 // returns the largest. They must be worth a sweep today, and keep at least half. Deposits of every asset
 // qualify, or a stranded gift would hold them up.
 func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge fixed.Int, ok bool) {
@@ -62,7 +70,7 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 			return false
 		}
 		if a.IsNative() {
-			return s.floatFuelsEther(a, o.From, amount, wei)
+			return s.floatFuelsEther(a, o, amount, wei)
 		}
 		charge = price
 		return true
@@ -76,7 +84,7 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 	}
 	for _, a := range s.Assets {
 		ids := slices.DeleteFunc(s.largestFirst(s.Waiting.At(o.From+"/"+a.ID)), func(id string) bool { return s.Inflows.Row(id).Doubtful })
-		if a.Chain == own.Chain && len(ids) > 0 && canPay(a, s.Sum(ids), s.chargedEarlier(ids)) {
+		if o.State == core.Planned && a.Chain == own.Chain && len(ids) > 0 && canPay(a, s.Sum(ids), s.chargedEarlier(ids)) {
 			return ids[0], charge, true
 		}
 	}
@@ -85,11 +93,12 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 
 // floatFuelsEther reports whether the float pays wei to get credited ether swept, whose owner cannot be charged any
 // more. It does if that is urgent, or costs at most 1/256 of the amount or of the float's size.
-func (s *State) floatFuelsEther(ether core.AssetParam, at string, amount, wei fixed.Int) bool {
+func (s *State) floatFuelsEther(ether core.AssetParam, sweep core.Outflow, amount, wei fixed.Int) bool {
 	c, _ := s.Chain(ether.Chain)
 	p := s.Pools.At(ether.ID)
 	payoutsWait := plus(p.Cash, p.Suspended).Less(p.Unswept)
-	return payoutsWait || s.Custody.RetiredAt(c.Name, at) || !c.Float.Max(amount).Less(times(256, wei))
+	overdue := sweep.Asset == ether.ID && s.Millis >= s.oldest(sweep.Carries)+core.DayMillis
+	return payoutsWait || overdue || s.Custody.RetiredAt(c.Name, sweep.From) || !c.Float.Max(amount).Less(times(256, wei))
 }
 
 // chargeLater records what a waiting deposit owes for gas. The sweep that carries it collects that.

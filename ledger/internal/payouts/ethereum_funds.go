@@ -50,8 +50,6 @@ func (s *State) EthereumSlot(chain, vault string, gas uint64) (committed fixed.I
 			if b.Spent == nil {
 				unmined, gas = unmined+1, gas+tx.Gas-tx.DataGas
 			}
-		} else if o := s.Outflows.Row(b.Outflows[0]); o.Kind == core.OutflowSweep && o.To == vault && !s.Custody.Retired(b.Key) {
-			committed = plus(committed, o.Fee) // The float reimburses the fee that swept ether pays.
 		}
 	}
 	fits := unmined == 0 || unmined < MaxSenderInFlight && gas <= s.Host.GasWindow(chain)
@@ -85,7 +83,7 @@ func (s *State) feeFunds(b batches.Batch, cancel bool) fixed.Int {
 	o, tx, retired := s.Outflows.At(b.Outflows[0]), b.Newest().Ethereum, s.Custody.Retired(b.Key)
 	sender := s.Custody.SenderOn(b.Chain, tx.From)
 	if !s.fromVault(tx.From) {
-		swept := o.Fee // the part of the swept ether that was left for gas
+		swept := o.Fee // see sweepPaysItself
 		if cancel && retired && !s.isToken(o) {
 			swept = o.Gross
 		}

@@ -126,6 +126,28 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 	return storage.Must(fixed.Sub(have, core.Lesser(have, gone)))
 }
 
+// etherFor returns the ether that a payout may use. An account cannot take out ether that still waits behind another
+// transaction at its own address, or one stuck sweep would let it trap all of the pool's ether there. Less than
+// half of the payout is ignored, so that a gift cannot delay it.
+func (s *State) etherFor(o core.Outflow, a core.AssetParam) fixed.Int {
+	if !s.Has(core.EtherDuringSweeps) || times(2, s.Pools.Row(a.ID).Unswept).Less(o.Gross) {
+		return s.nativeFree(a)
+	}
+	var behind fixed.Int
+	for _, purpose := range []core.Purpose{core.PurposeSupply, core.PurposeRepay} {
+		for _, w := range s.Custody.AddressesOf(o.Account, a.Chain, purpose) {
+			if from := s.Custody.SenderOn(a.Chain, w.Address); from.Open+from.GasOpen > 0 {
+				waiting, _ := s.WaitingEther(w.Address, a.ID)
+				behind = plus(behind, waiting)
+			}
+		}
+	}
+	if behind = minus(behind, s.Lending.SuppliedIn(o.Account, a.ID)); times(2, behind).Less(o.Gross) {
+		return s.nativeFree(a)
+	}
+	return minus(o.Gross, behind).Min(s.nativeFree(a))
+}
+
 // CheckNative verifies that the wei of every deposit address is accounted for, and that the pool's
 // unswept amount equals the sum over those addresses.
 func (s *State) CheckNative() error {

@@ -47,7 +47,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	case core.OutflowReturn:
 		return x.planReturn(o, from, rate, terms)
 	case core.OutflowSweep:
-		if a.IsNative() { // The swept ether pays the fee.
+		if s.sweepPaysItself(a, o.From) {
 			if fee = terms.cost(gas); terms.extra != 0 {
 				fee = plus(fee, sender.Due) // An earlier data fee has exceeded the address's gas.
 			}
@@ -56,14 +56,6 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 			}
 			if !fee.Less(o.Gross) {
 				return core.FeeTooHigh
-			}
-			if s.Has(core.GasWindow) && !s.Custody.Retired(from.Key) && !fee.IsZero() {
-				// The hot vault's float reimburses that fee. Without it, the sweep makes do with its prepaid gas.
-				if committed, _ := s.EthereumSlot(a.Chain, o.To, 0); s.Senders.At(o.To).Float.Less(plus(committed, fee)) {
-					if terms, fee = terms.within(gas, sender.Float), (fixed.Int{}); terms.feeCap <= rate.Rate {
-						return core.NoLiquidity
-					}
-				}
 			}
 			break
 		}
@@ -96,7 +88,7 @@ func (ethereumPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 		cost, have := terms.cost(gas), sender.Float
 		switch {
 		case o.OwnCoin(a):
-			cost, have = o.Gross, s.nativeFree(a) // The gross amount includes the gas.
+			cost, have = o.Gross, s.etherFor(o, a) // The gross amount includes the gas.
 		case o.Kind == core.OutflowMove:
 			native, _ := s.Native(a.Chain)
 			if have = s.vaultBalance(from.Address, native); a.Token == "" {
@@ -170,6 +162,10 @@ func (ethereumPlanner) planFailed(x *Execution, _ *queueTurn, o core.Outflow, co
 		x.fuelMove(o, a)
 		return true
 	}
+	if s := x.State; o.Kind == core.OutflowGas && s.backsOff(o) && !s.fromVault(o.To) && s.Custody.SenderOn(s.chainOf(o), o.To).Open == 0 {
+		x.dropGas(o) // Nothing waits for it any more.
+		return true
+	}
 	if code != core.FeeTooHigh {
 		return false
 	}
@@ -198,7 +194,7 @@ func (s *State) aboveMaxRate(chain string) bool {
 
 func (ethereumPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) PlanWait {
 	if o.OwnCoin(a) {
-		return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Have: s.nativeFree(a), Need: o.Gross, Unswept: s.Pools.At(a.ID).Unswept}
+		return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Have: s.etherFor(o, a), Need: o.Gross, Unswept: s.Pools.At(a.ID).Unswept}
 	}
 	native, _ := s.Native(a.Chain)
 	from, _ := s.Custody.SenderOf(o)

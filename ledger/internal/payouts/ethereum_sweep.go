@@ -55,14 +55,34 @@ func (x *Execution) planNativeSweep(key string, ids []string) core.Code {
 	if !from.Uncredited.IsZero() {
 		gross = minus(plus(gross, from.Uncredited), from.Due) // A cancelled sweep may have burnt some of it.
 	}
-	o := x.NewOutflow(core.Outflow{
-		Kind: core.OutflowSweep, Asset: first.Asset, Gross: gross, To: hot.Address, From: first.Address, Carries: ids,
-	})
+	o := core.Outflow{Kind: core.OutflowSweep, Asset: first.Asset, Gross: gross, To: hot.Address, From: first.Address, Carries: ids}
+	if ether, _ := s.Asset(o.Asset); !s.sweepPaysItself(ether, o.From) && !s.canStart(o, from) {
+		return core.FeeTooHigh
+	}
+	o = x.NewOutflow(o)
 	s.markUncredited(ids, core.InflowSweeping, o.ID)
 	s.Waiting.Delete(key)
 	from.Open++
 	s.Senders.Store(from)
 	return core.OK
+}
+
+// sweepPaysItself reports whether a sweep takes its missing gas from the swept ether, which the hot vault's float
+// reimburses. From protocol version 5 on, ether gets its gas like a token, except where a thief could take that.
+func (s *State) sweepPaysItself(a core.AssetParam, at string) bool {
+	return a.IsNative() && (!s.Has(core.GasWindow) || s.Custody.RetiredAt(a.Chain, at))
+}
+
+// canStart reports whether a new sweep of ether has its gas or would get it.
+func (s *State) canStart(o core.Outflow, from custody.Sender) bool {
+	chain := s.chainOf(o)
+	rate := s.Rates.At(chain)
+	terms := s.termsAt(chain, rate.Tip+2*rate.Rate)
+	if terms.within(TransferGas, from.Float).feeCap > rate.Rate {
+		return true
+	}
+	_, _, ok := s.mayFuel(o, o.From, plus(minus(terms.cost(TransferGas), from.Float), s.Overdraft(from)), false)
+	return ok
 }
 
 // sendGas queues a transfer of gas to an address, and returns its outflow ID. If limit is 0,
@@ -187,7 +207,7 @@ func (x *Execution) refuelSweep(o core.Outflow, a core.AssetParam) {
 		if !x.legacyFuel(o, wei) {
 			x.withdrawSweep(o)
 		}
-	case a.IsNative() || !x.fuel(o, o.From, wei, false):
+	case s.sweepPaysItself(a, o.From) || !x.fuel(o, o.From, wei, false):
 		if s.Outflows.At(o.After).State == core.Paid { // The gas that has arrived stays for the next sweep.
 			s.chargeLater(s.largestFirst(o.Carries)[0], minus(o.Charge, s.chargedEarlier(o.Carries)))
 		}

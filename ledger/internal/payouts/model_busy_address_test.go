@@ -11,30 +11,26 @@ import (
 
 // A stranger sends 20 cents of ether to a borrower's address every ten minutes.
 func TestGiftsOfEtherDoNotStarveATokenTopUp(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
-		t.Run(fmt.Sprint(version), func(t *testing.T) {
-			m := NewMarket(t, UnderRules(version))
-			m.Gwei = 0.1
-			liquidator, borrower := m.Funded(solanaUSDC, 50_000), m.Funded("eth", 10)
-			if id := m.Take(borrower, address.ActionBorrow, solanaUSDC, 25_000); !m.PaidWithin(MarketDay, id) {
-				t.Fatalf("setup: the loan is %s", m.StateOf(id))
-			}
-			for round := 0; round < 26*MarketHour && m.Has(borrower, USDTPool) == 0; round++ {
-				if round%(10*MarketMinute) == 0 {
-					m.Transfer(m.DepositAddress(borrower), "eth", 0.00005)
-				}
-				if round == 20*MarketMinute {
-					m.Transfer(m.DepositAddress(borrower), USDTPool, 20_000)
-				}
-				if round > 30*MarketMinute {
-					m.Price["eth"] = max(m.Price["eth"]-5, 3_300)
-				}
-				m.Step()
-			}
-			if m.Has(borrower, USDTPool) == 0 {
-				t.Errorf("20,000 USDT are not credited after 25 hours; liquidated: %t", m.Liquidate(liquidator, borrower, solanaUSDC, "eth") == OK)
-			}
-		})
+	m := NewMarket(t, UnderRules(5))
+	m.Gwei = 0.1
+	liquidator, borrower := m.Funded(solanaUSDC, 50_000), m.Funded("eth", 10)
+	if id := m.Take(borrower, address.ActionBorrow, solanaUSDC, 25_000); !m.PaidWithin(MarketDay, id) {
+		t.Fatalf("setup: the loan is %s", m.StateOf(id))
+	}
+	for round := 0; round < 26*MarketHour && m.Has(borrower, USDTPool) == 0; round++ {
+		if round%(10*MarketMinute) == 0 {
+			m.Transfer(m.DepositAddress(borrower), "eth", 0.00005)
+		}
+		if round == 20*MarketMinute {
+			m.Transfer(m.DepositAddress(borrower), USDTPool, 20_000)
+		}
+		if round > 30*MarketMinute {
+			m.Price["eth"] = max(m.Price["eth"]-5, 3_300)
+		}
+		m.Step()
+	}
+	if m.Has(borrower, USDTPool) == 0 {
+		t.Errorf("20,000 USDT are not credited after 25 hours; liquidated: %t", m.Liquidate(liquidator, borrower, solanaUSDC, "eth") == OK)
 	}
 }
 

@@ -42,6 +42,10 @@ const (
 	smallSweepMultiple = 16
 	SweepGapMillis     = 30_000
 
+	// After a sweep, the asset that has waited longest at its address has this long to start the next one.
+	// Otherwise gifts of one asset could keep the others from ever being swept.
+	sweepTurnMillis = 120_000
+
 	// fundingSuffix turns the key of a sweep's estimate into that of the gas transfer before it.
 	fundingSuffix = "#gas"
 
@@ -279,17 +283,32 @@ func (x *Execution) lookAtDeposits(t *sweepTurn, key string) bool {
 	return true
 }
 
-// leavesGap reports whether a sweep on an EVM network waits so that members can count the ether at its address. Ether
+// leavesGap reports whether a sweep on an EVM network waits for another asset's turn, or for a count of ether. Ether
 // that was credited during the previous sweep may have left a remainder, which then needs no sweep of its own.
 func (s *State) leavesGap(a core.AssetParam, at string, total fixed.Int, cost sweepCost) bool {
 	from := s.Custody.SenderOn(a.Chain, at)
 	switch {
+	case s.Has(core.EtherDuringSweeps) && s.Millis < from.Swept+sweepTurnMillis && s.olderAssetWaits(a, at):
+		return true
 	case s.Millis >= from.Swept+SweepGapMillis:
 		return false
 	case s.Has(core.EtherDuringSweeps):
 		return from.Partial
 	}
 	return a.Token != "" && storage.Must(fixed.DivFloor(total, fixed.New(smallSweepMultiple))).Less(cost.Least)
+}
+
+// olderAssetWaits reports whether another asset at an address is worth a sweep and has waited longer.
+func (s *State) olderAssetWaits(a core.AssetParam, at string) bool {
+	since := s.oldest(s.Waiting.At(at + "/" + a.ID))
+	for _, other := range s.Assets {
+		if ids := s.Waiting.At(at + "/" + other.ID); other.Chain == a.Chain && s.oldest(ids) < since && s.Custody.HaltOf(other.ID) == "" {
+			if least, code := s.SweepLeast(at, other.ID); code == core.OK && !s.Sum(ids).Less(least) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (x *Execution) requestSweepEstimates(t *sweepTurn, key string) bool {

@@ -69,6 +69,15 @@ func (s *State) Sum(ids []string) (total fixed.Int) {
 	return total
 }
 
+// oldest returns the ledger time at which the first of the given deposits was attested.
+func (s *State) oldest(ids []string) uint64 {
+	millis := s.Millis
+	for _, id := range ids {
+		millis = min(millis, s.Inflows.At(id).Millis)
+	}
+	return millis
+}
+
 // carry notes that a sweep carries its deposits, and that only the rest still waits.
 func (s *State) carry(o core.Outflow, rest []string) {
 	for _, id := range o.Carries {
