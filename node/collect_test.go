@@ -215,3 +215,17 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestMetricsOfAHaltedChain(t *testing.T) {
+	c := running(t)
+	c.All(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
+	got := map[string]float64{}
+	ofLedger(c.s, nil, func(d *prometheus.Desc, value float64, labels ...string) {
+		if (d == descHalted || d == descAsset) && value != 0 {
+			got[labels[0]] = value
+		}
+	})
+	if want := map[string]float64{"halt": 1, "btc": 1}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
