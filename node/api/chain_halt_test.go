@@ -44,3 +44,15 @@ func TestChainHaltIsReported(t *testing.T) {
 		t.Errorf("the loan against bitcoin waits for %+v, %v", why, err)
 	}
 }
+
+func TestChainHaltIsReportedBesideAnAssetHalt(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	w.borrower()
+	w.Say(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
+	w.Weigh("btc", 1_000_000)
+	st := check(w.client.Status(w.ctx))(t)
+	halt := st.Custody[slices.IndexFunc(st.Custody, func(c client.Custody) bool { return c.Asset == "btc" })].Halted
+	if !strings.HasPrefix(halt, "insolvent: ") || !strings.Contains(halt, "a reorganization of btc") {
+		t.Errorf("the halt is %q, want both the shortfall and the fork", halt)
+	}
+}
