@@ -28,6 +28,10 @@ func (x *Execution) refused(o *core.Outflow) bool {
 	if failsForGood(code) {
 		x.Refund(*o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
 	}
+	if code == core.Halted && !x.State.Refundable(*o) && x.State.ReliesOnHaltedChain(*o) {
+		// Its owner could not cancel it, and on Bitcoin its heir would keep a whole coin from other payouts.
+		x.Refund(*o, fixed.Int{}, false)
+	}
 	if code == core.PriceStale && x.State.Lending.NeedsStaleSupply(o.Account) {
 		x.State.stall(o.ID, core.StallCaps) // It may be an ordinary outage, so the payout keeps its rank.
 	}
@@ -106,8 +110,8 @@ func (s *State) batchGates(b batches.Batch) gateState {
 			return gatesWait
 		case failsForGood(s.PlanGates(o)):
 			return gatesFail
-		case s.ReliesOnHaltedChain(o):
-			return gatesFail // It waits in the queue instead, where it blocks no nonce and no other payout.
+		case s.ReliesOnHaltedChain(o) && s.PlanGates(o) != core.PriceStale:
+			return gatesFail // Otherwise its nonce or its coins would block other payouts.
 		case s.PlanGates(o) != core.OK:
 			worst = gatesWait
 		}
