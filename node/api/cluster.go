@@ -252,10 +252,19 @@ func (v view) custody() []client.Custody {
 		b := row.Newest
 		out = append(out, client.Custody{
 			Asset: a.ID, Height: b.Height, Amount: b.Amount.String(), Leaving: b.Leaving.String(), Books: b.Books.String(),
-			Nobodys: row.Unattributed.String(), AtGas: row.AtGas.String(), Missing: b.Missing().String(), Good: atOrNil(row.Good), Halted: worded(v.HaltCause(a.ID)),
+			Nobodys: row.Unattributed.String(), AtGas: row.AtGas.String(), Missing: b.Missing().String(), Good: atOrNil(row.Good), Halted: v.haltCauses(a),
 		})
 	}
 	return out
+}
+
+// haltCauses returns the causes of an asset's own halt and of its chain's. A fork often leads to both.
+func (v view) haltCauses(a ledger.AssetParam) string {
+	first, chain := v.HaltCause(a.ID), v.HaltOfChain(a.Chain)
+	if chain == "" || chain == first {
+		return worded(first)
+	}
+	return worded(first) + "; its chain is also halted: " + worded(chain)
 }
 
 // halted is why nothing of an asset leaves, for want of coins or for everything's sake.
