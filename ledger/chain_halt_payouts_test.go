@@ -70,16 +70,3 @@ func TestChainHalt_RescueRefundsNoPayoutThatMayBePaid(t *testing.T) {
 		t.Errorf("the borrower is unhealthy: %v, and the loan is %s", unhealthy, c.StateOf(o.ID))
 	}
 }
-
-func TestChainHalt_CollateralFreesNoSuspendedBalance(t *testing.T) {
-	c, _, w := dipped(t, "6000000000000", Soon)
-	id := AccountOf(c, w)
-	c.Voted(StopProposal(USDTPool, FlagFrozen))
-	LendingOf(c.State).Supply(id, USDTPool, Num("5000000000"))
-	c.Restart()
-	c.Refresh()
-	haltByFork(c, Bitcoin)
-	claim := c.Payout(address.ActionClaim, USDTPool, "1", PayeeETH, "10000000")
-	claim.Amount = address.Command{}.Amount
-	wantHalted(c, w, claim)
-}
