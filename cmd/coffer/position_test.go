@@ -59,7 +59,7 @@ func TestDeficitIsShown(t *testing.T) {
 		c.prints(line, "deficit of 0.20 BTC")
 	}
 	c.prints("status", "deficit btc 0.20 BTC")
-	c.prints("position", "Nothing can be withdrawn now, because payouts are halted", "available to borrow none")
+	c.prints("position", "Nothing can be withdrawn now, because payouts or a chain are halted", "available to borrow none")
 }
 
 func TestPositionSaysWhyLessIsAvailable(t *testing.T) {

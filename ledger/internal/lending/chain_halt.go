@@ -12,7 +12,7 @@ import (
 // repay debt, so that the halt exposes nobody to liquidation, but they release no funds until it is lifted.
 
 // BackedWithoutHaltedChains returns HALTED if an account relies on a halted chain: it has collateral there or has
-// repaid debt there during the halt, and it cannot be shown to pass its gates without either.
+// repaid debt there during the halt, and it fails its gates without either. If that is unknown, it returns PRICE_STALE.
 func (s *State) BackedWithoutHaltedChains(id core.AccountID) core.Code {
 	a := s.Accounts.At(id)
 	repaid := storage.KeysBelow(s.RepaidInHalt, id+"/", s.Pools.Len())
@@ -26,7 +26,7 @@ func (s *State) BackedWithoutHaltedChains(id core.AccountID) core.Code {
 	a = s.WithoutStaleSupply(a, s.Params.PriceMaxAge)
 	legs, code := s.Legs(a, Cautious)
 	if code != core.OK || s.Fresh(a, s.Params.PriceMaxAge, repaid...) != core.OK {
-		return core.Halted
+		return core.PriceStale
 	}
 	for i := range legs {
 		if s.Host.OnHaltedChain(legs[i].Pool) {

@@ -95,10 +95,28 @@ func (s *State) gasPayer(o core.Outflow, wei fixed.Int) (deposit string, charge 
 // more. It does if that is urgent, or costs at most 1/256 of the amount or of the float's size.
 func (s *State) floatFuelsEther(ether core.AssetParam, sweep core.Outflow, amount, wei fixed.Int) bool {
 	c, _ := s.Chain(ether.Chain)
-	p := s.Pools.At(ether.ID)
-	payoutsWait := plus(p.Cash, p.Suspended).Less(p.Unswept)
 	overdue := sweep.Asset == ether.ID && s.Millis >= s.oldest(sweep.Carries)+core.DayMillis
-	return payoutsWait || overdue || s.Custody.RetiredAt(c.Name, sweep.From) || !c.Float.Max(amount).Less(times(256, wei))
+	return overdue || s.Custody.RetiredAt(c.Name, sweep.From) || !c.Float.Max(amount).Less(times(256, wei)) || s.payoutsLackEther(ether, sweep.ID)
+}
+
+// payoutsLackEther reports whether open payouts need more than the hot vault has, together with what
+// other sweeps are about to bring, which are those that are mined or have been given more gas.
+func (s *State) payoutsLackEther(ether core.AssetParam, except uint64) bool {
+	p := s.Pools.At(ether.ID)
+	lack := minus(p.Unswept, plus(p.Cash, p.Suspended))
+	if lack.IsZero() {
+		return false
+	}
+	open := s.Queued(ether.Chain)
+	for b := range s.openOn(ether.Chain) {
+		open = append(open, b.Outflows...)
+	}
+	for _, id := range open {
+		if o := s.Outflows.Row(id); id != except && o.Kind == core.OutflowSweep && o.Asset == ether.ID && (o.After != 0 || o.State == core.Mined) {
+			lack = minus(lack, o.Gross)
+		}
+	}
+	return !lack.IsZero()
 }
 
 // chargeLater records what a waiting deposit owes for gas. The sweep that carries it collects that.

@@ -128,9 +128,9 @@ func (s *State) nativeFree(a core.AssetParam) fixed.Int {
 
 // etherFor returns the ether that a payout may use. An account cannot take out ether that still waits behind another
 // transaction at its own address, or one stuck sweep would let it trap all of the pool's ether there. Less than
-// half of the payout is ignored, so that a gift cannot delay it.
+// 1% of the payout is ignored, so that a gift of dust cannot delay it.
 func (s *State) etherFor(o core.Outflow, a core.AssetParam) fixed.Int {
-	if !s.Has(core.EtherDuringSweeps) || times(2, s.Pools.Row(a.ID).Unswept).Less(o.Gross) {
+	if !s.Has(core.EtherDuringSweeps) || times(100, s.Pools.Row(a.ID).Unswept).Less(o.Gross) {
 		return s.nativeFree(a)
 	}
 	var behind fixed.Int
@@ -142,7 +142,7 @@ func (s *State) etherFor(o core.Outflow, a core.AssetParam) fixed.Int {
 			}
 		}
 	}
-	if behind = minus(behind, s.Lending.SuppliedIn(o.Account, a.ID)); times(2, behind).Less(o.Gross) {
+	if behind = minus(behind, s.Lending.SuppliedIn(o.Account, a.ID)); times(100, behind).Less(o.Gross) {
 		return s.nativeFree(a)
 	}
 	return minus(o.Gross, behind).Min(s.nativeFree(a))

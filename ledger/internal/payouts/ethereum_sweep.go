@@ -171,13 +171,14 @@ func (s *State) worthCarrying(a core.AssetParam, gas uint64) (fixed.Int, core.Co
 }
 
 // NativeCharge returns the amount that a deposit of ether pays for its sweep. It stays at the address as
-// gas. Ether that joins an earlier deposit which waits for its sweep pays nothing.
+// gas. Ether that joins an earlier deposit pays only for a rise in fees, and before protocol version 5 nothing.
 func (s *State) NativeCharge(chain string, from custody.Sender) fixed.Int {
 	cost, code := s.gasCost(chain, TransferGas)
 	if native, _ := s.Native(chain); from.Open > 0 && !s.Waiting.Has(from.Address+"/"+native.ID) {
 		return cost // The gas at the address belongs to the open sweep.
 	}
-	if s.Version < 3 || code != core.OK || !from.Unswept.IsZero() || !from.Uncredited.IsZero() {
+	joins := !from.Unswept.IsZero() || !from.Uncredited.IsZero()
+	if s.Version < 3 || code != core.OK || joins && (from.Partial || !s.Has(core.GasWindow)) {
 		return fixed.Int{}
 	}
 	return storage.Must(fixed.Sub(cost, core.Lesser(cost, from.Float)))

@@ -124,6 +124,7 @@ func TestExhaustedFloatIsRefilledByANewBuyer(t *testing.T) {
 func TestFloatSaleHasItsPriceAndItsChecks(t *testing.T) {
 	m := NewMarket(t)
 	m.Gwei = 100
+	m.Run(15 * MarketMinute) // The agreed rate follows.
 	buyer, poor := m.Funded("eth", 1), m.Funded(USDTPool, 5_000)
 	offers := m.State.FloatOffers()
 	if len(offers) != 1 || offers[0].Code != OK || m.State.Treasury(USDTPool).ForFloat != offers[0].Amount {

@@ -84,7 +84,7 @@ func (s *State) PlanGates(o core.Outflow) core.Code {
 	}
 	code := s.Lending.Gates(o.Account)
 	if code == core.OK && s.ReliesOnHaltedChain(o) {
-		return core.Halted
+		return s.Lending.BackedWithoutHaltedChains(o.Account)
 	}
 	return code
 }

@@ -129,7 +129,11 @@ func TestAnOutbidTransactionIsBroadcastOnlyAsAFallback(t *testing.T) {
 		"cheaper reprice": {rate: 1, signed: 2, want: []uint64{0, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := plantest.Running(t)
+			c := plantest.Running(t, func(g *ledger.Genesis) {
+				if tc.rate < 2 {
+					g.Version = 4 // Later versions do not reprice.
+				}
+			})
 			setBaseFee := func(gwei uint64) {
 				c.Tick(61_000) // The agreed rate can double or halve once a minute.
 				c.All(ledger.KindFee, []ledger.FeeReport{{Chain: ledger.Ethereum, Rate: gwei * plantest.Gwei, Tip: plantest.Gwei}})

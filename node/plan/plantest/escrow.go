@@ -91,6 +91,7 @@ func (l *Escrow) settlePayments() {
 	l.Tick(1000)
 	for _, b := range l.Live() {
 		if b.Chain == ledger.Ethereum {
+			b.Attempts = b.Attempts[:1] // The payment wins, even if a falling price has led to a cancel.
 			l.Settle(b, ledger.OutcomePaid)
 		}
 	}
