@@ -286,8 +286,8 @@ func (x *execution) nativeInflow(m MemberID, w Watch, f InflowFact) Code {
 		return Malformed
 	case s.Counted(f.ID) || !from.Received.Less(f.Amount):
 		return DuplicateInflow
-	case !f.Balance.IsZero(): // The member's replica may have lacked a gas transfer.
-		if proven, _ := payoutsOf(s).NativeReceived(f.Chain, f.Address, f.Height, f.Balance); proven.Less(f.Amount) {
+	case !f.Balance.IsZero(): // The member's replica may have lacked a gas transfer or a sweep's outcome.
+		if proven, _ := payoutsOf(s).NativeReceived(f.Chain, f.Address, f.Height, f.Balance); proven != f.Amount {
 			return Halted
 		}
 	case !from.IsSettled(f.Height):
