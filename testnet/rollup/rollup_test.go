@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http/httptest"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -120,7 +121,12 @@ func (w *world) send(nonce uint64, to common.Address, wei, gas uint64) (*types.T
 	tx := types.MustSignNewTx(w.key, types.LatestSignerForChainID(num(1337)), &types.DynamicFeeTx{
 		Nonce: nonce, GasTipCap: num(gwei), GasFeeCap: num(2 * gwei), Gas: gas, To: &to, Value: num(wei),
 	})
-	return tx, w.client.SendTransaction(w.t.Context(), tx)
+	err := w.client.SendTransaction(w.t.Context(), tx)
+	// The node promotes a transaction in the background, and a block that is mined before that can lack it.
+	for err == nil && must(w.sim.Client().PendingNonceAt(w.t.Context(), w.from)) <= nonce {
+		runtime.Gosched()
+	}
+	return tx, err
 }
 
 func (w *world) header(n rpc.BlockNumber) *types.Header {
