@@ -82,7 +82,8 @@ func (t *Senders) At(address string) Sender {
 // Credited ether stays at its address (Unswept), and cannot be paid out until a sweep has moved it to
 // the hot vault. The sweep pays its gas from that ether, and the hot vault's float reimburses the pool,
 // as the floats bear the gas of every other sweep (spec: outflows §7). From protocol version 3 on, the
-// deposit leaves that gas at the address, and the float bears only a later rise in fees.
+// deposit leaves that gas at the address, and the float bears only a later rise in fees. From version 5
+// on, the gas vault sends the gas for such a rise, except under a retired key.
 
 // NativeID returns the ID of the ether deposit that an address's balance shows at a final height.
 func NativeID(addr string, height uint64) string { return fmt.Sprintf("%s@%d", addr, height) }
