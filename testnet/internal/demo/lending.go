@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -287,7 +288,7 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 		}
 		count := 0
 		for _, i := range in.Inflows {
-			if i.Asset == asset && i.Purpose == purpose && sentAs(i) == amount {
+			if i.Asset == asset && i.Purpose == purpose && (sentAs(i) == amount || completes(i, in.Inflows, amount)) {
 				count++
 				found = i
 				host.Reached(ctx, "deposit", i.ID, i.State)
@@ -305,6 +306,16 @@ func (d *demo) credited(ctx context.Context, p *person, asset, purpose string, a
 		err = d.timeSweep(ctx, found)
 	}
 	return found, err
+}
+
+// completes reports whether a record is the remainder of a deposit of ether that was counted in two
+// parts, which happens while gas for a token's sweep is under way.
+func completes(rest client.Inflow, all []client.Inflow, amount string) bool {
+	return strings.Contains(rest.ID, "@") && slices.ContainsFunc(all, func(first client.Inflow) bool {
+		a, okFirst := new(big.Int).SetString(sentAs(first), 10)
+		b, okRest := new(big.Int).SetString(sentAs(rest), 10)
+		return okFirst && okRest && first.Asset == rest.Asset && first.Purpose == rest.Purpose && b.Cmp(a) < 0 && a.Add(a, b).String() == amount
+	})
 }
 
 // timeSweep notes how long a deposit waited for the planning of its sweep.
