@@ -559,15 +559,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		return nil, s.refusal(v, q, refused, "")
 	}
 	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: client.WarningsOf(c)}
-	if c.Action == address.ActionOpenAccount {
-		out.Notice = longerTexts
-		switch {
-		case v.TakesScheme(address.SchemeICDelegation, signer.Namespace):
-			out.Notice += ". " + sessionKeys
-		case address.SchemeFits(address.SchemeICEd25519, signer.Namespace):
-			out.Notice += ". " + noDelegations
-		}
-	}
+	out.Notice = v.signingNotice(c)
 	if b.Scheme = typed.Scheme(b.Scheme); b.Scheme != "" {
 		if !v.TakesScheme(b.Scheme, signer.Namespace) {
 			return nil, s.problem(ledger.SchemeUnsupported, v.unsupported(b.Scheme))
@@ -597,16 +589,6 @@ func (v view) composing(nonce *uint64, signer address.CAIP10) address.Now {
 		},
 	}
 }
-
-// longerTexts is said before anybody's coins are in: small devices sign the text that
-// opens an account, and not the longer ones that withdraw.
-const longerTexts = "the messages for borrowing and withdrawing are longer than this one, up to 500 bytes. Before you deposit, check that your wallet can sign messages of that length, or link a second wallet that can"
-
-// sessionKeys is said to whoever would open an account with a key that he has for a day.
-const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"
-
-// noDelegations replaces sessionKeys on a cluster that does not accept ic-delegation.
-const noDelegations = "Internet Identity and other delegated identities cannot sign requests on this cluster, and a session key is lost when its session ends. Sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
 
 // sentence is an action as the texts write it: a capital at its beginning alone.
 func sentence(action string) string {

@@ -3327,6 +3327,8 @@ export interface components {
             phase: "WAITING" | "GRANTED" | "OVER" | "RETURNED";
             /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
+            /** @description Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan. */
+            receipt?: string;
             /** @description The maximum fee for returning the collateral, in base units of the collateral asset. */
             refundMaxFee: string;
             /** @description The collateral return address, in CAIP-10 form. */
@@ -4757,14 +4759,16 @@ export interface components {
             pool?: string;
             /** @description For Open loan, the collateral return address, in CAIP-10 form. For Open escrow, the Bitcoin address for the surplus of a liquidation. */
             refundTo?: string;
+            /** @description For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return. Requires protocol version 5. */
+            salt?: string;
             /**
              * @description The signature scheme that the signer will use. With eip712, the response includes typedData.
              * @example eip712
              * @enum {string}
              */
             scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
-            /** @description The wallet that will sign, as a CAIP-10 address. */
-            signer: string;
+            /** @description The wallet that will sign, as a CAIP-10 address. It is required unless salt is set. */
+            signer?: string;
             /**
              * @description For Repay with collateral, the health factor that a standing offer restores. It has two decimals.
              * @example 1.40
@@ -4949,6 +4953,11 @@ export interface components {
             outflow?: number;
             /** @description The pool ID, which equals the ID of its asset. */
             pool: string;
+            /**
+             * Format: date-time
+             * @description For an unsigned loan whose last return was refunded, the time of the next attempt. The state is then WAITING.
+             */
+            retryAt?: string;
             /**
              * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds.
              * @enum {string}
@@ -5275,13 +5284,13 @@ export interface components {
             /** @description For the ic- schemes, the DER-encoded public key, in hex. */
             publicKey?: string;
             /**
-             * @description The signature scheme that the wallet used. The node does not detect it.
+             * @description The signature scheme that the wallet used. If it is absent or does not fit the signature, the node detects the scheme.
              * @example bip322
              * @enum {string}
              */
-            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
-            /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
-            signature: string;
+            scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
+            /** @description The signature. Only the terms of an unsigned loan have none. */
+            signature?: string;
         };
         SignedSession: {
             /**
@@ -5484,13 +5493,13 @@ export interface components {
             /** @description For the ic- schemes, the DER-encoded public key, in hex. */
             publicKey?: string;
             /**
-             * @description The signature scheme that the wallet used. The node does not detect it.
+             * @description The signature scheme that the wallet used. If it is absent or does not fit the signature, the node detects the scheme.
              * @example bip322
              * @enum {string}
              */
-            scheme: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
-            /** @description The signature as the wallet returned it. Its encoding depends on the scheme. */
-            signature: string;
+            scheme?: "bip322" | "bip137" | "eip191" | "eip712" | "solana" | "solana-offchain-v0" | "solana-offchain-v1" | "solana-offchain-ledger" | "ic-ed25519" | "ic-secp256k1" | "ic-delegation";
+            /** @description The signature. Only the terms of an unsigned loan have none. */
+            signature?: string;
             /** @description The request message, exactly as the wallet signed it. */
             text: string;
         };

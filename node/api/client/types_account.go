@@ -147,6 +147,8 @@ type Loan struct {
 
 	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"What is returned automatically once the debt is repaid. If it is absent, the owner withdraws the collateral."`
 	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"What to send to the supply address so that the loan is granted."`
+
+	Receipt string `json:"receipt,omitempty" doc:"Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan."`
 }
 
 // Result is the stored result of a request.
@@ -326,6 +328,8 @@ type Return struct {
 	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds."`
 	Waits   string `json:"waits,omitempty" doc:"The code that blocked the last attempt, such as NO_LIQUIDITY."`
 	Outflow uint64 `json:"outflow,omitempty" doc:"The number of the latest payout of this return."`
+
+	RetryAt *time.Time `json:"retryAt,omitempty" doc:"For an unsigned loan whose last return was refunded, the time of the next attempt. The state is then WAITING."`
 }
 
 // The states of a Return.

@@ -13,8 +13,8 @@ type Submission struct {
 
 // Signed is one wallet's signature.
 type Signed struct {
-	Scheme            string `json:"scheme" doc:"The signature scheme that the wallet used. The node does not detect it." example:"bip322"`
-	Signature         string `json:"signature"`
+	Scheme            string `json:"scheme" required:"false" doc:"The signature scheme that the wallet used. If it is absent or does not fit the signature, the node detects the scheme." example:"bip322"`
+	Signature         string `json:"signature" required:"false" doc:"The signature. Only the terms of an unsigned loan have none."`
 	PublicKey         string `json:"publicKey,omitempty" doc:"For the ic- schemes, the DER-encoded public key, in hex."`
 	ApplicationDomain string `json:"applicationDomain,omitempty" doc:"For solana-offchain-v0, the application domain: 32 bytes in base58."`
 	Format            *uint8 `json:"format,omitempty" doc:"For the solana-offchain schemes, the message format of the envelope. By default, it is inferred from the message."`
@@ -52,13 +52,15 @@ type RenderRequest struct {
 	NewWallet      string    `json:"newWallet,omitempty" doc:"For Link wallet, the wallet to link, as a CAIP-10 address."`
 	Wallet         string    `json:"wallet,omitempty" doc:"For Unlink wallet, the wallet to unlink, as a CAIP-10 address."`
 	On             bool      `json:"on,omitempty" doc:"For Require payout list, whether the list is required."`
-	Signer         string    `json:"signer" doc:"The wallet that will sign, as a CAIP-10 address."`
+	Signer         string    `json:"signer" required:"false" doc:"The wallet that will sign, as a CAIP-10 address. It is required unless salt is set."`
 	Account        string    `json:"account,omitempty" doc:"The account ID. The default is the account that the signer opens. For Open loan and Open escrow, the ID is always derived from the signer and the nonce."`
 	Nonce          *uint64   `json:"nonce,omitempty" doc:"The nonce. The default is the account's next nonce. For Open loan and Open escrow, it is the signer's first nonce that has no account yet."`
 	Expires        time.Time `json:"expires,omitzero" doc:"The request's expiry. The default is 5 minutes after the current ledger time."`
 	Scheme         string    `json:"scheme,omitempty" doc:"The signature scheme that the signer will use. With eip712, the response includes typedData." example:"eip712"`
 
 	FeeOnTop bool `json:"feeOnTop,omitempty" doc:"For Borrow, Withdraw, Open loan and Open escrow, add the maximum fee to the amount, so that the destination receives at least amount. It also receives the unused part of the maximum fee. A payment link with an amount implies this."`
+
+	Salt string `json:"salt,omitempty" doc:"For Open loan, 16 random bytes in hex. With a salt and no signer, the loan is unsigned and has an automatic return. Requires protocol version 5."`
 
 	Key    string `json:"key,omitempty" doc:"For Open escrow, the borrower's untweaked public key in hex, x-only or compressed."`
 	Blocks uint64 `json:"blocks,omitempty" doc:"For Open escrow, the number of Bitcoin blocks until the loan is due, from 4320 to 48240."`

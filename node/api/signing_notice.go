@@ -1,0 +1,26 @@
+package api
+
+import "github.com/coffer-network/coffer/ledger/address"
+
+// signingNotice tells the signer of a request that precedes a deposit what the wallet must sign later.
+func (v view) signingNotice(c *address.Command) string {
+	switch {
+	case c.Action != address.ActionOpenAccount:
+		return ""
+	case v.TakesScheme(address.SchemeICDelegation, c.Signer.Namespace):
+		return longerTexts + ". " + sessionKeys
+	case address.SchemeFits(address.SchemeICEd25519, c.Signer.Namespace):
+		return longerTexts + ". " + noDelegations
+	}
+	return longerTexts
+}
+
+// longerTexts is said before anybody's coins are in: small devices sign the text that
+// opens an account, and not the longer ones that withdraw.
+const longerTexts = "the messages for borrowing and withdrawing are longer than this one, up to 500 bytes. Before you deposit, check that your wallet can sign messages of that length, or link a second wallet that can"
+
+// sessionKeys is said to whoever would open an account with a key that he has for a day.
+const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"
+
+// noDelegations replaces sessionKeys on a cluster that does not accept ic-delegation.
+const noDelegations = "Internet Identity and other delegated identities cannot sign requests on this cluster, and a session key is lost when its session ends. Sign with an identity's own key, or with a Bitcoin, Ethereum or Solana wallet"
