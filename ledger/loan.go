@@ -61,6 +61,8 @@ type Loan struct {
 	Return AutoReturn `cbor:"170,keyasint,omitzero"` // what goes back after repayment (loan_return.go)
 
 	ArchivedPaid [4]uint64 `cbor:"200,keyasint,omitzero"` // those of its payouts that were paid and have been archived
+
+	Unsigned UnsignedTerms `cbor:"230,keyasint,omitzero"` // only for an unsigned loan (loan_unsigned.go)
 }
 
 // payouts returns the IDs of the payouts that the loan refers to, with 0 for those that it lacks.
@@ -112,24 +114,33 @@ func (x *execution) openLoan(r Request) Code {
 	}
 	var c fixed.Calc
 	l := Loan{
-		Signer: r.Signer.String(), CollateralPool: r.CollateralPool, Pool: r.Pool, To: r.To.String(), RefundTo: r.RefundTo.String(),
+		Signer: s.firstWallet(r), CollateralPool: r.CollateralPool, Pool: r.Pool, To: r.To.String(), RefundTo: r.RefundTo.String(),
 		Collateral: c.Int(fixed.Parse(r.Collateral.Units)), Amount: c.Int(fixed.Parse(r.Amount.Units)), MaxFee: c.Int(fixed.Parse(r.MaxFee.Units)),
-		Until: s.Millis + s.Params.LoanWindowSeconds*1000, Phase: LoanWaiting, Return: r.autoReturn(),
+		Until: s.Millis + s.Params.LoanWindowSeconds*1000, Phase: LoanWaiting, Return: r.autoReturn(), Unsigned: r.unsignedTerms(),
 	}
 	if c.Err() != nil {
 		return Malformed
 	}
 	acc := x.reopen(r)
-	trial := x.trial()
-	trial.s.Accounts.put(acc.ID, Account{ID: acc.ID, Wallets: acc.Wallets}) // coins that came after it was pruned are no part of the terms
 	var code Code
-	if l, code = trial.tryTerms(r.account, l); code != OK {
+	if s.Restores(r) {
+		l.Phase = LoanOver
+		l.RefundFee, code = s.refundFee(l)
+	} else {
+		trial := x.trial()
+		trial.s.Accounts.put(acc.ID, Account{ID: acc.ID, Wallets: acc.Wallets}) // coins that came after it was pruned are no part of the terms
+		l, code = trial.tryTerms(r.account, l)
+	}
+	if code != OK {
 		return code
+	}
+	if r.Unsigned && acc.Credited { // Nothing has recorded the height of coins that arrived while it was pruned.
+		l.Return.DepositHeight = s.Tips.at(Bitcoin).Height
 	}
 	x.makeLoanRoom()
 	s.Loans.put(r.account, l)
 	s.putActive(acc)
-	if acc.Credited {
+	if acc.Credited && l.open() {
 		s.LoansReady.put(r.account, l.Until)
 	}
 	x.emit(Event{Name: "loan-opened", Account: r.account, Asset: l.CollateralPool, Amount: l.Collateral.String(), Note: l.Signer})
@@ -153,14 +164,10 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	if code != OK {
 		return l, code
 	}
-	debt, _ := s.Pools.get(l.Pool)
-	coll, _ := s.Pools.get(l.CollateralPool)
 	var c fixed.Calc
 	ltv, ok := c.MulDivCeil(h.DebtValue, fixed.Bps, h.CollValue).Uint64()
-	worth := c.MulDivFloor(l.MaxFee, s.Prices.at(l.Pool).Low, c.Pow10(debt.Decimals))
-	fee := c.MulDivFloor(worth, c.Pow10(coll.Decimals), s.Prices.at(l.CollateralPool).High)
-	fee = fee.Max(c.MulDivFloor(l.Collateral, fixed.New(loanRefundBps), fixed.Bps))
-	if c.Err() != nil || !ok {
+	fee, code := s.refundFee(l)
+	if c.Err() != nil || !ok || code != OK {
 		return l, Arith
 	}
 	l.LTV, l.RefundFee = ltv, fee
@@ -172,6 +179,18 @@ func (x *execution) tryTerms(id AccountID, l Loan) (Loan, Code) {
 	return l, payoutsOf(s).Affordable(back)
 }
 
+// refundFee returns the most that giving back a loan's collateral may cost, at the current prices.
+func (s *State) refundFee(l Loan) (fixed.Int, Code) {
+	var c fixed.Calc
+	worth := c.MulDivFloor(l.MaxFee, s.Prices.at(l.Pool).Low, c.Pow10(s.Pools.at(l.Pool).Decimals))
+	fee := c.MulDivFloor(worth, c.Pow10(s.Pools.at(l.CollateralPool).Decimals), s.Prices.at(l.CollateralPool).High)
+	fee = fee.Max(c.MulDivFloor(l.Collateral, fixed.New(loanRefundBps), fixed.Bps))
+	if c.Err() != nil {
+		return fee, Arith
+	}
+	return fee, OK
+}
+
 // returnablePart is how much of an expired loan's collateral one payout gives back. From protocol
 // version 4 on, collateral above the hourly cap goes back in parts.
 func (s *State) returnablePart(pool string, held fixed.Int) fixed.Int {
@@ -181,8 +200,8 @@ func (s *State) returnablePart(pool string, held fixed.Int) fixed.Int {
 	return held
 }
 
-// open reports whether the loan is neither granted nor returned.
-func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver }
+// open reports whether advanceLoan has yet to grant the loan or to return its collateral.
+func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver && !l.IsUnsigned() }
 
 // loanUnindexed reports whether an open loan holds coins and is never looked at. Before
 // rules version 3, pruning could leave a loan in this state.
@@ -214,6 +233,9 @@ func (x *execution) loanCoins(id AccountID) {
 	if l.Phase == LoanReturned {
 		l.Phase = LoanOver
 		s.Loans.put(id, l)
+	}
+	if !l.open() {
+		return
 	}
 	s.resumeLoan(id)
 	if !s.Catching && s.Opening == nil {
@@ -247,6 +269,13 @@ func (x *execution) advanceLoan(id AccountID) {
 		l.Phase = LoanOver
 		x.s.Loans.put(id, l)
 		x.emit(Event{Name: "loan-over", Account: id, Note: string(l.Code)})
+	}
+	if l.returning() {
+		l.Code = ""
+		x.s.Loans.put(id, l)
+		x.s.LoansReady.delete(id)
+		x.scheduleReturn(id, l)
+		return
 	}
 	step := (*execution).grantLoan
 	if l.Phase == LoanOver {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -21,7 +22,7 @@ import (
 type AutoReturn struct {
 	Collateral  ReturnLeg `cbor:"1,keyasint"`
 	Overpayment ReturnLeg `cbor:"2,keyasint,omitzero"`  // zero if it stays in the account
-	Repaid      bool      `cbor:"3,keyasint,omitempty"` // the loan was granted, and the account owes nothing
+	Repaid      bool      `cbor:"3,keyasint,omitempty"` // the return is active, and the account owes nothing
 
 	// Bitcoin is the only chain whose deposits are credited before they are final. The first
 	// height ignores deposits after the repayment, so that dust cannot postpone the return.
@@ -33,11 +34,14 @@ type AutoReturn struct {
 }
 
 // ReturnLeg is the return of one asset. It has one payout at a time, and makes no further one
-// after a payout that was refunded.
+// after a payout that was refunded, unless the loan is unsigned.
 type ReturnLeg struct {
 	To      string `cbor:"1,keyasint"`           // CAIP-10
 	Outflow uint64 `cbor:"2,keyasint,omitempty"` // its newest payout
 	Code    Code   `cbor:"3,keyasint,omitempty"` // result of the last attempt; empty if the account has changed since
+
+	Refunds uint64 `cbor:"4,keyasint,omitempty"` // consecutive refunded payouts of an unsigned loan
+	Retry   uint64 `cbor:"5,keyasint,omitempty"` // ledger time from which the newest payout is repeated, ms; 0 if it was not refunded
 }
 
 const (
@@ -65,6 +69,11 @@ func (r Request) autoReturn() AutoReturn {
 
 // AutoReturns reports whether the loan asked for an automatic return.
 func (l Loan) AutoReturns() bool { return l.Return.Collateral.To != "" }
+
+// returning reports whether the automatic return is active, so that it pays whenever nothing is owed.
+func (l Loan) returning() bool {
+	return l.Phase == LoanGranted && l.AutoReturns() || l.Phase != LoanWaiting && l.IsUnsigned()
+}
 
 // returnTerms is a leg together with the loan's terms for it.
 type returnTerms struct {
@@ -120,25 +129,29 @@ func (x *execution) scheduleReturns(before *State) {
 		return
 	}
 	for w := s.Accounts.rw.Written; w != nil && w != before.Accounts.rw.Written; w = w.Before {
-		row := s.Loans.row(w.Id)
-		if row == nil || row.Phase != LoanGranted || !row.AutoReturns() {
-			continue
+		// An account that was never credited has nothing to return, and may be pruned.
+		if l := s.Loans.row(w.Id); l != nil && l.returning() && s.Accounts.at(w.Id).Credited {
+			x.scheduleReturn(w.Id, *l)
 		}
-		l, repaid := *row, !s.Accounts.at(w.Id).Indebted()
-		if !repaid && !l.Return.Repaid {
-			continue
-		}
-		if !l.Return.Repaid {
-			x.emit(Event{Name: "loan-repaid", Account: w.Id, Asset: l.Pool})
-		}
-		l.Return.Repaid, l.Return.Since = repaid, s.Millis
-		l.Return.Collateral.Code, l.Return.Overpayment.Code = "", ""
-		due := uint64(0)
-		if repaid {
-			due = s.Millis + 1
-		}
-		s.putReturn(w.Id, l, due)
 	}
+}
+
+func (x *execution) scheduleReturn(id AccountID, l Loan) {
+	s := x.s
+	repaid := !s.Accounts.at(id).Indebted()
+	if !repaid && !l.Return.Repaid {
+		return
+	}
+	if !l.Return.Repaid && l.Phase == LoanGranted {
+		x.emit(Event{Name: "loan-repaid", Account: id, Asset: l.Pool})
+	}
+	l.Return.Repaid, l.Return.Since = repaid, s.Millis
+	l.Return.Collateral.Code, l.Return.Overpayment.Code = "", ""
+	due := uint64(0)
+	if repaid {
+		due = s.Millis + 1
+	}
+	s.putReturn(id, l, due)
 }
 
 // putReturn stores a loan with the time of its next attempt, or 0 for none.
@@ -174,9 +187,16 @@ func (x *execution) attemptReturn(id AccountID) {
 	lendingOf(s).Sync()
 	l, due := s.Loans.at(id), uint64(0)
 	for _, leg := range l.returnLegs() {
+		last := s.lastPayout(l, leg)
+		if last == Paid {
+			leg.Refunds = 0
+		}
+		retries := last == Refunded && l.IsUnsigned()
 		switch {
-		case leg.after != 0 && s.payoutState(l, leg.after) != Paid:
+		case last != Paid && !retries:
 			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
+		case retries && leg.delaysRetry(s.Millis):
+			leg.Code = retryPending
 		case s.bitcoinPending(l.Return.RepaymentHeight):
 			leg.Code = notFinal
 		default:
@@ -186,7 +206,20 @@ func (x *execution) attemptReturn(id AccountID) {
 			due = l.Return.Due
 		}
 	}
+	if l.Phase != LoanGranted {
+		if l.Phase = LoanOver; due == 0 {
+			l.Phase = LoanReturned
+		}
+	}
 	s.putReturn(id, l, due)
+}
+
+// lastPayout returns the state of the payout that precedes a leg's next one, or Paid if there is none.
+func (s *State) lastPayout(l Loan, leg returnTerms) OutflowState {
+	if leg.after == 0 {
+		return Paid
+	}
+	return s.payoutState(l, leg.after)
 }
 
 // returnLeg makes at most one payout, from the account's supply or its suspense balance. It
@@ -223,7 +256,7 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 			code = x.try(func(x *execution) Code {
 				o, code := x.payouts().PayOut(p)
 				if code == OK {
-					leg.Outflow = o.ID
+					leg.Outflow, leg.Retry = o.ID, 0
 					x.emit(Event{Name: "loan-returned", Account: id, Asset: leg.pool, Outflow: o.ID})
 				}
 				return code
@@ -303,6 +336,7 @@ type ReturnView struct {
 	State   ReturnState
 	Waits   Code   // why the last attempt paid nothing, in ReturnWaiting
 	Outflow uint64 // the newest payout; 0 if none
+	Retry   uint64 // in ReturnWaiting, the ledger time from which a refunded payout is repeated, ms; 0 if none
 }
 
 // Returns describes the automatic return of a loan: first the collateral, then the overpayment
@@ -315,11 +349,11 @@ func (s *State) Returns(id AccountID) []ReturnView {
 	var views []ReturnView
 	for _, leg := range l.returnLegs() {
 		v := ReturnView{Pool: leg.pool, To: leg.To, MaxFee: leg.maxFee, Outflow: leg.Outflow}
-		last := s.payoutState(l, leg.after)
+		last := s.lastPayout(l, leg)
 		supplied, suspended := s.heldForReturn(id, leg.pool)
-		empty, open := supplied.IsZero() && suspended.IsZero(), leg.after != 0 && last != Paid
+		empty, open := supplied.IsZero() && suspended.IsZero(), last != Paid && last != Refunded
 		switch {
-		case leg.after != 0 && last == Refunded:
+		case last == Refunded && !l.IsUnsigned():
 			if v.State = ReturnFailed; empty {
 				v.State = ReturnComplete
 			}
@@ -329,6 +363,8 @@ func (s *State) Returns(id AccountID) []ReturnView {
 			v.State = ReturnPending
 		case empty || leg.Code == OK && !open:
 			v.State = ReturnComplete
+		case leg.Code == retryPending || s.Millis < leg.Retry:
+			v.State, v.Retry = ReturnWaiting, leg.Retry
 		case leg.Code == notFinal || s.bitcoinPending(l.Return.RepaymentHeight):
 			v.State = ReturnConfirming
 		default:
@@ -346,7 +382,8 @@ func (s *State) checkReturn(id AccountID, l Loan) error {
 	r := l.Return
 	switch {
 	case r != (AutoReturn{}) && (s.Version < 3 || !l.AutoReturns()),
-		r.Repaid && l.Phase != LoanGranted,
+		l.IsUnsigned() && (!s.Has(core.UnsignedLoans) || !l.AutoReturns()),
+		r.Repaid && !l.returning(),
 		r.Due != 0 && (!r.Repaid || s.LoanReturns.at(idleKey(r.Due, id)) != id):
 		return fmt.Errorf("loan %s: %s, with automatic return %+v", id, l.Phase, r)
 	}

@@ -82,7 +82,7 @@ func (s *State) keepForDeposit(in Inflow) {
 	}
 	a.Credited = true
 	s.putActive(a)
-	if s.Loans.has(a.ID) {
+	if s.Loans.at(a.ID).open() {
 		s.resumeLoan(a.ID)
 	}
 }
@@ -146,7 +146,7 @@ func (x *execution) prune(id AccountID) {
 	if s.valued(a) {
 		a.Credited = true
 		s.Accounts.put(id, a)
-		if l, ok := s.Loans.get(id); ok && s.Version >= 3 {
+		if l := s.Loans.at(id); l.open() && s.Version >= 3 {
 			s.LoansReady.put(id, l.Until)
 		}
 		return
@@ -182,7 +182,7 @@ func (s *State) valued(a Account) bool {
 func (x *execution) reopen(r Request) Account {
 	s := x.s
 	a := s.Accounts.at(r.account)
-	a.ID, a.Wallets, a.Nonce, a.Opened = r.account, []string{r.Signer.String()}, r.Nonce+1, s.Millis
+	a.ID, a.Wallets, a.Nonce, a.Opened = r.account, []string{s.firstWallet(r)}, r.Nonce+1, s.Millis
 	if x.custody().WatchAccount(r.account) {
 		a.Nonce += s.Height + 1
 	}

@@ -86,7 +86,9 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	switch {
 	case in.Co != nil && !link:
 		return nil, Malformed // An unneeded second signature would be a second encoding of the request.
-	case !s.TakesScheme(in.Scheme, r.Signer.Namespace):
+	case r.Unsigned && hasSignature(in):
+		return nil, Malformed
+	case !r.Unsigned && !s.TakesScheme(in.Scheme, r.Signer.Namespace):
 		return nil, SchemeUnsupported
 	case in.Co != nil && !s.TakesScheme(in.Co.Scheme, r.NewWallet.Namespace):
 		return nil, SchemeUnsupported
@@ -106,6 +108,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	}
 	limit := s.longestExpiry(r.Signer.IsMultisig())
 	switch {
+	case s.Restores(r):
 	case r.Expires < 0 || uint64(r.Expires) < s.Time():
 		return nil, Expired
 	case uint64(r.Expires) > s.Time()+limit:
@@ -113,7 +116,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	case s.voids(uint64(r.Expires), limit):
 		return nil, Lost
 	}
-	if !x.signedBy(r, r.Signer, in.Scheme, in.Signature, in.Extras) {
+	if !r.Unsigned && !x.signedBy(r, r.Signer, in.Scheme, in.Signature, in.Extras) {
 		return nil, BadSignature
 	}
 	if link && !x.cosigned(r, in.Co) {
@@ -149,7 +152,7 @@ func (s *State) mayAsk(r Request) Code {
 		return AccountLinked
 	case !open && !exists:
 		return UnknownAccount
-	case !open && !slices.Contains(acc.Wallets, r.Signer.String()):
+	case !open && !slices.Contains(Controllers(acc), r.Signer.String()):
 		return SignerNotLinked
 	}
 	return OK

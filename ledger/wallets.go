@@ -68,7 +68,7 @@ func (x *execution) linkWallet(r Request) Code {
 	switch {
 	case !acc.Credited:
 		return InsufficientBalance
-	case slices.Contains(acc.Wallets, wallet) || s.linkedTo(wallet) != "":
+	case slices.Contains(Controllers(acc), wallet) || s.linkedTo(wallet) != "":
 		return AccountLinked
 	case len(acc.Wallets) >= maxWallets:
 		return NotAllowed
@@ -87,7 +87,7 @@ func (x *execution) linkWallet(r Request) Code {
 func (x *execution) unlinkWallet(r Request) Code {
 	s, wallet := x.s, r.Wallet.String()
 	acc := s.Accounts.at(r.account)
-	i := slices.Index(acc.Wallets, wallet)
+	i := slices.Index(Controllers(acc), wallet)
 	switch {
 	case i < 0:
 		return SignerNotLinked

@@ -34,6 +34,9 @@ var autoReturnAt = func() int {
 
 // fieldsOf returns the lines of the text of c, which is a command of this action.
 func (a action) fieldsOf(c *Command) []field {
+	if a.name == ActionOpenLoan && c.Unsigned {
+		return unsignedFields
+	}
 	if a.name != ActionOpenLoan || !c.AutoReturn {
 		return a.fields
 	}

@@ -45,6 +45,10 @@ func (g *Grammar) Compose(c *Command, now Now) (string, error) {
 }
 
 func (g *Grammar) composeLoan(c *Command, now Now) (string, error) {
+	if c.Unsigned {
+		c.Account = UnsignedLoanID(c)
+		return g.Render(c), nil
+	}
 	for range maxLoans {
 		if c.Account = LoanID(c.Cluster, c.Signer, c.Nonce); c.Action == ActionOpenEscrow {
 			c.Account = EscrowID(c.Cluster, c.Signer, c.Nonce)

@@ -99,6 +99,8 @@ type Command struct {
 	Units          string   // Return token: base units, in decimal
 	Key            [32]byte // Open escrow: the borrower's x-only key
 	Blocks         uint64   // Open escrow: the time until the loan is due
+	Unsigned       bool     // Open loan: the text has a Salt, and no Signer or Nonce; it implies AutoReturn
+	Salt           [16]byte
 
 	Account [16]byte
 	Signer  CAIP10
@@ -298,7 +300,10 @@ func (g *Grammar) Parse(text string) (*Command, error) {
 	if !ok || g.Rules != 0 && g.Rules < a.since {
 		return nil, malformed("unknown action %.40q", lines[0])
 	}
-	c := &Command{Action: a.name, AutoReturn: g.asksAutoReturn(lines)}
+	c := &Command{Action: a.name, AutoReturn: g.asksAutoReturn(lines), Unsigned: g.isUnsigned(lines)}
+	if c.Unsigned {
+		a.check = checkUnsignedLoan
+	}
 	a.fields = a.fieldsOf(c)
 	if len(lines) != 1+len(a.fields) {
 		return nil, malformed("%s has %d fields, expected %d", a.name, len(lines)-1, len(a.fields))

@@ -187,6 +187,7 @@ var versions = map[uint64]known{
 	// CompleteRecovery is not an entry of a Raft log. The differential test must learn to replay it at the release.
 	5: {
 		codes:    []ledger.Code{ledger.BelowMinCollateral},
+		actions:  []string{address.ActionOpenLoan},  // UnsignedLoans: one must be granted, and one restored.
 		attempts: []string{"eth retry", "eth bump"}, // GasWindow: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
 		kinds:    []ledger.Kind{ledger.KindDeepFork}, // ChainHalts: another chain must pay during the halt.

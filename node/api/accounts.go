@@ -55,7 +55,7 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 		s.addresses.AddressesShown(admission.Caller(ctx), a.ID)
 	}
 	out := &client.Account{
-		ID: a.ID, Controllers: list(a.Wallets), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
+		ID: a.ID, Controllers: list(ledger.Controllers(a)), NextNonce: a.Nonce, Opened: at(a.Opened), LastActive: at(a.Active),
 		Outflows: a.Outflows, Health: v.health(a, seen...), Results: []client.Result{},
 		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Escrow: v.escrowOf(a.ID, seen), Offers: v.offers(a.ID),
 	}
@@ -127,7 +127,7 @@ func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 	out := &client.Loan{
 		Phase: l.Phase.String(), Collateral: l.Collateral.String(), CollateralPool: l.CollateralPool, Amount: l.Amount.String(), Pool: l.Pool,
 		To: l.To, MaxFee: l.MaxFee.String(), RefundTo: l.RefundTo, RefundMaxFee: l.RefundFee.String(), SignedLTV: l.LTV, Until: at(l.Until),
-		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID),
+		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID), Receipt: v.Receipt(a.ID),
 	}
 	switch {
 	case l.Phase == ledger.LoanGranted:
@@ -224,7 +224,7 @@ func sighting(x Sighting) Sighting {
 func (v view) autoReturn(id ledger.AccountID) *client.AutoReturn {
 	var out *client.AutoReturn
 	for _, r := range v.Returns(id) {
-		leg := client.Return{Pool: r.Pool, To: r.To, MaxFee: r.MaxFee.String(), State: string(r.State), Waits: string(r.Waits), Outflow: r.Outflow}
+		leg := client.Return{Pool: r.Pool, To: r.To, MaxFee: r.MaxFee.String(), State: string(r.State), Waits: string(r.Waits), Outflow: r.Outflow, RetryAt: atOrNil(r.Retry)}
 		if out == nil {
 			out = &client.AutoReturn{Collateral: leg}
 		} else {

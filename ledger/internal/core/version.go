@@ -118,6 +118,8 @@ const (
 	AssetSequences Feature = 5
 	// ChainHalts confines the halt after a deep fork to its chain, whose supply then secures and pays for nothing.
 	ChainHalts Feature = 5
+	// UnsignedLoans opens a simple loan without a signature, under an account ID that commits to its terms.
+	UnsignedLoans Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.

@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// UnsignedLoanNotice is what the borrower of an unsigned loan must know before the deposit.
+const UnsignedLoanNotice = "Use a return address of your own wallet, never that of an exchange: whoever has its key controls the loan. " +
+	"A wallet that cannot sign messages cannot claim insurance. Only the two assets of the loan are returned automatically"
+
+var (
+	// ErrNoUnsignedLoans is the error of an unsigned loan under an older protocol version.
+	ErrNoUnsignedLoans = errors.New("a loan without a signature requires protocol version 5, which this cluster has not adopted yet")
+	// ErrNoReceipt is the error of a text that contains no receipt's link.
+	ErrNoReceipt = errors.New("the text contains no link to a receipt")
+)
+
+// PrepareUnsignedLoan prepares a simple loan that needs no signature, with a random salt and the
+// automatic return. Keep its Text, which is the loan's receipt.
+func (c *Client) PrepareUnsignedLoan(ctx context.Context, t LoanTerms) (Action, error) {
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	if rules := (address.Grammar{Rules: cl.Version}); !rules.OffersUnsignedLoans() {
+		return Action{}, ErrNoUnsignedLoans
+	}
+	cmd := address.Command{Action: address.ActionOpenLoan, Unsigned: true, CollateralPool: t.CollateralPool}
+	_, _ = rand.Read(cmd.Salt[:]) // It never fails.
+	t.AutoReturn = true
+	return c.prepareLoan(ctx, cmd, t)
+}
+
+// SubmitUnsigned opens an unsigned loan and returns its account. Repeating the call is harmless. Once the
+// text has expired, the call restores a pruned loan only to refund it, so check that the loan's phase
+// is WAITING before you send collateral.
+func (c *Client) SubmitUnsigned(ctx context.Context, a Action) (*Account, error) {
+	consent, err := c.consent(&a.Command)
+	if err != nil {
+		return nil, err
+	}
+	id := hex.EncodeToString(a.Command.Account[:])
+	if _, err := c.SubmitText(ctx, Submission{Text: a.Text, AllowDoubtfulPayee: consent}, id); err != nil && !IsCode(err, "ACCOUNT_EXISTS") {
+		return nil, err
+	}
+	return c.Account(ctx, id)
+}
+
+const receiptRoute = "#/receipt/"
+
+var receiptLink = regexp.MustCompile(receiptRoute + `([\w-]+)`)
+
+// ReceiptLink returns the address of the node's page for an unsigned loan. The link contains the whole text.
+func (c *Client) ReceiptLink(a Action) string {
+	page := ""
+	if u, err := url.Parse(c.base); err == nil {
+		u.User = nil
+		page = u.String()
+	}
+	return page + "/" + receiptRoute + base64.RawURLEncoding.EncodeToString([]byte(a.Text))
+}
+
+// ReadReceipt verifies the receipt whose link a document contains. It never contacts the link's host.
+func (c *Client) ReadReceipt(ctx context.Context, document string) (Action, error) {
+	link := receiptLink.FindStringSubmatch(document)
+	if link == nil {
+		return Action{}, ErrNoReceipt
+	}
+	text, _ := base64.RawURLEncoding.DecodeString(link[1]) // A damaged text does not match its account ID.
+	return c.verifyReceipt(ctx, string(text))
+}
+
+// ReceiptOf fetches the text of an unsigned loan, and verifies that the account's ID commits to it.
+func (c *Client) ReceiptOf(ctx context.Context, account string) (Action, error) {
+	id, err := ParseAccount(account)
+	if err != nil {
+		return Action{}, err
+	}
+	found, err := c.Account(ctx, account)
+	switch {
+	case IsCode(err, "UNKNOWN_ACCOUNT"), err == nil && len(found.Controllers) == 0:
+		return Action{}, fmt.Errorf("the cluster has no terms for account %x: if it is a loan that was not funded in time, use the receipt that you saved", id)
+	case err != nil:
+		return Action{}, err
+	case found.Loan == nil || found.Loan.Receipt == "":
+		return Action{}, fmt.Errorf("account %x is not an unsigned loan", id)
+	}
+	a, err := c.verifyReceipt(ctx, found.Loan.Receipt)
+	if err == nil && a.Command.Account != id {
+		return Action{}, fmt.Errorf("the node reports another loan's terms for account %x", id)
+	}
+	return a, err
+}
+
+func (c *Client) verifyReceipt(ctx context.Context, text string) (Action, error) {
+	g, err := c.Grammar(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return Action{}, err
+	}
+	cmd, err := g.Parse(text)
+	switch {
+	case cmd != nil && cmd.Cluster != cl.Cluster:
+		return Action{}, fmt.Errorf("the receipt is for cluster %s, but the node belongs to %s", cmd.Cluster, cl.Cluster)
+	case err != nil:
+		return Action{}, fmt.Errorf("the receipt is incomplete, was changed, or is for another cluster: %w", err)
+	case !cmd.Unsigned:
+		return Action{}, errors.New("the receipt is not that of an unsigned loan")
+	}
+	return Action{Command: *cmd, Text: text, ID: TextID(text), grammar: g}, nil
+}
