@@ -38,9 +38,12 @@ func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.C
 		Members: v.members(st), Chains: v.chains(nil), Wallets: append([]string{}, v.Wallets...), Schemes: v.schemes(), LedgerTime: v.now(), LogIndex: v.Height, Head: v.Head.String(),
 		CatchingUp: v.Catching, Lag: v.lag(st), Halted: v.stopped(), Paused: v.paused(), BorrowOff: v.BorrowOff,
 		ExpireAfter: atOrNil(v.VoidUntil(false)), ExpireAfterSeveral: atOrNil(v.VoidUntil(true)), Escrows: v.offeredEscrows(),
-		SigningDelayedSince: st.SigningDelayedSince,
+		SigningDelayedSince: st.SigningDelayedSince, MaxExpirySeconds: v.Params.ExpirySeconds, MaxMultisigExpirySeconds: multisigExpirySeconds,
 	}, nil
 }
+
+// multisigExpirySeconds is the ledger's fixed limit on the lifetime of a multisig wallet's request.
+const multisigExpirySeconds = 24 * 60 * 60
 
 // lag is how many agreed commands this node has yet to carry out.
 func (v view) lag(st NodeStatus) uint64 { return max(st.Commit, v.Height) - v.Height }

@@ -57,7 +57,7 @@ func TestRenderTakesEverySpelling(t *testing.T) {
 	}
 	_, _, open := w.post("/v1/requests/render", client.RenderRequest{Action: "Open account", Signer: btc.String()})
 	_, _, long := w.post("/v1/requests/render", client.RenderRequest{Action: "Withdraw", Amount: "100000000000", Pool: "btc", To: to, MaxFee: "10000", Signer: taproot})
-	if text, _ := long["text"].(string); len(text) < 400 || len(text) > 500 || !strings.Contains(fmt.Sprint(open["notice"]), "500 bytes") {
+	if text, _ := long["text"].(string); len(text) < 400 || len(text) > 500 || !strings.Contains(fmt.Sprint(open["notice"]), client.MessageLengths) {
 		t.Errorf("a text of %d bytes, and the notice %v", len(text), open["notice"])
 	}
 	// MetaMask reports its accounts in lowercase.

@@ -1,23 +1,22 @@
 package api
 
-import "github.com/coffer-network/coffer/ledger/address"
+import (
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+)
 
 // signingNotice tells the signer of a request that precedes a deposit what the wallet must sign later.
 func (v view) signingNotice(c *address.Command) string {
 	switch {
-	case c.Action != address.ActionOpenAccount:
+	case c.Action != address.ActionOpenAccount && !opensLoan(c.Action), c.Signer.Address == "":
 		return ""
 	case v.TakesScheme(address.SchemeICDelegation, c.Signer.Namespace):
-		return longerTexts + ". " + sessionKeys
+		return client.MessageLengths + " " + sessionKeys
 	case address.SchemeFits(address.SchemeICEd25519, c.Signer.Namespace):
-		return longerTexts + ". " + noDelegations
+		return client.MessageLengths + " " + noDelegations
 	}
-	return longerTexts
+	return client.MessageLengths
 }
-
-// longerTexts is said before anybody's coins are in: small devices sign the text that
-// opens an account, and not the longer ones that withdraw.
-const longerTexts = "the messages for borrowing and withdrawing are longer than this one, up to 500 bytes. Before you deposit, check that your wallet can sign messages of that length, or link a second wallet that can"
 
 // sessionKeys is said to whoever would open an account with a key that he has for a day.
 const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"

@@ -15,8 +15,7 @@ import (
 	"golang.org/x/crypto/sha3"
 )
 
-// Signed is a signature that failed verification, with what it was made for. Signature is the
-// result of the function Signature.
+// Signed is a wallet's signature, with what it was made for.
 type Signed struct {
 	Scheme    string
 	Signer    address.CAIP10
@@ -36,7 +35,10 @@ func (s Signed) Cause() string {
 	if strings.TrimSpace(s.Signature) == "" {
 		return "the signature is missing: paste the one that your wallet returned"
 	}
-	for _, find := range []func() string{s.otherScheme, s.otherText, s.form} {
+	if d, ok := s.Detect(); ok && d.Scheme != s.Scheme {
+		return fmt.Sprintf("the signature is valid for scheme %s, but was sent as %q: send it again with scheme %s", d.Scheme, s.Scheme, d.Scheme)
+	}
+	for _, find := range []func() string{s.otherText, s.form} {
 		if why := find(); why != "" {
 			return why
 		}
@@ -51,20 +53,6 @@ func (s Signed) Cause() string {
 // holds reports whether the signature is valid for a scheme and message.
 func (s Signed) holds(scheme string, message []byte) bool {
 	return address.VerifySigner(scheme, s.Signer, message, Signature(scheme, s.Signature), s.Extras)
-}
-
-// otherScheme explains a signature that is valid under another scheme than the declared one.
-func (s Signed) otherScheme() string {
-	for _, scheme := range address.Schemes() {
-		message := []byte(s.Text)
-		if scheme == address.SchemeEIP712 {
-			message = s.Typed
-		}
-		if scheme != s.Scheme && message != nil && s.holds(scheme, message) {
-			return fmt.Sprintf("the signature is valid for scheme %s, but was sent as %s: send it again with scheme %s", scheme, s.Scheme, scheme)
-		}
-	}
-	return ""
 }
 
 // otherText explains a signature of an altered form of the text, such as one with other line endings.

@@ -110,8 +110,13 @@ func PublicKey(scheme, text string) ([]byte, error) {
 	if !ok {
 		return nil, errors.New("publicKey must be a DER-encoded public key in hex")
 	}
-	if scheme == address.SchemeICEd25519 && len(b) == 32 {
-		b = append(append([]byte{}, derEd25519...), b...)
+	return derKey(scheme, b), nil
+}
+
+// derKey adds the DER prefix to a bare Ed25519 key.
+func derKey(scheme string, key []byte) []byte {
+	if scheme == address.SchemeICEd25519 && len(key) == 32 {
+		return append(append([]byte{}, derEd25519...), key...)
 	}
-	return b, nil
+	return key
 }

@@ -134,6 +134,9 @@ type Cluster struct {
 	ExpireAfter        *time.Time `json:"expireAfter,omitempty" doc:"A request must expire after this time, or it is rejected with LOST. Absent if there is no such restriction."`
 	ExpireAfterSeveral *time.Time `json:"expireAfterOfSeveral,omitempty" doc:"The same as expireAfter, for multisig (P2WSH) signers."`
 
+	MaxExpirySeconds         uint64 `json:"maxExpirySeconds,omitempty" doc:"How far after the ledger time a request may expire, in seconds. Nodes of earlier releases omit this field."`
+	MaxMultisigExpirySeconds uint64 `json:"maxMultisigExpirySeconds,omitempty" doc:"The same as maxExpirySeconds, for multisig (P2WSH) signers."`
+
 	SigningDelayedSince *time.Time `json:"signingDelayedSince,omitempty" doc:"Present while failing signing sessions of this node delay a payout or a sweep. It is the time at which the first of them began."`
 }
 
