@@ -143,7 +143,7 @@ func (x *execution) openLoan(r Request) Code {
 	if acc.Credited && l.open() {
 		s.LoansReady.put(r.account, l.Until)
 	}
-	x.emit(Event{Name: "loan-opened", Account: r.account, Asset: l.CollateralPool, Amount: l.Collateral.String(), Note: l.Signer})
+	x.emit(Event{Name: "loan-opened", Account: r.account, Asset: l.CollateralPool, Amount: l.Collateral.String(), Note: Controllers(acc)[0]})
 	return OK
 }
 

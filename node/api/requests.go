@@ -293,10 +293,12 @@ type renderInput struct{ Body client.RenderRequest }
 
 func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[client.Text], error) {
 	v, b := s.view(), in.Body
-	signer, err := v.walletAddress(b.Signer)
+	c := &address.Command{Action: sentence(b.Action)}
+	err := v.renderSigner(c, b)
 	if err != nil {
-		return nil, s.problem(ledger.Malformed, "signer: "+err.Error())
+		return nil, s.problem(ledger.Malformed, err.Error())
 	}
+	signer := c.Signer
 	for _, f := range []struct {
 		name string
 		at   *string
@@ -314,7 +316,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		}
 		*pool = id
 	}
-	c := &address.Command{Action: sentence(b.Action), Pool: b.Pool, Signer: signer}
+	c.Pool = b.Pool
 	if err := v.renderEscrow(c, &b); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
@@ -376,7 +378,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	if err := v.renderReturn(c, &b); err != nil {
 		return nil, s.problem(ledger.Malformed, err.Error())
 	}
-	c.AutoReturn = b.AutoReturn
+	c.AutoReturn = b.AutoReturn || c.Unsigned
 	if why := v.badAutoReturn(c); why != "" {
 		return nil, s.problem(ledger.Malformed, why)
 	}
@@ -427,7 +429,9 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		return nil, s.refusal(v, q, refused, "")
 	}
 	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: client.WarningsOf(c)}
-	out.Notice = v.signingNotice(c)
+	if out.Notice = v.signingNotice(c); c.Unsigned {
+		out.Notice = client.UnsignedLoanNotice
+	}
 	if b.Scheme = typed.Scheme(b.Scheme); b.Scheme != "" {
 		if !v.TakesScheme(b.Scheme, signer.Namespace) {
 			return nil, s.problem(ledger.SchemeUnsupported, v.unsupported(b.Scheme))
