@@ -103,8 +103,10 @@ Exit codes:
   130  The command was interrupted.
 
 Environment:
-  COFFER_API     The default for --api.
-  COFFER_WALLET  The default for --file.`,
+  COFFER_API           The default for --api.
+  COFFER_WALLET        The default for --file.
+  COFFER_SIGNER        The default for --signer, unless --with is given.
+  COFFER_SIGN_COMMAND  The default for --sign-command.`,
 		Example: `  coffer testnet --demo
   coffer wallet new --api http://127.0.0.1:7001
   coffer account open

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -17,6 +18,7 @@ import (
 
 // Signer signs requests as one controller of an account. What it signs is
 // address.Grammar.Message: the text, but for eip712. One of the Internet Computer also has PublicKeyDER() []byte.
+// A signer that detects its scheme reports it after Sign, and can also have Extras() address.Extras.
 type Signer interface {
 	ID() address.CAIP10
 	Scheme() string
@@ -30,6 +32,7 @@ type Action struct {
 	ID      string // SHA-256 of Text
 
 	grammar *address.Grammar // that rendered it
+	longest bool             // it is a result of WithLongestExpiry
 }
 
 // Payout is what Borrow, Withdraw and Claim ask for. Amounts are base units.
@@ -83,6 +86,33 @@ func (c *Client) Prepare(ctx context.Context, cmd address.Command) (Action, erro
 	}
 	_, err = g.Parse(text)
 	return Action{Command: cmd, Text: text, ID: TextID(text), grammar: g}, err
+}
+
+// maxLifetimeSeconds bounds the life that a node can have a request given, because the node could hold the signed
+// request back for that long. Every release allows this life to a multisig.
+const maxLifetimeSeconds = 24 * 60 * 60
+
+// WithLongestExpiry renders a prepared action again with the latest expiry that the ledger allows, for a signer who
+// needs time. It changes nothing if it was applied to the action before, or if the node does not report its limit.
+func (c *Client) WithLongestExpiry(ctx context.Context, a Action) (Action, error) {
+	if a.longest {
+		return a, nil
+	}
+	cl, err := c.Cluster(ctx)
+	if err != nil {
+		return a, err
+	}
+	seconds := cl.MaxExpirySeconds
+	if a.Command.Signer.IsMultisig() {
+		seconds = cmp.Or(cl.MaxMultisigExpirySeconds, maxLifetimeSeconds)
+	}
+	if seconds > 0 {
+		now := cl.composing(a.Command.Signer, nil)
+		a.Command.Expires = max(now.Seconds+int64(min(seconds, maxLifetimeSeconds)), now.After+1)
+		a.Text = a.grammar.Render(&a.Command)
+	}
+	a.ID, a.longest = TextID(a.Text), true
+	return a, nil
 }
 
 // composing is what a request of signer to this cluster ends with.
@@ -388,18 +418,31 @@ func sign(s Signer, a Action) (Signed, error) {
 	if !ok {
 		return Signed{}, fmt.Errorf("sign request %s: %s cannot sign with the scheme %s", a.ID, s.ID(), s.Scheme())
 	}
-	sig, err := s.Sign(string(message))
+	sig, extras, err := SignMessage(s, string(message))
 	if err != nil {
 		return Signed{}, fmt.Errorf("sign request %s: %w", a.ID, err)
 	}
-	var extras address.Extras
-	if k, ok := s.(interface{ PublicKeyDER() []byte }); ok {
+	return Signed{
+		Scheme: s.Scheme(), Signature: sig,
+		PublicKey: hex.EncodeToString(extras.PublicKeyDER), ApplicationDomain: extras.ApplicationDomain, Format: extras.Format,
+	}, nil
+}
+
+// SignMessage has a wallet sign a message, and verifies the signature under the scheme that the wallet then reports.
+func SignMessage(s Signer, message string) (signature string, extras address.Extras, err error) {
+	if signature, err = s.Sign(message); err != nil {
+		return "", extras, err
+	}
+	switch k := s.(type) {
+	case interface{ Extras() address.Extras }:
+		extras = k.Extras()
+	case interface{ PublicKeyDER() []byte }:
 		extras.PublicKeyDER = k.PublicKeyDER()
 	}
-	if !address.VerifySigner(s.Scheme(), s.ID(), message, sig, extras) {
-		return Signed{}, fmt.Errorf("sign request %s: the wallet's %s signature does not verify for %s", a.ID, s.Scheme(), s.ID())
+	if !address.VerifySigner(s.Scheme(), s.ID(), []byte(message), signature, extras) {
+		return "", extras, fmt.Errorf("the wallet's %s signature does not verify for %s", s.Scheme(), s.ID())
 	}
-	return Signed{Scheme: s.Scheme(), Signature: sig, PublicKey: hex.EncodeToString(extras.PublicKeyDER)}, nil
+	return signature, extras, nil
 }
 
 // maxBusySeconds bounds what a node may have a client wait; an honest one asks for a minute at most.

@@ -24,7 +24,19 @@ type Wallet struct {
 	bitcoin  *secp256k1.PrivateKey
 	ethereum *secp256k1.PrivateKey
 	pin      *Pin
+	outside  Signer // of a keyless wallet, or nil
 }
+
+// KeylessWallet returns a wallet for any network whose key is held elsewhere. Its method Signer returns outside for
+// every name, or ErrNoSigner if that is nil. It cannot be saved, and the methods for particular keys, such as
+// SignerBTC, must not be called.
+func KeylessWallet(pin *Pin, outside Signer) *Wallet { return &Wallet{pin: pin, outside: outside} }
+
+// HasKeys is false for a keyless wallet.
+func (w *Wallet) HasKeys() bool { return w.bitcoin != nil }
+
+// ErrNoSigner is the error of a keyless wallet that has only a pin.
+var ErrNoSigner = errors.New("no wallet is selected: pass --signer with your wallet's address, or use a wallet file from coffer wallet new")
 
 // walletFile is a Wallet at rest. Version is of this format.
 type walletFile struct {
@@ -77,7 +89,12 @@ func (w *Wallet) BitcoinKey() *secp256k1.PrivateKey  { return w.bitcoin }
 func (w *Wallet) EthereumKey() *secp256k1.PrivateKey { return w.ethereum }
 
 // String shows no key.
-func (w *Wallet) String() string { return "wallet of " + w.SignerBTC().ID().String() }
+func (w *Wallet) String() string {
+	if !w.HasKeys() {
+		return "keyless wallet"
+	}
+	return "wallet of " + w.SignerBTC().ID().String()
+}
 
 // GoString shows no key either.
 func (w *Wallet) GoString() string { return w.String() }
@@ -85,6 +102,9 @@ func (w *Wallet) GoString() string { return w.String() }
 // Save writes a new file that only its owner may read. It never overwrites one:
 // keys that are gone are coins that are gone.
 func (w *Wallet) Save(file string) error {
+	if !w.HasKeys() {
+		return errors.New("a keyless wallet cannot be saved: save its pin instead")
+	}
 	exists := fmt.Errorf("wallet %s already exists and will not be overwritten, because it holds keys: choose another path with --file", file)
 	return saveJSON(file, w.atRest(), "wallet", "wallet", exists)
 }
@@ -230,6 +250,12 @@ func SignerNames() []string { return []string{"btc", "p2tr", "eth", "sol", "icp"
 
 // Signer finds a signer by name: btc, p2tr, eth, eip712, sol or icp.
 func (w *Wallet) Signer(name string) (Signer, error) {
+	if w.outside != nil {
+		return w.outside, nil
+	}
+	if !w.HasKeys() {
+		return nil, ErrNoSigner
+	}
 	switch strings.ToLower(typed.Clean(name)) {
 	case "btc", "":
 		return w.SignerBTC(), nil

@@ -53,7 +53,7 @@ func (o *opener) finish(ctx context.Context, account string) error {
 	if err := o.store.saveOpening(account, saved); err != nil {
 		return err
 	}
-	if o.signed == "" && kit.Contract.Terms.Key != escrowwallet.PublicKey(o.wallet.BitcoinKey()) {
+	if o.signed == "" && kit.Contract.Terms.Key != o.ownKey() {
 		return o.askForProbe(kit.Contract, again)
 	}
 	if err := o.probe(kit.Contract); err != nil {

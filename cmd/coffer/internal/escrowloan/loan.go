@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -34,6 +35,7 @@ type choice struct{ account, kit string }
 func (c *choice) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.account, "account", "", "account ID of the escrow loan (default: your wallet's only open one)")
 	cmd.Flags().StringVar(&c.kit, "kit", "", "recovery kit of the loan, which selects it without a wallet file")
+	session.SignerFlags(cmd, false)
 }
 
 // local returns the selected account and its kit, as far as they are known without a node.
@@ -68,7 +70,7 @@ func (c choice) read(ctx context.Context, s *session.Session) (*loan, error) {
 		return nil, err
 	}
 	wallet, node, err := s.Wallet()
-	if file, _ := s.WalletFile(); err != nil && account != "" && !exists(file) || err == nil && c.kit != "" && wallet.Pin().Cluster != kit.Contract.Terms.Cluster {
+	if pin, unread := s.StoredPin(); account != "" && errors.Is(unread, fs.ErrNotExist) || unread == nil && c.kit != "" && pin.Cluster != kit.Contract.Terms.Cluster {
 		node, err = s.Client(nil)
 	}
 	if err == nil {
@@ -127,6 +129,9 @@ func readLoan(ctx context.Context, s *session.Session, node *client.Client, acco
 
 // onlyLoan returns the wallet's one escrow loan that is open or has coins, or else its newest.
 func onlyLoan(ctx context.Context, node *client.Client, wallet *client.Wallet) (string, error) {
+	if _, err := wallet.Signer(""); err != nil {
+		return "", cli.UsageError(err)
+	}
 	var newest string
 	var open []string
 	for _, key := range session.WalletKeys(wallet) {

@@ -33,7 +33,7 @@ transaction, which spends nothing, and the recovery kit is saved next to your wa
 
 The escrow's key is your wallet file's Bitcoin key, unless --key names the public key of an outside
 wallet. The command then writes the test transaction as a PSBT, and you continue with --account and
---signed once that wallet has signed it.
+--signed once that wallet has signed it. --signer requires --key.
 
 If the command is interrupted, run it again, or continue with --account. It does not open a second
 loan in place of an unfinished one.`
@@ -64,6 +64,7 @@ func newOpenCmd() *cobra.Command {
 	}, true, o.run)
 	f := cmd.Flags()
 	f.StringVar(&o.with, "with", "btc", session.WithUsage)
+	session.SignerFlags(cmd, true)
 	f.StringVar(&o.collateral, "collateral", "", "minimum amount of bitcoin that you will send")
 	f.StringVar(&o.to, "to", "", "address that receives the loan")
 	f.StringVar(&o.refundTo, "refund-to", "", "your Bitcoin address for the surplus of a liquidation")
@@ -166,6 +167,9 @@ func (o *opener) request(ctx context.Context, amount, assetName string) (string,
 	if action, err = o.withUnusedAccount(ctx, action); err != nil {
 		return "", err
 	}
+	if action, err = session.AllowTime(ctx, o.node, action, signer); err != nil {
+		return "", err
+	}
 	confirmed.Request, confirmed.KitCopy, confirmed.Also = action.Text, o.kitCopy, o.also
 	if confirmed.Collateral, err = strconv.ParseUint(r.Collateral, 10, 64); err != nil {
 		return "", cli.Usagef("--collateral must be an amount of bitcoin")
@@ -199,7 +203,7 @@ func readOffer(ctx context.Context, node *client.Client) (*client.Escrows, error
 }
 
 func (o *opener) readRequest(ctx context.Context, amount string, asset client.Asset) (r client.EscrowRequest, err error) {
-	r = client.EscrowRequest{Pool: asset.ID, FeeOnTop: o.feeOnTop, Key: escrowwallet.PublicKey(o.wallet.BitcoinKey())}
+	r = client.EscrowRequest{Pool: asset.ID, FeeOnTop: o.feeOnTop, Key: o.ownKey()}
 	bitcoin, err := o.node.AssetNamed(ctx, client.EscrowPool)
 	if err != nil {
 		return r, err
@@ -225,11 +229,21 @@ func (o *opener) readRequest(ctx context.Context, amount string, asset client.As
 		if r.Key, err = o.outsideKey(); err != nil {
 			return r, cli.Usagef("--key: %w", err)
 		}
+	} else if r.Key == "" {
+		return r, cli.Usagef("--signer requires --key with the public key of the Bitcoin wallet that will release the escrow")
 	}
 	if r.Blocks, err = o.duration(); err != nil {
 		return r, err
 	}
 	return r, o.s.NoteFeeOnTop(o.feeOnTop, o.to, &r.To, r.Amount, asset)
+}
+
+// ownKey returns the public Bitcoin key of the wallet file, or "" if no wallet file is in use.
+func (o *opener) ownKey() string {
+	if !o.wallet.HasKeys() {
+		return ""
+	}
+	return escrowwallet.PublicKey(o.wallet.BitcoinKey())
 }
 
 // outsideKey reads --key. It requires the compressed form, because an x-only key cannot be told from a private key,
@@ -240,7 +254,7 @@ func (o *opener) outsideKey() (string, error) {
 			"If you are sure that this is an x-only public key, put 02 before it")
 	}
 	key, err := escrowwallet.ParsePublicKey(o.key)
-	if key == hex.EncodeToString(o.wallet.BitcoinKey().Serialize()) || key == hex.EncodeToString(o.wallet.EthereumKey().Serialize()) {
+	if _, w, unread := o.s.LoadWallet(); unread == nil && (key == hex.EncodeToString(w.BitcoinKey().Serialize()) || key == hex.EncodeToString(w.EthereumKey().Serialize())) {
 		return "", errors.New("this is a private key of your wallet file: leave out --key to use that wallet")
 	}
 	return key, err

@@ -2,7 +2,9 @@ package insurance
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -13,9 +15,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// redemption holds the flags of coffer redeem.
+type redemption struct {
+	to, url, key, account, genesis string
+	yes                            bool
+}
+
 func newRedeemCmd() *cobra.Command {
-	var to, url, key, account string
-	var yes bool
+	var r redemption
 	cmd := &cobra.Command{
 		Use: "redeem", Short: "Claim your balance from the guardians after a theft, paid in Bitcoin",
 		Long: `Submits your claim to a guardian. It works even if all nodes of the cluster are offline.
@@ -28,33 +35,73 @@ the same fraction of their claim, regardless of when they submit it.`,
 	}
 	s := &session.Session{Cmd: cmd}
 	f := cmd.Flags()
-	f.StringVar(&to, "to", "", "Bitcoin address that receives the payment")
-	f.StringVar(&url, "guardian", "", "URL of a guardian")
+	f.StringVar(&r.to, "to", "", "Bitcoin address that receives the payment")
+	f.StringVar(&r.url, "guardian", "", "URL of a guardian")
 	f.StringVar(&s.File, "file", "", "wallet file (default: $COFFER_WALLET, or wallet.json in your configuration directory)")
-	f.StringVar(&key, "with", "btc", "wallet key that controls the account: btc, p2tr, eth, sol or icp")
-	f.StringVar(&account, "account", "", "account ID, such as that of a simple loan (default: the account of this key)")
-	f.BoolVar(&yes, "yes", false, "sign without asking for confirmation")
+	f.StringVar(&r.key, "with", "btc", "wallet key that controls the account: btc, p2tr, eth, sol or icp")
+	f.StringVar(&r.account, "account", "", "account ID, such as that of a simple loan (default: the account of this key)")
+	f.BoolVar(&r.yes, "yes", false, "sign without asking for confirmation")
 	f.BoolVar(&s.JSON, "json", false, "print one JSON document")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		_, w, err := s.LoadWallet()
-		if err != nil {
-			return err
-		}
-		signer, err := w.Signer(key)
-		if err != nil {
-			return cli.UsageError(err)
-		}
-		return redeem(cmd.Context(), s, w, signer, typed.Clean(account), to, cli.NodeURL(url), yes)
-	}
+	f.StringVar(&r.genesis, "genesis", "", "genesis hash of the cluster, 64 hex digits (default: that of your wallet file or pin file)")
+	session.SignerFlags(cmd, true)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), s) }
 	return cmd
 }
 
-func redeem(ctx context.Context, s *session.Session, w *client.Wallet, signer client.Signer, account, to, url string, yes bool) error {
+// trustedGenesis returns the hash against which the guardian's snapshot is verified.
+func (r *redemption) trustedGenesis(s *session.Session) (hash ledger.Hash, err error) {
+	if r.genesis != "" {
+		b, err := typed.Hex(r.genesis, len(hash))
+		if err != nil {
+			return hash, cli.Usagef("--genesis: %w", err)
+		}
+		return ledger.Hash(b), nil
+	}
+	pin, err := s.StoredPin()
+	if errors.Is(err, fs.ErrNotExist) {
+		return hash, errors.New("no wallet file or pin file was found: pass --file or --pin, or --genesis with the hash that the guardians publish")
+	}
+	if err == nil {
+		err = hash.UnmarshalText([]byte(pin.Genesis))
+	}
+	return hash, err
+}
+
+// signer returns the selected wallet. It asks no node, because all of them may be offline.
+func (r *redemption) signer(s *session.Session, books *ledger.State) (client.Signer, error) {
+	outside, err := s.SignerAddress()
+	if err != nil {
+		return nil, err
+	}
+	if outside != "" {
+		var chains []typed.Listed
+		for _, c := range books.Chains {
+			chains = append(chains, typed.Listed{Name: c.Name, CAIP2: c.CAIP2})
+		}
+		id, err := typed.ReadListed(outside, append(chains, typed.WalletChains(books.Wallets)...)...)
+		if err != nil {
+			return nil, cli.Usagef("--signer: %w", err)
+		}
+		return s.SelectedSigner(id.CAIP10), nil
+	}
+	_, w, err := s.LoadWallet()
+	if err != nil {
+		return nil, err
+	}
+	signer, err := w.Signer(r.key)
+	if err != nil {
+		return nil, cli.UsageError(err)
+	}
+	return signer, nil
+}
+
+func (r *redemption) run(ctx context.Context, s *session.Session) error {
+	url, to := cli.NodeURL(r.url), r.to
 	if url == "" {
 		return cli.Usagef("--guardian is required: pass the URL of a guardian")
 	}
-	var genesis ledger.Hash
-	if err := genesis.UnmarshalText([]byte(w.Pin().Genesis)); err != nil {
+	genesis, err := r.trustedGenesis(s)
+	if err != nil {
 		return err
 	}
 	books, err := guardian.Books(ctx, url, genesis)
@@ -69,14 +116,21 @@ func redeem(ctx context.Context, s *session.Session, w *client.Wallet, signer cl
 	if err != nil {
 		return cli.Usagef("--to: %w", err)
 	}
-	in, err := guardian.Request(books, signer, account, payee.Address)
+	signer, err := r.signer(s, books)
 	if err != nil {
 		return err
 	}
-	s.Note("%s", in.Text)
-	if err := s.Confirm(yes); err != nil {
+	var in ledger.Intent
+	if in.Text, err = guardian.Text(books, signer.ID(), typed.Clean(r.account), payee.Address); err != nil {
 		return err
 	}
+	if err := s.Review(signer, in.Text, nil, r.yes); err != nil {
+		return err
+	}
+	if in.Signature, in.Extras, err = client.SignMessage(signer, in.Text); err != nil {
+		return err
+	}
+	in.Scheme = signer.Scheme()
 	p, err := guardian.Ask(ctx, url, in)
 	if err != nil {
 		return fmt.Errorf("the guardian did not accept the claim: %w", err)

@@ -28,7 +28,7 @@ func newAccountCmd() *cobra.Command {
 		}
 		a, err := c.Account(ctx, id)
 		if client.IsCode(err, "UNKNOWN_ACCOUNT") {
-			return fmt.Errorf("%w (run coffer account open)", err)
+			return fmt.Errorf("%w (run coffer account open%s)", err, s.ChosenFlags("signer", "pin"))
 		}
 		if err != nil {
 			return err
@@ -46,7 +46,7 @@ func newAccountOpenCmd() *cobra.Command {
 		Use: "open", Short: "Open an account for your wallet",
 		Long: `Opens an account that the selected key controls. From then on, the cluster watches the account's
 deposit addresses.`,
-		Example: "  coffer account open\n  coffer account open --with eth",
+		Example: "  coffer account open\n  coffer account open --with eth\n  coffer account open --signer bc1q…",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, func(ctx context.Context, s *session.Session, _ []string) error {
 		wallet, c, err := s.Wallet()
@@ -64,13 +64,16 @@ deposit addresses.`,
 		if err == nil && len(ids) > 0 && ids[0] != wallet.Pin().AccountOf(signer.ID()) {
 			fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this wallet is already linked to account %s\n", ids[0])
 		}
-		a, err := c.Open(ctx, signer)
+		a, err := s.OpenAccount(ctx, c, signer)
 		if err != nil {
 			return cli.Pending(err)
 		}
+		ctx, cancel := s.StartTimeout()
+		defer cancel()
 		return showAccount(ctx, s, c, a)
 	})
 	cmd.Flags().StringVar(&w.With, "with", "btc", session.WithUsage)
+	session.SignerFlags(cmd, true)
 	cmd.Flags().Bool("yes", false, "has no effect, because this command never asks for confirmation")
 	return cmd
 }
@@ -87,7 +90,8 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 	if len(a.Addresses) > 0 && a.Escrow != nil {
 		s.Warn("These addresses only repay the escrow loan. Before you send coins, run coffer repay ASSET.")
 	} else if len(a.Addresses) > 0 {
-		s.Warn("Before you send coins, run coffer deposit-address ASSET to check the network and token.")
+		s.WarnOfMessageLengths()
+		s.Warn("Before you send coins, run coffer deposit-address ASSET%s to check the network and token.", s.ChosenFlags("signer", "pin"))
 	}
 	return s.Show(a, func(p *cli.Printer) {
 		p.Row("account", a.ID)
@@ -144,11 +148,7 @@ also the ICRC-1 form of the same account for wallets.`,
 		if purpose = strings.ToLower(typed.Clean(purpose)); purpose != client.Supply && purpose != client.Repay {
 			return cli.Usagef("--purpose %q: must be %s or %s", purpose, client.Supply, client.Repay)
 		}
-		wallet, c, err := s.Wallet()
-		if err != nil {
-			return err
-		}
-		_, id, err := w.Resolve(ctx, s, wallet, c, true) // coins go where they went
+		c, id, err := w.Depositor(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ also the ICRC-1 form of the same account for wallets.`,
 		}
 		others := make([]*client.Client, len(also))
 		for i, url := range also {
-			if others[i], err = client.New(cli.NodeURL(url), wallet.Pin()); err != nil {
+			if others[i], err = client.New(cli.NodeURL(url), c.Pin()); err != nil {
 				return cli.UsageError(err)
 			}
 		}
@@ -177,6 +177,7 @@ also the ICRC-1 form of the same account for wallets.`,
 			fmt.Fprintf(s.Cmd.ErrOrStderr(), "For wallets that ask for a principal: %s\n", at.ICRC1)
 		}
 		if purpose == client.Supply && !s.JSON {
+			s.WarnOfMessageLengths()
 			showDepositLimits(ctx, s, c, asset)
 		}
 		return s.Show(at, func(p *cli.Printer) { p.Row(at.Pay()) })

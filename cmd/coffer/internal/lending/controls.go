@@ -16,22 +16,31 @@ import (
 
 func newAccountLinkCmd() *cobra.Command {
 	var o session.AccountRequest
-	var file string
+	var file, command string
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "link KEY", Short: "Add another key as a controller of your account",
+		Use: "link KEY|ADDRESS", Short: "Add another key as a controller of your account",
 		Long: `Adds KEY as a controller, so that it can sign requests for the account on its own. Both the
 current key and the new key sign this request. The account must have received at least one deposit.
 
-KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --new-file.`,
+KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --new-file.
+To link an outside wallet, give its ADDRESS. You paste its signature, or pass --new-sign-command.`,
 		Example: "  coffer account link eth\n  coffer account link btc --with eth --new-file spare.json --json",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		return o.Run(ctx, s, address.Command{Action: address.ActionLinkWallet}, func(w *client.Wallet) (client.Signer, error) {
+		return o.Run(ctx, s, address.Command{Action: address.ActionLinkWallet}, func(w *client.Wallet, c *client.Client) (client.Signer, error) {
+			const longestKeyName = len("eip712")
+			if file == "" && (len(typed.Clean(a[0])) > longestKeyName || command != "") {
+				id, err := cli.AddressOn(ctx, c, a[0], true)
+				return s.NewOutsideSigner(id, command), err
+			}
+			var err error
 			if file != "" {
-				var err error
-				if w, err = client.LoadWallet(file); err != nil {
-					return nil, err
-				}
+				w, err = client.LoadWallet(file)
+			} else if !w.HasKeys() {
+				_, w, err = s.LoadWallet()
+			}
+			if err != nil {
+				return nil, err
 			}
 			signer, err := w.Signer(a[0])
 			if err != nil {
@@ -42,6 +51,8 @@ KEY is btc, p2tr, eth, sol or icp. It is taken from your wallet file, or from --
 	})
 	o.Flags(cmd)
 	cmd.Flags().StringVar(&file, "new-file", "", "wallet file that holds the new key (default: the same as --file)")
+	cmd.Flags().StringVar(&command, "new-sign-command", "", "like --sign-command, for the outside wallet that is linked")
+	cmd.MarkFlagsMutuallyExclusive("new-file", "new-sign-command")
 	return cmd
 }
 

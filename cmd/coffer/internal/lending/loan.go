@@ -133,6 +133,7 @@ until you withdraw them.` + session.FeeOnTopHelp,
 	})
 	f := cmd.Flags()
 	f.StringVar(&with, "with", "btc", session.WithUsage)
+	session.SignerFlags(cmd, true)
 	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
 	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
 	f.StringVar(&to, "to", "", "address that receives the loan")

@@ -107,7 +107,7 @@ func (o *returnFlags) list(ctx context.Context, s *session.Session) error {
 			}
 		}
 		p.Row("To return a token that you sent, run:")
-		p.Row("  coffer return-token TOKEN --to ADDRESS" + s.ChosenFlags("account", "with", "file", "dir", "api"))
+		p.Row("  coffer return-token TOKEN --to ADDRESS" + s.ChosenFlags("account", "with", "signer", "pin", "file", "dir", "api"))
 	})
 }
 

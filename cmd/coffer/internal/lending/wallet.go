@@ -132,7 +132,7 @@ older keys.`,
 		}
 		return s.Show(c.Pin(), func(p *cli.Printer) { pinRows(p, c.Pin()) })
 	})
-	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web instead of the wallet")
+	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web or --signer instead of the wallet")
 	cmd.MarkFlagsMutuallyExclusive("pin", "file")
 	return cmd
 }

@@ -97,7 +97,7 @@ deficit is taken. Only the insurance accounts listed in the cluster's parameters
 		Example: "  coffer cover-deficit 1200 usdt.eth\n  coffer cover-deficit 0.05 btc --with eth --yes --json",
 		Args:    cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session.Session, a []string) error { return cover(ctx, o, s, a[0], a[1]) })
-	o.Who.Flags(cmd)
+	o.SigningFlags(cmd)
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, session.YesUsage)
 	return cmd
 }

@@ -178,7 +178,7 @@ func newLiquidatorCmd() *cobra.Command {
 		return b.run()
 	})
 	f := cmd.Flags()
-	w.Flags(cmd)
+	w.KeyFlags(cmd)
 	f.DurationVar(&b.every, "every", 3*time.Second, "pause between rounds, at least 1s")
 	f.BoolVar(&b.once, "once", false, "run one round and exit")
 	f.BoolVar(&fund, "fund", false, "show the addresses for funding the bot and exit")

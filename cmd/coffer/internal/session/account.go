@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -18,8 +19,20 @@ const (
 	YesUsage  = "sign without asking for confirmation"
 )
 
-// Flags adds --with and --account to cmd.
+// Flags adds the flags that select the wallet and the account of a query.
 func (w *Who) Flags(cmd *cobra.Command) {
+	w.KeyFlags(cmd)
+	SignerFlags(cmd, false)
+}
+
+// SigningFlags is Flags for a command that signs a request.
+func (w *Who) SigningFlags(cmd *cobra.Command) {
+	w.KeyFlags(cmd)
+	SignerFlags(cmd, true)
+}
+
+// KeyFlags adds only --with and --account, for a command that needs a wallet file.
+func (w *Who) KeyFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&w.With, "with", "btc", WithUsage)
 	cmd.Flags().StringVar(&w.Account, "account", "", "account ID, or the address of a wallet that controls the account (default: the account of the selected key)")
 }
@@ -36,11 +49,23 @@ func (w *Who) Signer(ctx context.Context, s *Session) (*client.Client, client.Si
 
 // Look returns a client and the account that a query shows.
 func (w *Who) Look(ctx context.Context, s *Session) (*client.Client, string, error) {
+	return w.look(ctx, s, false)
+}
+
+// Depositor returns a client and the account that deposits go to, which is the one that requests use.
+func (w *Who) Depositor(ctx context.Context, s *Session) (*client.Client, string, error) {
+	return w.look(ctx, s, true)
+}
+
+func (w *Who) look(ctx context.Context, s *Session, directsCoins bool) (*client.Client, string, error) {
 	wallet, c, err := s.Wallet()
 	if err != nil {
 		return nil, "", err
 	}
-	_, id, err := w.Resolve(ctx, s, wallet, c, false)
+	_, id, err := w.Resolve(ctx, s, wallet, c, directsCoins)
+	if errors.Is(err, client.ErrNoSigner) && w.Account != "" {
+		id, err = s.AccountNamed(ctx, c, w.Account)
+	}
 	return c, id, err
 }
 
@@ -65,14 +90,14 @@ type AccountRequest struct {
 	Yes bool
 }
 
-// Flags adds --with, --account and --yes to cmd.
+// Flags adds the signing flags and --yes to cmd.
 func (o *AccountRequest) Flags(cmd *cobra.Command) {
-	o.Who.Flags(cmd)
+	o.SigningFlags(cmd)
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, YesUsage)
 }
 
 // Run shows, signs and submits one request. If co is not nil, it returns a second key that also signs.
-func (o *AccountRequest) Run(ctx context.Context, s *Session, cmd address.Command, co func(*client.Wallet) (client.Signer, error)) error {
+func (o *AccountRequest) Run(ctx context.Context, s *Session, cmd address.Command, co func(*client.Wallet, *client.Client) (client.Signer, error)) error {
 	wallet, c, err := s.Wallet()
 	if err != nil {
 		return err
@@ -83,7 +108,7 @@ func (o *AccountRequest) Run(ctx context.Context, s *Session, cmd address.Comman
 	}
 	var second client.Signer
 	if co != nil {
-		if second, err = co(wallet); err != nil {
+		if second, err = co(wallet, c); err != nil {
 			return err
 		}
 		cmd.NewWallet = second.ID()
@@ -101,6 +126,28 @@ func (o *AccountRequest) Run(ctx context.Context, s *Session, cmd address.Comman
 		return cli.Pending(err)
 	}
 	return s.ShowRequest(r)
+}
+
+// OpenAccount opens the signer's account, or returns the one that it has. As after Send, a caller must use
+// StartTimeout for later calls.
+func (s *Session) OpenAccount(ctx context.Context, c *client.Client, signer client.Signer) (*client.Account, error) {
+	if !isOutside(signer) {
+		return c.Open(ctx, signer)
+	}
+	id := c.Pin().AccountOf(signer.ID())
+	if a, err := c.Account(ctx, id); err == nil && len(a.Controllers) > 0 || err != nil && !client.IsCode(err, "UNKNOWN_ACCOUNT") {
+		return a, err
+	}
+	action, err := c.Prepare(ctx, address.Command{Action: address.ActionOpenAccount, Signer: signer.ID()})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.Send(ctx, c, signer, nil, action, nil, true); err != nil && !client.IsCode(err, "ACCOUNT_EXISTS") {
+		return nil, err
+	}
+	ctx, cancel := s.StartTimeout()
+	defer cancel()
+	return c.Account(ctx, id)
 }
 
 // HintOthers names the account of another key in the wallet file, for a key that has none. The user might

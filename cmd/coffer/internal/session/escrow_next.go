@@ -11,7 +11,7 @@ import (
 
 // EscrowCommand is LoanCommand for a subcommand of coffer escrow, most of which have no --with.
 func (s *Session) EscrowCommand(account, subcommand string) string {
-	return "coffer escrow " + subcommand + " --account " + account + s.ChosenFlags("file", "dir", "api")
+	return "coffer escrow " + subcommand + " --account " + account + s.ChosenFlags("signer", "pin", "file", "dir", "api")
 }
 
 // claimsOf returns the commands that pay out an escrow loan's overpayments, each on a new line.

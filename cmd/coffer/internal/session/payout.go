@@ -34,7 +34,7 @@ type Payout struct {
 
 // Flags adds the flags of a payout to cmd.
 func (o *Payout) Flags(cmd *cobra.Command) {
-	o.Who.Flags(cmd)
+	o.SigningFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.To, "to", "", "destination address on the asset's chain")
 	f.StringVar(&o.MaxFee, "max-fee", "", "maximum payout fee, in the asset that is paid out (default: the node's suggestion)")
@@ -273,9 +273,11 @@ func Explain(err error, a client.Asset) error {
 }
 
 // Asks reports whether Confirm asks the user. It does so only on a terminal, and not with --yes or --json.
-func (s *Session) Asks(yes bool) bool {
+func (s *Session) Asks(yes bool) bool { return !yes && !s.JSON && s.atTerminal() }
+
+func (s *Session) atTerminal() bool {
 	in, ok := s.Cmd.InOrStdin().(*os.File)
-	return !yes && !s.JSON && ok && term.IsTerminal(int(in.Fd()))
+	return ok && term.IsTerminal(int(in.Fd()))
 }
 
 // Confirm asks the user to agree to signing.

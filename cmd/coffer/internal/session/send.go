@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -38,13 +39,17 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 	if err := s.checkPayees(c, &a.Command); err != nil {
 		return nil, err
 	}
-	s.Note("%s\n", a.Text)
-	if quote != nil {
-		if err := quote(); err != nil {
-			return nil, err
-		}
+	if a, err = AllowTime(ctx, c, a, signer, co); err != nil {
+		return nil, err
 	}
-	if err := s.Confirm(yes); err != nil {
+	if a.Command.Action == address.ActionOpenLoan || a.Command.Action == address.ActionOpenEscrow {
+		s.WarnOfMessageLengths()
+	}
+	if err := s.Review(signer, a.Text+"\n", quote, yes); err != nil {
+		return nil, err
+	}
+	x, err := c.Sign(signer, co, a) // A person may take hours, so this precedes the timeout and the lock.
+	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := s.StartTimeout()
@@ -55,11 +60,7 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 	}
 	defer done()
 	if list, err := sent.read(); err != nil || len(list) > others { // Another command signed during the prompt.
-		return nil, errors.Join(err, errors.New("nothing was signed, because another command has just used this wallet for a request whose outcome is not known yet. Run this command again"))
-	}
-	x, err := c.Sign(signer, co, a)
-	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, errors.New("nothing was sent, because another command has just used this wallet for a request whose outcome is not known yet. Run this command again"))
 	}
 	if err := sent.keep(sentRequest{x, s.typedMax, s.payeeAmount}); err != nil {
 		return nil, fmt.Errorf("nothing was sent, because the signed request could not be saved next to the wallet file: %w", err)
@@ -74,6 +75,22 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 		err = fmt.Errorf("%w\nFor details, run coffer explain %s", err, client.TextID(x.Text))
 	}
 	return r, errors.Join(err, sent.forget(x.Text))
+}
+
+// Review shows a message and its quote, which may be nil, and asks the user to agree. A user who pastes the
+// signature is shown the message at that prompt instead, and agrees by signing it.
+func (s *Session) Review(signer client.Signer, message string, quote func() error, yes bool) error {
+	if o, ok := signer.(*OutsideSigner); ok && o.command == "" {
+		yes = true
+	} else {
+		s.Note("%s", message)
+	}
+	if quote != nil {
+		if err := quote(); err != nil {
+			return err
+		}
+	}
+	return s.Confirm(yes)
 }
 
 // settleSent settles the wallet's earlier requests as sentFile.settle does. It also returns how
@@ -108,8 +125,14 @@ func (s *Session) ForgetSent(ctx context.Context, text string) error {
 }
 
 // alone waits for an exclusive lock on the wallet file. Two commands that send at the same time would
-// overwrite each other's saved requests.
+// overwrite each other's saved requests. Without a wallet file, it locks the directory that holds them.
 func (s *Session) alone(ctx context.Context, wallet string) (done func(), err error) {
+	if missing(wallet) {
+		wallet = filepath.Dir(wallet)
+		if err := os.MkdirAll(wallet, 0o700); err != nil {
+			return nil, err
+		}
+	}
 	f, err := os.Open(wallet)
 	if err != nil {
 		return nil, err
@@ -233,6 +256,7 @@ func (f sentFile) settle(ctx context.Context, s *Session, c *client.Client, next
 				fmt.Fprintln(s.Cmd.ErrOrStderr(), "That request deducted the fee from the amount, so the payee receives less than the link asks for.")
 			}
 			return r, nil
+		case old.Action == address.ActionOpenAccount: // It changed no figure from which next was prepared.
 		default:
 			return nil, fmt.Errorf("your earlier %s request (%s) was executed, so nothing new was signed. Run this command again if you still want it", old.Action, r.ID)
 		}

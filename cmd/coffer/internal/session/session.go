@@ -3,6 +3,7 @@
 package session
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,8 @@ type Session struct {
 	typedMax      bool   // the user typed max, and the request may name a number for it
 	payeeAmount   string // with the fee on top, the base units that the payee must receive
 	impliedByLink bool   // only a payment link puts the fee on top, not the flag
+
+	input *bufio.Scanner // reads pasted signatures; two signers share its buffer
 }
 
 // ClientCommand gives cmd the flags of a client command, with --file if wallet is set, and makes it run do.
@@ -144,26 +147,6 @@ func (s *Session) LoadWallet() (name string, w *client.Wallet, err error) {
 		w, err = client.LoadWallet(name)
 	}
 	return name, w, err
-}
-
-// Wallet loads the wallet, and returns it with a client that checks the node against its pin.
-func (s *Session) Wallet() (*client.Wallet, *client.Client, error) {
-	name, w, err := s.LoadWallet()
-	if err != nil {
-		return nil, nil, err
-	}
-	c, err := s.Client(w.Pin())
-	if err != nil {
-		return nil, nil, err
-	}
-	c.OnNewKeys(func(pin *client.Pin) error {
-		if err := client.UpdateWallet(name, pin); err != nil {
-			return err
-		}
-		s.Warn("The cluster has rotated its keys, and your deposit addresses have changed. Do not use addresses that you saved earlier.")
-		return nil
-	})
-	return w, c, nil
 }
 
 // Show prints v with --json, and otherwise the rows that text adds.

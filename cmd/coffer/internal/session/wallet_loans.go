@@ -30,8 +30,11 @@ func IsLoan(f client.Find) bool { return f.Kind == "loan" || f.Kind == "escrow" 
 // WalletKey is a wallet's address, with its name for --with if it is a key of the wallet file.
 type WalletKey struct{ Address, with string }
 
-// WalletKeys returns all keys of a wallet file.
+// WalletKeys returns all keys of a wallet file, or the address of an outside wallet.
 func WalletKeys(wallet *client.Wallet) (keys []WalletKey) {
+	if signer, err := wallet.Signer(""); err == nil && !wallet.HasKeys() {
+		return []WalletKey{{Address: signer.ID().String()}}
+	}
 	for _, with := range client.SignerNames() {
 		if signer, err := wallet.Signer(with); err == nil {
 			keys = append(keys, WalletKey{signer.ID().String(), with})

@@ -1,0 +1,113 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// Pinned returns a client that checks the node against the stored pin, and stores rotated keys. It needs no
+// wallet file. If nothing is pinned yet, it pins the node's cluster and says so.
+func (s *Session) Pinned(ctx context.Context) (*client.Client, error) {
+	file, inWallet, err := s.pinFile()
+	if err != nil {
+		return nil, err
+	}
+	if missing(file) {
+		if err := s.pinFirstUse(ctx, file); err != nil {
+			return nil, err
+		}
+	}
+	pin, err := s.StoredPin()
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.followingClient(pin, file, inWallet)
+	if err != nil {
+		return nil, err
+	}
+	_, err = c.Cluster(ctx)
+	if _, other := errors.AsType[*client.PinError](err); other {
+		return nil, fmt.Errorf("%w (the pin is in %s; to use another cluster, pass a different --pin)", err, file)
+	}
+	return c, err
+}
+
+// StoredPin reads the pin without asking a node. The error wraps fs.ErrNotExist if nothing is pinned.
+func (s *Session) StoredPin() (*client.Pin, error) {
+	file, inWallet, err := s.pinFile()
+	if err != nil {
+		return nil, err
+	}
+	if !inWallet {
+		return client.LoadPin(file)
+	}
+	w, err := client.LoadWallet(file)
+	if err != nil {
+		return nil, err
+	}
+	return w.Pin(), nil
+}
+
+// pinFile returns --pin, or else the wallet file if it exists, or else pin.json in that file's directory. By
+// default, the last is also the pin file of coffer web.
+func (s *Session) pinFile() (file string, inWallet bool, err error) {
+	if file = s.flag("pin"); file != "" {
+		return file, false, nil
+	}
+	if file, err = s.WalletFile(); err != nil || !missing(file) {
+		return file, true, err
+	}
+	return filepath.Join(filepath.Dir(file), "pin.json"), false, nil
+}
+
+// missing is false for a file that is only unreadable, which must not lead to a new pin.
+func missing(file string) bool {
+	_, err := os.Lstat(file)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (s *Session) pinFirstUse(ctx context.Context, file string) error {
+	c, err := s.Client(nil)
+	if err != nil {
+		return err
+	}
+	pin, err := client.Meet(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := pin.Save(file); err != nil {
+		return err
+	}
+	values := "\n  cluster " + pin.Cluster + "\n  genesis " + oneLine(pin.Genesis)
+	for _, k := range pin.Keys {
+		values += "\n  key " + oneLine(k.Key+" "+k.MasterPub)
+	}
+	s.hint("this node's cluster is now pinned in %s.\nBefore you send coins, compare these values with those that its operators publish:%s", file, values)
+	return nil
+}
+
+// followingClient returns a pinned client that stores rotated keys in a wallet file or a pin file.
+func (s *Session) followingClient(pin *client.Pin, file string, inWallet bool) (*client.Client, error) {
+	c, err := s.Client(pin)
+	if err != nil {
+		return nil, err
+	}
+	c.OnNewKeys(func(pin *client.Pin) (err error) {
+		if inWallet {
+			err = client.UpdateWallet(file, pin)
+		} else {
+			err = pin.Update(file)
+		}
+		if err == nil {
+			s.Warn("The cluster has rotated its keys, and your deposit addresses have changed. Do not use addresses that you saved earlier.")
+		}
+		return err
+	})
+	return c, nil
+}

@@ -1,0 +1,102 @@
+package session
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+
+	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/cobra"
+)
+
+// SignerFlags adds the flags with which an outside wallet replaces the wallet file. A command that signs no
+// request hides --sign-command but accepts it, so that a script can pass the same flags to every command.
+func SignerFlags(cmd *cobra.Command, signs bool) {
+	f := cmd.Flags()
+	f.String("signer", "", "address of an outside wallet to use instead of a wallet file (default: $COFFER_SIGNER)")
+	f.String("sign-command", "", "shell command that reads the message on standard input and prints the signature of --signer (default: $COFFER_SIGN_COMMAND, or else you paste the signature)")
+	f.Lookup("sign-command").Hidden = !signs
+	f.String("pin", "", "file with the pinned cluster, for use without a wallet file (default: the wallet file if it exists, or else pin.json in its directory)")
+}
+
+// flag returns the value of a flag, or "" if the command does not have it.
+func (s *Session) flag(name string) string {
+	value, _ := s.Cmd.Flags().GetString(name)
+	return value
+}
+
+// SignerAddress returns the outside wallet's address as it was typed, or "" if none is selected.
+func (s *Session) SignerAddress() (string, error) {
+	f, text := s.Cmd.Flags(), s.flag("signer")
+	switch {
+	case f.Changed("signer") && f.Changed("with"):
+		return "", cli.Usagef("--signer and --with cannot be used together, because --with selects a key of the wallet file")
+	case f.Changed("signer") && text == "": // A script's unset variable must not select another wallet.
+		return "", cli.Usagef("--signer is empty: pass your wallet's address")
+	case f.Lookup("signer") != nil && !f.Changed("with"):
+		text = cmp.Or(text, os.Getenv("COFFER_SIGNER"))
+	}
+	if text == "" && f.Changed("sign-command") {
+		return "", cli.Usagef("--sign-command requires --signer with the address that signs")
+	}
+	return text, nil
+}
+
+// SelectedSigner returns the signer for the address of SignerAddress.
+func (s *Session) SelectedSigner(id address.CAIP10) *OutsideSigner {
+	if s.Cmd.Flags().Changed("sign-command") {
+		return s.NewOutsideSigner(id, s.flag("sign-command"))
+	}
+	return s.NewOutsideSigner(id, os.Getenv("COFFER_SIGN_COMMAND"))
+}
+
+// Wallet returns the selected wallet, with a client that checks the node against its pin. The wallet has no keys
+// if --signer is given, or if there is only a pin file.
+func (s *Session) Wallet() (*client.Wallet, *client.Client, error) {
+	signer, err := s.SignerAddress()
+	if err != nil {
+		return nil, nil, err
+	}
+	file, inWallet, err := s.pinFile()
+	if err != nil {
+		return nil, nil, err
+	}
+	if signer != "" || s.flag("pin") != "" || !inWallet && !missing(file) {
+		return s.keylessWallet(signer)
+	}
+	file, w, err := s.LoadWallet()
+	if err != nil {
+		if !inWallet && s.Cmd.Flags().Lookup("signer") != nil {
+			err = fmt.Errorf("%w, or pass --signer with the address of your own wallet", err)
+		}
+		return nil, nil, err
+	}
+	c, err := s.followingClient(w.Pin(), file, true)
+	return w, c, err
+}
+
+func (s *Session) keylessWallet(signer string) (*client.Wallet, *client.Client, error) {
+	ctx, cancel := s.StartTimeout()
+	defer cancel()
+	c, err := s.Pinned(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if signer == "" {
+		return client.KeylessWallet(c.Pin(), nil), c, nil
+	}
+	id, err := cli.AddressOn(ctx, c, signer, true)
+	if err != nil {
+		return nil, nil, fmt.Errorf("--signer: %w", err)
+	}
+	return client.KeylessWallet(c.Pin(), s.SelectedSigner(id)), c, nil
+}
+
+// WarnOfMessageLengths tells the user of an outside wallet, before a deposit, what it must be able to sign.
+func (s *Session) WarnOfMessageLengths() {
+	if signer, _ := s.SignerAddress(); signer != "" { // Wallet has reported any error.
+		s.Warn("%s", client.MessageLengths)
+	}
+}
