@@ -80,7 +80,7 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).recordLostPayout, (*wholeWorld).cancelOutflow,
 	},
 	{ // gaps in time
-		(*wholeWorld).waitForDeadline, (*wholeWorld).stall, (*wholeWorld).sendBundle, (*wholeWorld).reportScanned,
+		(*wholeWorld).waitForDeadline, (*wholeWorld).stall, (*wholeWorld).sendBundle, (*wholeWorld).reportScanned, (*wholeWorld).fundUnsignedLate,
 	},
 	{ // unlisted tokens
 		(*wholeWorld).returnToken, (*wholeWorld).returnToken, (*wholeWorld).disturbReturn, (*wholeWorld).disturbReturn,

@@ -381,6 +381,9 @@ func (w *wholeWorld) coverDeficit() {
 // openLoanAs completes the request for a payout to one that opens a simple loan.
 func (w *wholeWorld) openLoanAs(wallet address.CAIP10, c address.Command, pool string, collateral fixed.Int, refundTo address.CAIP10) (wholeUser, Code) {
 	c.Action, c.Nonce, c.CollateralPool, c.Collateral, c.RefundTo = address.ActionOpenLoan, w.next(), pool, w.units(pool, collateral), refundTo
+	if c.AutoReturn && c.Nonce%2 == 0 && w.s.Has(core.UnsignedLoans) {
+		return w.openUnsigned(wallet, c)
+	}
 	u := wholeUser{wallet, core.Hex16(address.LoanID(w.s.ClusterName(), wallet, c.Nonce))}
 	return u, w.ask(u, c)
 }
@@ -418,8 +421,8 @@ func (w *wholeWorld) linkWallet() {
 
 func (w *wholeWorld) unlinkWallet() {
 	u := pickMostly(w, w.users, func(u wholeUser) bool { return len(At(&w.s.Accounts, u.id).Wallets) > 1 })
-	wallet := pickOne(w, slices.Concat(At(&w.s.Accounts, u.id).Wallets, []string{u.wallet.String()})...)
-	w.ask(u, address.Command{Action: address.ActionUnlinkWallet, Wallet: Must(address.ParseCAIP10(wallet))})
+	wallet := pickOne(w, slices.Concat(Controllers(At(&w.s.Accounts, u.id)), []string{u.wallet.String()})...)
+	w.ask(u, address.Command{Action: address.ActionUnlinkWallet, Wallet: Must(address.SplitCAIP10(wallet))})
 }
 
 func (w *wholeWorld) addPayee() {
@@ -586,7 +589,11 @@ func (w *wholeWorld) repayLoan(id AccountID, extraUSD uint64) {
 // checkReturns verifies that the trigger has missed no change of a loan's account.
 func (w *wholeWorld) checkReturns() {
 	for id, l := range w.s.Loans.All() {
-		if !l.AutoReturns() || l.Phase != LoanGranted {
+		if l.IsUnsigned() {
+			w.checkUnsigned(id, l)
+		}
+		refunds := l.IsUnsigned() && l.Phase != LoanWaiting && At(&w.s.Accounts, id).Credited
+		if !refunds && (!l.AutoReturns() || l.Phase != LoanGranted) {
 			continue
 		}
 		if l.Return.Repaid == At(&w.s.Accounts, id).Indebted() {
@@ -606,6 +613,9 @@ func (w *wholeWorld) checkReturnPayout(e Event) {
 	l := At(&w.s.Loans, e.Account)
 	if At(&w.s.Accounts, e.Account).Indebted() || w.s.BitcoinPending(l.Return.RepaymentHeight) {
 		w.fail("a return precedes a final repayment", "%+v: %+v", e, l)
+	}
+	if l.IsUnsigned() {
+		w.checkUnsigned(e.Account, l)
 	}
 	to := l.RefundTo
 	if e.Asset != l.CollateralPool {

@@ -335,12 +335,14 @@ func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 	c.Account, c.Signer, c.Cluster, c.Expires = Must(core.HexBytes16(u.id)), u.wallet, w.s.ClusterName(), int64(w.s.Time()+30)
 	opens := []string{address.ActionOpenAccount, address.ActionOpenLoan, address.ActionOpenEscrow}
 	if a := At(&w.s.Accounts, u.id); !slices.Contains(opens, c.Action) && len(a.Wallets) > 0 {
-		c.Nonce, c.Signer = a.Nonce, Must(address.ParseCAIP10(pickOne(w, a.Wallets...)))
+		c.Nonce, c.Signer = a.Nonce, Must(address.SplitCAIP10(pickOne(w, Controllers(a)...)))
 	}
 	scheme := func(wallet address.CAIP10) string {
 		switch {
 		case wallet.Namespace == address.NamespaceBitcoin:
 			return address.SchemeBIP322
+		case wallet.Namespace == address.NamespaceSolana:
+			return address.SchemeSolana
 		case wallet.Namespace == address.NamespaceICP && !w.s.Has(ICDelegation) && !w.awkward(4):
 			return address.SchemeICEd25519
 		case wallet.Namespace == address.NamespaceICP:

@@ -19,7 +19,7 @@ import (
 var pathFlags = map[string]bool{
 	"dir": true, "file": true, "new-file": true, "out": true, "verify": true, "from": true, "backup": true, "config": true, "pin": true, "state": true, "secret-file": true,
 	"passphrase-file": true, "new-passphrase-file": true, "backup-passphrase-file": true, "identity-file": true,
-	"genesis": true, "gas": true, "html": true, "kit": true, "psbt": true, "signed": true, "key-file": true, "export-key": true, "cookie-file": true,
+	"genesis": true, "gas": true, "html": true, "kit": true, "receipt": true, "psbt": true, "signed": true, "key-file": true, "export-key": true, "cookie-file": true,
 }
 
 // pathVariables are the environment variables that name files.

@@ -12,6 +12,6 @@ func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newWalletCmd(), newAccountCmd(), newDepositAddressCmd(), newBorrowCmd(), newWithdrawCmd(), newClaimCmd(), newReturnTokenCmd(),
 		newRepayCmd(), newRepayFromSupplyCmd(), newRepayWithCollateralCmd(), newCancelOfferCmd(), newOpenLoanCmd(), escrowloan.Command(),
-		newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
+		newReceiptCmd(), newCancelCmd(), newPayoutListCmd(), newObjectCmd(),
 	}
 }

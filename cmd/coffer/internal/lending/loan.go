@@ -22,14 +22,69 @@ type openedLoan struct {
 	Repay   client.Address `json:"repay"`
 	Refund  string         `json:"refundTo"`
 	Loan    *client.Loan   `json:"loan"`
+
+	Receipt string `json:"receipt,omitempty"` // the text of an unsigned loan
+	Link    string `json:"link,omitempty"`
+}
+
+// deriveAddresses sets the loan's two addresses, and says what each of them accepts.
+func (l *openedLoan) deriveAddresses(ctx context.Context, s *session.Session, c *client.Client, asset, collateral client.Asset) (err error) {
+	if l.Supply, err = c.DepositAddress(ctx, l.Account, collateral, client.Supply); err != nil {
+		return err
+	}
+	if l.Repay, err = c.DepositAddress(ctx, l.Account, asset, client.Repay); err != nil {
+		return err
+	}
+	s.WarnDeposit(ctx, c, collateral, "collateral")
+	s.WarnDeposit(ctx, c, asset, "repayment")
+	return nil
+}
+
+// borrower holds the flags that say who signs a loan.
+type borrower struct {
+	with, receipt string
+	noWallet      bool
+}
+
+// connect returns a pinned client and the signer, which is nil with --no-wallet.
+func (b borrower) connect(ctx context.Context, s *session.Session) (*client.Client, client.Signer, error) {
+	f := s.Cmd.Flags()
+	if !b.noWallet {
+		if b.receipt != "" {
+			return nil, nil, cli.Usagef("--receipt requires --no-wallet")
+		}
+		wallet, c, err := s.Wallet()
+		if err != nil {
+			return nil, nil, err
+		}
+		signer, err := wallet.Signer(b.with)
+		if err != nil {
+			return nil, nil, cli.UsageError(err)
+		}
+		return c, signer, nil
+	}
+	if !f.Changed("return-to") {
+		return nil, nil, cli.Usagef("--no-wallet requires --return-to, the address of your own wallet to which the collateral is returned")
+	}
+	for _, name := range []string{"with", "signer", "sign-command"} {
+		if f.Changed(name) {
+			return nil, nil, cli.Usagef("--no-wallet and --%s cannot be used together", name)
+		}
+	}
+	if err := checkUnused("--receipt", b.receipt); err != nil {
+		return nil, nil, err
+	}
+	c, err := s.Pinned(ctx)
+	return c, nil, err
 }
 
 func newOpenLoanCmd() *cobra.Command {
-	var with, against, collateralAsset, to, maxFee string
+	var who borrower
+	var against, collateralAsset, to, maxFee string
 	var back loanAddresses
 	var yes, feeOnTop bool
 	cmd := session.ClientCommand(&cobra.Command{
-		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, which needs only one signature",
+		Use: "open-loan AMOUNT ASSET", Short: "Open a simple loan, with one signature or none",
 		Long: `Opens a new account with the loan terms that you sign, and prints its collateral and repayment
 addresses. Both are derived locally and compared with the addresses that the node reports.
 
@@ -40,18 +95,17 @@ late is refunded. To repay, send the amount that you owe to the repayment addres
 
 With --return-to, the collateral is returned to that address automatically once the debt is repaid,
 and any overpayment goes to --overpayment-to. With --refund-to instead, both stay in the account
-until you withdraw them.` + session.FeeOnTopHelp,
+until you withdraw them.
+
+With --no-wallet, you sign nothing: the collateral's address commits to the terms, and you accept
+them by sending the collateral. The command saves a receipt, which coffer receipt reads.` + session.FeeOnTopHelp,
 		Example: `  coffer open-loan 15000 usdt.eth --collateral 0.5 --collateral-asset btc \
     --to 0x71C7656EC7ab88b098defB751B7401B5f6d8976F --return-to bcrt1q…`,
 		Args: cli.Args(cobra.ExactArgs(2)),
 	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		wallet, c, err := s.Wallet()
+		c, signer, err := who.connect(ctx, s)
 		if err != nil {
 			return err
-		}
-		signer, err := wallet.Signer(with)
-		if err != nil {
-			return cli.UsageError(err)
 		}
 		asset, err := c.AssetNamed(ctx, a[1])
 		if err != nil {
@@ -86,7 +140,12 @@ until you withdraw them.` + session.FeeOnTopHelp,
 				return err
 			}
 		}
-		action, err := c.PrepareLoan(ctx, signer.ID(), t)
+		var action client.Action
+		if who.noWallet {
+			action, err = c.PrepareUnsignedLoan(ctx, t)
+		} else {
+			action, err = c.PrepareLoan(ctx, signer.ID(), t)
+		}
 		if errors.Is(err, client.ErrNoAutoReturn) {
 			return fmt.Errorf("%w: use --refund-to instead of --return-to, and withdraw the collateral after you repay", err)
 		}
@@ -100,9 +159,20 @@ until you withdraw them.` + session.FeeOnTopHelp,
 		if err := c.FollowKeys(ctx); err != nil { // A loan is of no use without its deposit addresses.
 			return err
 		}
+		explain := func(err error) error {
+			return cli.Pending(s.ExplainFeeOnTop(session.Explain(err, asset), action.Command, asset))
+		}
+		if who.noWallet {
+			acc, err := s.SendUnsigned(ctx, c, action, s.Quote(ctx, c, action, asset))
+			if err != nil {
+				return explain(err)
+			}
+			s.Note("")
+			return showReceipt(ctx, s, c, action, acc, cmp.Or(who.receipt, fmt.Sprintf("loan-%x.txt", action.Command.Account[:4])))
+		}
 		r, err := s.Send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {
-			return cli.Pending(s.ExplainFeeOnTop(session.Explain(err, asset), action.Command, asset))
+			return explain(err)
 		}
 		ctx, cancel := s.StartTimeout()
 		defer cancel()
@@ -111,14 +181,9 @@ until you withdraw them.` + session.FeeOnTopHelp,
 			return cli.Pending(err)
 		}
 		out := openedLoan{Account: r.Account, Refund: t.RefundTo, Loan: acc.Loan}
-		if out.Supply, err = c.DepositAddress(ctx, r.Account, collateral, client.Supply); err != nil {
+		if err := out.deriveAddresses(ctx, s, c, asset, collateral); err != nil {
 			return err
 		}
-		if out.Repay, err = c.DepositAddress(ctx, r.Account, asset, client.Repay); err != nil {
-			return err
-		}
-		s.WarnDeposit(ctx, c, collateral, "collateral")
-		s.WarnDeposit(ctx, c, asset, "repayment")
 		err = s.Show(out, func(p *cli.Printer) {
 			p.Row("account", out.Account)
 			p.Row("send collateral to", out.Supply.Pay()+session.OnNetwork(ctx, c, collateral))
@@ -132,7 +197,9 @@ until you withdraw them.` + session.FeeOnTopHelp,
 		return s.ShowNextStep(ctx, c, acc, true)
 	})
 	f := cmd.Flags()
-	f.StringVar(&with, "with", "btc", session.WithUsage)
+	f.BoolVar(&who.noWallet, "no-wallet", false, "open the loan without a signature; requires --return-to")
+	f.StringVar(&who.receipt, "receipt", "", "with --no-wallet, new file for the loan's receipt (default: loan-ID.txt in the current directory)")
+	f.StringVar(&who.with, "with", "btc", session.WithUsage)
 	session.SignerFlags(cmd, true)
 	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
 	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")

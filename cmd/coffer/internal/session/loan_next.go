@@ -71,6 +71,9 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 		s.Note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
 		s.Note("\nThe loan was not granted in time. Any collateral is refunded to %s.", cli.BareAddress(l.RefundTo))
+		if r := l.AutoReturn; r != nil && r.Collateral.State != client.ReturnPending { // It also refunds an unsigned loan.
+			s.Note("%s", s.stepOfReturns(a, follow))
+		}
 	case cli.IsZero(l.Missing):
 		s.Note("\nNext: wait. The loan is paid out once the collateral is final and the terms are met:%s", follow)
 	case l.Deposit != nil && l.Deposit.Blocked != "":
@@ -109,7 +112,12 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		}
 		return "You owe nothing, and the collateral has been withdrawn."
 	}
-	text := "You owe nothing. " + s.stepOfReturn(a, "collateral", l.AutoReturn.Collateral, follow)
+	return "You owe nothing. " + s.stepOfReturns(a, follow)
+}
+
+func (s *Session) stepOfReturns(a *client.Account, follow string) string {
+	l := a.Loan
+	text := s.stepOfReturn(a, "collateral", l.AutoReturn.Collateral, follow)
 	if r := l.AutoReturn.Overpayment; r != nil && (r.State != client.ReturnComplete || r.Outflow != 0) {
 		text += "\n" + s.stepOfReturn(a, "overpayment", *r, follow)
 	}
@@ -130,6 +138,8 @@ func (s *Session) stepOfReturn(a *client.Account, what string, r client.Return, 
 		return fmt.Sprintf("The %s is on its way to %s (payout %d):%s", what, to, r.Outflow, follow)
 	case r.State == client.ReturnConfirming:
 		return fmt.Sprintf("The %s will be sent to %s once your Bitcoin deposit is final:%s", what, to, follow)
+	case r.RetryAt != nil:
+		return fmt.Sprintf("A payout failed or was canceled. The %s will be sent to %s again after %s:%s", what, to, r.RetryAt.UTC().Format(time.RFC3339), follow)
 	case r.Waits == "DESTINATION_NOT_LISTED":
 		return fmt.Sprintf("The %s cannot be sent until %s is on the account's payout list:\n  %s", what, to, s.LoanCommand(a.ID, "payout-list add "+to))
 	case r.Waits != "":

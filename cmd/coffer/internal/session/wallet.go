@@ -18,7 +18,12 @@ func SignerFlags(cmd *cobra.Command, signs bool) {
 	f.String("signer", "", "address of an outside wallet to use instead of a wallet file (default: $COFFER_SIGNER)")
 	f.String("sign-command", "", "shell command that reads the message on standard input and prints the signature of --signer (default: $COFFER_SIGN_COMMAND, or else you paste the signature)")
 	f.Lookup("sign-command").Hidden = !signs
-	f.String("pin", "", "file with the pinned cluster, for use without a wallet file (default: the wallet file if it exists, or else pin.json in its directory)")
+	PinFlag(cmd)
+}
+
+// PinFlag adds the flag that names the pin file.
+func PinFlag(cmd *cobra.Command) {
+	cmd.Flags().String("pin", "", "file with the pinned cluster, for use without a wallet file (default: the wallet file if it exists, or else pin.json in its directory)")
 }
 
 // flag returns the value of a flag, or "" if the command does not have it.
