@@ -123,8 +123,8 @@ func (x *execution) openLoan(r Request) Code {
 	}
 	acc := x.reopen(r)
 	var code Code
-	if s.Restores(r) {
-		l.Phase = LoanOver
+	if s.restores(r) {
+		l.Phase, l.Unsigned.Restored = LoanOver, true
 		l.RefundFee, code = s.refundFee(l)
 	} else {
 		trial := x.trial()

@@ -21,6 +21,8 @@ type UnsignedTerms struct {
 	Salt          [16]byte `cbor:"1,keyasint"`
 	Expires       int64    `cbor:"2,keyasint"`           // Unix seconds
 	OverpaymentTo string   `cbor:"3,keyasint,omitempty"` // CAIP-10
+
+	Restored bool `cbor:"4,keyasint,omitempty"` // it was opened only for a refund, so its Until only orders the pruning
 }
 
 // returnWalletPrefix marks the return address among the wallets of an unsigned loan. Anybody can name any
@@ -71,8 +73,12 @@ func hasSignature(in *Intent) bool {
 	return in.Scheme != "" || in.Signature != "" || x.ApplicationDomain != "" || x.Format != nil || len(x.PublicKeyDER) > 0
 }
 
-// Restores reports whether the request is an unsigned loan that has expired, and can only be refunded.
-func (s *State) Restores(r Request) bool { return r.Unsigned && r.Expires < int64(s.Time()) }
+// restores reports whether the request is an unsigned loan that can only be refunded. That includes an
+// expiry more than a day ahead, with which a node that lied about the time could otherwise lock the collateral.
+func (s *State) restores(r Request) bool {
+	now := int64(s.Time())
+	return r.Unsigned && (r.Expires < now || r.Expires > now+core.DayMillis/1000)
+}
 
 // Receipt returns the text that opened an unsigned loan, or "" for any other account.
 func (s *State) Receipt(id AccountID) string {

@@ -164,6 +164,15 @@ func TestReceiptRestoresAPrunedLoanOnlyForItsRefund(t *testing.T) {
 	}
 }
 
+func TestDistantExpiryDoesNotLockTheCollateral(t *testing.T) {
+	u := draftUnsigned(t, NewestRules, func(a *address.Command) { a.Expires *= 2 })
+	u.submit(OK)
+	u.fund("100000000")
+	u.Rounds(2)
+	u.expectReturned()
+	u.expectPhase(LoanReturned)
+}
+
 func TestRestoredLoanWaitsForASuspendedDepositToBeFinal(t *testing.T) {
 	u := openUnsigned(t)
 	u.prune()

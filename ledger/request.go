@@ -108,7 +108,7 @@ func (x *execution) prelude(r Request, in *Intent) (*Stored, Code) {
 	}
 	limit := s.longestExpiry(r.Signer.IsMultisig())
 	switch {
-	case s.Restores(r):
+	case s.restores(r):
 	case r.Expires < 0 || uint64(r.Expires) < s.Time():
 		return nil, Expired
 	case uint64(r.Expires) > s.Time()+limit:

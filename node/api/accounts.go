@@ -129,8 +129,8 @@ func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 		To: l.To, MaxFee: l.MaxFee.String(), RefundTo: l.RefundTo, RefundMaxFee: l.RefundFee.String(), SignedLTV: l.LTV, Until: at(l.Until),
 		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID), Receipt: v.Receipt(a.ID),
 	}
-	if expiry := uint64(l.Unsigned.Expires); l.IsUnsigned() && expiry < a.Opened/1000 {
-		out.Until = at(expiry * 1000) // A restored loan has no deposit window. Its Until only orders the pruning.
+	if l.Unsigned.Restored {
+		out.Until = at(a.Opened) // It has no deposit window.
 	}
 	switch {
 	case l.Phase == ledger.LoanGranted:
