@@ -31,7 +31,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"coffer": main})
+	testscript.Main(m, map[string]func(){"coffer": main, "outside-wallet": outsideWalletMain})
 }
 
 // Scripts see a served cluster in memory at $COFFER_API, and the commands:
