@@ -248,7 +248,7 @@ func TestRefusalsHaveNames(t *testing.T) {
 		"a used nonce":             {change: func(c *address.Command) { c.Nonce = 0 }, status: 409, code: "BAD_NONCE"},
 		"a nonce ahead":            {change: func(c *address.Command) { c.Nonce += 5 }, status: 409, code: "BAD_NONCE", logged: true},
 		"another key":              {by: otherKey(t, w), status: 401, code: "BAD_SIGNATURE"},
-		"a scheme that fits not":   {scheme: "eip191", status: 400, code: "SCHEME_UNSUPPORTED"},
+		"a scheme that fits not":   {scheme: "eip191", by: otherKey(t, w), status: 400, code: "SCHEME_UNSUPPORTED"},
 		"an unknown account":       {change: func(c *address.Command) { c.Account[0]++ }, status: 404, code: "UNKNOWN_ACCOUNT"},
 		"a wallet not linked":      {change: func(c *address.Command) { c.Signer = w.wallet.SignerP2TR().ID() }, by: w.wallet.SignerP2TR(), status: 403, code: "SIGNER_NOT_LINKED"},
 		"an unknown pool":          {text: swap("Pool: usdt.eth", "Pool: doge"), status: 404, code: "UNKNOWN_POOL", logged: true},

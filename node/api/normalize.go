@@ -158,21 +158,14 @@ func requestText(text string) string {
 
 // asSigned parses a request once for all later checks. If the line endings were changed after signing, the returned
 // Intent has the text that was signed. A text that was signed with wrong line endings stays as it is, and is malformed.
-// The signatures are converted to the form for the addresses that the text names.
 func (v view) asSigned(in ledger.Intent) (ledger.Intent, ledger.Request, error) {
 	text := requestText(in.Text)
 	q, err := v.Read(text)
 	if q.Command != nil {
-		in.Signature = typed.SignatureFor(in.Scheme, q.Signer.Address, in.Signature)
-		if in.Co != nil {
-			co := *in.Co
-			co.Signature = typed.SignatureFor(co.Scheme, q.NewWallet.Address, co.Signature)
-			in.Co = &co
-		}
 		if text == in.Text {
 			return in, q, nil
 		}
-		if message, ok := q.Message(in.Scheme, q.Signer); ok && address.VerifySigner(in.Scheme, q.Signer, message, in.Signature, in.Extras) {
+		if _, ok := v.signatureOf(q, text, q.Signer, in.Scheme, in.Signature, in.Extras).Detect(); ok || in.Signature == "" {
 			in.Text = text
 			return in, q, nil
 		}
@@ -201,9 +194,11 @@ func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 			uncertified = "the delegation is not certified by the Internet Computer network that this cluster uses"
 			return ""
 		}
-		s := typed.Signed{Scheme: scheme, Signer: by, Text: in.Text, Message: message, Signature: signature, Extras: x}
-		if v.TakesScheme(address.SchemeEIP712, by.Namespace) {
-			s.Typed, _ = c.Message(address.SchemeEIP712, by)
+		s := v.signatureOf(c, in.Text, by, scheme, signature, x)
+		if in.Co != nil {
+			if _, ok := s.Detect(); ok { // The other wallet's signature is the invalid one.
+				return ""
+			}
 		}
 		return s.Cause()
 	}
@@ -222,10 +217,9 @@ func (v view) badSignature(c ledger.Request, in ledger.Intent) string {
 	return uncertified
 }
 
-// signed converts a submission's signature to the canonical form of its scheme.
+// signed reads a submission's scheme and extras. The signature's encoding is left until its scheme is known.
 func signed(s client.Signed) (client.Signed, address.Extras, error) {
 	s.Scheme = typed.Scheme(s.Scheme)
-	s.Signature = typed.Signature(s.Scheme, s.Signature)
 	der, err := typed.PublicKey(s.Scheme, s.PublicKey)
 	return s, address.Extras{ApplicationDomain: typed.Clean(s.ApplicationDomain), Format: s.Format, PublicKeyDER: der}, err
 }

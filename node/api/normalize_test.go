@@ -283,6 +283,7 @@ func TestALinkedWalletFindsItsAccount(t *testing.T) {
 	if _, err := w.client.SubmitCosigned(w.ctx, btc, eth, a); err != nil {
 		t.Fatal(err)
 	}
+	w.FoldRoot()
 	accounts := func() string {
 		t.Helper()
 		ids, err := w.client.AccountsOf(w.ctx, eth.ID())

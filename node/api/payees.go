@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -50,6 +51,16 @@ func (s *server) checkPayees(v view, q ledger.Request, consent bool) error {
 	p := s.problem(code, "")
 	p.Detail, p.AsOf = detail, v.Height
 	return s.withID(p, q.ID)
+}
+
+// payeeWarnings returns the warnings about the payees of a command that was rendered from b.
+func (v view) payeeWarnings(c *address.Command, b client.RenderRequest) client.PayeeWarnings {
+	w := client.WarningsOf(c)
+	ethereum, _ := v.Chain(ledger.Ethereum)
+	if link := typed.LinkWarning(ethereum.CAIP2, c.Payees(), b.To, b.RefundTo, b.AutoWithdrawTo, b.OverpaymentTo); link != "" {
+		w.PayeeNotice = strings.TrimSuffix(link+". "+w.PayeeNotice, ". ")
+	}
+	return w
 }
 
 // addFee raises the amount of a request by its maximum fee, if the caller asks for that or pays a

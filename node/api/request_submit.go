@@ -29,7 +29,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	defer judged()
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	v, refused, stored, err := s.courtesy(judging, r, intent)
+	v, refused, stored, err := s.courtesy(judging, r, &intent)
 	switch {
 	case err != nil:
 		return nil, s.answer(err)
@@ -71,7 +71,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	return s.applied(s.view(), r, f.outcome)
 }
 
-// intentOf is the command that a submission asks for, in its one spelling.
+// intentOf is the command that a submission asks for.
 func intentOf(b client.Submission) (ledger.Intent, error) {
 	by, x, err := signed(b.Signed)
 	if err != nil {
@@ -90,16 +90,17 @@ func intentOf(b client.Submission) (ledger.Intent, error) {
 
 // courtesy has a request judged as the ledger will judge it, so that what it would refuse
 // is not logged. What an older view could not know is judged again on one as new as the
-// question.
-func (s *server) courtesy(ctx context.Context, q ledger.Request, in ledger.Intent) (v view, refused ledger.RefusalRecord, stored *ledger.Stored, err error) {
+// question. It replaces in with the canonical intent under the detected schemes.
+func (s *server) courtesy(ctx context.Context, q ledger.Request, in *ledger.Intent) (v view, refused ledger.RefusalRecord, stored *ledger.Stored, err error) {
+	declared := *in
 	judge := func() {
 		by := asked{ctx: ctx, b: s.b}
 		v = s.view()
-		refused, stored = v.Judge(q, &in, &by)
+		*in, refused, stored = v.judgeDetecting(q, declared, &by)
 		err = by.err
 	}
 	judge()
-	if err != nil || stored != nil || refused.Code == ledger.OK || lasts(refused.Code, in) {
+	if err != nil || stored != nil || refused.Code == ledger.OK || lasts(refused.Code, *in) {
 		return v, refused, stored, err
 	}
 	index, err := s.b.ReadIndex(ctx)
@@ -119,6 +120,9 @@ func (s *server) notLogged(v view, q ledger.Request, in ledger.Intent, refused l
 	switch refused.Code {
 	case ledger.Malformed:
 		about = "coSignature is allowed only for Link wallet"
+		if q.Signer.Address == "" {
+			about = "submit the terms of an unsigned loan without a scheme or a signature"
+		}
 	case ledger.SchemeUnsupported:
 		if about = in.Scheme; v.TakesScheme(in.Scheme, q.Signer.Namespace) {
 			about = in.Co.Scheme

@@ -125,9 +125,7 @@ func (g *Guardian) handler() http.Handler {
 			http.Error(w, "the body must be a signed request in JSON", http.StatusBadRequest)
 			return
 		}
-		in.Scheme = typed.Scheme(in.Scheme)
-		in.Signature = typed.Signature(in.Scheme, in.Signature)
-		p, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (Payment, error) { return view.TakeRequest(in) })
+		p, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (Payment, error) { return view.TakeRequest(view.detectScheme(in)) })
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 			return
@@ -144,6 +142,33 @@ func atDesk[T any](ctx context.Context, d *claimDesk, f func(view *Guardian) (T,
 	admission.Lock(ctx, &d.mu)
 	defer d.mu.Unlock()
 	return f(d.view.Load())
+}
+
+// detectScheme returns a claim with the scheme under which the snapshot accepts it. If there is none, TakeRequest
+// reports why.
+func (g *Guardian) detectScheme(in ledger.Intent) ledger.Intent {
+	if g.books == nil {
+		return in
+	}
+	r, err := g.books.Read(in.Text)
+	if err != nil {
+		return in
+	}
+	s := typed.Signed{Scheme: typed.Scheme(in.Scheme), Signer: r.Signer, Text: in.Text, Signature: in.Signature, Extras: in.Extras}
+	if g.books.TakesScheme(address.SchemeEIP712, r.Signer.Namespace) {
+		s.Typed, _ = r.Message(address.SchemeEIP712, r.Signer)
+	}
+	candidates := s.Candidates()
+	for i, c := range candidates {
+		in.Scheme, in.Signature, in.Extras = c.Scheme, c.Signature, c.Extras
+		if i == len(candidates)-1 { // TakeRequest verifies it anyway.
+			break
+		}
+		if _, _, err := g.books.Redeems(in); err == nil {
+			break
+		}
+	}
+	return in
 }
 
 // textFor is Text for a wallet and an address as a user typed them.

@@ -38,6 +38,9 @@ func (s Signed) Cause() string {
 	if d, ok := s.Detect(); ok && d.Scheme != s.Scheme {
 		return fmt.Sprintf("the signature is valid for scheme %s, but was sent as %q: send it again with scheme %s", d.Scheme, s.Scheme, d.Scheme)
 	}
+	if likely := s.Candidates(); s.Scheme == "" && len(likely) > 0 {
+		s = likely[0]
+	}
 	for _, find := range []func() string{s.otherText, s.form} {
 		if why := find(); why != "" {
 			return why
@@ -143,7 +146,7 @@ func (s Signed) bip137() string {
 	b, ok := blob(strings.TrimPrefix(word(s.Signature), "smp"))
 	switch {
 	case taproot(s.Signer.Address):
-		return "BIP-137 does not support Taproot addresses (bc1p…): sign with BIP-322 (UniSat: type bip322-simple; Xverse: protocol BIP322) and send scheme bip322, or use your native SegWit address (bc1q…)"
+		return "BIP-137 does not support Taproot addresses (bc1p…): sign with BIP-322 (UniSat: type bip322-simple; Xverse: protocol BIP322), or use your native SegWit address (bc1q…)"
 	case !ok:
 		return "the signature is neither base64 nor hex: copy the wallet's complete response"
 	case len(b) > 1 && !compact(b) && (b[0] == 1 || b[0] == 2):

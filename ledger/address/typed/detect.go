@@ -42,11 +42,33 @@ func (s Signed) Candidates() []Signed {
 	}
 	add(s.Scheme, s.Extras)
 	for _, scheme := range address.Schemes() {
+		if !s.hasFormOf(scheme) {
+			continue
+		}
 		for _, x := range likelyExtras(scheme, s.Extras) {
 			add(scheme, x)
 		}
 	}
 	return out
+}
+
+// hasFormOf distinguishes the schemes of Bitcoin and of the Internet Computer by the lengths of signature and key.
+func (s Signed) hasFormOf(scheme string) bool {
+	const secp256k1KeyBytes, plainSignatureBytes = 88, 64
+	if !address.SchemeFits(scheme, s.Signer.Namespace) {
+		return false
+	}
+	b, _ := blob(word(s.Signature))
+	delegated := len(b) > 2*plainSignatureBytes
+	switch scheme {
+	case address.SchemeBIP137, address.SchemeBIP322:
+		return compact(b) == (scheme == address.SchemeBIP137)
+	case address.SchemeICEd25519, address.SchemeICSecp256k1:
+		return !delegated && (len(s.Extras.PublicKeyDER) == secp256k1KeyBytes) == (scheme == address.SchemeICSecp256k1)
+	case address.SchemeICDelegation:
+		return delegated
+	}
+	return true
 }
 
 // likelyExtras returns the extras with which a wallet may have signed under a scheme.

@@ -189,6 +189,15 @@ func (p AccountProof) Verify(genesis core.Hash) (Proven, error) {
 	return out, nil
 }
 
+// Controllers verifies the proof as Verify does, and returns the wallets in the account's row at the certified root.
+func (p AccountProof) Controllers(genesis core.Hash) ([]string, error) {
+	if _, err := p.Verify(genesis); err != nil || len(p.Packed) == 0 {
+		return nil, err
+	}
+	a, err := accounts.Unpack(string(p.Packed))
+	return a.Wallets, err
+}
+
 // leaf is computed from the account itself, so that its sums are the account's.
 func (p AccountProof) leaf() (SumNode, error) {
 	key := accounts.Key(p.Account)

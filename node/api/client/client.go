@@ -59,6 +59,8 @@ type Client struct {
 	assets  map[string]Asset
 
 	allowedPayees sync.Map // of address.CAIP10: see AllowDoubtfulPayee
+
+	filtersText atomic.Bool // see FilterText
 }
 
 // New returns a client of the node at base, such as http://127.0.0.1:7001. With
@@ -142,9 +144,10 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 	if a.StatusCode >= 300 {
 		p := &Problem{Status: a.StatusCode}
 		if err := bounded.JSON(b, p); err != nil || p.Code == "" {
-			return a.StatusCode, fmt.Errorf("%s%s returned %s without a problem document", c.name, path, a.Status)
+			return a.StatusCode, fmt.Errorf("%s%s returned %s without a problem document", c.name, path, AbbreviateAddresses(a.Status))
 		}
 		p.Status = a.StatusCode
+		c.filterAnswer(p, path, body)
 		return a.StatusCode, p
 	}
 	if raw, ok := out.(*rawAnswer); ok {
@@ -152,8 +155,9 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		return a.StatusCode, nil
 	}
 	if err := bounded.JSON(b, out); err != nil {
-		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, err)
+		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, quotingError{err})
 	}
+	c.filterAnswer(out, path, body)
 	return a.StatusCode, nil
 }
 
@@ -209,9 +213,9 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 	assets = map[string]Asset{}
 	for _, a := range list.Assets {
 		if listed := cl.Chain(a.Chain); listed.Name == "" || listed.CAIP2 != a.CAIP2 { // Cluster has compared the chains with the pin.
-			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, a.ID, a.Chain, a.CAIP2)
+			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, AbbreviateAddresses(a.ID), a.Chain, AbbreviateAddresses(a.CAIP2))
 		}
-		if !optionalToken.MatchString(a.Token) {
+		if !optionalToken.MatchString(a.Token) || a.Token != "" && a.Chain == address.ChainBTC {
 			return nil, nil, fmt.Errorf("node %s lists a token whose address is invalid: do not use this node", c.name)
 		}
 		assets[a.ID] = a
@@ -220,7 +224,7 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 		}
 	}
 	if err := g.Validate(); err != nil {
-		return nil, nil, fmt.Errorf("node %s returned an invalid description of its chains and assets: %w", c.name, err)
+		return nil, nil, fmt.Errorf("node %s returned an invalid description of its chains and assets: %w", c.name, quotingError{err})
 	}
 	c.mu.Lock()
 	c.grammar, c.assets = g, assets
@@ -260,7 +264,8 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 }
 
 // Account reads an account. The result has the requested ID, whatever the node answers, because
-// callers derive deposit addresses from it. Its Addresses include the NetworkAddresses.
+// callers derive deposit addresses from it. Its Addresses include the NetworkAddresses. If id is a
+// wallet's address, a client with a pin checks the answer with VerifyLink.
 func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	a, err := get[Account](ctx, c, "/v1/accounts/"+url.PathEscape(id))
 	if err != nil {
@@ -268,6 +273,10 @@ func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	}
 	if requested, err := AccountID(id); err == nil {
 		a.ID = requested
+	} else if c.Pin() != nil {
+		if err := c.verifyAccountOf(ctx, id, a); err != nil {
+			return nil, err
+		}
 	}
 	if a.Escrow != nil {
 		if err := a.Escrow.check(id, nil); err != nil {
@@ -323,27 +332,12 @@ func pages[T any](ctx context.Context, c *Client, account, list, cursor string, 
 	}
 }
 
-// Search asks what an address, txid, hash, account, number or name stands for.
+// Search asks what an address, txid, hash, account, number or name stands for. The results are not
+// verified: see VerifyLink.
 func (c *Client) Search(ctx context.Context, q string) (*Finds, error) {
 	var f Finds
 	err := c.Get(ctx, "/v1/search", url.Values{"q": {q}}, &f)
 	return &f, err
-}
-
-// AccountsOf are the accounts that a wallet controls: the one it was linked to
-// first, then the one that it opened. None: it has none yet.
-func (c *Client) AccountsOf(ctx context.Context, wallet address.CAIP10) ([]string, error) {
-	f, err := c.Search(ctx, wallet.String())
-	if err != nil {
-		return nil, err
-	}
-	var ids []string
-	for _, x := range f.Finds {
-		if x.Kind == "wallet" && x.ID == wallet.String() && x.Account != "" && !slices.Contains(ids, x.Account) {
-			ids = append(ids, x.Account)
-		}
-	}
-	return ids, nil
 }
 
 // Activities reads what an account did, as History does. If a limit is given and the node lacks the older

@@ -180,9 +180,10 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 	if a.StatusCode != http.StatusOK {
 		p := &Problem{}
 		if b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer)); err != nil || bounded.JSON(b, p) != nil || p.Code == "" {
-			return true, false, fmt.Errorf("watch %s: %s", c.name, a.Status)
+			return true, false, fmt.Errorf("watch %s: %s", c.name, AbbreviateAddresses(a.Status))
 		}
 		p.Status = a.StatusCode
+		c.filterAnswer(p, r.URL.RequestURI(), nil)
 		return true, false, p
 	}
 	s := bufio.NewScanner(a.Body)

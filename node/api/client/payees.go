@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,7 +17,7 @@ var ErrDoubtfulPayee = errors.New("the destination address needs your explicit c
 // PayeeWarnings holds warnings about a request's payees that the user should read before signing.
 type PayeeWarnings struct {
 	PayeeDoubt  string `json:"payeeDoubt,omitempty" doc:"A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee."`
-	PayeeNotice string `json:"payeeNotice,omitempty" doc:"A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one."`
+	PayeeNotice string `json:"payeeNotice,omitempty" doc:"A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. A rendered message also has it if a payment link without a chain ID is paid outside Ethereum."`
 }
 
 // WarningsOf returns the warnings about a command's payees. It asks no node.
@@ -33,6 +34,16 @@ func WarningsOf(cmd *address.Command) PayeeWarnings {
 	}
 	w.PayeeDoubt = strings.Join(doubts, ". ")
 	return w
+}
+
+// LinkWarning returns a warning if a command pays an ethereum: link without a chain ID on another network than
+// Ethereum. destinations are the texts from which the command was prepared.
+func (c *Client) LinkWarning(cmd *address.Command, destinations ...string) string {
+	ethereum := "eip155:1"
+	if pin := c.Pin(); pin != nil {
+		ethereum = cmp.Or(pin.Chains[address.ChainETH], ethereum)
+	}
+	return typed.LinkWarning(ethereum, cmd.Payees(), destinations...)
 }
 
 func doubtOf(to address.CAIP10) string {

@@ -73,7 +73,7 @@ func (p *Pin) validate() error {
 type PinError struct{ Node, What, Pinned, Named string }
 
 func (e *PinError) Error() string {
-	return fmt.Sprintf("node %s does not belong to the pinned cluster: its %s is %s, but the pinned value is %s", e.Node, e.What, e.Named, e.Pinned)
+	return fmt.Sprintf("node %s does not belong to the pinned cluster: its %s is %s, but the pinned value is %s", e.Node, e.What, AbbreviateAddresses(e.Named), e.Pinned)
 }
 
 // Check compares what a node says with the pin.
@@ -270,7 +270,7 @@ func (c *Client) CheckAddresses(ctx context.Context, a *Account) error {
 	for _, named := range a.Addresses {
 		own, err := pin.Derive(a.ID, named.Chain, named.Purpose)
 		if err != nil {
-			return err
+			return quotingError{err}
 		}
 		if !own.namedAs(named) {
 			return &MismatchError{c.name, a.ID, named.Chain, named.Purpose}

@@ -31,6 +31,9 @@ const (
 
 // Config describes what to watch and whom to tell.
 type Config struct {
+	// Pin is the cluster against which AccountsOf verifies links. It may be nil.
+	Pin *client.Pin
+
 	Nodes        []*client.Client
 	Accounts     []string // ids
 	Wallets      []string // addresses whose simple loans are watched too

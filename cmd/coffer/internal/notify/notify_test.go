@@ -132,12 +132,15 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 
 func TestALookupWarnsWhileNoNodeAnswers(t *testing.T) {
 	var up atomic.Bool
+	b := newBorrower(t)
+	account := must(b.node.Open(t.Context(), b.signer)).ID
+	honest := api.New(b.Cluster, api.Config{History: b.History()})
 	node := httpServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if !up.Load() {
 			http.NotFound(w, r)
 			return
 		}
-		io.WriteString(w, `{"finds":[{"kind":"wallet","account":"`+account+`"}]}`)
+		honest.ServeHTTP(w, r)
 	})
 	in := newInbox(t)
 	config := Config{
@@ -145,7 +148,7 @@ func TestALookupWarnsWhileNoNodeAnswers(t *testing.T) {
 	}
 	found := make(chan []string, 1)
 	background.Go(t, func(ctx context.Context) {
-		ids, _ := config.AccountsOf(ctx, "wallet")
+		ids, _ := config.AccountsOf(ctx, b.signer.ID().Address)
 		found <- ids
 	})
 	contains(t, receive(t, in.messages), "no node is responding")

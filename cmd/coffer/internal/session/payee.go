@@ -3,11 +3,13 @@ package session
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/spf13/pflag"
 )
 
 // ConsentFlag is the flag with which the user allows a payout to a doubtful payee.
@@ -29,7 +31,27 @@ func (s *Session) checkPayees(c *client.Client, cmd *address.Command) error {
 	if w.PayeeNotice != "" {
 		s.Warn("%s.", w.PayeeNotice)
 	}
+	if warning := c.LinkWarning(cmd, s.typedDestinations()...); warning != "" {
+		s.Warn("%s.", warning)
+	}
 	return nil
+}
+
+// typedDestinations returns the values of --to and of the flags that end in -to, as the user typed them.
+func (s *Session) typedDestinations() (texts []string) {
+	s.Cmd.Flags().Visit(func(f *pflag.Flag) {
+		if !strings.HasSuffix("-"+f.Name, "-to") {
+			return
+		}
+		texts = append(texts, f.Value.String())
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			for _, entry := range list.GetSlice() { // ASSET=ADDRESS
+				_, to, _ := strings.Cut(entry, "=")
+				texts = append(texts, to)
+			}
+		}
+	})
+	return texts
 }
 
 // CheckPayee is checkPayees for one CAIP-10 address that will be paid later.
