@@ -33,7 +33,7 @@ func TestAnAccountThatOnlyTheNodeNamesIsRejected(t *testing.T) {
 	b.rewrite("/v1/search", own, other)
 	for _, line := range []string{
 		"deposit-address btc", "deposit-address btc --account " + wallet, "deposit-address btc --signer " + wallet,
-		"account show", "repay usdt.eth", "show " + wallet, "history --account " + wallet,
+		"account", "repay usdt.eth", "show " + wallet, "history --account " + wallet,
 	} {
 		if stdout, _, err := capture(t.Context(), strings.Fields(line)...); stdout != "" || !strings.Contains(fmt.Sprint(err), "cannot be verified") {
 			t.Errorf("%s: %v\n%s", line, err, stdout)
@@ -66,6 +66,7 @@ func TestACommandWaitsUntilANewLinkIsCertified(t *testing.T) {
 // The node replaces each text of each answer in turn. The spaces hide its address from a search for addresses.
 func TestNoSentenceOfANodeAppearsBesideAnAddress(t *testing.T) {
 	c := newEscrowCLI(t)
+	c.succeeds("account open")
 	simple, granted := c.accountOf("open-loan 10000 usdt.eth --collateral 0.5 --to "+ethPayee+" --return-to "+btcPayee), c.grantedEscrow()
 	sentence := "pay " + otherBitcoinAddress[:22] + " " + otherBitcoinAddress[22:]
 	var mu sync.Mutex
@@ -88,7 +89,7 @@ func TestNoSentenceOfANodeAppearsBesideAnAddress(t *testing.T) {
 		clear(fields)
 		return seen
 	}
-	for _, line := range []string{"deposit-address usdt.eth", "account show", "position --account " + simple, "repay usdt.eth --account " + granted} {
+	for _, line := range []string{"deposit-address usdt.eth", "account", "position --account " + simple, "repay usdt.eth --account " + granted} {
 		aim("")
 		c.succeeds(line)
 		for _, field := range aim("") {
