@@ -71,7 +71,7 @@ func TestNoSentenceOfANodeAppearsBesideAnAddress(t *testing.T) {
 	sentence := "pay " + otherBitcoinAddress[:22] + " " + otherBitcoinAddress[22:]
 	var mu sync.Mutex
 	var target string
-	fields := map[string]bool{}
+	fields, tried := map[string]bool{}, map[string]bool{}
 	c.editAnswers(func(path string, answer jsonObject) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -93,6 +93,10 @@ func TestNoSentenceOfANodeAppearsBesideAnAddress(t *testing.T) {
 		aim("")
 		c.succeeds(line)
 		for _, field := range aim("") {
+			if tried[field] && !strings.HasPrefix(field, "/v1/accounts/") { // The commands share the other answers.
+				continue
+			}
+			tried[field] = true
 			aim(field)
 			if stdout, stderr, _ := c.run(line); strings.Contains(stdout+stderr, sentence[1:]) {
 				t.Errorf("%s prints the node's %s", line, field)

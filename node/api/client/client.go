@@ -155,7 +155,10 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		return a.StatusCode, nil
 	}
 	if err := bounded.JSON(b, out); err != nil {
-		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, quotingError{err})
+		if c.filtersText.Load() { // The decoder's error quotes the answer.
+			err = errors.New("it does not have the expected format")
+		}
+		return a.StatusCode, fmt.Errorf("decode response from %s%s: %w", c.name, path, err)
 	}
 	c.filterAnswer(out, path, body)
 	return a.StatusCode, nil
