@@ -200,7 +200,7 @@ func (x *execution) attemptReturn(id AccountID) {
 		case s.bitcoinPending(l.Return.RepaymentHeight):
 			leg.Code = notFinal
 		default:
-			leg.Code = x.returnLeg(id, leg, l.Return.DepositHeight)
+			leg.Code = x.returnLeg(id, l, leg)
 		}
 		if leg.Code != OK {
 			due = l.Return.Due
@@ -225,7 +225,7 @@ func (s *State) lastPayout(l Loan, leg returnTerms) OutflowState {
 // returnLeg makes at most one payout, from the account's supply or its suspense balance. It
 // returns OK if it made one, or if only dust is left. The larger balance goes first, because
 // anybody can add a small one.
-func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint64) Code {
+func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 	s := x.s
 	supplied, suspended := s.heldForReturn(id, leg.pool)
 	kinds := []OutflowKind{OutflowWithdraw, OutflowRefund}
@@ -246,7 +246,8 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 		switch {
 		case kind == OutflowWithdraw:
 			p.Amount, code = s.returnableSupply(p, held)
-		case s.bitcoinPending(depositHeight):
+		case s.bitcoinPending(l.Return.DepositHeight) && !l.IsUnsigned():
+			// A stranger's dust can prolong this wait, which only a signed Claim skips.
 			code = notFinal
 		default:
 			p.Amount, code = held, OK
@@ -264,6 +265,9 @@ func (x *execution) returnLeg(id AccountID, leg returnTerms, depositHeight uint6
 		}
 		// The signed collateral is larger than its fee limit, so a fee spike never makes it dust.
 		dust := p.Max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
+		if l.IsUnsigned() && code == FeeTooHigh && leg.pool == l.CollateralPool { // Its owner may be unable to withdraw once fees have fallen.
+			dust = dust && held.Less(s.Pools.at(leg.pool).Param.MinSupply)
+		}
 		switch {
 		case code == notFinal:
 			result = code

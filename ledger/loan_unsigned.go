@@ -74,10 +74,11 @@ func hasSignature(in *Intent) bool {
 }
 
 // restores reports whether the request is an unsigned loan that can only be refunded. That includes an
-// expiry more than a day ahead, with which a node that lied about the time could otherwise lock the collateral.
+// expiry more than a day ahead, with which a node that lied about the time could otherwise lock the collateral,
+// and an account that has received coins since it was pruned.
 func (s *State) restores(r Request) bool {
 	now := int64(s.Time())
-	return r.Unsigned && (r.Expires < now || r.Expires > now+core.DayMillis/1000)
+	return r.Unsigned && (r.Expires < now || r.Expires > now+core.DayMillis/1000 || s.Accounts.has(r.account))
 }
 
 // Receipt returns the text that opened an unsigned loan, or "" for any other account.

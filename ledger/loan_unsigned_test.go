@@ -147,6 +147,11 @@ func TestReceiptRestoresAPrunedLoanOnlyForItsRefund(t *testing.T) {
 		"after the coins":  func(u unsignedLoan) { u.fund("100000000"); u.submit(OK) },
 		"before the coins": func(u unsignedLoan) { u.submit(OK); u.Restart(); u.fund("100000000") },
 		"pruned twice":     func(u unsignedLoan) { u.submit(OK); u.prune(); u.fund("100000000"); u.submit(OK) },
+		"from suspense": func(u unsignedLoan) {
+			u.changePool("btc", func(p *Pool) { p.Frozen = true })
+			u.fund("100000000")
+			u.submit(OK)
+		},
 		"when the terms no longer hold": func(u unsignedLoan) {
 			u.fund("100000000")
 			u.changePool("usdt.eth", func(p *Pool) { p.Paused = true })
@@ -171,19 +176,6 @@ func TestDistantExpiryDoesNotLockTheCollateral(t *testing.T) {
 	u.Rounds(2)
 	u.expectReturned()
 	u.expectPhase(LoanReturned)
-}
-
-func TestRestoredLoanWaitsForASuspendedDepositToBeFinal(t *testing.T) {
-	u := openUnsigned(t)
-	u.prune()
-	u.changePool("btc", func(p *Pool) { p.Frozen = true })
-	sendBTC(u.Cluster, u.id, "5000000")
-	u.submit(OK)
-	beat(u.Cluster)
-	u.expect(ReturnConfirming, "", 0)
-	u.Mine(Bitcoin, 12)
-	u.Rounds(4)
-	u.expectReturned()
 }
 
 func TestRefundedReturnIsRepeatedAtDoublingIntervals(t *testing.T) {

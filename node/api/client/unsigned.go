@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -9,18 +10,19 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // UnsignedLoanNotice is what the borrower of an unsigned loan must know before the deposit.
 const UnsignedLoanNotice = "Use a return address of your own wallet, never that of an exchange: whoever has its key controls the loan. " +
-	"A wallet that cannot sign messages cannot claim insurance. Only the two assets of the loan are returned automatically"
+	"A wallet that cannot sign messages cannot claim insurance. Send only the two assets of the loan, because no other is returned automatically"
 
 var (
 	// ErrNoUnsignedLoans is the error of an unsigned loan under an older protocol version.
 	ErrNoUnsignedLoans = errors.New("a loan without a signature requires protocol version 5, which this cluster has not adopted yet")
-	// ErrNoReceipt is the error of a text that contains no receipt's link.
+	// ErrNoReceipt is the error of a text that contains neither a receipt nor its link.
 	ErrNoReceipt = errors.New("the text contains no link to a receipt")
 )
 
@@ -57,7 +59,10 @@ func (c *Client) SubmitUnsigned(ctx context.Context, a Action) (*Account, error)
 
 const receiptRoute = "#/receipt/"
 
-var receiptLink = regexp.MustCompile(receiptRoute + `([\w-]+)`)
+var (
+	receiptLink = regexp.MustCompile(receiptRoute + `([\w-]+)`)
+	receiptText = regexp.MustCompile(`(?s)[^\n]+\n\nAction: Open loan\n.*?\nExpires: [-\d:T]+Z`)
+)
 
 // ReceiptLink returns the address of the node's page for an unsigned loan. The link contains the whole text.
 func (c *Client) ReceiptLink(a Action) string {
@@ -69,15 +74,23 @@ func (c *Client) ReceiptLink(a Action) string {
 	return page + "/" + receiptRoute + base64.RawURLEncoding.EncodeToString([]byte(a.Text))
 }
 
-// ReadReceipt verifies the receipt whose link a document contains. It never contacts the link's host.
+// ReadReceipt verifies the receipt whose link or text a document contains. The link may be wrapped over several
+// lines, and its host is never contacted.
 func (c *Client) ReadReceipt(ctx context.Context, document string) (Action, error) {
-	link := receiptLink.FindStringSubmatch(document)
-	if link == nil {
+	text := receiptText.FindString(strings.ReplaceAll(document, "\r", ""))
+	if link := receiptLink.FindStringSubmatch(strings.Join(strings.Fields(document), "")); link != nil {
+		// Words after the link decode to bytes after the text. A damaged text does not match its account ID.
+		decoded, _ := base64.RawURLEncoding.DecodeString(link[1])
+		text = cmp.Or(receiptText.FindString(string(decoded)), text, string(decoded))
+	}
+	if text == "" {
 		return Action{}, ErrNoReceipt
 	}
-	text, _ := base64.RawURLEncoding.DecodeString(link[1]) // A damaged text does not match its account ID.
-	return c.verifyReceipt(ctx, string(text))
+	return c.verifyReceipt(ctx, text)
 }
+
+// IsUnsignedLoan reports whether the account is that of a loan that was opened without a signature.
+func (a *Account) IsUnsignedLoan() bool { return a.Loan != nil && a.Loan.Receipt != "" }
 
 // ReceiptOf fetches the text of an unsigned loan, and verifies that the account's ID commits to it.
 func (c *Client) ReceiptOf(ctx context.Context, account string) (Action, error) {
@@ -91,14 +104,28 @@ func (c *Client) ReceiptOf(ctx context.Context, account string) (Action, error) 
 		return Action{}, fmt.Errorf("the cluster has no terms for account %x: if it is a loan that was not funded in time, use the receipt that you saved", id)
 	case err != nil:
 		return Action{}, err
-	case found.Loan == nil || found.Loan.Receipt == "":
-		return Action{}, fmt.Errorf("account %x is not an unsigned loan", id)
 	}
-	a, err := c.verifyReceipt(ctx, found.Loan.Receipt)
-	if err == nil && a.Command.Account != id {
-		return Action{}, fmt.Errorf("the node reports another loan's terms for account %x", id)
+	return c.TermsOf(ctx, found)
+}
+
+// TermsOf returns the text of an unsigned loan, after verifying it against the account's ID, and against the
+// terms that the node reports.
+func (c *Client) TermsOf(ctx context.Context, account *Account) (Action, error) {
+	if !account.IsUnsignedLoan() {
+		return Action{}, fmt.Errorf("account %s is not an unsigned loan", account.ID)
+	}
+	a, err := c.verifyReceipt(ctx, account.Loan.Receipt)
+	if err == nil && (hex.EncodeToString(a.Command.Account[:]) != account.ID || !account.Loan.hasTerms(a.Command)) {
+		return Action{}, fmt.Errorf("the node reports other terms than account %s commits to: use another node", account.ID)
 	}
 	return a, err
+}
+
+func (l *Loan) hasTerms(t address.Command) bool {
+	r := l.AutoReturn
+	return l.CollateralPool == t.CollateralPool && l.Collateral == t.Collateral.Units && l.Pool == t.Pool && l.Amount == t.Amount.Units &&
+		l.MaxFee == t.MaxFee.Units && l.To == t.To.String() && l.RefundTo == t.RefundTo.String() &&
+		r != nil && r.Collateral.To == l.RefundTo && (r.Overpayment == nil || r.Overpayment.To == t.OverpaymentTo.String())
 }
 
 func (c *Client) verifyReceipt(ctx context.Context, text string) (Action, error) {

@@ -86,6 +86,9 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 		}
 		a.Addresses = nil
 	}
+	if err := s.WarnOfUnsignedLoan(ctx, c, a); err != nil {
+		return err
+	}
 	view.HideEscrowAddresses(a)
 	if len(a.Addresses) > 0 && a.Escrow != nil {
 		s.Warn("These addresses only repay the escrow loan. Before you send coins, run coffer repay ASSET.")
@@ -156,7 +159,14 @@ also the ICRC-1 form of the same account for wallets.`,
 		if err != nil {
 			return err
 		}
-		if acc, err := c.Account(ctx, id); err == nil && acc.Escrow != nil && purpose == client.Supply { // DepositAddress reports an error.
+		acc, err := c.Account(ctx, id)
+		if err != nil {
+			acc = &client.Account{} // DepositAddress reports the error.
+		}
+		if err := s.WarnOfUnsignedLoan(ctx, c, acc); err != nil {
+			return err
+		}
+		if acc.Escrow != nil && purpose == client.Supply {
 			return fmt.Errorf("this account is an escrow loan, whose collateral counts only at the escrow's own address: run %s", s.EscrowCommand(id, "show"))
 		}
 		others := make([]*client.Client, len(also))

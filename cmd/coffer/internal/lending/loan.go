@@ -126,6 +126,9 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 			return err
 		}
 		if typed.NamesAmount(to, asset.CAIP2) && back.returnTo != "" && back.overpaymentTo == "" {
+			if who.noWallet {
+				return cli.Usagef("this loan pays an invoice, so pass --overpayment-to with your own address for %s", asset.Symbol)
+			}
 			back.overpaymentTo = "none" // The payee of an invoice is not the borrower.
 		}
 		if err := back.read(&t, asset, collateral); err != nil {
@@ -168,7 +171,7 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 				return explain(err)
 			}
 			s.Note("")
-			return showReceipt(ctx, s, c, action, acc, cmp.Or(who.receipt, fmt.Sprintf("loan-%x.txt", action.Command.Account[:4])))
+			return showReceipt(ctx, s, c, acc, "", cmp.Or(who.receipt, fmt.Sprintf("loan-%x.txt", action.Command.Account[:4])))
 		}
 		r, err := s.Send(ctx, c, signer, nil, action, preview, yes)
 		if err != nil {

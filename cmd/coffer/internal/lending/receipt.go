@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -23,6 +24,8 @@ import (
 // maxReceiptBytes allows for a receipt within a long note or an email.
 const maxReceiptBytes = 1 << 20
 
+const receiptTitle = "Loan receipt"
+
 const receiptAdvice = `Keep this receipt. It is no secret key, and gives nobody control of the loan.
 Before you repay or add collateral, open the link or run "coffer receipt FILE", because the debt
 grows and the addresses can change. Do the same to get back collateral that arrived too late.`
@@ -32,11 +35,11 @@ func newReceiptCmd() *cobra.Command {
 	cmd := session.ClientCommand(&cobra.Command{
 		Use: "receipt FILE|LINK|ACCOUNT|TXID", Short: "Verify and show a loan that was opened without a wallet",
 		Long: `Shows the terms, addresses and next step of an unsigned loan (see open-loan --no-wallet), after
-verifying that the addresses commit to the terms. Name the loan by its receipt, its link, its account
-ID or the collateral's transaction ID.
+verifying that the addresses commit to the terms. Name the loan by its receipt, its link, its
+account ID or the collateral's transaction ID.
 
-The cluster prunes a loan that received nothing. Given the receipt or its link, this command restores
-such a loan, so that coins that arrived late are returned.`,
+The cluster prunes a loan that received nothing. Given the receipt or its link, this command
+restores such a loan, so that coins that arrived late are returned.`,
 		Example: "  coffer receipt loan-5f0c9a1e.txt",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, args []string) error {
@@ -47,7 +50,14 @@ such a loan, so that coins that arrived late are returned.`,
 		if err != nil {
 			return err
 		}
-		terms, err := findReceipt(ctx, c, args[0])
+		document, err := readIfFile(args[0])
+		if err != nil {
+			return err
+		}
+		terms, err := c.ReadReceipt(ctx, document)
+		if errors.Is(err, client.ErrNoReceipt) && document == args[0] {
+			terms, err = findReceipt(ctx, c, args[0])
+		}
 		if err != nil {
 			return err
 		}
@@ -62,8 +72,8 @@ such a loan, so that coins that arrived late are returned.`,
 		if err != nil {
 			return cli.Pending(err)
 		}
-		s.Warn("Anybody can open such a loan. Send coins only if the loan and the returns go to your own addresses.")
-		return showReceipt(ctx, s, c, terms, account, file)
+		s.Warn(session.AnybodysLoan)
+		return showReceipt(ctx, s, c, account, document, file)
 	})
 	session.PinFlag(cmd)
 	cmd.Flags().StringVar(&file, "out", "", "new file in which to save the receipt")
@@ -78,21 +88,20 @@ func checkUnused(flag, file string) error {
 	return nil
 }
 
-// findReceipt returns the verified terms of the loan that a file, a link or an ID names.
+// readIfFile returns the text of the file with this name, or the name itself if there is no such file.
+func readIfFile(name string) (string, error) {
+	if info, _ := os.Stat(name); info == nil {
+		return name, nil
+	}
+	b, err := userfile.Read(name, maxReceiptBytes)
+	if converted, err := typed.UTF8(b); err == nil { // The terms are ASCII, so other encodings work as they are.
+		b = converted
+	}
+	return string(b), err
+}
+
+// findReceipt returns the verified terms of the loan that an account's or a transaction's ID names.
 func findReceipt(ctx context.Context, c *client.Client, name string) (client.Action, error) {
-	if _, err := os.Stat(name); err == nil {
-		b, err := userfile.Read(name, maxReceiptBytes)
-		if err != nil {
-			return client.Action{}, err
-		}
-		if converted, err := typed.UTF8(b); err == nil { // The link is ASCII, so other encodings work as they are.
-			b = converted
-		}
-		return c.ReadReceipt(ctx, string(b))
-	}
-	if terms, err := c.ReadReceipt(ctx, name); !errors.Is(err, client.ErrNoReceipt) {
-		return terms, err
-	}
 	if id, err := client.AccountID(name); err == nil {
 		return c.ReceiptOf(ctx, id)
 	}
@@ -115,8 +124,13 @@ func findReceipt(ctx context.Context, c *client.Client, name string) (client.Act
 	return client.Action{}, cli.Usagef("the transaction involves several accounts, so pass one of them: %s", strings.Join(ids, ", "))
 }
 
-// showReceipt prints an unsigned loan. If file is not empty, it first saves the receipt there.
-func showReceipt(ctx context.Context, s *session.Session, c *client.Client, terms client.Action, account *client.Account, file string) error {
+// showReceipt prints an unsigned loan, which the user has named by document. If file is not empty, it first
+// saves the receipt there.
+func showReceipt(ctx context.Context, s *session.Session, c *client.Client, account *client.Account, document, file string) error {
+	terms, err := c.TermsOf(ctx, account)
+	if err != nil {
+		return err
+	}
 	t := terms.Command
 	assets, err := c.Assets(ctx)
 	if err != nil {
@@ -126,6 +140,10 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, term
 	out := openedLoan{Account: fmt.Sprintf("%x", t.Account), Refund: t.RefundTo.String(), Loan: account.Loan, Receipt: terms.Text, Link: c.ReceiptLink(terms)}
 	if err := out.deriveAddresses(ctx, s, c, asset, collateral); err != nil {
 		return err
+	}
+	takesCoins := account.Loan.Status != "expired"
+	if takesCoins && strings.Contains(document, receiptTitle) && (!strings.Contains(document, out.Supply.Pay()) || !strings.Contains(document, out.Repay.Pay())) {
+		s.Warn("The addresses in this file are outdated or were changed. Use only those below.")
 	}
 	onLoan, onCollateral := session.OnNetwork(ctx, c, asset), session.OnNetwork(ctx, c, collateral)
 	exact := func(a address.Amount) string { return cli.Exact(a.Units, a.Decimals, a.Symbol) }
@@ -141,23 +159,24 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, term
 		} else {
 			p.Row("overpayment", "is not returned unless the return address signs a withdrawal")
 		}
-		if account.Loan != nil && account.Loan.Status != "expired" {
+		if takesCoins {
 			p.Row("send or add collateral at", out.Supply.Pay()+onCollateral)
 			p.Row("send repayments to", out.Repay.Pay()+onLoan)
 		}
 	}
 	if file != "" {
-		text := bytes.NewBufferString("Loan receipt\n\n")
+		text := bytes.NewBufferString(receiptTitle + "\n\n")
 		p := cli.NewPrinter(text)
 		rows(p)
+		p.Row("collateral deadline", account.Loan.Until.UTC().Format(time.RFC3339))
 		_ = p.Flush() // A buffer does not fail.
-		text.WriteString("\n" + receiptAdvice + "\n\n" + out.Link + "\n")
+		text.WriteString("\n" + receiptAdvice + "\n\n" + out.Link + "\n\nThe link contains this text, which you can also type into a file:\n\n" + terms.Text + "\n")
 		if err := atomicfile.Write(file, text.Bytes()); err != nil {
 			return fmt.Errorf("save the receipt: %w", err)
 		}
 	}
-	if account.Loan != nil && !cli.IsZero(account.Loan.Missing) {
-		s.Warn("%s.", client.UnsignedLoanNotice)
+	if !cli.IsZero(account.Loan.Missing) {
+		s.Warn("%s.", strings.ReplaceAll(client.UnsignedLoanNotice, ". ", ".\n"))
 	}
 	err = s.Show(out, func(p *cli.Printer) {
 		rows(p)

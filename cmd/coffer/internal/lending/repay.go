@@ -59,6 +59,9 @@ To repay from the account's own supply, use coffer repay-from-supply.`,
 		if err != nil {
 			return err
 		}
+		if err := s.WarnOfUnsignedLoan(ctx, c, acc); err != nil {
+			return err
+		}
 		out := repayment{Account: acc.ID, Asset: asset.ID}
 		for _, p := range acc.Health.Positions {
 			if p.Pool == asset.ID {

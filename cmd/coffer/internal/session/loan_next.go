@@ -22,7 +22,7 @@ var plainWord = regexp.MustCompile(`^[\w./:@%+=,-]+$`)
 // LoanCommand returns a command line for an account, with the flags by which this session chose its node,
 // wallet and key.
 func (s *Session) LoanCommand(account, words string) string {
-	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "file", "dir", "api")
+	return "coffer " + words + " --account " + account + s.ChosenFlags("with", "signer", "file", "pin", "dir", "api")
 }
 
 // ChosenFlags repeats those of the named flags that were passed, each after a space.
@@ -56,13 +56,18 @@ func (s *Session) ChosenFlags(names ...string) (line string) {
 }
 
 // ShowNextStep prints the next step of a simple or escrow loan. It prints nothing for other accounts, and
-// nothing with --json. warned indicates that the collateral's network has been named already.
+// nothing with --json. warned indicates that the collateral's network and the payees have been named already.
 func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.Account, warned bool) error {
 	if a.Escrow != nil {
 		s.Note("\n%s%s", s.EscrowStep(*a.Escrow), s.claimsOf(a))
 	}
 	if a.Loan == nil || s.JSON {
 		return nil
+	}
+	if !warned {
+		if err := s.WarnOfUnsignedLoan(ctx, c, a); err != nil {
+			return err
+		}
 	}
 	follow := "\n  " + s.LoanCommand(a.ID, "position")
 	l := a.Loan

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/coffer-network/coffer/node/api/client"
@@ -17,3 +18,22 @@ func (s *Session) SendUnsigned(ctx context.Context, c *client.Client, a client.A
 	}
 	return c.SubmitUnsigned(ctx, a)
 }
+
+// WarnOfUnsignedLoan verifies the terms of an unsigned loan, and names its payees before the user sees one of
+// its addresses. It does nothing for other accounts.
+func (s *Session) WarnOfUnsignedLoan(ctx context.Context, c *client.Client, a *client.Account) error {
+	if !a.IsUnsignedLoan() {
+		return nil
+	}
+	terms, err := c.TermsOf(ctx, a)
+	if err != nil {
+		return err
+	}
+	t := terms.Command
+	s.Warn("%s\n  The loan is paid to %s.\n  The collateral returns to %s.\n  An overpayment returns to %s.\nNo asset other than %s and %s is returned automatically.",
+		AnybodysLoan, t.To.Address, t.RefundTo.Address, cmp.Or(t.OverpaymentTo.Address, "nobody"), t.CollateralPool, t.Pool)
+	return nil
+}
+
+// AnybodysLoan precedes the payees of an unsigned loan that the user may not have opened.
+const AnybodysLoan = "This is an unsigned loan, which anybody can open. Send coins only if you chose its addresses."
