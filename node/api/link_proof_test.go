@@ -19,11 +19,15 @@ import (
 
 // claimingLink returns a pinned client of a node that says that a wallet controls an account.
 func (w *world) claimingLink(wallet address.CAIP10, account string, proof *client.Proof) *client.Client {
+	cluster := check(w.client.Cluster(w.ctx))(w.t)
 	node := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		var answer any = client.Account{ID: account, Controllers: []string{wallet.String()}}
-		if r.URL.Path == "/v1/search" {
+		switch {
+		case r.URL.Path == "/v1/cluster":
+			answer = cluster
+		case r.URL.Path == "/v1/search":
 			answer = client.Finds{Finds: []client.Find{{Kind: "wallet", ID: wallet.String(), Account: account}}}
-		} else if strings.HasSuffix(r.URL.Path, "/proof") {
+		case strings.HasSuffix(r.URL.Path, "/proof"):
 			answer = proof
 		}
 		_ = json.NewEncoder(out).Encode(answer)

@@ -78,6 +78,9 @@ func (c *Client) verifyLink(ctx context.Context, query string, found Find, other
 		return errors.New("it is one of the wallet's loans")
 	}
 	for _, node := range append([]*Client{c}, others...) {
+		if _, err := node.Cluster(ctx); err != nil { // A node of another cluster would never certify the link.
+			return err
+		}
 		a, err := node.Account(ctx, found.Account)
 		if err != nil {
 			return withoutDetail(err)

@@ -96,6 +96,7 @@ func (c Config) searchNode(ctx context.Context, node *client.Client, wallets []s
 	if err != nil {
 		return "", nil, err
 	}
+	node.FilterText()
 	for _, wallet := range wallets {
 		own, failed := within(ctx, func(ctx context.Context) ([]string, error) { return node.AccountsOfAddress(ctx, wallet) })
 		if ids = append(ids, own...); failed != nil && !client.IsCode(failed, "MALFORMED") {

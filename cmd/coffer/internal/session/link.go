@@ -55,6 +55,7 @@ func (s *Session) awaitLink(ctx context.Context, c *client.Client, verify func(o
 		if err != nil {
 			return cli.UsageError(err)
 		}
+		other.FilterText()
 		others = append(others, other)
 	}
 	err := verify(others)
