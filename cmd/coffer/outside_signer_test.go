@@ -111,7 +111,7 @@ func TestOutsideSignerBorrowsRepaysAndWithdraws(t *testing.T) {
 	t.Setenv("COFFER_SIGNER", second)
 	c.prints("withdraw max btc --account "+c.account+" --to "+btcPayee, "payout")
 	c.prints("open-loan 1000 usdt.eth --collateral 0.5 --to "+ethPayee+" --return-to "+btcPayee+flag, "send collateral to", client.MessageLengths)
-	c.prints("position"+flag, "1 open simple loan")
+	c.prints("position"+flag, "1 open simple loan", flag)
 	if files := must(os.ReadDir(filepath.Dir(os.Getenv("COFFER_WALLET")))); len(files) != 1 || files[0].Name() != "pin.json" {
 		t.Errorf("the commands left %v", files)
 	}

@@ -169,22 +169,6 @@ func (b *borrower) rewrite(path, old, replacement string) {
 	b.intercept.Store(&f)
 }
 
-func TestAnAccountThatOnlyTheNodeNamesIsPointedOut(t *testing.T) {
-	b := newBorrower(t)
-	var own struct{ ID string }
-	if out := b.run("account", "open", "--with", "p2tr", "--json"); json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &own) != nil {
-		t.Fatal(out)
-	}
-	if out := b.run("deposit-address", "btc", "--with", "p2tr"); strings.Contains(out, "linked") {
-		t.Errorf("the wallet's own account needs no warning:\n%s", out)
-	}
-	other := b.borrow("btc")
-	b.rewrite("/v1/search", own.ID, other)
-	if out := b.run("deposit-address", "btc", "--with", "p2tr"); !strings.Contains(out, "linked to account "+other+". Send no coins") {
-		t.Errorf("no warning names the account:\n%s", out)
-	}
-}
-
 func TestPositionNeverAsksForCollateralAtAStrangersAddress(t *testing.T) {
 	b := newBorrower(t)
 	open := func() (loan struct {

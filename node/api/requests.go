@@ -428,7 +428,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	if _, refused := v.preview(q); refused.Code == ledger.DestinationRefused {
 		return nil, s.refusal(v, q, refused, "")
 	}
-	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: client.WarningsOf(c)}
+	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: v.payeeWarnings(c, b)}
 	if out.Notice = v.signingNotice(c); c.Unsigned {
 		out.Notice = client.UnsignedLoanNotice
 	}

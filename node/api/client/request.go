@@ -30,6 +30,7 @@ type Action struct {
 	Command address.Command
 	Text    string
 	ID      string // SHA-256 of Text
+	Warning string // the LinkWarning for its destinations, which the user should read before signing
 
 	grammar *address.Grammar // that rendered it
 	longest bool             // it is a result of WithLongestExpiry
@@ -181,7 +182,7 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 			return Action{}, err
 		}
 	}
-	return c.prepareRefused(ctx, cmd, refused)
+	return c.prepareRefused(ctx, cmd, refused, p.To)
 }
 
 // destination reads an address on the pool's chain, in any of its spellings. units
@@ -215,8 +216,9 @@ func (c *Client) destination(ctx context.Context, to, pool, units string) (addre
 }
 
 // prepareRefused is Prepare with what is known against where the request pays to.
-func (c *Client) prepareRefused(ctx context.Context, cmd address.Command, refused error) (Action, error) {
+func (c *Client) prepareRefused(ctx context.Context, cmd address.Command, refused error, destinations ...string) (Action, error) {
 	a, err := c.Prepare(ctx, cmd)
+	a.Warning = c.LinkWarning(&cmd, destinations...)
 	if refused != nil && (err == nil || errors.Is(err, address.ErrDestination)) {
 		err = refused // it says more
 	}
@@ -316,7 +318,7 @@ func (c *Client) prepareLoan(ctx context.Context, cmd address.Command, t LoanTer
 	if err := c.askAutoReturn(ctx, &cmd, t); err != nil {
 		return Action{}, err
 	}
-	return c.prepareRefused(ctx, cmd, errors.Join(refused, back))
+	return c.prepareRefused(ctx, cmd, errors.Join(refused, back), t.To, t.RefundTo, t.OverpaymentTo)
 }
 
 // claimFee is the most to offer for a claim.

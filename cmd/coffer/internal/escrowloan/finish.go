@@ -144,6 +144,7 @@ func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail, urls 
 		if err != nil {
 			return cli.UsageError(err)
 		}
+		other.FilterText()
 		other.SawWrite(e.AsOf) // It then waits until it has applied the opening.
 		theirs, err := other.Escrow(ctx, e.Account)
 		if err != nil {

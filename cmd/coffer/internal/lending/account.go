@@ -174,6 +174,7 @@ also the ICRC-1 form of the same account for wallets.`,
 			if others[i], err = client.New(cli.NodeURL(url), c.Pin()); err != nil {
 				return cli.UsageError(err)
 			}
+			others[i].FilterText()
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
 		if errors.Is(err, client.ErrNoAddress) {

@@ -111,7 +111,7 @@ func accountOrOwn(ctx context.Context, s *session.Session, of session.Who) (*cli
 		}
 		if id, err := s.AccountNamed(ctx, c, account); err == nil {
 			account = id // otherwise the node reports the error
-		} else if errors.Is(err, session.ErrOnlyLoans) {
+		} else if errors.Is(err, session.ErrOnlyLoans) || errors.Is(err, client.ErrLinkUnverified) {
 			return nil, "", err
 		}
 		return c, account, nil

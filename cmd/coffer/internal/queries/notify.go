@@ -159,6 +159,7 @@ func notifyNodes(s *session.Session, apis []string) ([]*client.Client, error) {
 		if err != nil {
 			return nil, cli.UsageError(err)
 		}
+		node.FilterText()
 		nodes = append(nodes, node)
 	}
 	return nodes, nil
@@ -195,6 +196,9 @@ func notifyTargets(ctx context.Context, s *session.Session, config *notify.Confi
 	if len(named) == 0 || s.File != "" {
 		name, addresses, err := walletAddresses(s)
 		if err != nil {
+			return nil, err
+		}
+		if config.Pin, err = s.StoredPin(); err != nil {
 			return nil, err
 		}
 		if err := addWallet(cli.Usagef("%s has no account and no simple loan", name), addresses...); err != nil {

@@ -190,6 +190,9 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			}
 		}
 		code := client.SetAsideReason(e.Name, e.Note)
+		if code == "" && note == e.Note && len(strings.Fields(note)) > 1 { // A single word is an ID.
+			note = client.AbbreviateAddresses(note)
+		}
 		if code != "" {
 			name, note = view.EventLabel("suspended"), strings.TrimSuffix(note, code)
 		}
@@ -264,7 +267,7 @@ func localLines(data []byte, amount func(asset, units string) string) (lines []s
 	for _, d := range x.Sightings {
 		text := fmt.Sprintf("deposit seen: %s in %s, %d of %d confirmations", amount(d.Asset, d.Amount), d.TxID, d.Confirmations, d.Required)
 		if d.Ignored != "" {
-			text += "; it will not be credited: " + d.Ignored
+			text += "; it will not be credited: " + client.AbbreviateAddresses(d.Ignored)
 		}
 		lines = append(lines, text)
 	}

@@ -41,6 +41,9 @@ The command is read-only and signs nothing. It does not list the account's depos
 		if err != nil {
 			return err
 		}
+		if err := s.VerifyWallets(ctx, c, a[0], f.Finds); err != nil {
+			return err
+		}
 		out := found{Finds: f.Finds}
 		defer out.addLoans(ctx, s, c, a[0])()
 		if f.Finds = out.Finds; len(f.Finds) == 0 {

@@ -120,6 +120,9 @@ func (s *Session) Client(pin *client.Pin) (*client.Client, error) {
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
+	if !s.JSON {
+		c.FilterText()
+	}
 	return c, nil
 }
 
