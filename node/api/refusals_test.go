@@ -133,7 +133,12 @@ func (s *scene) refuse(r refusal) {
 			}
 		}
 		sign := func(by client.Signer) client.Signed {
-			sig, err := by.Sign(text)
+			message := []byte(text)
+			if by.Scheme() == address.SchemeEIP712 {
+				parsed, _ := s.grammar.Parse(text)
+				message, _ = s.grammar.Message(by.Scheme(), by.ID(), parsed)
+			}
+			sig, err := by.Sign(string(message))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -275,7 +280,7 @@ func refusedByThePrelude(t *testing.T, reached map[ledger.Code]bool) {
 		{name: "a word that is no action", cmd: cancel, text: swap("Action: Cancel", "Action: cancel"), code: ledger.Malformed},
 		{name: "a second signature that nobody asks for", cmd: cancel, co: btc, code: ledger.Malformed},
 		{name: "", cmd: address.Command{Action: address.ActionCancel, Cluster: zeros}, code: ledger.WrongCluster, limit: s.wallet.Pin().Cluster, found: zeros},
-		{name: "a scheme of other wallets", cmd: cancel, scheme: address.SchemeEIP191, code: ledger.SchemeUnsupported},
+		{name: "a scheme of other wallets", cmd: cancel, by: impostor{btc, eth}, scheme: address.SchemeEIP191, code: ledger.SchemeUnsupported},
 		{name: "past", cmd: at(now - 1), code: ledger.Expired, limit: stamp(now), found: stamp(now - 1)},
 		{name: "far ahead", cmd: at(now + 601), code: ledger.ExpiryTooFar, limit: stamp(now + 600), found: stamp(now + 601)},
 		{name: "another wallet's account", cmd: cancel, by: stranger.SignerBTC(), code: ledger.SignerNotLinked},
@@ -295,7 +300,7 @@ func refusedByThePrelude(t *testing.T, reached map[ledger.Code]bool) {
 		v := *s
 		v.t = t
 		v.account(eth, "usdt.eth", 1_000_000_000)
-		v.refuse(refusal{account: hex.EncodeToString(nobody[:]), by: eth, cmd: cancel, scheme: address.SchemeEIP712, code: ledger.SchemeUnsupported, free: true})
+		v.refuse(refusal{account: hex.EncodeToString(nobody[:]), by: s.wallet.SignerTyped(), cmd: cancel, code: ledger.SchemeUnsupported, free: true})
 	})
 	s.Say(ledger.KindClock, ledger.Clock{Millis: s.View().Millis + 600_000})
 	s.refuse(refusal{name: "an hour behind", account: id, by: btc, cmd: cancel, code: ledger.CatchingUp, free: true})

@@ -46,7 +46,7 @@ func TestInternetIdentityIsOfferedFromVersion4(t *testing.T) {
 		}
 		request := client.RenderRequest{Action: address.ActionOpenAccount, Signer: principal}
 		_, _, rendered := w.post("/v1/requests/render", request)
-		if notice, _ := rendered["notice"].(string); notice == "" || strings.Contains(notice, "cannot sign") == offered {
+		if notice, _ := rendered["notice"].(string); notice == "" || strings.Contains(notice, "identities cannot sign") == offered {
 			t.Fatalf("version %d: %v", version, rendered)
 		}
 		request.Scheme = address.SchemeICDelegation
