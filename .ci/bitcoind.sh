@@ -10,8 +10,17 @@
 set -euo pipefail
 dir=$(realpath -m "${1:?folder to install into}")
 
-if [ -x "$dir/bitcoind" ] && "$dir/bitcoind" --version >/dev/null 2>&1; then
+# finish writes a launcher for bitcoin-cli beside that of bitcoind, and prints the path of the latter.
+finish() {
+	if [ ! -x "$dir/bitcoin-cli" ]; then
+		sed 's:usr/bin/bitcoind:usr/bin/bitcoin-cli:' "$dir/bitcoind" >"$dir/bitcoin-cli"
+		chmod +x "$dir/bitcoin-cli"
+	fi
 	echo "$dir/bitcoind"
+}
+
+if [ -x "$dir/bitcoind" ] && "$dir/bitcoind" --version >/dev/null 2>&1; then
+	finish
 	exit
 fi
 [ "$(uname -sm)" = "Linux x86_64" ] || { echo "bitcoind: packages are for Linux x86_64, not $(uname -sm)" >&2; exit 1; }
@@ -51,4 +60,4 @@ case $version in
 Bitcoin*) echo "$version" >&2 ;;
 *) echo "bitcoind: what was installed is $version" >&2; exit 1 ;;
 esac
-echo "$dir/bitcoind"
+finish
