@@ -37,7 +37,7 @@ func (u *user) bitcoinCoreEscrow() {
 	height, guardians := u.escrowFacts()
 	loan := decode[openedEscrow](u, u.signedBy(owner, "escrow", "open", usdt.loan, usdt.id, "--collateral", btc.collateral, "--to", payee.address,
 		"--refund-to", owner.address, "--key", key, "--psbt", "test.psbt", "--height", height, "--guardian", guardians, "--json"))
-	loan = decode[openedEscrow](u, u.signedBy(owner, "escrow", "open", "--account", loan.Account, "--signed", sign("test.psbt"), "--kit", "kit.txt", "--json"))
+	loan.Address = decode[openedEscrow](u, u.signedBy(owner, "escrow", "open", "--account", loan.Account, "--signed", sign("test.psbt"), "--kit", "kit.txt", "--json")).Address
 	u.fundAndRepay(loan, owner.send, payee)
 	u.expectCoins(btc, owner.address, btc.collateral, func() {
 		u.coffer("escrow", "release", "--kit", "kit.txt", "--psbt", "release.psbt")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"strings"
 
 	"github.com/coffer-network/coffer/testnet"
 )
@@ -25,12 +24,12 @@ func (u *user) signedBy(w wallet, args ...string) string {
 }
 
 // documentedCommand returns the signing command that the manual's table gives for a program.
-func (u *user) documentedCommand(program, address string) string {
+func (u *user) documentedCommand(program string) string {
 	match := regexp.MustCompile("`--sign-command '(" + program + " .*)'`").FindStringSubmatch(u.read("../../../docs/wallets.md"))
 	if match == nil {
 		u.Fatalf("docs/wallets.md has no signing command for %s", program)
 	}
-	return strings.ReplaceAll(match[1], "ADDRESS", address)
+	return match[1]
 }
 
 func (u *user) broadcast(transaction string) (txid string) {
@@ -46,7 +45,7 @@ func (u *user) electrum() wallet {
 	var funding string
 	u.check(u.net.Bitcoin.RPC().Call(u.ctx, &funding, "getrawtransaction", u.fund(btc, own, "1")))
 	run("addtransaction", funding)
-	return wallet{own, u.documentedCommand("electrum --offline", own) + " --regtest", func(_ asset, to, coins string) string {
+	return wallet{own, u.documentedCommand("electrum --offline") + " --regtest", func(_ asset, to, coins string) string {
 		return u.broadcast(run("payto", to, coins, "--feerate", "2", "--addtransaction"))
 	}}
 }
@@ -58,7 +57,7 @@ func (u *user) cast() wallet {
 	own := u.run("cast", "wallet", "address")
 	u.fund(eth, own, "5")
 	u.fund(usdt, own, "100") // This covers interest and fees, so a repayment needs the loan's own coins.
-	return wallet{own, u.documentedCommand("cast", own), func(a asset, to, coins string) string {
+	return wallet{own, u.documentedCommand("cast"), func(a asset, to, coins string) string {
 		args, units := []string{"send", "--json", "--rpc-url", u.net.Ethereum.URL()}, u.units(a, coins).RatString()
 		if a == eth {
 			args = append(args, to, "--value", units)
@@ -74,7 +73,7 @@ func (u *user) bitcoinCore() wallet {
 	u.run("bitcoin-cli", "createwallet", "own")
 	own := u.run("bitcoin-cli", "getnewaddress", "", "legacy")
 	u.fund(btc, own, "1")
-	return wallet{own, u.documentedCommand("bitcoin-cli", own), func(_ asset, to, coins string) string {
+	return wallet{own, u.documentedCommand("bitcoin-cli"), func(_ asset, to, coins string) string {
 		u.copyBlocks(daemon)
 		txid := u.run("bitcoin-cli", "sendtoaddress", to, coins)
 		return u.broadcast(decode[struct{ Hex string }](u, u.run("bitcoin-cli", "gettransaction", txid)).Hex)
