@@ -23,7 +23,7 @@ func (u *user) uniSatEscrow(addressType string) {
 	own, payee, api := u.uniSat("create", addressType), u.cast(), u.net.Nodes[0].API
 	height, guardians := u.escrowFacts()
 	loan := decode[openedEscrow](u, u.uniSat("open", api, btc.collateral, usdt.loan, payee.address, height, guardians))
-	u.fundAndRepay(loan, u.faucet, payee)
+	u.fundAndRepay(loan, wallet{address: own, send: u.faucet}, payee)
 	u.expectCoins(btc, own, btc.collateral, func() { u.uniSat("release", api, loan.Account) })
 }
 
@@ -38,7 +38,7 @@ func (u *user) bitcoinCoreEscrow() {
 	loan := decode[openedEscrow](u, u.signedBy(owner, "escrow", "open", usdt.loan, usdt.id, "--collateral", btc.collateral, "--to", payee.address,
 		"--refund-to", owner.address, "--key", key, "--psbt", "test.psbt", "--height", height, "--guardian", guardians, "--json"))
 	loan.Address = decode[openedEscrow](u, u.signedBy(owner, "escrow", "open", "--account", loan.Account, "--signed", sign("test.psbt"), "--kit", "kit.txt", "--json")).Address
-	u.fundAndRepay(loan, owner.send, payee)
+	u.fundAndRepay(loan, owner, payee)
 	u.expectCoins(btc, owner.address, btc.collateral, func() {
 		u.coffer("escrow", "release", "--kit", "kit.txt", "--psbt", "release.psbt")
 		u.coffer("escrow", "release", "--kit", "kit.txt", "--signed", sign("release.psbt"))
@@ -57,11 +57,11 @@ func (u *user) escrowFacts() (height, guardians string) {
 }
 
 // fundAndRepay takes an escrow loan from its opening to the cluster's permit for the release.
-func (u *user) fundAndRepay(loan openedEscrow, send func(a asset, to, coins string) string, payee wallet) {
+func (u *user) fundAndRepay(loan openedEscrow, owner, payee wallet) {
 	u.expectPayout(usdt, payee.address, usdt.loan, func() uint64 {
-		send(btc, loan.Address, btc.collateral)
+		owner.send(btc, loan.Address, btc.collateral)
 		return u.awaitAccount(loan.Account, "the grant", func(a *client.Account) bool { return a.Escrow.Outflow != 0 }).Escrow.Outflow
 	})
-	u.repay(payee, usdt, "--account="+loan.Account)
+	u.repay(payee, usdt, "--account", loan.Account, "--signer", owner.address)
 	u.awaitAccount(loan.Account, "the permit", func(a *client.Account) bool { return a.Escrow.Releasable != "0" })
 }

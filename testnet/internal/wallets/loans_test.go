@@ -54,12 +54,12 @@ func (u *user) unsignedLoan(owner wallet, collateral asset, payee wallet, borrow
 	})
 }
 
-// repay sends what "coffer repay" quotes for the account that a flag selects, and waits until no debt remains.
-func (u *user) repay(from wallet, borrowed asset, accountFlag string) {
+// repay sends what "coffer repay" quotes for the account that the flags select, and waits until no debt remains.
+func (u *user) repay(from wallet, borrowed asset, flags ...string) {
 	quote := decode[struct {
 		Account, Send string
 		Address       client.Address
-	}](u, u.coffer("repay", borrowed.id, accountFlag, "--json"))
+	}](u, u.coffer(append([]string{"repay", borrowed.id, "--json"}, flags...)...))
 	from.send(borrowed, quote.Address.Pay(), u.coins(borrowed, quote.Send))
 	u.awaitAccount(quote.Account, "the repayment", func(a *client.Account) bool {
 		return !slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return p.Owed != "0" })

@@ -55,7 +55,7 @@ func (u *user) run(program string, args ...string) string {
 		u.Fatalf("%s %q: %v\n%s", program, args, err, &stderr)
 	}
 	if stderr.Len() > 0 {
-		u.Logf("%s: %s", filepath.Base(program), &stderr)
+		u.Log(&stderr)
 	}
 	return strings.TrimSpace(string(out))
 }

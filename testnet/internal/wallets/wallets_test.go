@@ -58,7 +58,9 @@ func (u *user) cast() wallet {
 	u.fund(eth, own, "5")
 	u.fund(usdt, own, "100") // This covers interest and fees, so a repayment needs the loan's own coins.
 	return wallet{own, u.documentedCommand("cast"), func(a asset, to, coins string) string {
-		args, units := []string{"send", "--json", "--rpc-url", u.net.Ethereum.URL()}, u.units(a, coins).RatString()
+		// After empty blocks, cast would offer a tip of 1 wei, which the testnet never mines.
+		args := []string{"send", "--json", "--rpc-url", u.net.Ethereum.URL(), "--gas-price", "2gwei", "--priority-gas-price", "1gwei"}
+		units := u.units(a, coins).RatString()
 		if a == eth {
 			args = append(args, to, "--value", units)
 		} else {
