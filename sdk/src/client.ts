@@ -655,7 +655,7 @@ export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: 
 }
 
 /** A message's validity is half of what the ledger allows, which leaves a margin for a late clock reading. */
-const lifetime = 5 * 60_000
+export const lifetime = 5 * 60_000
 
 /** Returns a function that quotes payouts of a pool. */
 function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
@@ -670,7 +670,12 @@ function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
 }
 
 /** Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. */
-async function completed(c: Coffer, asked: Record<string, unknown>, owner: string, signal?: AbortSignal): Promise<Record<string, unknown>> {
+export async function completed(
+  c: Coffer,
+  asked: Record<string, unknown>,
+  owner: string,
+  signal?: AbortSignal,
+): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
   const action = asked.action as Action
   const hasAmount = ['Borrow', 'Withdraw'].includes(action) || opensLoan(action)
@@ -800,7 +805,7 @@ async function turnOf(
 }
 
 /** Resolves to undefined if the node reports the `unknown` code. */
-async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): Promise<T | undefined> {
+export async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): Promise<T | undefined> {
   try {
     return await answer
   } catch (e) {
@@ -893,7 +898,6 @@ export async function submit(
     const done = await post(c, text, signed, options)
     c.link.turns.end(turn)
     c.link.open.delete(id)
-    c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
     noteNonce(c, text)
     return done
   } catch (e) {
@@ -967,10 +971,11 @@ async function postOnce(
   }
 }
 
-async function post(
+/** Posts a message to the nodes in turn until its outcome is known. An unsigned loan has no signature. */
+export async function post(
   c: Coffer,
   text: string,
-  signed: Signed,
+  signed: Omit<Schemas['Submission'], 'text'>,
   { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number },
 ): Promise<Schemas['Request']> {
   const until = Date.now() + patience
@@ -988,7 +993,10 @@ async function post(
       const done = await postOnce(c, node, { text, ...signed }, signal)
       taken = true
       if (done.phase === 'applied') {
-        if (!refusal?.logIndex) return done
+        if (!refusal?.logIndex) {
+          c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
+          return done
+        }
         throw new CofferError(
           'NODES_DISAGREE',
           `${refusal.node} reports that the request was rejected, but ${node} reports that it was executed`,
