@@ -6,11 +6,12 @@ import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, hasValidNames, inCoins, namedPools } from './coins.js'
+import { expiryOf } from './expiry.js'
 import { maxFeeOnTop } from './fee.js'
-import { noFixedAmount, readLink } from './link.js'
+import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm, isFurtherNetwork } from './networks.js'
-import { signerOn, withScheme } from './signer.js'
+import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, accountId, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
 import { type Turn, Turns } from './turns.js'
@@ -61,6 +62,8 @@ interface Link {
   traffic: Traffic
   /** IDs of the assets that votes listed, while their description comes from a single node. */
   unconfirmed: Set<string>
+  /** The account to which a proof has linked each wallet. Another proof would add nothing, because a node can repeat an old one. */
+  proven: Map<string, string>
   onNewKeys?: ConnectOptions['onNewKeys']
 }
 
@@ -88,6 +91,7 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
     turns: new Turns(),
     traffic: new Traffic(),
     unconfirmed: new Set(),
+    proven: new Map(),
     onNewKeys: options.onNewKeys,
   }
   let pin = options.pin
@@ -354,7 +358,10 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
   const id = /^\/v1\/accounts\/([0-9a-f]{32})$/.exec(at.toLowerCase())?.[1]
   const get = (): Promise<Answer<P>> => ask(c, url, { signal, id, convert: answer => inCoins(c.assets, answer) })
   // Callers that share a call each get their own copy of the result.
-  return signal ? get() : structuredClone(await c.link.traffic.share(`${c.nodes.join()} ${url}`, get))
+  const answer = signal ? await get() : structuredClone(await c.link.traffic.share(`${c.nodes.join()} ${url}`, get))
+  // Nodes also accept a wallet's address in place of the ID.
+  if (path === '/v1/accounts/{id}' && !id) await confirmNamed(c, String(Object(params).id), Object(answer).id, signal)
+  return answer
 }
 
 export type Pool = Schemas['Pool'] & { stable: boolean }
@@ -428,7 +435,7 @@ const accountIds = (ids: unknown): string[] =>
   Array.isArray(ids) ? [...new Set(ids.filter(id => typeof id === 'string' && /^[0-9a-f]{32}$/.test(id)))] : []
 
 /** Asks for a wallet's accounts through `get`, which reads one path. Older nodes have only the search. */
-async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
+export async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
   const [wallet, since] = [encodeURIComponent(signer), `minIndex=${c.link.seen}`]
   const list = (await found(get(`/v1/wallets/${wallet}?${since}`), 'UNKNOWN_PATH')) as Listed | undefined
   if (list) return { accounts: accountIds(list.accounts), loans: accountIds(list.loans), escrows: accountIds(list.escrows) }
@@ -450,8 +457,8 @@ export interface WalletAccounts {
 const maxLoanNonce = 8192
 
 /**
- * Looks up a wallet's accounts. The IDs of its own account and loans are checked by deriving them. A link cannot be derived, and a
- * node that invented one would get the wallet's deposits, so all nodes that respond must confirm it, and at least two of several.
+ * Looks up a wallet's accounts. The IDs of its own account and loans are checked by deriving them. A link needs a certified proof,
+ * for which a new link waits about a minute. All nodes that respond must also confirm it, and at least two of several.
  */
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
@@ -467,7 +474,7 @@ export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal
 }
 
 /** Returns the IDs that belong to the wallet's loans, in the order of their nonces. */
-function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanId): string[] {
+export function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanId): string[] {
   const unchecked = new Set(ids)
   const derived: string[] = []
   for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
@@ -477,8 +484,34 @@ function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanId): str
   return derived
 }
 
+/** The members certify the accounts once a minute, so a new link has a proof within this time. */
+const certifiedWithinMillis = 90_000
+
+/**
+ * Fails unless the wallet is linked to the account. A certified proof shows that the wallet agreed to the link. It has no date, so
+ * the nodes must also agree that the link still exists.
+ */
+async function confirmLink(c: Coffer, wallet: string, account: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
+  const { isCertified } = await import('./keys/linked.js') // It needs elliptic curves, and few wallets are linked.
+  const isOwnLoan = (): boolean => [loanId, escrowId].some(idOf => derivable(c, wallet, [account], idOf).length > 0)
+  const claim = { genesis: c.pin.genesis, wallet, account, isOwnLoan }
+  const fetchProof = (node: string) => fetchOnce<Schemas['Proof']>(c.link, node, `/v1/accounts/${account}/proof`, { signal })
+  for (const until = Date.now() + certifiedWithinMillis; ; await pause(3000, signal)) {
+    await requireAgreement(c, wallet, account, hasOwn, signal)
+    if (c.link.proven.get(wallet) === account || (await isCertified(claim, c.nodes, fetchProof))) break
+    if (Date.now() > until) throw new CofferError('LINK_UNPROVEN', undefined, { retryable: true })
+  }
+  c.link.proven.set(wallet, account)
+}
+
+/** Fails unless `id` is the account that `named` stands for, which is a wallet's address or another spelling of the ID. */
+async function confirmNamed(c: Coffer, named: string, id: string, signal?: AbortSignal): Promise<void> {
+  if (named.toLowerCase().replace(/0x|\W/g, '') !== id && id !== (await findAccount(c, named, signal)))
+    throw new CofferError('INVALID_ANSWER')
+}
+
 /** The nodes must also agree on whether the wallet has its own account, because hiding that one makes the linked one the default. */
-async function confirmLink(c: Coffer, wallet: string, linked: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
+async function requireAgreement(c: Coffer, wallet: string, linked: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
   if (c.nodes.length === 1) return
   const own = accountOf(c, wallet)
   const lists = await askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal)
@@ -578,6 +611,11 @@ export type Ask = { [A in Action]: { action: A } & Loose<Fields[A]> }[Action] & 
    * They also get the part of the maximum fee that is not needed. A payment link with an amount implies this.
    */
   feeOnTop?: boolean
+  /**
+   * The signer is a device, a terminal or a multisig, so the message stays valid for as long as the ledger allows instead of five
+   * minutes. Show `command.expires` to the user. Default: true for a P2WSH address.
+   */
+  externalSigner?: boolean
 }
 
 export interface Prepared {
@@ -588,9 +626,11 @@ export interface Prepared {
   command: Command
   /** What the request would do now. Sign only if the code is OK. */
   preview: Schemas['Preview']
+  /** The SDK's own warning about a recipient. Show it before the user signs. */
+  warning?: string
 }
 
-export type Signed = Schemas['Signed']
+export type { Signed }
 
 /**
  * Builds a request's message and gets a preview from a node. Requests prepared before the first is submitted get
@@ -612,7 +652,7 @@ export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSi
 const opensLoan = (action: Action): boolean => action === 'Open loan' || action === 'Open escrow'
 
 async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSignal): Promise<Omit<Prepared, 'preview'> & { turn: Turn }> {
-  const { after, account: named, ...rest } = asked
+  const { after, account: named, externalSigner, ...rest } = asked
   await settle(c, signer, asked.action, signal)
   const opens = asked.action === 'Open account' || opensLoan(asked.action)
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
@@ -622,10 +662,8 @@ async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSign
     ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
     opensLoan(asked.action) ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
   ])
-  const several = /^bip122:[^:]+:(bc|tb|bcrt)1q[a-z0-9]{58}$/.test(signer) // P2WSH
-  const void_ = Date.parse((several ? cluster.expireAfterOfSeveral : cluster.expireAfter) ?? '') || 0
   const now = Date.parse(cluster.ledgerTime)
-  const expires = new Date(Math.max(now + lifetime, void_ + 1000))
+  const expires = expiryOf(cluster, signer, externalSigner)
   // A request that was applied meanwhile may have opened another.
   const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
   const hold = { until: Date.now() + Number(expires) - now, ...(signal && { signal }) }
@@ -635,7 +673,11 @@ async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSign
     const command = { ...fields, signer, cluster: c.pin.cluster, expires, account, nonce } as Command
     const text = render(c.grammar, command)
     turn.text = textId(text)
-    return { text, id: turn.text, command, turn }
+    const typed: Record<string, unknown> = rest
+    const warning = payees(typed)
+      .map(([field, pool]) => linkWarning(String(typed[field]), c.assets[String(pool)]))
+      .find(Boolean)
+    return { text, id: turn.text, command, turn, ...(warning && { warning }) }
   } catch (e) {
     c.link.turns.end(turn)
     throw e
@@ -654,8 +696,7 @@ export async function preview(c: Coffer, p: Omit<Prepared, 'preview'>, options: 
   return { ...p, preview: now }
 }
 
-/** A message's validity is half of what the ledger allows, which leaves a margin for a late clock reading. */
-export const lifetime = 5 * 60_000
+export { lifetime } from './expiry.js'
 
 /** Returns a function that quotes payouts of a pool. */
 function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
@@ -669,6 +710,15 @@ function feeQuotes(c: Coffer, pool: string, signal?: AbortSignal) {
   }
 }
 
+/** The fields of a request that can name a recipient, each with the pool that pays it. */
+const payees = (asked: Record<string, unknown>): [string, unknown][] =>
+  Object.entries({
+    to: asked.pool,
+    refundTo: asked.action === 'Open escrow' ? 'btc' : asked.collateralPool,
+    overpaymentTo: asked.pool,
+    autoWithdrawTo: asked.collateralPool,
+  })
+
 /** Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. */
 export async function completed(
   c: Coffer,
@@ -681,14 +731,8 @@ export async function completed(
   const hasAmount = ['Borrow', 'Withdraw'].includes(action) || opensLoan(action)
   let onTop = feeOnTop === true
   const chainOf = (pool: unknown): string | undefined => (typeof pool === 'string' ? poolOf(c, pool).chain : undefined)
-  const pays = {
-    to: asked.pool,
-    refundTo: action === 'Open escrow' ? 'btc' : asked.collateralPool,
-    overpaymentTo: asked.pool,
-    autoWithdrawTo: asked.collateralPool,
-  }
   for (const field of ['newWallet', 'wallet']) if (typeof asked[field] === 'string') out[field] = signerOn(c.signers, asked[field])
-  for (const [field, pool] of Object.entries(pays)) {
+  for (const [field, pool] of payees(asked)) {
     if (typeof asked[field] !== 'string') continue
     const [chain, amount] = [chainOf(pool), field === 'to' && hasAmount ? (asked.amount as string | undefined) : undefined]
     const { address, namesAmount } = readLink(asked[field], c.assets[String(pool)], amount)
@@ -878,7 +922,7 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
 /**
  * Submits a signed message until its outcome is known. It is executed at most once, however often and to whichever node
  * it is sent. After an error with `retryable`, or after a reload, call this again with the same message and signature.
- * A rejection throws a CofferError.
+ * A rejection throws a CofferError. If the signature names no scheme, it is inferred.
  *
  * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without
  * it, nodes reject the request with DESTINATION_DOUBTFUL.
@@ -886,11 +930,15 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
 export async function submit(
   c: Coffer,
   prepared: Pick<Prepared, 'text'>,
-  signature: Signed | string,
+  signature: Signed | Omit<Signed, 'scheme'> | string,
   options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
 ): Promise<Schemas['Request']> {
-  const signed = { ...withScheme(signature), ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
   const { text } = prepared
+  const declared =
+    typeof signature === 'string' || 'scheme' in signature
+      ? withScheme(signature)
+      : (await import('./scheme.js')).inferScheme(/\nSigner: (.*)/.exec(text)?.[1] ?? '', text, signature)
+  const signed = { ...declared, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
   const id = textId(text)
   const turn = c.link.turns.of(id)
   if (turn) await reached(c, turn, options)

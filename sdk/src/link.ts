@@ -86,6 +86,12 @@ export function linkedAddress(typed: string, asset: Asset | undefined, amount?: 
   return readLink(typed, asset, amount).address
 }
 
+/** The warning for an ethereum: link without a chain ID that is paid on another network than Ethereum. It is empty otherwise. */
+export const linkWarning = (typed: string, asset: Asset | undefined): string =>
+  asset && asset.chain !== 'eth' && /^\s*ethereum:[^@?]*(\?|$)/i.test(typed)
+    ? 'the payment link names no network, and this payout is not on Ethereum: confirm the network with the recipient'
+    : ''
+
 /** Why a link with an amount cannot receive a claim, a refund or seized collateral. */
 export const noFixedAmount =
   'the payment link asks for an amount, but this payout is a balance minus the network fee: use the plain address'

@@ -2,7 +2,9 @@ import { payee } from './address.js'
 import type { components } from './api.js'
 import { CofferError } from './codes.js'
 
-type Signed = components['schemas']['Signed']
+type Posted = components['schemas']['Signed']
+/** A signature with its scheme. */
+export type Signed = Posted & Required<Pick<Posted, 'scheme' | 'signature'>>
 
 const base58Digits = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 

@@ -115,3 +115,13 @@ test('a return that would lose the token or mixes networks is not prepared', asy
   ])
     await assert.rejects(prepare(c, { ...stray, ...change }), { code: 'MALFORMED' }, JSON.stringify(change))
 })
+
+test('a payment link without a chain ID gets a warning outside Ethereum', async t => {
+  const c = await withBase(t)
+  const warning = async (pool: string, to: string) =>
+    (await prepare(c, { action: 'Withdraw', signer, pool, amount: '100', to, maxFee: '2' })).warning
+  for (const link of [`ethereum:${to}`, ` ETHEREUM:pay-${to}?label=a@8453`])
+    assert.match((await warning(usdc.id, link)) ?? '', /names no network/)
+  for (const clear of [to, `ethereum:${to}@8453`]) assert.equal(await warning(usdc.id, clear), undefined)
+  assert.equal(await warning('usdt.eth', `ethereum:${to}`), undefined)
+})

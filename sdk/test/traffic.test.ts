@@ -28,14 +28,6 @@ const answers =
     path.startsWith(prefix) && to.writeHead(200).end(JSON.stringify(body))
 const lists = (accounts: string[], loans: string[] = []) => answers('/v1/wallets/', { accounts, loans })
 
-test('a linked wallet signs for its account, also on a node that has only the search', async t => {
-  const older = answers('/v1/search', { finds: [{ kind: 'wallet', id: signer, account: linked }] })
-  const { cluster, c } = await start(t, lists([linked]), older)
-  cluster.nonces.set(linked, 7n)
-  const { command } = await prepare(c, { action: 'Cancel', signer })
-  assert.deepEqual([command.account, command.nonce], [linked, 7n])
-})
-
 test('one node cannot invent a link, which would divert deposits', async t => {
   const { cluster, c } = await start(t, lists([linked]), lists([]))
   await assert.rejects(findAccount(c, signer), is('NODES_DISAGREE'))

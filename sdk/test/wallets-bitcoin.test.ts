@@ -1,4 +1,4 @@
-// Every call to Xverse and Leather, and every result, must pass the schemas that their makers publish. UniSat, OKX and Phantom publish no
+// Every call to Xverse and Leather, and every result, must pass the schemas that their makers publish. UniSat and OKX publish no
 // package for their Bitcoin providers, so their doubles follow the makers' API references.
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
@@ -167,7 +167,7 @@ test('Xverse is told the network, signs and sends', async t => {
   assert.equal(await found.resume!(), undefined)
   const wallet = await found.connect()
   assert.equal((await found.resume!())?.signer, `${signet}:${testSegwit}`)
-  assert.deepEqual(await wallet.sign(messageFor(wallet)), { scheme: 'bip322', signature: 'c2ln' })
+  assert.deepEqual(await wallet.sign(messageFor(wallet)), { scheme: 'bip137', signature: 'c2ln' })
 
   const coin = { ...btc, caip2: signet }
   assert.deepEqual(await wallet.balance!(coin), { total: 8000n, spendable: 6000n })
@@ -232,16 +232,20 @@ test('OKX sends on the main network, and only signs on a test network', async t 
   assert.deepEqual([onSignet.signer, onSignet.send], [`${signet}:${testSegwit}`, undefined])
 })
 
-test('Phantom signs with its payment address, on its own network', async t => {
-  const bitcoin = {
-    requestAccounts: async () => [
-      { address: taproot, purpose: 'ordinals' },
-      { address: segwit, purpose: 'payment' },
-    ],
-    signMessage: async (address: string, message: Uint8Array) => ({ signature: Buffer.concat([Buffer.from(address), message]) }),
-  }
-  const wallet = await (await installed(t, 'Phantom', { phantom: { bitcoin } })).connect()
-  assert.equal(atob((await wallet.sign(messageFor(wallet))).signature), segwit + messageFor(wallet))
-  assert.equal(wallet.send, undefined)
-  await connectFails(await installed(t, 'Phantom', { phantom: { bitcoin } }, signet), 'MALFORMED', 'WRONG_NETWORK')
+test('Xverse is asked for BIP-322 on a Taproot address', async t => {
+  const request = async (_: string, { protocol }: { protocol?: string }) => ({
+    result: { addresses: [{ address: taproot }], signature: protocol },
+  })
+  const wallet = await (await installed(t, 'Xverse', { XverseProviders: { BitcoinProvider: { request } } })).connect()
+  assert.deepEqual(await wallet.sign(messageFor(wallet)), { scheme: 'bip322', signature: 'BIP322' })
+})
+
+test('Phantom is not offered for Bitcoin', async t => {
+  openWindow({ phantom: { bitcoin: {} }, unisat: new UniSat() })
+  const page = await openPage(t, [btc])
+  await page.find('UniSat')
+  assert.deepEqual(
+    page.lists.at(-1)?.map(found => found.name),
+    ['UniSat'],
+  )
 })

@@ -55,13 +55,10 @@ test('Xverse signs with its Taproot key and does not broadcast, and its hardware
   await assert.rejects(wallet.escrowSigner!(), { code: 'CANNOT_SIGN_ESCROW', message: /hardware account/ })
 })
 
-test('Leather and Phantom are refused with the reason', async t => {
+test('Leather is refused with the reason', async t => {
   const globals = {
     LeatherProvider: { request: async () => ({ result: { addresses: [{ address: segwit }] } }) },
-    phantom: { bitcoin: { requestAccounts: async () => [{ address: segwit, purpose: 'payment' }] } },
   }
-  for (const name of ['Leather', 'Phantom']) {
-    const message = new RegExp(`^${name} has .*Taproot scripts.*: use Xverse`)
-    await assert.rejects((await connected(t, name, globals)).escrowSigner!(), { code: 'CANNOT_SIGN_ESCROW', message })
-  }
+  const message = /^Leather has .*Taproot scripts.*: use Xverse/
+  await assert.rejects((await connected(t, 'Leather', globals)).escrowSigner!(), { code: 'CANNOT_SIGN_ESCROW', message })
 })

@@ -58,6 +58,9 @@ async function installed(t: TestContext, node: Record<string, object> = answers)
     accounts: [] as WalletAccount[],
     sent: [] as SolanaSignAndSendTransactionInput[],
     error: undefined as Error | undefined,
+    /** What the wallet puts before and after a message. */
+    prefix: [] as number[],
+    suffix: [] as number[],
     select(...accounts: WalletAccount[]) {
       state.accounts = accounts
       for (const listener of listeners) listener({ accounts })
@@ -90,7 +93,10 @@ async function installed(t: TestContext, node: Record<string, object> = answers)
       'solana:signMessage': {
         version: '1.1.0',
         signMessage: async (...inputs) =>
-          inputs.map(({ message }) => ({ signedMessage: message, signature: ed25519.sign(Uint8Array.from(message), secretOf('user')) })),
+          inputs.map(({ message }) => {
+            const signedMessage = Uint8Array.of(...state.prefix, ...message, ...state.suffix)
+            return { signedMessage, signature: ed25519.sign(signedMessage, secretOf('user')) }
+          }),
       },
       'solana:signAndSendTransaction': {
         version: '1.0.0',
@@ -206,4 +212,22 @@ test('with a node that lacks the Solana routes, nothing is sent', async t => {
   const { state, found } = await installed(t, {})
   await fails((await found.connect()).send!(sol, deposit, 1n), 'NOT_SENT')
   assert.deepEqual(state.sent, [])
+})
+
+test('a message may be signed in an envelope, which decides the scheme', async t => {
+  const { state, found } = await installed(t)
+  const wallet = await found.connect()
+  const text = messageFor(wallet)
+  const [key, domain] = [base58.decode(user), secretOf('application')]
+  for (const [header, declared] of [
+    [[0, ...domain, 1, 1, ...key, text.length, 0], { scheme: 'solana-offchain-v0', applicationDomain: base58.encode(domain), format: 1 }],
+    [[0, 0, text.length, 0], { scheme: 'solana-offchain-ledger', format: 0 }],
+    [[1, 1, ...key], { scheme: 'solana-offchain-v1' }],
+  ] as const) {
+    state.prefix = [255, ...utf8ToBytes('solana offchain'), ...header]
+    const { signature: _, ...rest } = await wallet.sign(text)
+    assert.deepEqual(rest, declared)
+  }
+  state.suffix = [10]
+  await fails(wallet.sign(text), 'NOT_SIGNED')
 })

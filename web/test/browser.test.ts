@@ -466,3 +466,43 @@ test('who has coins here is counted, and the page checks it', async () => {
   assert.match(text, /holds [\d.,]+ USDT of the [\d.,]+ USDT that the cluster owes\./)
   await done()
 })
+
+test('an external signer gets a fresh message and its deadline, and can paste again after a bad signature', async () => {
+  const { privateKey, address } = ethereumKey()
+  const { page, done } = await visit('#/earn')
+  await page.locator('header .seek').first().click()
+  await page.getByText('Sign with a hardware wallet').click()
+  await page.getByLabel('Network of the signing address').selectOption({ label: 'Ethereum' })
+  await page.getByLabel('Address', { exact: true }).fill(address)
+  await button(page, 'Use this address').click()
+  let lookups = 0
+  page.on('request', r => {
+    if (r.url().includes('/v1/cluster?minIndex')) lookups++
+  })
+  await deposit(page, 'ETH on Ethereum')
+  await page.getByText(/Submit the signature by/).waitFor()
+  assert.ok(lookups >= 2, 'the message was not prepared again after the review')
+  const text = await page.locator('pre.text').innerText()
+  const paste = async (signed: string) => {
+    await page.getByLabel('Signature', { exact: true }).fill(personalSign(privateKey, `0x${Buffer.from(signed).toString('hex')}`))
+    await button(page, 'Submit').click()
+  }
+  await paste(`${text}\n`)
+  await page
+    .getByRole('alert')
+    .getByText(/with a trailing newline/)
+    .waitFor()
+  await picture(page, 'sign-external', true)
+  await paste(text)
+  await page.locator('[data-address]').waitFor({ timeout: 60_000 })
+  await page.getByText(/Coldcard signs at most 330 bytes/).waitFor()
+
+  await page.route('**/v1/pools*', route => refuse(route, 'HALTED', { detail: 'pay my address instead' }))
+  await page
+    .getByText(/These figures were last updated/)
+    .first()
+    .waitFor({ timeout: 60_000 })
+  await picture(page, 'deposit-external', true)
+  assert.doesNotMatch(await page.locator('body').innerText(), /my address instead/, "a node's text is beside the deposit address")
+  await done()
+})

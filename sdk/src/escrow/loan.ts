@@ -1,8 +1,10 @@
 /** Reads escrow loans from the nodes, and ends them. Nothing here returns an address to send bitcoin to. */
 import { payee } from '../address.js'
-import { accountsOf, ask, type Coffer, type Prepared, prepare, read } from '../client.js'
+import { ask, type Coffer, derivable, listed, type Prepared, prepare, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { masterKeyOf } from '../keys/rotation.js'
+import { signerOn } from '../signer.js'
+import { escrowId } from '../text.js'
 import { type Contract, contractOf } from './contract.js'
 import { type Kit, kitOf, readKit } from './kit.js'
 import { checkReport, type Report } from './report.js'
@@ -11,7 +13,11 @@ import { type Coin, finish, maxInputs, permitOf, type Spend, sweep, txidOf } fro
 import { networkOf, type Terms, validTerms } from './terms.js'
 
 /** The IDs of the escrow loans that a wallet has opened. They are verified, but the node that answers could omit one. */
-export const escrowsOf = async (c: Coffer, signer: string): Promise<string[]> => (await accountsOf(c, signer)).escrows ?? []
+export async function escrowsOf(c: Coffer, signer: string): Promise<string[]> {
+  const wallet = signerOn(c.signers, signer)
+  const { escrows = [] } = await listed(c, wallet, path => ask(c, path))
+  return derivable(c, wallet, escrows, escrowId)
+}
 
 /** An escrow loan as one node reports it, without its address and the node's own sentences. */
 export interface EscrowLoan extends Report {

@@ -7,8 +7,10 @@ import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/
 import { base58, bech32, bech32m } from '@scure/base'
 import { checksummed, icpAccount, principalOf } from '../address.js'
 import { confirmAsset, confirmWatched } from '../client.js'
+import { isCode } from '../codes.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
 import { allAddresses, familyOf } from '../networks.js'
+import { head } from './cbor-head.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
 /** Coins sent to a supply address are supplied and earn interest. Coins sent to a repay address repay debt. */
@@ -75,6 +77,21 @@ const roles: Record<string, string> = { btc: 'minter', eth: 'deposit', sol: 'dep
  * node's differing address is never used or quoted. After a key rotation, this advances `c.pin` to the new keys.
  */
 export async function depositAddress(c: Coffer, of: { account: string; asset: string; purpose: Purpose }): Promise<Derived> {
+  try {
+    return await confirmedAddress(c, of)
+  } catch (e) {
+    if (!(e instanceof CofferError && e.node)) throw e
+    // Programs show this error where the user expects an address, so it carries none of the node's text.
+    const { code, node, retryable, retryAfter } = e
+    throw new CofferError(isCode(code) ? code : 'INVALID_ANSWER', undefined, {
+      node,
+      retryable: Boolean(retryable),
+      ...(retryAfter && { retryAfter: Number(retryAfter) }),
+    })
+  }
+}
+
+async function confirmedAddress(c: Coffer, of: { account: string; asset: string; purpose: Purpose }): Promise<Derived> {
   const asset = Object.hasOwn(c.assets, of.asset) ? c.assets[of.asset] : undefined
   if (!asset)
     throw new CofferError('UNKNOWN_POOL', `unknown asset ${JSON.stringify(of.asset)}: the assets are ${Object.keys(c.assets).join(', ')}`)
@@ -105,13 +122,6 @@ const array = 4 << 5
 const str = 3 << 5
 const bytes = 2 << 5
 
-/** The head of a CBOR value. */
-export function head(major: number, n: number | bigint): Uint8Array {
-  const big = BigInt(n)
-  if (big < 24n) return Uint8Array.of(major | Number(big))
-  const size = [1, 2, 4, 8].find(s => big < 1n << BigInt(8 * s))!
-  return Uint8Array.of(major | (24 + Math.log2(size)), ...hexToBytes(big.toString(16).padStart(2 * size, '0')))
-}
 const cborText = (s: string): Uint8Array => concatBytes(head(str, utf8ToBytes(s).length), utf8ToBytes(s))
 const cborBytes = (b: Uint8Array): Uint8Array => concatBytes(head(bytes, b.length), b)
 

@@ -1,3 +1,4 @@
 export { type Derived, depositAddress, deriveAddress, type Purpose } from './derive.js'
-export { type Proven, proof, verifyProof } from './proof.js'
+export { proof } from './fetch-proof.js'
+export { type Proven, verifyProof } from './proof.js'
 export { repin } from './rotation.js'

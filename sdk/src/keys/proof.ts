@@ -3,8 +3,8 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { toDecimal } from '../amount.js'
 import { type Cbor, decode, field, list, number, octets, raw, text } from '../cbor.js'
-import { type Coffer, CofferError, read } from '../index.js'
-import { head } from './derive.js'
+import { CofferError } from '../codes.js'
+import { head } from './cbor-head.js'
 
 /** What a proof shows. */
 export interface Proven {
@@ -19,14 +19,6 @@ export interface Proven {
   pools: { pool: string; supplied: string; suspended: string; total: string }[]
 }
 
-/** Fetches and verifies the proof that an account is included in the cluster's liabilities. */
-export async function proof(c: Coffer, account: string): Promise<Proven> {
-  const { proof: hex } = await read(c, '/v1/accounts/{id}/proof', { id: account })
-  const shown = verifyProof(c.pin.genesis, hex)
-  if (shown.account !== account) throw new CofferError('PROOF_INVALID', 'the proof is for a different account')
-  return shown
-}
-
 /**
  * Verifies the chain from the genesis hash to the account: each epoch's members, the certificate, the leaf, the path
  * and the sums. It does not prove that no other account is hidden, or that the coins are in custody.
@@ -38,6 +30,13 @@ export function verifyProof(genesis: string, hex: string): Proven {
     if (e instanceof CofferError) throw e
     throw new CofferError('PROOF_INVALID', `the proof is invalid: ${e instanceof Error ? e.message : e}`, { cause: e })
   }
+}
+
+/** Verifies the proof of an account, and returns the wallets in its record. */
+export function provenWallets(genesis: string, account: string, hex: string): string[] {
+  if (verifyProof(genesis, hex).account !== account) refuse('it is for a different account')
+  const row = octets(field(decode(hexToBytes(hex)), 6))
+  return row.length > 0 ? readRow(row).wallets : []
 }
 
 const refuse = (why: string): never => {
@@ -145,7 +144,7 @@ function owed(v: Cbor | undefined): Owed[] {
 /** Computes the leaf from the account's own row, which ties its sums to the account. */
 function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
   if (!/^[0-9a-f]{32}$/.test(account)) refuse('its account ID is malformed')
-  const held = packed.length > 0 ? positions(packed).filter(o => o.shares > 0n) : []
+  const held = packed.length > 0 ? readRow(packed).positions.filter(o => o.shares > 0n) : []
   const sums = add(held, waiting)
   const key = concatBytes(Uint8Array.of(0), hexToBytes(account))
   const row = concatBytes(Uint8Array.of(0, key.length), key, uvarint(packed.length), packed)
@@ -155,12 +154,12 @@ function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
 /** The pools that rows encode as one byte, by position. The ledger's list is fixed. */
 const names = ['btc', 'eth', 'icp', 'sol', 'usdc.eth', 'usdt.eth', 'usdc.sol']
 
-/** Reads the start of a row, which lists each pool with its supply and debt in shares. */
-function positions(row: Uint8Array): Owed[] {
+/** Reads the start of a row: each pool with its supply and debt in shares, the deposits that are not final, and the wallets. */
+function readRow(row: Uint8Array): { positions: Owed[]; wallets: string[] } {
   let at = 0
   const next = (): number => {
     let n = 0
-    for (let shift = 0; shift < 35; shift += 7) {
+    for (let shift = 0; shift < 70; shift += 7) {
       const b = row[at++] ?? refuse('the account record is truncated')
       n += (b & 127) * 2 ** shift
       if (b < 128) return n
@@ -172,14 +171,22 @@ function positions(row: Uint8Array): Owed[] {
     at += n
     return at > row.length ? refuse('the account record is truncated') : row.subarray(at - n, at)
   }
-  return Array.from({ length: Math.min(next(), 256) }, () => {
-    const name = next()
-    const pool =
-      name === 0 ? new TextDecoder().decode(piece()) : (names[name - 1] ?? refuse('the account record refers to an unknown pool'))
-    const shares = big(piece())
+  const string = (): string => new TextDecoder().decode(piece())
+  const name = (): string => {
+    const n = next()
+    return n === 0 ? string() : (names[n - 1] ?? refuse('the account record refers to an unknown pool'))
+  }
+  const each = <T>(element: () => T, most = row.length): T[] => {
+    const length = next()
+    return length > most ? refuse('the account record contains a list that is too long') : Array.from({ length }, element)
+  }
+  const positions = each(() => {
+    const [pool, shares] = [name(), big(piece())]
     piece() // debt
     return { pool, shares, suspended: 0n }
-  })
+  }, 256)
+  each(() => void [name(), piece(), name(), next()]) // pool, shares, chain and height
+  return { positions, wallets: each(string) }
 }
 
 function pair(l: Sum, r: Sum): Sum {

@@ -11,7 +11,7 @@ export interface Driver {
   current?(): Promise<string | undefined>
   /** The scheme of the signatures of an address. */
   scheme(address: string): 'bip322' | 'bip137'
-  sign(address: string, text: string): Promise<{ signature: string; scheme?: 'bip137' }>
+  sign(address: string, text: string): Promise<{ signature: string; scheme?: 'bip322' | 'bip137' }>
   /** The key is as the wallet writes it. This throws if the wallet cannot sign Taproot scripts. */
   escrowSigner(address: string): Promise<EscrowSigner>
   /** Fails unless the wallet is on the network. It is absent if the wallet's network cannot change, or is named in every call. */
@@ -46,6 +46,8 @@ function subscription<T>(provider: Emitter<T>, pick: (accounts: T[]) => string |
 }
 
 const isSegwit = (address: string): boolean => /^(bc|tb|bcrt)1/.test(address)
+
+const isTaproot = (address: string): boolean => /^(bc|tb|bcrt)1p/.test(address)
 
 const indexes = (count: number): number[] => [...Array(count).keys()]
 
@@ -173,14 +175,15 @@ export function xverse(provider: Xverse, { name, xverse: network }: Network): Dr
   return {
     connect: async () => preferred(await ask('wallet_connect', { addresses: ['payment', 'ordinals'], ...(network && { network }) })),
     current,
-    scheme: () => 'bip322',
+    // For BIP-322, a Ledger behind Xverse displays a dummy transaction instead of the message. Taproot has no other scheme.
+    scheme: address => (isTaproot(address) ? 'bip322' : 'bip137'),
     async sign(address, message) {
       const { signature, protocol } = await ask<{ signature: string; protocol?: string }>('signMessage', {
         address,
         message,
-        protocol: 'BIP322',
+        protocol: isTaproot(address) ? 'BIP322' : 'ECDSA',
       })
-      return { signature, ...(protocol === 'ECDSA' && { scheme: 'bip137' }) }
+      return { signature, ...(protocol && { scheme: protocol === 'ECDSA' ? 'bip137' : 'bip322' }) }
     },
     async escrowSigner() {
       const { addresses, walletType = 'software' } = await ask<XverseAccount>('wallet_getAccount')
@@ -216,7 +219,7 @@ export const leather = (provider: Rpc, { leather: network }: Network): Driver =>
   connect: async () => preferred(await call(provider, 'getAddresses', { network })),
   scheme: () => 'bip322',
   async sign(address, message) {
-    const paymentType = /^(bc|tb|bcrt)1p/.test(address) ? 'p2tr' : 'p2wpkh'
+    const paymentType = isTaproot(address) ? 'p2tr' : 'p2wpkh'
     const signed = await call<{ signature: string; address: string }>(provider, 'signMessage', { message, paymentType, network })
     if (signed.address !== address)
       throw new CofferError('NOT_SIGNED', `Leather signed with ${signed.address}: select the account with the address ${address}`)
@@ -239,7 +242,7 @@ export interface Phantom extends Emitter<PhantomAccount> {
   signMessage(address: string, message: Uint8Array): Promise<{ signature: Uint8Array }>
 }
 
-/** Phantom has no call that sends bitcoin or reports a balance. */
+/** @deprecated Phantom has withdrawn its Bitcoin provider, so `findWallets` does not offer it. */
 export function phantom(provider: Phantom): Driver {
   const payment = (accounts: PhantomAccount[]): string | undefined => (accounts.find(a => a.purpose === 'payment') ?? accounts[0])?.address
   return {

@@ -52,10 +52,9 @@ interface Injected {
   XverseProviders?: { BitcoinProvider?: providers.Xverse }
   LeatherProvider?: providers.Rpc
   okxwallet?: Partial<Record<NonNullable<providers.Network['okx']>, providers.Okx>>
-  phantom?: { bitcoin?: providers.Phantom }
 }
 
-/** UniSat, Xverse, Leather, OKX and Phantom. */
+/** UniSat, Xverse, Leather and OKX. */
 export const bitcoin: Discovery = (c, chain, report) => {
   const network = networks[chain]
   if (!network) return () => undefined
@@ -69,7 +68,6 @@ export const bitcoin: Discovery = (c, chain, report) => {
     add('Xverse', injected.XverseProviders?.BitcoinProvider, providers.xverse)
     add('Leather', injected.LeatherProvider, providers.leather)
     add('OKX Wallet', network.okx && injected.okxwallet?.[network.okx], providers.okx)
-    add('Phantom', injected.phantom?.bitcoin, providers.phantom)
     report([...found.values()])
   })
 }

@@ -8,7 +8,8 @@ import type {
 import { getWallets } from '@wallet-standard/app'
 import type { Wallet as Standard, WalletAccount } from '@wallet-standard/base'
 import type { StandardConnectFeature, StandardDisconnectFeature, StandardEventsFeature } from '@wallet-standard/features'
-import { type Answer, type Coffer, CofferError, read, toUnits } from '../index.js'
+import { type Answer, type Coffer, CofferError, read, type Signed, toUnits } from '../index.js'
+import { inferScheme } from '../scheme.js'
 import { accountChanged, after, type Discovery, foundOf, recipientOf, requireChain } from './connector.js'
 import { broadcast, cancelled, step } from './errors.js'
 import { type Found, type Wallet, walletOf } from './wallet.js'
@@ -83,7 +84,7 @@ function wallet(c: Coffer, chain: string, standard: Standard, connected: WalletA
   const { address } = connected
   // Wallets replace their account objects, and accept only the current one.
   const current = (): WalletAccount | undefined => standard.accounts.find(a => a.address === address && onSolana(a))
-  const signing = walletOf(`${chain}:${address}`, 'solana', text => sign(featuresOf(standard), current() ?? connected, text))
+  const signing = walletOf(`${chain}:${address}`, 'solana', text => sign(featuresOf(standard), chain, current() ?? connected, text))
   if (!Object.values(c.assets).some(asset => asset.caip2 === chain)) return signing
 
   let cached: { at: number; answer: Answer<'/v1/solana/balances/{address}'> } | undefined
@@ -123,11 +124,10 @@ function wallet(c: Coffer, chain: string, standard: Standard, connected: WalletA
   return { ...signing, balance, send }
 }
 
-async function sign(
-  features: Features,
-  account: WalletAccount,
-  text: string,
-): Promise<{ scheme: 'solana' | 'solana-offchain-v1'; signature: string }> {
+/** The length of the header of a version 0 envelope with one signer, and the position of its application domain. */
+const envelopeV0 = { headerBytes: 85, domainAt: 17 }
+
+async function sign(features: Features, chain: string, account: WalletAccount, text: string): Promise<Signed> {
   const plain = features['solana:signMessage']
   const enveloped = features['solana:signOffchainMessage']
   try {
@@ -135,9 +135,16 @@ async function sign(
     const message = utf8ToBytes(text)
     const [out] = await plain.signMessage({ account, message })
     if (!out) throw new Error('the wallet returned no signature')
-    if (new TextDecoder().decode(Uint8Array.from(out.signedMessage)) !== text)
+    // The Wallet Standard permits a prefix, which hardware wallets use for an envelope.
+    const signed = Uint8Array.from(out.signedMessage)
+    const prefixBytes = signed.length - message.length
+    if (!message.every((byte, i) => byte === signed[prefixBytes + i]))
       throw new CofferError('NOT_SIGNED', 'the wallet signed a different message than the one requested')
-    return { scheme: 'solana', signature: base58.encode(Uint8Array.from(out.signature)) }
+    const signature = base58.encode(Uint8Array.from(out.signature))
+    if (prefixBytes === 0) return { scheme: 'solana', signature }
+    const { headerBytes, domainAt } = envelopeV0
+    const domain = prefixBytes === headerBytes && { applicationDomain: base58.encode(signed.slice(domainAt, domainAt + 32)) }
+    return inferScheme(`${chain}:${account.address}`, text, { signature, ...domain })
   } catch (e) {
     // Hardware wallets refuse plain messages, and accept them in an envelope.
     if (!enveloped || e instanceof CofferError || cancelled(e)) throw e

@@ -3,6 +3,7 @@
 import { type Coffer, toDecimal } from 'coffer-sdk'
 import { type EscrowLoan, type Kit, maxCoins, minCoinSats, type Signer } from 'coffer-sdk/escrow'
 import { onMount } from 'svelte'
+import { hideNodeText } from '../lib/address-shown.svelte.ts'
 import { exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
 import { paymentText } from '../lib/payment.ts'
@@ -17,6 +18,8 @@ import { type Progress, progressOf, remember, resume, type Steps } from './progr
 import Wallets from './Wallets.svelte'
 
 const { c, loan, topUp = false }: { c: Coffer; loan: EscrowLoan; topUp?: boolean } = $props()
+
+hideNodeText()
 
 const bitcoin = { symbol: 'BTC', decimals: 8 }
 let progress = $state.raw<Progress>({})

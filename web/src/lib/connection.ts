@@ -1,5 +1,4 @@
 /** Connects and disconnects wallets, follows their changes of account, and restores them after a reload. */
-import type { Signed } from 'coffer-sdk'
 import type { Wallet as Connector, Found } from 'coffer-sdk/wallets'
 import { store, stored } from './storage.ts'
 import type { Wallet } from './types.ts'
@@ -57,7 +56,7 @@ export function adopt(role: Role, w: Wallet) {
   }
   follow(role, w)
   const kind = w.test ? 'test' : w.external ? 'external' : 'browser'
-  remember(role, { kind, name: w.name, chain, signer: w.signer, scheme: w.scheme })
+  remember(role, { kind, name: w.name, chain, signer: w.signer })
 }
 
 /** Forgets a wallet, and then asks it to withdraw the page's access. */
@@ -69,14 +68,14 @@ export async function disconnect(role: Role) {
 }
 
 /** A signer outside the browser, whose signatures the user pastes in. */
-export async function external(signer: string, scheme: Signed['scheme']): Promise<Wallet> {
+export async function external(signer: string): Promise<Wallet> {
   const { paste } = await import('./keys.ts')
-  const w = paste(
+  const w: Connector = paste(
     signer,
-    scheme,
+    undefined,
     text =>
       new Promise((take, stop) => {
-        wallet.elsewhere = { text, scheme, take, stop }
+        wallet.elsewhere = { text, scheme: w.scheme, take, stop }
       }),
   )
   return Object.assign(w, { name: 'External signer', external: true })
@@ -91,7 +90,7 @@ export function restore(found: Found[]) {
     const saved = stored<Choice | null>(choiceKey(role))
     if (!saved || resumed.has(role) || listeners.has(role)) continue
     const own = found.find(f => saved.kind === 'browser' && f.name === saved.name && f.chain === saved.chain)
-    const resuming = saved.kind === 'external' ? external(saved.signer, saved.scheme) : own?.resume?.().then(w => w && named(w, own))
+    const resuming = saved.kind === 'external' ? external(saved.signer) : own?.resume?.().then(w => w && named(w, own))
     if (!resuming) continue
     resumed.add(role)
     void resuming.then(

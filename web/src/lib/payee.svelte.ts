@@ -4,7 +4,7 @@ import { net } from './cluster.svelte.ts'
 import { bare } from './format.ts'
 import { readPayee } from './payee.ts'
 import { isOn, ownAddress, wallet } from './wallet.svelte.ts'
-import { sentence } from './words.ts'
+import { fromNode, refusal } from './words.ts'
 
 /** The connected wallet's address on an asset's chain, or an empty string. */
 export function walletAddress(asset: Asset | undefined): string {
@@ -16,13 +16,16 @@ export function walletAddress(asset: Asset | undefined): string {
 }
 
 /** The specific cause in a node's rejection of an address, without the general advice before it and the error class after it. */
-const causeOf = (message: string) => sentence(message.replace(/^.*?\bto: /, '').replace(/( \(not a valid [^)]*\))?\)$/, ''))
+const causeOf = (message: string) =>
+  fromNode(message.replace(/^.*?\bto: /, '').replace(/( \(not a valid [^)]*\))?\)$/, '')) || refusal('DESTINATION_REFUSED')
 
 export interface Payee {
   readonly asset: Asset | undefined
   /** CAIP-10. It is empty if the field is blank or has a problem. */
   readonly address: string
   readonly problem: string
+  /** What the user should check, although the address can be paid. */
+  readonly warning: string
   /** The field holds a payment link with an amount, so the fee must be added to that amount. */
   readonly feeOnTop: boolean
 }
@@ -43,7 +46,7 @@ export function livePayee(field: () => { text: string; asset: Asset | undefined;
       } catch (error) {
         // Any other failure says nothing about the address, which is checked again before signing.
         if (error instanceof CofferError && error.code === 'DESTINATION_REFUSED')
-          rejected = { address: to, asset: of, problem: causeOf(error.message) }
+          rejected = { address: to, asset: of, problem: error.message }
       }
     }, 300)
     return () => {
@@ -51,7 +54,7 @@ export function livePayee(field: () => { text: string; asset: Asset | undefined;
       stop.abort()
     }
   })
-  const problem = $derived(rejected?.address === address && rejected.asset.id === asset?.id ? rejected.problem : local.problem)
+  const problem = $derived(rejected?.address === address && rejected.asset.id === asset?.id ? causeOf(rejected.problem) : local.problem)
   return {
     get asset() {
       return asset
@@ -61,6 +64,9 @@ export function livePayee(field: () => { text: string; asset: Asset | undefined;
     },
     get problem() {
       return problem
+    },
+    get warning() {
+      return local.warning ?? ''
     },
     get feeOnTop() {
       return 'feeOnTop' in local

@@ -1,7 +1,7 @@
 /** Reads an address or payment link as people paste it. */
 import type { Asset } from 'coffer-sdk'
 import { payee } from 'coffer-sdk/address.ts'
-import { noFixedAmount, readLink } from 'coffer-sdk/link.ts'
+import { linkWarning, noFixedAmount, readLink } from 'coffer-sdk/link.ts'
 import { cleaned } from './format.ts'
 import { chainName, failure, sentence } from './words.ts'
 
@@ -22,7 +22,7 @@ export function readPayee(
   asset: Asset,
   amount?: string,
   whole = false,
-): { address: string; problem: string; feeOnTop?: true } {
+): { address: string; problem: string; feeOnTop?: true; warning?: string } {
   const text = cleaned(cleaned(input).replace(/[.,;]+$/, ''))
   if (!text) return { address: '', problem: '' }
   try {
@@ -30,12 +30,14 @@ export function readPayee(
     const link = readLink(text, asset, amount)
     if (link.namesAmount && whole) return { address: '', problem: sentence(noFixedAmount) }
     const named = link.address.replace(/[\s\p{Cf}]/gu, '')
+    const warning = linkWarning(text, asset)
     const last = named.split(':').at(-1) ?? ''
     if (shapes[namespace]?.test(last) !== false)
       return {
         address: payee(namespace === 'icp' ? named.toLowerCase() : named, asset.caip2),
         problem: '',
         ...(link.namesAmount && { feeOnTop: true }),
+        ...(warning && { warning: sentence(warning) }),
       }
     const hint = /^(0x)?[\da-f]{64}$/i.test(last)
       ? 'It looks like a transaction ID or a private key. Anyone who sees a key can take its funds.'

@@ -26,7 +26,6 @@ export interface Choice {
   name: string
   chain: string
   signer: string
-  scheme: Signed['scheme']
 }
 export const choiceKey = (role: string) => `coffer.wallet.${role}`
 

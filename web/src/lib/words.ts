@@ -58,6 +58,23 @@ export const sentence = (text: string) => {
   return /[.!?]$/.test(first) ? first : `${first}.`
 }
 
+/** Components that show an address to pay replace this function, through `hideNodeText`. */
+export const screen = { showsAddress: () => false }
+
+/**
+ * A node's free text as a sentence. A dishonest node could ask for coins in it, so it is empty while the page shows an address to
+ * pay. Elsewhere, the addresses in it are shortened.
+ */
+export function fromNode(text: string | undefined, format = sentence): string {
+  if (!text || screen.showsAddress()) return ''
+  const line = plain(
+    String(text)
+      .replace(/[ \t\r\n]+/g, ' ')
+      .trim(),
+  )
+  return format(line.replace(/[a-z\d]{25,}|(\w{5}-){4}[\w-]+/gi, long => `${long.slice(0, 8)}…${long.slice(-4)}`))
+}
+
 /** Explanations of rejection codes for users. */
 const refusals: Record<string, string> = {
   NO_LIQUIDITY: 'The pool does not have enough available liquidity.',
@@ -83,17 +100,21 @@ const refusals: Record<string, string> = {
 /** The explanation of a code, followed by the node's sentence about the limit that applies, if it sent one. */
 export function refusal(code: string, accepted?: string): string {
   const why = refusals[code] ?? sentence(wordsOf(code))
-  return accepted && accepted !== wordsOf(code) ? `${why} ${sentence(accepted)}` : why
+  return accepted && accepted !== wordsOf(code) ? `${why} ${fromNode(accepted)}`.trim() : why
 }
 
 /** Why a previewed request would be rejected. The general explanations speak of payouts, so a return or an escrow has the node's sentence. */
 export function rejection({ command: { action }, preview: { code, accepted, detail } }: Prepared): string {
   const own = action === 'Return token' ? accepted : action === 'Open escrow' && !accepted && detail
-  return own ? sentence(own) : refusal(code, accepted)
+  return (own && fromNode(own)) || refusal(code, accepted)
 }
 
 /** Describes a failed call to the user. */
 export function failure(error: unknown): string {
+  if (error instanceof CofferError && error.node)
+    return ((error.code === 'BAD_SIGNATURE' || !refusals[error.code]) && fromNode(error.message)) || refusal(error.code)
+  // A parser's error quotes its input, which may come from a node.
+  if (error instanceof SyntaxError) return fromNode(error.message) || refusal('INVALID_ANSWER')
   if (error instanceof Error) {
     const code = (error as { code?: unknown }).code
     return typeof code === 'string' && refusals[code] ? refusals[code] : sentence(plain(error.message.replace(/\s+/g, ' ').trim()))

@@ -1,12 +1,13 @@
 <script lang="ts">
 // The signing page: the whole message, its preview, and the button that signs it.
-import { CofferError, preview, submit } from 'coffer-sdk'
+import { type Ask, type Coffer, CofferError, type Prepared, preview, submit } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
-import { bare, coins, short, span } from '../lib/format.ts'
+import { bare, coins, short, span, when } from '../lib/format.ts'
 import { type Quote, quote } from '../lib/quote.ts'
+import type { Wallet } from '../lib/types.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
-import { failure, rejection, sentence } from '../lib/words.ts'
+import { failure, fromNode, rejection } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
 import Outcome from '../parts/Outcome.svelte'
 
@@ -21,8 +22,9 @@ let refused = $state.raw<unknown>()
 /** The request was or may have been executed, so signing another message could repeat it. */
 let over = $state(false)
 const signer = $derived(asked && walletOf(asked.ask.signer))
+const external = $derived(Boolean(signer?.external || asked?.also?.external))
 let since = $state(0)
-let step = $state<'' | 'wallet' | 'sending'>('')
+let step = $state<'' | 'renewing' | 'wallet' | 'sending'>('')
 const code = $derived(prepared?.preview.code)
 const doubt = $derived(prepared?.preview.payeeDoubt)
 /** The user confirmed that they control a doubtful payee. */
@@ -59,6 +61,13 @@ let shown = new AbortController()
 
 const says = (error: unknown, ...codes: string[]) => error instanceof CofferError && codes.includes(error.code)
 
+function renew(c: Coffer, ask: Ask): Promise<Quote> {
+  checked = 0 // The old message gives up its nonce, so it must not be signed any more.
+  shown.abort()
+  shown = new AbortController()
+  return quote(c, { ...ask, externalSigner: external }, shown.signal)
+}
+
 // Only a message that would be accepted now may be signed. It is previewed repeatedly, and kept while that holds.
 let checking = false
 let left = false
@@ -72,12 +81,7 @@ async function check() {
         ? { ...quoted, prepared: await preview(net.client, quoted.prepared) }
         : undefined
     if (left || since !== before) return
-    if (now?.prepared.preview.code !== 'OK') {
-      checked = 0 // The old message gives up its nonce, so it must not be signed any more.
-      shown.abort()
-      shown = new AbortController()
-      now = await quote(net.client, asked.ask, shown.signal)
-    }
+    if (now?.prepared.preview.code !== 'OK') now = await renew(net.client, asked.ask)
     quoted = now
     checked = Date.now()
     failed = undefined
@@ -100,17 +104,39 @@ $effect(() => {
   }
 })
 
+/** After a bad signature, an external signer is asked again for the same message. */
+async function signAndSubmit(c: Coffer, p: Prepared, w: Wallet) {
+  for (;;) {
+    step = 'wallet'
+    const signed = await w.sign(p.text)
+    if (asked?.also) Object.assign(signed, { coSignature: await asked.also.sign(p.text) })
+    step = 'sending'
+    refused = undefined
+    try {
+      return await submit(c, p, signed, { allowDoubtfulPayee: consents })
+    } catch (error) {
+      if (!external || left || !says(error, 'BAD_SIGNATURE')) throw error
+      refused = error
+    }
+  }
+}
+
 async function go() {
-  const [c, p, w] = [net.client, prepared, signer]
-  if (!c || !p || !w || !asked) return
+  const [c, w] = [net.client, signer]
+  if (!c || !quoted || !w || !asked) return
   refused = undefined
   try {
-    step = 'wallet'
     since = Date.now()
-    const signed = await w.sign(p.text)
-    if (asked.also) Object.assign(signed, { coSignature: await asked.also.sign(p.text) })
-    step = 'sending'
-    const done = await submit(c, p, signed, { allowDoubtfulPayee: consents })
+    // The time for signing starts now, however long the review took.
+    if (external) {
+      step = 'renewing'
+      quoted = await renew(c, asked.ask)
+      checked = Date.now()
+      step = ''
+      if (why || left) return
+    }
+    const p = quoted.prepared
+    const done = await signAndSubmit(c, p, w)
     signing.asked = undefined
     location.replace(asked.next(p, done.outflow))
   } catch (error) {
@@ -141,7 +167,11 @@ async function go() {
     <section class="part">
       <header>
         <h2>Message to sign</h2>
-        <small>Check that your wallet shows the same message</small>
+        <small
+          >{external && !step
+            ? 'Choose Sign before you copy it, because that renews it'
+            : 'Check that your wallet shows the same message'}</small
+        >
       </header>
       {#if prepared}
         <pre class="text">{prepared.text}</pre>
@@ -173,7 +203,7 @@ async function go() {
         </dd>
       </dl>
       {#if refused}
-        <p class="says" role="alert">{failure(refused)}</p>
+        <p class="says anywhere" role="alert">{failure(refused)}</p>
       {/if}
       {#if failed}
         <p class="says" role="alert">{failure(failed)}</p>
@@ -183,10 +213,10 @@ async function go() {
         </p>
       {/if}
       {#if prepared?.preview.payeeNotice}
-        <p class="small">{sentence(prepared.preview.payeeNotice)}</p>
+        <p class="small">{fromNode(prepared.preview.payeeNotice)}</p>
       {/if}
       {#if doubt && code === 'OK'}
-        <p class="risk anywhere" role="alert">{sentence(doubt)}</p>
+        <p class="risk anywhere" role="alert">{fromNode(doubt)}</p>
         <p>
           <label><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label>
         </p>
@@ -198,7 +228,15 @@ async function go() {
         </label>
       {/if}
       {#if step === 'wallet'}
-        {#if wallet.elsewhere}
+        {#if wallet.elsewhere && prepared}
+          {const expires = $derived(prepared.command.expires)}
+          {#if Number(expires) > net.now}
+            <p class="says">
+              Submit the signature by <b>{when(Number(expires))}</b> ({span(Number(expires) - net.now)} left). Keep this page open.
+            </p>
+          {:else}
+            <p class="risk" role="alert">This message has expired. Cancel, and sign a new one.</p>
+          {/if}
           <Elsewhere />
         {:else if net.now - since > 60_000}
           <p class="says" role="status">Your wallet has not responded. Check whether its window is hidden behind this one.</p>

@@ -1,6 +1,5 @@
 <script lang="ts">
 // The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
-import type { Signed } from 'coffer-sdk'
 import { isFurtherNetwork } from 'coffer-sdk/networks.ts'
 import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
@@ -47,26 +46,10 @@ const links = $derived.by(() => {
   return phone ? (keys?.walletLinks(location.href) ?? []) : []
 })
 
-const networks: Record<string, { name: string; schemes: Signed['scheme'][] }> = {
-  bip122: { name: 'Bitcoin', schemes: ['bip322', 'bip137'] },
-  eip155: { name: 'Ethereum', schemes: ['eip191'] },
-  solana: { name: 'Solana', schemes: ['solana', 'solana-offchain-v1', 'solana-offchain-v0', 'solana-offchain-ledger'] },
-  icp: { name: 'the Internet Computer', schemes: ['ic-ed25519', 'ic-secp256k1'] },
-}
-const schemeNames: Partial<Record<Signed['scheme'], string>> = {
-  bip322: 'BIP-322',
-  bip137: 'BIP-137 (legacy)',
-  eip191: 'EIP-191 (personal_sign)',
-  solana: 'Plain message',
-  'solana-offchain-v1': 'Off-chain message, version 1',
-  'solana-offchain-v0': 'Off-chain message, version 0',
-  'solana-offchain-ledger': 'Off-chain message, Ledger format',
-  'ic-ed25519': 'Ed25519',
-  'ic-secp256k1': 'secp256k1',
-}
+const networks: Record<string, string> = { bip122: 'Bitcoin', eip155: 'Ethereum', solana: 'Solana', icp: 'the Internet Computer' }
 /** Two of the test wallet's keys are Bitcoin's. */
-const testName = (w: Wallet) => `${networks[w.signer.split(':')[0] ?? '']?.name}${/:(bc|tb|bcrt)1p/.test(w.signer) ? ', Taproot' : ''}`
-const networkName = (chain: string) => networks[chain.split(':')[0] ?? '']?.name ?? chain
+const testName = (w: Wallet) => `${networks[w.signer.split(':')[0] ?? '']}${/:(bc|tb|bcrt)1p/.test(w.signer) ? ', Taproot' : ''}`
+const networkName = (chain: string) => networks[chain.split(':')[0] ?? ''] ?? chain
 const title = (chain: string) => networkName(chain).replace(/^the /, '')
 const listedAs = (chain: string) => Object.values(net.client?.assets ?? {}).find(a => a.caip2 === chain)?.chain
 /** A further EVM network is no choice beside Ethereum, because the same address would open a second account there. */
@@ -76,8 +59,6 @@ const chains = $derived(
   ),
 )
 let chain = $derived(chains[0] ?? '')
-const schemes = $derived(networks[chain.split(':')[0] ?? '']?.schemes ?? [])
-let scheme = $derived(schemes[0])
 
 $effect(() => {
   failed = undefined
@@ -127,7 +108,7 @@ async function elsewhere(e: Event) {
   e.preventDefault()
   failed = undefined
   try {
-    if (scheme) take(await external(address.includes(':') ? address : `${chain}:${address.trim()}`, scheme))
+    take(await external(address.includes(':') ? address : `${chain}:${address.trim()}`))
   } catch (error) {
     failed = error
   }
@@ -212,14 +193,6 @@ async function elsewhere(e: Event) {
       <div class="field">
         <label for="else-address">Address</label>
         <input id="else-address" class="mono" autocomplete="off" spellcheck="false" bind:value={address}>
-      </div>
-      <div class="field">
-        <label for="else-scheme">Signature scheme</label>
-        <select id="else-scheme" bind:value={scheme}>
-          {#each schemes as s (s)}
-            <option value={s}>{schemeNames[s]}</option>
-          {/each}
-        </select>
       </div>
       <p class="does"><button type="submit" disabled={!address.trim()}>Use this address</button></p>
       <p class="small" role="status">{address.trim() ? '' : 'Enter the address first.'}</p>

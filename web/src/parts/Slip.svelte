@@ -2,6 +2,7 @@
 // A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { type Snippet, untrack } from 'svelte'
+import { hideNodeText } from '../lib/address-shown.svelte.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { coins, exact } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
@@ -9,10 +10,11 @@ import { mistakes } from '../lib/networks.ts'
 import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
 import type { Schemas } from '../lib/types.ts'
-import { senderOn } from '../lib/wallet.svelte.ts'
+import { senderOn, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, failure, onNetwork, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
+import MessageLengths from './MessageLengths.svelte'
 import PoolRoom from './PoolRoom.svelte'
 import Qr from './Qr.svelte'
 import Send from './Send.svelte'
@@ -53,6 +55,8 @@ const {
   /** The account is an escrow loan, which has no supply to pay for the return of a token. */
   escrow?: boolean
 } = $props()
+
+hideNodeText()
 
 const asset = $derived(c.assets[pool])
 const asked = $derived(quote?.amount ?? named)
@@ -140,6 +144,9 @@ async function faucet(address: string) {
     {#if purpose === 'supply'}
       <PoolRoom id={pool} {amount} />
       <TheftCover />
+      {#if wallet.current && !wallet.current.test}
+        <MessageLengths open={wallet.current.external === true} />
+      {/if}
     {/if}
     {#if to}
       {#key to}
