@@ -47,13 +47,14 @@ test('the borrow form explains its errors and keeps its input', options, async (
   await done()
 })
 
-test('without a wallet, the main buttons offer to connect one', options, async () => {
+test('without a wallet, the forms offer to connect one', options, async () => {
   const { page, done } = await visit()
   await page.evaluate(() => {
     sessionStorage.clear()
     localStorage.clear()
   })
   await page.reload()
+  await button(page, 'Continue without a wallet').waitFor()
   await page.locator('form').getByRole('button', { name: 'Connect wallet' }).waitFor()
   await page.goto(`${origin}/#/earn`)
   await button(page, 'Supply BTC on Bitcoin').click()

@@ -21,8 +21,17 @@ export async function agreed<T>(c: Coffer, what: string, reading: (c: Coffer) =>
 }
 
 /** The parts of a simple loan that its signature fixes. Addresses are in CAIP-10 form. */
-export function termsOf({ collateralPool, collateral, pool, amount, to, refundTo, autoReturn }: NonNullable<Schemas['Account']['loan']>) {
-  return { collateralPool, collateral, pool, amount, to, refundTo, overpaymentTo: autoReturn?.overpayment?.to }
+export function termsOf({
+  collateralPool,
+  collateral,
+  pool,
+  amount,
+  to,
+  refundTo,
+  autoReturn,
+  receipt,
+}: NonNullable<Schemas['Account']['loan']>) {
+  return { collateralPool, collateral, pool, amount, to, refundTo, overpaymentTo: autoReturn?.overpayment?.to, ...(receipt && { receipt }) }
 }
 export type LoanTerms = ReturnType<typeof termsOf>
 

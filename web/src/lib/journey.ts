@@ -89,7 +89,7 @@ export function loan(
   const granted = l.phase === 'GRANTED'
   const arrived = granted || (came !== undefined && came.requiredConfirmations > 0 && came.confirmations >= came.requiredConfirmations)
   const pledge = coins(l.collateral, collateral)
-  const stops: Stop[] = [{ what: 'Loan terms signed', at: 'done', time: account.opened }]
+  const stops: Stop[] = [{ what: l.receipt ? 'Loan opened' : 'Loan terms signed', at: 'done', time: account.opened }]
   if (came || granted) stops.push({ what: `${pledge} sent`, at: 'done', ...(came && { time: came.time }) })
   else if (unseen) stops.push({ what: `${coins(unseen, collateral)} sent`, at: 'now', more: 'Coffer has not seen the transfer yet.' })
   else

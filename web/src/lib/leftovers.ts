@@ -1,6 +1,6 @@
 /** The coins of a simple loan's account that its owner could overlook, each with what to do about it. */
 import type { Pool } from 'coffer-sdk'
-import { coins } from './format.ts'
+import { coins, when } from './format.ts'
 import { positionIn } from './position.ts'
 import type { Schemas } from './types.ts'
 import { refusal, sentence } from './words.ts'
@@ -32,10 +32,14 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
     const leg = [loan.autoReturn?.collateral, loan.autoReturn?.overpayment].find(r => r?.pool === pool.id)
     const isCollateral = pool.id === loan.collateralPool
     const automatic = isDue(leg) && 'It will be returned automatically.'
-    const waits = leg?.waits ? ` ${refusal(leg.waits)}` : ''
+    const waits = leg?.retryAt ? ` The last payout failed. Next attempt: ${when(leg.retryAt)}.` : leg?.waits ? ` ${refusal(leg.waits)}` : ''
+    const unsigned =
+      leg && leg.state !== 'COMPLETE'
+        ? 'It is returned automatically once the loan has ended.'
+        : 'It is not returned automatically, and stays here unless the return address can sign.'
 
     const returned = !isCollateral && leg?.state !== 'FAILED' && activities.find(a => a.id === `outflow:${leg?.outflow}`)
-    if (leg?.outflow && returned) {
+    if (leg?.outflow && returned && returned.state !== 'REFUNDED') {
       const advice = `It ${returned.paid ? 'has been' : 'is being'} returned.`
       rows.push({ id: `returned ${pool.id}`, name: 'Overpayment', pool, amount: returned.amount, advice, most: '0', outflow: leg.outflow })
     }
@@ -51,7 +55,7 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
         rows.push({ ...row, advice: `It is below the minimum withdrawal of ${coins(pool.minWithdraw, pool, 'up')}.` })
       else if (Number(position.supplied) <= Number(pool.payoutFee.fee))
         rows.push({ ...row, advice: `It does not cover the network fee of about ${coins(pool.payoutFee.fee, pool, 'up')}.` })
-      else rows.push({ ...row, advice: 'It earns interest until you withdraw it.', action: 'Withdraw' })
+      else rows.push({ ...row, advice: loan.receipt ? unsigned : 'It earns interest until you withdraw it.', action: 'Withdraw' })
     }
 
     const { suspense } = position
@@ -62,7 +66,7 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
       const why = detail ? sentence(detail) : `It was not credited. ${refusal(suspense.reason)}`
       if (suspense.tooSmall) rows.push({ ...row, advice: 'It was not credited, and is too small to claim at the current network fee.' })
       else if (automatic) rows.push({ ...row, advice: automatic + waits })
-      else rows.push({ ...row, advice: why, action: 'Claim' })
+      else rows.push({ ...row, advice: loan.receipt ? `${why} ${unsigned}` : why, action: 'Claim' })
     }
   }
   return rows

@@ -25,9 +25,12 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   const returned = l.autoReturn?.collateral
   // After a failed payout the owner withdraws, as in a loan without an automatic return.
   const auto = returned?.state === 'FAILED' ? undefined : returned
-  const withdrawals = v.activities.filter(a => a.kind === 'withdraw' && a.pool === give.id && a.status !== 'failed')
+  const withdrawals = v.activities.filter(
+    a => (a.kind === 'withdraw' || (l.receipt && a.kind === 'claim')) && a.pool === give.id && a.status !== 'failed',
+  )
   // A withdrawal is the return of the collateral only if it was automatic or left nothing.
   const back = auto?.outflow ? withdrawals.find(a => a.outflow === auto.outflow) : Number(kept) === 0 ? withdrawals[0] : undefined
+  const holds = Number(kept) > 0 || positionIn(v.account, give.id)?.suspense !== undefined
   // Until the loan is granted, the figures are those of its terms.
   const pledge = waits ? l.collateral : kept
   const collateral = [{ pool: give, amount: pledge }]
@@ -36,8 +39,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   return {
     ...v,
     loan: l as Omit<typeof l, 'to' | 'refundTo'>,
-    /** It is undefined until two nodes have confirmed the terms that the page shows. */
-    addresses: terms && hasTerms(v.account, terms) ? terms : undefined,
+    /** It is undefined until two nodes have confirmed the terms that the page shows. An unsigned loan has its receipt instead. */
+    addresses: terms && !l.receipt && hasTerms(v.account, terms) ? terms : undefined,
     give,
     take,
     owed,
@@ -48,6 +51,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     /** The terms hold, or will once the loan is granted. */
     runs: waits || (l.phase === 'GRANTED' && !repaid),
     paid: v.payout?.paid ?? v.activities.some(a => a.kind === 'loan' && a.paid),
+    /** The loan was granted, but its payout was refunded. */
+    unpaid: v.payout?.state === 'REFUNDED' || v.activities.some(a => a.id === `outflow:${l.outflow}` && a.state === 'REFUNDED'),
     /** Collateral has been sent, whether or not it is enough. */
     sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
     /** What has yet to be sent, after the transfers that are on their way. */
@@ -58,7 +63,7 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     sold: soldBelow(collateral, debt),
     back,
     auto,
-    returning: isDue(auto) || auto?.state === 'PENDING',
+    returning: (isDue(auto) || auto?.state === 'PENDING') && (holds || !l.receipt),
     stops: loan(v, give, unseen),
     unseen,
   }

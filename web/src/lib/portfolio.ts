@@ -62,7 +62,8 @@ export function claimables({ account, activities }: Holding, pools: Pool[]): Cla
     const released = loan?.collateralPool === pool.id && loan.phase !== 'WAITING' && !hasDebt(account)
     if (released && position && positive(position.supplied) && !rows.some(row => row.id === id)) {
       const row = { id, name: 'Collateral', pool, amount: position.supplied, most: position.maxWithdraw }
-      if (loan.phase === 'OVER' || isDue(loan.autoReturn?.collateral)) rows.push({ ...row, advice: 'It will be returned automatically.' })
+      if (loan.phase === 'OVER' || loan.receipt || isDue(loan.autoReturn?.collateral))
+        rows.push({ ...row, advice: 'It will be returned automatically.' })
       else rows.push({ ...row, advice: 'The loan is repaid, so you can withdraw it.', action: 'Withdraw' })
     }
   }

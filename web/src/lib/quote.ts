@@ -1,5 +1,6 @@
-/** A node's quote for one request. Only a connected wallet needs it, so it is not in the first download. */
-import { type Ask, type Coffer, CofferError, type Pool, type Prepared, pools, prepare, toDecimal, toUnits } from 'coffer-sdk'
+/** A node's quote for one request. Only a completed form needs it, so it is not in the first download. */
+import { type Ask, type Coffer, CofferError, type Pool, type Prepared, pools, prepare, textId, toDecimal, toUnits } from 'coffer-sdk'
+import { prepareUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 
 export interface Quote {
   prepared: Prepared
@@ -11,13 +12,20 @@ export interface Quote {
   pools: Pool[]
 }
 
+/** A loan with an empty signer is an unsigned loan. It is returned in the shape of a request, so that the same parts can show it. */
+async function prepareAny(c: Coffer, ask: Ask, signal: AbortSignal): Promise<Prepared> {
+  if (ask.action !== 'Open loan' || ask.signer) return prepare(c, ask, { signal })
+  const { text, account, terms, preview } = await prepareUnsignedLoan(c, ask, { signal })
+  return { text, id: textId(text), preview, command: { ...ask, ...terms, account, cluster: c.pin.cluster, nonce: 0n } }
+}
+
 /** Prepares a request like `prepare`, but reports a high fee instead of rejecting it. */
 export async function quote(c: Coffer, ask: Ask, signal: AbortSignal): Promise<Quote> {
   const listed = pools(c)
-  const capped = (maxFee: string) => prepare(c, { ...ask, maxFee } as Ask, { signal })
+  const capped = (maxFee: string) => prepareAny(c, { ...ask, maxFee } as Ask, signal)
   const priced = async () => {
     try {
-      return { prepared: await prepare(c, ask, { signal }), costly: false }
+      return { prepared: await prepareAny(c, ask, signal), costly: false }
     } catch (error) {
       if (!(error instanceof CofferError) || error.code !== 'FEE_DOUBTFUL' || !error.found) throw error
       const prepared = await capped(error.found)

@@ -6,7 +6,7 @@ export interface Route {
 
 export function parseRoute(hash: string): Route {
   const [, page = '', id = ''] = hash.replace(/^#/, '').split('?')[0]?.split('/') ?? []
-  return { page, id: /^[\w.:@-]{0,128}$/.test(id) ? id : '' }
+  return { page, id: page === 'receipt' || /^[\w.:@-]{0,128}$/.test(id) ? id : '' }
 }
 
 export const route = $state(parseRoute(location.hash))

@@ -1,8 +1,19 @@
 import { type Coffer, read } from 'coffer-sdk'
+import { found } from 'coffer-sdk/client.ts'
+import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { agreed } from './confirm.ts'
+import { receiptPage, verifiedPage } from './unsigned.ts'
 
 /** The page that shows the first result for a query, if there is one. */
 export async function search(c: Coffer, q: string): Promise<string | undefined> {
+  if (q.includes('#/receipt/')) return receiptPage(parseReceipt(c, q))
+  const page = await confirmedPage(c, q)
+  const id = page?.match(/^#\/account\/([0-9a-f]{32})$/)?.[1]
+  const account = id && (await found(read(c, '/v1/accounts/{id}', { id })))
+  return (account && verifiedPage(c, account)) || page
+}
+
+async function confirmedPage(c: Coffer, q: string): Promise<string | undefined> {
   const page = await firstPage(c, q)
   // An account's page leads to its deposit addresses, so one node must not be able to choose the account.
   return page?.startsWith('#/account/') && c.nodes.length > 1 ? agreed(c, 'this search result', node => firstPage(node, q)) : page

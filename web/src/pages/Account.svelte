@@ -19,6 +19,7 @@ const subject = $derived(named || wallet.current?.signer)
   <h1>Connect a wallet to see your <b>loans and supply</b>.</h1>
   <section class="part">
     <p>You can also search for a wallet’s address to view its loans and supply without connecting it.</p>
+    <p>If you borrowed without a wallet, open the link in your receipt, or search for the transaction ID of your collateral.</p>
     <p class="does"><button type="button" class="main" onclick={() => (wallet.asking = true)}>Connect wallet</button></p>
   </section>
 {/if}

@@ -34,7 +34,9 @@ const refundee = livePayee(() => ({ text: back, asset: assetOf(give), whole: tru
 const rules = live(['cluster'], async c => (await read(c, '/v1/cluster')).ledgerVersion)
 /** The automatic return exists from protocol version 3 on. */
 const mayReturn = $derived((rules.value ?? 0) >= 3)
-const returning = $derived(mayReturn && form.autoReturn)
+/** From protocol version 5 on, a loan needs no wallet. */
+const unsigned = $derived(!wallet.current && (rules.value ?? 0) >= 5)
+const returning = $derived(unsigned || (mayReturn && form.autoReturn))
 
 /** Converts an amount to another coin with two significant digits, such as 0.5 BTC to 170 SOL. */
 function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): string {
@@ -99,10 +101,10 @@ function slide(e: Event & { currentTarget: HTMLInputElement }) {
 }
 
 const ask = $derived(
-  give && take && f && !f.problem && payee.address && refundee.address && wallet.current && rules.value !== undefined
+  give && take && f && !f.problem && payee.address && refundee.address && (wallet.current || unsigned) && rules.value !== undefined
     ? ({
         action: 'Open loan',
-        signer: wallet.current.signer,
+        signer: wallet.current?.signer ?? '',
         collateral: f.collateral,
         collateralPool: give.id,
         amount: f.borrowed,
@@ -117,7 +119,9 @@ const ask = $derived(
 const quote = liveQuote(() => ask)
 const told = $derived(quote.value?.prepared.preview)
 /** On a testnet, the one-click loan also supplies the missing liquidity. */
-const lacks = $derived(testnet.token !== '' && take !== undefined && f !== undefined && toUnits(take.cash, take.decimals) < f.units)
+const lacks = $derived(
+  testnet.token !== '' && !unsigned && take !== undefined && f !== undefined && toUnits(take.cash, take.decimals) < f.units,
+)
 const rejection = $derived(f?.over || (lacks && /^(NO_LIQUIDITY|OUTFLOW_CAP)$/.test(told?.code ?? '')) ? '' : quote.rejection)
 
 /** Why the loan cannot be reviewed yet. */
@@ -132,6 +136,11 @@ const why = $derived.by(() => {
 
 function next() {
   if (!ask || !give || !take) return
+  if (unsigned) {
+    draft('borrow', { review: '' }).review = JSON.stringify(ask)
+    location.hash = '#/review'
+    return
+  }
   sign({
     ask,
     says: `borrow ${exact(ask.amount, take)}${onNetwork(take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, give)}${onNetwork(give)}`,
@@ -267,7 +276,7 @@ function next() {
         <aside class="part" aria-label="Loan overview">
           {#await later then m}
             <m.LoanOverview {give} {take} {quote} collateral={f.collateral} borrowed={f.borrowed} estimate={f.h} sold={f.sold} />
-            <m.Steps {give} {take} {returning} />
+            <m.Steps {give} {take} {returning} {unsigned} />
           {/await}
         </aside>
 
@@ -281,18 +290,18 @@ function next() {
             label="Collateral return address"
             bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
             payee={refundee}
-            note="Your collateral is returned here after you repay, or if the loan is not granted."
+            note="Your collateral is returned here after you repay, or if the loan is not granted. Do not use an exchange’s address."
           />
-          {#if mayReturn}
+          {#if mayReturn && !unsigned}
             <label class="option"
               ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
             >
-            {#if form.autoReturn}
-              <label class="option">
-                <input type="checkbox" bind:checked={form.returnOverpayment}>
-                Send any overpayment to the address that receives the loan
-              </label>
-            {/if}
+          {/if}
+          {#if returning}
+            <label class="option">
+              <input type="checkbox" bind:checked={form.returnOverpayment}>
+              Send any overpayment to the address that receives the loan
+            </label>
           {/if}
           <p class="says">
             Your collateral can be lent to other borrowers, which can delay its return. It can be liquidated if your health factor falls
@@ -305,7 +314,7 @@ function next() {
               Health factor {f.h.healthFactorShown ?? '–'}{f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
             </p>
           {/if}
-          <Submit label="Review loan" {why} large />
+          <Submit label={unsigned ? 'Continue without a wallet' : 'Review loan'} {why} {unsigned} large />
         </div>
       </form>
     {/if}

@@ -1,5 +1,7 @@
 <script lang="ts">
 import { account, activities, pools as readPools } from 'coffer-sdk'
+import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
+import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
@@ -9,6 +11,7 @@ import { loanPage } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
 import { route } from '../lib/route.svelte.ts'
 import { unseenCollateral } from '../lib/transfers.svelte.ts'
+import { verifiedPage } from '../lib/unsigned.ts'
 import { usualWait } from '../lib/wait.ts'
 import { chainName, refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
@@ -20,17 +23,24 @@ import LoanReturn from '../parts/LoanReturn.svelte'
 import LoanTerms from '../parts/LoanTerms.svelte'
 import LowHealth from '../parts/LowHealth.svelte'
 import Manage from '../parts/Manage.svelte'
+import SaveReceipt from '../parts/SaveReceipt.svelte'
 import Slip from '../parts/Slip.svelte'
 import ThresholdCut from '../parts/ThresholdCut.svelte'
 import Transfers from '../parts/Transfers.svelte'
+import UnsignedReturn from '../parts/UnsignedReturn.svelte'
+import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 import Warnings from '../parts/Warnings.svelte'
 
-const id = route.id
+/** The verified receipt of an unsigned loan. It must not change. */
+const props: { receipt?: Receipt } = $props()
+const receipt = untrack(() => props.receipt)
+const id = receipt?.account ?? route.id
 let payout: Payout | undefined
 const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const [list, pools] = await Promise.all([activities(c, id), readPools(c)])
   // The account is read last, so that its amounts to send allow for every transfer that the page lists.
-  const a = await account(c, id)
+  const a = await (receipt ? unsignedLoan(c, receipt) : account(c, id))
+  if (!a) throw new Error('The node does not have this loan.')
   const outflow = a.loan?.outflow
   // A node may lack an archived payout, and the loan must stay manageable without it.
   if (outflow && !payout?.o.paid) payout = await readPayout(c, outflow).catch(() => payout)
@@ -38,7 +48,7 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
 let confirmed: Terms | undefined
-const terms = live([], async c => (confirmed ??= await agreedTerms(c, id)))
+const terms = live([], async c => (confirmed ??= receipt ? undefined : await agreedTerms(c, id)))
 // The page leaves a node that contradicts the terms, and takes its next reading from another.
 $effect(() => {
   if (!data.value || !terms.value || hasTerms(data.value.account, terms.value)) return
@@ -47,15 +57,29 @@ $effect(() => {
 })
 $effect(() => {
   if (data.value?.account.escrow) location.replace(`#/escrow/${id}`)
+  const page = !receipt && data.value && verifiedPage(data.value.c, data.value.account)
+  if (page) location.replace(page)
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
 const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
 const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
+const addresses = $derived(receipt?.terms ?? view?.addresses)
 </script>
 
 <svelte:head
   ><title>
-    {view ? (view.repaid ? 'Repaid' : view.paid ? `Paid: ${coins(view.loan.amount, view.take)}` : title(view.stops)) : 'Loan'} · Coffer
+    {view
+      ? view.unpaid
+        ? 'Not paid out'
+        : view.repaid
+          ? 'Repaid'
+          : !view.runs
+            ? 'Expired'
+            : view.paid
+              ? `Paid: ${coins(view.loan.amount, view.take)}`
+              : title(view.stops)
+      : 'Loan'}
+    · Coffer
   </title></svelte:head
 >
 
@@ -66,6 +90,9 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
   {#snippet children(v)}
     {#if v.account.escrow}
       <h1>Escrow <b>loan</b></h1>
+    {:else if !receipt && (v.account.loan?.receipt || terms.value?.receipt)}
+      <h1>Unsigned <b>loan</b></h1>
+      <p class="says" role="status">The loan appears once a node reports terms that match its ID.</p>
     {:else if !view}
       <h1>This account is <b>not a simple loan</b>.</h1>
       <section class="part">
@@ -91,6 +118,12 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
 
       <div class="two">
         <div>
+          {#if receipt}
+            <UnsignedTerms c={v.c} terms={receipt.terms} warn={view.waits} />
+            {#if view.waits}
+              <SaveReceipt c={v.c} {receipt} />
+            {/if}
+          {/if}
           <Transfers c={v.c} account={id} activities={v.activities} />
           {#if view.missing}
             <section class="part">
@@ -98,30 +131,37 @@ const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
                 <h2>{transfer ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
                 <small>Deadline: {when(view.loan.until)}</small>
               </header>
-              {#if view.addresses}
+              {#if addresses}
                 {const quote = $derived(view.loan.deposit)}
                 {const note = $derived(
                   quote ? `The full amount includes fees until ${when(quote.validUntil)}. Any excess adds to your collateral.` : '',
                 )}
                 <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} {note} />
-                <p class="small">If the loan is not granted, your collateral is returned to {short(bare(view.addresses.refundTo))}.</p>
+                <p class="small">If the loan is not granted, your collateral is returned to {short(bare(addresses.refundTo))}.</p>
               {:else}
                 <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
               {/if}
             </section>
+          {:else if receipt && !view.runs}
+            <UnsignedReturn {view} />
           {:else if view.loan.waits && view.loan.status !== 'confirming'}
             <section class="part">
               <h2>{view.waits ? 'The loan cannot be granted yet' : 'The collateral cannot be returned yet'}</h2>
               <p class="says">{refusal(view.loan.waits)}</p>
             </section>
           {/if}
-          {#if view.repaid}
+          {#if view.repaid && !receipt}
             <LoanReturn {view} />
           {:else if view.loan.phase === 'GRANTED'}
             <Manage c={v.c} account={v.account} activities={v.activities} pools={v.pools} />
           {/if}
           <Leftovers account={v.account} activities={v.activities} pools={v.pools} />
-          <LoanTerms {view} />
+          {#if view.runs || !receipt}
+            <LoanTerms {view} />
+          {/if}
+          {#if receipt && !view.waits}
+            <SaveReceipt c={v.c} {receipt} />
+          {/if}
           <p class="small"><a href="#/account/{id}">All activity and account settings</a></p>
         </div>
         <aside>

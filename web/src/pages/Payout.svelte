@@ -60,6 +60,7 @@ const anchors: Record<string, string> = {
               account.
               {#if o.state === 'REFUNDED'}
                 A payout is refunded if your account cannot cover that share or the pool has a deficit, and you can then request a new one.
+                A loan without a signature repeats its returns automatically.
               {/if}
             </p>
           {/if}

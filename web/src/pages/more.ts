@@ -7,7 +7,9 @@ import Loan from './Loan.svelte'
 import Market from './Market.svelte'
 import Nothing from './Nothing.svelte'
 import Payout from './Payout.svelte'
+import Receipt from './Receipt.svelte'
 import Return from './Return.svelte'
+import Review from './Review.svelte'
 import Risk from './Risk.svelte'
 import Sign from './Sign.svelte'
 
@@ -26,7 +28,9 @@ export const pages = {
   loan: Loan,
   market: Market,
   payout: Payout,
+  receipt: Receipt,
   return: Return,
+  review: Review,
   risk: Risk,
   sign: Sign,
 }

@@ -27,6 +27,8 @@ const account = $derived(holding.account)
 const health = $derived(account.health)
 const signer = $derived(wallet.current?.signer ?? '')
 const own = $derived(account.controllers.includes(signer))
+/** Deposits to an unsigned loan are offered only on its own page, beneath the addresses that it pays. */
+const unsigned = $derived(Boolean(account.loan?.receipt))
 const held = $derived(health.positions.filter(p => Number(p.supplied) > 0 || Number(p.owed) > 0))
 const borrowable = $derived(pools.filter(pool => health.positions.some(p => p.pool === pool.id && Number(p.maxBorrow) > 0)))
 const panel = $derived(`positions ${account.id}`)
@@ -58,14 +60,17 @@ const repayFromSupply = (pool: string) =>
   </header>
   <p class="small anywhere">Account {account.id}</p>
   {#if account.controllers.length === 0}
-    <p class="says">This account received coins after it was removed. The wallet that opened it must open it again to move them.</p>
+    <p class="says">
+      This account received coins after it was removed. The wallet that opened it must open it again to move them. If it was a loan without
+      a wallet, open the link in its receipt instead.
+    </p>
     {#if signer && accountOf(c, signer) === account.id}
       <p class="does"><button type="button" class="main" onclick={reopen}>Open the account again</button></p>
     {/if}
   {/if}
   {#if held.length === 0}
     <p>Nothing is supplied or borrowed yet.</p>
-    {#if own && !account.escrow}
+    {#if own && !account.escrow && !unsigned}
       <a class="button main" href="#/earn">Supply</a>
     {/if}
   {:else}
@@ -97,7 +102,9 @@ const repayFromSupply = (pool: string) =>
             </td>
             <td class="n">
               {#if own && Number(p.supplied) > 0}
-                {@render opener('Supply', p.pool, 'Supply more')}
+                {#if !unsigned}
+                  {@render opener('Supply', p.pool, 'Supply more')}
+                {/if}
                 {@render opener('Withdraw', p.pool, 'Withdraw')}
               {/if}
               {#if own && Number(p.owed) > 0 && Number(p.supplied) > 0}
@@ -124,6 +131,11 @@ const repayFromSupply = (pool: string) =>
 {#if account.escrow}
   <p class="says">
     This account is an escrow loan. <a href="#/escrow/{account.id}">Its own page</a> shows the collateral and what you can do.
+  </p>
+{:else if unsigned}
+  <p class="says">
+    This account is an unsigned loan, which anybody may have opened. <a href="#/loan/{account.id}">Its own page</a> shows where its coins
+    go.
   </p>
 {:else}
   <Manage {c} {account} activities={holding.activities} {pools} />

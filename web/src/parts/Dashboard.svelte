@@ -26,7 +26,8 @@ const holdings = $derived(data.value?.holdings ?? [])
 const first = $derived(holdings[0]?.account)
 const sum = $derived(totals(holdings, data.value?.pools ?? []))
 const signer = $derived(wallet.current?.signer ?? '')
-const own = $derived(ofWallet ? subject === signer : first?.controllers.includes(signer))
+/** Anybody can name a wallet as the return address of an unsigned loan, so that does not make the loan its own. */
+const own = $derived(ofWallet ? subject === signer : !first?.loan?.receipt && first?.controllers.includes(signer))
 const who = $derived(own ? 'You have' : ofWallet ? 'This wallet has' : 'This account has')
 /** On a wallet's dashboard, a simple loan is one line that leads to its own page. */
 const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || h.account.escrow))))
@@ -54,7 +55,7 @@ const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || 
         <p>
           {ofWallet
             ? 'You can borrow right away, because each simple loan gets its own account. To supply assets, open an account on the Earn page.'
-            : 'Check the ID. The account of a simple loan is removed some time after the loan ends.'}
+            : 'Check the ID. The account of a simple loan is removed some time after the loan ends. If you have a receipt, open its link.'}
         </p>
         <p class="does"><a class="button main" href="#/">Borrow</a><a class="button" href="#/earn">Earn</a></p>
       </section>

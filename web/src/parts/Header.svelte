@@ -8,7 +8,7 @@ import { failure } from '../lib/words.ts'
 import WalletIcon from './WalletIcon.svelte'
 
 const pages = [
-  ['', 'Borrow', ['escrow', 'loan', 'sign']],
+  ['', 'Borrow', ['escrow', 'loan', 'receipt', 'review', 'sign']],
   ['earn', 'Earn', []],
   ['account', 'Account', []],
   ['committee', 'Committee', []],
@@ -61,7 +61,7 @@ async function find(c: Coffer, q: string) {
     {/each}
   </nav>
   <form class={['find', { open }]} onsubmit={submit}>
-    <input type="search" aria-label="Search" placeholder="Address, loan or payout" bind:value={query}>
+    <input type="search" aria-label="Search" placeholder="Address, loan or transaction" bind:value={query}>
     {#if answer}
       <p class="small" role="status">{answer}</p>
     {/if}

@@ -21,6 +21,19 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
   {:else if view.waits}
     Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan is paid
     next.
+  {:else if view.loan.receipt && !view.runs}
+    <b class="wrap">{view.unpaid ? 'The loan could not be paid out.' : view.repaid ? 'Repaid.' : 'This loan has expired.'}</b>
+    {#if view.auto?.retryAt}
+      The return of your {ticker(view.give)} failed and will be tried again.
+    {:else if view.returning}
+      Your {ticker(view.give)} will be returned automatically.
+    {:else if view.back}
+      Your {ticker(view.give)} {view.back.paid ? 'has been returned' : 'is being returned'}.
+    {:else}
+      No {ticker(view.give)} is waiting to be returned.
+    {/if}
+  {:else if view.unpaid && view.runs}
+    The loan could not be paid out. Repay the remaining <b>{coins(view.owed, view.take, 'up')}</b> to get your {ticker(view.give)} back.
   {:else if view.repaid && view.returning}
     <b>Repaid.</b> Your {ticker(view.give)} will be returned automatically.
   {:else if view.repaid && view.back}

@@ -41,13 +41,15 @@ const { view }: { view: LoanPage } = $props()
       {/if}
     {/if}
   </dl>
-  <p class="small" role="status">
-    {#if !view.addresses}
-      The loan’s addresses appear once two nodes agree on them.
-    {:else if view.c.nodes.length === 1}
-      A single node reported these addresses. Compare them with your wallet.
-    {:else}
-      Two nodes confirmed these addresses.
-    {/if}
-  </p>
+  {#if !view.loan.receipt}
+    <p class="small" role="status">
+      {#if !view.addresses}
+        The loan’s addresses appear once two nodes agree on them.
+      {:else if view.c.nodes.length === 1}
+        A single node reported these addresses. Compare them with your wallet.
+      {:else}
+        Two nodes confirmed these addresses.
+      {/if}
+    </p>
+  {/if}
 </section>

@@ -82,6 +82,9 @@ const collateral = $derived(collaterals.find(p => p.id === chosen.collateral) ??
       {:else if action === 'add'}
         <AddCollateral {c} {account} {activities} {pools} pool={collateral} />
       {:else if !own}
+        {#if account.loan?.receipt}
+          <p>This is optional. Repaying and adding collateral need no signature, and the collateral comes back after you repay.</p>
+        {/if}
         <ConnectOwner controllers={account.controllers} />
       {:else if action === 'withdraw'}
         <PayOut

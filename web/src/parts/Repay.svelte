@@ -47,7 +47,9 @@ const note = $derived.by(() => {
       : 'The full amount includes interest for the next hour.'
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
-    : `You can ${escrow ? 'claim' : 'withdraw'} any overpayment.`
+    : account.loan?.receipt
+      ? 'An overpayment stays in the loan unless the return address can sign.'
+      : `You can ${escrow ? 'claim' : 'withdraw'} any overpayment.`
   const asset = c.assets[pool.id]
   const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)
   return `${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`

@@ -4,7 +4,7 @@ import type { Pool } from 'coffer-sdk'
 import { ticker } from '../lib/format.ts'
 import { usualWait } from '../lib/wait.ts'
 
-const { give, take, returning }: { give: Pool; take: Pool; returning: boolean } = $props()
+const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: boolean; unsigned: boolean } = $props()
 </script>
 
 <section class="part desk">
@@ -12,7 +12,11 @@ const { give, take, returning }: { give: Pool; take: Pool; returning: boolean } 
   <ol class="line">
     <li class="now">
       <span>now</span>
-      <div><b>Review and sign the loan</b><small>Signing does not move any funds.</small></div>
+      {#if unsigned}
+        <div><b>Open the loan and save its receipt</b><small>Any wallet that can send and receive will do.</small></div>
+      {:else}
+        <div><b>Review and sign the loan</b><small>Signing does not move any funds.</small></div>
+      {/if}
     </li>
     <li class="next">
       <span>then</span>

@@ -2,14 +2,22 @@
 // A form's main button. It asks for a wallet if none is connected, and says why it is disabled.
 import { wallet } from '../lib/wallet.svelte.ts'
 
-const { label, why, large = false }: { label: string; why: string; large?: boolean } = $props()
+/** With `unsigned`, the form needs no wallet, and connecting one is the second choice. */
+const { label, why, large = false, unsigned }: { label: string; why: string; large?: boolean; unsigned?: boolean } = $props()
 
 const id = $props.id()
 </script>
 
-{#if wallet.current}
+{#if wallet.current || unsigned}
   <button type="submit" class={['main', { large }]} disabled={why !== ''} aria-describedby={id}>{label}</button>
   <p {id} class="under small">{why}</p>
-{:else}
-  <button type="button" class={['main', { large }]} onclick={() => (wallet.asking = true)}>Connect wallet</button>
 {/if}
+{#if !wallet.current}
+  <button type="button" class={unsigned ? 'second' : ['main', { large }]} onclick={() => (wallet.asking = true)}>Connect wallet</button>
+{/if}
+
+<style>
+.second {
+  margin-top: var(--s2);
+}
+</style>

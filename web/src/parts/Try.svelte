@@ -29,8 +29,12 @@ async function go() {
 {#if trying.length > 0}
   <Line stops={trying.map((s, i) => ({ ...s, at: i === trying.length - 1 ? 'now' : 'done' }))} />
 {:else}
-  <button type="button" class="main large" disabled={!ask} aria-describedby="try-why" onclick={go}>Try it with test coins</button>
-  <p id="try-why" class="small">{ask ? 'This signs the loan, sends the collateral from the test wallet, and tracks the payout.' : why}</p>
+  <button type="button" class="main large" disabled={!ask?.signer} aria-describedby="try-why" onclick={go}>Try it with test coins</button>
+  <p id="try-why" class="small">
+    {ask?.signer
+      ? 'This signs the loan, sends the collateral from the test wallet, and tracks the payout.'
+      : why || 'This needs a connected wallet.'}
+  </p>
   {#if failed}
     <p class="says" role="alert">{failure(failed)}</p>
   {/if}

@@ -1,0 +1,24 @@
+/** Connects unsigned loans to the app's pages. */
+import type { Coffer } from 'coffer-sdk'
+import { type Receipt, receiptLink, verifyReceipt } from 'coffer-sdk/unsigned/receipt.ts'
+import { ticker } from './format.ts'
+import type { Schemas } from './types.ts'
+import { onNetwork } from './words.ts'
+
+/** An unsigned loan's page has the receipt in its URL, so that a bookmark outlives the pruning of the loan. */
+export const receiptPage = (receipt: Pick<Receipt, 'text'>) => receiptLink('', receipt).slice(1)
+
+/** The page of an account that is an unsigned loan. It is undefined unless the node's receipt matches the account's ID. */
+export function verifiedPage(c: Coffer, { id, loan }: Schemas['Account']): string | undefined {
+  try {
+    return loan?.receipt ? receiptPage(verifyReceipt(c, loan.receipt, id)) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** An asset with its network, such as "USDT on Ethereum". */
+export function assetName(c: Coffer, id: string): string {
+  const asset = c.assets[id]
+  return asset ? ticker(asset) + onNetwork(asset) : id
+}

@@ -1,0 +1,92 @@
+<script lang="ts">
+// The review of an unsigned loan, and the button that opens it.
+import { openUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
+import { verifyReceipt } from 'coffer-sdk/unsigned/receipt.ts'
+import { net } from '../lib/cluster.svelte.ts'
+import { discard, draft } from '../lib/draft.svelte.ts'
+import { liveQuote } from '../lib/quote.svelte.ts'
+import type { LoanAsk } from '../lib/try.ts'
+import { assetName, receiptPage } from '../lib/unsigned.ts'
+import { failure, sentence } from '../lib/words.ts'
+import Outcome from '../parts/Outcome.svelte'
+import UnsignedTerms from '../parts/UnsignedTerms.svelte'
+
+const { review } = draft('borrow', { review: '' })
+const ask = review ? (JSON.parse(review) as LoanAsk) : undefined
+if (!ask) location.replace('#/')
+
+const c = $derived(net.client)
+const quote = liveQuote(() => ask)
+const preview = $derived(quote.value?.prepared.preview)
+const receipt = $derived(c && quote.value && verifyReceipt(c, quote.value.prepared.text))
+const highFee = $derived(quote.value?.costly ? receipt?.terms.maxFee : undefined)
+let acceptedFee = $state('')
+let consents = $state(false)
+let busy = $state(false)
+let failed = $state('')
+const problem = $derived(quote.failed ? failure(quote.failed) : quote.rejection)
+
+/** Why the loan cannot be opened now. */
+const why = $derived.by(() => {
+  if (problem) return 'The loan is checked again every few seconds.'
+  if (!receipt) return 'Checking the loan with a node…'
+  if (highFee && acceptedFee !== highFee) return 'Accept the network fee to continue.'
+  return preview?.payeeDoubt && !consents ? 'Confirm that you control the address to continue.' : ''
+})
+
+async function open() {
+  if (!c || !receipt) return
+  const page = receiptPage(receipt) // The quote may be renewed meanwhile, with another salt.
+  busy = true
+  failed = ''
+  try {
+    await openUnsignedLoan(c, receipt, { allowDoubtfulPayee: consents })
+    discard('borrow')
+    discard('borrow addresses')
+    location.replace(page)
+  } catch (error) {
+    failed = failure(error)
+    busy = false
+  }
+}
+</script>
+
+<svelte:head><title>Review · Coffer</title></svelte:head>
+
+<h1>Review your loan. It needs <b>no signature</b>.</h1>
+{#if c && ask}
+  <div class="two">
+    <UnsignedTerms {c} terms={receipt?.terms ?? ask} warn />
+    <aside class="part">
+      <h2>What you get</h2>
+      {#if problem || failed}
+        <p class="says" role="alert">{problem || failed}</p>
+      {/if}
+      {#if quote.value && !problem}
+        <Outcome quote={quote.value} />
+        {#if preview?.payeeNotice}
+          <p class="small">{sentence(preview.payeeNotice)}</p>
+        {/if}
+        {#if preview?.payeeDoubt}
+          <p class="risk anywhere" role="alert">{sentence(preview.payeeDoubt)}</p>
+          <label class="option"
+            ><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label
+          >
+        {/if}
+        {#if highFee}
+          <label class="option">
+            <input type="checkbox" bind:checked={() => acceptedFee === highFee, on => (acceptedFee = on ? highFee : '')}>
+            I accept a network fee of up to {highFee} {assetName(c, ask.pool)}, which is more than 5% of the amount
+          </label>
+        {/if}
+      {/if}
+      <div class="act">
+        <button type="button" class="main large" disabled={busy || why !== ''} aria-describedby="why" onclick={open}>
+          {busy ? 'Opening' : 'Open loan'}
+        </button>
+        <p id="why" class="under small">{why || 'You owe nothing until you send the collateral.'}</p>
+      </div>
+      <p class="small"><a href="#/">Back</a></p>
+    </aside>
+  </div>
+{/if}
