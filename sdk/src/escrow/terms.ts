@@ -3,7 +3,7 @@ import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { CofferError } from '../codes.js'
-import { head } from '../keys/derive.js'
+import { head } from '../keys/cbor-head.js'
 import { scriptOf } from './bitcoin.js'
 import { exitDelay, maxBlocks, minBlocks } from './figures.js'
 
