@@ -484,40 +484,25 @@ export function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanI
   return derived
 }
 
-/** The members certify the accounts once a minute, so a new link has a proof within this time. */
-const certifiedWithinMillis = 90_000
-
-/**
- * Fails unless the wallet is linked to the account. A certified proof shows that the wallet agreed to the link. It has no date, so
- * the nodes must also agree that the link still exists.
- */
+/** Fails unless the wallet is linked to the account. That check needs elliptic curves, so it is loaded only for a linked wallet. */
 async function confirmLink(c: Coffer, wallet: string, account: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
-  const { isCertified } = await import('./keys/linked.js') // It needs elliptic curves, and few wallets are linked.
+  const { verifyLink } = await import('./keys/linked.js')
   const isOwnLoan = (): boolean => [loanId, escrowId].some(idOf => derivable(c, wallet, [account], idOf).length > 0)
-  const claim = { genesis: c.pin.genesis, wallet, account, isOwnLoan }
-  const fetchProof = (node: string) => fetchOnce<Schemas['Proof']>(c.link, node, `/v1/accounts/${account}/proof`, { signal })
-  for (const until = Date.now() + certifiedWithinMillis; ; await pause(3000, signal)) {
-    await requireAgreement(c, wallet, account, hasOwn, signal)
-    if (c.link.proven.get(wallet) === account || (await isCertified(claim, c.nodes, fetchProof))) break
-    if (Date.now() > until) throw new CofferError('LINK_UNPROVEN', undefined, { retryable: true })
-  }
-  c.link.proven.set(wallet, account)
+  await verifyLink(
+    c,
+    { wallet, account, hasOwn, isOwnLoan },
+    {
+      lists: () => askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal),
+      get: (node, path) => fetchOnce(c.link, node, path, { signal }),
+      pause: millis => pause(millis, signal),
+    },
+  )
 }
 
 /** Fails unless `id` is the account that `named` stands for, which is a wallet's address or another spelling of the ID. */
 async function confirmNamed(c: Coffer, named: string, id: string, signal?: AbortSignal): Promise<void> {
   if (named.toLowerCase().replace(/0x|\W/g, '') !== id && id !== (await findAccount(c, named, signal)))
     throw new CofferError('INVALID_ANSWER')
-}
-
-/** The nodes must also agree on whether the wallet has its own account, because hiding that one makes the linked one the default. */
-async function requireAgreement(c: Coffer, wallet: string, linked: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
-  if (c.nodes.length === 1) return
-  const own = accountOf(c, wallet)
-  const lists = await askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal)
-  if (lists.some(({ accounts }) => !accounts.includes(linked) || accounts.includes(own) !== hasOwn))
-    throw new CofferError('NODES_DISAGREE', "the nodes disagree on this wallet's accounts: try again in a moment")
-  if (lists.length < 2) throw new CofferError('NO_ANSWER', 'no second node confirmed the account that this wallet is linked to')
 }
 
 /** The account for which a wallet signs: the one that it opened, else the one that it is linked to, else the one that it would open. */

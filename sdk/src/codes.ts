@@ -21,7 +21,7 @@ const own = {
   FEE_DOUBTFUL: 'the suggested fee is more than 5% of the amount: set maxFee to accept it',
   ESCROW_MISMATCH: 'the escrow is not the one that you agreed to: do not send bitcoin to it',
   CANNOT_SIGN_ESCROW: 'the wallet cannot sign for an escrow',
-  LINK_UNPROVEN: "no node has proved this wallet's link to an account: try again in a minute, or use another node",
+  LINK_UNPROVEN: "the wallet's link has no proof: try again in a minute, or use another node",
   PROOF_INVALID: 'the proof is invalid',
 } as const
 

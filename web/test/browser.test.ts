@@ -483,6 +483,8 @@ test('an external signer gets a fresh message and its deadline, and can paste ag
   await page.getByText(/Submit the signature by/).waitFor()
   assert.ok(lookups >= 2, 'the message was not prepared again after the review')
   const text = await page.locator('pre.text').innerText()
+  const { ledgerTime } = await read(await cluster(), '/v1/cluster')
+  assert.ok(Date.parse(text.split('Expires: ')[1] ?? '') - Date.parse(ledgerTime) > 300_000, 'the message has only the usual validity')
   const paste = async (signed: string) => {
     await page.getByLabel('Signature', { exact: true }).fill(personalSign(privateKey, `0x${Buffer.from(signed).toString('hex')}`))
     await button(page, 'Submit').click()
