@@ -475,16 +475,18 @@ test('an external signer gets a fresh message and its deadline, and can paste ag
   await page.getByLabel('Network of the signing address').selectOption({ label: 'Ethereum' })
   await page.getByLabel('Address', { exact: true }).fill(address)
   await button(page, 'Use this address').click()
-  let lookups = 0
-  page.on('request', r => {
-    if (r.url().includes('/v1/cluster?minIndex')) lookups++
-  })
-  await deposit(page, 'ETH on Ethereum')
+  await button(page, 'Supply ETH on Ethereum').click({ timeout: 60_000 })
+  await button(page, 'Open an account').click()
+  const reviewed = await page.locator('pre.text').innerText()
+  const c = await cluster()
+  const ledgerTime = async () => Date.parse((await read(c, '/v1/cluster')).ledgerTime)
+  const began = await ledgerTime()
+  while ((await ledgerTime()) < began + 3000) await pause(500)
+  await button(page, 'Sign').click()
   await page.getByText(/Submit the signature by/).waitFor()
-  assert.ok(lookups >= 2, 'the message was not prepared again after the review')
   const text = await page.locator('pre.text').innerText()
-  const { ledgerTime } = await read(await cluster(), '/v1/cluster')
-  assert.ok(Date.parse(text.split('Expires: ')[1] ?? '') - Date.parse(ledgerTime) > 300_000, 'the message has only the usual validity')
+  assert.notEqual(text, reviewed, 'the review used up part of the time to sign')
+  assert.ok(Date.parse(text.split('Expires: ')[1] ?? '') - began > 600_000, "the message expires before the ledger's limit")
   const paste = async (signed: string) => {
     await page.getByLabel('Signature', { exact: true }).fill(personalSign(privateKey, `0x${Buffer.from(signed).toString('hex')}`))
     await button(page, 'Submit').click()
@@ -496,6 +498,7 @@ test('an external signer gets a fresh message and its deadline, and can paste ag
     .waitFor()
   await picture(page, 'sign-external', true)
   await paste(text)
+  await button(page, 'Supply ETH on Ethereum').click({ timeout: 60_000 })
   await page.locator('[data-address]').waitFor({ timeout: 60_000 })
   await page.getByText(/Coldcard signs at most 330 bytes/).waitFor()
 
