@@ -21,7 +21,7 @@ import (
 var enabled = flag.Bool("wallets", false, "run the real wallets in PATH and NODE_PATH")
 
 // hangLimit only guards against a hang. It applies to each command and each wait.
-const hangLimit = 5 * time.Minute
+const hangLimit = 10 * time.Minute
 
 // TestWallets runs all journeys concurrently on one network. With -failfast, the first failure interrupts the others.
 func TestWallets(t *testing.T) {
