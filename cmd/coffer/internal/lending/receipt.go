@@ -176,13 +176,16 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 		}
 	}
 	if !cli.IsZero(account.Loan.Missing) {
-		s.Warn("%s.", strings.ReplaceAll(client.UnsignedLoanNotice, ". ", ".\n"))
+		_, _ = fmt.Fprintln(s.Cmd.ErrOrStderr(), strings.ReplaceAll(client.UnsignedLoanNotice, ". ", ".\n")+".") // Scripts get this warning too.
 	}
 	err = s.Show(out, func(p *cli.Printer) {
 		rows(p)
 		view.LoanRows(p, account)
 		if file != "" {
 			p.Row("receipt", "saved in "+file+", with a link to the loan's page")
+		}
+		if account.HasDebt() {
+			view.PositionRows(p, account.Health, view.PoolsOrNone(ctx, c))
 		}
 	})
 	if err != nil {
