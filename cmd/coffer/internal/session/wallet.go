@@ -2,12 +2,17 @@ package session
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/fxamacker/cbor/v2"
 	"github.com/spf13/cobra"
 )
 
@@ -42,6 +47,9 @@ func (s *Session) SignerAddress() (string, error) {
 		return "", cli.Usagef("--signer is empty: pass your wallet's address")
 	case f.Lookup("signer") != nil && !f.Changed("with"):
 		text = cmp.Or(text, os.Getenv("COFFER_SIGNER"))
+	}
+	if text != "" && !f.Changed("signer") && s.File != "" && !missing(s.File) {
+		return "", cli.Usagef("COFFER_SIGNER and --file select different wallets: pass --with to use the wallet file, or --signer to use the outside wallet")
 	}
 	if text == "" && f.Changed("sign-command") {
 		return "", cli.Usagef("--sign-command requires --signer with the address that signs")
@@ -92,11 +100,40 @@ func (s *Session) keylessWallet(signer string) (*client.Wallet, *client.Client, 
 	if signer == "" {
 		return client.KeylessWallet(c.Pin(), nil), c, nil
 	}
-	id, err := cli.AddressOn(ctx, c, signer, true)
+	id, err := readSigner(ctx, c, signer)
 	if err != nil {
 		return nil, nil, fmt.Errorf("--signer: %w", err)
 	}
 	return client.KeylessWallet(c.Pin(), s.SelectedSigner(id)), c, nil
+}
+
+// readSigner parses an outside wallet's address. The account's ID depends on the wallet's chain, so that chain comes
+// from the user, the pin or the pinned genesis. A node could invent one, on which nobody can open the account.
+func readSigner(ctx context.Context, c *client.Client, text string) (address.CAIP10, error) {
+	if _, err := address.SplitCAIP10(text); err == nil {
+		return cli.AddressOn(ctx, c, text, true)
+	}
+	pin := c.Pin()
+	raw, _, err := c.Genesis(ctx, pin.Genesis)
+	if err != nil {
+		return address.CAIP10{}, err
+	}
+	var genesis struct { // A later release may add fields, which ledger.Unmarshal rejects.
+		Wallets []string `cbor:"10,keyasint"`
+	}
+	if err := cbor.Unmarshal(raw, &genesis); err != nil {
+		return address.CAIP10{}, fmt.Errorf("decode the genesis: %w", err)
+	}
+	var chains []typed.Listed
+	for _, name := range slices.Sorted(maps.Keys(pin.Chains)) {
+		chains = append(chains, typed.Listed{Name: name, CAIP2: pin.Chains[name]})
+		genesis.Wallets = slices.DeleteFunc(genesis.Wallets, func(id string) bool { return id == pin.Chains[name] })
+	}
+	p, err := typed.ReadListed(text, append(chains, typed.WalletChains(genesis.Wallets)...)...)
+	if err != nil {
+		return p.CAIP10, cli.Usagef("%w\nIf the wallet's chain was listed after you pinned the cluster, write the address in CAIP-10 form", err)
+	}
+	return p.CAIP10, nil
 }
 
 // WarnOfMessageLengths tells the user of an outside wallet, before a deposit, what it must be able to sign.
