@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
 
@@ -27,8 +28,8 @@ var (
 
 // The names of the fields that hold sentences, short names, and messages that are verified byte for byte.
 var (
-	proseFields   = []string{"Accepted", "Advice", "Detail", "Halted", "Ignored", "PayeeDoubt", "PayeeNotice", "Title", "Why", "Words"}
-	nameFields    = []string{"Asset", "Chain", "Code", "CollateralPool", "Found", "Limit", "Pool", "Reason", "Status", "Symbol"}
+	proseFields   = []string{"Accepted", "Advice", "Detail", "Halted", "Ignored", "Message", "PayeeDoubt", "PayeeNotice", "Title", "Why", "Words"}
+	nameFields    = []string{"Asset", "Chain", "Code", "CollateralPool", "Found", "HealthFactorShown", "HealthShown", "Limit", "Pool", "Reason", "Status", "Symbol"}
 	messageFields = []string{"Receipt", "Text", "TypedData"}
 )
 
@@ -55,7 +56,10 @@ func (c *Client) filterAnswer(answer any, path string, body []byte) {
 	case *Cluster:
 		filterBrand(a)
 		return
+	case *History: // It is exported as a record, and is never shown beside a deposit address.
+		return
 	case *Account:
+		filterWallets(a)
 		if a.Loan != nil && a.Loan.Phase == "WAITING" { // It has no debt to offer, and its address is shown.
 			a.Offers = nil
 		}
@@ -69,6 +73,23 @@ func (c *Client) filterAnswer(answer any, path string, body []byte) {
 		}
 	}
 	f.walk(reflect.ValueOf(answer), "")
+}
+
+// filterWallets replaces each controller and listed payee that is not a valid address.
+func filterWallets(a *Account) {
+	check := func(text *string) {
+		if _, err := address.ParseCAIP10(*text); err != nil {
+			*text = "unknown"
+		}
+	}
+	for i := range a.Controllers {
+		check(&a.Controllers[i])
+	}
+	if l := a.PayoutList; l != nil {
+		for i := range l.Addresses {
+			check(&l.Addresses[i].To)
+		}
+	}
 }
 
 // filterBrand abbreviates only valid addresses, because every signed message must begin with the exact brand.
