@@ -166,7 +166,7 @@ func (s *server) withID(err error, id ledger.Hash) error {
 // lasts reports whether no newer view takes a code back, or it is the ledger's to say.
 func lasts(code ledger.Code, in ledger.Intent) bool {
 	switch code {
-	case ledger.Malformed, ledger.WrongCluster, ledger.Expired, ledger.BadSignature, ledger.BadNonce, ledger.ExpiryTooFar:
+	case ledger.Malformed, ledger.WrongCluster, ledger.Expired, ledger.BadSignature, ledger.BadNonce:
 		return true
 	case ledger.SchemeUnsupported: // a vote may have enabled the scheme
 		byVote := func(scheme string) bool {
