@@ -265,8 +265,8 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 		}
 		// The signed collateral is larger than its fee limit, so a fee spike never makes it dust.
 		dust := p.Max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
-		if l.IsUnsigned() && code == FeeTooHigh && leg.pool == l.CollateralPool { // Its owner may be unable to withdraw once fees have fallen.
-			dust = dust && held.Less(s.Pools.at(leg.pool).Param.MinSupply)
+		if l.IsUnsigned() && p.Max && code == FeeTooHigh { // Its owner may be unable to withdraw collateral once fees have fallen.
+			dust = held.Less(s.Pools.at(leg.pool).Param.MinSupply) || dust && leg.pool != l.CollateralPool
 		}
 		switch {
 		case code == notFinal:

@@ -58,7 +58,7 @@ func outsideAccount(t *testing.T) (c escrowCLI, wallet *client.Wallet, flag stri
 	c = newEscrowCLI(t)
 	wallet = useOutsideWallet(t)
 	flag, c.account = " --signer "+wallet.SignerBTC().ID().Address, wallet.Pin().AccountOf(wallet.SignerBTC().ID())
-	c.prints("account open"+flag, c.account, "now pinned", wallet.Pin().Genesis, client.MessageLengths)
+	c.prints("account open"+flag, c.account, "now pinned", wallet.Pin().Genesis, strings.ReplaceAll(client.MessageLengths, ". ", ".\n"))
 	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
 	return c, wallet, flag
 }
@@ -96,7 +96,7 @@ func TestEverySigningCommandAcceptsAnOutsideSigner(t *testing.T) {
 
 func TestOutsideSignerBorrowsRepaysAndWithdraws(t *testing.T) {
 	c, wallet, flag := outsideAccount(t)
-	c.prints("deposit-address btc"+flag, c.addressOf(c.account, "btc", ledger.PurposeSupply), client.MessageLengths)
+	c.prints("deposit-address btc"+flag, c.addressOf(c.account, "btc", ledger.PurposeSupply), strings.ReplaceAll(client.MessageLengths, ". ", ".\n"))
 	c.prints("borrow 1000 usdt.eth --to "+ethPayee+flag, "Expires: "+address.FormatTime(int64(c.View().Time()+c.View().Params.ExpirySeconds)))
 	c.Settle()
 	for _, selection := range []string{flag, " --signer " + wallet.SignerBTC().ID().String(), " --account " + c.account} {
@@ -110,7 +110,7 @@ func TestOutsideSignerBorrowsRepaysAndWithdraws(t *testing.T) {
 	c.succeeds("account link " + second + " --new-sign-command outside-wallet" + flag)
 	t.Setenv("COFFER_SIGNER", second)
 	c.prints("withdraw max btc --account "+c.account+" --to "+btcPayee, "payout")
-	c.prints("open-loan 1000 usdt.eth --collateral 0.5 --to "+ethPayee+" --return-to "+btcPayee+flag, "send collateral to", client.MessageLengths)
+	c.prints("open-loan 1000 usdt.eth --collateral 0.5 --to "+ethPayee+" --return-to "+btcPayee+flag, "send collateral to", strings.ReplaceAll(client.MessageLengths, ". ", ".\n"))
 	c.prints("position"+flag, "1 open simple loan", flag)
 	if files := must(os.ReadDir(filepath.Dir(os.Getenv("COFFER_WALLET")))); len(files) != 1 || files[0].Name() != "pin.json" {
 		t.Errorf("the commands left %v", files)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -104,6 +105,9 @@ func readIfFile(name string) (string, error) {
 func findReceipt(ctx context.Context, c *client.Client, name string) (client.Action, error) {
 	if id, err := client.AccountID(name); err == nil {
 		return c.ReceiptOf(ctx, id)
+	}
+	if len(typed.Addresses(name, slices.Collect(maps.Values(c.Pin().Chains))...)) > 0 {
+		return client.Action{}, cli.Usagef("an address does not identify a loan: pass the receipt, the account ID or the collateral's transaction ID")
 	}
 	found, err := c.Search(ctx, name)
 	if err != nil {

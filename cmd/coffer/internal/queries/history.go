@@ -128,9 +128,8 @@ func what(x client.HistoryRow) (name, why string) {
 		return x.Kind + " " + x.Note, view.Verdict(x.Code)
 	case x.Kind == "request":
 		return x.Kind + " " + x.Note, ""
-	case x.Kind == ledger.EventReturnRequested && x.Return != nil:
-		r := x.Return // The note says the same, but its addresses are abbreviated.
-		return "token return fee", fmt.Sprintf("%s base units of token %s on %s to %s", r.Units, r.Token, r.Chain, r.To)
+	case x.Kind == ledger.EventReturnRequested:
+		return "token return fee", x.Note
 	case x.Kind == ledger.EventEscrowClosed, x.Kind == ledger.EventEscrowExpired:
 		return view.EventLabel(x.Kind), view.EscrowEndings.Of(x.Note)
 	case x.Kind == ledger.EventReturnEnded:

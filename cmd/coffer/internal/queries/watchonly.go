@@ -44,6 +44,13 @@ The command is read-only and signs nothing. It does not list the account's depos
 		if err := s.VerifyWallets(ctx, c, a[0], f.Finds); err != nil {
 			return err
 		}
+		if slices.ContainsFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" }) {
+			signed, err := c.LoansOf(ctx, a[0]) // These IDs are derived from the wallet.
+			if err != nil {
+				return err
+			}
+			f.Finds = slices.DeleteFunc(f.Finds, func(x client.Find) bool { return x.Kind == "loan" && !slices.Contains(signed, x.Account) })
+		}
 		out := found{Finds: f.Finds}
 		defer out.addLoans(ctx, s, c, a[0])()
 		if f.Finds = out.Finds; len(f.Finds) == 0 {

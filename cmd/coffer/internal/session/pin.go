@@ -55,15 +55,18 @@ func (s *Session) StoredPin() (*client.Pin, error) {
 }
 
 // pinFile returns --pin, or else the wallet file if it exists, or else pin.json in that file's directory. By
-// default, the last is also the pin file of coffer web.
+// default, the last is also the pin file of coffer web. An outside signer keeps it when a wallet file appears.
 func (s *Session) pinFile() (file string, inWallet bool, err error) {
 	if file = s.flag("pin"); file != "" {
 		return file, false, nil
 	}
-	if file, err = s.WalletFile(); err != nil || !missing(file) {
-		return file, true, err
+	file, err = s.WalletFile()
+	beside := filepath.Join(filepath.Dir(file), "pin.json")
+	signer, _ := s.SignerAddress() // Wallet reports the error.
+	if err == nil && (missing(file) || signer != "" && !missing(beside)) {
+		return beside, false, nil
 	}
-	return filepath.Join(filepath.Dir(file), "pin.json"), false, nil
+	return file, true, err
 }
 
 // missing is false for a file that is only unreadable, which must not lead to a new pin.

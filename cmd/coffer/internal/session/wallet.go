@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -139,6 +140,6 @@ func readSigner(ctx context.Context, c *client.Client, text string) (address.CAI
 // WarnOfMessageLengths tells the user of an outside wallet, before a deposit, what it must be able to sign.
 func (s *Session) WarnOfMessageLengths() {
 	if signer, _ := s.SignerAddress(); signer != "" { // Wallet has reported any error.
-		s.Warn("%s", client.MessageLengths)
+		s.Warn("%s", strings.ReplaceAll(client.MessageLengths, ". ", ".\n"))
 	}
 }
