@@ -151,3 +151,27 @@ test('each warning is given once, and a wavering price does not repeat it', () =
   assert.equal(observe('1.10', 'liquidated:9'), '')
   assert.match(observe(null, '', true), /^A deposit was suspended/)
 })
+
+test('an unsigned loan promises the return of exactly those coins that Coffer will send', () => {
+  const unsigned = (overpayment?: object) => ({
+    receipt: 'text',
+    autoReturn: { collateral: { pool: 'btc', state: 'PENDING' }, overpayment },
+  })
+  const expired = account({ ...unsigned(), phase: 'OVER', until: '2026-01-01T00:00:00Z' }, {}, {})
+  const returning = (...activities: Schemas['Activity'][]) =>
+    loanPage({ c: undefined as never, account: expired, activities, pools })?.returning
+  assert.equal(returning(), false)
+  assert.equal(returning(activity({ state: 'SEEN' })), true)
+
+  const refunded = activity({ id: 'outflow:7', kind: 'withdraw', pool: usdt.id, state: 'REFUNDED' })
+  const advice = (leg?: object) =>
+    leftovers(account(unsigned(leg), {}, { supplied: '50' }), [refunded], pools)
+      .map(row => row.advice)
+      .join()
+  assert.match(advice(), /^It is not returned automatically/)
+  assert.match(advice({ pool: usdt.id, state: 'PENDING' }), /^It is returned automatically once/)
+  assert.match(
+    advice({ pool: usdt.id, state: 'WAITING', outflow: 7, retryAt: '2026-01-02T00:00:00Z' }),
+    /^It will be returned.*Next attempt/,
+  )
+})

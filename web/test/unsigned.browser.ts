@@ -196,7 +196,7 @@ test('before protocol version 5, the form asks for a wallet', async () => {
   const { page, done } = await visitFresh(`${origin}/#/`, page =>
     rewrite<object>(page, '/v1/cluster', answer => Object.assign(answer, { ledgerVersion: 4 })),
   )
-  await page.getByLabel(/^Return my BTC automatically/).waitFor()
+  await page.getByLabel('Return my BTC automatically').waitFor()
   assert.deepEqual(await page.locator('form .act button').allInnerTexts(), ['Connect wallet'])
   await done()
 })

@@ -4,7 +4,7 @@ import { hasTerms, type LoanTerms } from './confirm.ts'
 import { healthOf } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
-import { positionIn } from './position.ts'
+import { isOnItsWay, positionIn } from './position.ts'
 
 export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
 
@@ -30,6 +30,7 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   )
   // A withdrawal is the return of the collateral only if it was automatic or left nothing.
   const back = auto?.outflow ? withdrawals.find(a => a.outflow === auto.outflow) : Number(kept) === 0 ? withdrawals[0] : undefined
+  const due = isDue(auto) || auto?.state === 'PENDING'
   const holds = Number(kept) > 0 || positionIn(v.account, give.id)?.suspense !== undefined
   // Until the loan is granted, the figures are those of its terms.
   const pledge = waits ? l.collateral : kept
@@ -63,7 +64,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     sold: soldBelow(collateral, debt),
     back,
     auto,
-    returning: (isDue(auto) || auto?.state === 'PENDING') && (holds || !l.receipt),
+    // The return of an unsigned loan is also pending if it expired without a deposit.
+    returning: l.receipt ? (due && holds) || deposits(v).some(a => a.state !== 'CREDITED' && isOnItsWay(a)) : due,
     stops: loan(v, give, unseen),
     unseen,
   }

@@ -119,7 +119,7 @@ const addresses = $derived(receipt?.terms ?? view?.addresses)
       <div class="two">
         <div>
           {#if receipt}
-            <UnsignedTerms c={v.c} terms={receipt.terms} warn={view.waits} />
+            <UnsignedTerms c={v.c} terms={receipt.terms} stage={view.waits ? 'unfunded' : view.runs ? 'active' : 'ended'} />
             {#if view.waits}
               <SaveReceipt c={v.c} {receipt} />
             {/if}

@@ -56,7 +56,7 @@ async function open() {
 <h1>Review your loan. It needs <b>no signature</b>.</h1>
 {#if c && ask}
   <div class="two">
-    <UnsignedTerms {c} terms={receipt?.terms ?? ask} warn />
+    <UnsignedTerms {c} terms={receipt?.terms ?? ask} stage="unfunded" />
     <aside class="part">
       <h2>What you get</h2>
       {#if problem || failed}

@@ -26,7 +26,7 @@ async function restore() {
 
 <h1>This loan is <b>not in the ledger</b>.</h1>
 <div class="two">
-  <UnsignedTerms {c} terms={receipt.terms} />
+  <UnsignedTerms {c} terms={receipt.terms} stage="ended" />
   <section class="part">
     <h2>Did you send coins to it?</h2>
     <p>

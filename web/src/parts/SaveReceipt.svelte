@@ -53,7 +53,7 @@ async function deliver(to: 'file' | 'printer') {
 
 <style>
 .does {
-  margin-top: var(--s2);
+  margin-block: var(--s2);
 }
 .sheet {
   display: none;

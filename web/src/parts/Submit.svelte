@@ -13,7 +13,9 @@ const id = $props.id()
   <p {id} class="under small">{why}</p>
 {/if}
 {#if !wallet.current}
-  <button type="button" class={unsigned ? 'second' : ['main', { large }]} onclick={() => (wallet.asking = true)}>Connect wallet</button>
+  <button type="button" class={unsigned ? 'second desk' : ['main', { large }]} onclick={() => (wallet.asking = true)}>
+    Connect wallet
+  </button>
 {/if}
 
 <style>

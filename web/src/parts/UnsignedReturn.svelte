@@ -11,7 +11,7 @@ import PayOut from './PayOut.svelte'
 const { view }: { view: LoanPage } = $props()
 
 const { account, auto, give } = $derived(view)
-const waits = $derived(auto?.waits ?? view.loan.waits)
+const waits = $derived(auto?.waits)
 </script>
 
 <section class="part">
@@ -26,7 +26,7 @@ const waits = $derived(auto?.waits ?? view.loan.waits)
   {:else if view.returning && waits}
     <p class="says">{refusal(waits)} Coffer retries automatically.</p>
   {:else if view.returning}
-    <p>Your collateral will be sent to the return address shortly.</p>
+    <p>Your collateral will be sent to the return address as soon as possible.</p>
   {:else if view.back?.outflow}
     <p>Payout of {coins(view.back.amount, give)}.</p>
     <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Track payout</a></p>

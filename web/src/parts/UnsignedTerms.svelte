@@ -5,8 +5,8 @@ import type { UnsignedAsk } from 'coffer-sdk/unsigned/loan.ts'
 import { bare } from '../lib/format.ts'
 import { assetName } from '../lib/unsigned.ts'
 
-/** `warn` adds what the borrower must know before depositing the collateral. */
-const { c, terms, warn = false }: { c: Coffer; terms: UnsignedAsk; warn?: boolean } = $props()
+/** `stage` selects the warnings. A loan that has ended asks for no coins, and so has none. */
+const { c, terms, stage }: { c: Coffer; terms: UnsignedAsk; stage: 'unfunded' | 'active' | 'ended' } = $props()
 </script>
 
 <section class="part">
@@ -30,19 +30,23 @@ const { c, terms, warn = false }: { c: Coffer; terms: UnsignedAsk; warn?: boolea
       {/if}
     </dd>
   </dl>
-  <div class="says">
-    <p><b>Send coins only if you chose all of these addresses yourself.</b></p>
-    {#if warn}
-      <ul>
-        <li>Do not use an exchange’s address as the return address. The exchange would control the loan, and may not credit the return.</li>
-        <li>A wallet that cannot sign messages cannot claim insurance.</li>
-        <li>
-          {terms.overpaymentTo ? 'Only the two assets of this loan come' : 'Only the collateral comes'} back automatically. Send no other
-          asset.
-        </li>
-      </ul>
-    {/if}
-  </div>
+  {#if stage !== 'ended'}
+    <div class="says">
+      <p><b>Send coins only if you chose all of these addresses yourself.</b></p>
+      {#if stage === 'unfunded'}
+        <ul>
+          <li>
+            Do not use an exchange’s address as the return address. The exchange would control the loan, and may not credit the return.
+          </li>
+          <li>A wallet that cannot sign messages cannot claim insurance.</li>
+          <li>
+            {terms.overpaymentTo ? 'Only the two assets of this loan come' : 'Only the collateral comes'} back automatically. Send no other
+            asset.
+          </li>
+        </ul>
+      {/if}
+    </div>
+  {/if}
 </section>
 
 <style>
