@@ -7,7 +7,7 @@ import { discard, draft } from '../lib/draft.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
 import type { LoanAsk } from '../lib/try.ts'
 import { assetName, receiptPage } from '../lib/unsigned.ts'
-import { failure, sentence } from '../lib/words.ts'
+import { failure, fromNode } from '../lib/words.ts'
 import Outcome from '../parts/Outcome.svelte'
 import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 
@@ -65,10 +65,10 @@ async function open() {
       {#if quote.value && !problem}
         <Outcome quote={quote.value} />
         {#if preview?.payeeNotice}
-          <p class="small">{sentence(preview.payeeNotice)}</p>
+          <p class="small">{fromNode(preview.payeeNotice)}</p>
         {/if}
         {#if preview?.payeeDoubt}
-          <p class="risk anywhere" role="alert">{sentence(preview.payeeDoubt)}</p>
+          <p class="risk anywhere" role="alert">{fromNode(preview.payeeDoubt)}</p>
           <label class="option"
             ><input type="checkbox" bind:checked={consents}> I control this address, and accept the loss if I am wrong</label
           >
