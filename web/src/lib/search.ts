@@ -1,5 +1,4 @@
 import { type Coffer, read } from 'coffer-sdk'
-import { found } from 'coffer-sdk/client.ts'
 import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { agreed } from './confirm.ts'
 import { receiptPage, verifiedPage } from './unsigned.ts'
@@ -9,7 +8,8 @@ export async function search(c: Coffer, q: string): Promise<string | undefined> 
   if (q.includes('#/receipt/')) return receiptPage(parseReceipt(c, q))
   const page = await confirmedPage(c, q)
   const id = page?.match(/^#\/account\/([0-9a-f]{32})$/)?.[1]
-  const account = id && (await found(read(c, '/v1/accounts/{id}', { id })))
+  // If this reading fails, the account's page still links to the loan.
+  const account = id && (await read(c, '/v1/accounts/{id}', { id }).catch(() => undefined))
   return (account && verifiedPage(c, account)) || page
 }
 
