@@ -1786,6 +1786,16 @@ export interface components {
              * @description The signing threshold: the number of members needed for a signature.
              */
             m: number;
+            /**
+             * Format: int64
+             * @description How far after the ledger time a request may expire, in seconds. Nodes of earlier releases omit this field.
+             */
+            maxExpirySeconds?: number;
+            /**
+             * Format: int64
+             * @description The same as maxExpirySeconds, for multisig (P2WSH) signers.
+             */
+            maxMultisigExpirySeconds?: number;
             /** @description The members of the current epoch. */
             members: components["schemas"]["Member"][];
             /**
@@ -4442,7 +4452,7 @@ export interface components {
             offer?: components["schemas"]["Offer"];
             /** @description A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee. */
             payeeDoubt?: string;
-            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. */
+            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. A rendered message also has it if a payment link without a chain ID is paid outside Ethereum. */
             payeeNotice?: string;
             /** @description The ID of the pool that the request affects. */
             pool?: string;
@@ -5595,7 +5605,7 @@ export interface components {
             notice?: string;
             /** @description A warning that coins sent to a destination address may be lost. If it is present, the request is accepted only with allowDoubtfulPayee. */
             payeeDoubt?: string;
-            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. */
+            /** @description A notice that a payout cannot carry a memo. Present if a destination is on a chain where exchanges may require one. A rendered message also has it if a payment link without a chain ID is paid outside Ethereum. */
             payeeNotice?: string;
             /** @description The request message, exactly as it is signed. */
             text: string;

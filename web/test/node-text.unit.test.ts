@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CofferError, type Prepared } from 'coffer-sdk'
+import { activity, waiting } from '../src/lib/states.ts'
+import type { Schemas } from '../src/lib/types.ts'
 import { failure, refusal, rejection, screen } from '../src/lib/words.ts'
 
 const node = 'http://127.0.0.1:7001'
@@ -13,6 +15,9 @@ const sentences = (text: string) => [
   failure(new SyntaxError(text)),
   refusal('BELOW_MIN', text),
   rejection({ command: { action: 'Open escrow' }, preview: { code: 'LIMIT', detail: text } } as Prepared),
+  waiting({ what: 'halt', have: text }),
+  activity({ kind: 'withdraw', detail: text } as Schemas['Activity']).state,
+  ...['SEEN', 'SUSPENSE'].map(state => activity({ kind: 'supply', state, detail: text } as Schemas['Activity']).state),
 ]
 
 test("beside an address, the app's own words replace a node's", t => {

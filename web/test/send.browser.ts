@@ -171,7 +171,6 @@ test('a connection reports a refusal, follows the account, and stays ended', lim
   const deepLink = await page.getByRole('link', { name: 'Phantom' }).getAttribute('href')
   assert.ok(deepLink?.includes(encodeURIComponent('#/earn')) && !deepLink.includes(link.split('?t=')[1] ?? ''))
   assert.match(await page.getByLabel('Network of the signing address').inputValue(), /:/)
-  assert.notEqual(await page.getByLabel('Signature scheme').inputValue(), '')
   w.declines = true
   await choice.click()
   await page

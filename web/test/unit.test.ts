@@ -163,7 +163,8 @@ test('what a phone has to load stays small', async () => {
   const size = async (name: string) => gzipSync(await readFile(new URL(name, dist))).length
   assert.ok((await size('app.js')) <= 61_000, `app.js is ${await size('app.js')} bytes`)
   assert.ok((await size('app.css')) <= 10_000)
-  assert.ok((await size('keys.js')) + (await size('wallets.js')) <= 40_000)
+  const curves = await Promise.all(['keys.js', 'wallets.js', 'ed25519.js', 'base.js', 'proof.js', 'scheme.js'].map(size))
+  assert.ok(curves.reduce((sum, bytes) => sum + bytes) <= 40_000)
   assert.ok((await size('escrow.js')) <= 25_000)
   // The first page may load every file except the pages of escrow loans.
   const all = await Promise.all((await readdir(dist)).filter(name => name !== 'escrow.js').map(name => stat(new URL(name, dist))))

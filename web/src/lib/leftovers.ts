@@ -3,7 +3,7 @@ import type { Pool } from 'coffer-sdk'
 import { coins, when } from './format.ts'
 import { positionIn } from './position.ts'
 import type { Schemas } from './types.ts'
-import { refusal, sentence } from './words.ts'
+import { fromNode, refusal } from './words.ts'
 
 export interface Leftover {
   id: string
@@ -63,7 +63,7 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
       const row = { id: `suspended ${pool.id}`, name: 'Suspended deposit', pool, amount: suspense.amount, most: suspense.amount }
       // The node explains a suspended deposit, including one that protects the loan and cannot be claimed.
       const detail = activities.find(a => a.pool === pool.id && a.state === 'SUSPENSE' && a.detail)?.detail
-      const why = detail ? sentence(detail) : `It was not credited. ${refusal(suspense.reason)}`
+      const why = fromNode(detail) || `It was not credited. ${refusal(suspense.reason)}`
       if (suspense.tooSmall) rows.push({ ...row, advice: 'It was not credited, and is too small to claim at the current network fee.' })
       else if (automatic) rows.push({ ...row, advice: automatic + waits })
       else rows.push({ ...row, advice: loan.receipt ? `${why} ${unsigned}` : why, action: 'Claim' })

@@ -1,8 +1,8 @@
 /** Sentences for the states of payouts and deposits. They are separate from words.ts to keep them out of the first download. */
-import { type Coin, clock, exact, span, when } from './format.ts'
+import { type Coin, clock, exact, short, span, when } from './format.ts'
 import { results, returned, unlistedToken } from './token-return.ts'
 import type { Schemas } from './types.ts'
-import { chainName, count, onNetwork, refusal, sentence } from './words.ts'
+import { chainName, count, fromNode, onNetwork, refusal } from './words.ts'
 
 type Waiting = Schemas['Waiting']
 
@@ -51,7 +51,8 @@ export function waiting(w: Waiting): string {
   const round = /^round (\d+) message$/.exec(w.what)
   const text = round ? `Waiting for ${w.peer} in signing round ${round[1]}` : waits[w.what]?.(w)
   const since = w.since && Date.now() - Date.parse(w.since) > 2000 ? ` (for ${span(Date.now() - Date.parse(w.since))})` : ''
-  return (text ?? `Waiting for ${[w.what, w.peer, w.have].filter(Boolean).join(': ')}`) + since
+  const said = fromNode(text ?? `Waiting for ${[w.what, w.peer, w.have].filter(Boolean).join(': ')}`, String)
+  return (said || 'In progress') + since
 }
 
 /** How far a payout is, in a few words. */
@@ -91,7 +92,7 @@ export function payoutState(o: Schemas['OutflowDetail']): string {
 export function activity(a: Schemas['Activity']): { what: string; state: string } {
   const coin = { ...a, symbol: a.symbol ?? a.pool ?? '', decimals: a.decimals ?? 0 }
   const token = unlistedToken(a)
-  if (token) return { what: 'Unlisted token', state: `Not credited, because Coffer does not list the token ${token}` }
+  if (token) return { what: 'Unlisted token', state: `Not credited, because Coffer does not list the token ${short(token)}` }
   const what = kinds[a.kind] ?? 'Other activity'
   if (a.kind === 'supply' || a.kind === 'repay') return { what, state: deposit(a, coin) }
   if (a.tokenReturn) {
@@ -99,7 +100,7 @@ export function activity(a: Schemas['Activity']): { what: string; state: string 
     return { what, state: `${state}: ${returned(a.tokenReturn)} on ${chainName(a.tokenReturn.chain)}` }
   }
   if (a.outflow && a.paid) return { what, state: 'Paid' }
-  return { what, state: (a.detail && sentence(localTimes(a.detail))) || (statuses[a.status] ?? 'In progress') }
+  return { what, state: fromNode(localTimes(a.detail)) || (statuses[a.status] ?? 'In progress') }
 }
 
 const kinds: Record<string, string> = {
@@ -143,7 +144,7 @@ const statuses: Record<string, string> = {
 
 function deposit(a: Schemas['Activity'], coin: Coin): string {
   // Without a shortfall, a node explains a transfer that it has only seen if the transfer will not be credited.
-  if (a.state === 'SEEN' && a.detail && !a.shortfall) return sentence(a.detail)
+  if (a.state === 'SEEN' && a.detail && !a.shortfall) return fromNode(a.detail) || 'Detected, but it will not be credited'
   if (a.state === 'SMALL' && a.status === 'completed') return 'Combined with another deposit to the same address'
   if (a.shortfall) {
     const by = a.shortfall.validUntil ? ` by ${when(a.shortfall.validUntil)}` : ''
@@ -162,7 +163,7 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
         : 'Credited'
     case 'SUSPENSE':
       if (a.status === 'completed') return 'No longer suspended: claimed, or applied to your loan'
-      return a.detail ? `Suspended. ${sentence(a.detail)}` : 'Suspended: received but not credited'
+      return fromNode(a.detail) ? `Suspended. ${fromNode(a.detail)}` : 'Suspended: received but not credited'
     case 'SMALL':
       return 'Too small to be credited'
     case 'UNDONE':

@@ -25,6 +25,8 @@ const own = $derived(walletAddress(payee.asset))
   <div id="{id}-why" aria-live="polite">
     {#if payee.problem}
       <p class="says anywhere">{payee.problem}</p>
+    {:else if payee.warning}
+      <p class="risk">{payee.warning}</p>
     {:else if note}
       <p class="under small">{note}</p>
     {/if}

@@ -29,10 +29,7 @@ function save() {
 
 {#if asked}
   <form class="says" onsubmit={take}>
-    <p>
-      Sign the message on your device with the {asked.scheme} scheme, then paste the signature here. Sign it exactly as shown, without a
-      trailing newline.
-    </p>
+    <p>Sign the message on your device, then paste the signature here. Sign it exactly as shown, without a trailing newline.</p>
     <p class="does">
       <Copy text={asked.text} what="Copy message" />
       <button type="button" onclick={save}>Save as file</button>

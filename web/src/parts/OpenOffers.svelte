@@ -4,7 +4,7 @@ import { bps, coins, ticker, when } from '../lib/format.ts'
 import { positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { which } from '../lib/words.ts'
+import { fromNode, which } from '../lib/words.ts'
 
 const { account, own }: { account: Schemas['Account']; own: boolean } = $props()
 
@@ -31,7 +31,7 @@ function cancel(offer: number) {
             Its minimum price is {coins(o.minPrice, coin(o.pool))}.
           {/if}
           {#if o.code !== 'NOT_TRIGGERED'}
-            {o.detail ? `It cannot be filled now: ${o.detail}.` : 'It is waiting for a buyer.'}
+            {o.detail ? `It cannot be filled now. ${fromNode(o.detail)}` : 'It is waiting for a buyer.'}
           {/if}
         </p>
         {#if own}

@@ -9,7 +9,7 @@ import { liveQuote } from '../lib/quote.svelte.ts'
 import { claimed, feeProblem, heldUnits, readUnits } from '../lib/token-return.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
-import { chainName, failure, onNetwork, plain, refusal, sentence, which } from '../lib/words.ts'
+import { chainName, failure, fromNode, onNetwork, refusal, which } from '../lib/words.ts'
 import Address from './Address.svelte'
 import ConnectOwner from './ConnectOwner.svelte'
 import Quoted from './Quoted.svelte'
@@ -46,7 +46,7 @@ const balance = $derived(data.value?.balance)
 const held = $derived(balance && heldUnits(balance))
 const obstacle = $derived.by(() => {
   const terms = data.value?.terms
-  if (terms && terms.code !== 'OK') return terms.detail ? sentence(plain(terms.detail)) : refusal(terms.code)
+  if (terms && terms.code !== 'OK') return fromNode(terms.detail) || refusal(terms.code)
   if (balance && held === undefined) return `No token with this contract address reports a balance${onNetwork(network)}. Check the network.`
   return held === 0n ? 'This address holds none of the token. Check the network and the address that received it.' : ''
 })
