@@ -2,6 +2,7 @@ package lending
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -123,11 +124,17 @@ older keys.`,
 		Example: "  coffer wallet repin FINGERPRINT\n  coffer wallet repin FINGERPRINT --pin ./pin.json",
 		Args:    cli.Args(cobra.MinimumNArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, a []string) error {
-		c, err := clientToRepin(s, pinFile)
-		if err != nil {
-			return err
+		fingerprint := strings.Join(strings.Fields(strings.Join(a, " ")), "") // It may be published in groups.
+		c, err := repin(ctx, s, pinFile, fingerprint)
+		if beside := s.PinBesideWallet(); beside != "" { // Either of the two pins may belong to another cluster.
+			switch second, failure := repin(ctx, s, beside, fingerprint); {
+			case isOtherCluster(err) && s.File == "":
+				c, err = second, failure
+			case err == nil && failure != nil && !isOtherCluster(failure):
+				s.Warn("%s was not updated: %v", beside, failure)
+			}
 		}
-		if err := c.Repin(ctx, strings.Join(strings.Fields(strings.Join(a, " ")), "")); err != nil { // It may be published in groups.
+		if err != nil {
 			return err
 		}
 		return s.Show(c.Pin(), func(p *cli.Printer) { pinRows(p, c.Pin()) })
@@ -135,6 +142,19 @@ older keys.`,
 	cmd.Flags().StringVar(&pinFile, "pin", "", "update this pin file of coffer web or --signer instead of the wallet")
 	cmd.MarkFlagsMutuallyExclusive("pin", "file")
 	return cmd
+}
+
+func repin(ctx context.Context, s *session.Session, pinFile, fingerprint string) (*client.Client, error) {
+	c, err := clientToRepin(s, pinFile)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.Repin(ctx, fingerprint)
+}
+
+func isOtherCluster(err error) bool {
+	_, other := errors.AsType[*client.PinError](err)
+	return other
 }
 
 // clientToRepin returns a client that stores new keys in a pin file, or else in the wallet.

@@ -14,7 +14,7 @@ import (
 // Pinned returns a client that checks the node against the stored pin, and stores rotated keys. It needs no
 // wallet file. If nothing is pinned yet, it pins the node's cluster and says so.
 func (s *Session) Pinned(ctx context.Context) (*client.Client, error) {
-	file, inWallet, err := s.pinFile()
+	file, inWallet, err := s.pinFile(true)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +23,7 @@ func (s *Session) Pinned(ctx context.Context) (*client.Client, error) {
 			return nil, err
 		}
 	}
-	pin, err := s.StoredPin()
+	pin, err := loadPin(file, inWallet)
 	if err != nil {
 		return nil, err
 	}
@@ -40,10 +40,14 @@ func (s *Session) Pinned(ctx context.Context) (*client.Client, error) {
 
 // StoredPin reads the pin without asking a node. The error wraps fs.ErrNotExist if nothing is pinned.
 func (s *Session) StoredPin() (*client.Pin, error) {
-	file, inWallet, err := s.pinFile()
+	file, inWallet, err := s.pinFile(false)
 	if err != nil {
 		return nil, err
 	}
+	return loadPin(file, inWallet)
+}
+
+func loadPin(file string, inWallet bool) (*client.Pin, error) {
 	if !inWallet {
 		return client.LoadPin(file)
 	}
@@ -55,18 +59,28 @@ func (s *Session) StoredPin() (*client.Pin, error) {
 }
 
 // pinFile returns --pin, or else the wallet file if it exists, or else pin.json in that file's directory. By
-// default, the last is also the pin file of coffer web. An outside signer keeps it when a wallet file appears.
-func (s *Session) pinFile() (file string, inWallet bool, err error) {
+// default, the last is also the pin file of coffer web. An outside signer, and a keyless command such as
+// coffer receipt, keep it when a wallet file appears.
+func (s *Session) pinFile(keyless bool) (file string, inWallet bool, err error) {
 	if file = s.flag("pin"); file != "" {
 		return file, false, nil
 	}
 	file, err = s.WalletFile()
 	beside := filepath.Join(filepath.Dir(file), "pin.json")
 	signer, _ := s.SignerAddress() // Wallet reports the error.
-	if err == nil && (missing(file) || signer != "" && !missing(beside)) {
+	if err == nil && (missing(file) || (keyless || signer != "") && !missing(beside)) {
 		return beside, false, nil
 	}
 	return file, true, err
+}
+
+// PinBesideWallet returns the path of pin.json if it exists beside the selected wallet file, or else "".
+func (s *Session) PinBesideWallet() string {
+	_, inWallet, _ := s.pinFile(false)
+	if file, same, err := s.pinFile(true); err == nil && inWallet && !same {
+		return file
+	}
+	return ""
 }
 
 // missing is false for a file that is only unreadable, which must not lead to a new pin.

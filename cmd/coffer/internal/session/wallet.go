@@ -73,7 +73,7 @@ func (s *Session) Wallet() (*client.Wallet, *client.Client, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	file, inWallet, err := s.pinFile()
+	file, inWallet, err := s.pinFile(false)
 	if err != nil {
 		return nil, nil, err
 	}
