@@ -170,12 +170,13 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   // A wallet is placed on the first chain of its format, which decides its account. No node may put another before a pinned one.
   // Further EVM networks come last, so that a wallet keeps its account when one is listed. The genesis orders them, not the pin.
   const pinned = Object.entries(c.pin.chains)
+  const walletChains = list(field(g, 10)).map(text)
   const named = cluster.chains.map(({ name, caip2 }): [string, string] => [name, caip2])
   const fixed = (all: [string, string][]): string[] => all.flatMap(([name, caip2]) => (isFurtherNetwork(name) ? [] : [caip2]))
   const further = [...chains, ...pinned, ...named].map(([, caip2]) => caip2)
   return {
     assets,
-    signers: [...new Set([...fixed(pinned), ...fixed(named), ...cluster.walletChains, ...further])],
+    signers: [...new Set([...fixed(pinned), ...walletChains, ...fixed(named), ...further])],
     grammar: {
       brand: text(field(g, 3)),
       pools: Object.fromEntries(spelled.map(a => [a.id, { symbol: a.symbol, decimals: a.decimals, chain: a.caip2 }])),
@@ -658,10 +659,7 @@ async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSign
     const command = { ...fields, signer, cluster: c.pin.cluster, expires, account, nonce } as Command
     const text = render(c.grammar, command)
     turn.text = textId(text)
-    const typed: Record<string, unknown> = rest
-    const warning = payees(typed)
-      .map(([field, pool]) => linkWarning(String(typed[field]), c.assets[String(pool)]))
-      .find(Boolean)
+    const warning = payeeWarning(c, rest)
     return { text, id: turn.text, command, turn, ...(warning && { warning }) }
   } catch (e) {
     c.link.turns.end(turn)
@@ -703,6 +701,12 @@ const payees = (asked: Record<string, unknown>): [string, unknown][] =>
     overpaymentTo: asked.pool,
     autoWithdrawTo: asked.collateralPool,
   })
+
+/** The first warning about the recipients of a request, as the user entered them. */
+export const payeeWarning = (c: Coffer, asked: Record<string, unknown>): string | undefined =>
+  payees(asked)
+    .map(([field, pool]) => linkWarning(String(asked[field]), c.assets[String(pool)]))
+    .find(Boolean)
 
 /** Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. */
 export async function completed(

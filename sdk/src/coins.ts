@@ -78,6 +78,9 @@ const coins = new Map<string, readonly string[]>([
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
 ])
 
+/** Other numbers that pages show beside addresses. */
+const integers = words('confirmations requiredConfirmations outflow')
+
 /** The fields that are in satoshis where they describe an escrow or its liquidation. */
 const satoshis = words('signedCollateral missing incoming balance releasable collateral feeReserve minCoin seized surplus fee')
 
@@ -116,7 +119,7 @@ function convert(assets: Readonly<Record<string, Asset>>, v: unknown, outer: num
     const named = name === 'found' && 'minimum' in of ? ['pool'] : coins.get(name)
     const scale = ofEscrow && satoshis.includes(name) ? 8 : (scales.get(name) ?? (named && (decimals(named) ?? inner)))
     const listsMembers = name === 'missing' && scale === undefined && Array.isArray(x)
-    if ((scale !== undefined || named) && !listsMembers && isText(x))
+    if ((scale !== undefined || named || integers.includes(name)) && !listsMembers && isText(x))
       throw new CofferError('INVALID_ANSWER', `a node returned text in place of the amount "${name}": use another node`)
     if (ofEscrow && name === 'terms') out[name] = x
     else out[name] = typeof x === 'string' && scale !== undefined && /^-?\d+$/.test(x) ? toDecimal(x, scale) : convert(assets, x, inner)

@@ -22,6 +22,13 @@ const start = { 2: 'coffer-test', 3: 'Coffer', 5: { 1: 1, 2: [{ 1: member }] } }
 export const genesis = bytesToHex(cbor(start))
 export const genesisHash = bytesToHex(sha256(cbor(start)))
 
+/** A genesis with these wallet chains, and the fields of a pin that identify it. */
+export function genesisWith(wallets: string[]) {
+  const bytes = cbor({ ...start, 10: wallets })
+  const digest = bytesToHex(sha256(bytes))
+  return { hex: bytesToHex(bytes), identity: { cluster: `coffer-test/${digest.slice(0, 32)}`, genesis: digest } }
+}
+
 /** The account's row must be shorter than 128 bytes. */
 export function certify(account: string, wallets: string[], secret = memberSecret): string {
   const unfinal = [1, 1, 1, 9, 0, 4, ...utf8ToBytes('base'), 0x81, 1] // one deposit: pool, shares, chain and height

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { accountId, accountOf, connect, type Pin, prepare } from '../src/index.js'
 import { depositAddress, deriveAddress } from '../src/keys/index.js'
+import { prepareUnsignedLoan } from '../src/unsigned/index.js'
+import { genesisWith } from './certified.js'
 import { Cluster, type Json, type Lie, pin } from './mock.js'
 import { testWallet } from './wallet.js'
 
@@ -70,18 +72,25 @@ test('a further network does not give a wallet a second account', async t => {
   }
 })
 
-test('a wallet keeps its account when Ethereum is listed after a rollup', async t => {
+test('a wallet keeps its account when Ethereum is listed after a rollup, or a node invents a chain', async t => {
   const ethereum = { name: 'eth', caip2: 'eip155:1' }
   const chains = { base, btc: pin.chains.btc! }
   const listed = Object.entries(chains).map(([name, caip2]) => ({ name, caip2 }))
   // A genesis without Ethereum must name it as a wallet chain.
+  const { hex, identity } = genesisWith([ethereum.caip2])
   for (const cluster of [
     { chains: listed, walletChains: [ethereum.caip2] },
     { chains: [...listed, ethereum], walletChains: [] },
+    { chains: listed, walletChains: ['eip155:56', ethereum.caip2] },
+    { chains: [...listed, { name: 'eth', caip2: 'eip155:56' }], walletChains: [ethereum.caip2] },
+    { chains: listed, walletChains: [] },
   ]) {
-    const node = await new Cluster().add(t, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, cluster)))
-    const c = await connect({ nodes: [node.url], pin: { ...pin, chains } })
-    assert.equal(accountOf(c, to), accountId(pin.cluster, `${ethereum.caip2}:${to}`))
+    const node = await new Cluster().add(t, (path, answer) => {
+      if (path.startsWith('/v1/cluster')) Object.assign(answer, identity, cluster)
+      if (path.startsWith('/v1/genesis')) answer.genesis = hex
+    })
+    const c = await connect({ nodes: [node.url], pin: { ...pin, ...identity, chains } })
+    assert.equal(accountOf(c, to), accountId(identity.cluster, `${ethereum.caip2}:${to}`))
   }
 })
 
@@ -124,4 +133,11 @@ test('a payment link without a chain ID gets a warning outside Ethereum', async 
     assert.match((await warning(usdc.id, link)) ?? '', /names no network/)
   for (const clear of [to, `ethereum:${to}@8453`]) assert.equal(await warning(usdc.id, clear), undefined)
   assert.equal(await warning('usdt.eth', `ethereum:${to}`), undefined)
+})
+
+test('an unsigned loan warns of a payment link without a chain ID outside Ethereum', async t => {
+  const c = await withBase(t, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, { ledgerVersion: 5 })))
+  const terms = { collateral: '1000', collateralPool: 'usdt.eth', amount: '100', pool: usdc.id, refundTo: `ethereum:${to}` }
+  assert.match((await prepareUnsignedLoan(c, { ...terms, to: `ethereum:${to}` })).warning ?? '', /names no network/)
+  assert.equal((await prepareUnsignedLoan(c, { ...terms, to: `ethereum:${to}@8453` })).warning, undefined)
 })

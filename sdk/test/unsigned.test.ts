@@ -127,3 +127,39 @@ test('one node cannot add its own loan to those of a transaction', async t => {
   for (const node of cluster.nodes.slice(1)) node.stop()
   await assert.rejects(findUnsignedLoans(c, 'ab'.repeat(32)), { code: 'NO_ANSWER' })
 })
+
+test('a node cannot replace or invent the addresses of the automatic return', async t => {
+  const { c, state, receipt } = await setUp(t)
+  const leg = { pool: 'eth', to: stranger, state: 'PENDING' }
+  state.loan = { phase: 'WAITING', autoReturn: { collateral: leg, overpayment: leg } }
+  const { overpaymentTo, ...terms } = receipt.terms
+  const collateral = { ...leg, pool: 'btc', to: terms.refundTo }
+  const overpayment = { ...leg, pool: 'usdt.eth', to: overpaymentTo }
+  assert.deepEqual((await openUnsignedLoan(c, receipt)).loan.autoReturn, { collateral, overpayment })
+  assert.deepEqual((await openUnsignedLoan(c, makeReceipt(c, terms))).loan.autoReturn, { collateral })
+})
+
+test('a receipt is read in every form that the command line reads or saves', async t => {
+  const { c, receipt } = await setUp(t)
+  // The three lengths end at each position of a base64 group.
+  const receipts = ['1', '10', '100'].map(amount => makeReceipt(c, { ...receipt.terms, amount }))
+  const forms: Record<string, (text: string, link: string) => string> = {
+    'a saved file': (text, link) => `Loan receipt\n\n${link}\n\nThe link contains this text:\n\n${text}\n`,
+    'a wrapped link': (_, link) => `${link.replace(/.{20}/g, '$&\r\n ')}\nRegards`,
+    'a truncated link before the text': (text, link) => `${link.slice(0, 80)}\n\n${text}`,
+    'plain text': text => `\ufeff${text}\n`.replaceAll('\n', '\r\n'),
+    'plain text that was pasted into one line': text => text.replaceAll('\n', ' '),
+  }
+  for (const [name, form] of Object.entries(forms))
+    await t.test(name, () => {
+      for (const { text } of receipts) assert.equal(parseReceipt(c, form(text, receiptLink('http://127.0.0.1', { text }))).text, text)
+    })
+  assert.throws(() => parseReceipt(c, receipt.text.replace(to, stranger)), { code: 'MALFORMED' })
+})
+
+test('a saved receipt has the title that makes the command line check its addresses', async t => {
+  const { c, receipt } = await setUp(t)
+  await openUnsignedLoan(c, receipt)
+  const source = readFileSync(new URL('../../../cmd/coffer/internal/lending/receipt.go', import.meta.url), 'utf8')
+  assert.ok((await receiptFile(c, receipt, 'http://127.0.0.1')).includes(/receiptTitle = "(.+)"/.exec(source)![1]!))
+})

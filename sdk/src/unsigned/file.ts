@@ -16,11 +16,13 @@ export async function receiptFile(
   const { account, terms } = receipt
   const destination = async (asset: string, purpose: Purpose): Promise<string> => {
     const { address, taproot, icrc1 } = await depositAddress(c, { account, asset, purpose })
-    return `send only ${describe(asset)} to:\n${icrc1 ?? taproot ?? address}`
+    const shown = icrc1 ? `${icrc1}\nor, from an exchange, to the account ID:\n${address}` : (taproot ?? address)
+    return `send only ${describe(asset)} to:\n${shown}`
   }
   const [supply, repay] = await Promise.all([destination(terms.collateralPool, 'supply'), destination(terms.pool, 'repay')])
   const bare = (caip10 = 'none'): string => caip10.slice(caip10.lastIndexOf(':') + 1)
-  return `${c.grammar.brand} loan receipt
+  // `coffer receipt` checks the addresses of a file that has the words "Loan receipt".
+  return `Loan receipt from ${c.grammar.brand}
 
 Loan: ${account}
 Cluster: ${c.pin.cluster}

@@ -1,7 +1,7 @@
 /** Opens, finds and restores unsigned loans. They need protocol version 5. */
 import { bytesToHex, randomBytes } from '@noble/hashes/utils.js'
 import type { components } from '../api.js'
-import { ask, type Coffer, completed, found, lifetime, post, read } from '../client.js'
+import { ask, type Coffer, completed, found, lifetime, payeeWarning, post, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { inCoins } from '../coins.js'
 import { makeReceipt, type Receipt, type UnsignedTerms, verifyReceipt } from './receipt.js'
@@ -16,6 +16,8 @@ export type UnsignedAsk = Omit<UnsignedTerms, 'salt' | 'expires' | 'maxFee'> & {
 export interface PreparedLoan extends Receipt {
   /** What opening the loan would do now. Open it only if the code is OK. */
   preview: Schemas['Preview']
+  /** The SDK's own warning about a recipient. Show it before the loan is opened. */
+  warning?: string
 }
 
 /** Builds the terms with a random salt, and gets a preview from a node. */
@@ -28,7 +30,8 @@ export async function prepareUnsignedLoan(c: Coffer, asked: UnsignedAsk, options
   if (!(cluster.ledgerVersion >= 5)) throw new CofferError('NOT_ALLOWED', 'an unsigned loan needs a cluster with protocol version 5')
   const expires = new Date(Math.max(Date.parse(cluster.ledgerTime) + lifetime, (Date.parse(cluster.expireAfter ?? '') || 0) + 1000))
   const { text } = makeReceipt(c, { ...fields, salt: bytesToHex(randomBytes(16)), expires } as UnsignedTerms)
-  return previewUnsignedLoan(c, verifyReceipt(c, text), options)
+  const warning = payeeWarning(c, asked)
+  return { ...(await previewUnsignedLoan(c, verifyReceipt(c, text), options)), ...(warning && { warning }) }
 }
 
 /** Gets a new preview of the same terms. */
@@ -41,7 +44,14 @@ export async function previewUnsignedLoan(c: Coffer, receipt: Receipt, { signal 
 export async function unsignedLoan(c: Coffer, receipt: Receipt, { signal }: Options = {}): Promise<LoanAccount | undefined> {
   const account = await found(read(c, '/v1/accounts/{id}', { id: receipt.account }, signal))
   const { salt, expires, overpaymentTo, ...terms } = receipt.terms
-  return account?.loan && { ...account, loan: { ...account.loan, ...terms, receipt: receipt.text } }
+  if (!account?.loan) return undefined
+  const loan = { ...account.loan, ...terms, receipt: receipt.text }
+  if (loan.autoReturn) {
+    const { collateral, overpayment } = loan.autoReturn
+    loan.autoReturn = { collateral: { ...collateral, pool: terms.collateralPool, to: terms.refundTo } }
+    if (overpayment && overpaymentTo) loan.autoReturn.overpayment = { ...overpayment, pool: terms.pool, to: overpaymentTo }
+  }
+  return { ...account, loan }
 }
 
 async function submitTerms(c: Coffer, receipt: Receipt, allowDoubtfulPayee: boolean, options: Options): Promise<LoanAccount> {

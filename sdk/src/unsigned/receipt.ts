@@ -78,10 +78,21 @@ export function receiptLink(origin: string, { text }: Pick<Receipt, 'text'>): st
   return `${origin.replace(/\/+$/, '')}/#/receipt/${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`
 }
 
-/** Reads and verifies a receipt's link, or a saved receipt or any other text that contains the link. The rest is ignored. */
+/** Reads and verifies the receipt whose link or text a document contains. The link may be wrapped over lines. The rest is ignored. */
 export function parseReceipt(c: Cluster, saved: string): Receipt {
-  const encoded = /#\/receipt\/([\w-]{1,4096})/.exec(saved)?.[1] ?? invalid('it contains no link to a loan')
-  if (encoded.length % 4 === 1) invalid('it is incomplete')
-  const bytes = Uint8Array.from(atob(encoded.replaceAll('-', '+').replaceAll('_', '/')), byte => byte.charCodeAt(0))
-  return verifyReceipt(c, new TextDecoder().decode(bytes))
+  const text = textIn(c, decodeLink(saved)) ?? textIn(c, saved) ?? invalid('it contains no complete link to a loan')
+  return verifyReceipt(c, text)
+}
+
+/** Decodes a document's first link to a receipt. Words after the link become bytes after the text. */
+function decodeLink(saved: string): string {
+  const encoded = /#\/receipt\/([\w-]{1,4096})/.exec(saved.replace(/\s/g, ''))?.[1] ?? ''
+  const whole = encoded.length % 4 === 1 ? encoded.slice(0, -1) : encoded
+  return new TextDecoder().decode(Uint8Array.from(atob(whole.replaceAll('-', '+').replaceAll('_', '/')), byte => byte.charCodeAt(0)))
+}
+
+/** Finds the text of a loan and restores its line breaks, which an input field replaces with spaces. */
+function textIn({ grammar: { brand } }: Cluster, saved: string): string | undefined {
+  const match = /( asks you [a-z ]{1,64}) (Action: Open loan .{1,2048}? Expires: [-\d:T]+Z)/.exec(saved.replace(/\s+/g, ' '))
+  return match ? `${brand}${match[1]}\n\n${match[2]!.replace(/ (?=[A-Z][a-z -]+: )/g, '\n')}` : undefined
 }
