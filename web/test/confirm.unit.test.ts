@@ -60,3 +60,10 @@ test('a false log index does not keep honest nodes from confirming the terms', a
   )
   assert.deepEqual(await agreedTerms(c, own), signed)
 })
+
+test("a transaction that paid into several accounts does not lead to a stranger's", async t => {
+  const paid = (...accounts: string[]) => ({ finds: accounts.map(account => ({ kind: 'inflow', account })) })
+  const txid = 'ef'.repeat(32)
+  await assert.rejects(search(client(t, paid(stranger, own), paid(stranger, own)), txid), /several accounts/)
+  assert.equal(await search(client(t, paid(own, own), paid(own, own)), txid), `#/account/${own}`)
+})

@@ -26,8 +26,8 @@ export interface Coin {
   chain?: string
 }
 
-/** The symbol that wallets show. The ledger calls ckUSDC "USDC", because it is priced as USDC. */
-export const ticker = (of: Coin) => ([of.id, of.pool, of.asset].includes('usdc.icp') ? 'ckUSDC' : of.symbol)
+/** The symbol that wallets show. The ledger calls ckUSDC "USDC", because it is priced as USDC. A node may have written it. */
+export const ticker = (of: Coin) => ([of.id, of.pool, of.asset].includes('usdc.icp') ? 'ckUSDC' : short(String(of.symbol)))
 
 /** An amount without its symbol: `12,000`, `12,000.31`, `0.5`. A tiny amount is never shown as zero. */
 export function amount(text: string, of: Coin, round: Round = 'down'): string {

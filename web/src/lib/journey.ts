@@ -3,7 +3,7 @@ import { type Coin, coins, exact, when } from './format.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
 import { usualWait } from './wait.ts'
-import { onNetwork } from './words.ts'
+import { fromNode, onNetwork } from './words.ts'
 
 /** One step of the progress display. */
 export interface Stop {
@@ -30,9 +30,8 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
   const mined = came('MINED')
   const signers = o.local.running[0]?.parties ?? o.local.signed.at(-1)?.parties
   const reasons = why?.waitingFor.map(waiting).join('. ')
-  const signing = [signed ? signers?.join(', ') : reasons, left.length > 0 && `Signing restarted without ${left.join(', ')}`]
-    .filter(Boolean)
-    .join('. ')
+  const restarted = left.length > 0 && fromNode(`Signing restarted without ${left.join(', ')}`, String)
+  const signing = [signed ? fromNode(signers?.join(', '), String) : reasons, restarted].filter(Boolean).join('. ')
   const stop = (i: number, what: string, more?: string, time?: string): Stop => {
     const state = at > i || at === 3 ? 'done' : at === i ? 'now' : 'next'
     return { what, at: state, ...(more && state !== 'next' && { more }), ...(time && state !== 'next' && { time }) }

@@ -5,7 +5,7 @@ import { receiptPage, verifiedPage } from './unsigned.ts'
 
 /** The page that shows the first result for a query, if there is one. */
 export async function search(c: Coffer, q: string): Promise<string | undefined> {
-  if (q.includes('#/receipt/')) return receiptPage(parseReceipt(c, q))
+  if (/#\/receipt\/|Action:Openloan/.test(q.replace(/\s/g, ''))) return receiptPage(parseReceipt(c, q))
   const page = await confirmedPage(c, q)
   const id = page?.match(/^#\/account\/([0-9a-f]{32})$/)?.[1]
   // If this reading fails, the account's page still links to the loan.
@@ -20,8 +20,12 @@ async function confirmedPage(c: Coffer, q: string): Promise<string | undefined> 
 }
 
 async function firstPage(c: Coffer, q: string): Promise<string | undefined> {
-  const [first] = (await read(c, '/v1/search', { q })).finds
+  const { finds } = await read(c, '/v1/search', { q })
+  const [first] = finds
   if (first?.kind === 'outflow') return `#/payout/${first.id}`
+  // An exchange pays many customers in one transaction, so the first result may be a stranger's.
+  if (first?.kind === 'inflow' && new Set(finds.flatMap(find => find.account || [])).size > 1)
+    throw new Error('this transaction paid into several accounts: search for the deposit address that you sent to')
   // A wallet's dashboard shows its account and all of its loans.
   const account = first?.kind === 'account' || first?.kind === 'wallet' ? first.id : (first?.wallet ?? first?.account)
   if (account) return `#/account/${account}`

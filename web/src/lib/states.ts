@@ -67,7 +67,7 @@ export function payoutState(o: Schemas['OutflowDetail']): string {
     case 'PLANNED': {
       const parties = o.local.running[0]?.parties
       return parties
-        ? `Being signed by ${parties.join(', ')}`
+        ? fromNode(`Being signed by ${parties.join(', ')}`, String) || 'Being signed'
         : o.local.sent.length > 0
           ? 'Sent'
           : o.local.signed.length > 0

@@ -50,7 +50,7 @@ export function feeProblem(quoted: Schemas['ReturnFee']): string {
 
 /** A return's amount and token, for lists. */
 export const returned = ({ units, token }: Pick<Schemas['TokenReturn'], 'units' | 'token'>) =>
-  `${thousands(units)} base units of the token ${short(token)}`
+  `${wholeNumber.test(units) ? thousands(units) : 'unknown'} base units of the token ${short(token)}`
 
 /** How a return has ended, in a few words and as advice. */
 export const results: Record<string, { state: string; advice: string }> = {

@@ -21,8 +21,11 @@ const titles = new Map([
   ['eip155:421614', 'Arbitrum Sepolia'],
   ['eip155:11155420', 'OP Sepolia'],
 ])
+/** The ledger limits a name to 24 characters, which leaves no room for an address. */
 export const chainName = (chain: string) =>
-  titles.get(chain) ?? titles.get(listing.assets.find(a => a.chain === chain)?.caip2 ?? '') ?? chain.replace(/^./, c => c.toUpperCase())
+  titles.get(chain) ??
+  titles.get(listing.assets.find(a => a.chain === chain)?.caip2 ?? '') ??
+  chain.slice(0, 24).replace(/^./, c => c.toUpperCase())
 
 const listed = (coin: Coin) => listing.assets.find(a => [coin.id, coin.pool, coin.asset].includes(a.id))
 
