@@ -297,7 +297,7 @@ function next() {
               ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
             >
           {/if}
-          {#if returning}
+          {#if returning && !payee.feeOnTop}
             <label class="option">
               <input type="checkbox" bind:checked={form.returnOverpayment}>
               Send any overpayment to the address that receives the loan

@@ -4,18 +4,24 @@ import { openUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import { verifyReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
+import { livePayee } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
 import type { LoanAsk } from '../lib/try.ts'
 import { assetName, receiptPage } from '../lib/unsigned.ts'
 import { failure, fromNode } from '../lib/words.ts'
+import Address from '../parts/Address.svelte'
 import Outcome from '../parts/Outcome.svelte'
 import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 
 const { review } = draft('borrow', { review: '' })
-const ask = review ? (JSON.parse(review) as LoanAsk) : undefined
-if (!ask) location.replace('#/')
+const entered = review ? (JSON.parse(review) as LoanAsk) : undefined
+if (!entered) location.replace('#/')
 
 const c = $derived(net.client)
+/** The payee of an invoice is not the borrower, who must therefore name another address for an overpayment. */
+let overpaymentText = $state('')
+const overpayee = livePayee(() => ({ text: overpaymentText, asset: entered && c?.assets[entered.pool], whole: true }))
+const ask = $derived(entered && { ...entered, ...(overpayee.address && { overpaymentTo: overpayee.address }) })
 const quote = liveQuote(() => ask)
 const preview = $derived(quote.value?.prepared.preview)
 const receipt = $derived(c && quote.value && verifyReceipt(c, quote.value.prepared.text))
@@ -29,6 +35,7 @@ const problem = $derived(quote.failed ? failure(quote.failed) : quote.rejection)
 /** Why the loan cannot be opened now. */
 const why = $derived.by(() => {
   if (problem) return 'The loan is checked again every few seconds.'
+  if (overpayee.problem) return 'Correct the overpayment address to continue.'
   if (!receipt) return 'Checking the loan with a node…'
   if (highFee && acceptedFee !== highFee) return 'Accept the network fee to continue.'
   return preview?.payeeDoubt && !consents ? 'Confirm that you control the address to continue.' : ''
@@ -58,6 +65,14 @@ async function open() {
   <div class="two">
     <UnsignedTerms {c} terms={receipt?.terms ?? ask} stage="unfunded" />
     <aside class="part">
+      {#if ask.feeOnTop}
+        <Address
+          label="Your address for an overpayment"
+          bind:value={overpaymentText}
+          payee={overpayee}
+          note="This loan pays an invoice. Without your own address, whatever you repay beyond the debt is not returned automatically."
+        />
+      {/if}
       <h2>What you get</h2>
       {#if problem || failed}
         <p class="says" role="alert">{problem || failed}</p>

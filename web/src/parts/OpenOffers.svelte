@@ -1,6 +1,6 @@
 <script lang="ts">
 // An account's open offers to repay with collateral.
-import { bps, coins, ticker, when } from '../lib/format.ts'
+import { bps, coins, fixed, ticker, when } from '../lib/format.ts'
 import { positionIn } from '../lib/position.ts'
 import type { Schemas } from '../lib/types.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
@@ -22,10 +22,11 @@ function cancel(offer: number) {
     {#each account.offers as o (o.id)}
       <div class="item">
         <p>
-          Offer {o.id} sells {ticker(coin(o.collateralPool))}{which(coin(o.collateralPool))} at a discount of {bps(o.discountBps)} to repay
+          Offer {Number(o.id)} sells {ticker(coin(o.collateralPool))}{which(coin(o.collateralPool))} at a discount of
+          {bps(o.discountBps)} to repay
           {o.amount ? `up to ${coins(o.amount, coin(o.pool))}` : ticker(coin(o.pool))}{which(coin(o.pool))}, until {when(o.expires)}.
           {#if o.triggerHealthFactor}
-            Below a health factor of {o.triggerHealthFactor}, it sells enough to restore {o.targetHealthFactor}.
+            Below a health factor of {fixed(o.triggerHealthFactor, 2)}, it sells enough to restore {fixed(o.targetHealthFactor ?? '', 2)}.
           {/if}
           {#if Number(o.minPrice) > 0}
             Its minimum price is {coins(o.minPrice, coin(o.pool))}.
@@ -35,7 +36,7 @@ function cancel(offer: number) {
           {/if}
         </p>
         {#if own}
-          <button type="button" onclick={() => cancel(o.id)}>Cancel offer {o.id}</button>
+          <button type="button" onclick={() => cancel(o.id)}>Cancel offer {Number(o.id)}</button>
         {/if}
       </div>
     {/each}
