@@ -134,6 +134,9 @@ func (x *execution) openLoan(r Request) Code {
 	if code != OK {
 		return code
 	}
+	if r.Unsigned && acc.Credited { // Nothing has recorded the height of coins that arrived while it was pruned.
+		l.Return.DepositHeight = s.Tips.at(Bitcoin).Height
+	}
 	x.makeLoanRoom()
 	s.Loans.put(r.account, l)
 	s.putActive(acc)

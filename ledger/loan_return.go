@@ -110,7 +110,10 @@ func (s *State) noteReturnDeposit(in Inflow) {
 	if !l.AutoReturns() || in.Chain != Bitcoin {
 		return
 	}
-	l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
+	// The owner of an unsigned loan may be unable to claim a suspended balance, so dust must not hold it back.
+	if !l.IsUnsigned() || !in.Amount.Less(must(fixed.MulDivFloor(s.Suspense.at(in.Account+"/"+in.Asset).Amount, fixed.New(loanRefundBps), fixed.Bps))) {
+		l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
+	}
 	if !l.Return.Repaid { // as of before this log entry
 		l.Return.RepaymentHeight = max(l.Return.RepaymentHeight, in.Height)
 	}
@@ -246,8 +249,7 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 		switch {
 		case kind == OutflowWithdraw:
 			p.Amount, code = s.returnableSupply(p, held)
-		case s.bitcoinPending(l.Return.DepositHeight) && !l.IsUnsigned():
-			// A stranger's dust can prolong this wait, which only a signed Claim skips.
+		case s.bitcoinPending(l.Return.DepositHeight) && (!l.IsUnsigned() || s.Pools.at(leg.pool).Chain == Bitcoin):
 			code = notFinal
 		default:
 			p.Amount, code = held, OK

@@ -149,8 +149,11 @@ func TestReceiptRestoresAPrunedLoanOnlyForItsRefund(t *testing.T) {
 		"pruned twice":     func(u unsignedLoan) { u.submit(OK); u.prune(); u.fund("100000000"); u.submit(OK) },
 		"from suspense": func(u unsignedLoan) {
 			u.changePool("btc", func(p *Pool) { p.Frozen = true })
-			u.fund("100000000")
+			sendBTC(u.Cluster, u.id, "100000000")
 			u.submit(OK)
+			beat(u.Cluster)
+			u.expect(ReturnConfirming, "", 0)
+			u.Mine(Bitcoin, 12)
 		},
 		"when the terms no longer hold": func(u unsignedLoan) {
 			u.fund("100000000")

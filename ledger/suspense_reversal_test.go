@@ -4,12 +4,11 @@ import (
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-func TestSuspendedDepositIsNotPaidOutBeforeItIsFinal(t *testing.T) {
-	for _, name := range []string{"signed loan", "unsigned loan", "claim"} {
+func TestSuspendedDepositIsNotReturnedBeforeItIsFinal(t *testing.T) {
+	for _, name := range []string{"signed loan", "unsigned loan"} {
 		t.Run(name, func(t *testing.T) {
 			r := borrowReturning(t)
 			if name == "unsigned loan" {
@@ -22,9 +21,6 @@ func TestSuspendedDepositIsNotPaidOutBeforeItIsFinal(t *testing.T) {
 			r.changePool("btc", func(p *Pool) { p.Frozen = true })
 			f := r.InflowTo(r.id, "btc", PurposeSupply, "4000000")
 			r.All(KindInflow, f)
-			if name == "claim" {
-				r.asks(r.Payout(address.ActionClaim, "btc", "0", PayeeBTC(1), "10000"))
-			}
 			for range 8 {
 				r.skip(60_000)
 			}

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -70,7 +69,11 @@ func (c choice) read(ctx context.Context, s *session.Session) (*loan, error) {
 		return nil, err
 	}
 	wallet, node, err := s.Wallet()
-	if pin, unread := s.StoredPin(); account != "" && errors.Is(unread, fs.ErrNotExist) || unread == nil && c.kit != "" && pin.Cluster != kit.Contract.Terms.Cluster {
+	// Without any wallet, the pin file may be that of coffer web for another cluster.
+	file, _ := s.WalletFile()
+	signer, _ := s.SignerAddress()
+	noWallet := !exists(file) && signer == "" && !s.Cmd.Flags().Changed("pin")
+	if pin, unread := s.StoredPin(); err != nil && account != "" && noWallet || unread == nil && c.kit != "" && pin.Cluster != kit.Contract.Terms.Cluster {
 		node, err = s.Client(nil)
 	}
 	if err == nil {
