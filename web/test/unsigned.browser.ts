@@ -111,6 +111,23 @@ test('a borrower without a wallet opens a loan, finds it again, repays it and ge
   await second.done()
 })
 
+test('the borrower of a loan that pays an invoice can name an address for an overpayment', async () => {
+  const own = ethereumKey().address
+  const { page, done } = await visitFresh(`${origin}/#/`)
+  await page.getByLabel('Collateral', { exact: true }).fill(asked.collateral)
+  await page.getByRole('textbox', { name: 'Amount to borrow' }).fill(asked.amount)
+  await page.getByLabel(/^Address that receives/).fill(`ethereum:${c.assets[asked.pool]?.token}/transfer?address=${to}&uint256=1000000000`)
+  await page.getByLabel('Collateral return address').fill(refundTo)
+  await button(page, 'Continue without a wallet').click()
+  await page.getByLabel('Your address for an overpayment').fill(own)
+  await page.getByText(own).first().waitFor()
+  await picture(page, 'unsigned-invoice', true)
+  await button(page, 'Open loan').click()
+  await slip(page).waitFor()
+  assert.match(parseReceipt(c, page.url()).text, new RegExp(`\nOverpayment to: .*${own}\n`))
+  await done()
+})
+
 test('a receipt restores a loan that the ledger does not have, and late collateral is returned', async () => {
   // To the ledger, a pruned loan is an expired text without an account.
   const receipt = makeReceipt(c, { ...(await prepareUnsignedLoan(c, asked)).terms, expires: new Date(Date.now() - 60_000) })
