@@ -5,7 +5,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -388,7 +387,7 @@ func (s *State) checkReturn(id AccountID, l Loan) error {
 	r := l.Return
 	switch {
 	case r != (AutoReturn{}) && (s.Version < 3 || !l.AutoReturns()),
-		l.IsUnsigned() && (!s.Has(core.UnsignedLoans) || !l.AutoReturns()),
+		l.IsUnsigned() && !l.AutoReturns(),
 		r.Repaid && !l.returning(),
 		r.Due != 0 && (!r.Repaid || s.LoanReturns.at(idleKey(r.Due, id)) != id):
 		return fmt.Errorf("loan %s: %s, with automatic return %+v", id, l.Phase, r)

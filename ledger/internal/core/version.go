@@ -119,6 +119,7 @@ const (
 	// ChainHalts confines the halt after a deep fork to its chain, whose supply then secures and pays for nothing.
 	ChainHalts Feature = 5
 	// UnsignedLoans opens a simple loan without a signature, under an account ID that commits to its terms.
+	// As with TokenReturns, the grammar checks the version.
 	UnsignedLoans Feature = 5
 )
 
