@@ -19,15 +19,20 @@ const asked = { collateral: '0.1', collateralPool: 'btc', amount: '1000', pool: 
 let c: Coffer
 before(async () => {
   c = await cluster()
-  const isLiquid = async () => (await pools(c)).some(pool => pool.id === asked.pool && Number(pool.cash) > 10_000)
+  await provideLiquidity(asked.pool, 50_000)
+})
+
+/** Supplies an amount, unless the pool already has a fifth of it. */
+async function provideLiquidity(asset: string, amount: number) {
+  const isLiquid = async () => (await pools(c)).some(pool => pool.id === asset && Number(pool.cash) > amount / 5)
   if (await isLiquid()) return
   const { address: signer, privateKey } = ethereumKey()
   const opening = await prepare(c, { action: 'Open account', signer })
   await submit(c, opening, { scheme: 'eip191', signature: personalSign(privateKey, `0x${Buffer.from(opening.text).toString('hex')}`) })
-  const { address } = await depositAddress(c, { account: accountOf(c, signer), asset: asked.pool, purpose: 'supply' })
-  await command('faucet', { asset: 'USDT', address, amount: '50000' })
+  const { address } = await depositAddress(c, { account: accountOf(c, signer), asset, purpose: 'supply' })
+  await command('faucet', { asset: c.assets[asset]?.symbol, address, amount: String(amount) })
   while (!(await isLiquid())) await pause(500)
-})
+}
 
 /** Opens a URL in a new browser profile, which lacks the testnet's token and so its wallet. */
 async function visitFresh(url: string, setUp?: (page: Page) => Promise<unknown>) {
@@ -112,11 +117,13 @@ test('a borrower without a wallet opens a loan, finds it again, repays it and ge
 })
 
 test('the borrower of a loan that pays an invoice can name an address for an overpayment', async () => {
+  await provideLiquidity('eth', 3)
   const own = ethereumKey().address
   const { page, done } = await visitFresh(`${origin}/#/`)
+  await page.getByLabel('Asset to borrow').selectOption('eth')
   await page.getByLabel('Collateral', { exact: true }).fill(asked.collateral)
-  await page.getByRole('textbox', { name: 'Amount to borrow' }).fill(asked.amount)
-  await page.getByLabel(/^Address that receives/).fill(`ethereum:${c.assets[asked.pool]?.token}/transfer?address=${to}&uint256=1000000000`)
+  await page.getByRole('textbox', { name: 'Amount to borrow' }).fill('0.1')
+  await page.getByLabel(/^Address that receives/).fill(`ethereum:${to}?value=1e17`)
   await page.getByLabel('Collateral return address').fill(refundTo)
   await button(page, 'Continue without a wallet').click()
   await page.getByLabel('Your address for an overpayment').fill(own)
@@ -124,7 +131,7 @@ test('the borrower of a loan that pays an invoice can name an address for an ove
   await picture(page, 'unsigned-invoice', true)
   await button(page, 'Open loan').click()
   await slip(page).waitFor()
-  assert.match(parseReceipt(c, page.url()).text, new RegExp(`\nOverpayment to: .*${own}\n`))
+  assert.match(parseReceipt(c, page.url()).text, new RegExp(`\nOverpayment to: .*${own}\n`, 'i'))
   await done()
 })
 
