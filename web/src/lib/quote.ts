@@ -36,6 +36,7 @@ export async function quote(c: Coffer, ask: Ask, signal: AbortSignal): Promise<Q
       return { prepared: tight.preview.code === 'OK' ? tight : prepared, costly: true }
     }
   }
-  const [result, all] = await Promise.all([priced(), listed])
-  return { ...result, least: ask.feeOnTop && 'amount' in ask ? ask.amount : undefined, pools: all }
+  // The SDK reports ALREADY_DONE only once, so a failure to read the pools must not replace that error.
+  listed.catch(() => undefined)
+  return { ...(await priced()), least: ask.feeOnTop && 'amount' in ask ? ask.amount : undefined, pools: await listed }
 }
