@@ -48,6 +48,8 @@ export interface Coffer {
 }
 
 interface Link {
+  /** The chains of wallets according to the pin and the genesis, which no node can add to. */
+  known?: string[]
   /** The check that each node belongs to the pinned cluster, completed or in progress. */
   vouched: Map<string, Promise<void>>
   /** The index of the node to try first, which is the last one that responded. */
@@ -171,6 +173,7 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   // Further EVM networks come last, so that a wallet keeps its account when one is listed. The genesis orders them, not the pin.
   const pinned = Object.entries(c.pin.chains)
   const walletChains = list(field(g, 10)).map(text)
+  c.link.known = [...Object.values(c.pin.chains), ...walletChains]
   const named = cluster.chains.map(({ name, caip2 }): [string, string] => [name, caip2])
   const fixed = (all: [string, string][]): string[] => all.flatMap(([name, caip2]) => (isFurtherNetwork(name) ? [] : [caip2]))
   const further = [...chains, ...pinned, ...named].map(([, caip2]) => caip2)
@@ -361,7 +364,10 @@ export async function read<P extends Gets>(c: Coffer, path: P, params?: Params<P
   // Callers that share a call each get their own copy of the result.
   const answer = signal ? await get() : structuredClone(await c.link.traffic.share(`${c.nodes.join()} ${url}`, get))
   // Nodes also accept a wallet's address in place of the ID.
-  if (path === '/v1/accounts/{id}' && !id) await confirmNamed(c, String(Object(params).id), Object(answer).id, signal)
+  if (path === '/v1/accounts/{id}' && !id) {
+    const { confirmNamed } = await import('./keys/linked.js')
+    await confirmNamed(c, String(Object(params).id), Object(answer).id, wallet => findAccount(c, wallet, signal))
+  }
   return answer
 }
 
@@ -498,12 +504,6 @@ async function confirmLink(c: Coffer, wallet: string, account: string, hasOwn: b
       pause: millis => pause(millis, signal),
     },
   )
-}
-
-/** Fails unless `id` is the account that `named` stands for, which is a wallet's address or another spelling of the ID. */
-async function confirmNamed(c: Coffer, named: string, id: string, signal?: AbortSignal): Promise<void> {
-  if (named.toLowerCase().replace(/0x|\W/g, '') !== id && id !== (await findAccount(c, named, signal)))
-    throw new CofferError('INVALID_ANSWER')
 }
 
 /** The account for which a wallet signs: the one that it opened, else the one that it is linked to, else the one that it would open. */

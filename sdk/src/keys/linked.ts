@@ -1,5 +1,6 @@
 /** Verifies the account that a node names for a wallet. A node that invented a link would get the wallet's deposits. */
 import { CofferError } from '../codes.js'
+import { signerOn } from '../signer.js'
 import { accountId } from '../text.js'
 import { provenWallets } from './proof.js'
 
@@ -17,7 +18,8 @@ interface Claim {
 interface Connection {
   nodes: readonly string[]
   pin: { cluster: string; genesis: string }
-  link: { proven: Map<string, string> }
+  signers: readonly string[]
+  link: { proven: Map<string, string>; known?: string[] }
 }
 
 interface Calls {
@@ -39,6 +41,17 @@ export async function verifyLink(c: Connection, claim: Claim, calls: Calls): Pro
     if (Date.now() > until) throw new CofferError('LINK_UNPROVEN', undefined, { retryable: true })
   }
   c.link.proven.set(claim.wallet, claim.account)
+}
+
+/** Fails unless `id` is the account that `named` stands for, which is a wallet's address or another spelling of the ID. */
+export async function confirmNamed(c: Connection, named: string, id: string, find: (wallet: string) => Promise<string>): Promise<void> {
+  if (named.toLowerCase().replace(/0x|\W/g, '') === id) return
+  const wallet = signerOn(c.signers, named)
+  const [namespace, , address] = wallet.split(':')
+  // A node looks for a plain address on every chain of its format.
+  const chains = named.includes(':') ? [] : (c.link.known ?? []).filter(chain => chain.startsWith(`${namespace}:`))
+  for (const candidate of new Set([wallet, ...chains.map(chain => `${chain}:${address}`)])) if (id === (await find(candidate))) return
+  throw new CofferError('INVALID_ANSWER')
 }
 
 /** The nodes must also agree on whether the wallet has its own account, because hiding that one makes the linked one the default. */
