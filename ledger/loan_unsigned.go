@@ -14,7 +14,7 @@ import (
 //
 // The borrower may be unable to sign, so the automatic return (loan_return.go) also refunds a loan that
 // was not granted, and repeats a refunded payout. After its expiry, the text restores a loan that does not
-// exist, but only for that refund. Whoever holds the text therefore cannot choose the time of a borrow.
+// exist, but only for that refund. A holder of the text therefore cannot choose the time of a borrow.
 
 // UnsignedTerms has the lines of an unsigned loan's text that the other fields of Loan lack.
 type UnsignedTerms struct {

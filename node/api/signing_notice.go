@@ -18,7 +18,7 @@ func (v view) signingNotice(c *address.Command) string {
 	return client.MessageLengths
 }
 
-// sessionKeys is said to whoever would open an account with a key that he has for a day.
+// sessionKeys warns against opening an account with a temporary key.
 const sessionKeys = "The principal of an Internet Identity exists only on the website where you signed in, so link a second wallet after your first deposit. Never open an account for a session key's own principal, because that key is lost when its session ends"
 
 // noDelegations replaces sessionKeys on a cluster that does not accept ic-delegation.

@@ -16,7 +16,7 @@ import (
 )
 
 // UnsignedLoanNotice is what the borrower of an unsigned loan must know before the deposit.
-const UnsignedLoanNotice = "Use a return address of your own wallet, never that of an exchange: whoever has its key controls the loan. " +
+const UnsignedLoanNotice = "Use a return address of your own wallet, never that of an exchange: the holder of its key controls the loan. " +
 	"A wallet that cannot sign messages cannot claim insurance. Send only the two assets of the loan, because no other is returned automatically"
 
 var (

@@ -15,7 +15,7 @@ const link = $derived(receiptLink(location.origin, receipt))
 let sheet = $state.raw<{ text: string; qr: typeof import('../lib/keys.ts').qr }>()
 let failed = $state('')
 
-/** The text is built anew each time, because a key rotation changes the deposit addresses. */
+/** The text is rebuilt each time, because a key rotation changes the deposit addresses. */
 async function deliver(to: 'file' | 'printer') {
   failed = ''
   try {
