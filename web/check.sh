@@ -91,6 +91,13 @@ step "test the app in a browser"
 (cd web && COFFER_APP=$link COFFER_TESTNET=$tmp/net npm run -s browser)
 wait "$readme"
 
+step "test liquidations, expiry, refunds and halts in a browser"
+kill "$net"
+wait "$net" || true
+start_testnet --chains btc,icp --dir "$tmp/endings"
+await_testnet $((SECONDS + 240))
+(cd web && PATH=$tmp:$PATH ONLY=endings COFFER_APP=$link COFFER_TESTNET=$tmp/endings npm run -s browser)
+
 step "test the app against a testnet with a rollup"
 kill "$net"
 wait "$net" || true

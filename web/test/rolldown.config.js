@@ -11,6 +11,8 @@ for (const file of readdirSync(here('.'))) if (/\.(unit\.test|browser)\.ts$/.tes
 if (process.env.ONLY === 'journey') input['journey.browser'] = here('journey.ts')
 // This suite needs a testnet with the chains btc,eth,base.
 if (process.env.ONLY === 'networks') input['networks.browser'] = here('networks.ts')
+// This suite changes prices and halts the cluster, so it needs a testnet of its own.
+if (process.env.ONLY === 'endings') input['endings.browser'] = here('endings.ts')
 // These two need a testnet with escrow loans.
 if (process.env.ONLY === 'escrow') input['escrow.browser'] = here('escrow.ts')
 if (process.env.ONLY === 'escrow-nodes') input['escrow-nodes.browser'] = here('escrow-nodes.ts')

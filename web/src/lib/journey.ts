@@ -1,5 +1,6 @@
 /** The steps of a payout's or a loan's progress, derived from the nodes' current data. */
 import { type Coin, coins, exact, when } from './format.ts'
+import { depth } from './position.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
 import { usualWait } from './wait.ts'
@@ -85,8 +86,9 @@ export function loan(
   // Collateral that is added after the loan was granted is not part of this journey.
   const before = deposits({ account, activities }).filter(a => !o || (a.state !== 'SEEN' && Date.parse(a.time) <= Date.parse(o.created)))
   const came = Number(l.missing) > 0 ? undefined : before.at(0)
+  const needed = came ? depth(came) : 0
   const granted = l.phase === 'GRANTED'
-  const arrived = granted || (came !== undefined && came.requiredConfirmations > 0 && came.confirmations >= came.requiredConfirmations)
+  const arrived = granted || (came !== undefined && needed > 0 && came.confirmations >= needed)
   const pledge = coins(l.collateral, collateral)
   const stops: Stop[] = [{ what: l.receipt ? 'Loan opened' : 'Loan terms signed', at: 'done', time: account.opened }]
   if (came || granted) stops.push({ what: `${pledge} sent`, at: 'done', ...(came && { time: came.time }) })
@@ -101,15 +103,14 @@ export function loan(
     stops.push({
       what: 'Collateral confirmed',
       at: granted ? 'done' : 'now',
-      ...(came &&
-        came.requiredConfirmations > 0 && { more: `${came.requiredConfirmations} of ${came.requiredConfirmations} confirmations` }),
+      ...(needed > 0 && { more: `${needed} of ${needed} confirmations` }),
     })
   else if (came)
     stops.push({
-      what: came.requiredConfirmations ? `${came.confirmations} of ${came.requiredConfirmations} confirmations` : 'Deposit detected',
+      what: needed ? `${came.confirmations} of ${needed} confirmations` : 'Deposit detected',
       at: 'now',
-      blocks: [came.confirmations, came.requiredConfirmations],
-      more: `This takes ${usualWait(collateral.chain, came.requiredConfirmations - came.confirmations)}. You can close this page.`,
+      blocks: [came.confirmations, needed],
+      more: `This takes ${usualWait(collateral.chain, needed - came.confirmations)}. You can close this page.`,
     })
   else stops.push({ what: 'Collateral confirmed', at: 'next' })
   const rest = o ? payout(o, why, left) : []

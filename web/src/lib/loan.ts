@@ -4,7 +4,9 @@ import { hasTerms, type LoanTerms } from './confirm.ts'
 import { healthOf } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
+import { apyAfter } from './markets.ts'
 import { isOnItsWay, positionIn } from './position.ts'
+import { ending, type Summary, wasLiquidated } from './story.ts'
 
 export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
 
@@ -12,7 +14,7 @@ export type LoanPage = NonNullable<ReturnType<typeof loanPage>>
  * Returns undefined for an account that is not a simple loan. `unseen` is the collateral that a connected wallet has sent and that no
  * node has reported yet. `terms` are those that two nodes agree on, and the page takes its addresses from nowhere else.
  */
-export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string, terms?: LoanTerms) {
+export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: string, terms?: LoanTerms, summary?: Summary) {
   const l = v.account.loan
   const give = v.pools.find(p => p.id === l?.collateralPool)
   const take = v.pools.find(p => p.id === l?.pool)
@@ -21,7 +23,7 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   const owed = positionIn(v.account, take.id)?.owed ?? '0'
   const kept = positionIn(v.account, give.id)?.supplied ?? '0'
   const waits = l.phase === 'WAITING' && l.status !== 'expired'
-  const repaid = l.phase === 'GRANTED' && h.positions.every(p => Number(p.owed) === 0)
+  const closed = l.phase === 'GRANTED' && h.positions.every(p => Number(p.owed) === 0)
   const returned = l.autoReturn?.collateral
   // After a failed payout the owner withdraws, as in a loan without an automatic return.
   const auto = returned?.state === 'FAILED' ? undefined : returned
@@ -37,6 +39,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   const collateral = [{ pool: give, amount: pledge }]
   const debt = [{ pool: take, amount: waits ? l.amount : owed }]
   const will = health(collateral, debt)
+  const unpaid = v.payout?.state === 'REFUNDED' || v.activities.some(a => a.id === `outflow:${l.outflow}` && a.state === 'REFUNDED')
+  const liquidated = wasLiquidated(v.activities, summary)
   return {
     ...v,
     loan: l as Omit<typeof l, 'to' | 'refundTo'>,
@@ -48,12 +52,17 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     kept,
     pledge,
     waits,
-    repaid,
+    /** How the loan ended. It is undefined unless the loan was granted and has no debt left. */
+    ending: closed ? ending(summary, liquidated, unpaid) : undefined,
+    liquidated,
+    /** A liquidation or a sale has taken some of the collateral. */
+    reduced: liquidated || (summary?.sales.length ?? 0) > 0,
+    apy: waits ? apyAfter(take, l.amount) : take.borrowApy,
     /** The terms hold, or will once the loan is granted. */
-    runs: waits || (l.phase === 'GRANTED' && !repaid),
+    runs: waits || (l.phase === 'GRANTED' && !closed),
     paid: v.payout?.paid ?? v.activities.some(a => a.kind === 'loan' && a.paid),
     /** The loan was granted, but its payout was refunded. */
-    unpaid: v.payout?.state === 'REFUNDED' || v.activities.some(a => a.id === `outflow:${l.outflow}` && a.state === 'REFUNDED'),
+    unpaid,
     /** Collateral has been sent, whether or not it is enough. */
     sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
     /** What has yet to be sent, after the transfers that are on their way. */

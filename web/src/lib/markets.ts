@@ -26,3 +26,14 @@ export function corners({ baseRateBps: base, optimalUtilisationBps, slope1Bps, s
     { utilization: 10_000, rate: base + slope1Bps + slope2Bps },
   ] as const
 }
+
+/** The borrow APY once a further amount has been borrowed. Without the pool's rate model, it is the current APY. */
+export function apyAfter(p: Pool, amount: string): string {
+  if (!p.rateModel) return p.borrowApy
+  const funds = Number(p.borrowed) / Number(p.utilisation) || Number(p.cash)
+  const utilization = 10_000 * Math.min((Number(p.borrowed) + Number(amount)) / funds, 1)
+  const [idle, optimal, full] = corners(p.rateModel)
+  const [from, to] = utilization > optimal.utilization ? [optimal, full] : [idle, optimal]
+  const rate = from.rate + ((to.rate - from.rate) * (utilization - from.utilization)) / (to.utilization - from.utilization)
+  return Math.expm1(rate / 10_000).toFixed(8)
+}

@@ -44,9 +44,11 @@ function show(id: string, body: string) {
 async function observe(c: Coffer, id: string): Promise<Observed | undefined> {
   const [a, list, all] = await Promise.all([account(c, id), activities(c, id), pools(c)])
   if (a.health.unknown) return undefined
+  const loss = list.activities.find(x => x.kind === 'liquidated' || x.kind === 'repay-with-collateral')
   return {
     factor: healthOf(a.health, all),
-    loss: list.activities.find(x => x.kind === 'liquidated' || x.kind === 'repay-with-collateral')?.id ?? '',
+    loss: loss?.id ?? '',
+    liquidated: loss?.kind === 'liquidated',
     suspended: a.health.positions.some(p => p.suspense) && a.escrow?.ending !== 'repaid', // A full repayment always leaves some excess.
     escrow: a.escrow && escrowNews(a.escrow),
     cut: a.health.afterCuts && { ...cutKeys(a.health.afterCuts), text: cutWarning(a.health.afterCuts, all) },

@@ -4,6 +4,7 @@ import { coins, exact } from './format.ts'
 import { healthOf } from './health.ts'
 import { isDue, type Leftover, leftovers } from './leftovers.ts'
 import { isOnItsWay, isStuck, positionIn } from './position.ts'
+import { ending, wasLiquidated } from './story.ts'
 import { wasReturned } from './token-return.ts'
 import type { Pool, Schemas } from './types.ts'
 import { onNetwork, refusal, which } from './words.ts'
@@ -64,7 +65,7 @@ export function claimables({ account, activities }: Holding, pools: Pool[]): Cla
       const row = { id, name: 'Collateral', pool, amount: position.supplied, most: position.maxWithdraw }
       if (loan.phase === 'OVER' || loan.receipt || isDue(loan.autoReturn?.collateral))
         rows.push({ ...row, advice: 'It will be returned automatically.' })
-      else rows.push({ ...row, advice: 'The loan is repaid, so you can withdraw it.', action: 'Withdraw' })
+      else rows.push({ ...row, advice: 'The loan has no debt, so you can withdraw it.', action: 'Withdraw' })
     }
   }
   return rows.map(row => ({ ...row, id: `${account.id} ${row.id}`, account }))
@@ -111,7 +112,7 @@ function escrowSummary(account: Account, escrow: Schemas['Escrow']): LoanSummary
   return { ...line, state: 'Ended', closed: !positive(balance) }
 }
 
-export function summary(account: Account): LoanSummary | undefined {
+export function summary(account: Account, activities: Holding['activities'] = []): LoanSummary | undefined {
   const { loan, health } = account
   if (account.escrow) return escrowSummary(account, account.escrow)
   if (!loan) return undefined
@@ -130,7 +131,7 @@ export function summary(account: Account): LoanSummary | undefined {
   if (loan.phase === 'WAITING' && positive(loan.missing))
     return { ...terms, state: `Waiting for ${exact(loan.missing ?? '0', give)}${onNetwork(give)}`, next: 'Send collateral' }
   if (loan.phase === 'WAITING') return { ...terms, state: 'Deposit pending' }
-  const ended = loan.phase === 'GRANTED' ? 'Repaid' : 'Expired'
+  const ended = loan.phase === 'GRANTED' ? ending(undefined, wasLiquidated(activities), false) : 'Expired'
   const left = list('supplied') || (health.positions.some(p => p.suspense) ? 'a suspended deposit' : '')
   return { ...terms, state: left ? `${ended}, with ${left} left` : ended, closed: !left }
 }

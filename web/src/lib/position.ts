@@ -59,11 +59,14 @@ export function depositAmount(input: string, pool: Pool, minimum: string): { amo
 
 export const isDeposit = (a: Activity) => a.kind === 'supply' || a.kind === 'repay'
 
+/** The confirmations after which a deposit counts in full. Bitcoin is credited before it counts as collateral. */
+export const depth = (a: Activity) => Math.max(a.requiredConfirmations, a.collateralConfirmations ?? 0)
+
 /** Whether a deposit has been sent and has yet to count in full. */
 export function isOnItsWay(a: Activity): boolean {
   if (!isDeposit(a) || a.shortfall) return false
   if (a.state === 'SEEN') return !a.detail
-  if (a.state === 'CREDITED') return a.kind === 'supply' && a.status === 'active' && a.confirmations < a.requiredConfirmations
+  if (a.state === 'CREDITED') return a.kind === 'supply' && a.status === 'active' && a.confirmations < depth(a)
   return a.state === 'WAITING' || a.state === 'SWEEPING'
 }
 

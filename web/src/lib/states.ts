@@ -1,5 +1,6 @@
 /** Sentences for the states of payouts and deposits. They are separate from words.ts to keep them out of the first download. */
 import { type Coin, clock, exact, short, span, when } from './format.ts'
+import { depth } from './position.ts'
 import { results, returned, unlistedToken } from './token-return.ts'
 import type { Schemas } from './types.ts'
 import { chainName, count, fromNode, onNetwork, refusal } from './words.ts'
@@ -152,7 +153,7 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
       ? `Send another ${exact(a.shortfall.missing ?? '0', coin)}${onNetwork(coin)} to the same address${by}`
       : `Not credited: the minimum deposit is ${exact(a.shortfall.minimum ?? '0', coin)}`
   }
-  const left = a.requiredConfirmations - a.confirmations
+  const left = depth(a) - a.confirmations
   switch (a.state) {
     case 'WAITING':
     case 'SWEEPING':
@@ -174,5 +175,5 @@ function deposit(a: Schemas['Activity'], coin: Coin): string {
       return onHold
   }
   if (a.reason) return refusal(a.reason)
-  return a.requiredConfirmations ? `${a.confirmations} of ${a.requiredConfirmations} confirmations` : 'Detected, not confirmed yet'
+  return depth(a) ? `${a.confirmations} of ${depth(a)} confirmations` : 'Detected, not confirmed yet'
 }

@@ -1,28 +1,33 @@
 <script lang="ts">
-import { account, activities, pools as readPools } from 'coffer-sdk'
+import { account, activities, pools as readPools, summary as readSummary } from 'coffer-sdk'
 import { unsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
-import { bare, clock, coins, short, ticker, when } from '../lib/format.ts'
+import { clock, coins, short, ticker, when } from '../lib/format.ts'
 import { deposits, title } from '../lib/journey.ts'
 import { loanPage } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
+import { depth } from '../lib/position.ts'
 import { route } from '../lib/route.svelte.ts'
 import { unseenCollateral } from '../lib/transfers.svelte.ts'
 import { verifiedPage } from '../lib/unsigned.ts'
 import { usualWait } from '../lib/wait.ts'
-import { chainName, refusal } from '../lib/words.ts'
+import { refusal } from '../lib/words.ts'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Leftovers from '../parts/Leftovers.svelte'
 import Line from '../parts/Line.svelte'
+import LoanBalances from '../parts/LoanBalances.svelte'
+import LoanHalt from '../parts/LoanHalt.svelte'
 import LoanHeadline from '../parts/LoanHeadline.svelte'
 import LoanReturn from '../parts/LoanReturn.svelte'
+import LoanSales from '../parts/LoanSales.svelte'
 import LoanTerms from '../parts/LoanTerms.svelte'
 import LowHealth from '../parts/LowHealth.svelte'
 import Manage from '../parts/Manage.svelte'
+import PriceChart from '../parts/PriceChart.svelte'
 import SaveReceipt from '../parts/SaveReceipt.svelte'
 import Slip from '../parts/Slip.svelte'
 import ThresholdCut from '../parts/ThresholdCut.svelte'
@@ -47,6 +52,8 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   const all = [...(list.local ?? []), ...list.activities]
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
+// Nodes of earlier releases have no summary, and the loan must stay manageable without it.
+const summary = live([`account:${id}`], c => readSummary(c, id))
 let confirmed: Terms | undefined
 const terms = live([], async c => (confirmed ??= receipt ? undefined : await agreedTerms(c, id)))
 // The page leaves a node that contradicts the terms, and takes its next reading from another.
@@ -62,26 +69,27 @@ $effect(() => {
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
 const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
-const view = $derived(data.value && loanPage(data.value, unseen, terms.value))
+const view = $derived(data.value && loanPage(data.value, unseen, terms.value, summary.value))
 const addresses = $derived(receipt?.terms ?? view?.addresses)
+const tab = $derived.by(() => {
+  if (!view) return 'Loan'
+  if (!view.runs) return view.ending ?? 'Expired'
+  if (view.liquidated) return Number(view.kept) > 0 ? 'Partly liquidated' : 'Liquidated'
+  if (view.unpaid) return 'Not paid out'
+  return view.paid ? `Paid: ${coins(view.loan.amount, view.take)}` : title(view.stops)
+})
 </script>
 
-<svelte:head
-  ><title>
-    {view
-      ? view.unpaid
-        ? 'Not paid out'
-        : view.repaid
-          ? 'Repaid'
-          : !view.runs
-            ? 'Expired'
-            : view.paid
-              ? `Paid: ${coins(view.loan.amount, view.take)}`
-              : title(view.stops)
-      : 'Loan'}
-    · Coffer
-  </title></svelte:head
->
+<svelte:head><title>{tab} · Coffer</title></svelte:head>
+
+{#snippet links()}
+  <p class="small help">
+    <a href="#/account/{id}">All activity and account settings</a>
+    {#if view?.loan.outflow}
+      <a href="#/payout/{view.loan.outflow}">Payout {view.loan.outflow}</a>
+    {/if}
+  </p>
+{/snippet}
 
 {#if !data.value}
   <h1>Your <b>loan</b></h1>
@@ -100,13 +108,27 @@ const addresses = $derived(receipt?.terms ?? view?.addresses)
         <a class="button" href="#/account/{v.account.id}">View account</a>
       </section>
     {:else}
-      <p class="ref">Loan {short(id)} · updated at {clock(data.at)} from {net.node}</p>
+      <p class="ref">Loan {short(id)}{view.missing ? '' : ` · updated at ${clock(data.at)} from ${net.node}`}</p>
       <LoanHeadline {view} asked={transfer !== undefined} />
 
-      <LowHealth account={id} shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
+      <LowHealth shown={view.waits ? null : view.health} delay={v.account.health.liquidationDelay} />
+      {#if view.runs && !view.missing}
+        <section class="part two even">
+          <div>
+            <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
+            {#if view.waits}
+              <p class="small">These figures are estimates until the loan is granted.</p>
+            {/if}
+          </div>
+          {#if !view.waits}
+            <div><PriceChart c={v.c} pool={view.give} liquidationPrice={view.sold?.price} /></div>
+          {/if}
+        </section>
+      {/if}
       <ThresholdCut after={v.account.health.afterCuts} pools={view.pools} />
+      <LoanHalt {view} />
 
-      {#if view.runs && !view.paid}
+      {#if view.runs && !view.paid && !view.unpaid && (!view.missing || unseen)}
         <section class="part">
           <header>
             <h2>Progress</h2>
@@ -116,8 +138,9 @@ const addresses = $derived(receipt?.terms ?? view?.addresses)
         </section>
       {/if}
 
-      <div class="two">
+      <div class="two form">
         <div>
+          <LoanSales sales={summary.value?.sales ?? []} pools={v.pools} />
           {#if receipt}
             <UnsignedTerms c={v.c} terms={receipt.terms} stage={view.waits ? 'unfunded' : view.runs ? 'active' : 'ended'} />
             {#if view.waits}
@@ -126,18 +149,20 @@ const addresses = $derived(receipt?.terms ?? view?.addresses)
           {/if}
           <Transfers c={v.c} account={id} activities={v.activities} />
           {#if view.missing}
+            {const quote = $derived(view.loan.deposit)}
+            {const earlier = $derived(deposits(view)[0])}
             <section class="part">
               <header>
                 <h2>{transfer ? 'Your transfer' : view.sent ? 'Send the remaining collateral' : 'Send your collateral'}</h2>
-                <small>Deadline: {when(view.loan.until)}</small>
+                {#if quote && Number(quote.fee) > 0 && Date.parse(quote.validUntil) < Date.parse(view.loan.until)}
+                  <small>Includes fees until {when(quote.validUntil)}</small>
+                {:else}
+                  <small>Deadline: {when(view.loan.until)}</small>
+                {/if}
               </header>
               {#if addresses}
-                {const quote = $derived(view.loan.deposit)}
-                {const note = $derived(
-                  quote ? `The full amount includes fees until ${when(quote.validUntil)}. Any excess adds to your collateral.` : '',
-                )}
-                <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} {note} />
-                <p class="small">If the loan is not granted, your collateral is returned to {short(bare(addresses.refundTo))}.</p>
+                <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} />
+                <p class="small">Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : view.give.chain === 'btc' ? 6 : 0)}.</p>
               {:else}
                 <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
               {/if}
@@ -150,52 +175,42 @@ const addresses = $derived(receipt?.terms ?? view?.addresses)
               <p class="says">{refusal(view.loan.waits)}</p>
             </section>
           {/if}
-          {#if view.repaid && !receipt}
+          {#if view.ending && !receipt}
             <LoanReturn {view} />
           {:else if view.loan.phase === 'GRANTED'}
             <Manage c={v.c} account={v.account} activities={v.activities} pools={v.pools} />
           {/if}
           <Leftovers account={v.account} activities={v.activities} pools={v.pools} />
-          {#if view.runs || !receipt}
-            <LoanTerms {view} />
-          {/if}
-          {#if receipt && !view.waits}
-            <SaveReceipt c={v.c} {receipt} />
-          {/if}
-          <p class="small"><a href="#/account/{id}">All activity and account settings</a></p>
         </div>
         <aside>
-          {#if view.runs}
-            <section class="part">
-              <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
-              {#if view.waits}
-                <p class="small">These figures are estimates until the loan is granted.</p>
-              {/if}
-            </section>
-            <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} />
-          {/if}
-          {#if view.payout?.paid}
-            <section class="part">
-              <header>
-                <h2>Progress</h2>
-                {#if view.loan.outflow}
-                  <a class="small" href="#/payout/{view.loan.outflow}">Payout {view.loan.outflow}</a>
-                {/if}
-              </header>
-              <Line stops={view.stops} />
-            </section>
-          {:else if view.waits}
-            <section class="part">
-              <h2>How long it takes</h2>
+          {#if view.missing}
+            <LoanTerms {view}>
               <p class="small">
-                Your {ticker(view.give)} counts as collateral after
-                {usualWait(view.give.chain, deposits(view)[0]?.requiredConfirmations ?? (view.give.chain === 'btc' ? 6 : 0))}. The members
-                then sign the payout within seconds and send your {ticker(view.take)} on {chainName(view.take.chain)}. You can close this
-                page and return to its URL later.
+                Any excess adds to your collateral. If the loan is not granted by {when(view.loan.until)}, your collateral is returned.
               </p>
-            </section>
+              <Warnings c={v.c} account={id} shown={null} />
+              {@render links()}
+            </LoanTerms>
+          {:else}
+            {#if summary.value && !view.waits}
+              <LoanBalances summary={summary.value} pools={v.pools} borrowed={view.take.id} />
+            {/if}
+            {#if view.runs}
+              <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} />
+            {/if}
           {/if}
         </aside>
+        {#if !view.missing}
+          <div>
+            {#if view.runs || !receipt}
+              <LoanTerms {view} />
+            {/if}
+            {#if receipt && !view.waits}
+              <SaveReceipt c={v.c} {receipt} />
+            {/if}
+            {@render links()}
+          </div>
+        {/if}
       </div>
     {/if}
   {/snippet}

@@ -7,6 +7,7 @@ import { onNetwork, which } from '../lib/words.ts'
 
 /** `asked` means that a wallet was asked to send the collateral. */
 const { view, asked }: { view: LoanPage; asked: boolean } = $props()
+const rest = $derived(`${view.reduced ? 'remaining ' : ''}${ticker(view.give)}`)
 </script>
 
 <h1>
@@ -22,26 +23,32 @@ const { view, asked }: { view: LoanPage; asked: boolean } = $props()
     Your <b>{coins(view.loan.collateral, view.give)}</b> deposit is pending. Your <b>{coins(view.loan.amount, view.take)}</b> loan is paid
     next.
   {:else if view.loan.receipt && !view.runs}
-    <b class="wrap">{view.unpaid ? 'The loan could not be paid out.' : view.repaid ? 'Repaid.' : 'This loan has expired.'}</b>
+    <b class="wrap">{view.ending ?? 'This loan has expired'}.</b>
     {#if view.auto?.retryAt}
-      The return of your {ticker(view.give)} failed and will be tried again.
+      The return of your {rest} failed and will be tried again.
     {:else if view.returning}
-      Your {ticker(view.give)} will be returned automatically.
+      Your {rest} will be returned automatically.
     {:else if view.back}
-      Your {ticker(view.give)} {view.back.paid ? 'has been returned' : 'is being returned'}.
+      Your {rest} {view.back.paid ? 'has been returned' : 'is being returned'}.
     {:else}
       No {ticker(view.give)} is waiting to be returned.
     {/if}
+  {:else if view.liquidated && view.runs}
+    <b>{Number(view.kept) > 0 ? 'Partly liquidated' : 'Liquidated'}.</b> You still owe
+    <b>{coins(view.owed, view.take, 'up')}</b>{which(view.take)} against <b>{balance(view.kept, view.give)}</b>{which(view.give)}.
   {:else if view.unpaid && view.runs}
     The loan could not be paid out. Repay the remaining <b>{coins(view.owed, view.take, 'up')}</b> to get your {ticker(view.give)} back.
-  {:else if view.repaid && view.returning}
-    <b>Repaid.</b> Your {ticker(view.give)} will be returned automatically.
-  {:else if view.repaid && view.back}
-    <b>Repaid.</b> Your {ticker(view.give)} {view.back.paid ? 'has been returned' : 'is being returned'}.
-  {:else if view.repaid && (view.auto || Number(view.kept) === 0)}
-    <b>Repaid.</b> No {ticker(view.give)} is left to return.
-  {:else if view.repaid}
-    <b>Repaid.</b> You can withdraw your <b>{balance(view.kept, view.give)}</b>.
+  {:else if view.ending}
+    <b class="wrap">{view.ending}.</b>
+    {#if view.returning}
+      Your {rest} will be returned automatically.
+    {:else if view.back}
+      Your {rest} {view.back.paid ? 'has been returned' : 'is being returned'}.
+    {:else if view.auto || Number(view.kept) === 0}
+      No {ticker(view.give)} is left to return.
+    {:else}
+      You can withdraw your {view.reduced ? 'remaining' : ''} <b>{balance(view.kept, view.give)}</b>.
+    {/if}
   {:else if view.loan.phase === 'GRANTED' && !view.paid}
     Your <b>{coins(view.loan.amount, view.take)}</b> loan is being paid out.
   {:else if view.loan.phase === 'GRANTED'}

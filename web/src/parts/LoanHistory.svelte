@@ -26,8 +26,8 @@ const shown = $derived(loans.find(h => h.account.id === chosen) ?? loans[0])
       <div class="field">
         <label for="{key}-loan">Show the history of</label>
         <select id="{key}-loan" value={shown.account.id} onchange={e => (chosen = e.currentTarget.value)}>
-          {#each loans as { account } (account.id)}
-            <option value={account.id}>{short(account.id)}, opened {when(account.opened)}: {summary(account)?.state}</option>
+          {#each loans as { account, activities } (account.id)}
+            <option value={account.id}>{short(account.id)}, opened {when(account.opened)}: {summary(account, activities)?.state}</option>
           {/each}
         </select>
       </div>

@@ -1,5 +1,5 @@
 <script lang="ts">
-// How the collateral of a repaid simple loan gets back to its owner.
+// How the collateral of a closed simple loan gets back to its owner.
 import { bare, coins, short, ticker } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { sign, walletOf } from '../lib/wallet.svelte.ts'
@@ -45,7 +45,7 @@ function getBack() {
     <p>Payout of {coins(view.back.amount, view.give)}.</p>
     <p class="does"><a class="button" href="#/payout/{view.back.outflow}">Track payout</a></p>
   {:else if view.auto || Number(view.kept) === 0}
-    <p>Your debt is fully repaid.</p>
+    <p>You owe nothing, and no collateral is left to return.</p>
   {:else if !to}
     <p class="says" role="status">
       You can withdraw here once two nodes confirm your return address. You can also enter an address on

@@ -1,43 +1,54 @@
 <script lang="ts">
-// The terms of a simple loan and its current figures.
-import { bare, bps, coins, percent, usd } from '../lib/format.ts'
+// The terms of a simple loan and its current figures. Before the deposit, only the essential ones are in view.
+import type { Snippet } from 'svelte'
+import { bare, bps, coins, percent, price, usd } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
 import { which } from '../lib/words.ts'
 import Term from './Term.svelte'
 
-const { view }: { view: LoanPage } = $props()
+/** `children` joins the terms that are hidden before the deposit. */
+const { view, children }: { view: LoanPage; children?: Snippet } = $props()
 </script>
 
+{#snippet figures()}
+  <dt><Term name="Collateral" /></dt>
+  <dd>{(view.waits ? coins : balance)(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>
+  {#if view.ltvBps !== null}
+    <dt><Term name="Loan to value" /></dt>
+    <dd>{bps(view.ltvBps)}<small>max {bps(view.give.ltvBps, 'down')}</small></dd>
+  {/if}
+  <dt>Liquidation penalty</dt>
+  <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
+{/snippet}
+
 <section class="part">
-  <header><h2>Terms</h2></header>
+  <header><h2>{view.waits ? 'Once granted' : 'Terms'}</h2></header>
   <dl class="rows">
+    {#if view.missing && view.sold}
+      <dt><Term name="Health factor" /></dt>
+      <dd>{view.health}</dd>
+      <dt>Liquidation price</dt>
+      <dd>{price(view.sold.price, 'up')}</dd>
+    {/if}
     {#if view.runs}
       <dt>Borrow APY</dt>
-      <dd>{percent(view.take.borrowApy, 'up')}<small>variable, no due date</small></dd>
-    {/if}
-    {#if Number(view.pledge) > 0}
-      <dt><Term name="Collateral" /></dt>
-      <dd>{(view.waits ? coins : balance)(view.pledge, view.give)}<small>{usd(view.worth)}</small></dd>
-    {/if}
-    {#if view.runs && view.ltvBps !== null}
-      <dt><Term name="Loan to value" /></dt>
-      <dd>{bps(view.ltvBps)}<small>max {bps(view.give.ltvBps, 'down')}</small></dd>
-    {/if}
-    {#if view.runs}
-      <dt>Liquidation penalty</dt>
-      <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
+      <dd>{percent(view.apy, 'up')}<small>variable{view.missing ? '' : ', no due date'}</small></dd>
+      {#if !view.missing}
+        {@render figures()}
+      {/if}
     {/if}
     {#if view.addresses}
-      <dt>Payout address{which(view.take)}</dt>
-      <dd><code>{bare(view.addresses.to)}</code></dd>
+      {const { to, refundTo, overpaymentTo } = $derived(view.addresses)}
+      <dt>Payout {overpaymentTo === to ? 'and overpayment ' : ''}address{which(view.take)}</dt>
+      <dd><code>{bare(to)}</code></dd>
       <dt>Collateral return address{which(view.give)}</dt>
       <dd>
-        <code>{bare(view.addresses.refundTo)}</code><small>{view.auto && view.runs ? 'returned automatically after you repay' : ''}</small>
+        <code>{bare(refundTo)}</code><small>{view.auto && view.runs && !view.missing ? 'returned automatically after you repay' : ''}</small>
       </dd>
-      {#if view.addresses.overpaymentTo}
+      {#if overpaymentTo && overpaymentTo !== to}
         <dt>Overpayment address</dt>
-        <dd><code>{bare(view.addresses.overpaymentTo)}</code></dd>
+        <dd><code>{bare(overpaymentTo)}</code></dd>
       {/if}
     {/if}
   </dl>
@@ -47,9 +58,20 @@ const { view }: { view: LoanPage } = $props()
         The loan’s addresses appear once two nodes agree on them.
       {:else if view.c.nodes.length === 1}
         A single node reported these addresses. Compare them with your wallet.
-      {:else}
-        Two nodes confirmed these addresses.
       {/if}
     </p>
   {/if}
+  {#if view.missing}
+    <details>
+      <summary>Details and warnings</summary>
+      <dl class="rows">{@render figures()}</dl>
+      {@render children?.()}
+    </details>
+  {/if}
 </section>
+
+<style>
+.rows {
+  grid-template-columns: fit-content(45%) 1fr;
+}
+</style>

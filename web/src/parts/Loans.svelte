@@ -17,7 +17,7 @@ const isSent = (a: Holding['account']) =>
   a.loan?.phase === 'WAITING' && Number(a.loan.missing) > 0 && net.client && unseenCollateral(net.client, a)
 const loans = $derived(
   holdings
-    .flatMap(h => summary(h.account) ?? [])
+    .flatMap(h => summary(h.account, h.activities) ?? [])
     .filter(loan => !loan.closed)
     .map(loan => (isSent(loan.account) ? { ...loan, state: 'Your transfer has not been seen yet', next: 'View loan' } : loan))
     .map(loan => ({ ...loan, health: healthOf(loan.account.health, pools) }))

@@ -17,7 +17,8 @@ const room = $derived(pool && maxDeposit(pool))
 {#if pool && room !== undefined}
   {#if Number(room) === 0 || Number(room) < Number(pool.minDeposit)}
     <p class="says">The pool has no room for a deposit. A deposit would be suspended, not supplied.</p>
-  {:else}
+  {:else if amount === undefined || Number(amount) > Number(room) / 2}
+    <!-- Other deposits may arrive first, so the limit also matters for an amount that still fits. -->
     <p class={Number(amount) > Number(room) ? 'says' : 'small'}>
       Send at most {exact(editable(room, pool), pool)}, which is the room that the pool has left. A deposit that does not fit when it
       arrives is suspended in full, and claiming it costs a fee.

@@ -139,7 +139,7 @@ function dismiss() {
         <button type="button" class={{ main: !wallet.current?.test }} onclick={() => (wallet.asking = { chain: to.asset.caip2 })}>
           Pay from a wallet
         </button>
-        <span class="small">Or use the address below, for example from an exchange.</span>
+        <span class="small">Or use the address below.</span>
       </p>
     {/if}
     {#if failed}

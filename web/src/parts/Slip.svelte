@@ -1,11 +1,13 @@
 <script lang="ts">
 // A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
+import { isEvm } from 'coffer-sdk/networks.ts'
 import { type Snippet, untrack } from 'svelte'
 import { hideNodeText } from '../lib/address-shown.svelte.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
-import { coins, exact } from '../lib/format.ts'
+import { coins, exact, ticker } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
+import { isHalted, needsSweep } from '../lib/halt.ts'
 import { mistakes } from '../lib/networks.ts'
 import { paymentText } from '../lib/payment.ts'
 import { send, testnet } from '../lib/testnet.svelte.ts'
@@ -17,6 +19,7 @@ import DepositWarning from './DepositWarning.svelte'
 import MessageLengths from './MessageLengths.svelte'
 import PoolRoom from './PoolRoom.svelte'
 import Qr from './Qr.svelte'
+import SegwitAddress from './SegwitAddress.svelte'
 import Send from './Send.svelte'
 import TheftCover from './TheftCover.svelte'
 
@@ -103,7 +106,7 @@ async function load(c: Coffer, account: string, pool: string, purpose: 'supply' 
   // The address and its asset travel together, so that a wallet never gets one of them from an earlier slip.
   const asset = c.assets[pool]
   const to = asset && { account, asset, purpose, address: icrc1 ?? taproot ?? address }
-  return { address: taproot ?? address, icrc1, qr, to }
+  return { address: taproot ?? address, segwit: taproot && address, icrc1, qr, to }
 }
 
 async function faucet(address: string) {
@@ -125,7 +128,7 @@ async function faucet(address: string) {
       <p class="out">Deriving the deposit address</p>
       <i class="ghost a"></i>
     </div>
-  {:then { address, icrc1, qr, to }}
+  {:then { address, segwit, icrc1, qr, to }}
     {#if quote && Number(quote.incoming) > 0}
       <p class="says" role="status">
         A deposit of {coins(quote.incoming, asset)} is pending.
@@ -139,6 +142,12 @@ async function faucet(address: string) {
       <p class="risk" role="alert">
         {chainName(asset.chain)} has an outage. A {purpose === 'repay' ? 'repayment' : 'deposit'} that you send now may not count until it
         ends. Do not send it twice.
+      </p>
+    {/if}
+    {#if isHalted(cluster.value, asset, c.assets) && (needsSweep(asset) || purpose === 'supply')}
+      <p class="risk" role="alert">
+        {ticker(asset)} is halted.
+        {needsSweep(asset) ? 'This transfer counts only after the halt. Do not send it twice.' : 'You cannot withdraw it until the halt ends.'}
       </p>
     {/if}
     {#if purpose === 'supply'}
@@ -172,7 +181,7 @@ async function faucet(address: string) {
                   <span>{part}</span>
                 {/each}
               </dd>
-              {#if icrc1}
+              {#if icrc1 && icrc1 !== address}
                 <dt>Account ID, for sending from an exchange</dt>
                 <dd><code>{address}</code> <Copy text={address} /></dd>
               {/if}
@@ -187,6 +196,9 @@ async function faucet(address: string) {
               </dd>
             </dl>
           </div>
+          {#if segwit}
+            <SegwitAddress address={segwit} link={paymentText(asset, segwit, amount)} by={qr} />
+          {/if}
           <p class="small" aria-live="polite">{sent}</p>
           <p class="small">
             {#if requested}
@@ -199,10 +211,18 @@ async function faucet(address: string) {
             {/if}
             <DepositWarning {asset} />
             {#if !net.pinned}
-              A single node served this page. Before you send real funds, check that another operator’s node shows the same address.
+              First check that another operator’s node shows the same address.
             {/if}
           </p>
-          <p class="small mistakes">{mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow)}</p>
+          {const others = $derived(mistakes(asset, Object.values(c.assets), network?.tokenReturns === true && !escrow))}
+          {#if isEvm(asset.caip2)}
+            <details class="small mistakes">
+              <summary>Other tokens, and coins on other networks, can be lost</summary>
+              {others}
+            </details>
+          {:else}
+            <p class="small mistakes">{others}</p>
+          {/if}
         </Send>
       {/key}
     {/if}

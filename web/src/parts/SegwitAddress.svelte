@@ -1,0 +1,29 @@
+<script lang="ts">
+// The verified SegWit address that an account has beside its Taproot address.
+import type { qr } from '../lib/qr.ts'
+import Copy from './Copy.svelte'
+import Qr from './Qr.svelte'
+
+const { address, link, by }: { address: string; link: string; by: typeof qr } = $props()
+let open = $state(false)
+</script>
+
+<details bind:open>
+  <summary class="small">SegWit address</summary>
+  {#if open}
+    <div class="slip">
+      <Qr text={link} {by} />
+      <dl>
+        <dt>Both addresses credit the same account. Use this one if your wallet or exchange cannot send to Taproot.</dt>
+        <dd><code>{address}</code></dd>
+        <dd><Copy text={address} what="Copy SegWit address" /></dd>
+      </dl>
+    </div>
+  {/if}
+</details>
+
+<style>
+summary {
+  padding-block: var(--s2);
+}
+</style>

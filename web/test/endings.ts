@@ -1,0 +1,245 @@
+/**
+ * Loans that end badly, on a testnet of their own with the chains btc,icp. The tests run in order, and need `coffer` in PATH and the
+ * testnet's directory in COFFER_TESTNET.
+ */
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { before } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { type Ask, account, type Coffer, pools, prepare, read, submit, toUnits } from 'coffer-sdk'
+import { depositAddress } from 'coffer-sdk/keys'
+import { makeReceipt, openUnsignedLoan, prepareUnsignedLoan } from 'coffer-sdk/unsigned'
+import type { Page } from 'playwright-core'
+import { principalAt } from '../../sdk/test/icp-provider.ts'
+import { percent } from '../src/lib/format.ts'
+import { assertAccessible, button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import { ethereumKey, personalSign } from './wallets.ts'
+
+const pool = 'usdc.icp'
+const refundTo = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
+const terms = { collateralPool: 'btc', pool, to: principalAt('borrower', 'https://wallet.example'), refundTo }
+const borrower = ethereumKey()
+const signer = borrower.address
+const phone = { width: 390, height: 844 }
+
+let c: Coffer
+/** At $42,000, the first loan is liquidated in part, the second in full, and the third stays healthy. */
+const loans = { partial: '', full: '', healthy: '' }
+
+const coffer = async (...args: string[]) => (await promisify(execFile)('coffer', args, { cwd: process.env.COFFER_TESTNET })).stdout
+const asLiquidator = (...args: string[]) => coffer(...args, '--file', 'liquidator.json', '--api', c.nodes.join())
+
+async function until(what: string, holds: () => Promise<unknown>) {
+  for (let tries = 0; !(await holds()); tries++) {
+    assert.ok(tries < 400, `gave up waiting until ${what}`)
+    await pause(500)
+  }
+}
+
+async function execute(ask: Ask) {
+  const prepared = await prepare(c, ask)
+  const signature = personalSign(borrower.privateKey, `0x${Buffer.from(prepared.text).toString('hex')}`)
+  await submit(c, prepared, { scheme: 'eip191', signature })
+  return prepared
+}
+
+const openLoan = (collateral: string, amount: string) => execute({ action: 'Open loan', signer, ...terms, collateral, amount, autoReturn: true })
+
+async function deposit(id: string, amount: string, asset = 'btc') {
+  const { address } = await depositAddress(c, { account: id, asset, purpose: 'supply' })
+  await command('faucet', { asset, address, amount })
+}
+
+async function fundedLoan(collateral: string, amount: string) {
+  const id = (await openLoan(collateral, amount)).command.account
+  await deposit(id, collateral)
+  return id
+}
+
+const supplied = async (id: string) => (await account(c, id)).health.positions.find(p => p.pool === 'btc')?.supplied ?? '0'
+
+/** Sets the price of bitcoin, and runs the liquidator until a loan has no debt. */
+async function liquidate(price: string, id: string) {
+  await coffer('testnet', 'price', 'BTC', price, '--dir', '.')
+  await until('the price has fallen', async () => (await pools(c)).some(p => p.id === 'btc' && p.price?.high === price))
+  await until('the loan is liquidated', async () => {
+    await asLiquidator('liquidator', '--once')
+    return (await account(c, id)).health.debtValue === '0'
+  })
+}
+
+/** Proposes a halt, and lets further members vote until it is in force. */
+async function halt(asset?: string) {
+  const proposed = await coffer('vote', 'halt', ...(asset ? ['--pool', asset] : []), '--text', 'free text', '--dir', 'node-1', '--json')
+  const hash = /[0-9a-f]{64}/.exec(proposed)?.[0] ?? assert.fail(proposed)
+  await coffer('vote', 'yes', hash, '--dir', 'node-2')
+}
+
+const text = async (page: Page, selector = 'main') => (await page.locator(selector).innerText()).replace(/\s+/g, ' ')
+const section = (name: string) => `section:has(> header > h2:text-is("${name}"))`
+const term = (page: Page, name: string) => text(page, `dt:text-is("${name}") + dd`)
+
+/** Checks that the displayed rows of a table add up, and returns them in units of their last digit. */
+async function table(page: Page, name: string, row: string) {
+  const rows = page.locator(`${section(name)} tr`)
+  await rows.getByText(row, { exact: true }).waitFor()
+  const cells = (await rows.allInnerTexts()).map(line => line.split('\t'))
+  const figures = cells.map(([label = '', amount = '']) => [label, Number(amount.replace('−', '-').replace(/[.,]/g, ''))] as const)
+  const sum = figures.slice(0, -1).reduce((total, [, amount]) => total + amount, 0)
+  assert.equal(sum, figures.at(-1)?.[1], cells.join('; '))
+  return Object.fromEntries(figures)
+}
+
+/** Checks a page on a desktop and a phone. A loan with debt has its health on the first screen, above every other section. */
+async function inspect(page: Page, name: string, indebted = false) {
+  assert.doesNotMatch(`${await page.title()} ${await text(page)}`, /repaid|free text/i)
+  await picture(page, `endings-${name}`, true)
+  for (const size of [phone, { width: 1280, height: 900 }]) {
+    await page.setViewportSize(size)
+    await page.evaluate(() => scrollTo(0, 0))
+    await assertAccessible(page)
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page is wider than the screen')
+    if (!indebted) continue
+    const [health, next] = await Promise.all([page.locator('.health b').boundingBox(), page.locator('main h2').first().boundingBox()])
+    assert.ok(health && next && health.y + health.height < Math.min(size.height, next.y), `the health factor is at ${health?.y} px`)
+  }
+}
+
+before(async () => {
+  c = await cluster()
+  await asLiquidator('wallet', 'new')
+  const opened = await asLiquidator('account', 'open', '--yes', '--json')
+  await deposit(/"account": ?"(\w+)"/.exec(opened)?.[1] ?? assert.fail(opened), '50000', pool)
+  await until('the pool has liquidity', async () => (await pools(c)).some(p => p.id === pool && Number(p.cash) > 0))
+})
+
+test('the deposit page is short, has both Bitcoin addresses, and counts to the depth of collateral', async () => {
+  const { command: opened, preview } = await openLoan('0.2', '7000')
+  loans.partial = opened.account
+  const { page, done } = await visit(`#/loan/${loans.partial}`)
+  const { address, taproot } = await depositAddress(c, { account: loans.partial, asset: 'btc', purpose: 'supply' })
+  assert.equal(await page.locator('[data-address]').getAttribute('data-address'), taproot)
+  assert.equal(await term(page, 'Borrow APY'), `${percent(preview.poolAfter?.borrowApy ?? '', 'up')} variable`)
+  await inspect(page, 'deposit')
+  const shown = (await text(page)).replace(await text(page, '[data-address]'), 'address')
+  assert.ok(shown.split(' ').length < 130, shown)
+  assert.match(shown, /not insured.*Send only BTC.*Lightning/i)
+
+  await page.getByText('SegWit address').click()
+  await page.getByText(address).waitFor()
+  await inspect(page, 'segwit')
+  // Blocks come too quickly to wait for one count, so every count that appears is recorded.
+  const depths = await page.evaluateHandle(() => {
+    const seen = new Set<string | undefined>()
+    new MutationObserver(() => {
+      for (const match of document.body.innerText.matchAll(/\d+ of (\d+) confirmations/g)) seen.add(match[1])
+    }).observe(document.body, { subtree: true, childList: true, characterData: true })
+    return seen
+  })
+  await command('faucet', { asset: 'BTC', address, amount: '0.2' })
+  await heading(page, /^You owe/)
+  assert.deepEqual(await depths.evaluate(seen => [...seen]), ['6'])
+  await page.locator('[data-address]').waitFor()
+  assert.doesNotMatch(await text(page), /Account ID|Progress/)
+  await inspect(page, 'active', true)
+  await done()
+})
+
+test('a refunded payout is not called a repayment', async () => {
+  // A member's pause keeps the payout in the queue, where its owner can cancel it.
+  await coffer('pause', '--text', 'free text', '--dir', 'node-1')
+  let id = ''
+  try {
+    id = await fundedLoan('0.1', '1000')
+    await until('the loan is granted', async () => (await account(c, id)).loan?.outflow)
+    await execute({ action: 'Cancel outflow', signer, account: id, outflow: (await account(c, id)).loan?.outflow ?? 0 })
+  } finally {
+    await coffer('resume', '--dir', 'node-1')
+  }
+  const { page, done } = await visit(`#/loan/${id}`)
+  await heading(page, /^The loan could not be paid out\./)
+  await table(page, 'Debt in ckUSDC', 'Refunded payout')
+  await inspect(page, 'refunded')
+  await done()
+})
+
+test('a partial liquidation is in the headline, with its price and penalty', async () => {
+  loans.full = await fundedLoan('0.02', '700')
+  loans.healthy = await fundedLoan('0.1', '1000')
+  for (const id of [loans.full, loans.healthy])
+    await until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
+  await liquidate('42000', loans.full)
+  const { page, done } = await visit(`#/loan/${loans.partial}`)
+  await heading(page, /^Partly liquidated\. You still owe 3,500\.\d+\sckUSDC against 0\.112\d+\sBTC/)
+  assert.match(await page.title(), /^Partly liquidated/)
+  assert.equal(await term(page, 'BTC price'), '$42,000.00')
+  assert.match(await term(page, 'Of which penalty'), /^0\.004166\d* BTC$/) // 5% of $3,500
+  const collateral = await table(page, 'Collateral in BTC', 'Liquidated')
+  assert.deepEqual([collateral.Sent, collateral['Left in the loan']], [20_000_000, Number(toUnits(await supplied(loans.partial), 8))])
+  assert.ok(Number((await table(page, 'Debt in ckUSDC', 'Cleared by liquidation'))['Interest so far']) > 0)
+  await inspect(page, 'partial', true)
+
+  await button(page, 'Send test coins').click()
+  await heading(page, /^Closed after a liquidation\. Your remaining BTC/)
+  await done()
+})
+
+test('a fully liquidated loan is called repaid nowhere, even by a node without summaries', async () => {
+  const { page, done } = await visit(`#/loan/${loans.full}`)
+  await heading(page, /^Liquidated\. Your remaining BTC (is being|has been) returned/)
+  assert.match(await page.title(), /^Liquidated/)
+  assert.match(await term(page, 'Collateral taken'), /^0\.0175\d* BTC$/)
+  const collateral = await table(page, 'Collateral in BTC', 'Returned or withdrawn')
+  assert.deepEqual([collateral.Sent, collateral['Left in the loan']], [2_000_000, 0])
+  await inspect(page, 'full')
+
+  await page.route(/\/summary(\?|$)/, route => route.continue({ url: route.request().url().replace('/summary', '/no-such-route') }))
+  await page.reload()
+  await heading(page, /^Closed after a liquidation\./)
+  await inspect(page, 'no-summary')
+
+  await page.goto(`${origin}/#/account/${(await account(c, loans.full)).controllers[0]}`)
+  await page.getByLabel('Show the history of').selectOption(loans.full)
+  await page.getByText('Collateral liquidated').waitFor()
+  assert.match(await text(page, `option[value="${loans.full}"]`), /Closed after a liquidation$/)
+  await inspect(page, 'dashboard')
+  await done()
+})
+
+test('an expired loan asks for nothing, and accounts for late collateral', async () => {
+  // No vote shortens the deposit window of a day, but an expired receipt opens its loan as expired.
+  const prepared = await prepareUnsignedLoan(c, { ...terms, collateral: '0.1', amount: '1000' })
+  const receipt = makeReceipt(c, { ...prepared.terms, expires: new Date(Date.now() - 60_000) })
+  await openUnsignedLoan(c, receipt)
+  await deposit(receipt.account, '0.1')
+  const { page, done } = await visit(`#/loan/${receipt.account}`)
+  await heading(page, /^This loan has expired\. Your BTC (is being|has been) returned/)
+  assert.equal(await page.locator('[data-address], .health').count(), 0)
+  assert.equal((await table(page, 'Collateral in BTC', 'Returned or withdrawn')).Sent, 10_000_000)
+  await inspect(page, 'expired')
+  await done()
+})
+
+test('the page says which halt affects a loan, and what the borrower can still do', async () => {
+  const waiting = (await openLoan('0.1', '1000')).command.account
+  const { page, done } = await visit(`#/loan/${loans.healthy}`)
+  await page.locator('[data-address]').waitFor()
+  assert.doesNotMatch(await text(page), /halt/)
+  await halt('btc')
+  await page.getByText('Payouts of BTC are halted').waitFor()
+  assert.match(await text(page, section('A halt affects this loan')), /cannot get collateral back.*can still repay or add collateral\.$/)
+  await inspect(page, 'halt-asset', true)
+
+  await halt()
+  await page.getByText('Transfers of ckUSDC count only after the halt').waitFor()
+  await inspect(page, 'halt-cluster', true)
+  await deposit(loans.healthy, '0.1')
+  await heading(page, /against 0\.2\sBTC/)
+
+  await page.goto(`${origin}/#/loan/${waiting}`)
+  await page.getByText('Wait for the halt to end before you send collateral').waitFor()
+  await page.getByText('You cannot withdraw it until the halt ends').waitFor()
+  await inspect(page, 'halt-deposit')
+  await done()
+})
