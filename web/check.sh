@@ -94,7 +94,7 @@ wait "$readme"
 step "test liquidations, expiry, refunds and halts in a browser"
 kill "$net"
 wait "$net" || true
-start_testnet --chains btc,icp --dir "$tmp/endings"
+start_testnet --chains btc,eth,icp --dir "$tmp/endings"
 await_testnet $((SECONDS + 240))
 (cd web && PATH=$tmp:$PATH ONLY=endings COFFER_APP=$link COFFER_TESTNET=$tmp/endings npm run -s browser)
 

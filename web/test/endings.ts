@@ -1,5 +1,5 @@
 /**
- * Loans that end badly, on a testnet of their own with the chains btc,icp. The tests run in order, and need `coffer` in PATH and the
+ * Loans that end badly, on a testnet of their own with the chains btc,eth,icp. The tests run in order, and need `coffer` in PATH and the
  * testnet's directory in COFFER_TESTNET.
  */
 import assert from 'node:assert/strict'
@@ -28,7 +28,7 @@ let c: Coffer
 const loans = { partial: '', full: '', healthy: '' }
 
 const coffer = async (...args: string[]) => (await promisify(execFile)('coffer', args, { cwd: process.env.COFFER_TESTNET })).stdout
-const asLiquidator = (...args: string[]) => coffer(...args, '--file', 'liquidator.json', '--api', c.nodes.join())
+const asLiquidator = (...args: string[]) => coffer(...args, '--file', 'liquidator.json', '--dir', '.')
 
 async function until(what: string, holds: () => Promise<unknown>) {
   for (let tries = 0; !(await holds()); tries++) {
@@ -57,6 +57,7 @@ async function fundedLoan(collateral: string, amount: string) {
   return id
 }
 
+const paidOut = (id: string) => until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
 const supplied = async (id: string) => (await account(c, id)).health.positions.find(p => p.pool === 'btc')?.supplied ?? '0'
 
 /** Sets the price of bitcoin, and runs the liquidator until a loan has no debt. */
@@ -73,7 +74,7 @@ async function liquidate(price: string, id: string) {
 async function halt(asset?: string) {
   const proposed = await coffer('vote', 'halt', ...(asset ? ['--pool', asset] : []), '--text', 'free text', '--dir', 'node-1', '--json')
   const hash = /[0-9a-f]{64}/.exec(proposed)?.[0] ?? assert.fail(proposed)
-  await coffer('vote', 'yes', hash, '--dir', 'node-2')
+  for (const member of ['node-2', 'node-3']) await coffer('vote', 'yes', hash, '--dir', member)
 }
 
 const text = async (page: Page, selector = 'main') => (await page.locator(selector).innerText()).replace(/\s+/g, ' ')
@@ -148,7 +149,7 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
 
 test('a refunded payout is not called a repayment', async () => {
   // A member's pause keeps the payout in the queue, where its owner can cancel it.
-  await coffer('pause', '--text', 'free text', '--dir', 'node-1')
+  await coffer('pause', '--dir', 'node-1')
   let id = ''
   try {
     id = await fundedLoan('0.1', '1000')
@@ -167,8 +168,7 @@ test('a refunded payout is not called a repayment', async () => {
 test('a partial liquidation is in the headline, with its price and penalty', async () => {
   loans.full = await fundedLoan('0.02', '700')
   loans.healthy = await fundedLoan('0.1', '1000')
-  for (const id of [loans.full, loans.healthy])
-    await until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
+  await Promise.all([loans.full, loans.healthy].map(paidOut))
   await liquidate('42000', loans.full)
   const { page, done } = await visit(`#/loan/${loans.partial}`)
   await heading(page, /^Partly liquidated\. You still owe 3,500\.\d+\sckUSDC against 0\.112\d+\sBTC/)
@@ -204,6 +204,18 @@ test('a fully liquidated loan is called repaid nowhere, even by a node without s
   await page.getByText('Collateral liquidated').waitFor()
   assert.match(await text(page, `option[value="${loans.full}"]`), /Closed after a liquidation$/)
   await inspect(page, 'dashboard')
+  await done()
+})
+
+test('a write-off is shown beside the liquidation that took all collateral', async () => {
+  const id = await fundedLoan('0.02', '620')
+  await paidOut(id)
+  await liquidate('32000', id)
+  const { page, done } = await visit(`#/loan/${id}`)
+  await heading(page, /^Liquidated, with the remaining debt written off\. No BTC is left/)
+  assert.match(await term(page, 'Debt written off'), /^10\.4\d ckUSDC$/) // $640 of collateral clears $609.52.
+  assert.equal((await table(page, 'Debt in ckUSDC', 'Written off'))['Owed now'], 0)
+  await inspect(page, 'written-off')
   await done()
 })
 

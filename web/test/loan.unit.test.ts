@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Pool } from 'coffer-sdk'
+import type { Asset, Pool } from 'coffer-sdk'
+import { isHalted, needsSweep } from '../src/lib/halt.ts'
 import { loan } from '../src/lib/journey.ts'
 import { leftovers } from '../src/lib/leftovers.ts'
 import { loanPage } from '../src/lib/loan.ts'
+import { apyAfter } from '../src/lib/markets.ts'
 import { depositAmount, healthAfter, isOnItsWay, isStuck, sale } from '../src/lib/position.ts'
+import { balanceRows, type Summary } from '../src/lib/story.ts'
 import type { Schemas } from '../src/lib/types.ts'
 import { type Told, warnings } from '../src/lib/warnings.ts'
 
@@ -69,6 +72,7 @@ test('an uncredited deposit is either on its way or stuck', () => {
     [{ state: 'SEEN' }, 'on its way'],
     [{ state: 'SWEEPING', kind: 'repay' }, 'on its way'],
     [{ state: 'CREDITED', status: 'active', confirmations: 2 }, 'on its way'],
+    [{ state: 'CREDITED', status: 'active', confirmations: 5, requiredConfirmations: 2, collateralConfirmations: 6 }, 'on its way'],
     [{ state: 'WAITING', shortfall: { topUp: true } }, 'stuck'],
     [{ state: 'SEEN', detail: 'the transfer will not be credited' }, 'stuck'],
     [{ state: 'HELD' }, 'stuck'],
@@ -174,4 +178,65 @@ test('an unsigned loan promises the return of exactly those coins that Coffer wi
     advice({ pool: usdt.id, state: 'WAITING', outflow: 7, retryAt: '2026-01-02T00:00:00Z' }),
     /^It will be returned.*Next attempt/,
   )
+})
+
+test('the notification of a liquidation names it', () => {
+  const now = { factor: null, loss: '9', liquidated: true, suspended: false }
+  assert.match(warnings({ level: 1, loss: '', suspended: false }, now).messages.join(), /^Your loan was liquidated/)
+})
+
+test('confirmations and the wait count to the depth of collateral', () => {
+  const activities = [activity({ state: 'CREDITED', confirmations: 2, requiredConfirmations: 2, collateralConfirmations: 6 })]
+  const now = loan({ account: account({ phase: 'WAITING' }, {}, {}), activities }, { ...btc, chain: 'btc' }).find(s => s.at === 'now')
+  assert.match(`${now?.what}. ${now?.more}`, /^2 of 6 confirmations\. This takes about 40 minutes/)
+})
+
+test('a loan is called repaid only if its whole history shows that', () => {
+  const v = { c: undefined as never, account: account({}, {}, {}), activities: [], pools }
+  for (const [fields, want] of [
+    [undefined, 'Closed'],
+    [{}, 'Closed'],
+    [{ ending: 'unknown' }, 'Closed'],
+    [{ ending: 'send coins elsewhere' }, 'Closed'],
+    [{ ending: 'repaid', complete: false }, 'Closed'],
+    [{ ending: 'repaid', sales: [{ kind: 'liquidated' }] }, 'Closed after a liquidation'],
+    [{ ending: 'sold' }, 'Closed by a sale of collateral'],
+    [{ ending: 'refunded' }, 'The loan could not be paid out'],
+    [{ ending: 'liquidated' }, 'Liquidated'],
+    [{ ending: 'repaid' }, 'Repaid'],
+  ] as const)
+    assert.equal(loanPage(v, undefined, undefined, fields && ({ complete: true, sales: [], ...fields } as unknown as Summary))?.ending, want)
+})
+
+test('the displayed rows of a balance add up although digits are dropped', () => {
+  const lines = [
+    { kind: 'deposited', amount: '1.000000009' },
+    { kind: 'interest', amount: '0.000000009' },
+    { kind: 'liquidated', amount: '-0.500000001' },
+  ] as const
+  const { rows, total } = balanceRows({ side: 'collateral', lines: [...lines] }, 18)
+  assert.deepEqual([...rows.map(row => row.amount), total], ['1.00000000', '0.00000001', '−0.50000000', '0.50000001'])
+})
+
+test('a waiting loan has the APY that it will cause', () => {
+  const rateModel = { baseRateBps: 200, optimalUtilisationBps: 8000, slope1Bps: 400, slope2Bps: 6000 }
+  const lent = { ...usdt, borrowApy: '0.03', borrowed: '200', cash: '800', utilisation: '0.2' }
+  const apr = (amount: string) => Math.log1p(Number(apyAfter({ ...lent, rateModel } as Pool, amount))).toFixed(4)
+  assert.deepEqual(['200', '700', '5000'].map(apr), ['0.0400', '0.3600', '0.6600'])
+  assert.equal(apyAfter(lent, '200'), '0.03')
+})
+
+test('a halt affects its assets and the tokens whose fees they pay', () => {
+  const assets = ['btc', 'eth', 'usdt.eth', 'icp', 'usdc.icp'].map(
+    id => ({ id, chain: id.slice(-3), token: id.slice(0, -3), caip2: id.endsWith('eth') ? 'eip155:1' : '' }) as Asset,
+  )
+  const all = Object.fromEntries(assets.map(a => [a.id, a]))
+  const affected = (...ids: string[]) => {
+    const cluster = { custody: assets.map(a => ({ asset: a.id, halted: ids.includes(a.id) ? 'why' : '' })) } as Schemas['Cluster']
+    return assets.filter(a => isHalted(cluster, a, all)).map(a => a.id)
+  }
+  assert.deepEqual(affected('eth'), ['eth', 'usdt.eth'])
+  assert.deepEqual(affected('usdt.eth', 'icp'), ['usdt.eth', 'icp'])
+  assert.deepEqual(affected('icp', 'usdc.icp'), ['icp', 'usdc.icp'])
+  assert.deepEqual(assets.map(needsSweep), [false, false, true, true, true])
 })
