@@ -1,0 +1,14 @@
+import { type Holding, health, type Pool } from 'coffer-sdk'
+import { editable, typed } from './format.ts'
+
+/** It leaves a margin above the first warning level, below which a loan needs consent. */
+const minHealthFactor = 1.55
+
+/** Returns the amount for a form's field: `wanted`, or a smaller one with two significant digits if that would be risky or too much. */
+export function suggestedLoan(wanted: string, collateral: Holding[], pool: Pool): string {
+  const h = health(collateral, [])
+  const most =
+    (Number(h.collateralValue) * Math.min(h.liquidationLtvBps / minHealthFactor, h.maxLtvBps)) / 10_000 / Number(pool.price?.high)
+  const unit = 10 ** Math.floor(Math.log10(most) - 1)
+  return most > 0 && Number(typed(wanted, pool)) > most ? editable((Math.floor(most / unit) * unit).toFixed(8), pool) : wanted
+}

@@ -1,0 +1,111 @@
+<script lang="ts">
+// An asset's recent oracle price, with a loan's liquidation price as a line.
+import type { Coffer, Pool } from 'coffer-sdk'
+import { net } from '../lib/cluster.svelte.ts'
+import { price, span, ticker } from '../lib/format.ts'
+import { type PriceHistory, plot, priceHistory } from '../lib/price-history.ts'
+
+const { c, pool, liquidationPrice }: { c: Coffer; pool: Pool; liquidationPrice?: string | undefined } = $props()
+
+const id = $derived(pool.id)
+const minute = $derived(Math.floor(net.now / 60_000))
+/** `history` is undefined if it could not be read. */
+let loaded = $state.raw<{ id: string; history: PriceHistory | undefined }>()
+$effect(() => {
+  void minute
+  const asked = id
+  let wanted = true
+  void priceHistory(c, asked)
+    .catch(() => undefined)
+    .then(history => {
+      if (wanted) loaded = { id: asked, history }
+    })
+  return () => (wanted = false)
+})
+
+const chart = $derived.by(() => {
+  const history = loaded?.id === id ? loaded.history : undefined
+  const last = history?.samples.at(-1)
+  if (!history || !last) return undefined
+  const current = pool.price && !pool.price.stale ? [{ time: Math.max(Date.now(), last.time), price: Number(pool.price.low) }] : []
+  return { ...plot({ ...history, samples: [...history.samples, ...current] }, Number(liquidationPrice)), current: current.length > 0 }
+})
+const label = (value: number) => price(value.toFixed(8), value === Number(liquidationPrice) ? 'up' : 'down')
+</script>
+
+{#if chart}
+  <figure class="small">
+    <figcaption>
+      <span>{ticker(pool)} price, {span(chart.millis)}{chart.gapped ? ', with gaps' : ''}{chart.current ? '' : ', out of date'}</span>
+      {#if liquidationPrice}
+        <span class="legend">Liquidation</span>
+      {/if}
+    </figcaption>
+    <svg
+      viewBox="0 0 100 100"
+      preserveAspectRatio="none"
+      role="img"
+      aria-label="Sampled prices of {ticker(pool)}{liquidationPrice
+        ? `, and the liquidation price of ${price(liquidationPrice, 'up')}`
+        : ''}"
+    >
+      {#if chart.levelY !== undefined}
+        <path class="level" d="M0 {chart.levelY}H100" />
+      {/if}
+      <path class="prices" d={chart.path} />
+    </svg>
+    <div><span>{label(chart.high)}</span><span>{label(chart.low)}</span></div>
+  </figure>
+{:else if loaded?.id === id}
+  <p class="small">{loaded.history ? 'No price history yet.' : 'The price history is unavailable.'}</p>
+{/if}
+
+<style>
+figure {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr) auto;
+  gap: var(--s1) var(--s2);
+  margin-block: var(--s3);
+}
+figcaption,
+div {
+  display: flex;
+  justify-content: space-between;
+}
+figcaption {
+  grid-column: 1 / -1;
+}
+div {
+  flex-direction: column;
+  text-align: right;
+}
+svg {
+  width: 100%;
+  height: 6rem;
+  padding: 0.6rem var(--s1);
+  overflow: visible;
+  background: var(--field);
+}
+path {
+  fill: none;
+  stroke-width: 2;
+  vector-effect: non-scaling-stroke;
+}
+.prices {
+  stroke: var(--accent);
+  stroke-linecap: round;
+  stroke-linejoin: round;
+}
+.level {
+  stroke: var(--risk);
+  stroke-dasharray: 6 4;
+}
+.legend::before {
+  content: "";
+  display: inline-block;
+  width: 1.25rem;
+  margin-right: var(--s1);
+  vertical-align: middle;
+  border-top: 2px dashed var(--risk);
+}
+</style>
