@@ -91,7 +91,7 @@ func (s *server) inflows(ctx context.Context, _ view, in *pageInput) (*client.In
 	}
 	if in.Cursor == "" {
 		for _, x := range seen {
-			out.Local = append(out.Local, sighting(x))
+			out.Local = append(out.Local, v.sighting(x))
 		}
 	}
 	return out, nil

@@ -16,6 +16,7 @@ import (
 
 func (s *server) accounts(api huma.API) {
 	route(s, api, "get-account", "/v1/accounts/{id}", "Get an account's controllers, next nonce, positions, health and deposit addresses", s.account)
+	route(s, api, "get-summary", "/v1/accounts/{id}/summary", "Get what became of an account's collateral and debt: interest, liquidations, sales and write-offs", s.summary)
 	route(s, api, "get-proof", "/v1/accounts/{id}/proof", "Get a Merkle-sum proof that an account's balances are included in a certified state", s.proof)
 	route(s, api, "get-inflows", "/v1/accounts/{id}/inflows", "List an account's deposits, newest first", s.inflows)
 	route(s, api, "get-account-outflows", "/v1/accounts/{id}/outflows", "List an account's payouts, newest first", s.accountOutflows)
@@ -189,10 +190,11 @@ func (v view) inflow(f ledger.Inflow, seen ...Sighting) client.Inflow {
 		st.status = completed
 	}
 	total, _ := f.Amount.Uint64()
+	required := v.InflowDepth(f.Chain, total)
 	return client.Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Purpose: purposeWord(f.Purpose), Address: f.Address,
 		Amount: f.Amount.String(), Height: f.Height, State: st.name, Status: st.status,
-		Confirmations: v.confirmations(f.Chain, f.Height), Required: v.InflowDepth(f.Chain, total),
+		Confirmations: v.confirmations(f.Chain, f.Height), Required: required, CollateralDepth: v.collateralDepth(f.Chain, f.Purpose, required),
 		Reason: f.Reason, Shortfall: v.shortfall(f, seen...), Sweep: f.Outflow, Counted: at(f.Millis),
 		Fee: unlessZero(f.Fee), MergedInto: f.MergedInto,
 	}
@@ -215,7 +217,20 @@ func (v view) confirmations(chain string, height uint64) uint64 {
 	return tip.Height - height + 1
 }
 
-func sighting(x Sighting) Sighting {
+// collateralDepth returns the confirmations after which a deposit counts as collateral, or 0 if it needs no more than
+// those required for its credit.
+func (v view) collateralDepth(chain string, purpose ledger.Purpose, required uint64) uint64 {
+	waits := purpose == ledger.PurposeEscrow || purpose == ledger.PurposeSupply && !v.Params.UnfinalCounts
+	if c, _ := v.Chain(chain); waits && c.Final > required {
+		return c.Final
+	}
+	return 0
+}
+
+func (v view) sighting(x Sighting) Sighting {
+	if w, ok := v.Watched.Get(x.Chain + "/" + x.Address); ok && x.Ignored == "" {
+		x.CollateralDepth = v.collateralDepth(x.Chain, w.Purpose, x.Required)
+	}
 	x.Status = confirming
 	if x.Ignored != "" || x.Shortfall != nil {
 		x.Status = actionRequired

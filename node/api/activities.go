@@ -146,6 +146,7 @@ func (v view) inflowActivity(f ledger.Inflow, seen []Sighting) client.Activity {
 	x := client.Activity{
 		ID: "inflow:" + in.ID, Kind: in.Purpose, Status: in.Status, State: in.State, Time: in.Counted, Pool: in.Asset, Amount: in.Amount,
 		Confirmations: in.Confirmations, Required: in.Required, Shortfall: in.Shortfall, Reason: in.Reason, Inflow: in.ID, Outflow: in.Sweep, TxID: txid,
+		CollateralDepth: in.CollateralDepth,
 	}
 	switch {
 	case in.Shortfall != nil && in.Shortfall.TopUp:
@@ -215,10 +216,10 @@ func (v view) loanActivity(a ledger.Account, l *client.Loan) client.Activity {
 }
 
 func (v view) seenActivity(x Sighting) client.Activity {
-	seen := sighting(x)
+	seen := v.sighting(x)
 	out := client.Activity{
 		ID: "seen:" + x.TxID, Kind: kindOther, Status: seen.Status, State: stateSeen, Time: v.now(), Pool: x.Asset, Amount: x.Amount,
-		Confirmations: x.Confirmations, Required: x.Required, TxID: x.TxID,
+		Confirmations: x.Confirmations, Required: x.Required, CollateralDepth: seen.CollateralDepth, TxID: x.TxID,
 	}
 	if w, ok := v.Watched.Get(x.Chain + "/" + x.Address); ok {
 		if out.Kind = purposeWord(w.Purpose); w.Purpose == ledger.PurposeEscrow {

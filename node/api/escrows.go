@@ -110,7 +110,7 @@ func (s *server) escrow(_ context.Context, _ view, in *accountInput) (*client.Es
 	}
 	for _, x := range seen {
 		if x.Address == e.Address {
-			out.Local = append(out.Local, sighting(x))
+			out.Local = append(out.Local, v.sighting(x))
 		}
 	}
 	out.SetAsOf(v.Height)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -179,7 +180,7 @@ func (t *topicSet) frame(r history.Record) *client.LedgerFrame {
 			t.outflows[e.Event.Outflow] = true // a request goes on in the outflow it created
 		}
 		if t.wants(e) || t.requests[r.Request] {
-			f.Events = append(f.Events, eventOf(e))
+			f.Events = append(f.Events, eventOf(r, e))
 		}
 	}
 	if own {
@@ -205,16 +206,19 @@ func (t *topicSet) wants(e history.Entry) bool {
 	return slices.ContainsFunc(e.Outflows, func(o uint64) bool { return t.outflows[o] })
 }
 
-func eventOf(e history.Entry) client.Event {
+func eventOf(r history.Record, e history.Entry) client.Event {
 	v := e.Event
+	var ending history.Cause
 	switch v.Name {
+	case "loan-repaid":
+		ending = cmp.Or(r.DebtEnding(v.Account), history.CauseUnknown)
 	case "halt", "hold", "broken", "insolvent", "short":
 		v.Note = worded(v.Note)
 	}
 	return client.Event{
 		Name: v.Name, Account: v.Account, Asset: v.Asset, Amount: v.Amount, Outflow: v.Outflow, Batch: v.Batch, Outflows: e.Outflows,
 		Kind: e.Kind, Inflow: e.Inflow, TxID: e.TxID, Gross: e.Gross, Fee: e.Fee, Net: e.Net, Price: e.Low, PriceHigh: e.High, Note: v.Note,
-		SetAside: client.SetAsideReason(v.Name, v.Note), Loss: e.Loss,
+		SetAside: client.SetAsideReason(v.Name, v.Note), Loss: e.Loss, Ending: string(ending),
 	}
 }
 
@@ -365,7 +369,7 @@ func (f *follower) local() error {
 		switch kind {
 		case "account":
 			for _, seen := range f.s.b.Sightings(id) {
-				x.Sightings = append(x.Sightings, sighting(seen))
+				x.Sightings = append(x.Sightings, f.s.view().sighting(seen))
 			}
 		case "sessions":
 			x.Sessions = f.s.running(0)

@@ -74,6 +74,7 @@ var routeClasses = map[string]*admission.Class{
 	"GET /v1/accounts/{id}/inflows":    classScan,
 	"GET /v1/accounts/{id}/outflows":   classScan,
 	"GET /v1/accounts/{id}/proof":      classScan,
+	"GET /v1/accounts/{id}/summary":    classScan,
 	"GET /v1/bonds":                    classScan,
 	"GET /v1/certificates/{index}":     classScan,
 	"GET /v1/escrows":                  classScan,

@@ -321,11 +321,12 @@ func (s *server) inflowNamed(v view, in *inflowInput) (out foundInflow, err erro
 		if in.Account == "" || !sameDeposit(x.TxID, in.ID) {
 			continue
 		}
-		seen := sighting(x)
+		seen := v.sighting(x)
 		out.Local, out.Account = &seen, in.Account
 		out.Inflow = client.Inflow{
 			ID: in.ID, Chain: x.Chain, Asset: x.Asset, Address: x.Address, Amount: x.Amount, Height: x.Height, State: stateSeen,
 			Status: seen.Status, Confirmations: x.Confirmations, Required: x.Required, Reason: x.Ignored, Shortfall: x.Shortfall,
+			CollateralDepth: seen.CollateralDepth,
 		}
 		if w, ok := v.Watched.Get(x.Chain + "/" + x.Address); ok {
 			out.Purpose = purposeWord(w.Purpose)
@@ -407,7 +408,7 @@ func (s *server) inflowWaits(ctx context.Context, v view, in *inflowInput) (*cli
 	}
 	out := &client.InflowWhy{
 		Inflow: f.ID, Account: f.Account, State: f.State, Status: f.Status, Confirmations: f.Confirmations, Required: f.Required,
-		Shortfall: f.Shortfall, WaitingFor: []client.Waiting{},
+		CollateralDepth: f.CollateralDepth, Shortfall: f.Shortfall, WaitingFor: []client.Waiting{},
 	}
 	wait := func(what, have, need string) {
 		out.WaitingFor = append(out.WaitingFor, client.Waiting{What: what, Have: have, Need: need})

@@ -208,6 +208,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/accounts/{id}/summary": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get what became of an account's collateral and debt: interest, liquidations, sales and write-offs */
+        get: operations["get-summary"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/accounts/{id}/token-balance": {
         parameters: {
             query?: never;
@@ -1106,6 +1123,11 @@ export interface components {
             amount: string;
             /** @description For the arrival of an unlisted token, the name of its chain. */
             chain?: string;
+            /**
+             * Format: int64
+             * @description The confirmations after which the deposit counts as collateral. Present only if they exceed requiredConfirmations, after which it is credited.
+             */
+            collateralConfirmations?: number;
             /**
              * Format: int64
              * @description The number of confirmations, including the transaction's own block.
@@ -2521,6 +2543,11 @@ export interface components {
              * @description The number of the batch: one or more payouts that share a transaction.
              */
             batch?: number;
+            /**
+             * @description For loan-repaid, what removed the last of the debt. Despite its name, that event also follows a liquidation.
+             * @enum {string}
+             */
+            ending?: "repaid" | "liquidated" | "sold" | "written-off" | "refunded" | "unknown";
             /** @description The fee, in base units of the asset. */
             fee?: string;
             /** @description The amount debited from the account, in base units. */
@@ -2974,6 +3001,11 @@ export interface components {
             chain: string;
             /**
              * Format: int64
+             * @description The confirmations after which the deposit counts as collateral. Present only if they exceed requiredConfirmations, after which it is credited.
+             */
+            collateralConfirmations?: number;
+            /**
+             * Format: int64
              * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
@@ -3038,6 +3070,11 @@ export interface components {
             chain: string;
             /**
              * Format: int64
+             * @description The confirmations after which the deposit counts as collateral. Present only if they exceed requiredConfirmations, after which it is credited.
+             */
+            collateralConfirmations?: number;
+            /**
+             * Format: int64
              * @description The number of confirmations, including the transaction's own block.
              */
             confirmations: number;
@@ -3096,6 +3133,11 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /**
+             * Format: int64
+             * @description The confirmations after which the deposit counts as collateral. Present only if they exceed requiredConfirmations, after which it is credited.
+             */
+            collateralConfirmations?: number;
             /**
              * Format: int64
              * @description The number of confirmations, including the transaction's own block.
@@ -5110,6 +5152,35 @@ export interface components {
              */
             to: number;
         };
+        Sale: {
+            /** @description The collateral that was taken, including the penalty, in base units. */
+            collateral?: string;
+            /** @description The ID of the collateral's pool. */
+            collateralPool?: string;
+            /** @description The debt that was repaid or written off, in base units. */
+            debt: string;
+            /** @description The ID of the pool whose debt was repaid. */
+            debtPool: string;
+            /**
+             * @description sold means that the account's own offer to repay with collateral was filled.
+             * @enum {string}
+             */
+            kind: "liquidated" | "sold" | "written-off";
+            /**
+             * Format: int64
+             * @description The position in the log, which is the same on every node.
+             */
+            logIndex: number;
+            /** @description The part of the collateral that exceeds the value of the debt, in base units. For an offer, it is the discount. */
+            penalty?: string;
+            /** @description The price at which the collateral was valued, in USD with 8 decimals. */
+            price?: string;
+            /**
+             * Format: date-time
+             * @description The ledger time.
+             */
+            time: string;
+        };
         Seat: {
             /**
              * Format: int64
@@ -5249,6 +5320,11 @@ export interface components {
             asset?: string;
             /** @description The chain's name, such as btc. */
             chain: string;
+            /**
+             * Format: int64
+             * @description The confirmations after which the deposit counts as collateral. Present only if they exceed requiredConfirmations, after which it is credited.
+             */
+            collateralConfirmations?: number;
             /**
              * Format: int64
              * @description The number of confirmations, including the transaction's own block.
@@ -5512,6 +5588,53 @@ export interface components {
             signature?: string;
             /** @description The request message, exactly as the wallet signed it. */
             text: string;
+        };
+        Summary: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description Every balance that the account has had, collateral first. */
+            balances: components["schemas"]["SummaryBalance"][];
+            /** @description False if the summary lacks a part of the account's life, so that sales and interest may be missing. */
+            complete: boolean;
+            /**
+             * @description What removed the last of the debt. Absent while the account has debt, and if it has never borrowed. A repaid loan may have been liquidated in part earlier: see sales.
+             * @enum {string}
+             */
+            ending?: "repaid" | "liquidated" | "sold" | "written-off" | "refunded" | "unknown";
+            /** @description The liquidations, sales and write-offs, newest first. An escrow loan reports its coins and its liquidation in the escrow instead. */
+            sales: components["schemas"]["Sale"][];
+        };
+        SummaryBalance: {
+            /**
+             * Format: int32
+             * @description The asset's number of decimals. One whole coin is 10^decimals base units.
+             */
+            decimals: number;
+            /** @description The changes by cause, without those that are 0. */
+            lines: components["schemas"]["SummaryLine"][];
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+            /**
+             * @description Collateral includes deposits that are suspended or not final yet.
+             * @enum {string}
+             */
+            side: "collateral" | "debt";
+            /** @description The asset's symbol, for display. */
+            symbol: string;
+            /** @description The current balance, which is the sum of the lines, in base units. */
+            total: string;
+        };
+        SummaryLine: {
+            /** @description The change, in base units. It is negative if the balance fell. */
+            amount: string;
+            /**
+             * @description The cause. unknown is what the node's history does not explain, interest includes rounding, reinstated is written-off debt that is owed again, and loss is a share of a pool's loss. borrowed and withdrawn include pending payouts and their fees.
+             * @enum {string}
+             */
+            kind: "unknown" | "deposited" | "borrowed" | "fees" | "interest" | "refunded" | "repaid" | "sold" | "liquidated" | "written-off" | "reinstated" | "loss" | "other" | "withdrawn";
         };
         Tally: {
             /**
@@ -6782,6 +6905,91 @@ export interface operations {
                 };
                 content: {
                     "text/csv": string;
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not Found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "get-summary": {
+        parameters: {
+            query?: {
+                /** @description Wait until this node has applied this log index. */
+                minIndex?: number;
+                /** @description The maximum time to wait, up to 30s. */
+                wait?: string;
+                /** @description Set this to linearizable for a response that includes every write that any node acknowledged before the call. */
+                consistency?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The account ID: 32 lowercase hex digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Summary"];
                 };
             };
             /** @description Bad Request */

@@ -543,6 +543,11 @@ async function probeLoans(c: Coffer, signer: string): Promise<Answer<'/v1/accoun
   }
 }
 
+/** Returns what became of an account's collateral and debt: interest, liquidations, sales and write-offs. It needs a node of 0.5.0. */
+export function summary(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id}/summary'>> {
+  return read(c, '/v1/accounts/{id}/summary', { id })
+}
+
 /** Returns the progress of an account's deposits, payouts and requests, newest first. */
 export function activities(
   c: Coffer,

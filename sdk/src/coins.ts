@@ -61,7 +61,7 @@ const scales = new Map([
 const coins = new Map<string, readonly string[]>([
   ...words(
     `amount gross net maxFee suggestedMaxFee cash reserved supplied borrowed deficit supplyCap borrowCap minSupply minBorrow minWithdraw minDeposit depositFee
-		maxDeposit supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed debt mostNow minimum capacity left leaving books unattributed
+		maxDeposit supplyHeadroom borrowHeadroom queuedAmount maxBorrow maxWithdraw fullRepay owed total mostNow minimum capacity left leaving books unattributed
 		unattributedAtGas coveredByTreasury covers incoming maxRepayFromSupply suppliedChange owedChange suspenseChange`.replace(/\s+/g, ' '),
   ).map(f => [f, ['pool', 'asset', 'id']] as [string, string[]]),
   ...words('minPrice salePrice').map(f => [f, ['pool']] as [string, string[]]),
@@ -73,13 +73,14 @@ const coins = new Map<string, readonly string[]>([
   ['loss', ['asset']],
   ['minNet', ['pool']],
   ['cost', ['coinPool']],
-  ['sold', ['collateralPool']],
+  ['debt', ['debtPool', 'pool', 'asset', 'id']],
+  ...words('sold penalty').map(f => [f, ['collateralPool']] as [string, string[]]),
   ...words('repaid requested fromSuspended').map(f => [f, ['debtPool']] as [string, string[]]),
   ...words('collateral missing refundMaxFee seized').map(f => [f, ['collateralPool', 'pool', 'asset']] as [string, string[]]),
 ])
 
 /** Other numbers that pages show beside addresses. */
-const integers = words('confirmations requiredConfirmations outflow')
+const integers = words('confirmations requiredConfirmations collateralConfirmations outflow')
 
 /** The fields that are in satoshis where they describe an escrow or its liquidation. */
 const satoshis = words('signedCollateral missing incoming balance releasable collateral feeReserve minCoin seized surplus fee')

@@ -24,6 +24,7 @@ export {
   type Signed,
   statement,
   submit,
+  summary,
   type WalletAccounts,
   why,
 } from './client.js'

@@ -59,6 +59,8 @@ type Event struct {
 	Note      string   `json:"note,omitempty"`
 	SetAside  string   `json:"setAside,omitempty" doc:"If the amount was suspended instead of credited, the code that says why."`
 	Loss      string   `json:"loss,omitempty" doc:"If a payout was covered or refunded after a loss of its pool, the share that its account has paid, in base units."`
+
+	Ending string `json:"ending,omitempty" enum:"repaid,liquidated,sold,written-off,refunded,unknown" doc:"For loan-repaid, what removed the last of the debt. Despite its name, that event also follows a liquidation."`
 }
 
 // LocalFrame is what the node asked alone saw, newest only.

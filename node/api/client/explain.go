@@ -150,6 +150,8 @@ type InflowWhy struct {
 	WaitingFor    []Waiting `json:"waiting_for"`
 	Waits         []Waiting `json:"waitingFor"`
 	Sweep         *Why      `json:"sweep,omitempty" doc:"What the sweep that moves the deposit to the vault is waiting for."`
+
+	CollateralDepth uint64 `json:"collateralConfirmations,omitempty"`
 }
 
 // Short is what a deposit lacks. Amounts are base units of its asset.

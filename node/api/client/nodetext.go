@@ -29,7 +29,7 @@ var (
 // The names of the fields that hold sentences, short names, and messages that are verified byte for byte.
 var (
 	proseFields   = []string{"Accepted", "Advice", "Detail", "Halted", "Ignored", "Message", "PayeeDoubt", "PayeeNotice", "Title", "Why", "Words"}
-	nameFields    = []string{"Asset", "Chain", "Code", "CollateralPool", "Found", "HealthFactorShown", "HealthShown", "Limit", "Pool", "Reason", "Status", "Symbol"}
+	nameFields    = []string{"Asset", "Chain", "Code", "CollateralPool", "DebtPool", "Ending", "Found", "HealthFactorShown", "HealthShown", "Limit", "Pool", "Reason", "Status", "Symbol"}
 	messageFields = []string{"Receipt", "Text", "TypedData"}
 )
 
@@ -64,7 +64,7 @@ func (c *Client) filterAnswer(answer any, path string, body []byte) {
 			a.Offers = nil
 		}
 		f.strict = true
-	case *Assets, *Pools, *PoolDetail, *Preview, *Request:
+	case *Assets, *Pools, *PoolDetail, *Preview, *Request, *Summary:
 		f.strict = true
 	case *Problem:
 	default:

@@ -179,6 +179,8 @@ type Inflow struct {
 	Fee           string    `json:"fee,omitempty" doc:"The fee deducted for moving the deposit to the vault, in base units. The field amount is what remained."`
 	MergedInto    string    `json:"mergedInto,omitempty" doc:"For a deposit in the state SMALL, the ID of the deposit at the same address to which its amount was added."`
 	Counted       time.Time `json:"counted"`
+
+	CollateralDepth uint64 `json:"collateralConfirmations,omitempty"`
 }
 
 // History is a page of an account's events, newest first.
@@ -236,6 +238,8 @@ type Sighting struct {
 	Shortfall     *Short `json:"shortfall,omitempty" doc:"The amount that you must still send to the same address before the deposit is credited."`
 
 	FirstSeen time.Time `json:"firstSeen,omitzero" doc:"The time at which this node recorded the transfer of an unlisted token."`
+
+	CollateralDepth uint64 `json:"collateralConfirmations,omitempty"`
 }
 
 // Inflows is a page of deposits, newest first.
@@ -312,6 +316,8 @@ type Activity struct {
 
 	Return *TokenReturn `json:"tokenReturn,omitempty" doc:"For the kind token-return, the return. The activity's pool and amount are those of its fee."`
 	Chain  string       `json:"chain,omitempty" doc:"For the arrival of an unlisted token, the name of its chain."`
+
+	CollateralDepth uint64 `json:"collateralConfirmations,omitempty"`
 }
 
 // AutoReturn describes the funds that a simple loan returns automatically once its debt is repaid.
