@@ -44,11 +44,12 @@ async function execute(ask: Ask) {
   return prepared
 }
 
-const openLoan = (collateral: string, amount: string) => execute({ action: 'Open loan', signer, ...terms, collateral, amount, autoReturn: true })
+const openLoan = (collateral: string, amount: string) =>
+  execute({ action: 'Open loan', signer, ...terms, collateral, amount, autoReturn: true })
 
 async function deposit(id: string, amount: string, asset = 'btc') {
   const { address } = await depositAddress(c, { account: id, asset, purpose: 'supply' })
-  await command('faucet', { asset, address, amount })
+  await command('faucet', { asset: c.assets[asset]?.symbol, address, amount })
 }
 
 async function fundedLoan(collateral: string, amount: string) {
@@ -57,7 +58,8 @@ async function fundedLoan(collateral: string, amount: string) {
   return id
 }
 
-const paidOut = (id: string) => until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
+const paidOut = (id: string) =>
+  until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
 const supplied = async (id: string) => (await account(c, id)).health.positions.find(p => p.pool === 'btc')?.supplied ?? '0'
 
 /** Sets the price of bitcoin, and runs the liquidator until a loan has no debt. */
@@ -70,11 +72,11 @@ async function liquidate(price: string, id: string) {
   })
 }
 
-/** Proposes a halt, and lets further members vote until it is in force. */
+/** Proposes a halt, for which all members but one vote. */
 async function halt(asset?: string) {
   const proposed = await coffer('vote', 'halt', ...(asset ? ['--pool', asset] : []), '--text', 'free text', '--dir', 'node-1', '--json')
-  const hash = /[0-9a-f]{64}/.exec(proposed)?.[0] ?? assert.fail(proposed)
-  for (const member of ['node-2', 'node-3']) await coffer('vote', 'yes', hash, '--dir', member)
+  const { hash } = JSON.parse(proposed)
+  for (let member = 2; member < c.nodes.length; member++) await coffer('vote', 'yes', hash, '--dir', `node-${member}`)
 }
 
 const text = async (page: Page, selector = 'main') => (await page.locator(selector).innerText()).replace(/\s+/g, ' ')
@@ -110,8 +112,8 @@ async function inspect(page: Page, name: string, indebted = false) {
 before(async () => {
   c = await cluster()
   await asLiquidator('wallet', 'new')
-  const opened = await asLiquidator('account', 'open', '--yes', '--json')
-  await deposit(/"account": ?"(\w+)"/.exec(opened)?.[1] ?? assert.fail(opened), '50000', pool)
+  const opened = await asLiquidator('account', 'open', '--json')
+  await deposit(JSON.parse(opened).id, '50000', pool)
   await until('the pool has liquidity', async () => (await pools(c)).some(p => p.id === pool && Number(p.cash) > 0))
 })
 
@@ -134,7 +136,7 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
   const depths = await page.evaluateHandle(() => {
     const seen = new Set<string | undefined>()
     new MutationObserver(() => {
-      for (const match of document.body.innerText.matchAll(/\d+ of (\d+) confirmations/g)) seen.add(match[1])
+      for (const match of document.body.textContent.matchAll(/\d+ of (\d+) confirmations/g)) seen.add(match[1])
     }).observe(document.body, { subtree: true, childList: true, characterData: true })
     return seen
   })

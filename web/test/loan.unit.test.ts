@@ -205,7 +205,10 @@ test('a loan is called repaid only if its whole history shows that', () => {
     [{ ending: 'liquidated' }, 'Liquidated'],
     [{ ending: 'repaid' }, 'Repaid'],
   ] as const)
-    assert.equal(loanPage(v, undefined, undefined, fields && ({ complete: true, sales: [], ...fields } as unknown as Summary))?.ending, want)
+    assert.equal(
+      loanPage(v, undefined, undefined, fields && ({ complete: true, sales: [], ...fields } as unknown as Summary))?.ending,
+      want,
+    )
 })
 
 test('the displayed rows of a balance add up although digits are dropped', () => {
@@ -226,17 +229,11 @@ test('a waiting loan has the APY that it will cause', () => {
   assert.equal(apyAfter(lent, '200'), '0.03')
 })
 
-test('a halt affects its assets and the tokens whose fees they pay', () => {
+test('a halt differs from other restrictions, and delays only deposits that need a sweep', () => {
   const assets = ['btc', 'eth', 'usdt.eth', 'icp', 'usdc.icp'].map(
     id => ({ id, chain: id.slice(-3), token: id.slice(0, -3), caip2: id.endsWith('eth') ? 'eip155:1' : '' }) as Asset,
   )
-  const all = Object.fromEntries(assets.map(a => [a.id, a]))
-  const affected = (...ids: string[]) => {
-    const cluster = { custody: assets.map(a => ({ asset: a.id, halted: ids.includes(a.id) ? 'why' : '' })) } as Schemas['Cluster']
-    return assets.filter(a => isHalted(cluster, a, all)).map(a => a.id)
-  }
-  assert.deepEqual(affected('eth'), ['eth', 'usdt.eth'])
-  assert.deepEqual(affected('usdt.eth', 'icp'), ['usdt.eth', 'icp'])
-  assert.deepEqual(affected('icp', 'usdc.icp'), ['icp', 'usdc.icp'])
+  const halted = (operation: string, code: string) => isHalted({ blocks: [{ operation, code }] } as Pool)
+  assert.deepEqual([halted('borrow', 'HALTED'), halted('withdraw', 'HALTED'), halted('borrow', 'PAUSED')], [true, false, false])
   assert.deepEqual(assets.map(needsSweep), [false, false, true, true, true])
 })

@@ -1,13 +1,9 @@
 /** Which assets a halt affects. The cause of a halt is a node's free text, so it is never shown beside a loan. */
-import type { Asset } from 'coffer-sdk'
+import type { Asset, Pool } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
-import type { Schemas } from './types.ts'
 
-/** Nodes report a chain's halt for each of its assets. A token also stops with the coin that pays its network fees. */
-export function isHalted(cluster: Schemas['Cluster'] | undefined, asset: Asset, all: Record<string, Asset>): boolean {
-  const paysFees = (coin: Asset | undefined) => asset.chain !== 'icp' && coin?.chain === asset.chain && !coin.token
-  return Boolean(cluster?.halted || cluster?.custody.some(row => row.halted && (row.asset === asset.id || paysFees(all[row.asset]))))
-}
+/** Whether the cluster, the pool's asset or its chain is halted. Withdrawals have the same code if a vote has stopped only them. */
+export const isHalted = (pool: Pool) => pool.blocks.some(block => block.operation === 'borrow' && block.code === 'HALTED')
 
 /** Deposits other than bitcoin and ether are credited only after their sweep, which a halt stops. */
 export const needsSweep = (asset: Asset) => asset.token !== '' || !(asset.chain === 'btc' || isEvm(asset.caip2))

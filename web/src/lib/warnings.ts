@@ -56,7 +56,12 @@ export function warnings(told: Told, now: Observed): { told: Told; messages: str
     const risk = level === 1 ? 'Your loan can be liquidated now.' : 'Below 1, your loan can be liquidated.'
     messages.push(`Your health factor is ${now.factor}. ${risk} Add collateral or repay part of the debt.`)
   } else if (level !== told.level && now.factor !== null) messages.push(`Your health factor has recovered to ${now.factor}.`)
-  if (now.loss !== '' && now.loss !== told.loss) messages.push(now.liquidated ? 'Your loan was liquidated in part or in full. A liquidator took collateral, including a penalty.' : 'Some of your collateral was sold to repay your debt.')
+  if (now.loss !== '' && now.loss !== told.loss)
+    messages.push(
+      now.liquidated
+        ? 'Your loan was liquidated in part or in full. A liquidator took collateral, including a penalty.'
+        : 'Some of your collateral was sold to repay your debt.',
+    )
   if (now.suspended && !told.suspended) messages.push('A deposit was suspended instead of credited.')
   if (now.escrow && now.escrow !== told.escrow) messages.push(now.escrow)
   let cut = now.cut

@@ -162,7 +162,9 @@ const tab = $derived.by(() => {
               </header>
               {#if addresses}
                 <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} />
-                <p class="small">Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : view.give.chain === 'btc' ? 6 : 0)}.</p>
+                <p class="small">
+                  Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : view.give.chain === 'btc' ? 6 : 0)}.
+                </p>
               {:else}
                 <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
               {/if}

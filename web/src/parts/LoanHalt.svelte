@@ -1,7 +1,6 @@
 <script lang="ts">
 // What a halt of the cluster, an asset or a chain means for a simple loan.
-import { type Asset, read } from 'coffer-sdk'
-import { live } from '../lib/cluster.svelte.ts'
+import type { Asset } from 'coffer-sdk'
 import { ticker } from '../lib/format.ts'
 import { isHalted, needsSweep } from '../lib/halt.ts'
 import type { LoanPage } from '../lib/loan.ts'
@@ -9,10 +8,7 @@ import { which } from '../lib/words.ts'
 
 const { view }: { view: LoanPage } = $props()
 
-const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
-const halted = $derived(
-  [view.give, view.take].flatMap(pool => view.c.assets[pool.id] ?? []).filter(asset => isHalted(cluster.value, asset, view.c.assets)),
-)
+const halted = $derived([view.give, view.take].filter(isHalted).flatMap(pool => view.c.assets[pool.id] ?? []))
 const delayed = $derived(halted.filter(needsSweep))
 const names = (assets: Asset[]) => assets.map(asset => ticker(asset) + which(asset)).join(' and ')
 </script>

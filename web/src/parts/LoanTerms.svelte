@@ -44,7 +44,8 @@ const { view, children }: { view: LoanPage; children?: Snippet } = $props()
       <dd><code>{bare(to)}</code></dd>
       <dt>Collateral return address{which(view.give)}</dt>
       <dd>
-        <code>{bare(refundTo)}</code><small>{view.auto && view.runs && !view.missing ? 'returned automatically after you repay' : ''}</small>
+        <code>{bare(refundTo)}</code
+        ><small>{view.auto && view.runs && !view.missing ? 'returned automatically after you repay' : ''}</small>
       </dd>
       {#if overpaymentTo && overpaymentTo !== to}
         <dt>Overpayment address</dt>

@@ -4,7 +4,7 @@ import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
 import { type Snippet, untrack } from 'svelte'
 import { hideNodeText } from '../lib/address-shown.svelte.ts'
-import { live, net } from '../lib/cluster.svelte.ts'
+import { live, net, pools } from '../lib/cluster.svelte.ts'
 import { coins, exact, ticker } from '../lib/format.ts'
 import { groups } from '../lib/groups.ts'
 import { isHalted, needsSweep } from '../lib/halt.ts'
@@ -71,6 +71,8 @@ const keys = live(['cluster'], c => read(c, '/v1/keys'))
 const generation = $derived(keys.value?.notices.at(-1)?.generation ?? 1)
 const cluster = live(['cluster'], c => read(c, '/v1/cluster'))
 const network = $derived(cluster.value?.chains.find(chain => chain.name === asset?.chain))
+const markets = pools()
+const halted = $derived(markets.value?.some(p => p.id === pool && isHalted(p)))
 // Props change with each snapshot. The address is derived again only if this key changes, or the focus would be lost.
 const wanted = $derived(`${account} ${pool} ${purpose} ${generation}`)
 /** The user enters an amount for their wallet, so the requested one is not shown beside it. Another address resets this. */
@@ -144,10 +146,12 @@ async function faucet(address: string) {
         ends. Do not send it twice.
       </p>
     {/if}
-    {#if isHalted(cluster.value, asset, c.assets) && (needsSweep(asset) || purpose === 'supply')}
+    {#if halted && (needsSweep(asset) || purpose === 'supply')}
       <p class="risk" role="alert">
         {ticker(asset)} is halted.
-        {needsSweep(asset) ? 'This transfer counts only after the halt. Do not send it twice.' : 'You cannot withdraw it until the halt ends.'}
+        {needsSweep(asset)
+          ? 'This transfer counts only after the halt. Do not send it twice.'
+          : 'You cannot withdraw it until the halt ends.'}
       </p>
     {/if}
     {#if purpose === 'supply'}
