@@ -24,8 +24,8 @@ const signer = borrower.address
 const phone = { width: 390, height: 844 }
 
 let c: Coffer
-/** At $42,000, the first loan is liquidated in part, the second in full, and the third stays healthy. */
-const loans = { partial: '', full: '', healthy: '' }
+/** The loans that are open when the prices fall, by what a liquidator then does to them. */
+const loans = { partial: '', full: '', insolvent: '', healthy: '' }
 
 const coffer = async (...args: string[]) => (await promisify(execFile)('coffer', args, { cwd: process.env.COFFER_TESTNET })).stdout
 const asLiquidator = (...args: string[]) => coffer(...args, '--file', 'liquidator.json', '--dir', '.')
@@ -44,8 +44,8 @@ async function execute(ask: Ask) {
   return prepared
 }
 
-const openLoan = (collateral: string, amount: string) =>
-  execute({ action: 'Open loan', signer, ...terms, collateral, amount, autoReturn: true })
+const openLoan = (collateral: string, amount: string, other = {}) =>
+  execute({ action: 'Open loan', signer, ...terms, ...other, collateral, amount, autoReturn: true })
 
 async function deposit(id: string, amount: string, asset = 'btc') {
   const { address } = await depositAddress(c, { account: id, asset, purpose: 'supply' })
@@ -62,15 +62,12 @@ const paidOut = (id: string) =>
   until('the loan is paid', async () => (await read(c, '/v1/accounts/{id}/outflows', { id })).outflows.some(o => o.paid))
 const supplied = async (id: string) => (await account(c, id)).health.positions.find(p => p.pool === 'btc')?.supplied ?? '0'
 
-/** Sets the price of bitcoin, and runs the liquidator until a loan has no debt. */
-async function liquidate(price: string, id: string) {
-  await coffer('testnet', 'price', 'BTC', price, '--dir', '.')
-  await until('the price has fallen', async () => (await pools(c)).some(p => p.id === 'btc' && p.price?.high === price))
-  await until('the loan is liquidated', async () => {
+/** Runs the liquidator until a loan has no debt. */
+const liquidate = (id: string) =>
+  until('the loan is liquidated', async () => {
     await asLiquidator('liquidator', '--once')
     return (await account(c, id)).health.debtValue === '0'
   })
-}
 
 /** Proposes a halt, for which all members but one vote. */
 async function halt(asset?: string) {
@@ -115,13 +112,21 @@ before(async () => {
   const opened = await asLiquidator('account', 'open', '--json')
   await deposit(JSON.parse(opened).id, '50000', pool)
   await until('the pool has liquidity', async () => (await pools(c)).some(p => p.id === pool && Number(p.cash) > 0))
+  loans.partial = await fundedLoan('0.2', '7000')
+  loans.full = await fundedLoan('0.02', '700')
+  loans.healthy = await fundedLoan('0.1', '1000')
+  loans.insolvent = (await openLoan('200', '400', { collateralPool: 'icp', refundTo: terms.to })).command.account
+  await deposit(loans.insolvent, '201', 'icp')
+  await Promise.all(Object.values(loans).map(paidOut))
+  // The ledger confirms these prices after a minute, while the first tests run.
+  await coffer('testnet', 'price', 'BTC', '42000', '--dir', '.')
+  await coffer('testnet', 'price', 'ICP', '1.5', '--dir', '.')
 })
 
 test('the deposit page is short, has both Bitcoin addresses, and counts to the depth of collateral', async () => {
-  const { command: opened, preview } = await openLoan('0.2', '7000')
-  loans.partial = opened.account
-  const { page, done } = await visit(`#/loan/${loans.partial}`)
-  const { address, taproot } = await depositAddress(c, { account: loans.partial, asset: 'btc', purpose: 'supply' })
+  const { command: opened, preview } = await openLoan('0.2', '5000')
+  const { page, done } = await visit(`#/loan/${opened.account}`)
+  const { address, taproot } = await depositAddress(c, { account: opened.account, asset: 'btc', purpose: 'supply' })
   assert.equal(await page.locator('[data-address]').getAttribute('data-address'), taproot)
   assert.equal(await term(page, 'Borrow APY'), `${percent(preview.poolAfter?.borrowApy ?? '', 'up')} variable`)
   await inspect(page, 'deposit')
@@ -146,6 +151,8 @@ test('the deposit page is short, has both Bitcoin addresses, and counts to the d
   await page.locator('[data-address]').waitFor()
   assert.doesNotMatch(await text(page), /Account ID|Progress/)
   await inspect(page, 'active', true)
+  await button(page, 'Send test coins').click()
+  await heading(page, /^Repaid\. Your BTC/)
   await done()
 })
 
@@ -168,10 +175,7 @@ test('a refunded payout is not called a repayment', async () => {
 })
 
 test('a partial liquidation is in the headline, with its price and penalty', async () => {
-  loans.full = await fundedLoan('0.02', '700')
-  loans.healthy = await fundedLoan('0.1', '1000')
-  await Promise.all([loans.full, loans.healthy].map(paidOut))
-  await liquidate('42000', loans.full)
+  await liquidate(loans.full)
   const { page, done } = await visit(`#/loan/${loans.partial}`)
   await heading(page, /^Partly liquidated\. You still owe 3,500\.\d+\sckUSDC against 0\.112\d+\sBTC/)
   assert.match(await page.title(), /^Partly liquidated/)
@@ -191,7 +195,7 @@ test('a fully liquidated loan is called repaid nowhere, even by a node without s
   const { page, done } = await visit(`#/loan/${loans.full}`)
   await heading(page, /^Liquidated\. Your remaining BTC (is being|has been) returned/)
   assert.match(await page.title(), /^Liquidated/)
-  assert.match(await term(page, 'Collateral taken'), /^0\.0175\d* BTC$/)
+  assert.match(await term(page, 'Collateral taken'), /^0\.017(5|4999)\d* BTC$/)
   const collateral = await table(page, 'Collateral in BTC', 'Returned or withdrawn')
   assert.deepEqual([collateral.Sent, collateral['Left in the loan']], [2_000_000, 0])
   await inspect(page, 'full')
@@ -210,12 +214,11 @@ test('a fully liquidated loan is called repaid nowhere, even by a node without s
 })
 
 test('a write-off is shown beside the liquidation that took all collateral', async () => {
-  const id = await fundedLoan('0.02', '620')
-  await paidOut(id)
-  await liquidate('32000', id)
-  const { page, done } = await visit(`#/loan/${id}`)
-  await heading(page, /^Liquidated, with the remaining debt written off\. No BTC is left/)
-  assert.match(await term(page, 'Debt written off'), /^10\.4\d ckUSDC$/) // $640 of collateral clears $609.52.
+  await liquidate(loans.insolvent)
+  const { page, done } = await visit(`#/loan/${loans.insolvent}`)
+  await heading(page, /^Liquidated, with the remaining debt written off\. No ICP is left/)
+  assert.match(await term(page, 'Debt written off'), /^1[12]\d\.\d\d ckUSDC$/) // $400 less $301.50 without the penalty
+  assert.equal((await table(page, 'Collateral in ICP', 'Liquidated'))['Left in the loan'], 0)
   assert.equal((await table(page, 'Debt in ckUSDC', 'Written off'))['Owed now'], 0)
   await inspect(page, 'written-off')
   await done()

@@ -18,7 +18,7 @@ const part = $derived(sold && Number(today) > 0 ? Math.min(Math.max(Number(sold.
   <p class="health"><b>–</b><span>Without debt, you cannot be liquidated.</span></p>
 {:else}
   <p class="health">
-    <b>{shown}</b>
+    <b>{shown.length > '999.99'.length ? '>999' : shown}</b>
     <span
       >{sold
         ? sold.fallPermille > 0

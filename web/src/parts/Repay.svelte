@@ -52,7 +52,7 @@ const note = $derived.by(() => {
       : `You can ${escrow ? 'claim' : 'withdraw'} any overpayment.`
   const asset = c.assets[pool.id]
   const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)
-  return `${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`
+  return `${full === minimum ? 'A smaller transfer would not be credited. ' : ''}${interest} ${excess}${gas ? ` You need some ${gas.symbol}${onNetwork(gas)} for gas.` : ''}`
 })
 </script>
 

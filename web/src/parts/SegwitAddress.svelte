@@ -23,6 +23,9 @@ let open = $state(false)
 </details>
 
 <style>
+.slip {
+  margin-bottom: var(--s2);
+}
 summary {
   padding-block: var(--s2);
 }
