@@ -115,10 +115,40 @@ func (h *recordedRun) check() {
 		if got, want := balances.texts(), balancesOf(v, id); !maps.Equal(got, want) {
 			h.t.Errorf("run %d, height %d: the movements of %s add up to %v, want %v", h.run, v.Height, id, got, want)
 		}
+		h.checkSummary(v, id)
 		h.read(h.released, v, id, statedEarlier.addStated)
 		if got, want := statedEarlier.texts(), stated.texts(); !maps.Equal(got, want) {
 			h.t.Errorf("run %d, height %d: earlier records of %s state %v, want %v", h.run, v.Height, id, got, want)
 		}
+	}
+}
+
+// checkSummary requires a summary that explains every balance, and whose sales add up to its totals.
+func (h *recordedRun) checkSummary(v *ledger.State, id ledger.AccountID) {
+	sum, err := h.whole.Summary(h.t.Context(), v, id)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	var left sums
+	for side, changes := range sum.Changes {
+		for cause, n := range changes {
+			switch h.seen["summary "+string(cause)]++; {
+			case cause == history.CauseUnknown:
+				h.t.Errorf("run %d: %v of %s has %s without a cause", h.run, side, id, n)
+			case slices.Contains([]history.Cause{history.CauseLiquidated, history.CauseSold, history.CauseWrittenOff}, cause):
+				left.add(fmt.Sprint(side, cause), n)
+			}
+		}
+	}
+	for _, x := range sum.Sales {
+		for side, units := range map[history.Side]string{{Asset: x.DebtPool, Debt: true}: x.Debt, {Asset: x.CollateralPool}: x.Collateral} {
+			if n, ok := new(big.Int).SetString(units, 10); ok {
+				left.add(fmt.Sprint(side, x.Cause), n)
+			}
+		}
+	}
+	if _, escrow := v.Escrows.Get(id); !escrow && len(left.texts()) > 0 {
+		h.t.Errorf("run %d: the sales of %s differ from its totals by %v", h.run, id, left.texts())
 	}
 }
 

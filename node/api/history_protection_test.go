@@ -102,4 +102,8 @@ func TestStatementOfAFill(t *testing.T) {
 	check(err)
 	wantRows(t, w.statementOf(borrower), "offer-filled debt 4950 USDT", "offer-filled supplied -0.1 BTC")
 	wantRows(t, w.statementOf(filled.Account), "offer-filled supplied -4950 USDT", "offer-filled supplied 0.1 BTC")
+	w.wantSummary(borrower, "ending= complete=true", "btc collateral: deposited 100000000 sold -10000000 = 90000000", ".* sold -4950000000 .*",
+		"sold 4950000000 10000000 5000000000000 100000")
+	w.wantSummary(filled.Account, "ending= complete=true", "btc collateral: other 10000000 = 10000000",
+		`usdt.eth collateral: deposited 100000000000 fees -\d+ .*other -4950000000 .*`)
 }

@@ -123,7 +123,7 @@ func showAccount(ctx context.Context, s *session.Session, c *client.Client, a *c
 				p.Row("  listed address", to)
 			}
 		}
-		view.LoanRows(p, a)
+		view.LoanRows(p, a, view.SummaryOrNone(ctx, c, a))
 		view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
 	})
 }

@@ -192,7 +192,7 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 			p.Row("send collateral to", out.Supply.Pay()+session.OnNetwork(ctx, c, collateral))
 			p.Row("send repayments to", out.Repay.Pay()+session.OnNetwork(ctx, c, asset))
 			p.Row("refunds go to", out.Refund)
-			view.LoanRows(p, acc)
+			view.LoanRows(p, acc, nil)
 		})
 		if err != nil {
 			return err

@@ -184,13 +184,15 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 	}
 	err = s.Show(out, func(p *cli.Printer) {
 		rows(p)
-		view.LoanRows(p, account)
+		summary := view.SummaryOrNone(ctx, c, account)
+		view.LoanRows(p, account, summary)
 		if file != "" {
 			p.Row("receipt", "saved in "+file+", with a link to the loan's page")
 		}
 		if account.HasDebt() {
 			view.PositionRows(p, account.Health, view.PoolsOrNone(ctx, c))
 		}
+		view.SummaryRows(p, summary)
 	})
 	if err != nil {
 		return err

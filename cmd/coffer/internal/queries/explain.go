@@ -212,7 +212,7 @@ not attested yet.`,
 			p.Row("purpose", cli.OrDash(f.Purpose))
 			p.Row("amount", cli.Unrounded(f.Amount, asset.Decimals, asset.Symbol))
 			p.Row("state", view.WithStatus(view.DepositStates.Of(f.State), f.Status))
-			p.Row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, f.Required))
+			p.Row("confirmations", fmt.Sprintf("%d of %d", f.Confirmations, max(f.Required, f.CollateralDepth)))
 			for _, x := range f.Credits {
 				when := fmt.Sprintf("at log entry %d, %s", x.LogIndex, x.Time.Format(time.RFC3339))
 				if x.Reason == "" {
@@ -243,7 +243,7 @@ func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, ac
 	return s.Show(w, func(p *cli.Printer) {
 		p.Row("deposit", w.Inflow)
 		p.Row("state", view.WithStatus(view.DepositStates.Of(w.State), w.Status))
-		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, w.Required))
+		p.Row("confirmations", fmt.Sprintf("%d of %d", w.Confirmations, max(w.Required, w.CollateralDepth)))
 		p.Row("details", w.Detail)
 		asset := assetOrUnits(ctx, c, f.Asset)
 		shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))

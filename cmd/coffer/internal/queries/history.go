@@ -294,6 +294,7 @@ func pageRows(p *cli.Printer, next string, since uint64) {
 
 func activityRow(p *cli.Printer, x client.Activity) {
 	confirmations := "–"
+	x.Required = max(x.Required, x.CollateralDepth)
 	if x.Required > 0 {
 		confirmations = fmt.Sprintf("%d/%d", min(x.Confirmations, x.Required), x.Required)
 	}

@@ -61,10 +61,15 @@ until the loan is granted.`,
 			}
 		}
 		view.HideEscrowAddresses(a)
-		err = s.Show(a.Health, func(p *cli.Printer) {
-			view.LoanRows(p, a)
+		out := struct {
+			client.Health
+			Summary *client.Summary `json:"summary,omitempty"`
+		}{a.Health, view.SummaryOrNone(ctx, c, a)}
+		err = s.Show(out, func(p *cli.Printer) {
+			view.LoanRows(p, a, out.Summary)
 			view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
 			view.OfferRows(p, a)
+			view.SummaryRows(p, out.Summary)
 		})
 		if err != nil {
 			return err

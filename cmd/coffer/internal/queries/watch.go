@@ -179,6 +179,10 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			note = "(" + view.EscrowEndings.Of(note) + ")"
 		case ledger.EventEscrowPermitted:
 			note = "(run coffer escrow release promptly)"
+		case "loan-repaid":
+			name = "loan " + view.LoanEnding(e.Ending)
+		case ledger.EventOfferEnded:
+			note = strings.Replace(note, "repaid", "(no debt is left)", 1) // A liquidation may have cleared it.
 		case "loan-over":
 			note = view.Reason(note)
 		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:
@@ -265,7 +269,7 @@ func localLines(data []byte, amount func(asset, units string) string) (lines []s
 		return nil, err
 	}
 	for _, d := range x.Sightings {
-		text := fmt.Sprintf("deposit seen: %s in %s, %d of %d confirmations", amount(d.Asset, d.Amount), d.TxID, d.Confirmations, d.Required)
+		text := fmt.Sprintf("deposit seen: %s in %s, %d of %d confirmations", amount(d.Asset, d.Amount), d.TxID, d.Confirmations, max(d.Required, d.CollateralDepth))
 		if d.Ignored != "" {
 			text += "; it will not be credited: " + client.AbbreviateAddresses(d.Ignored)
 		}

@@ -121,7 +121,7 @@ func oneReference(cmd *cobra.Command, a []string) error {
 func accountRows(p *cli.Printer, a *client.Account, pools []client.Pool) {
 	p.Row("account", a.ID)
 	if a.Escrow != nil {
-		view.LoanRows(p, a)
+		view.LoanRows(p, a, nil)
 	}
 	view.HealthRows(p, a.Health)
 	p.Row("open payouts", a.Outflows)

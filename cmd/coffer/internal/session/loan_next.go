@@ -109,7 +109,7 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 			return "Next: wait. Your repayment is on its way:" + follow
 		}
 		return fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
-			l.Outflow, a.ID, s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
+			l.Outflow, a.ID+s.ChosenFlags("dir", "api"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
 	if l.AutoReturn == nil {
 		if left := s.takeOut(a, l.CollateralPool, l.RefundTo); left != "" {

@@ -10,8 +10,8 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// LoanRows shows the progress of an account's simple or escrow loan, if it has one.
-func LoanRows(p *cli.Printer, a *client.Account) {
+// LoanRows shows the progress of an account's simple or escrow loan, if it has one. The summary may be nil.
+func LoanRows(p *cli.Printer, a *client.Account, summary *client.Summary) {
 	if a.Escrow != nil {
 		symbol := ""
 		for _, x := range a.Health.Positions {
@@ -24,8 +24,10 @@ func LoanRows(p *cli.Printer, a *client.Account) {
 	if a.Loan == nil {
 		return
 	}
-	p.Row("loan", WithStatus(LoanPhases.Of(a.Loan.Phase), a.Loan.Status))
-	p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
+	p.Row("loan", loanState(a, summary))
+	if a.Loan.Phase != "GRANTED" {
+		p.Row("collateral deadline", a.Loan.Until.Format("2006-01-02T15:04:05Z"))
+	}
 	for _, x := range a.Health.Positions {
 		switch {
 		case x.Pool != a.Loan.CollateralPool:
