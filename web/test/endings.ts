@@ -121,6 +121,8 @@ before(async () => {
   // The ledger confirms these prices after a minute, while the first tests run.
   await coffer('testnet', 'price', 'BTC', '42000', '--dir', '.')
   await coffer('testnet', 'price', 'ICP', '1.5', '--dir', '.')
+  // A loan that is opened just before a large fall of the price is not granted.
+  await until('the price has fallen', async () => (await pools(c)).some(p => p.id === 'btc' && Number(p.price?.high) === 42_000))
 })
 
 test('the deposit page is short, has both Bitcoin addresses, and counts to the depth of collateral', async () => {
