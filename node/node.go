@@ -293,7 +293,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	app, err := web.Routes(web.Built(), web.Start{Nodes: n.cfg.APIs})
+	app, err := web.Routes(web.Built(), web.Start{Nodes: n.cfg.APIs, Notifier: n.cfg.Notifier})
 	if err != nil {
 		return err
 	}

@@ -24,8 +24,9 @@ type desk struct {
 	wallet testWallet
 }
 
-func newDesk(dir string, pin *client.Pin, nodes []string) (*desk, error) {
-	routes, err := web.Routes(web.Built(), web.Start{Nodes: nodes, Pin: pin})
+func newDesk(dir string, pin *client.Pin, start web.Start) (*desk, error) {
+	start.Pin = pin
+	routes, err := web.Routes(web.Built(), start)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +137,7 @@ func (n *Network) openDesk(ctx context.Context) error {
 	for _, np := range n.Nodes {
 		nodes = append(nodes, np.API)
 	}
-	d, err := newDesk(n.Dir, pin, nodes)
+	d, err := newDesk(n.Dir, pin, web.Start{Nodes: nodes, Notifier: n.Notifier})
 	if err != nil {
 		return fmt.Errorf("serve the app: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/web"
 )
 
 // A browser needs only the printed link to open the app. The app signs with the same wallet as the command line, and
@@ -30,7 +31,7 @@ func TestTheAppAndItsWallet(t *testing.T) {
 			t.Errorf("%q before the network is ready: %d %s", path, status, text)
 		}
 	}
-	control.desk.Store(must[*desk](t)(newDesk(dir, pin, []string{node.URL})))
+	control.desk.Store(must[*desk](t)(newDesk(dir, pin, web.Start{Nodes: []string{node.URL}})))
 	if status, _ := get(t, "GET", url, "", nil); status != 200 {
 		t.Errorf("the page: %d", status)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/coffer-network/coffer/node"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/testnet/internal/host"
+	"github.com/coffer-network/coffer/web"
 	"github.com/ethereum/go-ethereum/common"
 )
 
@@ -53,6 +54,9 @@ type Options struct {
 
 	// Backups gives every node automatic backups and a journal outside its data directory. A resumed network keeps them.
 	Backups bool
+
+	// Notifier is the base URL of a hosted notifier for the web app to offer. The testnet does not start one.
+	Notifier string
 
 	Place Placement // where nodes run; zero: on loopback
 }
@@ -127,6 +131,9 @@ func loadSaved(dir string) (saved, error) {
 // Start brings up chains, nodes and keys, in the order of spec chains, and returns when the network can lend. On an
 // error everything it started is stopped.
 func Start(ctx context.Context, o Options) (_ *Network, err error) {
+	if err := web.CheckNotifier(o.Notifier); err != nil {
+		return nil, err
+	}
 	n := &Network{Options: o}
 	if n.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, err

@@ -1,8 +1,8 @@
 // Package web embeds the built web app from the directory dist and serves it over HTTP.
 //
 // Its Content Security Policy lets the app load files only from its own origin, and connect only to
-// that origin and to the nodes listed in [Start]. The package does not depend on the API. The
-// caller passes the nodes' URLs to [Routes] and mounts the handlers that it returns.
+// that origin and to the nodes and the notifier in [Start]. The package does not depend on the API.
+// The caller passes the nodes' URLs to [Routes] and mounts the handlers that it returns.
 package web
 
 import (
@@ -11,11 +11,14 @@ import (
 	"embed"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 )
@@ -39,6 +42,8 @@ type Start struct {
 	// Pin is the cluster identity against which the app checks the nodes. A node that serves the app gives
 	// none, because it would only vouch for itself.
 	Pin any `json:"pin,omitempty"`
+	// Notifier is the base URL of a hosted notifier, to which borrowers can subscribe. It is optional.
+	Notifier string `json:"notifier,omitempty"`
 }
 
 // types maps the extensions of all built files to content types. The system's table is not used, because with
@@ -51,13 +56,14 @@ var types = map[string]string{
 // Routes returns the app's handlers by mux pattern: the index at the root, and all other files below /_/.
 // Other paths are left to the mux's owner.
 func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
-	policy, err := policyFor(start.Nodes)
+	policy, err := policyFor(start)
 	if err != nil {
 		return nil, err
 	}
 	if start.Nodes == nil {
 		start.Nodes = []string{}
 	}
+	start.Notifier = strings.TrimRight(start.Notifier, "/")
 	first, err := json.Marshal(start)
 	if err != nil {
 		return nil, fmt.Errorf("encode the app's start.json: %w", err)
@@ -83,8 +89,15 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 	})
 }
 
-// policyFor returns the Content Security Policy of a page that connects to these nodes.
-func policyFor(nodes []string) (string, error) {
+// policyFor returns the Content Security Policy of a page that connects to the nodes and the notifier.
+func policyFor(start Start) (string, error) {
+	if err := CheckNotifier(start.Notifier); err != nil {
+		return "", err
+	}
+	nodes := start.Nodes
+	if start.Notifier != "" {
+		nodes = append(slices.Clone(nodes), start.Notifier)
+	}
 	connect := "'self'"
 	for _, node := range nodes {
 		origin, err := Origin(node)
@@ -108,6 +121,22 @@ func Origin(node string) (string, error) {
 		return "", fmt.Errorf("node address %s://%s must use a host name or an IPv4 address, because a Content Security Policy allows no other form", u.Scheme, u.Host)
 	}
 	return u.Scheme + "://" + u.Host, nil
+}
+
+// CheckNotifier checks the base URL of a hosted notifier, which may be empty. Subscribers send their email
+// addresses there, so plain HTTP is allowed only on loopback.
+func CheckNotifier(base string) error {
+	if base == "" {
+		return nil
+	}
+	u, err := url.Parse(base)
+	if err == nil {
+		_, err = Origin(base)
+	}
+	if err != nil || u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		return errors.New("notifier must be an https URL, or an http URL on loopback, with a host name or IPv4 address and no password or query")
+	}
+	return nil
 }
 
 // page serves one file with an ETag, so that a browser with a current copy does not download it again.

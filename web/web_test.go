@@ -98,3 +98,20 @@ func TestBuilt(t *testing.T) {
 		t.Error("there is no page")
 	}
 }
+
+func TestNotifierIsAnnouncedAndReachable(t *testing.T) {
+	for _, origin := range []string{"https://warnings.example.org", "http://127.0.0.1:7400", "http://localhost:7400"} {
+		w := serve(t, web.Start{Notifier: origin + "/coffer/"})("GET", "/_/start.json", "")
+		if want := `{"nodes":[],"notifier":"` + origin + `/coffer"}`; w.Body.String() != want {
+			t.Errorf("start.json is %s, want %s", w.Body, want)
+		}
+		if policy := w.Header().Get("Content-Security-Policy"); !strings.Contains(policy, "connect-src 'self' "+origin+";") {
+			t.Errorf("the policy does not allow %s: %s", origin, policy)
+		}
+	}
+	for _, bad := range []string{"http://warnings.example.org", "https://a.example;script-src", "https://user:hunter2@a.example", "a.example"} {
+		if _, err := web.Routes(fstest.MapFS{}, web.Start{Notifier: bad}); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%q: got %v, want an error without the password", bad, err)
+		}
+	}
+}

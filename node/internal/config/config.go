@@ -50,6 +50,8 @@ type Config struct {
 
 	// APIs are the public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.
 	APIs []string `toml:"apis,omitempty"`
+	// Notifier is the base URL of a hosted notifier, which the web app offers to borrowers.
+	Notifier string `toml:"notifier,omitempty"`
 
 	Chains []ChainConfig `toml:"chain"`
 	Venues []string      `toml:"venues"` // public price venues, from venues.Names
@@ -206,10 +208,8 @@ func (c Config) validate(g ledger.Genesis) error {
 	if _, err := api.ParseProxies(c.Proxies); err != nil {
 		return err
 	}
-	for _, node := range c.APIs {
-		if _, err := web.Origin(node); err != nil {
-			return fmt.Errorf("apis: %w", err)
-		}
+	if err := c.validateApp(); err != nil {
+		return err
 	}
 	if _, err := Strikes(c, g.Hash()); err != nil {
 		return err
@@ -233,6 +233,16 @@ func (c Config) validate(g ledger.Genesis) error {
 		return err
 	}
 	return alert.Validate(c.Alerts, c.listing(g))
+}
+
+// validateApp checks the settings that the node passes to the web app.
+func (c Config) validateApp() error {
+	for _, node := range c.APIs {
+		if _, err := web.Origin(node); err != nil {
+			return fmt.Errorf("apis: %w", err)
+		}
+	}
+	return web.CheckNotifier(c.Notifier)
 }
 
 func errNoEndpoint(chain string) error {

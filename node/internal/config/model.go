@@ -40,7 +40,7 @@ func example() Config {
 	c := Config{
 		Name: "node-5", Listen: "/ip4/127.0.0.1/tcp/7101", API: defaultAPI, Operator: "127.0.0.1:7201",
 		OperatorHosts: []string{"host.docker.internal"}, MetricsToken: "/etc/coffer-metrics-token", Proxies: []string{"127.0.0.1"},
-		APIs: []string{"https://node-1.example.org", "https://node-2.example.org"},
+		APIs: []string{"https://node-1.example.org", "https://node-2.example.org"}, Notifier: "https://notifier.example.org",
 		Chains: []ChainConfig{
 			{Name: ledger.Bitcoin, URL: "http://127.0.0.1:8332", User: "coffer", Password: "…", Cookie: "~/.bitcoin/.cookie"},
 			{Name: ledger.Ethereum, URL: "http://127.0.0.1:8545"},
@@ -80,6 +80,7 @@ var settingWords = map[string]string{
 	"metrics_token_file": "A file with a bearer token that grants access to /metrics only. The file's group may read it.\nDefault: none, so only DIR/operator-token is accepted, which changes at every start.",
 	"proxies":            "Addresses or networks of trusted reverse proxies in front of the API.",
 	"apis":               "Public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.",
+	"notifier":           "The public URL of a hosted notifier, which the web app offers to borrowers. Default: none.",
 	"venues":             "Exchanges from which the node reads prices. Every asset needs at least three price sources,\ncounting both venues and prices. Default: all of these, unless prices is set.",
 	"prices":             "URLs of additional price servers. {asset} is replaced with the asset's symbol.",
 	"screen":             "The URL of a service that screens deposits and payouts. Default: no screening.",

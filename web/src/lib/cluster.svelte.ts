@@ -14,6 +14,7 @@ export { alone }
 interface Start {
   nodes: string[]
   pin?: Pin
+  notifier?: string
 }
 
 /** The connection's state: which node is in use, and how current it is. */
@@ -32,6 +33,8 @@ export const net = $state({
   now: Date.now(),
   /** Whether the page's server supplied a pin. Without one, its keys are checked only against the other nodes. */
   pinned: false,
+  /** The base URL of a hosted notifier without a trailing slash, or empty if there is none. */
+  notifier: '',
   /** The pin that this browser stored on an earlier visit, if the nodes no longer match it. */
   stalePin: undefined as Pin | undefined,
 })
@@ -56,7 +59,8 @@ export async function start() {
         wait = Math.max(wait, 1000 * Math.min(Number(answer.headers.get('Retry-After')) || 0, 60))
         throw new CofferError('NO_ANSWER')
       }
-      const { nodes, pin }: Start = answer.ok ? await answer.json() : { nodes: [] }
+      const { nodes, pin, notifier = '' }: Start = answer.ok ? await answer.json() : { nodes: [] }
+      net.notifier = notifier
       stored = pin ? undefined : remember()
       const remembered = pin ?? stored
       const c = await connect({

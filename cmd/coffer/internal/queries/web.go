@@ -25,7 +25,7 @@ const webPort = 7300
 
 func newWebCmd() *cobra.Command {
 	var apis []string
-	var file string
+	var file, notifier string
 	var port int
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -48,7 +48,7 @@ cluster's operators publish. After that, it rejects any node that reports differ
 			if err != nil {
 				return err
 			}
-			routes, err := web.Routes(web.Built(), web.Start{Nodes: apis, Pin: pin})
+			routes, err := web.Routes(web.Built(), web.Start{Nodes: apis, Pin: pin, Notifier: notifier})
 			if err != nil {
 				return cli.UsageError(err)
 			}
@@ -68,6 +68,7 @@ cluster's operators publish. After that, it rejects any node that reports differ
 	f := cmd.Flags()
 	f.StringSliceVar(&apis, "api", nil, "URL of a node for the app to use; repeat for several nodes (default: $COFFER_API)")
 	f.StringVar(&file, "pin", "", "file with the pinned cluster, created on first use (default: coffer/pin.json in your configuration directory)")
+	f.StringVar(&notifier, "notifier", "", "URL of a hosted notifier, to which you can subscribe from a loan's page")
 	f.IntVar(&port, "port", webPort, "local port to listen on, or 0 for any free port")
 	f.BoolVar(&asJSON, "json", false, "print the URL and the pinned cluster as JSON")
 	return cmd

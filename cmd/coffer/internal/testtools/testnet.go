@@ -184,6 +184,7 @@ payouts are in flight, and the cluster recovers from backups and journals.`,
 	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
+	f.StringVar(&o.Notifier, "notifier", "", "URL of a hosted notifier for the web app to offer")
 	f.Var(&demo, "demo", "run the lending demo and exit; --demo=insurance shows a theft, --demo=rekey a key rotation, --demo=networks a rollup, --demo=escrow escrow loans, and --demo=recovery the loss of all disks")
 	f.Lookup("demo").NoOptDefVal = "true"
 	f.BoolVar(&asJSON, "json", false, "with --demo, print the result as one JSON document on the last line")
