@@ -133,6 +133,9 @@ func (n *Network) openDesk(ctx context.Context) error {
 	if own := n.Genesis.Hash().String(); pin.Genesis != own {
 		return fmt.Errorf("serve the app: %s reports genesis %s, but the directory has %s", n.Nodes[0].Name, pin.Genesis, own)
 	}
+	for _, g := range n.EscrowGuardians {
+		pin.Guardians = append(pin.Guardians, client.PinnedGuardian{Name: g.Name, Key: g.Key})
+	}
 	var nodes []string
 	for _, np := range n.Nodes {
 		nodes = append(nodes, np.API)

@@ -148,3 +148,40 @@ func TestNodeCannotChangeTheAppOfCofferWeb(t *testing.T) {
 		}
 	}
 }
+
+func TestWebPinsOnlyTheGuardiansThatTheUserNames(t *testing.T) {
+	const key = "79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"
+	node := httptest.NewServer(api.New(apitest.NewWithKeys(t), api.Config{Contacts: []client.Contact{{Guardian: key, Name: "Claimed"}}}))
+	defer node.Close()
+	if _, text := fetch(t, node.URL+"/v1/members", ""); !strings.Contains(text, `"name":"Claimed"`) {
+		t.Errorf("the node does not publish its contacts: %s", text)
+	}
+	file := filepath.Join(t.TempDir(), "pin.json")
+	start := func(args ...string) string {
+		url, err := webRun(t, append(args, "--api", node.URL, "--pin", file)...)
+		if err != nil {
+			return err.Error()
+		}
+		_, text := fetch(t, url+"_/start.json", "")
+		return text
+	}
+	if got := start(); strings.Contains(got, `"guardians"`) || !strings.Contains(got, `"pin"`) {
+		t.Errorf("without --guardian: %s", got)
+	}
+	const pinned = `"guardians":[{"name":"Guardian, first","key":"` + key + `"}]`
+	for _, step := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"--guardian", "Replaced=" + key}, `"Replaced"`},
+		{[]string{"--guardian", "Guardian, first=02" + strings.ToUpper(key)}, pinned},
+		{[]string{"--guardian", key}, "NAME=PUBLIC_KEY"},
+		{[]string{"--guardian", "=" + key}, "name must"},
+		{[]string{"--guardian", "A=" + key, "--guardian", "B=" + key}, "same key"},
+		{nil, pinned},
+	} {
+		if got := start(step.args...); !strings.Contains(got, step.want) {
+			t.Errorf("%q: got %s, want %s", step.args, got, step.want)
+		}
+	}
+}

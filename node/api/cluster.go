@@ -101,7 +101,7 @@ func (v view) present(seat ledger.Seat) bool {
 }
 
 func (s *server) memberList(_ context.Context, v view, _ *ReadInput) (*client.Members, error) {
-	return &client.Members{Epoch: v.Epoch().Number, Members: v.members(s.b.Status())}, nil
+	return &client.Members{Epoch: v.Epoch().Number, Members: v.members(s.b.Status()), Contacts: s.contacts}, nil
 }
 
 // floatTargets returns the configured amount of each float on a chain, by vault role.

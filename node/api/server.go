@@ -60,6 +60,8 @@ type Config struct {
 	// Archive holds the records that the ledger has archived. If it is nil, the backend's method
 	// Archive is used. Without either, answers that need those records are 503.
 	Archive *archive.Store
+	// Contacts are published with the list of members.
+	Contacts []client.Contact
 }
 
 type server struct {
@@ -68,6 +70,8 @@ type server struct {
 	history *history.Store
 	archive *archive.Store
 	posted  *posted
+
+	contacts []client.Contact
 
 	addresses AddressObserver // nil: the backend is none
 	solana    SolanaReader    // nil if the backend does not implement it
@@ -157,7 +161,7 @@ func build(b Backend, cfg Config, title string) (*server, *routeTable, huma.API)
 func newServer(b Backend, cfg Config) *server {
 	m := newMetered(b)
 	s := &server{
-		b: m, askEndpoint: m.askEndpoint, log: cfg.Log, history: cfg.History, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
+		b: m, askEndpoint: m.askEndpoint, log: cfg.Log, history: cfg.History, contacts: cfg.Contacts, archive: cfg.Archive, posted: newPosted(), closing: cfg.Closing,
 		calls: newBuckets(callsPerSecond, callsBurst), posts: newBuckets(postsPerSecond, postsBurst),
 		opens:     newBuckets(opensPerMinute/60.0, opensBurst),
 		byAccount: newBuckets(accountPerSecond, accountBurst), probed: newBuckets(probesPerSecond, probesBurst),

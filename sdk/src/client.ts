@@ -32,6 +32,8 @@ export interface Pin {
   taproot?: boolean
   /** The newest keys that the pin has accepted after a key rotation. They replace `keys` in the derivation of addresses. */
   rotated?: { generation: number; keys: Pin['keys'] }
+  /** The escrow guardians that the user has pinned with `coffer web --guardian`. `connect` never takes them from a node. */
+  guardians?: { name: string; key: string }[]
 }
 
 /** A connection to a cluster. It is the first argument of every function that calls a node. */

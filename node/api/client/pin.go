@@ -30,6 +30,8 @@ type Pin struct {
 	Taproot bool `json:"taproot,omitempty"`
 	// Rotated replaces Keys in the derivation of addresses. It is nil until the pin has advanced.
 	Rotated *RotatedKeys `json:"rotated,omitempty"`
+	// Guardians are the escrow guardians that the user has pinned. They are never taken from a node.
+	Guardians []PinnedGuardian `json:"guardians,omitempty"`
 }
 
 // PinnedKey is one master public key.
@@ -66,7 +68,7 @@ func (p *Pin) validate() error {
 	if len(p.Keys) == 0 {
 		return errors.New("it contains no master keys")
 	}
-	return nil
+	return validateGuardians(p.Guardians)
 }
 
 // PinError says that a node names another cluster than the pinned one.

@@ -55,6 +55,8 @@ type Members struct {
 	Meta
 	Epoch   uint64   `json:"epoch"`
 	Members []Member `json:"members"`
+
+	Contacts []Contact `json:"contacts,omitempty" doc:"The operators and escrow guardians, according to this node's own settings. Nobody has verified them."`
 }
 
 // Chain is one chain as the ledger sees it, and as this node follows it.

@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/home"
 	"github.com/coffer-network/coffer/node/internal/adapters"
@@ -64,6 +65,9 @@ type Config struct {
 	Strikes []StrikeConfig `toml:"strike,omitempty"` // log entries to skip (spec: consensus §1)
 
 	Alerts []alert.Rule `toml:"alerts,omitempty"` // webhooks of this node's operator
+
+	// Contacts name the operators and escrow guardians in the web app.
+	Contacts []client.Contact `toml:"contact,omitempty"`
 
 	// TraitorOf makes this node a Byzantine member of the test cluster with this genesis hash. It is empty in
 	// production, and node.toml cannot set it.
@@ -241,6 +245,9 @@ func (c Config) validateApp() error {
 		if _, err := web.Origin(node); err != nil {
 			return fmt.Errorf("apis: %w", err)
 		}
+	}
+	if err := validateContacts(c.Contacts); err != nil {
+		return err
 	}
 	return web.CheckNotifier(c.Notifier)
 }

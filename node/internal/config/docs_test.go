@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/node/alert"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/policy"
 )
 
 // tables are the types of which node.toml is made.
-var tables = []any{Config{}, ChainConfig{}, policy.Limit{}, DiskLimits{}, BackupTo{}, alert.Rule{}}
+var tables = []any{Config{}, ChainConfig{}, policy.Limit{}, DiskLimits{}, BackupTo{}, alert.Rule{}, client.Contact{}}
 
 var write = flag.Bool("write", false, "regenerate the node.toml in docs/config.md")
 

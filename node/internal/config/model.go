@@ -15,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/alert"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/venues"
@@ -54,6 +55,7 @@ func example() Config {
 			Folder: "/mnt/backups", Recipients: []string{"age1…"},
 			Journal: "https://s3.example.org/bucket/node-5", JournalCredentials: "/etc/coffer-journal",
 		},
+		Contacts: []client.Contact{{Member: "node-1", Guardian: "KEY", Name: "NAME", Website: "https://example.org", Email: "operator@example.org"}},
 		LogLevel: "info", LogFormat: "text",
 	}
 	for _, chain := range address.Chains() {
@@ -118,6 +120,13 @@ var settingWords = map[string]string{
 	"alerts.threshold":   "",
 	"alerts.url":         "",
 	"alerts.secret_file": "at least 16 bytes, readable only by its owner",
+
+	"contact":          "The operators and escrow guardians, as the web app shows them. These entries are public.",
+	"contact.member":   "the name of the operator's node",
+	"contact.guardian": "instead of member: an escrow guardian's public key",
+	"contact.name":     "",
+	"contact.website":  "optional, and https only",
+	"contact.email":    "optional",
 
 	"peers": "Peer addresses by member ID, for members that do not listen at the address in the ledger.",
 

@@ -11,10 +11,12 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
 	"github.com/coffer-network/coffer/node/loopback"
 	"github.com/coffer-network/coffer/web"
 	"github.com/spf13/cobra"
@@ -24,7 +26,7 @@ import (
 const webPort = 7300
 
 func newWebCmd() *cobra.Command {
-	var apis []string
+	var apis, guardians []string
 	var file, notifier string
 	var port int
 	var asJSON bool
@@ -36,7 +38,10 @@ responses against the pinned cluster.
 
 On first use, the command pins the cluster's name, genesis hash and master public keys, provided
 that all the specified nodes agree on them. Compare the printed values with those that the
-cluster's operators publish. After that, it rejects any node that reports different ones.`,
+cluster's operators publish. After that, it rejects any node that reports different ones.
+
+For escrow loans, get each guardian's public key from that guardian, and pass them all with
+--guardian once. The pin file keeps them, and the app then opens no escrow with other guardians.`,
 		Example: "  coffer web --api https://node-1.example.org --api https://node-2.example.org\n  coffer web --api http://127.0.0.1:7001 --pin ./pin.json --json",
 		Args:    cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,6 +51,9 @@ cluster's operators publish. After that, it rejects any node that reports differ
 			}
 			pin, file, err := pinOf(cmd, apis, file)
 			if err != nil {
+				return err
+			}
+			if err := pinGuardians(pin, file, guardians); err != nil {
 				return err
 			}
 			routes, err := web.Routes(web.Built(), web.Start{Nodes: apis, Pin: pin, Notifier: notifier})
@@ -69,6 +77,7 @@ cluster's operators publish. After that, it rejects any node that reports differ
 	f.StringSliceVar(&apis, "api", nil, "URL of a node for the app to use; repeat for several nodes (default: $COFFER_API)")
 	f.StringVar(&file, "pin", "", "file with the pinned cluster, created on first use (default: coffer/pin.json in your configuration directory)")
 	f.StringVar(&notifier, "notifier", "", "URL of a hosted notifier, to which you can subscribe from a loan's page")
+	f.StringArrayVar(&guardians, "guardian", nil, "escrow guardian to pin, as NAME=PUBLIC_KEY; repeat for each one (replaces the pinned guardians)")
 	f.IntVar(&port, "port", webPort, "local port to listen on, or 0 for any free port")
 	f.BoolVar(&asJSON, "json", false, "print the URL and the pinned cluster as JSON")
 	return cmd
@@ -117,6 +126,23 @@ func pinOf(cmd *cobra.Command, apis []string, file string) (*client.Pin, string,
 		}
 	}
 	return followKeys(ctx, cmd, apis, pin, file), file, nil
+}
+
+// pinGuardians stores the values of --guardian, if there are any, in the pin and its file.
+func pinGuardians(pin *client.Pin, file string, values []string) error {
+	if len(values) == 0 {
+		return nil
+	}
+	pin.Guardians = nil
+	for _, value := range values {
+		name, text, _ := strings.Cut(value, "=")
+		key, err := escrowwallet.ParsePublicKey(text)
+		if err != nil {
+			return cli.Usagef("--guardian takes NAME=PUBLIC_KEY: %w", err)
+		}
+		pin.Guardians = append(pin.Guardians, client.PinnedGuardian{Name: strings.TrimSpace(name), Key: key})
+	}
+	return client.PinGuardians(file, pin.Guardians)
 }
 
 // followKeys advances the pin in file as far as any node can prove. A failure does not stop the
