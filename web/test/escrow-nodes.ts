@@ -6,8 +6,9 @@ import { accountOf, type Prepared, prepare, submit } from 'coffer-sdk'
 import { escrowOffer, keySigner, readEscrow, verifyEscrow } from 'coffer-sdk/escrow'
 import { contractOf } from 'coffer-sdk/escrow/contract.ts'
 import { depositAddress } from 'coffer-sdk/keys'
+import type { Page } from 'playwright-core'
 import { qr } from '../src/lib/qr.ts'
-import { button, cluster, command, heading, open, origin, test, visit } from './browser.ts'
+import { button, cluster, command, heading, open, origin, picture, test, visit } from './browser.ts'
 import { ethereumKey, personalSign } from './wallets.ts'
 
 const stranger = 'bcrt1q0xcqpzrky6eff2g52qdye53xkk9jxkvrl4xfg5'
@@ -111,7 +112,7 @@ test('a node does not choose the time for which the borrower looks up the block 
   const o = await opening
   const { page, done } = await visitWith(o, o.signed, '', { opened: '2021-03-04T12:00:00Z' })
   await page.locator('#height-hint, .risk').first().waitFor()
-  const [hint = ''] = await page.locator('#height-hint').allInnerTexts()
+  const [hint = ''] = await page.locator('[for=height]').allInnerTexts()
   await done()
   assert.doesNotMatch(hint, /2021/)
 })
@@ -138,4 +139,68 @@ test('a private key that is pasted as the public key is not stored', async () =>
   const leaks = { sent: await sent, stored: await page.evaluate(key => JSON.stringify({ ...sessionStorage }).includes(key), privateKey) }
   await done()
   assert.deepEqual(leaks, { sent: false, stored: false })
+})
+
+/** Completes the form, except for the guardians' keys. */
+async function formWith(prepare: (page: Page) => Promise<void>) {
+  const { c } = await opening
+  const form = await visit('#/escrow', {}, prepare)
+  await button(form.page, 'Use a test key').click()
+  await form.page.getByLabel('I have read these risks').check()
+  await form.page.getByLabel(/block height/).fill(String((await escrowOffer(c))?.height))
+  return form
+}
+
+const replace = (page: Page, url: RegExp, fields: object) =>
+  page.route(url, async route => {
+    const response = await route.fetch()
+    await route.fulfill({ response, json: { ...(await response.json()), ...fields } })
+  })
+
+test('nothing can be signed if the nodes replace a pinned guardian', async () => {
+  const guardians = [holder.key, ...(await opening).loan.terms.guardians.slice(1)].sort()
+  const { page, done } = await formWith(async page => void (await replace(page, /\/v1\/escrows\?/, { guardians })))
+  await button(page, 'Fill in the testnet’s values').click()
+  await page.getByText('The node’s guardians differ from those that you pinned.').waitFor()
+  assert.ok(await button(page, 'Review escrow loan').isDisabled())
+  await done()
+})
+
+test('without a pin, the form names the guardians and needs their keys before the signature', async () => {
+  const { guardians } = (await opening).loan.terms
+  const contacts = guardians.map((guardian, i) => ({
+    guardian,
+    name: `Guardian ${i + 1}`,
+    website: `https://guardian-${i + 1}.example.org`,
+  }))
+  const { page, done } = await formWith(async page => {
+    await replace(page, /start\.json/, { pin: undefined })
+    await replace(page, /\/v1\/members/, { contacts })
+  })
+  await page.getByRole('link', { name: 'guardian-3.example.org' }).waitFor()
+  await page.getByText('Enter the guardians’ public keys.').waitFor()
+  assert.doesNotMatch(await page.content(), new RegExp(guardians.join('|')))
+  await page.getByLabel(/Public keys of the/).fill(guardians.slice(1).join())
+  await page.getByText('The node’s guardians differ from those that you entered.').waitFor()
+  assert.ok(await button(page, 'Review escrow loan').isDisabled())
+  await picture(page, 'escrow-unpinned', true)
+  await page.getByLabel(/Public keys of the/).fill(guardians.join())
+  await button(page, 'Review escrow loan').click()
+  await button(page, 'Sign').waitFor()
+  await done()
+})
+
+test('a loan whose guardians differ from those confirmed before the signature gets no address', async () => {
+  const o = await opening
+  const guardians = o.loan.terms.guardians.slice(1)
+  const { page, done } = await visitWith(o, { ...o.signed, height: o.done.height, guardians }, '', {})
+  await page.getByText(/lacks 1 of the escrow's 3 guardians/).waitFor()
+  assert.equal(
+    await page
+      .locator('[data-address]')
+      .or(button(page, /^Sign with/))
+      .count(),
+    0,
+  )
+  await done()
 })

@@ -52,11 +52,9 @@ async function assertNoAddress(page: Page) {
   assert.equal(await page.locator('[data-address], .qr').count(), 0)
 }
 
-async function confirmTerms(page: Page, height: number, guardians: string[]) {
+async function confirmFacts(page: Page, height: number) {
   await page.getByLabel('I have read these risks').check()
   await page.getByLabel(/block height/).fill(String(height))
-  await page.getByLabel(/Public keys of the/).fill(guardians.join('\n'))
-  await button(page, 'Check the terms').click()
 }
 
 async function saveKit(page: Page): Promise<string> {
@@ -73,20 +71,23 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await page.getByRole('radio', { name: 'Escrow loan' }).click()
   await button(page, 'Use UniSat').click()
   await page.getByText(/^You use UniSat/).waitFor()
+  await page.getByText(/2 of your pinned guardians: escrow-guardian-1, /).waitFor()
+  await page.getByText('Bitcoin worth $14,973').waitFor()
+  const offer = await escrowOffer(await cluster())
+  assert.ok(offer)
+  await confirmFacts(page, offer.height + 1000)
+  await page.getByText(/^Your block height is more than a day/).waitFor()
+  assert.ok(await button(page, 'Review escrow loan').isDisabled())
+  await confirmFacts(page, offer.height)
   await picture(page, 'escrow-open', true)
   await assertAccessible(page)
   await button(page, 'Review escrow loan').click()
   await button(page, 'Sign').click({ timeout: 120_000 })
   await heading(page, /^The escrow is waiting for 0\.5\sBTC/)
   const path = new URL(page.url()).hash
-  const offer = await escrowOffer(await cluster())
-  assert.ok(offer)
-
-  await confirmTerms(page, offer.height, offer.guardians.slice(1))
-  await alert(page, /lacks 1 of the escrow's 3 guardians/)
-  await picture(page, 'escrow-confirm', true)
+  await button(page, 'Sign with UniSat').waitFor()
+  await picture(page, 'escrow-prove', true)
   await assertAccessible(page)
-  await confirmTerms(page, offer.height, offer.guardians)
   tweaks = true
   await button(page, 'Sign with UniSat').click()
   await alert(page, /untweaked/)
@@ -110,15 +111,25 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await page.getByText('Total at the due date').waitFor()
   await picture(page, 'escrow-active', true)
   await assertAccessible(page)
+  await page.getByText('Terms and recovery kit').click()
   assert.equal(await saveKit(page), kit)
+  await page.setViewportSize({ width: 390, height: 844 })
+  const healthEnds = await page
+    .locator('.health')
+    .first()
+    .evaluate(e => e.getBoundingClientRect().bottom + scrollY)
+  assert.ok(healthEnds < 844, `on a phone, the health factor ends at ${healthEnds} px`)
+  await page.setViewportSize({ width: 1280, height: 900 })
 
-  // On another device, a top-up takes all three steps again. This time the wallet is outside the browser.
+  // On another device, a top-up takes all steps again. This time the wallet is outside the browser.
   const other = await visit(path)
   other.page.setDefaultTimeout(60_000)
   await button(other.page, 'Add collateral').click()
   await other.page.getByLabel(/those that I signed/).check()
   await assertNoAddress(other.page)
-  await confirmTerms(other.page, offer.height, offer.guardians)
+  await confirmFacts(other.page, offer.height)
+  await picture(other.page, 'escrow-confirm', true)
+  await button(other.page, 'Check the terms').click()
   await button(other.page, 'Sign with another wallet').click()
   const psbt = Buffer.from((await other.page.locator('[data-psbt]').textContent()) ?? '', 'base64')
   await other.page.getByLabel('Or paste the signed PSBT').fill(psbt.toString('base64'))
@@ -180,6 +191,9 @@ test('the page shows what a liquidation took and returned', { timeout: 600_000 }
   await signAsLender(c, liquidation)
   await heading(page, /^Liquidated\. The loan is closed/, 240_000)
   assert.match(await page.locator('dt:text("Back to you") + dd').innerText(), /^0\.022\d*\sBTC/)
+  const text = await page.locator('main').innerText()
+  assert.match(text, /sold at a bitcoin price of \$40,\d{3}.*penalty of 8%.*penalty of 0\.0057/s)
+  assert.doesNotMatch(text, /repaid/i)
   await picture(page, 'escrow-liquidated', true)
   await done()
 })

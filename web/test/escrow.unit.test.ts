@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Coffer, Pool } from 'coffer-sdk'
 import { type EscrowLoan, keySigner } from 'coffer-sdk/escrow'
+import { checkFacts, worstLoss } from '../src/escrow/checks.ts'
 import { heightIn, keysIn, resume, reviewed } from '../src/escrow/progress.ts'
-import { headline, viewOf } from '../src/escrow/view.ts'
+import { headline, penalty, viewOf } from '../src/escrow/view.ts'
 import { healthOf } from '../src/lib/health.ts'
 import { healthAfter } from '../src/lib/position.ts'
 import type { Schemas } from '../src/lib/types.ts'
@@ -109,4 +110,34 @@ test('each warning of the due date is given once', () => {
     return /two weeks|one week|one day|Repay it now/.exec(result.messages.join())?.[0] ?? ''
   })
   assert.deepEqual(heard, ['', 'two weeks', '', 'one week', 'one day', '', 'Repay it now', ''])
+})
+
+test('every phase of a liquidation has its price and penalty, and is never called repaid', () => {
+  const collection = { seized: '0.108', price: '40000' }
+  for (const fields of [{ phase: 'SEIZED' }, { phase: 'COLLECTING' }, { phase: 'CLOSED', ending: 'collected' }]) {
+    const { text, loan } = shown({ ...fields, collection })
+    assert.match(text, /0.108 BTC was sold at a bitcoin price of \$40,000.00, including a penalty of 8%/)
+    assert.doesNotMatch(text, /repaid/i)
+    assert.equal(penalty(loan), '0.008')
+  }
+})
+
+test('only the borrower’s own keys and height confirm those of a node', () => {
+  const keys: string[] = vector.terms.guardians
+  const pinned = keys.map(key => ({ key }))
+  const problem = (height: string, typed: string[], pin: typeof pinned = [], guardians = keys) =>
+    checkFacts({ height, guardians: typed.join() }, pin, { height: 500, guardians }).problem
+  assert.equal(problem('644', keys.map(key => `02${key.toUpperCase()}`).reverse()), '')
+  assert.equal(problem('356', [], pinned), '')
+  assert.match(problem('645', keys), /more than a day/)
+  assert.match(problem('', keys), /^Enter Bitcoin/)
+  assert.match(problem('500', [], [], []), /^Enter the guardians/)
+  assert.match(problem('500', keys.slice(1)), /differ.*entered/)
+  assert.match(problem('500', keys.slice(1), pinned, keys.slice(1)), /differ.*pinned/)
+})
+
+test('the worst loss is the ceiling at the exit height, with the penalty and the guardians’ price tolerance', () => {
+  // The exit is one year away: 10,000 × 1.3 × 1.08 × 1.02 / 0.97 = 14,763.71.
+  const loan = { amount: '10000', blocks: 48_240, quorum: 3, guardians: [...'abcde'], bonusBps: 10_800, rateLimitBps: 3000 }
+  assert.deepEqual(worstLoss(loan), { alone: 14_764, withMinority: 44_292 })
 })

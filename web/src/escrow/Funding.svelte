@@ -1,5 +1,5 @@
 <script lang="ts">
-// The three steps that lead to the escrow's address, and then the address. The loan's terms must not change while it is shown.
+// The steps that lead to the escrow's address, and then the address. The loan's terms must not change while it is shown.
 import { type Coffer, toDecimal } from 'coffer-sdk'
 import { type EscrowLoan, type Kit, maxCoins, minCoinSats, type Signer } from 'coffer-sdk/escrow'
 import { onMount } from 'svelte'
@@ -115,20 +115,16 @@ async function faucet(address: string) {
   </div>
   <p class="small" aria-live="polite">{sent}</p>
   <p class="says">
-    Your transfer appears here once it is in a block, and counts about an hour later. <b>Do not send it twice.</b> A transfer of less than
-    {exact(toDecimal(BigInt(minCoinSats), 8), bitcoin)} does not count, and is locked until block {loan.terms.exitHeight}.
+    Compare this address with your recovery kit. <b>Do not send twice:</b> a transfer appears once it is in a block, and counts an hour
+    later. Less than {exact(toDecimal(BigInt(minCoinSats), 8), bitcoin)} does not count, and is locked until block {loan.terms.exitHeight}.
   </p>
-  <p class="small">
-    Your first transfer and the {maxCoins - 1} largest others count as collateral, less the network fee of a liquidation. Check that the
-    address is the one in your recovery kit.
-  </p>
+  {#if loan.coins.length > 0}
+    <p class="small">Only your first transfer and the {maxCoins - 1} largest others count as collateral.</p>
+  {/if}
 {:else if steps.proven && offered}
   {const kit = $derived(offered)}
-  <h3>Step 3 of 3: Save the recovery kit</h3>
-  <p>
-    Your wallet has signed correctly. If Coffer disappears, you need this file and your wallet to recover your bitcoin. The file holds no
-    secret. Keep a copy in another place until the escrow is empty.
-  </p>
+  <h3>Step 2 of 2: Save the recovery kit</h3>
+  <p>If Coffer disappears, you need this file and your wallet’s key. It holds no secret. Keep a second copy elsewhere.</p>
   <p class="does">
     <button type="button" class={{ main: !taken }} onclick={() => saveKit(kit)}>Download the recovery kit</button>
     <button type="button" class="main" disabled={!taken} onclick={() => attempt({ kitSaved: true, kit })}>I have saved the kit</button>
@@ -139,15 +135,11 @@ async function faucet(address: string) {
     <pre class="text">{kit.text}</pre>
   </details>
 {:else if steps.verified}
-  <h3>Step 2 of 3: Test your wallet</h3>
-  <p>
-    The terms match. Now your wallet must prove that it can sign the release of your bitcoin. It signs a transaction for a coin of 0.001 BTC
-    that does not exist, so nothing is spent. It may warn you that it does not know the coin.
-  </p>
+  <h3>Step 1 of 2: Test your wallet</h3>
+  <p>Sign a test release of 0.001 BTC. Nothing is spent: the coin does not exist, and your wallet may say so.</p>
   <Wallets verb="Sign with" key={loan.terms.key} use={prove} />
 {:else}
-  <h3>Step 1 of 3: Confirm the terms</h3>
-  <p>The address appears after you have confirmed the terms, tested your wallet and saved the recovery kit.</p>
+  <h3>Confirm the terms</h3>
   <Confirm {c} {loan} verify={advance} />
 {/if}
 {#if failed && !progress.kitSaved}

@@ -8,10 +8,10 @@ const { pool, fixedRateBps, total }: { pool: Pool; fixedRateBps: number | undefi
 
 <dt>Interest</dt>
 {#if fixedRateBps}
-  <dd>{bps(fixedRateBps)} a year<small>fixed, and charged per Bitcoin block</small></dd>
+  <dd>{bps(fixedRateBps)} a year<small>fixed</small></dd>
   {#if total}
     <dt>Total at the due date</dt>
-    <dd>{coins(total, pool, 'up')}<small>plus any deposit fee, and less if you repay early</small></dd>
+    <dd>{coins(total, pool, 'up')}<small>plus any deposit fee</small></dd>
   {/if}
 {:else}
   <dd>{percent(pool.borrowApy, 'up')} APY<small>variable, and it rises as more is borrowed</small></dd>

@@ -3,7 +3,7 @@
 import { bare, coins, price, when } from '../lib/format.ts'
 import type { Schemas } from '../lib/types.ts'
 import Tx from '../parts/Tx.svelte'
-import type { View } from './view.ts'
+import { penalty, type View } from './view.ts'
 
 const { view, collection, chain }: { view: View; collection: Schemas['Collection']; chain: string } = $props()
 const { loan, bitcoin, take } = $derived(view)
@@ -12,10 +12,10 @@ const { loan, bitcoin, take } = $derived(view)
 <section class="part">
   <h2>Liquidation</h2>
   <dl class="rows">
-    <dt>Debt repaid</dt>
+    <dt>Debt cleared</dt>
     <dd>{coins(collection.repaid, take)}<small>at a bitcoin price of {price(collection.price)}</small></dd>
     <dt>To the liquidator</dt>
-    <dd>{coins(collection.seized, bitcoin)}</dd>
+    <dd>{coins(collection.seized, bitcoin)}<small>including a penalty of {coins(penalty(loan), bitcoin)}</small></dd>
     <dt>Network fee</dt>
     <dd>{coins(collection.fee, bitcoin)}</dd>
     <dt>Back to you</dt>

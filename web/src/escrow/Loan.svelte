@@ -4,7 +4,7 @@ import { account, activities, type Coffer, CofferError, pools } from 'coffer-sdk
 import { dueHeight, readEscrow } from 'coffer-sdk/escrow'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { draft } from '../lib/draft.svelte.ts'
-import { clock, coins, day, short, when } from '../lib/format.ts'
+import { clock, coins, day, price, short, when } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import Claimables from '../parts/Claimables.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -71,8 +71,28 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
           </p>
         {/if}
       {/if}
+      {const running = $derived(view.active || (view.waits && !loan.missing))}
       <div class="two">
-        <div>
+        {#if running}
+          <section class="part">
+            <Health shown={view.health} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={view.sold} />
+            {#if view.waits}
+              <p class="small">These figures are estimates until the loan is granted.</p>
+            {/if}
+            <dl class="rows">
+              <dt>Due</dt>
+              <dd>
+                around {day(net.now + blocksLeft * 600_000)}{#if view.active}
+                  <small>at Bitcoin block {dueHeight(loan.terms)}</small>
+                {/if}
+              </dd>
+              <dt>In escrow</dt>
+              <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
+              <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
+            </dl>
+          </section>
+        {/if}
+        <div class="work">
           {#if loan.incoming && !(view.waits && !loan.missing)}
             <p class="says" role="status">
               A transfer of {coins(loan.incoming, bitcoin)} to the escrow is not final yet. Do not send it again.
@@ -121,28 +141,18 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
           {#if !funding}
             <Claimables c={v.c} pools={v.pools} holdings={[v]} />
           {/if}
-          <p class="small more"><a href="#/account/{id}">All activity and account settings</a></p>
+          <p class="small more">
+            <a href="#/account/{id}">Activity and settings</a>
+            {#if loan.outflow}
+              · <a href="#/payout/{loan.outflow}">Track the payout</a>
+            {/if}
+          </p>
         </div>
         <aside>
-          {#if view.waits || view.active}
-            <section class="part">
-              <Health shown={view.health} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={view.sold} />
-              {#if view.waits}
-                <p class="small">These figures are estimates until the loan is granted.</p>
-              {/if}
-              <dl class="rows">
-                <dt>Due</dt>
-                <dd>
-                  around {day(net.now + blocksLeft * 600_000)}{#if view.active}
-                    <small>at Bitcoin block {dueHeight(loan.terms)}</small>
-                  {/if}
-                </dd>
-                <dt>In escrow</dt>
-                <dd>{coins(loan.balance, bitcoin)}<small>{coins(loan.collateral, bitcoin)} counts as collateral</small></dd>
-                <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
-              </dl>
-            </section>
+          {#if running}
             <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
+          {:else if view.waits && view.sold}
+            <p class="part">Liquidation price: <b>{price(view.sold.price, 'up')}</b></p>
           {/if}
           <Terms c={v.c} {view} />
         </aside>
@@ -152,6 +162,14 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
 </Fresh>
 
 <style>
+@media (min-width: 900px) {
+  .two {
+    grid-template-rows: auto 1fr;
+  }
+  .work {
+    grid-area: 1 / 1 / 3;
+  }
+}
 .actions,
 .more {
   margin-block: var(--s3);

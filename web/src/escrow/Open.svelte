@@ -15,8 +15,11 @@ import { chainName, choice, failure, onNetwork } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
+import Holders from '../parts/Holders.svelte'
 import LoanKind from '../parts/LoanKind.svelte'
 import Submit from '../parts/Submit.svelte'
+import { checkFacts } from './checks.ts'
+import Facts from './Facts.svelte'
 import Interest from './Interest.svelte'
 import { remember } from './progress.ts'
 import Risks from './Risks.svelte'
@@ -66,6 +69,10 @@ const f = $derived.by(() => {
   }
 })
 
+const entered = draft('escrow checks', { height: '', guardians: '', read: false as boolean })
+const facts = $derived(offer && checkFacts(entered, net.guardians, offer))
+const unchecked = $derived(facts?.problem || (entered.read ? '' : 'Confirm that you have read the risks.'))
+
 const why = $derived.by(() => {
   if (f?.sendProblem || f?.wantProblem) return 'Correct the amounts.'
   if (!payee.address) return `${payee.problem ? 'Correct' : 'Enter'} the address that receives the loan.`
@@ -92,17 +99,18 @@ const quote = liveQuote(() => ask)
 
 function next(e: Event) {
   e.preventDefault()
-  if (!ask || !offer || !bitcoin || !take) return
-  const accepted = offer
+  if (!ask || !offer || !bitcoin || !take || !facts || unchecked) return
+  const checked = { accepted: offer, height: facts.height, guardians: facts.guardians }
   sign({
     ask,
     says: `borrow ${exact(ask.amount, take)}${onNetwork(take)}${ask.feeOnTop ? ' plus the fee' : ''} against ${exact(ask.collateral, bitcoin)} in escrow`,
     next({ command }) {
       if (command.action === 'Open escrow') {
         const { account, collateral, amount, pool, to, refundTo, key, blocks } = command
-        remember(account, { signed: { account, collateral, amount, pool, refundTo, key, blocks }, accepted, to, signedAt: Date.now() })
+        remember(account, { signed: { account, collateral, amount, pool, refundTo, key, blocks }, ...checked, to, signedAt: Date.now() })
       }
       discard('borrow')
+      discard('escrow checks')
       discard('borrow addresses')
       return `#/escrow/${command.account}`
     },
@@ -180,7 +188,7 @@ function next(e: Event) {
                 <option value={String(n)}>About {duration(n)}</option>
               {/each}
             </select>
-            <p class="under small">You can repay early, but you cannot extend the loan or borrow more against this escrow.</p>
+            <p class="under small">You can repay early, but not extend.</p>
           </div>
         </div>
 
@@ -188,25 +196,26 @@ function next(e: Event) {
           <Health shown={f.h.healthFactorShown} symbol="BTC" today={bitcoin.price?.low ?? '0'} sold={f.sold} />
           <dl class="rows">
             <Interest pool={take} fixedRateBps={offered?.fixedRateBps} total={f.total} />
-            {#if offered}
-              <dt>Pool liquidity</dt>
-              <dd>{coins(offered.liquidity, take)}<small>available for escrow loans now</small></dd>
-            {/if}
             <dt>Due</dt>
             <dd>around {day(net.now + blocks * 600_000)}<small>then even a healthy loan can be liquidated</small></dd>
-            <dt>Recovery without Coffer</dt>
-            <dd>from around {day(net.now + (blocks + exitDelay) * 600_000)}</dd>
-            <dt>Liquidation threshold</dt>
-            <dd>{bps(offer.liquidationThresholdBps)}<small>the whole loan is liquidated at once</small></dd>
-            <dt>Liquidation costs</dt>
-            <dd>
-              {bps(offer.liquidationBonusBps - 10_000)} of the debt<small
-                >and a network fee from {coins(offer.feeReserve, bitcoin)}, at {offer.feeRate / 1000} sat/vB</small
-              >
-            </dd>
-            <dt>Guardians</dt>
-            <dd>{offer.quorum} of {offer.guardians.length}<small>must approve a liquidation</small></dd>
+            <dt>Liquidation penalty</dt>
+            <dd>{bps(offer.liquidationBonusBps - 10_000)} of the debt</dd>
           </dl>
+          <details>
+            <summary>Liquidation and recovery terms</summary>
+            <dl class="rows">
+              <dt>Recovery without Coffer</dt>
+              <dd>from around {day(net.now + (blocks + exitDelay) * 600_000)}</dd>
+              <dt>Liquidation threshold</dt>
+              <dd>{bps(offer.liquidationThresholdBps)}<small>the whole loan is liquidated at once</small></dd>
+              <dt>Liquidation network fee</dt>
+              <dd>from {coins(offer.feeReserve, bitcoin)}<small>at {offer.feeRate / 1000} sat/vB</small></dd>
+              {#if offered}
+                <dt>Pool liquidity</dt>
+                <dd>{coins(offered.liquidity, take)}</dd>
+              {/if}
+            </dl>
+          </details>
         </aside>
 
         <div class="part">
@@ -219,16 +228,11 @@ function next(e: Event) {
             label="Your Bitcoin address"
             bind:value={() => back, text => (addresses['back btc'] = text)}
             payee={refundee}
-            note="If the loan is liquidated, the rest of your bitcoin is sent here."
+            note="Receives what a liquidation leaves."
           />
           <h2>Wallet that holds the escrow’s key</h2>
           <p class="small">
-            You need this wallet to get your bitcoin back. Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Yours is tested before you send
-            anything.
-          </p>
-          <p class="small">
-            If Coffer disappears, a browser wallet cannot recover the coins by itself. You then need its private key, so check now that you
-            can export the key or derive it from your recovery phrase.
+            Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Check that you can export its private key: you need it if Coffer disappears.
           </p>
           {#if form.key}
             <p class="says">You use {form.holder || 'another wallet'}, with the key <code>{form.key}</code>.</p>
@@ -236,18 +240,31 @@ function next(e: Event) {
           {:else}
             <Wallets verb="Use" use={({ key }, holder) => Object.assign(form, { key, holder })} />
           {/if}
-          <h2>What an escrow protects you from</h2>
+          <h2>Guardians</h2>
+          {#if net.guardians.length > 0}
+            <p>A liquidation needs {offer.quorum} of your pinned guardians: {net.guardians.map(g => g.name).join(', ')}.</p>
+          {:else}
+            <p>A liquidation needs {offer.quorum} of these:</p>
+            <Holders guardians={offer.guardians} />
+          {/if}
+          <Facts
+            bind:height={entered.height}
+            bind:guardians={entered.guardians}
+            pinned={net.guardians.length > 0}
+            time="now"
+            fill={() => Object.assign(entered, { height: String(offer.height), guardians: offer.guardians.join('\n') })}
+          />
+          <h2>The most you can lose</h2>
           <Risks
-            quorum={offer.quorum}
-            guardians={offer.guardians.length}
-            bonusBps={offer.liquidationBonusBps}
-            rateLimitBps={offer.rateLimitBps}
+            of={{ ...offer, amount: f.borrowed, blocks, bonusBps: offer.liquidationBonusBps }}
+            collateral={coins(f.collateral, bitcoin)}
+            bind:read={entered.read}
           />
         </div>
         <div class="act">
           <Submit
             label="Review escrow loan"
-            why={why || (quote.rejection && 'This loan would be rejected, for the reason shown above.')}
+            why={why || (quote.rejection && 'This loan would be rejected, for the reason shown above.') || unchecked}
             large
           />
         </div>

@@ -1,7 +1,7 @@
 /** What the page of an escrow loan shows, derived from what a node reports. */
 import { health, type Pool, soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { collectionFee, dueHeight, type EscrowLoan } from 'coffer-sdk/escrow'
-import { coins } from '../lib/format.ts'
+import { bps, coins, price } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import { count, refusal } from '../lib/words.ts'
 
@@ -44,9 +44,15 @@ export function viewOf(loan: EscrowLoan, pools: Pool[]) {
   }
 }
 
+/** The bitcoin that a liquidator receives beyond the value of the debt. */
+export function penalty({ collection, terms }: EscrowLoan): string {
+  const seized = toUnits(collection?.seized ?? '0', 8)
+  return toDecimal(seized - (seized * 10_000n) / BigInt(terms.bonusBps), 8)
+}
+
 /** The heading in three parts, of which the second is emphasized, and the explanation below it. */
 export function headline({ loan, bitcoin, take, amount, waits, active, blocksLeft }: View): [string, string, string, string] {
-  const { terms } = loan
+  const { terms, collection } = loan
   const held = coins(loan.balance, bitcoin)
   const released = 'If the loan is not granted in time, you can release your bitcoin.'
   if (waits && loan.waits === 'INSUFFICIENT_BALANCE' && !loan.missing)
@@ -70,13 +76,15 @@ export function headline({ loan, bitcoin, take, amount, waits, active, blocksLef
     const due = blocksLeft > 0 ? `The loan is due in about ${duration(blocksLeft)}.` : ''
     return ['You owe ', coins(loan.debt, take, 'up'), ` against ${held} in escrow.`, due]
   }
+  const sale = collection
+    ? `${coins(collection.seized, bitcoin)} was sold at a bitcoin price of ${price(collection.price)}, including a penalty of ${bps(terms.bonusBps - 10_000)}.`
+    : endings.collected[1]
   if (loan.phase === 'SEIZED') {
     const undo = 'Unless the guardians approve within an hour, the liquidation is undone and you owe the debt again.'
-    return ['Your loan is ', 'being liquidated', '.', `A liquidator has repaid it. ${undo} Do not send anything now.`]
+    return ['Your loan is ', 'being liquidated', '.', `${sale} ${undo} Do not send anything now.`]
   }
-  if (loan.phase === 'COLLECTING')
-    return ['Your loan was ', 'liquidated', '.', 'The guardians have approved the liquidation, and its transaction is not final yet.']
-  const [lead, reason] = endings[loan.ending ?? 'lapsed']
+  if (loan.phase === 'COLLECTING') return ['Your loan was ', 'liquidated', '.', `${sale} The transaction is not final yet.`]
+  const [lead, reason] = loan.ending === 'collected' ? [endings.collected[0], sale] : endings[loan.ending ?? 'lapsed']
   if (Number(loan.releasable) > 0) return [`${lead} Release your `, coins(loan.releasable, bitcoin), '.', reason]
   if (Number(loan.balance) > 0 && loan.phase === 'CLOSED')
     return [`${lead} Waiting for the permit for `, held, '.', `${reason} The cluster signs it by itself, unless payouts are halted.`]
@@ -86,7 +94,7 @@ export function headline({ loan, bitcoin, take, amount, waits, active, blocksLef
 
 const endings: Record<NonNullable<EscrowLoan['ending']>, [lead: string, reason: string]> = {
   repaid: ['Repaid.', 'You have repaid the whole debt.'],
-  collected: ['Liquidated.', 'A liquidator has repaid the debt and received bitcoin for it.'],
+  collected: ['Liquidated.', 'Your bitcoin was sold to cover the debt.'],
   lapsed: ['Not granted.', 'The loan was not granted in time. Do not send anything more.'],
   cancelled: ['Not granted.', 'A key rotation or a disaster recovery came before the loan was granted. Do not send anything more.'],
   exit: ['Expired.', 'The escrow has reached its exit height.'],

@@ -35,6 +35,8 @@ export const net = $state({
   pinned: false,
   /** The base URL of a hosted notifier without a trailing slash, or empty if there is none. */
   notifier: '',
+  /** The escrow guardians in the pin of the page's server. */
+  guardians: [] as NonNullable<Pin['guardians']>,
   /** The pin that this browser stored on an earlier visit, if the nodes no longer match it. */
   stalePin: undefined as Pin | undefined,
 })
@@ -61,6 +63,7 @@ export async function start() {
       }
       const { nodes, pin, notifier = '' }: Start = answer.ok ? await answer.json() : { nodes: [] }
       net.notifier = notifier
+      net.guardians = pin?.guardians ?? []
       stored = pin ? undefined : remember()
       const remembered = pin ?? stored
       const c = await connect({

@@ -38,3 +38,13 @@ export function explorerUrl(chain: string, txid: string, token?: string): string
   const page = chain === 'icp:mainnet' && token !== undefined ? icpLedgers.get(token) : explorers.get(chain)
   return page && transactionIds[chain.split(':')[0] ?? '']?.test(txid) ? page + encodeURIComponent(txid) : undefined
 }
+
+/** The explorer's page for an address that the app has derived itself. */
+export function addressUrl(chain: string, address: string): string | undefined {
+  const page =
+    chain === 'icp:mainnet' ? 'https://dashboard.internetcomputer.org/account/' : explorers.get(chain)?.replace(/tx\/$/, 'address/')
+  return page && page + encodeURIComponent(address)
+}
+
+/** The explorer's front page, which shows the newest blocks. */
+export const explorerHome = (chain: string) => explorers.get(chain)?.replace(/tx\/$/, '')

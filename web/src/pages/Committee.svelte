@@ -1,17 +1,20 @@
 <script lang="ts">
-// The cluster's status: custody, payouts, fault tolerance and operators' tasks. Each node is polled once a second.
+// The cluster's status: reserves, operators, transfers, fault tolerance and operators' tasks. Each node is polled once a second.
 import { type Coffer, read, why } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, span, thousands, when } from '../lib/format.ts'
+import { internalPurpose, outflowName } from '../lib/outflow-kind.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
 import { chainName, count, plain, which } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
+import Holders from '../parts/Holders.svelte'
 import Icon from '../parts/Icon.svelte'
 import Prices from '../parts/Prices.svelte'
+import Reserves from '../parts/Reserves.svelte'
 import Treasuries from '../parts/Treasuries.svelte'
 
 type Status = Schemas['Status']
@@ -71,7 +74,6 @@ const rows = $derived(
 )
 const gone = $derived(rows.filter(r => !r.up))
 const spare = $derived(best ? Math.min(best.maySpare, best.n - gone.length - best.m) : 0)
-const covered = $derived((best?.custody ?? []).filter(x => Number(x.missing) === 0 && x.good && net.now - Date.parse(x.good) < 600_000))
 const short = $derived((best?.custody ?? []).filter(x => Number(x.missing) > 0))
 const halted = $derived((best?.custody ?? []).filter(x => x.halted))
 const open = $derived(Object.values(best?.openOutflows ?? {}).reduce((a, b) => a + b, 0))
@@ -135,6 +137,26 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       Funds are at risk: custody holds {coins(x.missing, coin, 'up')}{which(coin)} less than the ledger owes.
     </p>
   {/each}
+  <p class="says"><b>Coffer has not been audited.</b> See <a href="#/risk">what you can lose</a>.</p>
+  <Reserves custody={best.custody} />
+  <div class="two even">
+    <section class="part">
+      <header>
+        <h2>Operators</h2>
+        <small>Any {best.m} of {best.n} together can move the reserves</small>
+      </header>
+      <Holders members={rows.map(r => r.m)} />
+    </section>
+    {#if best.escrows?.guardians.length}
+      <section class="part">
+        <header>
+          <h2>Escrow guardians</h2>
+          <small>{best.escrows.quorum} of {best.escrows.guardians.length} must approve a liquidation</small>
+        </header>
+        <Holders guardians={best.escrows.guardians} />
+      </section>
+    {/if}
+  </div>
   <div class="facts">
     <p class="part"><b>{best.n - gone.length} of {best.n}</b><small>nodes online, {best.m} needed to sign</small></p>
     <p class="part">
@@ -144,12 +166,11 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
     <p class="part">
       <b>{open}</b
       ><small
-        >open payout{open === 1 ? '' : 's'}{best.oldestOpenOutflow
+        >open transfer{open === 1 ? '' : 's'}{best.oldestOpenOutflow
           ? `, the oldest waiting for ${span(net.now - Date.parse(best.oldestOpenOutflow))}`
           : ''}</small
       >
     </p>
-    <p class="part"><b>{covered.length} of {best.custody.length}</b><small>assets verified as fully backed</small></p>
   </div>
   <section class="part">
     <header>
@@ -215,7 +236,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
 <div class="two even">
   <section class="part">
     <header>
-      <h2>Open payouts</h2>
+      <h2>Open transfers</h2>
       <small>Oldest first</small>
     </header>
     {#each sessions as s (s.session)}
@@ -230,7 +251,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
         {#each list as { o, w } (o.id)}
           <article class="item">
             <h3>
-              <a href="#/payout/{o.id}">Payout {o.id}</a> ·
+              <a href="#/payout/{o.id}">{outflowName(o)} {o.id}</a> ·
               {#if o.tokenReturn}
                 Token return
               {:else}
@@ -238,11 +259,14 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
               {/if}
               on {chainName(o.chain)}
             </h3>
-            <p>{o.paid ? 'Paid. The network fee will be recorded shortly.' : w.waitingFor.map(waiting).join('. ') || 'In progress'}</p>
+            <p>
+              {internalPurpose(o)}
+              {o.paid ? 'Complete. The network fee will be recorded shortly.' : w.waitingFor.map(waiting).join('. ') || 'In progress'}
+            </p>
             <small>Open for {span(net.now - Date.parse(o.created))}</small>
           </article>
         {:else}
-          <p>There are no open payouts.</p>
+          <p>There are no open transfers.</p>
         {/each}
       {/snippet}
     </Fresh>

@@ -1,0 +1,53 @@
+/** The committee page shows who holds the coins. */
+import assert from 'node:assert/strict'
+import { read } from 'coffer-sdk'
+import type { Page } from 'playwright-core'
+import { assertAccessible, cluster, picture, test, visit } from './browser.ts'
+
+test('the committee page leads with the reserves, and derives every vault that the ledger has', async () => {
+  const { chains } = await read(await cluster(), '/v1/chains')
+  const { page, done } = await visit('#/committee')
+  await page.getByText('Coffer has not been audited.').first().waitFor()
+  await page.getByRole('row', { name: /^ETH on Ethereum .* = .* covered$/ }).waitFor()
+  assert.deepEqual((await page.locator('h2').allInnerTexts()).slice(0, 2), ['Reserves', 'Operators'])
+  await page.getByText('Vault addresses').click()
+  await page.getByText(/^Your browser derived/).waitFor()
+  const vaults = chains.flatMap(c => c.vaults ?? []).flatMap(v => (v.taproot ? [v.address, v.taproot] : [v.address]))
+  assert.deepEqual((await page.locator('details[open] code').allInnerTexts()).sort(), vaults.sort())
+  await assertAccessible(page)
+  await picture(page, 'holders', true)
+  await page.setViewportSize({ width: 320, height: 700 })
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth))
+  await done()
+})
+
+test('contacts are a node’s claim, a false vault is hidden, and a sweep is no payout', async () => {
+  const stranger = '0x71C7656EC7ab88b098defB751B7401B5f6d8976F'
+  const replace = (page: Page, url: RegExp, fields: object) =>
+    page.route(url, async route => {
+      const response = await route.fetch({ url: new URL('/v1/members', route.request().url()).href })
+      await route.fulfill({ response, json: { ...(await response.json()), ...fields } })
+    })
+  const contacts = [
+    { member: 'node-1', name: 'Operator 1', website: 'https://example.org/coffer', email: 'operator@example.org' },
+    { member: 'node-2', name: stranger },
+  ]
+  const outflow = { asset: 'eth', chain: 'eth', symbol: 'ETH', decimals: 18, gross: '1', created: new Date().toISOString() }
+  const { page, done } = await visit('#/committee', {}, async page => {
+    await replace(page, /\/v1\/members/, { contacts })
+    await replace(page, /\/v1\/chains/, { chains: [{ name: 'eth', vaults: [{ role: 'hot', address: stranger }] }] })
+    await replace(page, /\/v1\/outflows/, {
+      waitingFor: [],
+      outflows: ['sweep', 'borrow'].map((kind, i) => ({ ...outflow, kind, id: i + 1 })),
+    })
+  })
+  assert.equal(await page.getByRole('link', { name: 'example.org', exact: true }).getAttribute('href'), 'https://example.org/coffer')
+  await page.getByText(/The node at 127.* lists these contacts/).waitFor()
+  await page.getByRole('link', { name: 'Internal transfer 1' }).waitFor()
+  await page.getByRole('link', { name: 'Payout 2' }).waitFor()
+  await picture(page, 'holders-contacts', true)
+  await page.getByText('Vault addresses').click()
+  await page.locator('dt:text-is("Ethereum") + dd', { hasText: 'does not match the pinned keys' }).waitFor()
+  assert.doesNotMatch(await page.content(), new RegExp(stranger))
+  await done()
+})
