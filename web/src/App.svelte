@@ -3,7 +3,7 @@ import { read } from 'coffer-sdk'
 import { type Component, tick } from 'svelte'
 import { live, net, silent, start } from './lib/cluster.svelte.ts'
 import { clock } from './lib/format.ts'
-import { route } from './lib/route.svelte.ts'
+import { announce, route } from './lib/route.svelte.ts'
 import { testnet } from './lib/testnet.svelte.ts'
 import { openTestWallet } from './lib/wallet.svelte.ts'
 import { unconnected } from './lib/words.ts'
@@ -32,17 +32,15 @@ $effect(() => {
     first = false
     return
   }
-  void tick().then(() => {
-    const heading = document.querySelector<HTMLElement>('h1')
-    heading?.setAttribute('tabindex', '-1')
-    heading?.focus({ preventScroll: true })
-    scrollTo(0, 0)
-  })
+  void tick().then(announce)
 })
 </script>
 
 <div class="wide">
   <Header />
+  <section class="under small" aria-label="Audit status">
+    <p>Coffer is unaudited. See <a href="#/committee">who holds the coins</a>.</p>
+  </section>
   {#if more && cluster.value}
     <more.Outages cluster={cluster.value} />
   {/if}

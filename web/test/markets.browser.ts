@@ -11,6 +11,7 @@ test('the table of markets leads to a page with the parameters and the rate curv
   const pool = (await pools(await cluster())).find(p => p.id === 'btc')
   assert.ok(pool)
   const { page, done } = await visit()
+  await page.getByRole('link', { name: 'Compare markets' }).click()
   await page.getByRole('link', { name: 'BTC on Bitcoin', exact: true }).click()
   await page.getByRole('heading', { level: 1, name: 'BTC on Bitcoin' }).waitFor()
   const value = async (term: string) => (await page.locator(`dt:has-text("${term}") + dd`).innerText()).trim()

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { CofferError } from 'coffer-sdk'
@@ -166,9 +166,17 @@ test('what a phone has to load stays small', async () => {
   const curves = await Promise.all(['keys.js', 'wallets.js', 'ed25519.js', 'base.js', 'proof.js', 'scheme.js'].map(size))
   assert.ok(curves.reduce((sum, bytes) => sum + bytes) <= 40_000)
   assert.ok((await size('escrow.js')) <= 25_000)
-  // The first page may load every file except the pages of escrow loans.
-  const all = await Promise.all((await readdir(dist)).filter(name => name !== 'escrow.js').map(name => stat(new URL(name, dist))))
-  const total = all.filter(entry => entry.isFile()).reduce((sum, file) => sum + file.size, 0)
+  // The first page may load whatever it imports, except the two groups of pages that are loaded on demand.
+  // borrow.browser.ts checks in a browser that it leaves those out.
+  const loaded = new Set(['index.html', 'app.css', 'app.js'])
+  let total = 0
+  for (const name of loaded) {
+    const file = await readFile(new URL(name, dist))
+    total += file.length
+    for (const [, dynamic, chunk = ''] of String(file).matchAll(/(import\()?["`]\.\/([\w.-]+\.js)["`]/g))
+      if (!dynamic || !['escrow.js', 'optional.js'].includes(chunk)) loaded.add(chunk)
+  }
+  assert.ok(loaded.has('more.js') && loaded.has('wallets.js'), 'the imports were not followed')
   assert.ok(total <= 600_000, `the first page loads up to ${total} bytes`)
 })
 

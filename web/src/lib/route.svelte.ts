@@ -15,3 +15,11 @@ addEventListener('hashchange', () => Object.assign(route, parseRoute(location.ha
 
 /** Scrolls an element that has just opened into view. */
 export const seen = (opened: HTMLElement) => opened.scrollIntoView({ block: 'nearest' })
+
+/** Shows the top of a new page and moves the focus to its heading. */
+export function announce() {
+  const heading = document.querySelector<HTMLElement>('h1')
+  heading?.setAttribute('tabindex', '-1')
+  heading?.focus({ preventScroll: true })
+  scrollTo(0, 0)
+}

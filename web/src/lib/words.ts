@@ -95,6 +95,7 @@ const refusals: Record<string, string> = {
   DESTINATION_REFUSED: 'Coffer cannot pay to this address. Check the address and its network.',
   BAD_SIGNATURE: 'The signature does not match the message and its signer. The request was not executed.',
   FEE_DOUBTFUL: 'The network fee could exceed 5% of the amount. Use a larger amount, or try again later.',
+  CATCHING_UP: 'Coffer is catching up after an outage. Try again in a moment.',
   NO_ANSWER: 'The nodes are not responding.',
   NO_KEYS: 'The members are generating the cluster’s keys. This takes a few minutes.',
   NO_LEADER: 'The members are electing a leader. Try again in a moment.',

@@ -5,6 +5,7 @@ import { discard, draft } from '../lib/draft.svelte.ts'
 import { amount, coins, editable, exact, misread, mistyped, price, ticker, typed, usd } from '../lib/format.ts'
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
+import { suggestedLoan } from '../lib/suggested-loan.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, onNetwork } from '../lib/words.ts'
@@ -19,7 +20,16 @@ const later = import('./extras.ts')
 const all = pools()
 const usable = $derived((all.value ?? []).filter(p => p.active && p.price))
 
-const form = draft('borrow', { give: 'btc', take: 'usdt.eth', send: '0.5', want: '12000', autoReturn: true, returnOverpayment: true })
+const form = draft('borrow', {
+  give: 'btc',
+  take: 'usdt.eth',
+  send: '0.5',
+  get want(): string {
+    return suggested('12000', '0.5')
+  },
+  autoReturn: true,
+  returnOverpayment: true,
+})
 const give = $derived(usable.find(p => p.id === form.give) ?? usable[0])
 const take = $derived(usable.find(p => p.id === form.take && p.id !== give?.id) ?? usable.find(p => p.id !== give?.id))
 
@@ -44,6 +54,8 @@ function worthIn(text: string, from: Pool | undefined, to: Pool | undefined): st
   const n = worth / Number(to?.price?.low ?? 0)
   return to && Number.isFinite(n) && n > 0 ? editable(Number(n.toPrecision(2)).toFixed(Math.min(to.decimals, 8)), to) : text
 }
+const suggested = (want: string, send: string): string =>
+  give && take ? suggestedLoan(want, [{ pool: give, amount: typed(send, give) ?? '0' }], take) : want
 function choose(side: 'give' | 'take', id: string) {
   const [from, other] = side === 'give' ? [give, take] : [take, give]
   const set = (at: 'give' | 'take', old: Pool | undefined, next: Pool | undefined) => {
@@ -51,12 +63,14 @@ function choose(side: 'give' | 'take', id: string) {
     form[field] = worthIn(form[field], old, next)
     form[at] = next?.id ?? ''
   }
+  form.want = `${form.want}` // The default applies only to the default assets.
   if (id === other?.id) set(side === 'give' ? 'take' : 'give', other, from) // The two assets swap places.
   set(
     side,
     from,
     usable.find(p => p.id === id),
   )
+  if (side === 'give') form.want = suggested(form.want, form.send)
 }
 
 /** All figures of the form. They are estimates until the node has previewed the actual message. */
@@ -240,6 +254,11 @@ function next() {
               </select>
             </div>
             <p class="under small"><span>on {chainName(take.chain)}</span><span>{usd(f.h.debtValue, 'up')}</span></p>
+            <div class="cost">
+              {#await later then m}
+                <m.MonthlyCost debt={{ pool: take, amount: f.borrowed, apy: told?.after?.healthFactor ? told.poolAfter?.borrowApy : undefined }} />
+              {/await}
+            </div>
             {@render note('why', f.wantProblem || rejection || misread(form.want))}
           </div>
           <div class="slide" style:--at={f.at} style:--most={f.mostAt}>
@@ -255,10 +274,7 @@ function next() {
                 : ''}"
             >
           </div>
-          <p class="scale small"><span>0</span><span>Max {amount(f.most, take)}</span></p>
-          <p class="small">
-            <i class="hatch"></i> Above the borrow limit. Liquidation starts at {coins(toDecimal(f.end, take.decimals), take)} of debt.
-          </p>
+          <p class="scale small"><a href="#/market">Compare markets</a><span>Max {amount(f.most, take)}</span></p>
           <div id="over" aria-live="polite">
             {#if f.over && !f.problem}
               <p class="says">
@@ -290,23 +306,22 @@ function next() {
             label="Collateral return address"
             bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
             payee={refundee}
-            note="Your collateral is returned here after you repay, or if the loan is not granted. Do not use an exchange’s address."
+            note="Do not use an exchange’s address."
           />
-          {#if mayReturn && !unsigned}
-            <label class="option"
-              ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
-            >
-          {/if}
-          {#if returning && !payee.feeOnTop}
-            <label class="option">
-              <input type="checkbox" bind:checked={form.returnOverpayment}>
-              Send any overpayment to the address that receives the loan
-            </label>
-          {/if}
-          <p class="says">
-            Your collateral can be lent to other borrowers, which can delay its return. It can be liquidated if your health factor falls
-            below 1.
-          </p>
+          <details class="more" hidden={!mayReturn || (unsigned && payee.feeOnTop)}>
+            <summary>Repayment options</summary>
+            {#if mayReturn && !unsigned}
+              <label class="option"
+                ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
+              >
+            {/if}
+            {#if returning && !payee.feeOnTop}
+              <label class="option">
+                <input type="checkbox" bind:checked={form.returnOverpayment}>
+                Send any overpayment to the address that receives the loan
+              </label>
+            {/if}
+          </details>
         </div>
         <div class="act">
           {#if !f.problem}
@@ -323,9 +338,6 @@ function next() {
         <m.Open />
       {/await}
     {/if}
-    {#await later then m}
-      <m.Markets pools={list} />
-    {/await}
   {/snippet}
 </Fresh>
 
@@ -338,8 +350,12 @@ function next() {
   border-left: 0;
   padding-left: var(--s1);
 }
-/* Reserves the room of the part that is loaded later, so that the form does not move. */
+/* Reserves the room of the parts that are loaded later, so that the form does not move. */
 .try {
-  min-height: 5.25rem;
+  min-height: 3.5rem;
+  margin-top: var(--s3);
+}
+.cost {
+  min-height: 1.5rem;
 }
 </style>

@@ -4,6 +4,7 @@ import { openUnsignedLoan } from 'coffer-sdk/unsigned/loan.ts'
 import { verifyReceipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
+import { type LoanRisk, needsConsent, riskOf } from '../lib/loan-risk.ts'
 import { livePayee } from '../lib/payee.svelte.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
 import type { LoanAsk } from '../lib/try.ts'
@@ -11,6 +12,7 @@ import { assetName, receiptPage } from '../lib/unsigned.ts'
 import { failure, fromNode } from '../lib/words.ts'
 import Address from '../parts/Address.svelte'
 import Outcome from '../parts/Outcome.svelte'
+import RiskConsent from '../parts/RiskConsent.svelte'
 import UnsignedTerms from '../parts/UnsignedTerms.svelte'
 
 const { review } = draft('borrow', { review: '' })
@@ -27,6 +29,8 @@ const preview = $derived(quote.value?.prepared.preview)
 const receipt = $derived(c && quote.value && verifyReceipt(c, quote.value.prepared.text))
 const highFee = $derived(quote.value?.costly ? receipt?.terms.maxFee : undefined)
 let acceptedFee = $state('')
+const risk = $derived(riskOf(quote.value))
+let acceptedRisk = $state.raw<LoanRisk>()
 let consents = $state(false)
 let busy = $state(false)
 let failed = $state('')
@@ -37,6 +41,7 @@ const why = $derived.by(() => {
   if (problem) return 'The loan is checked again every few seconds.'
   if (overpayee.problem) return 'Correct the overpayment address to continue.'
   if (!receipt) return 'Checking the loan with a node…'
+  if (needsConsent(risk, acceptedRisk)) return 'Accept the risk to continue.'
   if (highFee && acceptedFee !== highFee) return 'Accept the network fee to continue.'
   return preview?.payeeDoubt && !consents ? 'Confirm that you control the address to continue.' : ''
 })
@@ -79,6 +84,9 @@ async function open() {
       {/if}
       {#if quote.value && !problem}
         <Outcome quote={quote.value} />
+        {#if risk}
+          <RiskConsent {risk} bind:accepted={acceptedRisk} />
+        {/if}
         {#if preview?.payeeNotice}
           <p class="small">{fromNode(preview.payeeNotice)}</p>
         {/if}

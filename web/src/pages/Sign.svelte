@@ -1,15 +1,17 @@
 <script lang="ts">
 // The signing page: the whole message, its preview, and the button that signs it.
-import { type Ask, type Coffer, CofferError, type Prepared, preview, submit } from 'coffer-sdk'
+import { type Ask, type Coffer, CofferError, type Prepared, pools, preview, submit } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
 import { bare, coins, short, span, when } from '../lib/format.ts'
+import { isRisky, type LoanRisk, needsConsent, riskOf } from '../lib/loan-risk.ts'
 import { type Quote, quote } from '../lib/quote.ts'
 import type { Wallet } from '../lib/types.ts'
 import { signing, wallet, walletOf } from '../lib/wallet.svelte.ts'
 import { failure, fromNode, rejection } from '../lib/words.ts'
 import Elsewhere from '../parts/Elsewhere.svelte'
 import Outcome from '../parts/Outcome.svelte'
+import RiskConsent from '../parts/RiskConsent.svelte'
 
 const asked = signing.asked
 let quoted = $state.raw<Quote>()
@@ -38,6 +40,8 @@ const highFee = $derived.by(() => {
 })
 /** The fee that the user accepted. A new message with another fee needs a new acceptance. */
 let acceptedFee = $state('')
+const risk = $derived(riskOf(quoted))
+let acceptedRisk = $state.raw<LoanRisk>()
 
 const checkEveryMillis = 8000
 /** The pause between two checks, and time for a slow node to answer. */
@@ -49,6 +53,7 @@ const why = $derived.by(() => {
   if (failed) return 'The request could not be checked. Trying again shortly.'
   if (code && code !== 'OK') return 'The request would be rejected now. It is checked again every few seconds.'
   if (!code || net.now - checked > freshMillis) return 'Checking the request with a node…'
+  if (needsConsent(risk, acceptedRisk)) return 'Accept the risk to continue.'
   if (highFee && acceptedFee !== highFee) return 'Accept the network fee to continue.'
   return doubt && !consents ? 'Confirm that you control the address to continue.' : ''
 })
@@ -78,7 +83,7 @@ async function check() {
   try {
     let now =
       quoted && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
-        ? { ...quoted, prepared: await preview(net.client, quoted.prepared) }
+        ? { ...quoted, prepared: await preview(net.client, quoted.prepared), pools: await pools(net.client) }
         : undefined
     if (left || since !== before) return
     if (now?.prepared.preview.code !== 'OK') now = await renew(net.client, asked.ask)
@@ -167,11 +172,7 @@ async function go() {
     <section class="part">
       <header>
         <h2>Message to sign</h2>
-        <small
-          >{external && !step
-            ? 'Choose Sign before you copy it, because that renews it'
-            : 'Check that your wallet shows the same message'}</small
-        >
+        <small>{external && !step ? 'Choose Sign before you copy it, because that renews it' : 'Your wallet must show the same'}</small>
       </header>
       {#if prepared}
         <pre class="text">{prepared.text}</pre>
@@ -186,22 +187,16 @@ async function go() {
       {#if quoted && code === 'OK'}
         <h2>What changes</h2>
         <Outcome quote={quoted} />
-      {/if}
-      <h2>Sign with</h2>
-      <dl class="rows">
-        <dt>Wallet</dt>
-        <dd>{signer?.name ?? 'not connected'}<small>{short(bare(asked.ask.signer))}</small></dd>
-        {#if asked.also}
-          <dt>Second wallet</dt>
-          <dd>{asked.also.name}<small>{short(bare(asked.also.signer))}</small></dd>
+        {#if risk}
+          <RiskConsent {risk} bind:accepted={acceptedRisk} />
         {/if}
-        <dt>Simulation</dt>
-        <dd>
-          {code === 'OK' ? 'Would succeed' : code ? 'Would be rejected' : 'Not run yet'}{#if checked}
-            <small>{span(net.now - checked)} ago, by {net.node || 'a node'}</small>
-          {/if}
-        </dd>
-      </dl>
+      {/if}
+      <p class="small ways">
+        {#if code === 'OK' && !(risk && isRisky(risk.lowest))}
+          Would succeed.
+        {/if}
+        Signer: {signer?.name ?? 'not connected'}{asked.also ? `, and then ${asked.also.name} (${short(bare(asked.also.signer))})` : ''}.
+      </p>
       {#if refused}
         <p class="says anywhere" role="alert">{failure(refused)}</p>
       {/if}
@@ -263,15 +258,14 @@ async function go() {
             history.back()
           }}
           >Back</a
-        >{over ? '' : ' without signing'}
+        >
       </p>
     </aside>
   </div>
 {/if}
 
 <style>
-.ways,
-h2:not(:first-child) {
+.ways {
   margin-top: var(--s3);
 }
 </style>

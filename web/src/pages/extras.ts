@@ -1,6 +1,6 @@
 /** The parts of the Borrow page that its first screen does not need. */
 export { default as LoanKind } from '../parts/LoanKind.svelte'
 export { default as LoanOverview } from '../parts/LoanOverview.svelte'
-export { default as Markets } from '../parts/Markets.svelte'
+export { default as MonthlyCost } from '../parts/MonthlyCost.svelte'
 export { default as Steps } from '../parts/Steps.svelte'
 export { default as Try } from '../parts/Try.svelte'

@@ -1,12 +1,15 @@
 <script lang="ts">
 // The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import { afterCut, health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
-import { bps, coins, percent, ticker, when } from '../lib/format.ts'
+import { net } from '../lib/cluster.svelte.ts'
+import { bps, coins, ticker, when } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
 import Health from './Health.svelte'
+import PriceChart from './PriceChart.svelte'
 import Term from './Term.svelte'
+import TheftCover from './TheftCover.svelte'
 import ThresholdCut from './ThresholdCut.svelte'
 
 interface Props {
@@ -41,47 +44,31 @@ function received(deducted = '0'): string {
 
 <Health shown={worse(told?.after, estimate)} symbol={ticker(give)} today={give.price?.low ?? '0'} {sold} />
 <ThresholdCut after={afterCuts} pools={[give]} />
-<table>
-  <thead>
-    <tr>
-      <th><span class="out">Item</span></th>
-      <th class="n">Before</th>
-      <th class="n">After{told ? '' : ' (estimate)'}</th>
-    </tr>
-  </thead>
-  <tbody>
-    <tr>
-      <th>Debt</th>
-      <td class="n">0</td>
-      <td class="n"><strong>{coins(debt, take, 'up')}</strong></td>
-    </tr>
-    <tr>
-      <th><Term name="Loan to value" /><small>max {bps(give.ltvBps, 'down')}</small></th>
-      <td class="n">–</td>
-      <td class="n"><strong>{estimate.ltvBps === null ? '–' : bps(told?.after?.ltvBps ?? estimate.ltvBps)}</strong></td>
-    </tr>
-    <tr>
-      <th>Borrow APY <small>variable</small></th>
-      <td class="n">{percent(take.borrowApy, 'up')}</td>
-      <td class="n"><strong>{percent(told?.poolAfter?.borrowApy ?? take.borrowApy, 'up')}</strong></td>
-    </tr>
-    <tr>
-      <th>Liquidation penalty <small>of the liquidated debt</small></th>
-      <td class="n">–</td>
-      <td class="n"><strong>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}</strong></td>
-    </tr>
-    <tr>
-      <th>Network fee <small>{maxFee ? `at most ${coins(maxFee, take, 'up')}` : 'deducted from the loan'}</small></th>
-      <td class="n">–</td>
-      <td class="n"><strong>{fee ? coins(fee, take, 'up') : 'Unknown'}</strong></td>
-    </tr>
-    <tr>
-      <th>You receive <small>{maxFee ? `at least ${received(maxFee)}` : 'after the network fee'}</small></th>
-      <td class="n">–</td>
-      <td class="n"><strong>{received(fee)}</strong></td>
-    </tr>
-  </tbody>
-</table>
+{#if net.client && sold}
+  <PriceChart c={net.client} pool={give} liquidationPrice={sold.price} />
+{/if}
+<dl class="rows">
+  <dt>You receive</dt>
+  <dd>
+    <strong>{received(fee)}</strong><small>{maxFee ? `at least ${received(maxFee)}` : fee ? 'estimate' : 'less the network fee'}</small>
+  </dd>
+</dl>
+<TheftCover />
+<details class="more">
+  <summary>Fees and limits</summary>
+  <dl class="rows">
+    <dt>Debt</dt>
+    <dd>{coins(debt, take, 'up')}</dd>
+    <dt><Term name="Loan to value" /></dt>
+    <dd>{estimate.ltvBps === null ? '–' : bps(told?.after?.ltvBps ?? estimate.ltvBps)}<small>max {bps(give.ltvBps, 'down')}</small></dd>
+    <dt>Liquidation penalty</dt>
+    <dd>{bps(told?.liquidationPenaltyBps ?? give.bonusBps)}<small>of the liquidated debt</small></dd>
+    <dt>Network fee</dt>
+    <dd>
+      {fee ? coins(fee, take, 'up') : 'Unknown'}<small>{maxFee ? `at most ${coins(maxFee, take, 'up')}` : 'deducted from the loan'}</small>
+    </dd>
+  </dl>
+</details>
 <div aria-live="polite">
   {#if quote.failed}
     <p class="says">{failure(quote.failed)}</p>

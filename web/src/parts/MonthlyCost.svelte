@@ -3,7 +3,7 @@
 import { costOf, type Debt } from '../lib/cost.ts'
 import { coins, percent } from '../lib/format.ts'
 
-const debt: Debt = $props()
+const { debt }: { debt: Debt } = $props()
 const cost = $derived(costOf(debt))
 </script>
 

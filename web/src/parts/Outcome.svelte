@@ -1,11 +1,13 @@
 <script lang="ts">
-// The fee of a quoted request, and the health factor before and after it.
+// The fee of a quoted request, the health factor before and after it, and the cost and liquidation price of the resulting debt.
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins, day, exact, when } from '../lib/format.ts'
+import { bps, coins, day, exact, price, ticker, when } from '../lib/format.ts'
 import { healthOf } from '../lib/health.ts'
+import { riskOf } from '../lib/loan-risk.ts'
 import type { Quote } from '../lib/quote.ts'
 import type { Schemas } from '../lib/types.ts'
-import { onNetwork } from '../lib/words.ts'
+import { onNetwork, which } from '../lib/words.ts'
+import MonthlyCost from './MonthlyCost.svelte'
 import ThresholdCut from './ThresholdCut.svelte'
 
 const { quote }: { quote: Quote } = $props()
@@ -20,10 +22,29 @@ const payout = $derived.by(() => {
 const factor = (h: Schemas['Health'] | undefined) => (h?.unknown ? 'Unknown' : ((h && healthOf(h, quote.pools)) ?? 'No debt'))
 const before = $derived(factor(preview.before))
 const escrow = $derived(command.action === 'Open escrow' ? preview.escrow : undefined)
-const after = $derived(escrow?.healthFactorShown ?? (preview.after && factor(preview.after)))
+const risk = $derived(riskOf(quote))
+const after = $derived(risk ? (risk.shown ?? 'Unknown') : preview.after && factor(preview.after))
 </script>
 
 <dl class="rows">
+  {#if risk}
+    <dt>Interest</dt>
+    <dd>
+      {#each risk.debts as debt, i (i)}
+        <MonthlyCost {debt} />
+      {:else}
+        Unknown
+      {/each}
+    </dd>
+    <dt>Liquidation price</dt>
+    <dd>
+      {#each risk.prices as p, i (i)}
+        <div>{ticker(p.pool)}{which(p.pool)} {p.rises ? 'above' : 'below'} <strong>{price(p.price, p.rises ? 'down' : 'up')}</strong></div>
+      {:else}
+        {risk.shown ? 'None, unless several prices fall' : 'Unknown'}
+      {/each}
+    </dd>
+  {/if}
   <dt>Network fee</dt>
   <dd>
     {#if !payout}
@@ -68,7 +89,7 @@ const after = $derived(escrow?.healthFactorShown ?? (preview.after && factor(pre
   {/if}
   {#if preview.liquidationPenaltyBps !== undefined}
     <dt>Liquidation penalty</dt>
-    <dd>{bps(preview.liquidationPenaltyBps)}<small>of the liquidated debt</small></dd>
+    <dd>{bps(preview.liquidationPenaltyBps)}</dd>
   {/if}
 </dl>
 <ThresholdCut after={preview.after?.afterCuts} pools={quote.pools} />

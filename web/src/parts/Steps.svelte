@@ -7,8 +7,8 @@ import { usualWait } from '../lib/wait.ts'
 const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: boolean; unsigned: boolean } = $props()
 </script>
 
-<section class="part desk">
-  <h2>What happens next</h2>
+<details class="more">
+  <summary>How it works</summary>
   <ol class="line">
     <li class="now">
       <span>now</span>
@@ -20,7 +20,7 @@ const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: 
     </li>
     <li class="next">
       <span>then</span>
-      <div>Send your {ticker(give)}<small>It is supplied to the pool and earns interest.</small></div>
+      <div>Send your {ticker(give)}<small>It earns interest in the pool and can be lent to others, which can delay its return.</small></div>
     </li>
     <li class="next">
       <span></span>
@@ -28,7 +28,7 @@ const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: 
     </li>
     <li class="next">
       <span></span>
-      <div>Coffer sends your {ticker(take)}</div>
+      <div>Coffer sends your {ticker(take)}<small>If the loan is not granted, your collateral is returned.</small></div>
     </li>
     <li class="next">
       <span>later</span>
@@ -38,4 +38,4 @@ const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: 
       </div>
     </li>
   </ol>
-</section>
+</details>

@@ -30,11 +30,9 @@ async function go() {
   <Line stops={trying.map((s, i) => ({ ...s, at: i === trying.length - 1 ? 'now' : 'done' }))} />
 {:else}
   <button type="button" class="main large" disabled={!ask?.signer} aria-describedby="try-why" onclick={go}>Try it with test coins</button>
-  <p id="try-why" class="small">
-    {ask?.signer
-      ? 'This signs the loan, sends the collateral from the test wallet, and tracks the payout.'
-      : why || 'This needs a connected wallet.'}
-  </p>
+  {#if !ask?.signer}
+    <p id="try-why" class="small">{why || 'This needs a connected wallet.'}</p>
+  {/if}
   {#if failed}
     <p class="says" role="alert">{failure(failed)}</p>
   {/if}
