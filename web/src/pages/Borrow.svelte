@@ -9,7 +9,6 @@ import { suggestedLoan } from '../lib/suggested-loan.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, onNetwork } from '../lib/words.ts'
-import Address from '../parts/Address.svelte'
 import Fresh from '../parts/Fresh.svelte'
 import Icon from '../parts/Icon.svelte'
 import Submit from '../parts/Submit.svelte'
@@ -256,7 +255,9 @@ function next() {
             <p class="under small"><span>on {chainName(take.chain)}</span><span>{usd(f.h.debtValue, 'up')}</span></p>
             <div class="cost">
               {#await later then m}
-                <m.MonthlyCost debt={{ pool: take, amount: f.borrowed, apy: told?.after?.healthFactor ? told.poolAfter?.borrowApy : undefined }} />
+                <m.MonthlyCost
+                  debt={{ pool: take, amount: f.borrowed, apy: told?.after?.healthFactor ? told.poolAfter?.borrowApy : undefined }}
+                />
               {/await}
             </div>
             {@render note('why', f.wantProblem || rejection || misread(form.want))}
@@ -297,31 +298,22 @@ function next() {
         </aside>
 
         <div class="part">
-          <Address
-            label="Address that receives the {ticker(take)}"
+          {#await later then m}
+<m.Address
+ label="Address that receives the {ticker(take)}"
             bind:value={() => to, text => (addresses[`to ${take.chain}`] = text)}
             {payee}
           />
-          <Address
+          <m.Address
             label="Collateral return address"
             bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
             payee={refundee}
             note="Do not use an exchange’s address."
           />
-          <details class="more" hidden={!mayReturn || (unsigned && payee.feeOnTop)}>
-            <summary>Repayment options</summary>
-            {#if mayReturn && !unsigned}
-              <label class="option"
-                ><input type="checkbox" bind:checked={form.autoReturn}> Return my {ticker(give)} automatically after I repay</label
-              >
-            {/if}
-            {#if returning && !payee.feeOnTop}
-              <label class="option">
-                <input type="checkbox" bind:checked={form.returnOverpayment}>
-                Send any overpayment to the address that receives the loan
-              </label>
-            {/if}
-          </details>
+          {#if mayReturn}
+<m.RepaymentOptions symbol={ticker(give)} {unsigned} invoice={payee.feeOnTop} bind:autoReturn={form.autoReturn} bind:returnOverpayment={form.returnOverpayment} />
+{/if}
+{/await}
         </div>
         <div class="act">
           {#if !f.problem}
