@@ -145,7 +145,10 @@ async function assertRateOnFirstScreen(page: Page) {
   const cost = page.locator('.field', { has: amount(page) }).getByText(/^[\d.]+% (APY|a year)/)
   const box = await cost.boundingBox()
   const bar = await page.locator('.act').boundingBox()
-  assert.ok(box && bar && box.y + box.height <= Math.min(bar.y, phone.viewport.height), `the rate is at ${box?.y}, and the button at ${bar?.y}`)
+  assert.ok(
+    box && bar && box.y + box.height <= Math.min(bar.y, phone.viewport.height),
+    `the rate is at ${box?.y}, and the button at ${bar?.y}`,
+  )
 }
 
 test('the first screen of a phone has the loan and its rate, which is the rate that a node then quotes', async () => {
@@ -163,21 +166,25 @@ test('the first screen of a phone has the loan and its rate, which is the rate t
   await done()
 })
 
-conditional('an escrow loan shows its fixed cost, and needs consent if it is risky', { skip: !offersEscrow, timeout: 240_000 }, async () => {
-  const { page, done } = await visit('#/escrow', phone, uniSat)
-  await page.getByRole('radio', { name: 'Escrow loan' }).waitFor()
-  await picture(page, 'first-screen-escrow')
-  await assertRateOnFirstScreen(page)
-  assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
-  await amount(page).fill('12000')
-  await button(page, 'Use UniSat').click()
-  await button(page, 'Review escrow loan').click()
-  await assertConsentUnlocks(page, 'Sign')
-  await assertInformed(page, /^BTC below \$34,\d{3}/)
-  assert.match(await row(page, 'Interest'), /a year, fixed$/)
-  await picture(page, 'risky-escrow', true)
-  await done()
-})
+conditional(
+  'an escrow loan shows its fixed cost, and needs consent if it is risky',
+  { skip: !offersEscrow, timeout: 240_000 },
+  async () => {
+    const { page, done } = await visit('#/escrow', phone, uniSat)
+    await page.getByRole('radio', { name: 'Escrow loan' }).waitFor()
+    await picture(page, 'first-screen-escrow')
+    await assertRateOnFirstScreen(page)
+    assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
+    await amount(page).fill('12000')
+    await button(page, 'Use UniSat').click()
+    await button(page, 'Review escrow loan').click()
+    await assertConsentUnlocks(page, 'Sign')
+    await assertInformed(page, /^BTC below \$34,\d{3}/)
+    assert.match(await row(page, 'Interest'), /a year, fixed$/)
+    await picture(page, 'risky-escrow', true)
+    await done()
+  },
+)
 
 test('the suggested loan is not risky with any collateral, or at a lower price', async () => {
   const { page, done } = await visit()

@@ -1,9 +1,9 @@
 /** Supplies a testnet's pools, so that a suite can borrow whichever suites ran before it. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { accountOf, type Coffer, pools, prepare, submit } from 'coffer-sdk'
+import { depositAddress } from 'coffer-sdk/keys'
 import { command } from './browser.ts'
 import { ethereumKey, personalSign } from './wallets.ts'
-import { depositAddress } from 'coffer-sdk/keys'
 
 /** Supplies an amount, unless the pool already has a fifth of it. */
 export async function provideLiquidity(c: Coffer, asset: string, amount: number) {

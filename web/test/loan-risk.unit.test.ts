@@ -9,14 +9,30 @@ import { suggestedLoan } from '../src/lib/suggested-loan.ts'
 
 const rateModel = { baseRateBps: 200, optimalUtilisationBps: 8000, slope1Bps: 600, slope2Bps: 6000 }
 const pool = (id: string, usd: string, more: object = {}) =>
-  ({ id, symbol: id, decimals: 6, stable: usd === '1', price: { low: usd, high: usd }, ltvBps: 7500, liquidationThresholdBps: 8000, cash: '100000', borrowed: '0', borrowApy: '0.02', rateModel, ...more }) as Pool
+  ({
+    id,
+    symbol: id,
+    decimals: 6,
+    stable: usd === '1',
+    price: { low: usd, high: usd },
+    ltvBps: 7500,
+    liquidationThresholdBps: 8000,
+    cash: '100000',
+    borrowed: '0',
+    borrowApy: '0.02',
+    rateModel,
+    ...more,
+  }) as Pool
 const [btc, usdt] = [pool('btc', '50000'), pool('usdt', '1')]
 const risk = (command: object, preview: object = {}, pools = [btc, usdt]) =>
   riskOf({ prepared: { command, preview: { code: 'OK', ...preview } }, pools } as Quote)
 const loan = (amount: string) => ({ action: 'Open loan', collateralPool: 'btc', collateral: '0.5', pool: 'usdt', amount })
 
 test('a loan is priced at the utilization that it causes', () => {
-  assert.deepEqual(['40000', '90000', '100001'].map(amount => apyAfter(usdt, amount)), ['0.05127110', '0.46228459', '0.02'])
+  assert.deepEqual(
+    ['40000', '90000', '100001'].map(amount => apyAfter(usdt, amount)),
+    ['0.05127110', '0.46228459', '0.02'],
+  )
   assert.match(costOf({ pool: usdt, amount: '40000' }).monthly, /^167\.01/)
   assert.deepEqual(costOf({ pool: usdt, amount: '12000', fixedRateBps: 900 }), { rate: '0.0900', monthly: '90.000000' })
 })

@@ -299,21 +299,27 @@ function next() {
 
         <div class="part">
           {#await later then m}
-<m.Address
- label="Address that receives the {ticker(take)}"
-            bind:value={() => to, text => (addresses[`to ${take.chain}`] = text)}
-            {payee}
-          />
-          <m.Address
-            label="Collateral return address"
-            bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
-            payee={refundee}
-            note="Do not use an exchange’s address."
-          />
-          {#if mayReturn}
-<m.RepaymentOptions symbol={ticker(give)} {unsigned} invoice={payee.feeOnTop} bind:autoReturn={form.autoReturn} bind:returnOverpayment={form.returnOverpayment} />
-{/if}
-{/await}
+            <m.Address
+              label="Address that receives the {ticker(take)}"
+              bind:value={() => to, text => (addresses[`to ${take.chain}`] = text)}
+              {payee}
+            />
+            <m.Address
+              label="Collateral return address"
+              bind:value={() => back, text => (addresses[`back ${give.chain}`] = text)}
+              payee={refundee}
+              note="Do not use an exchange’s address."
+            />
+            {#if mayReturn}
+              <m.RepaymentOptions
+                symbol={ticker(give)}
+                {unsigned}
+                invoice={payee.feeOnTop}
+                bind:autoReturn={form.autoReturn}
+                bind:returnOverpayment={form.returnOverpayment}
+              />
+            {/if}
+          {/await}
         </div>
         <div class="act">
           {#if !f.problem}
