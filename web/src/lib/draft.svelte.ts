@@ -22,8 +22,8 @@ function store(form: string, fields: Fields) {
   }
 }
 
-/** The reactive fields of the named form, which can be bound to inputs. A field that was never set has its default. */
-export function draft<T extends Fields>(form: string, defaults: T): T {
+/** The reactive fields of the named form, for binding to inputs. A field that was never set has its default, which may be a getter. */
+export function draft<T extends Fields>(form: string, defaults: T): { -readonly [K in keyof T]: T[K] } {
   return new Proxy(defaults, {
     get: (_, field: string) => drafts[form]?.[field] ?? defaults[field],
     set(_, field: string, value: Fields[string]) {
