@@ -80,7 +80,6 @@ for (const [kind, review, commit] of [
     await button(page, commit).click({ trial: true })
     assert.equal(await consent(page).count(), 0)
     const onReview = await words(page)
-    console.log('WORDS', onForm, onReview, await page.locator('main').innerText())
     await done()
     assert.ok(onForm + onReview <= 250, `the form has ${onForm} words, and the review ${onReview}`)
   })
@@ -245,7 +244,6 @@ test('the first page loads at most 600,000 bytes, which include the pages that s
   await page.waitForFunction(() => performance.getEntriesByType('resource').some(entry => entry.name.endsWith('/wallets.js')))
   await page.getByText(/^at least/).waitFor()
   const total = (await Promise.all(sizes)).reduce((sum, size) => sum + size)
-  console.log('BYTES', total)
   assert.ok(total <= 600_000, `the first page loaded ${total} bytes`)
 
   await page.route('**/_/*', route => route.abort())

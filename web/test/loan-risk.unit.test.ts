@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Pool } from 'coffer-sdk'
-import { apyAfter, costOf } from '../src/lib/cost.ts'
+import { costOf } from '../src/lib/cost.ts'
 import { needsConsent, riskOf } from '../src/lib/loan-risk.ts'
 import { plot } from '../src/lib/price-history.ts'
 import type { Quote } from '../src/lib/quote.ts'
@@ -30,7 +30,7 @@ const loan = (amount: string) => ({ action: 'Open loan', collateralPool: 'btc', 
 
 test('a loan is priced at the utilization that it causes', () => {
   assert.deepEqual(
-    ['40000', '90000', '100001'].map(amount => apyAfter(usdt, amount)),
+    ['40000', '90000', '100001'].map(amount => costOf({ pool: usdt, amount }).rate),
     ['0.05127110', '0.46228459', '0.02'],
   )
   assert.match(costOf({ pool: usdt, amount: '40000' }).monthly, /^167\.01/)

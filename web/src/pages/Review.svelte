@@ -68,7 +68,8 @@ async function open() {
 <h1>Review your loan. It needs <b>no signature</b>.</h1>
 {#if c && ask}
   <div class="two">
-    <UnsignedTerms {c} terms={receipt?.terms ?? ask} stage="unfunded" />
+    <!-- The warnings for an unfunded loan follow on the next page, above the deposit address. -->
+    <UnsignedTerms {c} terms={receipt?.terms ?? ask} stage="active" />
     <aside class="part">
       {#if ask.feeOnTop}
         <Address
