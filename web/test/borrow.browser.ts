@@ -80,7 +80,6 @@ for (const [kind, review, commit] of [
     await button(page, commit).click({ trial: true })
     assert.equal(await consent(page).count(), 0)
     const onReview = await words(page)
-    console.log('WORDS', onForm, onReview, await page.locator('main').innerText())
     await done()
     assert.ok(onForm + onReview <= 250, `the form has ${onForm} words, and the review ${onReview}`)
   })
@@ -145,7 +144,10 @@ async function assertRateOnFirstScreen(page: Page) {
   const cost = page.locator('.field', { has: amount(page) }).getByText(/^[\d.]+% (APY|a year)/)
   const box = await cost.boundingBox()
   const bar = await page.locator('.act').boundingBox()
-  assert.ok(box && bar && box.y + box.height <= Math.min(bar.y, phone.viewport.height), `the rate is at ${box?.y}, and the button at ${bar?.y}`)
+  assert.ok(
+    box && bar && box.y + box.height <= Math.min(bar.y, phone.viewport.height),
+    `the rate is at ${box?.y}, and the button at ${bar?.y}`,
+  )
 }
 
 test('the first screen of a phone has the loan and its rate, which is the rate that a node then quotes', async () => {
@@ -163,21 +165,25 @@ test('the first screen of a phone has the loan and its rate, which is the rate t
   await done()
 })
 
-conditional('an escrow loan shows its fixed cost, and needs consent if it is risky', { skip: !offersEscrow, timeout: 240_000 }, async () => {
-  const { page, done } = await visit('#/escrow', phone, uniSat)
-  await page.getByRole('radio', { name: 'Escrow loan' }).waitFor()
-  await picture(page, 'first-screen-escrow')
-  await assertRateOnFirstScreen(page)
-  assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
-  await amount(page).fill('12000')
-  await button(page, 'Use UniSat').click()
-  await button(page, 'Review escrow loan').click()
-  await assertConsentUnlocks(page, 'Sign')
-  await assertInformed(page, /^BTC below \$34,\d{3}/)
-  assert.match(await row(page, 'Interest'), /a year, fixed$/)
-  await picture(page, 'risky-escrow', true)
-  await done()
-})
+conditional(
+  'an escrow loan shows its fixed cost, and needs consent if it is risky',
+  { skip: !offersEscrow, timeout: 240_000 },
+  async () => {
+    const { page, done } = await visit('#/escrow', phone, uniSat)
+    await page.getByRole('radio', { name: 'Escrow loan' }).waitFor()
+    await picture(page, 'first-screen-escrow')
+    await assertRateOnFirstScreen(page)
+    assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
+    await amount(page).fill('12000')
+    await button(page, 'Use UniSat').click()
+    await button(page, 'Review escrow loan').click()
+    await assertConsentUnlocks(page, 'Sign')
+    await assertInformed(page, /^BTC below \$34,\d{3}/)
+    assert.match(await row(page, 'Interest'), /a year, fixed$/)
+    await picture(page, 'risky-escrow', true)
+    await done()
+  },
+)
 
 test('the suggested loan is not risky with any collateral, or at a lower price', async () => {
   const { page, done } = await visit()
@@ -238,7 +244,6 @@ test('the first page loads at most 600,000 bytes, which include the pages that s
   await page.waitForFunction(() => performance.getEntriesByType('resource').some(entry => entry.name.endsWith('/wallets.js')))
   await page.getByText(/^at least/).waitFor()
   const total = (await Promise.all(sizes)).reduce((sum, size) => sum + size)
-  console.log('BYTES', total)
   assert.ok(total <= 600_000, `the first page loaded ${total} bytes`)
 
   await page.route('**/_/*', route => route.abort())
