@@ -14,8 +14,10 @@ export function deriveVaults(pin: Pin, name: string, caip2: string): { role: str
   const master = (pin.rotated ?? pin).keys.find(key => key.scheme === scheme)
   if (!chain || !master) return []
   const subaccount = new Uint8Array(32)
+  // Unlike deposit addresses, vaults differ between EVM networks.
   const addresses = (role: string): string[] => {
-    const pub = (of: string = scheme) => childOf(of, master.key, hexToBytes(master.masterPub), { chain, role, subaccount, counter: 0n }).pub
+    const pub = (of: string = scheme) =>
+      childOf(of, master.key, hexToBytes(master.masterPub), { chain: name, role, subaccount, counter: 0n }).pub
     if (chain === 'btc') return [p2wpkh(caip2, pub()), p2tr(caip2, pub('bip340'))]
     if (chain === 'eth') return [ethereum(pub())]
     if (chain === 'sol') return [base58.encode(pub())]

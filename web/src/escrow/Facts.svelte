@@ -21,7 +21,7 @@ const explorer = $derived(explorerHome(net.client?.pin.chains.btc ?? ''))
   <label for="guardians">Public keys of the guardians</label>
   <textarea id="guardians" class="mono" rows="4" spellcheck="false" aria-describedby="guardians-hint" bind:value={guardians}></textarea>
   <p id="guardians-hint" class="under small">
-    Get each key from its guardian, never from an operator. Check who they are yourself: false guardians protect nothing.
+    Get each key from its guardian, never from an operator. Make sure that the guardians are independent.
   </p>
 {/if}
 <label for="height">Bitcoin’s block height {time}</label>

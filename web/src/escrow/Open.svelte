@@ -199,7 +199,7 @@ function next(e: Event) {
             <dt>Due</dt>
             <dd>around {day(net.now + blocks * 600_000)}<small>then even a healthy loan can be liquidated</small></dd>
             <dt>Liquidation penalty</dt>
-            <dd>{bps(offer.liquidationBonusBps - 10_000)} of the debt</dd>
+            <dd>{bps(offer.liquidationBonusBps - 10_000)} of the debt<small>and a fee from {coins(offer.feeReserve, bitcoin)}</small></dd>
           </dl>
           <details>
             <summary>Liquidation and recovery terms</summary>
@@ -209,7 +209,7 @@ function next(e: Event) {
               <dt>Liquidation threshold</dt>
               <dd>{bps(offer.liquidationThresholdBps)}<small>the whole loan is liquidated at once</small></dd>
               <dt>Liquidation network fee</dt>
-              <dd>from {coins(offer.feeReserve, bitcoin)}<small>at {offer.feeRate / 1000} sat/vB</small></dd>
+              <dd>{offer.feeRate / 1000} sat/vB</dd>
               {#if offered}
                 <dt>Pool liquidity</dt>
                 <dd>{coins(offered.liquidity, take)}</dd>

@@ -13,10 +13,10 @@ const loss = $derived(worstLoss(of))
   <dt>If the operators steal</dt>
   <dd>Bitcoin worth <b>${thousands(String(loss.alone))}</b><small>plus fees, even if you repaid or never got the loan</small></dd>
   {#if loss.withMinority > loss.alone}
-    <dt>With {count(of.quorum - 1, 'guardian')}</dt>
-    <dd>Bitcoin worth <b>${thousands(String(loss.withMinority))}</b></dd>
+    <dt>Helped by {count(of.quorum - 1, 'guardian')}</dt>
+    <dd>Bitcoin worth <b>${thousands(String(loss.withMinority))}</b><small>or all, if it is worth less</small></dd>
   {/if}
-  <dt>With {count(of.quorum, 'guardian')}</dt>
+  <dt>Helped by {count(of.quorum, 'guardian')}</dt>
   <dd><b>All {collateral}</b></dd>
   <dt>If you lose your key or recovery kit</dt>
   <dd><b>All {collateral}</b></dd>

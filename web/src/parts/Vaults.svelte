@@ -20,7 +20,7 @@ const c = $derived(net.client)
         {#each chains as { name, caip2, vaults, unverified } (name)}
           {#each vaults as { role, address } (address)}
             {const href = $derived(addressUrl(caip2, address))}
-            <dt>{chainName(name)}<small>{purposes[role]}</small></dt>
+            <dt>On {chainName(name)}<small>{purposes[role]}</small></dt>
             <dd>
               {#if href}
                 <a {href} target="_blank" rel="noopener noreferrer"><code>{address}</code></a>
@@ -30,7 +30,7 @@ const c = $derived(net.client)
             </dd>
           {/each}
           {#if unverified}
-            <dt>{chainName(name)}</dt>
+            <dt>On {chainName(name)}</dt>
             <dd><b>A vault does not match the pinned keys, and is not shown.</b></dd>
           {/if}
         {/each}
