@@ -82,7 +82,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await picture(page, 'escrow-open', true)
   await assertAccessible(page)
   await button(page, 'Review escrow loan').click()
-  await page.getByLabel(/^I accept the risk of liquidation/).check({ timeout: 120_000 })
+  await page.getByLabel('I accept the risk of liquidation').check({ timeout: 120_000 })
   assert.match(await page.locator('main').innerText(), /^(?=.*month)(?=.*Liquidation price)/is)
   await button(page, 'Sign').click()
   await heading(page, /^The escrow is waiting for 0\.5\sBTC/)
