@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/alert"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/home"
 	"github.com/coffer-network/coffer/node/internal/adapters"
@@ -50,6 +51,8 @@ type Config struct {
 
 	// APIs are the public URLs of the cluster's nodes. The web app fails over to them if this node is unreachable.
 	APIs []string `toml:"apis,omitempty"`
+	// Notifier is the base URL of a hosted notifier, which the web app offers to borrowers.
+	Notifier string `toml:"notifier,omitempty"`
 
 	Chains []ChainConfig `toml:"chain"`
 	Venues []string      `toml:"venues"` // public price venues, from venues.Names
@@ -62,6 +65,9 @@ type Config struct {
 	Strikes []StrikeConfig `toml:"strike,omitempty"` // log entries to skip (spec: consensus §1)
 
 	Alerts []alert.Rule `toml:"alerts,omitempty"` // webhooks of this node's operator
+
+	// Contacts name the operators and escrow guardians in the web app.
+	Contacts []client.Contact `toml:"contact,omitempty"`
 
 	// TraitorOf makes this node a Byzantine member of the test cluster with this genesis hash. It is empty in
 	// production, and node.toml cannot set it.
@@ -206,10 +212,8 @@ func (c Config) validate(g ledger.Genesis) error {
 	if _, err := api.ParseProxies(c.Proxies); err != nil {
 		return err
 	}
-	for _, node := range c.APIs {
-		if _, err := web.Origin(node); err != nil {
-			return fmt.Errorf("apis: %w", err)
-		}
+	if err := c.validateApp(); err != nil {
+		return err
 	}
 	if _, err := Strikes(c, g.Hash()); err != nil {
 		return err
@@ -233,6 +237,19 @@ func (c Config) validate(g ledger.Genesis) error {
 		return err
 	}
 	return alert.Validate(c.Alerts, c.listing(g))
+}
+
+// validateApp checks the settings that the node passes to the web app.
+func (c Config) validateApp() error {
+	for _, node := range c.APIs {
+		if _, err := web.Origin(node); err != nil {
+			return fmt.Errorf("apis: %w", err)
+		}
+	}
+	if err := validateContacts(c.Contacts); err != nil {
+		return err
+	}
+	return web.CheckNotifier(c.Notifier)
 }
 
 func errNoEndpoint(chain string) error {
