@@ -52,7 +52,7 @@ async function form(signed: boolean) {
 
 async function assertInformed(page: Page, liquidationPrice: RegExp) {
   assert.match(await row(page, 'Liquidation price'), liquidationPrice)
-  assert.match(await row(page, 'Interest'), /^[1-9][\d.]*\sUSDT a month\s+[\d.]+%/)
+  assert.match(await row(page, 'Cost'), /^[1-9][\d.]*\sUSDT monthly interest\s+[\d.]+%/)
   await page.getByText(/^(Deposits are|Bitcoin in escrow is) not insured/).waitFor()
   await chart(page).waitFor()
 }
@@ -179,7 +179,7 @@ conditional(
     await button(page, 'Review escrow loan').click()
     await assertConsentUnlocks(page, 'Sign')
     await assertInformed(page, /^BTC below \$34,\d{3}/)
-    assert.match(await row(page, 'Interest'), /a year, fixed$/)
+    assert.match(await row(page, 'Cost'), /a year, fixed$/)
     await picture(page, 'risky-escrow', true)
     await done()
   },
@@ -211,7 +211,7 @@ test('the chart draws the liquidation price, and admits a gap, an empty history 
   const { page, done } = await visit('', {}, page => rewrite<object>(page, history, answer => Object.assign(answer, { points })))
   await page.getByText(/^BTC price, 30\sdays, with gaps$/).waitFor()
   assert.equal((await chart(page).locator('.prices').getAttribute('d'))?.match(/M/g)?.length, 2)
-  await amount(page).fill('17600') // The liquidation price of $44,000 is a quarter of the way from $41,000 to $53,000.
+  await amount(page).fill('16430') // The liquidation price of $41,075 is a quarter of the way from $37,100 to $53,000.
   assert.equal(await chart(page).locator('.level').getAttribute('d'), 'M0 75H100')
   await picture(page, 'price-chart')
   points = []

@@ -73,5 +73,20 @@ test('a suggested loan is scaled down only if it is risky or above the limit', (
 })
 
 test('a single price is plotted as a dot', () => {
-  assert.equal(plot({ stepMillis: 60_000, samples: [{ time: 1, price: 5 }] }).path, 'M100 50h0')
+  assert.equal(plot({ stepMillis: 60_000, samples: [{ time: 1, price: 5 }] }).path, 'M100 0h0')
+})
+
+test('a liquidation price near the current price is drawn near it', () => {
+  const history = { stepMillis: 60_000, samples: [{ time: 1, price: 53_000 }] }
+  assert.deepEqual(
+    [51_410, 41_075, 20_000].map(level => plot(history, level).levelY),
+    [10, 75, 100],
+  )
+})
+
+test('an escrow loan has its own threshold and a fixed rate, and no cut applies to it', () => {
+  const escrow = { collateral: '0.5', terms: { thresholdBps: 7000 }, fixedRateBps: 900, healthFactor: '9', healthFactorShown: '9.00' }
+  const cut = pool('btc', '50000', { thresholdCut: { targetBps: 1000 } })
+  const r = risk({ ...loan('12500'), action: 'Open escrow' }, { escrow }, [cut, usdt])
+  assert.deepEqual([r?.lowest, Math.round(Number(r?.prices[0]?.price)), r?.debts[0]?.fixedRateBps], [1.4, 35_714, 900])
 })

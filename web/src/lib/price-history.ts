@@ -50,11 +50,13 @@ export async function priceHistory(c: Coffer, id: string): Promise<PriceHistory>
 /** Plots at least one sample in a square of 100 units that includes `level`. The line is interrupted where samples are missing. */
 export function plot({ samples, stepMillis }: PriceHistory, level?: number) {
   const prices = [...samples.map(s => s.price), ...(level ? [level] : [])]
-  const [low, high] = [Math.min(...prices), Math.max(...prices)]
+  const high = Math.max(...prices)
+  // The scale spans at least 30%, so that a small margin above the liquidation price looks small.
+  const low = Math.min(...prices, 0.7 * high)
   const start = samples[0]?.time ?? 0
   const millis = (samples.at(-1)?.time ?? 0) - start
   const x = (time: number) => (millis ? Math.round((1000 * (time - start)) / millis) / 10 : 100)
-  const y = (price: number) => (high > low ? Math.round((1000 * (high - price)) / (high - low)) / 10 : 50)
+  const y = (price: number) => Math.round((1000 * (high - price)) / (high - low)) / 10
   // A segment of no length makes an isolated sample visible as a dot.
   const parts = samples.map((s, i) =>
     s.time - (samples[i - 1]?.time ?? Number.NEGATIVE_INFINITY) > 2.5 * stepMillis

@@ -8,6 +8,6 @@ const cost = $derived(costOf(debt))
 </script>
 
 <div>
-  <strong>{coins(cost.monthly, debt.pool, 'up')}</strong> a month
+  <strong>{coins(cost.monthly, debt.pool, 'up')}</strong> monthly interest
   <small>{percent(cost.rate, 'up')} {debt.fixedRateBps ? 'a year, fixed' : 'APY, variable'}</small>
 </div>

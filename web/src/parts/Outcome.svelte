@@ -28,7 +28,7 @@ const after = $derived(risk ? (risk.shown ?? 'Unknown') : preview.after && facto
 
 <dl class="rows">
   {#if risk}
-    <dt>Interest</dt>
+    <dt>Cost</dt>
     <dd>
       {#each risk.debts as debt, i (i)}
         <MonthlyCost {debt} />
