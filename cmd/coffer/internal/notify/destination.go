@@ -21,7 +21,6 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ntfy"
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
-	"github.com/nicholas-fedor/shoutrrr/pkg/util/jsonclient"
 )
 
 // The forms of a destination's URL.
@@ -73,6 +72,8 @@ type Destination struct {
 	name        string
 	url         *url.URL
 	telegramAPI string
+	// subscriber sends for a hosted notifier, which has its own pacing and errors.
+	subscriber func(context.Context, Message) error
 }
 
 // String names the destination without any of its secrets.
@@ -92,7 +93,7 @@ func ParseDestinations(text string) ([]Destination, error) {
 				return nil, fmt.Errorf("destination %d: %w", len(all)+1, err)
 			}
 			for _, u := range perRecipient(u) {
-				all = append(all, Destination{fmt.Sprintf("destination %d (%s)", len(all)+1, u.Scheme), u, "https://api.telegram.org"})
+				all = append(all, Destination{name: fmt.Sprintf("destination %d (%s)", len(all)+1, u.Scheme), url: u, telegramAPI: telegramAPI})
 			}
 		}
 	}
@@ -149,6 +150,9 @@ func parseURL(text string) (*url.URL, error) {
 
 // Send delivers a message once. The error contains none of the destination's secrets.
 func (d Destination) Send(ctx context.Context, m Message) error {
+	if d.subscriber != nil {
+		return d.subscriber(ctx, m)
+	}
 	attempt, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	// The library takes no context. Each attempt has its own service, so one that is abandoned
@@ -160,7 +164,7 @@ func (d Destination) Send(ctx context.Context, m Message) error {
 		case ntfy.Scheme:
 			done <- sendNtfy(&u, m)
 		case telegram.Scheme:
-			done <- sendTelegram(&u, d.telegramAPI, m)
+			done <- sendTelegram(attempt, &u, d.telegramAPI, m)
 		default:
 			done <- sendEmail(attempt, &u, m)
 		}
@@ -191,30 +195,6 @@ func sendNtfy(u *url.URL, m Message) error {
 		s.Config.Priority = max(s.Config.Priority, ntfy.PriorityHigh)
 	}
 	return s.Send(m.Text, &types.Params{"title": m.Title})
-}
-
-// sendTelegram does not call the service's Send, which in version 0.13.2 reports success when
-// the server is unreachable or does not answer in JSON. A warning would be lost silently.
-func sendTelegram(u *url.URL, api string, m Message) error {
-	var s telegram.Service
-	if err := s.Initialize(u, nil); err != nil {
-		return err
-	}
-	c := jsonclient.NewWithHTTPClient(httpClient)
-	id, thread, _ := strings.Cut(s.Config.Chats[0], ":") // perRecipient left only one
-	payload := telegram.SendMessagePayload{ID: id, Text: m.Title + "\n\n" + m.Text, DisablePreview: true, DisableNotification: !s.Config.Notification}
-	if n, err := strconv.Atoi(thread); err == nil {
-		payload.MessageThreadID = &n
-	}
-	var answer struct {
-		OK          bool   `json:"ok"`
-		Description string `json:"description"`
-	}
-	err := c.Post(api+"/bot"+s.Config.Token+"/sendMessage", payload, &answer)
-	if err == nil && !answer.OK || err != nil && c.ErrorResponse(err, &answer) {
-		return fmt.Errorf("the message was rejected: %s", answer.Description)
-	}
-	return err
 }
 
 // redact returns the text of an error without the destination's credentials and ntfy topic,

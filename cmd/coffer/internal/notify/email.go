@@ -129,6 +129,11 @@ func (a *loginAuth) Next(_ []byte, more bool) ([]byte, error) {
 	return []byte(answer), nil
 }
 
+// recipientError is the failure of the command that names the recipient.
+type recipientError struct{ error }
+
+func (e recipientError) Unwrap() error { return e.error }
+
 // submit returns nil only if the server has accepted the message.
 func submit(c *smtp.Client, config *email.Config, m Message) error {
 	from, to := config.FromAddress, config.ToAddresses[0] // perRecipient left only one.
@@ -136,7 +141,7 @@ func submit(c *smtp.Client, config *email.Config, m Message) error {
 		return err
 	}
 	if err := c.Rcpt(to); err != nil {
-		return err
+		return recipientError{err}
 	}
 	w, err := c.Data()
 	if err != nil {
@@ -150,9 +155,11 @@ func submit(c *smtp.Client, config *email.Config, m Message) error {
 		"Message-ID: <" + rand.Text() + "@" + from[strings.LastIndex(from, "@")+1:] + ">",
 		"MIME-Version: 1.0",
 		"Content-Type: text/plain; charset=utf-8",
-		"",
-		m.Text,
 	}
+	if m.unsubscribeURL != "" { // RFC 8058 and RFC 3834
+		lines = append(lines, "List-Unsubscribe: <"+m.unsubscribeURL+">", "List-Unsubscribe-Post: List-Unsubscribe=One-Click", "Auto-Submitted: auto-generated")
+	}
+	lines = append(lines, "", m.Text)
 	if _, err := io.WriteString(w, strings.Join(lines, "\n")); err != nil {
 		return err
 	}

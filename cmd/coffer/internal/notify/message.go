@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/display"
 )
@@ -22,6 +23,8 @@ type Message struct {
 	Title   string `json:"title"`
 	Text    string `json:"text"`
 	Urgent  bool   `json:"urgent,omitempty"`
+
+	unsubscribeURL string // for the headers of an email to a subscriber
 }
 
 // TrialMessage lets the user check that a destination works.
@@ -162,7 +165,7 @@ var offerEndings = map[string]string{
 	"filled":    " because it was filled",
 	"cancelled": " because it was canceled",
 	"expired":   " because it expired",
-	"repaid":    " because the debt was repaid",
+	"repaid":    " because that debt is no longer owed", // The ledger gives this reason after a liquidation too.
 	"displaced": " because another offer took its place",
 }
 
@@ -260,10 +263,31 @@ func (m market) liquidation(e client.Event) string {
 		return text + " in exchange for part of your collateral."
 	}
 	text += fmt.Sprintf(". You lost %s of your collateral, including the penalty.", m.amount(r.CollPool, r.Seizure.Seized.String()))
+	text += m.priceAndPenalty(r)
+	if len(r.BadDebt) > 0 {
+		text += " Debt that your collateral did not cover was written off."
+	}
 	if r.HFAfter == nil {
 		return text + " No debt is left."
 	}
 	return text + fmt.Sprintf(" The health factor afterwards was %s, and the loan can be liquidated again whenever it is below 1.\n%s", factor(r.HFAfter.String()), whatToDo)
+}
+
+// priceAndPenalty gives the price of the seized collateral, and the part of it that exceeds the value of the debt.
+func (m market) priceAndPenalty(r ledger.LiquidationRecord) string {
+	legs := map[string]ledger.LegRecord{}
+	for _, leg := range r.Legs {
+		legs[leg.Pool] = leg
+	}
+	collateral, debt := legs[r.CollPool], legs[r.DebtPool]
+	var c fixed.Calc
+	worth := c.MulDivFloor(r.Seizure.Repaid, c.Mul(debt.High, c.Pow10(collateral.Decimals)), c.Mul(collateral.Low, c.Pow10(debt.Decimals)))
+	penalty := c.Sub(r.Seizure.Seized, worth)
+	price, ok := display.Price(collateral.Low.String(), display.Down)
+	if !ok || c.Err() != nil || debt.High.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf(" The price of %s was %s, and the penalty was %s.", m.symbol(r.CollPool), price, m.amount(r.CollPool, penalty.String()))
 }
 
 // coverageMessage describes how well the nodes cover the accounts. details has a line per node.

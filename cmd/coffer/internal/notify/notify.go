@@ -4,6 +4,8 @@
 // Liquidations and other events come from each node's event stream. Health comes from polling
 // each node, which also shows whether the node is stalled or its prices are stale, and works
 // with nodes of earlier releases. A health frame only triggers the next poll early.
+//
+// Serve hosts the same notifier for everybody. Its files are named hosted*.go.
 package notify
 
 import (
@@ -53,6 +55,10 @@ type notifier struct {
 	mu      sync.Mutex
 	tracker *tracker
 	pending map[string]chan struct{} // wakes the sender of a destination
+
+	relisted []chan struct{} // Each makes one node's stream reconnect with the current watch list.
+	unsaved  bool            // The last attempt to save the state failed.
+	group    *group          // nil unless the notifier is hosted
 }
 
 // Run watches until the context ends. It fails only if the state file is unusable at the start.
@@ -82,20 +88,25 @@ func Run(ctx context.Context, c Config) error {
 	if err := n.tracker.save(c.StateFile); err != nil {
 		return err
 	}
+	n.run(ctx)
+	return nil
+}
+
+// run follows the nodes and serves the configured destinations until the context ends.
+func (n *notifier) run(ctx context.Context) {
 	var workers sync.WaitGroup
-	for _, d := range c.Destinations {
+	for _, d := range n.Destinations {
 		workers.Go(func() { n.deliver(ctx, d) })
 	}
-	for i, node := range c.Nodes {
-		workers.Go(func() { n.follow(ctx, names[i], node) })
+	for i, node := range n.Nodes {
+		workers.Go(func() { n.follow(ctx, n.tracker.nodes[i], node) })
 	}
-	for wait(ctx, c.interval, nil) {
+	for wait(ctx, n.interval, nil) {
 		n.update(func(t *tracker) []Message { return t.review(time.Now()) })
 		n.save()
 	}
 	workers.Wait()
 	n.save()
-	return nil
 }
 
 // nodeNames returns distinct names without the credentials that a node's URL may contain.
@@ -116,6 +127,10 @@ func (n *notifier) update(change func(*tracker) []Message) {
 	n.mu.Lock()
 	messages := change(n.tracker)
 	for _, m := range messages {
+		if n.group != nil {
+			n.group.route(m)
+			continue
+		}
 		if m.Account != "" {
 			m.Text += "\nAccount " + m.Account
 			if n.tracker.isEscrow(m) {
@@ -125,13 +140,8 @@ func (n *notifier) update(change func(*tracker) []Message) {
 			}
 		}
 		n.Queued(m)
-		for name, wake := range n.pending {
-			box := n.tracker.Outbox[name]
-			if old := box.add(m); old != nil {
-				n.dropped(name, old, fmt.Sprintf("%d other messages are waiting", maxOutbox))
-			}
-			n.tracker.Outbox[name] = box
-			signal(wake)
+		for name := range n.pending {
+			n.enqueue(name, m)
 		}
 	}
 	n.mu.Unlock()
@@ -140,11 +150,26 @@ func (n *notifier) update(change func(*tracker) []Message) {
 	}
 }
 
+// enqueue adds a message to a destination's outbox. The caller holds the lock.
+func (n *notifier) enqueue(destination string, m Message) {
+	box := n.tracker.Outbox[destination]
+	if old := box.add(m); old != nil {
+		n.dropped(destination, old, fmt.Sprintf("%d other messages are waiting", maxOutbox))
+	}
+	n.tracker.Outbox[destination] = box
+	signal(n.pending[destination])
+}
+
 // save only reports a failure: a full disk must not stop warnings.
 func (n *notifier) save() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.tracker.save(n.StateFile); err != nil {
+	n.saveLocked()
+}
+
+func (n *notifier) saveLocked() {
+	err := n.tracker.save(n.StateFile)
+	if n.unsaved = err != nil; n.unsaved {
 		n.Failed(err)
 	}
 }
@@ -162,6 +187,9 @@ func (n *notifier) follow(ctx context.Context, name string, node *client.Client)
 	var stream sync.WaitGroup
 	defer stream.Wait()
 	early, relisted := make(chan struct{}, 1), make(chan struct{}, 1)
+	n.mu.Lock()
+	n.relisted = append(n.relisted, relisted)
+	n.mu.Unlock()
 	for streaming, failing := false, false; ctx.Err() == nil; {
 		s, err := n.poll(ctx, name, node)
 		if err != nil && !failing {
@@ -206,7 +234,7 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 	watched := n.tracker.watched(name)
 	n.mu.Unlock()
 	for _, id := range watched {
-		a, err := within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
+		a, err := n.account(ctx, name, node, id, s.height)
 		switch {
 		case client.IsCode(err, "UNKNOWN_ACCOUNT"):
 			s.accounts[id] = nil
@@ -218,6 +246,17 @@ func (n *notifier) poll(ctx context.Context, name string, node *client.Client) (
 	}
 	s.complete = true
 	return s, nil
+}
+
+// account reads an account for a poll that began at the given height.
+func (n *notifier) account(ctx context.Context, name string, node *client.Client, id string, height uint64) (a *client.Account, err error) {
+	if n.group != nil {
+		if err := n.group.host.reads[name].Wait(ctx); err != nil {
+			return nil, err
+		}
+		defer func() { n.group.observe(name, id, height, a, err) }()
+	}
+	return within(ctx, func(ctx context.Context) (*client.Account, error) { return node.Account(ctx, id) })
 }
 
 // stream reads a node's events from its cursor on. It reconnects whatever goes wrong, and when

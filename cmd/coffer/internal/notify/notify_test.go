@@ -124,7 +124,7 @@ func TestALoanIsFollowedThroughFailures(t *testing.T) {
 	receive(t, in.refused)
 	in.mendsAt.Store("Coffer: health factor below 1")
 	contains(t, receive(t, in.messages), "below 1\n", "is 0.93.", "at risk of liquidation now")
-	contains(t, receive(t, in.messages), "was liquidated", "repaid 1,000.00 USDT", "You lost 0.0256")
+	contains(t, receive(t, in.messages), "was liquidated", "repaid 1,000.00 USDT", "You lost 0.0256", "BTC was $41,000.00", "penalty was 0.001219")
 	c.Stop("btc", ledger.FlagFrozen)
 	c.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
 	contains(t, receive(t, in.messages), "suspended because the pool is frozen", "0.01 BTC")

@@ -112,6 +112,9 @@ func (o *outbox) failed(q *queued, now time.Time) (dropped bool) {
 
 // deliver sends a destination's messages until the context ends. A new message ends a pause.
 func (n *notifier) deliver(ctx context.Context, d Destination) {
+	n.mu.Lock()
+	wake := n.pending[d.name]
+	n.mu.Unlock()
 	for pause := time.Second; ctx.Err() == nil; {
 		var failed []*queued
 		for q, m := n.next(d, failed); q != nil; q, m = n.next(d, failed) {
@@ -124,7 +127,7 @@ func (n *notifier) deliver(ctx context.Context, d Destination) {
 			}
 		}
 		select {
-		case <-n.pending[d.name]:
+		case <-wake:
 			pause = time.Second
 		case <-time.After(pause):
 			pause = min(2*pause, maxRetryPause)
@@ -144,10 +147,17 @@ func (n *notifier) next(d Destination, failed []*queued) (q *queued, m Message) 
 
 // record stores the result of an attempt, and reports every message that was not delivered.
 func (n *notifier) record(d Destination, q *queued, err error) {
-	defer n.save()
+	if n.group == nil {
+		defer n.save()
+	} else {
+		defer signal(n.group.attempted)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	box := n.tracker.Outbox[d.name]
+	box, ok := n.tracker.Outbox[d.name]
+	if !ok {
+		return // The subscription ended during the attempt.
+	}
 	switch {
 	case err == nil:
 		for _, old := range box.delivered(q, time.Now()) {

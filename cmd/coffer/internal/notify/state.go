@@ -14,7 +14,7 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// state is the data that survives a restart. It contains no secrets.
+// state is the data that survives a restart. It contains no credentials.
 type state struct {
 	Nodes    map[string]*nodeState    `json:"nodes"`
 	Accounts map[string]*accountState `json:"accounts"`
@@ -24,6 +24,8 @@ type state struct {
 	Coverage coverage `json:"coverage,omitempty"`
 	// Outbox holds the undelivered messages of each destination, oldest first.
 	Outbox map[string]outbox `json:"outbox"`
+	// Subscriptions are the destinations of a hosted notifier, by name.
+	Subscriptions map[string]*subscription `json:"subscriptions,omitempty"`
 }
 
 // nodeState is one node's version of events. It is kept per node, so that nothing that one

@@ -237,6 +237,7 @@ func (t *tracker) spend(key string, perHour int, now time.Time) (left int, ok bo
 // review returns the messages that depend on all nodes together. It is called periodically.
 func (t *tracker) review(now time.Time) (out []Message) {
 	maps.DeleteFunc(t.Seen, func(_ string, at time.Time) bool { return now.Sub(at) > rememberEvents })
+	maps.DeleteFunc(t.sent, func(_ string, at []time.Time) bool { return len(at) == 0 || now.Sub(at[len(at)-1]) >= time.Hour })
 	for _, id := range slices.Sorted(maps.Keys(t.Accounts)) {
 		out = append(out, t.reviewAccount(id, now)...)
 	}

@@ -56,7 +56,7 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 		RunE: func(cmd *cobra.Command, a []string) (err error) {
 			s.Cmd = cmd
 			config.Failed = func(err error) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(err.Error())) }
-			if config.Destinations, err = readDestinations(secretFile); err != nil {
+			if config.Destinations, err = readDestinations(secretFile, notify.NtfyForm, notify.ParseDestinations); err != nil {
 				return err
 			}
 			if test {
@@ -82,6 +82,7 @@ Anybody who knows an ntfy topic can read it, so choose a long random one.`,
 	f.BoolVar(&test, "test", false, "send a test message to every destination and exit")
 	f.BoolVar(&s.JSON, "json", false, "print each message as a line of JSON")
 	levelsFlag(cmd, &config.Levels)
+	cmd.AddCommand(newNotifyServeCmd())
 	return cmd
 }
 
@@ -96,7 +97,7 @@ func noDestinations(_ *cobra.Command, a []string) error {
 
 func looksLikeURL(text string) bool { return strings.Contains(text, "://") }
 
-func readDestinations(file string) ([]notify.Destination, error) {
+func readDestinations(file, example string, parse func(string) ([]notify.Destination, error)) ([]notify.Destination, error) {
 	text := os.Getenv("COFFER_NOTIFY")
 	switch {
 	case looksLikeURL(file):
@@ -111,9 +112,9 @@ func readDestinations(file string) ([]notify.Destination, error) {
 		}
 		text = string(b)
 	case text == "":
-		return nil, cli.Usagef("no destination specified: put a URL such as %s in --secret-file or $COFFER_NOTIFY", notify.NtfyForm)
+		return nil, cli.Usagef("no destination specified: put a URL such as %s in --secret-file or $COFFER_NOTIFY", example)
 	}
-	destinations, err := notify.ParseDestinations(text)
+	destinations, err := parse(text)
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
