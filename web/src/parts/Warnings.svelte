@@ -1,15 +1,18 @@
 <script lang="ts">
-// The switch for browser notifications about an account.
+// The ways to be warned about an account: a hosted notifier if there is one, and browser notifications.
 import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
+import { net } from '../lib/cluster.svelte.ts'
 import { check, notifications, permitted, switchOff, switchOn } from '../lib/notifications.svelte.ts'
 import { levelOf, levels } from '../lib/warnings.ts'
 import { failure, refusal } from '../lib/words.ts'
+import Subscribe from './Subscribe.svelte'
 
 const { c, account, shown, escrow = false }: { c: Coffer; account: string; shown: string | null; escrow?: boolean } = $props()
 
 let problem = $state('')
 const on = $derived(notifications.accounts.includes(account) && permitted())
+const apis = $derived(c.nodes.map(node => `--api ${node || location.origin}`).join(' '))
 const level = $derived(shown === null ? 0 : levelOf(Number(shown), 0))
 
 // A warning that the page already shows does not wait for the next poll.
@@ -33,15 +36,23 @@ async function toggle(box: HTMLInputElement) {
 
 <section class="part">
   <h2>Warnings</h2>
-  <label class="option"><input type="checkbox" checked={on} onchange={e => toggle(e.currentTarget)}> Notify me in this browser</label>
+  <p class="small">Be warned when the health factor falls below {levels[0]}{escrow ? ', and before the loan is due' : ''}.</p>
+  {#if net.notifier}
+    {#key account}
+      <Subscribe notifier={net.notifier} {account} />
+    {/key}
+  {/if}
+  <label class="option"
+    ><input type="checkbox" checked={on} onchange={e => toggle(e.currentTarget)}> Notify me in this browser, only while Coffer is
+    open</label
+  >
   {#if problem}
     <p class="says" role="alert">{problem}</p>
   {/if}
-  <p class="small">
-    You are warned when the health factor falls below {levels.slice(0, -1).join(', ')} or {levels.at(-1)}, when collateral is sold, when a
-    deposit is suspended, and when a vote lowers your liquidation threshold.
-    {escrow ? 'You are also warned two weeks, one week and one day before the loan is due, and when you can release your bitcoin.' : ''}
-    <b>This works only while a Coffer page is open and your device is awake.</b>
-    To be warned by ntfy, Telegram or email, run <code>coffer notify {account}</code> on a machine that stays on.
-  </p>
+  {#if !net.notifier}
+    <details class="small">
+      <summary>By Telegram or email</summary>
+      <p>Run <code class="anywhere">coffer notify {account} {apis}</code> on a machine that stays on.</p>
+    </details>
+  {/if}
 </section>

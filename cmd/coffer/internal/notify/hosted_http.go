@@ -82,6 +82,9 @@ func (h *host) requestConfirmation(r *http.Request) *refusal {
 	if f := c.send(h.ctx, to.Address, m); f != nil {
 		h.mailboxes.refund(mailbox)
 		h.Failed(fmt.Errorf("send a confirmation: %s", f.text))
+		if f.recipient {
+			return refuseMalformed
+		}
 		return refuseUnavailable
 	}
 	return nil
