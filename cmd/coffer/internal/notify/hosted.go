@@ -23,7 +23,7 @@ const (
 	// of the 16 streams, which leaves one for reconnecting.
 	RemoteCapacity = 15 * MaxAccounts
 	// MaxCapacity applies to nodes on the same machine, which do not limit the caller.
-	MaxCapacity = 64 * MaxAccounts
+	MaxCapacity = 50 * MaxAccounts
 	// readsPerInterval makes 40 requests a second for RemoteCapacity. Lookups and reconnections share
 	// the other 10 that a node allows.
 	readsPerInterval = 600

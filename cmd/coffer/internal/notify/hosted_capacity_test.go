@@ -92,6 +92,7 @@ func openLoans(b *testing.B, c *apitest.Cluster, handler http.Handler, n int) (i
 		must(node.Borrow(ctx, signer, id, client.Payout{Pool: "usdt.eth", Amount: "50000000", To: signer.ID().Address}))
 		if ids = append(ids, id); i%MaxAccounts == 0 {
 			c.Settle()
+			c.Wait(0) // It renews the prices and fees.
 		}
 	}
 	return ids

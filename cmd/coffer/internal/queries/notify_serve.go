@@ -35,6 +35,7 @@ both of these URLs:
     --api http://127.0.0.1:7001 --api http://127.0.0.1:7002`,
 		Args: cli.Args(cobra.MatchAll(noDestinations, cobra.NoArgs)),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			s.Cmd = cmd
 			config.Failed = func(err error) { fmt.Fprintln(cmd.ErrOrStderr(), "coffer:", typed.Printable(err.Error())) }
 			if config.Senders, err = readDestinations(secretFile, notify.EmailSenderForm, notify.ParseSenders); err != nil {
 				return err
@@ -49,7 +50,13 @@ both of these URLs:
 			if err != nil {
 				return fmt.Errorf("%w; choose another address with --listen", err)
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "coffer: the notifier listens on %s and has room for %s\n", l.Addr(), cli.Counting(config.Capacity, "loan"))
+			defer l.Close()
+			if err := s.Show(map[string]any{"listen": l.Addr().String(), "capacity": config.Capacity}, func(p *cli.Printer) {
+				p.Row("listening on", l.Addr().String())
+				p.Row("capacity", cli.Counting(config.Capacity, "loan"))
+			}); err != nil {
+				return err
+			}
 			return notify.Serve(cmd.Context(), l, config)
 		},
 	}
@@ -63,6 +70,7 @@ both of these URLs:
 	f.StringVar(&listen, "listen", "127.0.0.1:7400", "address to listen on")
 	f.IntVar(&config.Capacity, "capacity", notify.RemoteCapacity, fmt.Sprintf("number of loans to accept; up to %d if all nodes are on this machine", notify.MaxCapacity))
 	f.IntVar(&config.ProxyHops, "proxy-hops", 1, "number of your reverse proxies that append to X-Forwarded-For")
+	f.BoolVar(&s.JSON, "json", false, "print the address and the capacity as JSON")
 	return cmd
 }
 
