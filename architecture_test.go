@@ -152,7 +152,7 @@ var libraries = []struct {
 	{"github.com/holiman/uint256", []string{"ledger/fixed"}, []string{"chains/ethereum"}, "unchecked 256-bit arithmetic wraps"},
 	{"filippo.io/age", []string{"node", "node/internal/datadir/datadirtest", "node/internal/config", "node/internal/keeping", "node/internal/keybackup", "cmd/coffer/internal/operation", "testnet"}, []string{"testnet/cluster"}, "backups alone: the keystore has its own form"},
 	{"github.com/consensys/gnark-crypto", []string{"internal/iccert", "internal/iccert/iccerttest", "testnet/icpnode"}, nil, "one place verifies what the Internet Computer certified, and one makes it up"},
-	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only the user's own command sends notifications: a node never calls an address that a client names"},
+	{"github.com/nicholas-fedor/shoutrrr", []string{"cmd/coffer/internal/notify"}, nil, "only coffer notify sends notifications: a node never calls an address that a client names"},
 	{"github.com/minio/minio-go/v7", []string{"node/internal/objectstore"}, nil, "one package holds the credentials of a bucket and redacts its errors"},
 	{"github.com/gagliardetto/solana-go", []string{"chains/solana"}, []string{"tss"}, "one adapter"},
 }

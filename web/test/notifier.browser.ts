@@ -67,10 +67,11 @@ test('a borrower is warned by email across a crash of the notifier', { skip: !MA
   const c = await cluster()
   const price = Number((await pools(c)).find(p => p.id === 'eth')?.price?.low)
   await openAndSupply(c, signer => ({ action: 'Open account', signer }), 'usdt.eth', 'USDT', '20000')
-  const terms = { collateral: '0.95', collateralPool: 'eth', amount: String(Math.round(price / 2)), pool: 'usdt.eth' }
+  const terms = { collateral: '0.95', collateralPool: 'eth', amount: String(Math.round(price * 0.48)), pool: 'usdt.eth' }
   const id = await openAndSupply(c, signer => ({ action: 'Open loan', signer, to: signer, refundTo: signer, ...terms }), 'eth', 'ETH', '1')
   const factor = async () => Number((await account(c, id)).health.healthFactorShown)
   const initial = await until('the debt', factor)
+  assert.ok(initial > 1.5, 'the loan needs no warning until the price falls')
   const lowerTo = (target: number) => command('price', { asset: 'ETH', price: String(Math.round((price * target) / initial)) })
 
   // This notifier has no bot, so one is added to its answer.

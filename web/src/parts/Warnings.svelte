@@ -4,7 +4,7 @@ import { type Coffer, CofferError } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
 import { check, notifications, permitted, switchOff, switchOn } from '../lib/notifications.svelte.ts'
-import { levelOf, levels } from '../lib/warnings.ts'
+import { levelOf } from '../lib/warnings.ts'
 import { failure, refusal } from '../lib/words.ts'
 import Subscribe from './Subscribe.svelte'
 
@@ -36,7 +36,7 @@ async function toggle(box: HTMLInputElement) {
 
 <section class="part">
   <h2>Warnings</h2>
-  <p class="small">Be warned when the health factor falls below {levels[0]}{escrow ? ', and before the loan is due' : ''}.</p>
+  <p>Be warned as your loan nears liquidation{escrow ? ' or its due date' : ''}.</p>
   {#if net.notifier}
     {#key account}
       <Subscribe notifier={net.notifier} {account} />
