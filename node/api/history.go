@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,7 +27,7 @@ func (s *server) histories(api huma.API) {
 	op := huma.Operation{
 		OperationID: "get-account-history", Method: http.MethodGet, Path: "/v1/accounts/{id}/history",
 		Summary:     "List an account's history with prices and fees, newest first",
-		Description: "The history comes from this node's own database, and is complete from the log index in `since`. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.",
+		Description: "The history comes from this node's own database, and is complete from the log index in `since`. It begins with a `missing-history` row for each period that the node lacks. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.",
 		Errors:      []int{400, 404, 503},
 		Responses: map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(client.History{}), true, "")},
@@ -149,10 +150,14 @@ func (s *server) historyRows(ctx context.Context, v view, in *historyInput, yiel
 			below = from + 1
 		}
 	}
+	gaps, err := s.gapRows(v, in.ID, client.Period{})
+	if err != nil {
+		return err
+	}
 	return s.noHistory(s.history.Statement(ctx, v.State, in.ID, below, func(step history.Step) bool {
 		rows, height := v.rows(step, in.ID), step.Height
 		if step.Current {
-			height = 0
+			rows, height = slices.Concat(gaps, rows), 0
 		}
 		for i, x := range rows {
 			s.records(v).describeReturn(&x)

@@ -39,7 +39,7 @@ func (s *server) statements(api huma.API) {
 		OperationID: "get-account-statement", Method: http.MethodGet, Path: "/v1/accounts/{id}/statement",
 		Summary: "Download an account statement as CSV",
 		Description: "The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. " +
-			"The amounts add up to the account's balances. Debt is negative. " +
+			"The amounts add up to the account's balances. Debt is negative. A `missing-history` row names each period that the node lacks. " +
 			"With `from` or `to`, it has the opening balances, movements and interest of that period. The status is 503 if this node's history does not cover the period.",
 		Errors: []int{400, 404, 503},
 		Responses: map[string]*huma.Response{"200": {Description: "OK", Content: map[string]*huma.MediaType{
@@ -111,14 +111,21 @@ func (s *server) periodLines(ctx context.Context, v view, account string, p clie
 	}
 	period, err := s.history.Period(ctx, v.State, account, p.From, p.To)
 	if incomplete := new(history.IncompleteError); errors.As(err, &incomplete) {
-		problem := s.problem(unavailable, "") // Clients then try another node.
-		problem.Detail = incomplete.Error() + ": choose a later period, ask a node with a longer history, or export the statement without a period"
-		return nil, problem
+		return nil, s.incompletePeriod(v, account, p, incomplete)
 	}
 	if err != nil {
 		return nil, s.noHistory(err)
 	}
+	gaps, err := s.gapRows(v, account, p)
+	if err != nil {
+		return nil, err
+	}
 	return func(ctx context.Context, write func([][]string) bool) error {
+		for _, x := range gaps {
+			if !write(x.Statement()) {
+				return nil
+			}
+		}
 		return period.Steps(ctx, func(step history.Step) bool {
 			var lines [][]string
 			for _, x := range v.rows(step, account) {

@@ -67,7 +67,7 @@ func (w *walk) boundaryAt(ctx context.Context, v *ledger.State, millis uint64) (
 			if !r.Tracked && e.Event.Account != "" && e.Event.Name != ledger.EventRefused {
 				untracked = max(untracked, r.Millis)
 			}
-			if e.Event.Account == w.account && (e.Event.Name == "account" || e.Event.Name == "loan-opened") {
+			if e.Event.Account == w.account && (e.Event.Name == "account" || e.Event.Name == "loan-opened" || e.Event.Name == ledger.EventEscrowOpened) {
 				opened = r.Height
 			}
 		}

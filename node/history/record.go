@@ -29,6 +29,8 @@ type Record struct {
 
 	Tracked  bool            `cbor:"180,keyasint,omitempty"` // Holdings is complete; releases up to 0.2.0 recorded none
 	Holdings []HoldingChange `cbor:"181,keyasint,omitempty"`
+
+	Compacted bool `cbor:"182,keyasint,omitempty"` // marks the first record of a segment without price rounds
 }
 
 // Entry is one effect with what a reader wants beside it, taken from the state

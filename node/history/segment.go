@@ -34,8 +34,7 @@ const (
 	// SegmentBytes is where a segment ends. Opening reads one segment and the
 	// indices of the others.
 	SegmentBytes = 16 << 20
-	// MaxSegments bounds the whole history to 512 MiB; the oldest goes first. At
-	// four price rounds a minute and a request a second that is about a month.
+	// MaxSegments bounds the whole history to 512 MiB; the oldest goes first.
 	MaxSegments = 32
 	// maxRecord is far above what one command can do: 64 KiB come in.
 	maxRecord = 1 << 20
@@ -73,6 +72,26 @@ type segment struct {
 	blocks []uint64    // the first hash of each block of idx
 	starts []row
 	n      int // records noted since it was opened
+
+	firstMillis, lastMillis uint64 // ledger times of its first and last record
+	compacted               bool
+}
+
+// continues reports whether no record is missing between an earlier segment and s.
+func (s *segment) continues(earlier *segment) bool { return s.prev != 0 && s.from == earlier.last+1 }
+
+// readEnds reads what the index file does not say about the first and the last record.
+func (s *segment) readEnds() error {
+	first, _, err := s.at(headBytes)
+	if err != nil {
+		return err
+	}
+	s.firstMillis, s.lastMillis, s.compacted = first.Millis, first.Millis, first.Compacted
+	if at, err := s.startOf(s.last); err == nil { // If the end is damaged, a gap after it is dated too early.
+		last, _, _ := s.at(at)
+		s.lastMillis = last.Millis
+	}
+	return nil
 }
 
 func hashOf(k Key) uint64 {
@@ -121,7 +140,7 @@ func open(path string, cluster ledger.Hash, newest bool) (_ *segment, err error)
 		return nil, err
 	}
 	if !newest && s.loadIndex(info.Size()) {
-		return s, nil
+		return s, s.readEnds()
 	}
 	s.size = headBytes
 	for s.size < info.Size() {
@@ -154,8 +173,11 @@ func (s *segment) note(r Record, n int64) {
 	for _, k := range r.keys() {
 		s.rows = append(s.rows, row{hashOf(k), uint32(s.size)})
 	}
+	if s.n == 0 {
+		s.firstMillis, s.compacted = r.Millis, r.Compacted
+	}
 	s.n++
-	s.last = r.Height
+	s.last, s.lastMillis = r.Height, r.Millis
 	s.size += n
 }
 
@@ -209,6 +231,9 @@ func (s *segment) at(offset int64) (Record, int64, error) {
 // seal ends a segment: its rows go to a file and out of memory. Where that
 // fails they stay.
 func (s *segment) seal() {
+	if s.idx != nil { // Its rows have left memory, so a second index would be empty.
+		return
+	}
 	s.f.Sync() // a lost tail is a gap, which readers are told of
 	slices.SortFunc(s.rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.hash, b.hash), cmp.Compare(a.offset, b.offset)) })
 	b := make([]byte, 0, (len(s.rows)+len(s.starts))*rowBytes+tailBytes)
@@ -255,7 +280,7 @@ func (s *segment) loadIndex(size int64) bool {
 		return false
 	}
 	n := func(i int) int64 { return int64(binary.BigEndian.Uint64(tail[8*i:])) }
-	if int64(len(body)) != (n(0)+n(1))*rowBytes || n(3) != size {
+	if int64(len(body)) != (n(0)+n(1))*rowBytes || n(3) != size || n(0) == 0 { // Earlier releases could write an empty index.
 		return false
 	}
 	f, err := os.Open(s.indexPath())

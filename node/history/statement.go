@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/big"
 	"slices"
@@ -100,6 +101,7 @@ type walk struct {
 	readers     map[Key]*reader
 	unexplained tally       // the current balances, less the movements so far
 	boundaries  []*boundary // of a period, that the walk has not passed yet, newest first
+	deletions   uint64      // of the store when the walk began
 }
 
 func (s *Store) newWalk(account ledger.AccountID) (*walk, error) {
@@ -107,7 +109,7 @@ func (s *Store) newWalk(account ledger.AccountID) (*walk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &walk{store: s, account: account, losses: losses, readers: map[Key]*reader{}, unexplained: tally{}}, nil
+	return &walk{store: s, account: account, losses: losses, readers: map[Key]*reader{}, unexplained: tally{}, deletions: s.deletions.Load()}, nil
 }
 
 func (w *walk) explain(step Step) {
@@ -120,7 +122,11 @@ func (w *walk) newest(k Key, below uint64) (Record, bool, error) {
 	if w.readers[k] == nil {
 		w.readers[k] = &reader{store: w.store, key: k}
 	}
-	return w.readers[k].newest(below)
+	r, found, err := w.readers[k].newest(below)
+	if !found && w.store.deletions.Load() != w.deletions {
+		return r, false, fmt.Errorf("%w: old records were deleted during the reading", ErrUnavailable)
+	}
+	return r, found, err
 }
 
 // current is the step from the account's last movements to the state v.

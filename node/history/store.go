@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -46,6 +47,7 @@ type Config struct {
 
 	segmentBytes int64 // tests make them small
 	segments     int
+	withPrices   int // how many of the newest segments are not compacted; 0 for all
 }
 
 // Store is one node's history. Applied never waits for the disk: one goroutine
@@ -73,6 +75,10 @@ type Store struct {
 	stop chan struct{}
 	done chan struct{}
 	once sync.Once
+
+	rotated   chan struct{} // signals a new segment to the compactor
+	compactor sync.WaitGroup
+	deletions atomic.Uint64 // counts how often old records were deleted
 }
 
 // queued is a record with the LogIndex from which nothing before it is missing.
@@ -92,7 +98,7 @@ func Open(cfg Config) *Store {
 		cfg.Failed = func() {}
 	}
 	if cfg.segmentBytes == 0 {
-		cfg.segmentBytes, cfg.segments = SegmentBytes, MaxSegments
+		cfg = cfg.Keep(MaxSegments * SegmentBytes >> 20)
 	}
 	s := &Store{cfg: cfg, changed: make(chan struct{}), wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 	if cfg.Dir == "" {
@@ -100,7 +106,9 @@ func Open(cfg Config) *Store {
 		return s
 	}
 	s.failed(s.load())
+	s.rotated = make(chan struct{}, 1)
 	go s.write()
+	s.compactor.Go(s.compact)
 	return s
 }
 
@@ -122,13 +130,17 @@ func (s *Store) load() error {
 			}
 			continue
 		}
+		if n := len(s.segs); n > 0 && s.segs[n-1].compacted && g.last <= s.segs[n-1].last {
+			g.remove() // An interrupted compaction has already merged it.
+			continue
+		}
 		s.segs = append(s.segs, g)
 	}
 	if len(s.segs) == 0 {
 		return nil // whole from the first command that is told
 	}
-	last, since := s.readMark()
 	s.written = s.segs[len(s.segs)-1].last
+	last, since := s.readMark()
 	s.last = max(s.written, last)
 	s.since = max(s.whole(), since)
 	s.floor = s.last
@@ -147,7 +159,7 @@ func (s *Store) setAside(name string, why error) error {
 // back as far as each goes on from the one before it.
 func (s *Store) whole() uint64 {
 	i := len(s.segs) - 1
-	for i > 0 && s.segs[i].prev != 0 && s.segs[i].prev == s.segs[i-1].from {
+	for i > 0 && s.segs[i].continues(s.segs[i-1]) {
 		i--
 	}
 	return s.segs[i].from
@@ -160,15 +172,20 @@ func (s *Store) markPath() string { return filepath.Join(s.cfg.Dir, "mark") }
 
 func (s *Store) readMark() (last, since uint64) {
 	b, err := os.ReadFile(s.markPath())
-	if err != nil || len(b) != 20 || crc32.Checksum(b[:16], castagnoli) != binary.BigEndian.Uint32(b[16:]) {
+	n := len(b) - 4 // Up to release 0.4.0, the mark does not name the last record.
+	if err != nil || n != 16 && n != 24 || crc32.Checksum(b[:n], castagnoli) != binary.BigEndian.Uint32(b[n:]) {
 		return 0, 0 // at worst a gap is seen where none is
+	}
+	if n == 24 && binary.BigEndian.Uint64(b[16:]) > s.written {
+		return 0, 0 // The disk has lost records that the mark covers.
 	}
 	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
 }
 
-func encodeMark(last, since uint64) []byte {
+func encodeMark(last, since, written uint64) []byte {
 	b := binary.BigEndian.AppendUint64(nil, last)
 	b = binary.BigEndian.AppendUint64(b, since)
+	b = binary.BigEndian.AppendUint64(b, written)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -256,9 +273,8 @@ func (s *Store) flush() {
 		n, err = s.put(todo)
 	}
 	if err == nil {
-		// The mark is not synced, because it would then outlive the unsynced records that it covers
-		// and hide their loss. Its checksum detects a torn write.
-		err = os.WriteFile(s.markPath(), encodeMark(last, since), 0o600)
+		// The mark is not synced. Its checksum detects a torn write.
+		err = os.WriteFile(s.markPath(), encodeMark(last, since, s.written), 0o600)
 	}
 	s.mu.Lock()
 	if s.dropped == dropped {
@@ -312,6 +328,7 @@ func (s *Store) drop(bad *segment) error {
 	for _, g := range s.segs[:i] {
 		g.remove()
 	}
+	s.deletions.Add(1)
 	bad.close()
 	os.Remove(bad.indexPath())
 	next := bad.last + 1
@@ -331,7 +348,7 @@ func (s *Store) segment(q queued) (*segment, error) {
 	if n := len(s.segs); n > 0 {
 		g := s.segs[n-1]
 		whole := q.since <= g.from || q.since <= s.whole()
-		if whole && g.size < s.cfg.segmentBytes {
+		if whole && g.idx == nil && g.size < s.cfg.segmentBytes {
 			return g, nil
 		}
 		g.seal()
@@ -348,11 +365,30 @@ func (s *Store) segment(q queued) (*segment, error) {
 		return nil, err
 	}
 	s.segs = append(s.segs, g)
-	for len(s.segs) > s.cfg.segments {
+	for s.overLimit() {
+		s.deletions.Add(1)
 		s.segs[0].remove()
 		s.segs = s.segs[1:]
 	}
+	select {
+	case s.rotated <- struct{}{}:
+	default:
+	}
 	return g, nil
+}
+
+// overLimit reports whether the history would exceed its size once the newest segment is full. A compacted segment
+// counts as at least an eighth of a full one, which limits the number of open files.
+func (s *Store) overLimit() bool {
+	room := int64(s.cfg.segments) * s.cfg.segmentBytes
+	for _, g := range s.segs {
+		if g.compacted {
+			room -= max(g.size, s.cfg.segmentBytes/8)
+		} else {
+			room -= s.cfg.segmentBytes
+		}
+	}
+	return room < 0
 }
 
 // failed notes whether the disk can be used. One line a change.
@@ -376,6 +412,7 @@ func (s *Store) failed(err error) {
 func (s *Store) Close() error {
 	s.once.Do(func() { close(s.stop) })
 	<-s.done
+	s.compactor.Wait()
 	s.files.Lock()
 	defer s.files.Unlock()
 	var errs []error
@@ -540,8 +577,9 @@ func (s *Store) Request(id ledger.Hash) (Record, bool) {
 const MinMiB = 2 * SegmentBytes >> 20
 
 // Keep limits the history to about the given number of MiB, instead of MaxSegments files. Any excess is deleted when
-// the next segment begins.
+// the next segment begins. Only the newest quarter keeps its price rounds.
 func (c Config) Keep(mib int) Config {
 	c.segmentBytes, c.segments = SegmentBytes, max(mib, MinMiB)/(SegmentBytes>>20)
+	c.withPrices = max(c.segments/4, 2)
 	return c
 }

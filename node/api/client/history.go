@@ -1,6 +1,24 @@
 package client
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
+// KindMissingHistory is the kind of a row that names a period of which the node lacks records. Its note is the period
+// as start/end, and its amount is 0. These rows come first in a history and in a statement.
+const KindMissingHistory = "missing-history"
+
+// MissingPeriod describes the period in the note of a KindMissingHistory row. It never repeats a node's own text.
+func MissingPeriod(note string) string {
+	from, to, _ := strings.Cut(note, "/")
+	p, err := ParsePeriod(from, to)
+	if err != nil || p.From.IsZero() || p.To.IsZero() {
+		return "an unknown period"
+	}
+	return p.From.Format(time.RFC3339) + " to " + p.To.Format(time.RFC3339)
+}
 
 // HistoryColumns are those of the CSV form, named as in JSON.
 var HistoryColumns = []string{

@@ -44,6 +44,9 @@ var statementNotes = map[string]string{
 // StatementColumns names: one for each balance that it changed, and one for its fee. Amounts are
 // whole coins, positive if the account gains, so the lines of a debt add up to a negative number.
 func (x HistoryRow) Statement() (lines [][]string) {
+	if x.Kind == KindMissingHistory {
+		return [][]string{x.statementLine(x.Kind, "supplied", new(big.Int))}
+	}
 	if !x.Final {
 		return nil
 	}
@@ -84,7 +87,7 @@ func (x HistoryRow) statementLine(kind, balance string, amount *big.Int) []strin
 		value = strings.Replace(value, "-0.00", "0.00", 1)
 	}
 	note := statementNotes[x.Kind]
-	if x.Kind == "suspense" || x.Kind == "token-return" {
+	if x.Kind == "suspense" || x.Kind == "token-return" || x.Kind == KindMissingHistory {
 		note = x.Note
 	}
 	txid := x.TxID[strings.LastIndex(x.TxID, "/")+1:] // On the Internet Computer, the block's index follows the ledger's id.
