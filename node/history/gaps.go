@@ -44,7 +44,7 @@ func (s *Store) gaps(v *ledger.State) []Gap {
 			continue
 		}
 		if i == 0 && g.from > 1 || i > 0 && !g.continues(s.segs[i-1]) {
-			gaps, wholeFrom = append(gaps, Gap{end, g.firstMillis, g.from - 1}), g.from
+			gaps, wholeFrom = append(gaps, Gap{end, min(g.firstMillis, v.Millis), g.from - 1}), g.from
 		}
 		end = g.lastMillis
 	}

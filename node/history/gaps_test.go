@@ -39,6 +39,17 @@ func TestRecordsThatTheDiskLostAreAGap(t *testing.T) {
 	wantHistory(t, s, 10, 1, Gap{3000, 7000, 6})
 }
 
+func TestDamageCostsOnlyItsOwnSegment(t *testing.T) {
+	for _, i := range []int{2, 3} { // The latter is the newest.
+		s := openManual(t, t.TempDir())
+		tellPrices(s, 1, 32)
+		bad := s.segs[i]
+		bad.bad.Store(true)
+		tellPrices(s, 33, 40)
+		wantHistory(t, s, 40, 3, Gap{(bad.from - 1) * 1000, (bad.last + 1) * 1000, bad.last})
+	}
+}
+
 func TestAReleasedMarkIsNoGap(t *testing.T) {
 	dir := t.TempDir()
 	s := openManual(t, dir)

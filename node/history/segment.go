@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"hash/fnv"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,17 +82,16 @@ type segment struct {
 func (s *segment) continues(earlier *segment) bool { return s.prev != 0 && s.from == earlier.last+1 }
 
 // readEnds reads what the index file does not say about the first and the last record.
-func (s *segment) readEnds() error {
-	first, _, err := s.at(headBytes)
-	if err != nil {
-		return err
+// If one is damaged, a gap beside it appears longer than it is.
+func (s *segment) readEnds() {
+	s.firstMillis = math.MaxUint64
+	if first, _, err := s.at(headBytes); err == nil {
+		s.firstMillis, s.compacted = first.Millis, first.Compacted
 	}
-	s.firstMillis, s.lastMillis, s.compacted = first.Millis, first.Millis, first.Compacted
-	if at, err := s.startOf(s.last); err == nil { // If the end is damaged, a gap after it is dated too early.
+	if at, err := s.startOf(s.last); err == nil {
 		last, _, _ := s.at(at)
 		s.lastMillis = last.Millis
 	}
-	return nil
 }
 
 func hashOf(k Key) uint64 {
@@ -140,7 +140,8 @@ func open(path string, cluster ledger.Hash, newest bool) (_ *segment, err error)
 		return nil, err
 	}
 	if !newest && s.loadIndex(info.Size()) {
-		return s, s.readEnds()
+		s.readEnds()
+		return s, nil
 	}
 	s.size = headBytes
 	for s.size < info.Size() {

@@ -318,24 +318,20 @@ func (s *Store) put(todo []queued) (n int, err error) {
 	return n, nil
 }
 
-// drop sets a damaged segment aside, and with it all that came before: a history
-// with a hole is not one.
+// drop sets a damaged segment aside, which leaves a gap.
 func (s *Store) drop(bad *segment) error {
 	i := slices.Index(s.segs, bad)
 	if i < 0 {
 		return nil
 	}
-	for _, g := range s.segs[:i] {
-		g.remove()
-	}
 	s.deletions.Add(1)
 	bad.close()
 	os.Remove(bad.indexPath())
 	next := bad.last + 1
-	s.segs = s.segs[i+1:]
+	s.segs = slices.Delete(s.segs, i, i+1)
 	s.mu.Lock()
-	if len(s.segs) > 0 {
-		next = s.segs[0].from
+	if i < len(s.segs) {
+		next = s.segs[i].from
 	}
 	s.since = max(s.since, next)
 	s.mu.Unlock()
