@@ -345,6 +345,7 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	}
 	if p.PoolBefore != nil && c.FixedRate == 0 {
 		s.PreviewLine("Borrow APY", cli.Percent(p.PoolBefore.BorrowAPY)+" before your loan; it rises as more is borrowed")
+		s.ShowMonthlyCost(cmd.Amount.Units, session.MonthlyRate(p.PoolBefore.BorrowAPY), asset.Decimals, asset.Symbol)
 	}
 	amount, err := fixed.Parse(cmd.Amount.Units)
 	if err != nil {
@@ -358,6 +359,7 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 		charged := t
 		charged.RateLimit = c.FixedRate // The debt grows like a ceiling, but only from the grant on.
 		s.PreviewLine("Interest", view.EscrowInterest(c.FixedRate))
+		s.ShowMonthlyCost(cmd.Amount.Units, float64(c.FixedRate)/10_000/12, asset.Decimals, asset.Symbol)
 		s.PreviewLine("Total at due date", "at most "+cli.HumanUp(charged.Ceiling(t.Due()).String(), asset.Decimals, asset.Symbol)+", plus any deposit fee")
 	}
 	s.PreviewLine("Due", fmt.Sprintf("in about %d days, near block %d; there is no renewal", cmd.Blocks/blocksPerDay, t.Due()))
@@ -367,6 +369,9 @@ func (o *opener) preview(ctx context.Context, action client.Action, asset client
 	s.PreviewLine("Debt ceiling", fmt.Sprintf("grows by %s a year, to %s when due", cli.Bps(c.RateLimit), cli.HumanUp(t.Ceiling(t.Due()).String(), asset.Decimals, asset.Symbol)))
 	s.PreviewLine("Your public key", hex.EncodeToString(cmd.Key[:]))
 	s.PreviewLine("Guardians", fmt.Sprintf("%d of %d must sign a liquidation", c.Quorum, len(c.Guardians)))
+	if p.Escrow != nil {
+		s.WarnOfLiquidation(p.Escrow.HealthFactor)
+	}
 	return nil
 }
 

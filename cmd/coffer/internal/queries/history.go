@@ -34,7 +34,8 @@ it passed through, so add up only the rows whose "final" column is true.
 
 --statement exports a CSV file for spreadsheets and tax tools. It has one row for each movement,
 including fees and interest, with a signed amount in whole coins and its value in US dollars. The
-amounts add up to the account's balances, where debt is negative.
+amounts add up to the account's balances, where debt is negative. A missing-history row names each
+period of which the node has no records.
 
 --from and --to limit the statement to a period, with its opening balances and its interest. Each
 takes a year, a month or a day in UTC, and both are included: --from 2024 --to 2024 is that year.
@@ -78,6 +79,11 @@ For another time zone, give the times at which the period begins and ends, with 
 		return s.Show(h, func(p *cli.Printer) {
 			p.Row("ENTRY", "TIME", "TYPE", "AMOUNT", "STATE")
 			for _, x := range h.Rows {
+				if x.Kind == client.KindMissingHistory {
+					p.Row("–", x.Time.Format(time.RFC3339), "missing history", "–", "–")
+					p.Under("this node has no records of " + client.MissingPeriod(x.Note))
+					continue
+				}
 				name, why := what(x)
 				p.Row(x.LogIndex, x.Time.Format(time.RFC3339), name, cli.Unrounded(x.Amount, x.Decimals, x.Symbol), cli.OrDash(view.PayoutStates.Of(x.State)))
 				price, fee := "", ""
@@ -185,14 +191,28 @@ func statementCSV(s *session.Session, h *client.History) error {
 	if moved && !signed {
 		return errors.New("this node's release does not report balance changes: use a node with a newer release, or use --csv")
 	}
-	warnOfShortHistory(s, h)
 	lines := [][]string{client.StatementColumns}
 	for _, x := range h.Rows {
 		lines = append(lines, x.Statement()...)
 	}
+	if !warnOfGaps(s, lines) {
+		warnOfShortHistory(s, h)
+	}
 	return csv.NewWriter(s.Cmd.OutOrStdout()).WriteAll(lines)
 }
 
+// warnOfGaps repeats the periods that the lines of a statement name as missing, and reports whether there are any.
+func warnOfGaps(s *session.Session, lines [][]string) (found bool) {
+	for _, line := range lines {
+		if len(line) > 1 && line[1] == client.KindMissingHistory {
+			s.Warn("coffer: the statement may be incomplete, because this node has no records of %s. Another node may have them", client.MissingPeriod(line[len(line)-1]))
+			found = true
+		}
+	}
+	return found
+}
+
+// warnOfShortHistory covers nodes up to release 0.4.0, which do not name their gaps.
 func warnOfShortHistory(s *session.Session, h *client.History) {
 	if h.Since > 1 {
 		fmt.Fprintf(s.Cmd.ErrOrStderr(), "coffer: this node's history begins at log entry %d, so the statement may be incomplete. Another node may have a longer history\n", h.Since)
@@ -222,7 +242,7 @@ func periodCSV(ctx context.Context, s *session.Session, c *client.Client, id str
 	if err != nil {
 		return err
 	}
-	if period.From.IsZero() { // The node rejects a start that its history does not cover.
+	if !warnOfGaps(s, lines) && period.From.IsZero() { // The node rejects a start that its history does not cover.
 		h, err := c.History(ctx, id, "", 1)
 		if err != nil {
 			return err

@@ -29,7 +29,10 @@ keys on standard error, with the command that shows each.
 Nodes see a transfer only once it is in a block. If the account already has collateral and no
 deposit is pending, --wait watches for a new one for ten seconds. To wait for a transfer that may
 take longer to appear, pass its transaction ID with --deposit. For an escrow loan, --wait waits
-until the loan is granted.`,
+until the loan is granted.
+
+If the deposit is still pending after --timeout, the exit code is 4. Bitcoin usually needs an hour,
+so pass --timeout 2h.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, w.NamingLoans("position", func(ctx context.Context, s *session.Session, _ []string) error {
@@ -53,7 +56,7 @@ until the loan is granted.`,
 			err = awaitCollateral(ctx, s, c, id, newDepositPolls)
 		}
 		if err != nil {
-			return cli.Pending(err)
+			return s.StoppedWaiting(err)
 		}
 		if wait || deposit != "" {
 			if a, err = c.Account(ctx, id); err != nil {
@@ -86,7 +89,6 @@ const newDepositPolls = 10
 
 // awaitDeposit waits until the node knows the deposit of a transaction, and then for its credit.
 func awaitDeposit(ctx context.Context, s *session.Session, c *client.Client, account, transaction string) error {
-	s.Note("Waiting for the transaction to appear.")
 	for {
 		f, err := c.Search(ctx, typed.Reference(transaction))
 		if err != nil {
@@ -104,6 +106,7 @@ func awaitDeposit(ctx context.Context, s *session.Session, c *client.Client, acc
 				return checkCredited(ctx, c, account, x.ID)
 			}
 		}
+		s.Waiting("Waiting for the transaction to appear.")
 		if err := pauseBetweenPolls(ctx); err != nil {
 			return err
 		}
@@ -131,7 +134,7 @@ const depositsPerPage = 50
 // awaitCollateral waits until the account has supply, all of it counts as collateral, and no deposit
 // is pending. If that is so from the start, it looks for a new deposit up to spare more times.
 func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, account string, spare int) error {
-	var said, newest string
+	var newest string
 	for first := true; ; first = false {
 		// The deposits are read first, so that one that is credited meanwhile is in one of the answers.
 		deposits, err := c.Inflows(ctx, account)
@@ -164,10 +167,7 @@ func awaitCollateral(ctx context.Context, s *session.Session, c *client.Client, 
 			spare--
 			progress = "No deposit is pending. Watching briefly for a new one."
 		}
-		if progress != said {
-			said = progress
-			s.Note("%s", progress)
-		}
+		s.Waiting(progress)
 		if err := pauseBetweenPolls(ctx); err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 // that has paid a final coin to the escrow, or a repayment to the account.
 func awaitEscrow(ctx context.Context, s *session.Session, c *client.Client, account, transaction string) error {
 	txid := strings.ToLower(typed.Reference(transaction))
-	for first := true; ; first = false {
+	for {
 		e, err := c.Escrow(ctx, account)
 		if err != nil {
 			return err
@@ -34,10 +34,10 @@ func awaitEscrow(ctx context.Context, s *session.Session, c *client.Client, acco
 		switch {
 		case done:
 			return nil
-		case first && transaction != "":
-			s.Note("Waiting for the transaction to be final.")
-		case first:
-			s.Note("Waiting for the escrow loan to be granted.")
+		case transaction != "":
+			s.Waiting("Waiting for the transaction to be final.")
+		default:
+			s.Waiting("Waiting for the escrow loan to be granted.")
 		}
 		if err := pauseBetweenPolls(ctx); err != nil {
 			return err

@@ -58,18 +58,37 @@ func newMarketsCmd() *cobra.Command {
 				if x.CoverBps > 0 {
 					p.Row(x.ID, "first-loss cover: "+cli.Bps(x.CoverBps)+" of deposits")
 				}
-				if x.PayoutFee.Unknown != "" {
-					p.Row(x.ID, "no fee quote: "+view.Reason(x.PayoutFee.Unknown))
-				}
-				for _, b := range x.Blocks {
-					p.Row(x.ID, view.Operations.Of(b.Operation)+" is unavailable: "+view.Reason(b.Code))
-				}
 				if x.Queued > 0 {
 					p.Row(x.ID, fmt.Sprintf("%s queued, %s in total", cli.Counting(x.Queued, "payout"), cli.Human(x.QueuedAmount, x.Decimals, x.Symbol)))
 				}
 			}
+			restrictionRows(p, pools.Pools)
 		})
 	})
+}
+
+// restrictionRows names each restriction once, with the pools that it affects. The table already shows that an empty
+// pool has no liquidity.
+func restrictionRows(p *cli.Printer, pools []client.Pool) {
+	affected := map[string][]string{}
+	for _, x := range pools {
+		add := func(text string) { affected[text] = append(affected[text], x.ID) }
+		if x.PayoutFee.Unknown != "" {
+			add("no fee quote: " + view.Reason(x.PayoutFee.Unknown))
+		}
+		for _, b := range x.Blocks {
+			if b.Code != "NO_LIQUIDITY" || !cli.IsZero(x.Supplied) {
+				add(view.Operations.Of(b.Operation) + " is unavailable: " + view.Reason(b.Code))
+			}
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(affected)) {
+		names := strings.Join(affected[text], ", ")
+		if len(pools) > 1 && len(affected[text]) == len(pools) {
+			names = "all pools"
+		}
+		p.Row(names, text)
+	}
 }
 
 // capTable lists the pools that limit deposits or loans, with the room that each limit leaves.
@@ -179,6 +198,9 @@ func newRequestCmd() *cobra.Command {
 		}
 		if why {
 			return requestWhy(ctx, s, c, a[0], account)
+		}
+		if deadline, limited := ctx.Deadline(); limited { // The node must answer before --timeout ends the call.
+			wait = min(wait, (time.Until(deadline) * 4 / 5).Truncate(time.Millisecond))
 		}
 		r, err := c.Request(ctx, a[0], account, wait)
 		if err != nil {

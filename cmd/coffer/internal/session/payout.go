@@ -134,20 +134,16 @@ func (o *Payout) result(ctx context.Context, s *Session, c *client.Client, r *cl
 	if !o.Paid {
 		return s.ShowRequest(r)
 	}
-	last := ""
 	d, err := c.WaitOutflow(ctx, r.Outflow, time.Second, func(o *client.OutflowDetail) bool {
 		state := view.PayoutStates.Of(o.State)
 		if o.Return != nil {
 			state = payoutState(&o.Outflow)
 		}
-		if state != last {
-			last = state
-			s.Note("Payout %d: %s", o.ID, state)
-		}
+		s.Waiting(fmt.Sprintf("Payout %d: %s", o.ID, state))
 		return client.Settled(o)
 	})
 	if err != nil {
-		return cli.Pending(fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", err, r.Outflow))
+		return fmt.Errorf("%w\nThe request was accepted, so do not repeat it. Follow the payout with coffer outflow %d", s.StoppedWaiting(err), r.Outflow)
 	}
 	if err := s.ShowReceipt(d); err != nil {
 		return err
@@ -216,6 +212,9 @@ func (s *Session) ShowPreview(p *client.Preview, a client.Asset) {
 	for _, line := range view.CutLines(p.After.AfterCuts) {
 		s.Note("%s", line)
 	}
+	if after := p.After.HealthFactor; after != nil && (p.Before == nil || p.Before.HealthFactor == nil || cli.IsLess(*after, *p.Before.HealthFactor)) {
+		s.WarnOfLiquidation(*after)
+	}
 }
 
 // showTerms prints the position that an indebted account would have: how close it is to its limits, what
@@ -230,6 +229,7 @@ func (s *Session) showTerms(p *client.Preview) {
 		if x.Pool == p.Pool && x.FullRepay != "" && p.PoolAfter != nil {
 			s.PreviewLine("Borrow APY", cli.Percent(p.PoolAfter.BorrowAPY))
 			s.PreviewLine("Full repayment", cli.HumanUp(x.FullRepay, x.Decimals, x.Symbol)+" if you repay within an hour")
+			s.ShowMonthlyCost(x.Owed, MonthlyRate(p.PoolAfter.BorrowAPY), x.Decimals, x.Symbol)
 		}
 	}
 	var sold []string

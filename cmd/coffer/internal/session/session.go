@@ -33,6 +33,9 @@ type Session struct {
 	impliedByLink bool   // only a payment link puts the fee on top, not the flag
 
 	input *bufio.Scanner // reads pasted signatures; two signers share its buffer
+
+	status string    // what the command is waiting for
+	polled time.Time // when the node last confirmed that
 }
 
 // ClientCommand gives cmd the flags of a client command, with --file if wallet is set, and makes it run do.
