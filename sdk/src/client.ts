@@ -12,6 +12,7 @@ import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm, isFurtherNetwork } from './networks.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
+import { checkSpelling } from './spelling.js'
 import { type Action, accountId, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
 import { type Turn, Turns } from './turns.js'
@@ -554,6 +555,7 @@ export function activities(
 
 /**
  * An account's movements as a CSV file for people and tax tools: signed whole coins that add up to its balances, and values in USD.
+ * It begins with a `missing-history` row for each period that the node lacks, whose note is start/end.
  *
  * `from` and `to` limit it to a period, with its opening balances and its interest. Each is a year, month or day in UTC, such as
  * `'2024'` or `'2024-03-31'`, and both are included. A `Date` is an instant, so the period ends just before it. If no node's history
@@ -624,6 +626,7 @@ export type { Signed }
  * seconds. To free its nonce at once, abort the signal that you prepared it with. A rejected preview frees it too.
  */
 export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
+  checkSpelling(asked)
   const signer = signerOn(c.signers, asked.signer)
   const { turn, ...made } = await c.link.turns.inLine(signer, () => compose(c, asked, signer, options.signal))
   try {

@@ -2,6 +2,9 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import { toDecimal, toUnits } from './amount.js'
 import { CofferError } from './codes.js'
+import { type Action, type Fields, type Kind, lines, linesOf, optional } from './lines.js'
+
+export type { Action, Fields }
 
 /** The format of a pool's amounts, and the chain of its payouts. */
 export interface PoolSpelling {
@@ -17,90 +20,6 @@ export interface Grammar {
   pools: Record<string, PoolSpelling>
 }
 
-/** Amounts are decimal strings in whole coins, or "max" if the action allows it. Addresses are in CAIP-10 form. */
-export interface Fields {
-  'Open account': object
-  Borrow: { amount: string; pool: string; to: string; maxFee: string }
-  Withdraw: { amount: string; pool: string; to: string; maxFee: string }
-  'Repay from supply': { amount: string; pool: string }
-  Liquidate: { amount: string; pool: string; collateralPool: string; borrower: string; autoWithdrawTo?: string; maxFee: string }
-  Claim: { pool: string; to: string; maxFee: string }
-  'Cover deficit': { amount: string; pool: string }
-  'Open loan': {
-    collateral: string
-    collateralPool: string
-    amount: string
-    pool: string
-    to: string
-    maxFee: string
-    refundTo: string
-    /** Returns the collateral to `refundTo` automatically once the debt is repaid. From protocol version 3 on. */
-    autoReturn?: boolean
-    /** With `autoReturn`, the address for an overpayment. If it is absent, the overpayment stays in the account. */
-    overpaymentTo?: string
-  }
-  /** Borrows a stablecoin against bitcoin that stays in an escrow. From protocol version 4 on. See `coffer-sdk/escrow`. */
-  'Open escrow': {
-    /** In BTC. */
-    collateral: string
-    amount: string
-    pool: string
-    to: string
-    maxFee: string
-    /** The Bitcoin address that receives the surplus of a liquidation. */
-    refundTo: string
-    /** The borrower's untweaked x-only key, in lowercase hex. */
-    key: string
-    /** The Bitcoin blocks until the loan is due, from 4,320 to 48,240. */
-    blocks: number
-  }
-  'Cancel outflow': { outflow: number }
-  'Link wallet': { newWallet: string }
-  'Unlink wallet': { wallet: string }
-  'Add payout address': { to: string }
-  'Remove payout address': { to: string }
-  'Require payout list': { on: boolean }
-  'Lock bond': { amount: string; pool: string; member: string }
-  'Release bond': { pool: string; member: string }
-  Object: { proposal: string }
-  Redeem: { to: string }
-  'Repay with collateral': {
-    /** The most debt that all fills together repay, or "max" for no limit. */
-    amount: string
-    pool: string
-    collateralPool: string
-    /** The discount on the oracle price in percent, such as "1.5". */
-    discount: string
-    /** The least debt that one coin of the collateral must repay, or "0" for no limit. */
-    minPrice: string
-    /** With `targetHealthFactor`, makes the offer standing: it sells only below this health factor, such as "1.15". */
-    triggerHealthFactor?: string
-    /** The health factor that a standing offer restores. */
-    targetHealthFactor?: string
-    offerExpires: Date
-  }
-  'Cancel offer': { offer: number }
-  'Fill offer': { amount: string; pool: string; collateralPool: string; borrower: string; offer: number }
-  /** Buys tokens of `pool` from its float offer, with the account's supply of the chain's native coin. From protocol version 4 on. */
-  'Refill float': { amount: string; pool: string }
-  /** Sends an unlisted ERC-20 token from one of the account's own addresses. From protocol version 4 on. */
-  'Return token': {
-    /** The deposit or repayment address that holds the token. */
-    from: string
-    /** The token's contract. */
-    token: string
-    /** A whole number of base units, because only the token itself knows its decimals. */
-    units: string
-    to: string
-    /** The pool whose supply pays the fee. It determines the network. */
-    pool: string
-    maxFee: string
-  }
-  Cancel: object
-}
-
-export type Action = keyof Fields
-
 /** The fields with which every message ends. */
 export interface Tail {
   account: string
@@ -114,88 +33,6 @@ export interface Tail {
 
 /** A parsed request. */
 export type Command = { [A in Action]: { action: A } & Fields[A] & Tail }[Action]
-
-type Kind = 'amount' | 'pool' | 'address' | 'account' | 'number' | 'yesno' | 'percent' | 'factor' | 'time' | 'units'
-type Line = readonly [key: string, field: string, kind: Kind, pool?: 'pool' | 'collateralPool' | 'btc']
-
-const amount: Line = ['Amount', 'amount', 'amount', 'pool']
-const pool: Line = ['Pool', 'pool', 'pool']
-const to: Line = ['To', 'to', 'address']
-const maxFee: Line = ['Max fee', 'maxFee', 'amount', 'pool']
-const refundTo: Line = ['Refund to', 'refundTo', 'address']
-const member: Line = ['Member', 'member', 'account']
-const offer: Line = ['Offer', 'offer', 'number']
-const collateralPool: Line = ['Collateral pool', 'collateralPool', 'pool']
-
-/** The lines between Action and Account, in order. */
-const lines: Record<Action, readonly Line[]> = {
-  'Open account': [],
-  Borrow: [amount, pool, to, maxFee],
-  Withdraw: [amount, pool, to, maxFee],
-  'Repay from supply': [amount, pool],
-  Liquidate: [
-    amount,
-    pool,
-    collateralPool,
-    ['Borrower', 'borrower', 'account'],
-    ['Auto-withdraw to', 'autoWithdrawTo', 'address'],
-    ['Max fee', 'maxFee', 'amount', 'collateralPool'],
-  ],
-  Claim: [pool, to, maxFee],
-  'Cover deficit': [amount, pool],
-  'Open loan': [['Collateral', 'collateral', 'amount', 'collateralPool'], collateralPool, amount, pool, to, maxFee, refundTo],
-  'Open escrow': [
-    ['Collateral', 'collateral', 'amount', 'btc'],
-    amount,
-    pool,
-    to,
-    maxFee,
-    refundTo,
-    ['Key', 'key', 'account'],
-    ['Blocks', 'blocks', 'number'],
-  ],
-  'Cancel outflow': [['Outflow', 'outflow', 'number']],
-  'Link wallet': [['New wallet', 'newWallet', 'address']],
-  'Unlink wallet': [['Wallet', 'wallet', 'address']],
-  'Add payout address': [to],
-  'Remove payout address': [to],
-  'Require payout list': [['On', 'on', 'yesno']],
-  'Lock bond': [amount, pool, member],
-  'Release bond': [pool, member],
-  Object: [['Proposal', 'proposal', 'account']],
-  Redeem: [to],
-  'Repay with collateral': [
-    amount,
-    pool,
-    collateralPool,
-    ['Discount', 'discount', 'percent'],
-    ['Min price', 'minPrice', 'amount', 'pool'],
-    ['Trigger health factor', 'triggerHealthFactor', 'factor'],
-    ['Target health factor', 'targetHealthFactor', 'factor'],
-    ['Offer expires', 'offerExpires', 'time'],
-  ],
-  'Cancel offer': [offer],
-  'Fill offer': [amount, pool, collateralPool, ['Borrower', 'borrower', 'account'], offer],
-  'Refill float': [amount, pool],
-  'Return token': [
-    ['From', 'from', 'address'],
-    ['Token', 'token', 'address'],
-    ['Base units', 'units', 'units'],
-    to,
-    ['Fee pool', 'pool', 'pool'],
-    maxFee,
-  ],
-  Cancel: [],
-}
-
-/** The lines of an action. An Open loan with `autoReturn` has two more. */
-function linesOf(action: Action, autoReturn: boolean): readonly Line[] {
-  if (action !== 'Open loan' || !autoReturn) return lines[action]
-  return [...lines[action], ['Auto-return', 'autoReturn', 'yesno'], ['Overpayment to', 'overpaymentTo', 'address']]
-}
-
-/** Addresses that are written as "none" when they are absent. */
-const optional = ['autoWithdrawTo', 'overpaymentTo']
 
 const asks = ' asks you to authorise this request\n\nAction: '
 

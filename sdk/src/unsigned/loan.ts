@@ -4,6 +4,7 @@ import type { components } from '../api.js'
 import { ask, type Coffer, completed, found, lifetime, payeeWarning, post, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { inCoins } from '../coins.js'
+import { checkSpelling } from '../spelling.js'
 import { makeReceipt, type Receipt, type UnsignedTerms, verifyReceipt } from './receipt.js'
 
 type Schemas = components['schemas']
@@ -22,6 +23,7 @@ export interface PreparedLoan extends Receipt {
 
 /** Builds the terms with a random salt, and gets a preview from a node. */
 export async function prepareUnsignedLoan(c: Coffer, asked: UnsignedAsk, options: Options = {}): Promise<PreparedLoan> {
+  checkSpelling({ ...asked, action: 'Open loan' })
   if (asked.amount === 'max') throw new CofferError('MALFORMED', 'the amount of a loan must be a number')
   const [fields, cluster] = await Promise.all([
     completed(c, { ...asked, action: 'Open loan' }, '', options.signal),

@@ -9,15 +9,24 @@ let limited = $state(false)
 let from = $state('')
 let to = $state('')
 
+/** Takes only dates from a node's text, because the page may show an address. */
+const periodsIn = (text: string) =>
+  [...text.matchAll(/(\d{4}-\d\d-\d\d)T(\d\d:\d\d):\d\dZ(?:\/| to )(\d{4}-\d\d-\d\d)T(\d\d:\d\d)/g)]
+    .map(([, firstDay, start, lastDay, end]) => `from ${firstDay} ${start} to ${lastDay} ${end}`)
+    .join(' and ')
+
+/** Saves the file, and returns the periods that it names as missing. */
 async function download() {
   const period = limited ? { from, to } : { from: '', to: '' }
   const link = document.createElement('a')
   link.download = `coffer-${id}${period.from && `-from-${period.from}`}${period.to && `-to-${period.to}`}.csv`
-  link.href = URL.createObjectURL(new Blob([await statement(c, id, period)], { type: 'text/csv' }))
+  const file = await statement(c, id, period)
+  link.href = URL.createObjectURL(new Blob([file], { type: 'text/csv' }))
   link.click()
   URL.revokeObjectURL(link.href)
+  return periodsIn(file.match(/^[^,\n]*,missing-history,.*/gm)?.join() ?? '')
 }
-let asked = $state<Promise<void>>()
+let asked = $state<Promise<string>>()
 </script>
 
 <form
@@ -43,6 +52,13 @@ let asked = $state<Promise<void>>()
 </form>
 {#await asked}
   <p class="small" role="status">Preparing the statement</p>
+{:then missing}
+  {#if missing}
+    <p class="says" role="alert">The statement lacks any transactions {missing} (UTC). Another node may have them.</p>
+  {/if}
 {:catch error}
-  <p class="says" role="alert">{failure(error)}</p>
+  {@const missing = periodsIn(String(error))}
+  <p class="says" role="alert">
+    {missing ? `This node has no records ${missing} (UTC). Choose a later period, or no period.` : failure(error)}
+  </p>
 {/await}
