@@ -57,7 +57,7 @@ let asked = $state<Promise<string>>()
     <p class="says" role="alert">The statement lacks any transactions {missing} (UTC). Another node may have them.</p>
   {/if}
 {:catch error}
-  {@const missing = periodsIn(String(error))}
+  {const missing = $derived(periodsIn(String(error)))}
   <p class="says" role="alert">
     {missing ? `This node has no records ${missing} (UTC). Choose a later period, or no period.` : failure(error)}
   </p>
