@@ -8,11 +8,11 @@ import { type Code, CofferError, wordsOf } from './codes.js'
 import { type Asset, hasValidNames, inCoins, namedPools } from './coins.js'
 import { expiryOf } from './expiry.js'
 import { maxFeeOnTop } from './fee.js'
+import { propertiesOf } from './lines.js'
 import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm, isFurtherNetwork } from './networks.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
-import { checkSpelling } from './spelling.js'
 import { type Action, accountId, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
 import { type Turn, Turns } from './turns.js'
@@ -631,7 +631,7 @@ export type { Signed }
  * seconds. To free its nonce at once, abort the signal that you prepared it with. A rejected preview frees it too.
  */
 export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
-  checkSpelling(asked)
+  if (!asked.signer) await checkNames(asked) // Otherwise `compose` checks, so that requests keep their order.
   const signer = signerOn(c.signers, asked.signer)
   const { turn, ...made } = await c.link.turns.inLine(signer, () => compose(c, asked, signer, options.signal))
   try {
@@ -642,11 +642,17 @@ export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSi
   }
 }
 
+/** Rejects a misspelled request. The code for that is loaded only if a name is unknown. */
+export async function checkNames(asked: { action: Action }): Promise<void> {
+  if (Object.keys(asked).some(name => !propertiesOf(asked.action).includes(name))) (await import('./spelling.js')).checkSpelling(asked)
+}
+
 /** Whether an action opens a loan with an account of its own. */
 const opensLoan = (action: Action): boolean => action === 'Open loan' || action === 'Open escrow'
 
 async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSignal): Promise<Omit<Prepared, 'preview'> & { turn: Turn }> {
   const { after, account: named, externalSigner, ...rest } = asked
+  await checkNames(asked)
   await settle(c, signer, asked.action, signal)
   const opens = asked.action === 'Open account' || opensLoan(asked.action)
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))

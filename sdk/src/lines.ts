@@ -163,3 +163,9 @@ export function linesOf(action: Action, autoReturn: boolean): readonly Line[] {
 
 /** Addresses that are written as "none" when they are absent. */
 export const optional = ['autoWithdrawTo', 'overpaymentTo']
+
+/** The properties that `prepare` takes for an action, or none if the action is unknown. */
+export const propertiesOf = (action: Action): string[] =>
+  Object.hasOwn(lines, action)
+    ? [...linesOf(action, true).map(line => line[1]), 'action', 'signer', 'account', 'feeOnTop', 'externalSigner']
+    : []

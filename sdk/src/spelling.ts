@@ -1,5 +1,5 @@
 import { CofferError } from './codes.js'
-import { type Action, lines, linesOf, optional } from './lines.js'
+import { type Action, lines, linesOf, optional, propertiesOf } from './lines.js'
 
 /** Whether two names differ only in case, separators, and one letter that is added, missing, wrong or swapped. */
 function similar(...names: [string, string]): boolean {
@@ -20,7 +20,7 @@ export function checkSpelling(asked: { action: Action }): void {
   if (!Object.hasOwn(lines, action))
     throw new CofferError('MALFORMED', `unknown action "${action}": the actions are ${Object.keys(lines).join(', ')}`)
   const own = linesOf(action, true)
-  const known = [...own.map(line => line[1]), 'action', 'signer', 'account', 'feeOnTop', 'externalSigner']
+  const known = propertiesOf(action)
   const unknown = Object.keys(values).filter(name => !known.includes(name) && !['undefined', 'object'].includes(typeof values[name]))
   for (const field of known.filter(name => values[name] === undefined)) {
     const wrong = unknown.find(name => similar(name, field))

@@ -1,10 +1,9 @@
 /** Opens, finds and restores unsigned loans. They need protocol version 5. */
 import { bytesToHex, randomBytes } from '@noble/hashes/utils.js'
 import type { components } from '../api.js'
-import { ask, type Coffer, completed, found, lifetime, payeeWarning, post, read } from '../client.js'
+import { ask, type Coffer, checkNames, completed, found, lifetime, payeeWarning, post, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { inCoins } from '../coins.js'
-import { checkSpelling } from '../spelling.js'
 import { makeReceipt, type Receipt, type UnsignedTerms, verifyReceipt } from './receipt.js'
 
 type Schemas = components['schemas']
@@ -23,7 +22,7 @@ export interface PreparedLoan extends Receipt {
 
 /** Builds the terms with a random salt, and gets a preview from a node. */
 export async function prepareUnsignedLoan(c: Coffer, asked: UnsignedAsk, options: Options = {}): Promise<PreparedLoan> {
-  checkSpelling({ ...asked, action: 'Open loan' })
+  await checkNames({ ...asked, action: 'Open loan' })
   if (asked.amount === 'max') throw new CofferError('MALFORMED', 'the amount of a loan must be a number')
   const [fields, cluster] = await Promise.all([
     completed(c, { ...asked, action: 'Open loan' }, '', options.signal),
