@@ -110,6 +110,7 @@ kill "$net"
 wait "$net" || true
 start_testnet --escrow --chains btc,eth --dir "$tmp/escrow"
 await_testnet $((SECONDS + 240))
+(cd web && ONLY=borrow COFFER_APP=$link npm run -s browser)
 # The second suite lowers the price of bitcoin, so it comes last.
 (cd web && ONLY=escrow-nodes COFFER_APP=$link npm run -s browser)
 (cd web && ONLY=escrow COFFER_APP=$link npm run -s browser)

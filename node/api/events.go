@@ -308,6 +308,8 @@ func (f *follower) catchUp(ctx context.Context, last uint64, beat <-chan time.Ti
 			return f.reset("forgotten")
 		case err != nil:
 			return err
+		case f.topics.markets && read < f.s.history.CompactedThrough():
+			return f.reset("forgotten")
 		}
 		for _, r := range rs {
 			if x := f.topics.frame(r); x != nil {
@@ -346,7 +348,11 @@ func (f *follower) reset(why string) error {
 	sent := f.sent()
 	last, _ := f.s.history.Now()
 	f.after = last
-	return f.send(client.FrameReset, sent, client.Reset{AsOf: last, Kept: f.s.history.Since(), Reason: why})
+	kept := f.s.history.Since()
+	if f.topics.markets {
+		kept = max(kept, f.s.history.CompactedThrough()+1)
+	}
+	return f.send(client.FrameReset, sent, client.Reset{AsOf: last, Kept: kept, Reason: why})
 }
 
 // sent is the id of a frame that is no event: who comes back with it, here or at another

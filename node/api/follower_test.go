@@ -47,6 +47,25 @@ func TestAReaderTooSlowIsReset(t *testing.T) {
 	}
 }
 
+func TestOnlyMarketsAreResetInCompactedHistory(t *testing.T) {
+	cfg := history.Config{Dir: t.TempDir()}
+	store := history.Open(cfg)
+	store.Applied(history.Record{Height: 1, Compacted: true, Entries: []history.Entry{{Event: ledger.Event{Name: "paused"}}}})
+	if err := store.Close(); err != nil {
+		t.Fatal(err)
+	}
+	store = history.Open(cfg)
+	defer func() { _ = store.Close() }()
+	for topic, want := range map[string]string{"markets": "event: reset", "cluster": "event: ledger"} {
+		topics, _ := parseTopics([]string{topic})
+		rec := httptest.NewRecorder()
+		f := &follower{s: &server{history: store}, topics: topics, w: rec, rc: http.NewResponseController(rec)}
+		if err := f.catchUp(t.Context(), 1, nil); err != nil || !strings.Contains(rec.Body.String(), want) {
+			t.Errorf("%s: %q, want %q: %v", topic, rec.Body, want, err)
+		}
+	}
+}
+
 // idleNode has an empty ledger.
 type idleNode struct{ Backend }
 

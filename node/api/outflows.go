@@ -279,7 +279,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	case ledger.Paid, ledger.Refunded:
 		return out, nil
 	case ledger.Hold:
-		wait(client.Waiting{What: "halt", Have: "the chain contradicts the cluster's record of this payout", Need: "a vote that decides the outcome"})
+		wait(client.Waiting{What: "halt", Have: "the chain contradicts the cluster's record of this transfer", Need: "a vote that decides the outcome"})
 		return out, nil
 	}
 	if halt := v.halted(o.Asset); halt != "" {
@@ -327,7 +327,7 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 
 func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) {
 	if before, ok := v.Outflows.Get(o.After); ok && before.State != ledger.Paid {
-		wait(client.Waiting{What: "prior outflow", Have: fmt.Sprintf("payout %d is not paid yet", before.ID)})
+		wait(client.Waiting{What: "prior outflow", Have: fmt.Sprintf("outflow %d is not paid yet", before.ID)})
 		return
 	}
 	if v.InDoubt(o) || v.AwaitsDebit(o.Account) {
@@ -366,7 +366,7 @@ func (v view) planWaiting(o ledger.Outflow) client.Waiting {
 	a, _ := v.Asset(o.Asset)
 	switch {
 	case w.Code == ledger.OK:
-		return client.Waiting{What: "tick", Have: "the payout is ready, and its transaction will be planned next"}
+		return client.Waiting{What: "tick", Have: "the transfer is ready, and its transaction will be planned next"}
 	case w.Code == ledger.OutflowCap && a.Chain == ledger.Bitcoin:
 		return client.Waiting{What: "prior outflow", Have: "the vault's coins are too small for a single transaction and are being consolidated"}
 	case w.Code == ledger.OutflowCap:
@@ -431,7 +431,7 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 			wait(client.Waiting{Peer: v.name(m), What: "clock of a signer", Since: atOrNil(seat.Heard)})
 		}
 	}
-	wait(client.Waiting{What: "signature", Have: "this node is not in a signing session for this payout", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
+	wait(client.Waiting{What: "signature", Have: "this node is not in a signing session for this transfer", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
 }
 
 // Names of waits, which are part of the API.

@@ -126,7 +126,7 @@ export interface paths {
         };
         /**
          * List an account's history with prices and fees, newest first
-         * @description The history comes from this node's own database, and is complete from the log index in `since`. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.
+         * @description The history comes from this node's own database, and is complete from the log index in `since`. It begins with a `missing-history` row for each period that the node lacks. The response is JSON, or CSV if you send `Accept: text/csv`. A CSV request without `limit` returns the entire history.
          */
         get: operations["get-account-history"];
         put?: never;
@@ -197,7 +197,7 @@ export interface paths {
         };
         /**
          * Download an account statement as CSV
-         * @description The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances. Debt is negative. With `from` or `to`, it has the opening balances, movements and interest of that period. The status is 503 if this node's history does not cover the period.
+         * @description The statement is meant for spreadsheets and tax tools. It has one row for each balance change, newest first, with a signed amount in whole coins and its value in US dollars. The amounts add up to the account's balances. Debt is negative. A `missing-history` row names each period that the node lacks. With `from` or `to`, it has the opening balances, movements and interest of that period. The status is 503 if this node's history does not cover the period.
          */
         get: operations["get-account-statement"];
         put?: never;
@@ -1908,6 +1908,18 @@ export interface components {
              */
             sats: number;
         };
+        Contact: {
+            /** @description An email address. */
+            email?: string;
+            /** @description The x-only public key of the escrow guardian, in hex. Absent for an operator. */
+            guardian?: string;
+            /** @description The name of the member that this operator runs. Absent for a guardian. */
+            member?: string;
+            /** @description The name of the person or organization. */
+            name: string;
+            /** @description An https URL. */
+            website?: string;
+        };
         Credit: {
             /**
              * Format: int64
@@ -2941,7 +2953,7 @@ export interface components {
             found?: string;
             /** @description The deposit ID, such as txid:vout on Bitcoin. */
             inflow?: string;
-            /** @description The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another event. */
+            /** @description The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, missing-history, or the name of another event. */
             kind: string;
             /** @description The limit that caused the rejection. */
             limit?: string;
@@ -3512,6 +3524,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description The operators and escrow guardians, according to this node's own settings. Nobody has verified them. */
+            contacts?: components["schemas"]["Contact"][];
             /**
              * Format: int64
              * @description The epoch number.

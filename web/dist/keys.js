@@ -1,25 +1,25 @@
-import{i as e,n as t,t as n,u as r}from"./wallets.js";import{bn as i,hn as a,zt as o}from"./app.js";import{n as s}from"./proof.js";import{s as c}from"./quote.js";import{r as l,t as u}from"./scheme.js";import{n as d}from"./wallet.js";function f(e){let{origin:t,host:n,pathname:r,search:i,hash:a}=new URL(e),o=`${r}${i}${a}`,s=encodeURIComponent(t+o),c=encodeURIComponent(t);return[{name:`MetaMask`,url:`https://link.metamask.io/dapp/${n}${o}`},{name:`Phantom`,url:`https://phantom.app/ul/browse/${s}?ref=${c}`},{name:`Xverse`,url:`https://connect.xverse.app/browser?url=${s}`},{name:`OKX Wallet`,url:`https://web3.okx.com/download?deeplink=${encodeURIComponent(`okx://wallet/dapp/url?dappUrl=${s}`)}`},{name:`Solflare`,url:`https://solflare.com/ul/v1/browse/${s}?ref=${c}`},{name:`Trust Wallet`,url:`https://link.trustwallet.com/open_url?coin_id=60&url=${s}`},{name:`Coinbase Wallet`,url:`https://go.cb-w.com/dapp?cb_url=${s}`}]}function p(e,t,n){let r=a(e);return d(r,t??l(r),async e=>{let i=await n(e),a=typeof i==`string`?{signature:i}:i,o={...a,signature:a.signature.replace(/\s/g,``)};return t?o:u(r,e,o)})}async function m(e,t){let{proof:n}=await o(e,`/v1/accounts/{id}/proof`,{id:t}),r=s(e.pin.genesis,n);if(r.account!==t)throw new i(`PROOF_INVALID`,`the proof is for a different account`);return r}async function h(t,n,r,i=e=>`${t.assets[e]?.symbol} on ${t.assets[e]?.chain} (${t.assets[e]?.caip2})`){let{account:a,terms:o}=n,s=async(n,r)=>{let{address:o,taproot:s,icrc1:c}=await e(t,{account:a,asset:n,purpose:r}),l=c?`${c}
+import{_ as e,a as t,c as n,d as r,i,m as a,n as o,r as s,s as c,t as l,v as u}from"./wallets.js";import{Dn as d,Hn as f,Sn as p,Un as m,Vt as h,en as g}from"./app.js";import{n as _}from"./proof.js";import{s as v}from"./quote.js";import{n as y}from"./base.js";import{r as b,t as x}from"./scheme.js";import{n as S}from"./wallet.js";function C(e){let{origin:t,host:n,pathname:r,search:i,hash:a}=new URL(e),o=`${r}${i}${a}`,s=encodeURIComponent(t+o),c=encodeURIComponent(t);return[{name:`MetaMask`,url:`https://link.metamask.io/dapp/${n}${o}`},{name:`Phantom`,url:`https://phantom.app/ul/browse/${s}?ref=${c}`},{name:`Xverse`,url:`https://connect.xverse.app/browser?url=${s}`},{name:`OKX Wallet`,url:`https://web3.okx.com/download?deeplink=${encodeURIComponent(`okx://wallet/dapp/url?dappUrl=${s}`)}`},{name:`Solflare`,url:`https://solflare.com/ul/v1/browse/${s}?ref=${c}`},{name:`Trust Wallet`,url:`https://link.trustwallet.com/open_url?coin_id=60&url=${s}`},{name:`Coinbase Wallet`,url:`https://go.cb-w.com/dapp?cb_url=${s}`}]}function w(e,t,n){let r=p(e);return S(r,t??b(r),async e=>{let i=await n(e),a=typeof i==`string`?{signature:i}:i,o={...a,signature:a.signature.replace(/\s/g,``)};return t?o:x(r,e,o)})}async function T(e,t){let{proof:n}=await h(e,`/v1/accounts/{id}/proof`,{id:t}),r=_(e.pin.genesis,n);if(r.account!==t)throw new d(`PROOF_INVALID`,`the proof is for a different account`);return r}async function E(e,t,n,r=t=>`${e.assets[t]?.symbol} on ${e.assets[t]?.chain} (${e.assets[t]?.caip2})`){let{account:a,terms:o}=t,s=async(t,n)=>{let{address:o,taproot:s,icrc1:c}=await i(e,{account:a,asset:t,purpose:n}),l=c?`${c}
 or, from an exchange, to the account ID:
-${o}`:s??o;return`send only ${i(n)} to:
-${l}`},[l,u]=await Promise.all([s(o.collateralPool,`supply`),s(o.pool,`repay`)]),d=(e=`none`)=>e.slice(e.lastIndexOf(`:`)+1);return`Loan receipt from ${t.grammar.brand}
+${o}`:s??o;return`send only ${r(t)} to:
+${l}`},[c,l]=await Promise.all([s(o.collateralPool,`supply`),s(o.pool,`repay`)]),u=(e=`none`)=>e.slice(e.lastIndexOf(`:`)+1);return`Loan receipt from ${e.grammar.brand}
 
 Loan: ${a}
-Cluster: ${t.pin.cluster}
-Collateral: ${o.collateral} ${i(o.collateralPool)}
-Amount: ${o.amount} ${i(o.pool)}
-Maximum network fee: ${o.maxFee} ${i(o.pool)}
-Payout address: ${d(o.to)}
-Collateral return address: ${d(o.refundTo)}
-Overpayment address: ${d(o.overpaymentTo)}
+Cluster: ${e.pin.cluster}
+Collateral: ${o.collateral} ${r(o.collateralPool)}
+Amount: ${o.amount} ${r(o.pool)}
+Maximum network fee: ${o.maxFee} ${r(o.pool)}
+Payout address: ${u(o.to)}
+Collateral return address: ${u(o.refundTo)}
+Overpayment address: ${u(o.overpaymentTo)}
 
-To deposit or top up the collateral, ${l}
+To deposit or top up the collateral, ${c}
 
-To repay, ${u}
+To repay, ${l}
 
 Open the link before you send anything. It shows the current amounts and
 deposit addresses, which change if the cluster rotates its keys. If your
 collateral arrived too late, use the link to have it returned.
 Anybody with the link can see the loan, but cannot redirect its coins.
 
-${c(r,n)}
-`}export{e as depositAddress,p as paste,m as proof,t as qr,h as receiptFile,r as repin,f as walletLinks,n as watchWallets};
+${v(n,t)}
+`}var D={btc:[`minter`,`pool`],eth:[`hot`,`gas`],sol:[`hot`],icp:[`hot`]};function O(r,i,a){let o=g(i,a),l=o===`sol`||o===`icp`?`ed25519`:`ecdsa`,d=(r.rotated??r).keys.find(e=>e.scheme===l);if(!o||!d)return[];let p=new Uint8Array(32),h=r=>{let h=(e=l)=>s(e,d.key,m(d.masterPub),{chain:i,role:r,subaccount:p,counter:0n}).pub;return o===`btc`?[n(a,h()),c(a,h(`bip340`))]:o===`eth`?[t(h())]:o===`sol`?[y.encode(h())]:[e(u(f(m(`302a300506032b6570032100`),h())),p).address]};return(D[o]??[]).flatMap(e=>h(e).map(t=>({role:e,address:t})))}async function k(e){let[{chains:t}]=await Promise.all([h(e,`/v1/chains`),r(e).catch(()=>void 0)]),n={...Object.fromEntries(Object.values(e.assets).map(e=>[e.chain,e.caip2])),...e.pin.chains};return Object.entries(n).map(([n,r])=>{let i=(t.find(e=>e.name===n)?.vaults??[]).flatMap(e=>e.taproot?[e.address,e.taproot]:[e.address]),a=O(e.pin,n,r).filter(e=>i.includes(e.address));return{name:n,caip2:r,vaults:a,unverified:a.length<Math.max(i.length,1)}})}export{i as depositAddress,w as paste,T as proof,o as qr,E as receiptFile,a as repin,k as vaultsOf,C as walletLinks,l as watchWallets};

@@ -92,7 +92,7 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
     page.setDefaultTimeout(timeout)
     await page.getByLabel('Collateral return address').fill(returnAddress)
     await page.getByLabel('Amount to borrow', { exact: true }).first().fill('1000')
-    await page.getByRole('columnheader', { name: 'After', exact: true }).waitFor() // It is no longer an estimate.
+    await page.getByText(/^at least/).waitFor() // It is no longer an estimate.
     await button(page, 'Review loan').click()
     await page.getByText('Would succeed').waitFor()
     await button(page, 'Sign').click()

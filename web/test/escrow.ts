@@ -71,6 +71,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await page.getByRole('radio', { name: 'Escrow loan' }).click()
   await button(page, 'Use UniSat').click()
   await page.getByText(/^You use UniSat/).waitFor()
+  await page.getByLabel('Amount to borrow').fill('12000')
   await page.getByText(/2 of your pinned guardians: escrow-guardian-1, /).waitFor()
   await page.getByText('Bitcoin worth $14,973').waitFor()
   const offer = await escrowOffer(await cluster())

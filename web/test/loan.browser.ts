@@ -313,6 +313,7 @@ async function manageLoan(c: Coffer, give: Pool, take: Pool) {
   const [, withdrawn] = await projection(page)
   assert.ok(withdrawn < 1.5, `the health factor would be ${withdrawn}`)
   await button(page, 'Review withdrawal').click()
+  await page.getByLabel('I accept the risk of liquidation').check()
   await button(page, 'Sign').click()
   await page.waitForURL(/#\/payout\/\d+$/)
   await page.evaluate(hash => location.assign(hash), `#/loan/${id}`)

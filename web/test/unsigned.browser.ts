@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { before } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
-import { accountOf, type Coffer, pools, prepare, read, submit } from 'coffer-sdk'
+import { type Coffer, read } from 'coffer-sdk'
 import { depositAddress } from 'coffer-sdk/keys'
 import { makeReceipt, openUnsignedLoan, parseReceipt, prepareUnsignedLoan, receiptLink } from 'coffer-sdk/unsigned'
 import type { Page } from 'playwright-core'
 import type { Schemas } from '../src/lib/types.ts'
 import { assertAccessible, button, cluster, command, heading, origin, picture, test, visit } from './browser.ts'
+import { provideLiquidity } from './liquidity.ts'
 import { Provider } from './provider.ts'
-import { ethereumKey, personalSign } from './wallets.ts'
+import { ethereumKey } from './wallets.ts'
 
 const to = ethereumKey().address
 const refundTo = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
@@ -19,20 +19,8 @@ const asked = { collateral: '0.1', collateralPool: 'btc', amount: '1000', pool: 
 let c: Coffer
 before(async () => {
   c = await cluster()
-  await provideLiquidity(asked.pool, 50_000)
+  await provideLiquidity(c, asked.pool, 50_000)
 })
-
-/** Supplies an amount, unless the pool already has a fifth of it. */
-async function provideLiquidity(asset: string, amount: number) {
-  const isLiquid = async () => (await pools(c)).some(pool => pool.id === asset && Number(pool.cash) > amount / 5)
-  if (await isLiquid()) return
-  const { address: signer, privateKey } = ethereumKey()
-  const opening = await prepare(c, { action: 'Open account', signer })
-  await submit(c, opening, { scheme: 'eip191', signature: personalSign(privateKey, `0x${Buffer.from(opening.text).toString('hex')}`) })
-  const { address } = await depositAddress(c, { account: accountOf(c, signer), asset, purpose: 'supply' })
-  await command('faucet', { asset: c.assets[asset]?.symbol, address, amount: String(amount) })
-  while (!(await isLiquid())) await pause(500)
-}
 
 /** Opens a URL in a new browser profile, which lacks the testnet's token and so its wallet. */
 async function visitFresh(url: string, setUp?: (page: Page) => Promise<unknown>) {
@@ -117,7 +105,7 @@ test('a borrower without a wallet opens a loan, finds it again, repays it and ge
 })
 
 test('the borrower of a loan that pays an invoice can name an address for an overpayment', async () => {
-  await provideLiquidity('eth', 3)
+  await provideLiquidity(c, 'eth', 3)
   const own = ethereumKey().address
   const { page, done } = await visitFresh(`${origin}/#/`)
   await page.getByLabel('Asset to borrow').selectOption('eth')
@@ -220,6 +208,7 @@ test('before protocol version 5, the form asks for a wallet', async () => {
   const { page, done } = await visitFresh(`${origin}/#/`, page =>
     rewrite<object>(page, '/v1/cluster', answer => Object.assign(answer, { ledgerVersion: 4 })),
   )
+  await page.getByText('Repayment options').click()
   await page.getByLabel('Return my BTC automatically').waitFor()
   assert.deepEqual(await page.locator('form .act button').allInnerTexts(), ['Connect wallet'])
   await done()

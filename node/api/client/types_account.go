@@ -195,7 +195,7 @@ type History struct {
 type HistoryRow struct {
 	LogIndex  uint64    `json:"logIndex"`
 	Time      time.Time `json:"time"`
-	Kind      string    `json:"kind" doc:"The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, or the name of another event."`
+	Kind      string    `json:"kind" doc:"The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, missing-history, or the name of another event."`
 	Pool      string    `json:"pool,omitempty"`
 	Symbol    string    `json:"symbol,omitempty"`
 	Decimals  uint8     `json:"decimals,omitempty"`

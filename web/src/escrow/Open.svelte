@@ -9,6 +9,7 @@ import { bps, coins, day, editable, exact, misread, mistyped, ticker, typed, usd
 import { livePayee, walletAddress } from '../lib/payee.svelte.ts'
 import { least } from '../lib/position.ts'
 import { liveQuote } from '../lib/quote.svelte.ts'
+import { suggestedLoan } from '../lib/suggested-loan.ts'
 import { testnet } from '../lib/testnet.svelte.ts'
 import { sign, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, choice, failure, onNetwork } from '../lib/words.ts'
@@ -17,6 +18,7 @@ import Fresh from '../parts/Fresh.svelte'
 import Health from '../parts/Health.svelte'
 import Holders from '../parts/Holders.svelte'
 import LoanKind from '../parts/LoanKind.svelte'
+import MonthlyCost from '../parts/MonthlyCost.svelte'
 import Submit from '../parts/Submit.svelte'
 import { checkFacts } from './checks.ts'
 import Facts from './Facts.svelte'
@@ -31,7 +33,18 @@ const offer = $derived(data.value?.offer)
 const usable = $derived((data.value?.pools ?? []).filter(p => p.active && p.price))
 const lendable = $derived(usable.filter(p => offer?.pools.includes(p.id)))
 
-const form = draft('borrow', { take: 'usdt.eth', send: '0.5', want: '12000', blocks: String(90 * blocksPerDay), key: '', holder: '' })
+const form = draft('borrow', {
+  take: 'usdt.eth',
+  send: '0.5',
+  get want(): string {
+    if (!offer || !bitcoin || !take) return ''
+    const sats = toUnits('0.5', 8) - toUnits(offer.feeReserve, 8)
+    return suggestedLoan('12000', pledge(bitcoin, sats, offer.liquidationThresholdBps, offer.ltvBps), take)
+  },
+  blocks: String(90 * blocksPerDay),
+  key: '',
+  holder: '',
+})
 const durations = [minBlocks, 90 * blocksPerDay, 180 * blocksPerDay, maxBlocks]
 const blocks = $derived(Number(form.blocks))
 const bitcoin = $derived(usable.find(p => p.id === 'btc'))
@@ -176,6 +189,7 @@ function next(e: Event) {
               </select>
             </div>
             <p class="under small"><span>on {chainName(take.chain)}</span><span>Max {editable(f.most, take)}</span></p>
+            <MonthlyCost debt={{ pool: take, amount: f.borrowed, fixedRateBps: offered?.fixedRateBps }} />
             {@render note('get-why', f.wantProblem || quote.rejection || (quote.failed ? failure(quote.failed) : misread(form.want)))}
             {#if testnet.token && quote.rejection && Number(offered?.liquidity ?? take.cash) < Number(f.borrowed)}
               <p class="small">On a testnet, <a href="#/earn">supply test coins</a> to the pool first.</p>

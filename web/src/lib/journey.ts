@@ -1,5 +1,6 @@
 /** The steps of a payout's or a loan's progress, derived from the nodes' current data. */
 import { type Coin, coins, exact, when } from './format.ts'
+import { outflowName } from './outflow-kind.ts'
 import { depth } from './position.ts'
 import { payoutState, waiting } from './states.ts'
 import type { Schemas } from './types.ts'
@@ -41,7 +42,7 @@ export function payout(o: Outflow, why?: Why, left: string[] = []): Stop[] {
   const stops: Stop[] = [
     { what: 'Accepted', at: 'done', time: o.created },
     stop(0, at > 0 ? 'Transaction prepared' : payoutState(o), at === 0 ? reasons : undefined, came('PLANNED') ?? attempt?.planned),
-    stop(1, at === 1 ? payoutState(o) : 'Payout signed', signing, o.local.sent[0]?.time),
+    stop(1, at === 1 ? payoutState(o) : `${outflowName(o)} signed`, signing, o.local.sent[0]?.time),
     stop(
       2,
       at === 2 ? payoutState(o) : 'Confirmed',

@@ -24,7 +24,7 @@ const waits: Record<string, (w: Waiting) => string> = {
   confirmations: w => (w.have === '0' ? 'Sent and waiting for the first confirmation' : `${w.have} of ${w.need} confirmations`),
   'prior outflow': w => {
     const id = /^(?:outflow|payout) (\d+)/.exec(w.have ?? '')?.[1]
-    return id ? `Waiting for payout ${id}` : `Waiting for an earlier transaction: ${w.have}`
+    return id ? `Waiting for transfer ${id}` : `Waiting for an earlier transaction: ${w.have}`
   },
   'pool float': () => 'Waiting for the operators to fund the float for small Bitcoin payouts',
   'round of boosted payouts': w => `Waiting for the next batch of small payouts${w.need ? ` at ${clock(w.need)}` : ''}`,

@@ -3,6 +3,7 @@ import { familyOf } from 'coffer-sdk/networks.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bare, coins, span, thousands, when } from '../lib/format.ts'
 import { payout, title } from '../lib/journey.ts'
+import { internalPurpose, outflowName } from '../lib/outflow-kind.ts'
 import { readPayout } from '../lib/payout.ts'
 import { route } from '../lib/route.svelte.ts'
 import { payoutState } from '../lib/states.ts'
@@ -30,22 +31,25 @@ const anchors: Record<string, string> = {
 }
 </script>
 
-<svelte:head><title>{title(stops) || 'Payout'} · Coffer</title></svelte:head>
+<svelte:head><title>{title(stops) || 'Transfer'} · Coffer</title></svelte:head>
 
 {#if !data}
   <h1>Payout <b>not found</b>.</h1>
   <p class="lead">The link must end with the payout’s number. You can also search for the recipient’s address.</p>
 {:else}
   {#if !data.value}
-    <h1>Payout <b>{id}</b></h1>
+    <h1>Transfer <b>{id}</b></h1>
   {/if}
   <Fresh of={data}>
     {#snippet children({ o, w })}
       {const txid = $derived(o.txid ?? o.local.sent.at(-1)?.txid)}
       {const asset = $derived(net.client?.assets[o.asset])}
       {const back = $derived(o.tokenReturn)}
-      <p class="ref">Payout {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
+      <p class="ref">{outflowName(o)} {o.id} · {when(o.created)}{ended(o) ? '' : ` · open for ${span(net.now - Date.parse(o.created))}`}</p>
       <h1><b>{back ? 'Token return' : coins(o.net ?? o.gross, o)}</b> on {chainName(o.chain)}: <b class="wrap">{payoutState(o)}</b>.</h1>
+      {#if internalPurpose(o)}
+        <p class="lead">{internalPurpose(o)} The coins stay in Coffer.</p>
+      {/if}
       <section class="part">
         <Line {stops} flat />
       </section>
@@ -79,7 +83,7 @@ const anchors: Record<string, string> = {
                 >
               </dd>
             {:else}
-              <dt>You receive</dt>
+              <dt>{internalPurpose(o) ? 'Amount' : 'You receive'}</dt>
               <dd>
                 <Icon symbol={o.symbol} /> {coins(o.net ?? o.gross, o)}{#if !o.net}
                   <small>minus the network fee</small>
@@ -115,7 +119,7 @@ const anchors: Record<string, string> = {
         </section>
         <aside class="part">
           <details open>
-            <summary><b>Why a payout cannot be paid twice</b></summary>
+            <summary><b>Why it cannot be paid twice</b></summary>
             <p class="small">
               {#if o.attempts.length > 1}
                 This is attempt {o.attempts.length}.
@@ -128,7 +132,7 @@ const anchors: Record<string, string> = {
             </p>
           </details>
           {#if w.next}
-            <p class="small">Next step if the payout is still waiting at {when(w.next.at)}: {w.next.what}.</p>
+            <p class="small">Next step if it is still waiting at {when(w.next.at)}: {w.next.what}.</p>
           {/if}
         </aside>
       </div>

@@ -249,7 +249,7 @@ func inflowWhy(ctx context.Context, s *session.Session, c *client.Client, id, ac
 		shortRows(p, w.Shortfall, asset, session.OnNetwork(ctx, c, asset))
 		waitingRows(p, w.WaitingFor)
 		if w.Sweep != nil {
-			p.Row("swept by payout", w.Sweep.Outflow)
+			p.Row("swept by transfer", w.Sweep.Outflow)
 			whyRows(p, w.Sweep)
 		}
 	})

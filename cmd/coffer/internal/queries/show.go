@@ -147,8 +147,12 @@ func outflowWhy(ctx context.Context, s *session.Session, c *client.Client, id ui
 	if err != nil {
 		return err
 	}
+	o, err := c.Outflow(ctx, id)
+	if err != nil {
+		return err
+	}
 	return s.Show(w, func(p *cli.Printer) {
-		p.Row("payout", id)
+		p.Row(view.OutflowName(o.Kind), id)
 		whyRows(p, w)
 	})
 }
@@ -327,7 +331,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 		if t, ok := st.OpenSince[state]; ok {
 			text += ", the oldest created " + cli.Ago(&t, now)
 		}
-		p.Row("payouts "+view.PayoutStates.Of(state), text)
+		p.Row("transfers "+view.PayoutStates.Of(state), text)
 	}
 	for _, x := range st.Caps {
 		p.Row("outflow cap "+x.Asset, fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window))

@@ -156,7 +156,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			units = amount(e.Asset, e.Amount)
 		}
 		if e.Outflow != 0 {
-			outflow = fmt.Sprintf("payout %d", e.Outflow)
+			outflow = fmt.Sprintf("%s %d", view.OutflowName(e.Kind), e.Outflow)
 		}
 		switch e.Name {
 		case "price", "price-alert", "price-report", "evidence-e1":

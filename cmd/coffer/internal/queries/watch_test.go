@@ -8,6 +8,16 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
+func TestWatchDoesNotCallASweepAPayout(t *testing.T) {
+	for kind, want := range map[string]string{"sweep": "internal transfer 2 queued", "borrow": "payout 2 queued"} {
+		frame := `{"events":[{"name":"outflow","outflow":2,"kind":"` + kind + `"}]}`
+		lines, err := ledgerLines([]byte(frame), nil)
+		if err != nil || !strings.Contains(strings.Join(lines, " "), want) {
+			t.Errorf("%s: got %q, %v, want %q", kind, lines, err, want)
+		}
+	}
+}
+
 func TestWatchTranslatesEvents(t *testing.T) {
 	for want, e := range map[string]client.Event{
 		"payout 17 not paid: withdrawal":                                 {Name: "outflow-state", Kind: "withdraw", Outflow: 17, Note: "UNPAID_PROVEN"},

@@ -20,7 +20,7 @@ func VerboseFlag(cmd *cobra.Command) {
 func (s *Session) ShowReceipt(o *client.OutflowDetail) error {
 	verbose, _ := s.Cmd.Flags().GetBool("verbose") // A command without the flag prints the short form.
 	return s.Show(o, func(p *cli.Printer) {
-		p.Row("payout", o.ID)
+		p.Row(view.OutflowName(o.Kind), o.ID)
 		p.Row("state", payoutState(&o.Outflow))
 		p.Row("type", view.PayoutKinds.Of(o.Kind))
 		p.Row("to", o.To)

@@ -137,6 +137,15 @@ var PayoutKinds = Labels{
 	"move": "move to new keys", "return": "return of an unlisted token",
 }
 
+// OutflowName is what an outflow of a kind is called. One between the cluster's own addresses is not a payout.
+func OutflowName(kind string) string {
+	switch kind {
+	case "sweep", "gas", "recoup", "merge", "move":
+		return "internal transfer"
+	}
+	return "payout"
+}
+
 // ReturnResults labels the results of returning a token.
 var ReturnResults = Labels{
 	"sent": "sent", "unconfirmed": "not confirmed by the token", "reverted": "rejected by the token", "cancelled": "canceled",
@@ -176,8 +185,8 @@ var Operations = Labels{"supply": "supplying", "withdraw": "withdrawing", "borro
 
 // Waits completes the phrase "waiting for".
 var Waits = Labels{
-	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of payout planning",
-	"prior outflow": "an earlier payout", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
+	"flip certificate": "the certificate that activates the new epoch", "tick": "the next round of transaction planning",
+	"prior outflow": "an earlier transfer", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
 	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
 	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim", "network outage": "the end of an outage",
 }
@@ -203,7 +212,7 @@ var eventLabels = Labels{
 	"escrow-refunded": "liquidation refunded", "escrow-permitted": "release permitted",
 	"payout-loss": "loss during a payout", "payout-covered-by-supply": "loss taken from supply", "payout-covered-by-debt": "loss added to debt",
 
-	"attempt": "payout attempt planned", "batch": "payout batch", "hold": "payout batch on hold", "halt": "payouts halted",
+	"attempt": "transfer attempt planned", "batch": "transfer batch", "hold": "transfer batch on hold", "halt": "payouts halted",
 	"paused": "payouts paused", "resumed": "payouts resumed", "signer-refuses": "member refused to sign",
 	"blame": "signing fault proven", "fault": "fault recorded", "broken": "bug triggered", "evidence-e1": "price report kept as evidence",
 	"boost-burnt": "float reimbursement written off", "coin-booked": "coin credited", "coin-wanted": "coin crediting approved",
