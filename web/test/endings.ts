@@ -218,7 +218,7 @@ test('a fully liquidated loan is called repaid nowhere, even by a node without s
 test('a write-off is shown beside the liquidation that took all collateral', async () => {
   await liquidate(loans.insolvent)
   const { page, done } = await visit(`#/loan/${loans.insolvent}`)
-  await heading(page, /^Liquidated, with the remaining debt written off\. No ICP is left/)
+  await heading(page, /^Liquidated\. No ICP is left/)
   assert.match(await term(page, 'Debt written off'), /^1[12]\d\.\d\d ckUSDC$/) // $400 less $301.50 without the penalty
   assert.equal((await table(page, 'Collateral in ICP', 'Liquidated'))['Left in the loan'], 0)
   assert.equal((await table(page, 'Debt in ckUSDC', 'Written off'))['Owed now'], 0)
