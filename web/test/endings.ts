@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type Ask, account, type Coffer, pools, prepare, read, submit, toUnits } from 'coffer-sdk'
 import { depositAddress } from 'coffer-sdk/keys'
-import { makeReceipt, openUnsignedLoan, prepareUnsignedLoan } from 'coffer-sdk/unsigned'
+import { makeReceipt, prepareUnsignedLoan, receiptLink } from 'coffer-sdk/unsigned'
 import type { Page } from 'playwright-core'
 import { principalAt } from '../../sdk/test/icp-provider.ts'
 import { percent } from '../src/lib/format.ts'
@@ -230,9 +230,10 @@ test('an expired loan asks for nothing, and accounts for late collateral', async
   // No vote shortens the deposit window of a day, but an expired receipt opens its loan as expired.
   const prepared = await prepareUnsignedLoan(c, { ...terms, collateral: '0.1', amount: '1000' })
   const receipt = makeReceipt(c, { ...prepared.terms, expires: new Date(Date.now() - 60_000) })
-  await openUnsignedLoan(c, receipt)
+  const { page, done } = await visit(receiptLink('', receipt).slice(1))
+  await button(page, 'Restore loan').click()
+  await heading(page, /^This loan has expired\. No BTC is waiting/)
   await deposit(receipt.account, '0.1')
-  const { page, done } = await visit(`#/loan/${receipt.account}`)
   await heading(page, /^This loan has expired\. Your BTC (is being|has been) returned/)
   assert.equal(await page.locator('[data-address], .health').count(), 0)
   assert.equal((await table(page, 'Collateral in BTC', 'Returned or withdrawn')).Sent, 10_000_000)
