@@ -36,6 +36,7 @@ test('the form says what would be accepted, and a loan needs no mouse', async ()
   await page.getByLabel('I accept the risk of liquidation').press('Space')
   await press(page, 'Sign')
   await heading(page, /^Send 0\.5 BTC on Bitcoin to borrow 15,000 USDT/)
+  await page.getByText('Details and warnings').press('Enter')
   await page.getByText('$25,000.00', { exact: true }).waitFor() // what the collateral will be worth
   await reach(page, 'Send test coins')
   await page.waitForTimeout(6000)

@@ -39,6 +39,7 @@ test('a wallet keeps its account on a rollup, and pays a deposit there', async (
   const shown = await page.locator('[data-address]').getAttribute('data-address')
   assert.equal(shown, (await depositAddress(c, { account, asset: 'eth', purpose: 'supply' })).address)
   await page.getByText('Send only USDC on Base (chain ID 1338)').waitFor()
+  await page.getByText('coins on other networks, can be lost').click()
   await page.getByText('on Ethereum is an ordinary deposit').waitFor()
   w.network = 'ethereum'
   await page.getByLabel('USDC to send').fill('40000')

@@ -62,7 +62,7 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
     {:else}
       {const { loan, bitcoin, take, blocksLeft } = $derived(view)}
       {#if view.active}
-        <LowHealth account={id} shown={view.health} delay={v.account.health.liquidationDelay} />
+        <LowHealth shown={view.health} delay={v.account.health.liquidationDelay} />
         {#if blocksLeft <= 14 * blocksPerDay}
           <p class={blocksLeft <= 7 * blocksPerDay ? 'risk' : 'notice'} role="alert">
             {blocksLeft > 0

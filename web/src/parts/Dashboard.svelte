@@ -61,7 +61,7 @@ const detailed = $derived(holdings.filter(h => !(ofWallet && (h.account.loan || 
       </section>
     {:else}
       {#each detailed as { account } (account.id)}
-        <LowHealth account={account.id} shown={healthOf(account.health, pools)} delay={account.health.liquidationDelay} />
+        <LowHealth shown={healthOf(account.health, pools)} delay={account.health.liquidationDelay} />
       {/each}
       {#each holdings as { account } (account.id)}
         <ThresholdCut

@@ -2,8 +2,7 @@
 // A banner for a loan whose health factor is low.
 import { when } from '../lib/format.ts'
 
-/** With `account`, the banner also says how to be warned. */
-const { account, shown, delay }: { account?: string; shown: string | null; delay: { reason: string; until: string } | undefined } = $props()
+const { shown, delay }: { shown: string | null; delay: { reason: string; until: string } | undefined } = $props()
 
 /** The second of the default warning levels. A loan can be opened below the first, which is 1.5. */
 const warnBelow = 1.2
@@ -22,7 +21,4 @@ const factor = $derived(shown === null ? Number.POSITIVE_INFINITY : Number(shown
     {/if}
     Add collateral or repay part of the debt.
   </p>
-  {#if account}
-    <p class="notice">To be warned by ntfy, Telegram or email, run <code>coffer notify {account}</code>.</p>
-  {/if}
 {/if}
