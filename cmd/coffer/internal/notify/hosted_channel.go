@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/textproto"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -102,7 +103,7 @@ func failureOf(err error) *failure {
 	}
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
 		_, refused := errors.AsType[recipientError](err)
-		return &failure{text: fmt.Sprintf("the mail server answered with code %d", e.Code), recipient: refused}
+		return &failure{text: fmt.Sprintf("the mail server answered with code %d", e.Code), recipient: refused && blamesRecipient(e)}
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		return &failure{text: e.Error()}
@@ -111,6 +112,20 @@ func failureOf(err error) *failure {
 		return &failure{text: "the server's certificate is not valid"}
 	}
 	return &failure{text: "the server did not answer as expected"}
+}
+
+var (
+	enhancedStatus = regexp.MustCompile(`^[45]\.\d+\.\d+`)
+	// recipientStatus matches the codes of RFC 3463 for a destination's address or mailbox.
+	recipientStatus = regexp.MustCompile(`^[45]\.(1\.([0-6]|10)|2\.\d+)$`)
+)
+
+// blamesRecipient reads a reply to RCPT, in which a server can also refuse to relay or report a quota.
+func blamesRecipient(reply *textproto.Error) bool {
+	if status := enhancedStatus.FindString(reply.Msg); status != "" {
+		return recipientStatus.MatchString(status)
+	}
+	return slices.Contains([]int{450, 501, 550, 551, 552, 553}, reply.Code)
 }
 
 // send makes one attempt at once. It returns nil if the server has accepted the message.

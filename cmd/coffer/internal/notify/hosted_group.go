@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/node/api/client"
@@ -23,6 +24,7 @@ type subscription struct {
 	recipient
 	Account      string    `json:"account"`
 	Page         string    `json:"page"`                  // the account's page in the app: loan, escrow or account
+	OpenAt       uint64    `json:"openAt"`                // a height at which the account was in use
 	Interrupted  bool      `json:"interrupted,omitempty"` // The subscriber was told that warnings are interrupted.
 	Ended        bool      `json:"ended,omitempty"`       // It remains only until its outbox is empty.
 	FailingSince time.Time `json:"failingSince,omitzero"`
@@ -122,6 +124,8 @@ func (g *group) watch(account string) {
 
 func (g *group) unwatch(account string) {
 	delete(g.usage, account)
+	// Messages to former subscribers must not count against the hourly limits of the next one.
+	maps.DeleteFunc(g.tracker.sent, func(key string, _ []time.Time) bool { return strings.Contains(key, account) })
 	g.tracker.accounts = slices.Sorted(maps.Keys(g.usage))
 	g.tracker.syncAccounts()
 }
@@ -158,7 +162,7 @@ func (g *group) observe(node, id string, height uint64, a *client.Account, err e
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch reports := g.usage[id]; {
-	case reports == nil:
+	case reports == nil || height < g.openAt(id): // A node that is catching up may not know the account yet.
 	case client.IsCode(err, "UNKNOWN_ACCOUNT"):
 		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, height)}
 	case err != nil:
@@ -167,6 +171,16 @@ func (g *group) observe(node, id string, height uint64, a *client.Account, err e
 	default:
 		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, a.AsOf)}
 	}
+}
+
+// openAt returns the latest height at which a new subscription found the account in use.
+func (g *group) openAt(account string) (height uint64) {
+	for _, s := range g.tracker.Subscriptions {
+		if s.Account == account {
+			height = max(height, s.OpenAt)
+		}
+	}
+	return height
 }
 
 // closed reports whether every current node has seen the account closed and has sent its events up to

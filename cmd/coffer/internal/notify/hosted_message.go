@@ -68,6 +68,14 @@ func welcomeMessage(levels client.Levels) Message {
 	}
 }
 
+// standingWarningMessage is for a new subscriber whose loan has risen above a level, but too little to end its warning.
+func standingWarningMessage(level client.Level) Message {
+	return Message{
+		Kind: "health", Title: "Coffer: health factor was below " + level.String(), Urgent: true,
+		Text: "This warning from before you subscribed still applies. It is not repeated until your loan has recovered.\n" + whatToDo,
+	}
+}
+
 func closedMessage() Message {
 	return Message{Kind: "closed", Title: "Coffer: warnings have ended", Text: "This loan is closed, so it is no longer watched. If you borrow again, subscribe again."}
 }

@@ -142,7 +142,8 @@ func (h *host) subscribe(ctx context.Context, to recipient, account string) (exi
 	if p.displaces != "" {
 		g.end(p.displaces, displacedMessage())
 	}
-	g.attach(name, &subscription{recipient: to, Account: account, Page: pageOf(reports[0].account)})
+	oldest := slices.MinFunc(reports, func(a, b report) int { return cmp.Compare(a.account.AsOf, b.account.AsOf) })
+	g.attach(name, &subscription{recipient: to, Account: account, Page: pageOf(reports[0].account), OpenAt: oldest.account.AsOf})
 	g.enqueue(name, welcomeMessage(g.Levels))
 	for _, m := range g.currentWarnings(account, reports) {
 		g.enqueue(name, m)
@@ -157,25 +158,31 @@ func (h *host) subscribe(ctx context.Context, to recipient, account string) (exi
 	return false, nil
 }
 
-// currentWarnings watches an account, and returns the warnings that already apply to it. If the group's
-// tracker has given them to earlier subscribers, a temporary tracker finds them again.
+// currentWarnings watches an account, and returns the warnings that already apply to it. A temporary
+// tracker finds them, because the group's tracker omits those that it has given to earlier subscribers.
 func (g *group) currentWarnings(id string, reports []report) (warnings []Message) {
-	t, now := g.tracker, time.Now()
-	if g.usage[id] == nil {
+	first, now := g.usage[id] == nil, time.Now()
+	if first {
 		g.watch(id)
-	} else {
-		t = newTracker(state{}, t.nodes, []string{id}, t.levels, now)
 	}
+	fresh := newTracker(state{}, g.tracker.nodes, []string{id}, g.tracker.levels, now)
 	for _, r := range reports {
-		node := t.Nodes[r.node]
+		node := g.tracker.Nodes[r.node]
 		node.Cursor = cmp.Or(node.Cursor, r.account.AsOf) // A new group has not polled yet.
 		g.usage[id][r.node] = usage{indebted: r.account.HasDebt()}
-		stale := node.stalePrices // It describes the other accounts too.
-		warnings = append(warnings, t.polled(r.node, snapshot{
+		s := snapshot{
 			height: node.Height, market: r.market,
 			accounts: map[string]*client.Health{id: &r.account.Health}, escrows: map[string]*client.Escrow{id: r.account.Escrow},
-		}, now)...)
-		node.stalePrices = node.stalePrices || stale
+		}
+		warnings = append(warnings, fresh.polled(r.node, s, now)...)
+		if first { // The group's tracker must not repeat these warnings.
+			stale := node.stalePrices // It describes the other accounts too.
+			g.tracker.polled(r.node, s, now)
+			node.stalePrices = node.stalePrices || stale
+		}
+	}
+	if level := g.tracker.Accounts[id].Level; level.Worse(fresh.Accounts[id].Level) {
+		warnings = append(warnings, standingWarningMessage(level))
 	}
 	return warnings
 }
