@@ -152,3 +152,19 @@ func TestDepositsReportTheDepthOfCollateral(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEndingOfAnEarlierDebtDoesNotHideAMissedLiquidation(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	id, signer := w.borrower(), w.wallet.SignerBTC()
+	loan := client.Payout{Pool: "usdt.eth", Amount: "34000000000", To: payee}
+	r := check(w.client.Borrow(w.ctx, signer, id, loan))(t)
+	cancel := address.Command{Action: address.ActionCancelOutflow, Outflow: r.Outflow, Signer: signer.ID(), Account: check(client.ParseAccount(id))(t)}
+	check(w.client.Submit(w.ctx, signer, check(w.client.Prepare(w.ctx, cancel))(t)))(t)
+	check(w.client.Borrow(w.ctx, signer, id, loan))(t)
+	soon := func() string { return time.UnixMilli(int64(w.View().Millis) + 2000).UTC().Format(time.RFC3339) }
+	from := soon()
+	w.liquidateAt(40_000, id, "max")
+	to := soon()
+	w.Wait(time.Minute)
+	w.withoutRecords(from, to).wantSummary(id, "ending=unknown complete=false", ".*", ".*")
+}

@@ -84,7 +84,7 @@ func (s *Store) Summary(ctx context.Context, v *ledger.State, account ledger.Acc
 		sales := step.sales(v, account)
 		sum.Sales = append(sum.Sales, sales...)
 		sum.addStep(step, account, len(sales) > 0)
-		if sum.Ending == "" {
+		if sum.Ending == "" && step.Height >= s.Since() { // Another debt may have ended in a later gap.
 			sum.Ending = step.DebtEnding(account)
 		}
 		if step.hasEvent(account, "account", "loan-opened", ledger.EventEscrowOpened) {
