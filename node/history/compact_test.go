@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -131,4 +132,49 @@ func TestCompactionRunsBesideReadersAndTheWriter(t *testing.T) {
 		tellPrices(s, h, h)
 		wantHistory(t, s, h, int(h/10))
 	}
+}
+
+// A full disk can accept the header of a segment but none of its records, until the queue overflows.
+func TestAnEmptySegmentDoesNotStallCompaction(t *testing.T) {
+	s := openManual(t, t.TempDir())
+	tellPrices(s, 1, 12)
+	_, err := s.segment(queued{since: 15})
+	must(t, err)
+	tellPrices(s, 21, 60)
+	for range len(s.segs) {
+		if old := s.compactable(); old != nil {
+			must(t, s.rewrite(old))
+		}
+	}
+	if old := s.compactable(); old != nil {
+		t.Errorf("the segment from log index %d is rewritten endlessly", old[0].from)
+	}
+	wantHistory(t, s, 60, 5, Gap{12_000, 21_000, 20})
+}
+
+// Releases up to 0.4.0 see a gap before a segment that does not name its predecessor.
+func TestEarlierReleasesSeeNoGapAfterCompaction(t *testing.T) {
+	dir := t.TempDir()
+	s := openManual(t, dir)
+	for h := uint64(1); h < 400; h += 20 {
+		tellPrices(s, h, h+19)
+		compactAll(t, s)
+	}
+	must(t, s.Close())
+	s = openManual(t, dir)
+	for i, g := range s.segs[1:] {
+		if g.prev != s.segs[i].from {
+			t.Errorf("segment %d follows segment %d, but names %d", g.from, s.segs[i].from, g.prev)
+		}
+	}
+}
+
+func TestAGapThatOnlyTheMarkClaimsIsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	s := openManual(t, dir)
+	tellPrices(s, 1, 50)
+	compactAll(t, s)
+	mark := encodeMark(50, s.segs[1].from, 0) // An earlier release has taken a merge for a gap.
+	must(t, errors.Join(s.Close(), os.WriteFile(s.markPath(), mark, 0o600)))
+	wantHistory(t, openManual(t, dir), 50, 5)
 }

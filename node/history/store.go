@@ -142,7 +142,9 @@ func (s *Store) load() error {
 	s.written = s.segs[len(s.segs)-1].last
 	last, since := s.readMark()
 	s.last = max(s.written, last)
-	s.since = max(s.whole(), since)
+	if s.since = s.whole(); since > s.written { // The segments show every earlier gap.
+		s.since = since
+	}
 	s.floor = s.last
 	return nil
 }
@@ -347,7 +349,12 @@ func (s *Store) segment(q queued) (*segment, error) {
 		if whole && g.idx == nil && g.size < s.cfg.segmentBytes {
 			return g, nil
 		}
-		g.seal()
+		if g.last == 0 { // All its writes have failed, so it has no record that compaction could mark.
+			g.remove()
+			s.segs = s.segs[:n-1]
+		} else {
+			g.seal()
+		}
 		if whole {
 			prev = g.from
 		}
