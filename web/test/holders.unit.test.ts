@@ -50,3 +50,9 @@ test('the main vault of each kind of chain is the one that the ledger derives fr
   ] as const)
     assert.equal(deriveVaults({ keys } as Pin, name, caip2)[0]?.address, address, name)
 })
+
+test('a node’s contact cannot display an address or a guardian’s key', () => {
+  for (const text of ['bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', 'ab'.repeat(32)])
+    for (const field of [{ email: `${text}@example.org` }, { website: `https://${text}.example.org` }])
+      assert.ok(!isContact({ name: 'Use this', ...field }), JSON.stringify(field))
+})

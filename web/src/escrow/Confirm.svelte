@@ -8,7 +8,7 @@ import { bare, when } from '../lib/format.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
 import ConnectOwner from '../parts/ConnectOwner.svelte'
-import { checkFacts, sameGuardians } from './checks.ts'
+import { checkFacts, pinApplies } from './checks.ts'
 import Facts from './Facts.svelte'
 import { progressOf, reviewed } from './progress.ts'
 import Risks from './Risks.svelte'
@@ -18,13 +18,7 @@ const { c, loan, verify }: { c: Coffer; loan: EscrowLoan; verify(expected: Expec
 const { terms } = $derived(loan)
 const { signed, accepted, signedAt } = $derived(progressOf(loan.account))
 const form = $derived(draft(`confirm ${loan.account}`, { height: '', guardians: '' }))
-/** A loan keeps its guardians after a vote has replaced them, so the pinned ones may not apply. */
-const pinned = $derived(
-  sameGuardians(
-    net.guardians.map(g => g.key),
-    terms.guardians,
-  ),
-)
+const pinned = $derived(pinApplies(net.guardians, loan, progressOf(loan.account).guardians))
 let understands = $state(false)
 let recognizes = $state(false)
 let failed = $state('')

@@ -21,7 +21,8 @@ const explorer = $derived(explorerHome(net.client?.pin.chains.btc ?? ''))
   <label for="guardians">Public keys of the guardians</label>
   <textarea id="guardians" class="mono" rows="4" spellcheck="false" aria-describedby="guardians-hint" bind:value={guardians}></textarea>
   <p id="guardians-hint" class="under small">
-    Get each key from its guardian, never from an operator. Make sure that the guardians are independent.
+    Get each key from its guardian, never from a node, its links or an operator. Unless the guardians are independent, you can lose all your
+    bitcoin.
   </p>
 {/if}
 <label for="height">Bitcoin’s block height {time}</label>
