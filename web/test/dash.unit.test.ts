@@ -83,3 +83,12 @@ test('a page stays within its budget of calls however many events arrive', t => 
     assert.ok(calls >= 50 * Math.min(callsPerRound, callsPerSecond), `only ${calls} calls in a minute`)
   }
 })
+
+test('the list of loans names a partial liquidation, and that of an escrow', () => {
+  const { account, activities } = holding(terms, { supplied: '0.1' }, { owed: '1' }, [{ kind: 'liquidated' }])
+  assert.equal(summary(account, activities)?.state, 'Active, after a liquidation')
+  for (const balance of ['0', '0.1']) {
+    const escrow = { phase: 'CLOSED', ending: 'collected', balance, releasable: balance, terms: { asset: 'usdt.eth' } }
+    assert.equal(summary({ ...account, escrow } as Holding['account'])?.state, 'Liquidated')
+  }
+})

@@ -108,8 +108,9 @@ function escrowSummary(account: Account, escrow: Schemas['Escrow']): LoanSummary
   if (phase === 'WAITING') return { ...line, state: escrow.missing ? 'Waiting for your bitcoin' : 'Not granted yet' }
   if (phase === 'ACTIVE') return { ...line, state: 'Active', next: 'Repay or manage' }
   if (phase === 'SEIZED' || phase === 'COLLECTING') return { ...line, state: 'Being liquidated' }
-  if (positive(escrow.releasable)) return { ...line, title: `${held} in escrow`, state: 'Ended', next: 'Release your bitcoin' }
-  return { ...line, state: 'Ended', closed: !positive(balance) }
+  const state = escrow.ending === 'collected' ? 'Liquidated' : 'Ended'
+  if (positive(escrow.releasable)) return { ...line, title: `${held} in escrow`, state, next: 'Release your bitcoin' }
+  return { ...line, state, closed: !positive(balance) }
 }
 
 export function summary(account: Account, activities: Holding['activities'] = []): LoanSummary | undefined {
@@ -126,8 +127,9 @@ export function summary(account: Account, activities: Holding['activities'] = []
   const named = (amount: string, pool: string) => coins(amount, coin(pool)) + which(coin(pool))
   const title = `${named(loan.amount, loan.pool)} against ${named(loan.collateral, loan.collateralPool)}`
   const terms = { account, title, next: 'View loan', closed: false }
+  const active = wasLiquidated(activities) ? 'Active, after a liquidation' : 'Active'
   if (hasDebt(account))
-    return { ...terms, title: `${list('owed')} against ${list('supplied') || 'no collateral'}`, state: 'Active', next: 'Repay or manage' }
+    return { ...terms, title: `${list('owed')} against ${list('supplied') || 'no collateral'}`, state: active, next: 'Repay or manage' }
   if (loan.phase === 'WAITING' && positive(loan.missing))
     return { ...terms, state: `Waiting for ${exact(loan.missing ?? '0', give)}${onNetwork(give)}`, next: 'Send collateral' }
   if (loan.phase === 'WAITING') return { ...terms, state: 'Deposit pending' }
