@@ -90,3 +90,17 @@ test('an escrow loan has its own threshold and a fixed rate, and no cut applies 
   const r = risk({ ...loan('12500'), action: 'Open escrow' }, { escrow }, [cut, usdt])
   assert.deepEqual([r?.lowest, Math.round(Number(r?.prices[0]?.price)), r?.debts[0]?.fixedRateBps], [1.4, 35_714, 900])
 })
+
+test('an asset that is both supplied and owed has at most one liquidation price', () => {
+  const prices = (owed: string, inUsdt: object) => {
+    const positions = [
+      { pool: 'btc', collateral: '1', owed },
+      { pool: 'usdt', ...inUsdt },
+    ]
+    const all = risk({ action: 'Borrow' }, { after: { positions } })?.prices ?? []
+    return all.filter(p => p.pool === btc).map(p => `${p.rises ? 'above' : 'below'} ${Math.round(Number(p.price))}`)
+  }
+  assert.deepEqual(prices('0.3', { owed: '20000' }), ['below 40000'])
+  assert.deepEqual(prices('1', { collateral: '20000' }), ['above 80000'])
+  assert.deepEqual(prices('0.5', {}), [])
+})

@@ -237,3 +237,17 @@ test('a halt differs from other restrictions, and delays only deposits that need
   assert.deepEqual([halted('borrow', 'HALTED'), halted('withdraw', 'HALTED'), halted('borrow', 'PAUSED')], [true, false, false])
   assert.deepEqual(assets.map(needsSweep), [false, false, true, true, true])
 })
+
+test('the page of a loan in bitcoin has the price to which bitcoin may rise', () => {
+  const rise = (...args: Parameters<typeof account>) =>
+    loanPage({ c: undefined as never, account: account(...args), activities: [], pools: [btc, { ...usdt, stable: true }] })?.soldAbove
+  assert.equal(rise({ pool: btc.id, collateralPool: usdt.id }, { owed: '0.1' }, { supplied: '10000' }), '80000.00000000')
+  assert.equal(rise({}, { supplied: '0.5' }, { owed: '10000' }), undefined)
+})
+
+test('credited bitcoin is not called confirmed early by a node that reports no depth for collateral', () => {
+  const activities = [activity({ state: 'CREDITED', confirmations: 2, requiredConfirmations: 2 })]
+  const now = (status: string) =>
+    loan({ account: account({ phase: 'WAITING', status }, {}, {}), activities }, { ...btc, chain: 'btc' }).find(s => s.at === 'now')?.what
+  assert.deepEqual(['confirming', 'processing'].map(now), ['Waiting for more confirmations', 'Collateral confirmed'])
+})

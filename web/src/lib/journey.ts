@@ -100,7 +100,10 @@ export function loan(
       at: 'now',
       more: `by ${when(l.until)}`,
     })
-  if (arrived)
+  // Nodes of release 0.4.0 report only the depth at which bitcoin is credited.
+  if (arrived && !granted && collateral.chain === 'btc' && l.status === 'confirming' && !came?.collateralConfirmations)
+    stops.push({ what: 'Waiting for more confirmations', at: 'now', more: 'You can close this page.' })
+  else if (arrived)
     stops.push({
       what: 'Collateral confirmed',
       at: granted ? 'done' : 'now',

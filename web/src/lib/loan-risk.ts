@@ -43,6 +43,25 @@ function balancesAfter({ prepared: { command, preview }, pools }: Quote): { coll
   return undefined
 }
 
+/** Returns the liquidation price of each asset that has one, with stablecoins last. */
+export function liquidationPrices(collateral: Holding[], debts: Holding[]): LoanRisk['prices'] {
+  const ofCollateral = collateral.flatMap(({ pool }, i) => {
+    const sold = !debts.some(debt => debt.pool.id === pool.id) && soldBelow(collateral, debts, i)
+    return sold ? [{ pool, price: sold.price, rises: false }] : []
+  })
+  const weighted = (pool: Pool, amount = '0') => (Number(amount) * pool.liquidationThresholdBps) / 10_000
+  const ofDebts = debts.flatMap(({ pool, amount }) => {
+    // The price of an asset that is also collateral changes both sides.
+    const net = Number(amount) - weighted(pool, collateral.find(held => held.pool.id === pool.id)?.amount)
+    const others = (all: Holding[]) => all.filter(held => held.pool.id !== pool.id)
+    const coverUsd = others(collateral).reduce((sum, held) => sum + weighted(held.pool, health([held], []).collateralValue), 0)
+    const marginUsd = coverUsd - Number(health([], others(debts)).debtValue)
+    const rises = net > 0
+    return marginUsd * net > 0 && pool.price && !(rises && pool.stable) ? [{ pool, price: (marginUsd / net).toFixed(8), rises }] : []
+  })
+  return [...ofCollateral, ...ofDebts].sort((a, b) => Number(a.pool.stable) - Number(b.pool.stable))
+}
+
 /** Returns undefined unless the request would be accepted, and either borrows or withdraws while there is debt. */
 export function riskOf(quote: Quote | undefined): LoanRisk | undefined {
   const balances = quote?.prepared.preview.code === 'OK' && balancesAfter(quote)
@@ -52,19 +71,11 @@ export function riskOf(quote: Quote | undefined): LoanRisk | undefined {
   const own = health(collateral, debts)
   const shown = preview.after?.unknown ? null : worse(preview.escrow ?? preview.after, own)
   const cut = collateral.map(held => ({ ...held, pool: afterCut(held.pool) }))
-  const falls = collateral.flatMap(({ pool }, i) => {
-    const sold = soldBelow(collateral, debts, i)
-    return sold ? [{ pool, price: sold.price, rises: false }] : []
-  })
-  const marginUsd = (Number(own.healthFactor) - 1) * Number(own.debtValue)
-  const rises = debts
-    .filter(({ pool }) => !pool.stable && pool.price)
-    .map(({ pool, amount }) => ({ pool, price: (Number(pool.price?.high) + marginUsd / Number(amount)).toFixed(8), rises: true }))
   return {
     debts,
     shown,
     lowest: Math.min(Number(shown), Number(health(cut, debts).healthFactorShown)),
-    prices: [...falls, ...rises].sort((a, b) => Number(a.pool.stable) - Number(b.pool.stable)),
+    prices: liquidationPrices(collateral, debts),
     escrow: command.action === 'Open escrow',
   }
 }

@@ -4,6 +4,7 @@ import { hasTerms, type LoanTerms } from './confirm.ts'
 import { healthOf } from './health.ts'
 import { deposits, type LoanView, loan } from './journey.ts'
 import { isDue } from './leftovers.ts'
+import { liquidationPrices } from './loan-risk.ts'
 import { apyAfter } from './markets.ts'
 import { isOnItsWay, positionIn } from './position.ts'
 import { ending, type Summary, wasLiquidated } from './story.ts'
@@ -71,6 +72,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     ltvBps: waits ? will.ltvBps : h.ltvBps,
     health: waits ? will.healthFactorShown : healthOf(h, v.pools),
     sold: soldBelow(collateral, debt),
+    /** The price of the borrowed asset at which liquidation starts, unless it is a stablecoin. */
+    soldAbove: liquidationPrices(collateral, debt).find(p => p.rises)?.price,
     back,
     auto,
     // The return of an unsigned loan is also pending if it expired without a deposit.

@@ -5,7 +5,7 @@ import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
-import { clock, coins, short, ticker, when } from '../lib/format.ts'
+import { clock, coins, price, short, ticker, when } from '../lib/format.ts'
 import { deposits, title } from '../lib/journey.ts'
 import { loanPage } from '../lib/loan.ts'
 import { type Payout, readPayout } from '../lib/payout.ts'
@@ -116,12 +116,16 @@ const tab = $derived.by(() => {
         <section class="part two even">
           <div>
             <Health shown={view.health} symbol={ticker(view.give)} today={view.give.price?.low ?? '0'} sold={view.sold} />
+            {#if view.soldAbove}
+              <p>The loan can also be liquidated if {ticker(view.take)} is above <b>{price(view.soldAbove)}</b>.</p>
+            {/if}
             {#if view.waits}
               <p class="small">These figures are estimates until the loan is granted.</p>
             {/if}
           </div>
           {#if !view.waits}
-            <div><PriceChart c={v.c} pool={view.give} liquidationPrice={view.sold?.price} /></div>
+            {const above = $derived(view.give.stable ? view.soldAbove : undefined)}
+            <div><PriceChart c={v.c} pool={above ? view.take : view.give} liquidationPrice={above ?? view.sold?.price} /></div>
           {/if}
         </section>
       {/if}

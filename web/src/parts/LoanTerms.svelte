@@ -1,7 +1,7 @@
 <script lang="ts">
 // The terms of a simple loan and its current figures. Before the deposit, only the essential ones are in view.
 import type { Snippet } from 'svelte'
-import { bare, bps, coins, percent, price, usd } from '../lib/format.ts'
+import { bare, bps, coins, percent, price, ticker, usd } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { balance } from '../lib/supplied.ts'
 import { which } from '../lib/words.ts'
@@ -29,7 +29,7 @@ const { view, children }: { view: LoanPage; children?: Snippet } = $props()
       <dt><Term name="Health factor" /></dt>
       <dd>{view.health}</dd>
       <dt>Liquidation price</dt>
-      <dd>{price(view.sold.price, 'up')}</dd>
+      <dd>{price(view.sold.price, 'up')}<small>{view.soldAbove ? `or ${ticker(view.take)} above ${price(view.soldAbove)}` : ''}</small></dd>
     {/if}
     {#if view.runs}
       <dt>Borrow APY</dt>
