@@ -132,16 +132,16 @@ func (s *Store) replace(old []*segment, merged *segment) error {
 	err := errors.Join(atomicfile.SyncDir(s.cfg.Dir), old[0].close())
 	for _, g := range old[1:] {
 		g.remove()
-		if next := s.segs[i+1]; next.prev == g.from {
-			err = errors.Join(err, next.setPrev(merged.from))
-		}
 	}
-	return err
+	return errors.Join(err, s.segs[i+1].relink(merged))
 }
 
-// setPrev updates the header after a merge. Releases up to 0.4.0 would otherwise see a gap before the segment.
-func (s *segment) setPrev(prev uint64) error {
-	s.prev = prev
-	_, err := s.f.WriteAt(binary.BigEndian.AppendUint64(nil, prev), headBytes-8)
+// relink updates the header after a merge. Releases up to 0.4.0 would otherwise see a gap before the segment.
+func (s *segment) relink(earlier *segment) error {
+	if !s.continues(earlier) || s.prev == earlier.from {
+		return nil
+	}
+	s.prev = earlier.from
+	_, err := s.f.WriteAt(binary.BigEndian.AppendUint64(nil, s.prev), headBytes-8)
 	return err
 }

@@ -134,6 +134,9 @@ func (s *Store) load() error {
 			g.remove() // An interrupted compaction has already merged it.
 			continue
 		}
+		if n := len(s.segs); n > 0 {
+			_ = g.relink(s.segs[n-1]) // This release does not need it, and the next start retries.
+		}
 		s.segs = append(s.segs, g)
 	}
 	if len(s.segs) == 0 {
