@@ -27,6 +27,9 @@ const (
 	// readsPerInterval makes 40 requests a second for RemoteCapacity. Lookups and reconnections share
 	// the other 10 that a node allows.
 	readsPerInterval = 600
+	// watchClosedFor is how long a closed account keeps its subscribers. A deposit that is still confirming can
+	// reinstate its debt or back a new loan, and the reversal of a repayment restores the debt.
+	watchClosedFor = 7 * 24 * time.Hour
 )
 
 // HostConfig describes a notifier to which anybody can subscribe.
@@ -41,7 +44,7 @@ type HostConfig struct {
 	// Failed is called for every error, never concurrently. No error contains a subscriber's address.
 	Failed func(error)
 
-	interval time.Duration // replaces pollEvery in tests
+	interval, watchClosed time.Duration // replace pollEvery and watchClosedFor in tests
 }
 
 // host runs one notifier for each group of accounts that fits into an event stream.
@@ -107,7 +110,7 @@ func lockDirectory(path string) (*os.File, error) {
 }
 
 func newHost(ctx context.Context, c HostConfig) *host {
-	c.interval = cmp.Or(c.interval, pollEvery)
+	c.interval, c.watchClosed = cmp.Or(c.interval, pollEvery), cmp.Or(c.watchClosed, watchClosedFor)
 	h := &host{
 		HostConfig: c, limits: newLimits(), ctx: ctx, names: nodeNames(c.Nodes),
 		reads: map[string]*rate.Limiter{}, channels: map[string]*channel{},

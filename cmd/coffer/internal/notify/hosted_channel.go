@@ -176,8 +176,8 @@ func (h *host) sendTo(ctx context.Context, g *group, name string, s *subscriptio
 	switch {
 	case f == nil:
 		s.FailingSince = time.Time{}
-	case !f.blocked && s.FailingSince.IsZero():
-		s.FailingSince = time.Now()
+	case !f.blocked && (s.FailingSince.IsZero() || s.Refused != f.recipient):
+		s.FailingSince, s.Refused = time.Now(), f.recipient
 	case f.blocked || f.recipient && delivered.Sub(s.FailingSince) > deadAfter:
 		g.remove(name)
 		h.Failed(fmt.Errorf("%s has ended: %s", name, f.text))

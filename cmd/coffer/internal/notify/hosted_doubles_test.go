@@ -118,6 +118,16 @@ func (b *botAPI) say(chat, text string) {
 	b.updates = append(b.updates, map[string]any{"update_id": b.nextID, "message": message})
 }
 
+// awaitConfirmed waits until Telegram would repeat no command after a restart.
+func (b *botAPI) awaitConfirmed(t *testing.T) {
+	t.Helper()
+	until(t, func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return len(b.updates) == 0
+	})
+}
+
 var startParameter = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 // start follows a deep link, and returns the bot's next message.

@@ -28,8 +28,10 @@ type subscription struct {
 	Interrupted  bool      `json:"interrupted,omitempty"` // The subscriber was told that warnings are interrupted.
 	Ended        bool      `json:"ended,omitempty"`       // It remains only until its outbox is empty.
 	FailingSince time.Time `json:"failingSince,omitzero"`
+	Refused      bool      `json:"refused,omitempty"` // Every failure since then was due to the recipient.
 
-	stop context.CancelFunc // ends its deliveries
+	stop    context.CancelFunc // ends its deliveries
+	changed time.Time          // since when Interrupted has been out of date
 }
 
 // usage is one node's report on whether an account needs to be watched.
@@ -146,13 +148,30 @@ func (g *group) route(m Message) {
 	for name, s := range g.tracker.Subscriptions {
 		switch {
 		case s.Ended || m.Kind == "unknown-account": // The account's subscriptions are about to end.
-		case m.Kind == "nodes" || m.Kind == "nodes-recovered": // The details are the operator's concern.
-			if s.Interrupted != m.Urgent {
-				s.Interrupted = m.Urgent
-				g.enqueue(name, interruptionMessage(m.Urgent))
-			}
+		case m.Kind == "nodes" || m.Kind == "nodes-recovered": // They describe the whole group; see reportInterruptions.
 		case m.Account == "" || m.Account == s.Account:
 			g.enqueue(name, m)
+		}
+	}
+}
+
+// reportInterruptions tells each subscriber when no node has current data about their own loan, and when one has again.
+func (g *group) reportInterruptions(now time.Time) {
+	for name, s := range g.tracker.Subscriptions {
+		interrupted := true
+		for _, node := range g.tracker.Nodes {
+			if c := node.coverage(now); c == covered || c == stalePrices && !node.stale[s.Account] {
+				interrupted = false
+			}
+		}
+		switch {
+		case s.Ended || s.Interrupted == interrupted:
+			s.changed = time.Time{}
+		case s.changed.IsZero():
+			s.changed = now
+		case now.Sub(s.changed) >= patience:
+			s.Interrupted, s.changed = interrupted, time.Time{}
+			g.enqueue(name, interruptionMessage(interrupted))
 		}
 	}
 }
@@ -167,10 +186,14 @@ func (g *group) observe(node, id string, height uint64, a *client.Account, err e
 		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, height)}
 	case err != nil:
 	case a.InUse():
-		reports[node] = usage{indebted: a.HasDebt()}
+		g.noteInUse(node, id, a)
 	default:
 		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, a.AsOf)}
 	}
+}
+
+func (g *group) noteInUse(node, id string, a *client.Account) {
+	g.usage[id][node], g.tracker.Accounts[id].Closed = usage{indebted: a.HasDebt()}, time.Time{}
 }
 
 // openAt returns the latest height at which a new subscription found the account in use.
@@ -215,7 +238,11 @@ func (g *group) maintain(ctx context.Context) {
 	for wait(ctx, min(time.Second, g.interval), nil) && wait(ctx, g.interval, g.attempted) {
 		g.mu.Lock()
 		for account := range g.usage {
-			if g.closed(account, time.Now()) {
+			switch a, now := g.tracker.Accounts[account], time.Now(); {
+			case !g.closed(account, now):
+			case a.Closed.IsZero():
+				a.Closed = now
+			case now.Sub(a.Closed) >= g.host.watchClosed:
 				g.end(account, closedMessage())
 			}
 		}

@@ -83,7 +83,7 @@ func closedMessage() Message {
 func displacedMessage() Message {
 	return Message{
 		Kind: "displaced", Title: "Coffer: your loan is no longer watched", Urgent: true,
-		Text: "This notifier is full, and your loan has no debt, so its place went to one that has. Subscribe again once your loan is paid out.",
+		Text: "This notifier is full, and your loan has no debt, so its place went to one that has. Subscribe again once you have debt.",
 	}
 }
 

@@ -148,9 +148,6 @@ func (h *host) subscribe(ctx context.Context, to recipient, account string) (exi
 	for _, m := range g.currentWarnings(account, reports) {
 		g.enqueue(name, m)
 	}
-	if c := g.tracker.Coverage; c != covered {
-		g.route(coverageMessage(c, time.Now(), ""))
-	}
 	if g.saveLocked(); g.unsaved {
 		g.remove(name)
 		return false, refuseUnavailable
@@ -169,16 +166,14 @@ func (g *group) currentWarnings(id string, reports []report) (warnings []Message
 	for _, r := range reports {
 		node := g.tracker.Nodes[r.node]
 		node.Cursor = cmp.Or(node.Cursor, r.account.AsOf) // A new group has not polled yet.
-		g.usage[id][r.node] = usage{indebted: r.account.HasDebt()}
+		g.noteInUse(r.node, id, r.account)
 		s := snapshot{
 			height: node.Height, market: r.market,
 			accounts: map[string]*client.Health{id: &r.account.Health}, escrows: map[string]*client.Escrow{id: r.account.Escrow},
 		}
 		warnings = append(warnings, fresh.polled(r.node, s, now)...)
 		if first { // The group's tracker must not repeat these warnings.
-			stale := node.stalePrices // It describes the other accounts too.
 			g.tracker.polled(r.node, s, now)
-			node.stalePrices = node.stalePrices || stale
 		}
 	}
 	if level := g.tracker.Accounts[id].Level; level.Worse(fresh.Accounts[id].Level) {

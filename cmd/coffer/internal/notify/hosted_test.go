@@ -197,6 +197,11 @@ func TestHostedPlacesGoToLoansWithDebtAndAreFreed(t *testing.T) {
 	bot.say(chatB, "/stop")
 	receive(t, bot.chat(chatB))
 	contains(t, bot.start(t, chatD, b.open(5_000)), "warnings are on")
+	s.awaitHealth(`"queued":0`)
+	bot.awaitConfirmed(t)
+	s.stop()
+	s.watchClosed = time.Nanosecond
+	s.start()
 	b.Wait(4 * 24 * time.Hour)
 	contains(t, receive(t, bot.chat(chatD)), "This loan is closed")
 	s.awaitHealth(`"accounts":0,"capacity":1,"subscriptions":0`)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -76,12 +78,9 @@ func TestHostedLoanIsNotClosedByANodeThatIsCatchingUp(t *testing.T) {
 	s := newService(t, bot.Destination, 1, must(client.New(node.URL, nil)))
 	contains(t, bot.start(t, chatA, id), "warnings are on")
 	s.awaitHealth(`"queued":0`)
-	until(t, func() bool { // Otherwise Telegram would repeat /start after the restart.
-		bot.mu.Lock()
-		defer bot.mu.Unlock()
-		return len(bot.updates) == 0
-	})
+	bot.awaitConfirmed(t)
 	s.stop()
+	s.watchClosed = time.Nanosecond
 	behind.Store(true)
 	s.start()
 	until(t, func() bool { return polls.Load() > 10 })
@@ -107,5 +106,98 @@ func TestHostedRecipientIsBlamedOnlyForItsOwnFailures(t *testing.T) {
 		if failureOf(recipientError{&reply}).recipient != want {
 			t.Errorf("%v: the recipient is blamed: %t", &reply, !want)
 		}
+	}
+}
+
+// Protocol version 3 writes debt off despite a repayment in transit, so the account is empty until that is credited.
+func TestHostedSubscriptionOutlastsAWriteOff(t *testing.T) {
+	b, bot := newBorrower(t), newBotAPI(t)
+	b.Upgrade(3)
+	id, liquidator := b.fund(b.open(34_000)), must(client.NewWallet(b.node.Pin())).SignerETH()
+	b.Deposit(must(b.node.Open(t.Context(), liquidator)).ID, "usdt.eth", ledger.PurposeSupply, 40_000_000_000)
+	b.MoveBitcoinPrice(31_500)
+	b.Tick(601 * time.Second)
+	s := newService(t, bot.Destination, 1, b.node)
+	contains(t, bot.start(t, chatA, id), "warnings are on")
+	await := func(part string) {
+		t.Helper()
+		for text := ""; !strings.Contains(text, part); {
+			if text = receive(t, bot.chat(chatA)); strings.Contains(text, "warnings have ended") {
+				t.Fatalf("the subscription ended before %q", part)
+			}
+		}
+	}
+	to, _ := b.View().AddressOf(id, "eth", ledger.PurposeRepay)
+	tip, _ := b.View().Tips.Get("eth")
+	b.Say(ledger.KindInflow, ledger.InflowFact{
+		Chain: "eth", ID: strings.Repeat("f", 64) + ":0", Address: to.Address,
+		Asset: "usdt.eth", Amount: fixed.New(1_000_000_000), Height: tip.Height, Block: "block",
+	})
+	must(b.node.Submit(t.Context(), liquidator, must(b.node.PrepareLiquidation(t.Context(), liquidator.ID(), "",
+		client.Liquidation{Borrower: id, Debt: "usdt.eth", Collateral: "btc", Amount: "max"}))))
+	await("was written off")
+	seenClosed := func() bool {
+		a := must(loadState(s.Dir + "/group-0.json")).Accounts[id]
+		return a == nil || !a.Closed.IsZero()
+	}
+	until(t, seenClosed)
+	b.Wait(0)
+	b.Mine("eth", 12)
+	b.Settle()
+	b.Settle()
+	await("owed again")
+	b.Deposit(id, "btc", ledger.PurposeSupply, 1_000_000)
+	until(t, func() bool { return !seenClosed() })
+}
+
+func TestHostedStalePriceConcernsOnlyItsLoans(t *testing.T) {
+	s, wad := newScene(t), "2000000000000000000"
+	g, prices, accounts := s.emptyGroup(), pools(false), map[string]*client.Health{}
+	g.group, g.StateFile, s.Subscriptions = g, t.TempDir()+"/state", map[string]*subscription{}
+	for _, pool := range []string{"btc", "eth"} { // Each names a loan and its subscription too.
+		g.watch(pool)
+		s.Subscriptions[pool] = &subscription{Account: pool}
+		accounts[pool] = &client.Health{HealthFactor: &wad, Positions: []client.Position{{Pool: pool, Supplied: "1", Owed: "0"}}}
+	}
+	run := func(d time.Duration, answering []string, want string) {
+		t.Helper()
+		for end := s.now.Add(d); s.now.Before(end); s.now = s.now.Add(pollEvery) {
+			for _, node := range answering {
+				s.Nodes[node].streamed = s.now
+				s.polled(node, snapshot{s.Nodes[node].Height + 1, prices, accounts, nil, true}, s.now)
+			}
+			g.review(s.now)
+		}
+		got := map[string]string{}
+		for name, box := range s.Outbox {
+			for _, q := range box {
+				got[name] += q.Kind
+			}
+		}
+		if clear(s.Outbox); fmt.Sprint(got) != "map["+want+"]" {
+			t.Errorf("with the nodes %v: %v, want %s", answering, got, want)
+		}
+	}
+	run(time.Minute, s.nodes, "")
+	run(time.Hour, s.nodes, "eth:nodes")
+	run(time.Hour, nil, "btc:nodes")
+	run(time.Hour, s.nodes[:1], "btc:nodes-recovered")
+	prices["eth"] = prices["btc"]
+	run(time.Hour, s.nodes, "eth:nodes-recovered")
+}
+
+func TestHostedSenderOutageDoesNotCountAgainstARecipient(t *testing.T) {
+	bot, g := newBotAPI(t), newScene(t).emptyGroup()
+	h := newHost(t.Context(), HostConfig{Senders: []Destination{bot.Destination}, Failed: func(error) {}})
+	s := &subscription{recipient: recipient{byTelegram, chatA}, Account: account, stop: func() {}}
+	g.tracker.Subscriptions = map[string]*subscription{"s": s}
+	for i, status := range []int{http.StatusBadGateway, http.StatusBadRequest, http.StatusBadRequest} {
+		bot.fail(chatA, status)
+		err := h.sendTo(t.Context(), g, "s", s, warning)
+		if ended := len(g.tracker.Subscriptions) == 0; ended != (i == 2) {
+			t.Fatalf("after attempt %d (%v), the subscription has ended: %t", i, err, ended)
+		}
+		s.FailingSince = s.FailingSince.Add(-deadAfter - time.Hour)
+		h.channels[byTelegram].send(t.Context(), chatB, warning)
 	}
 }

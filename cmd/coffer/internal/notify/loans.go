@@ -196,6 +196,7 @@ func (t *tracker) syncAccounts() {
 			all[id] = cmp.Or(t.Accounts[id], &accountState{})
 		}
 		maps.DeleteFunc(n.Levels, func(id string, _ client.Level) bool { return !slices.Contains(watched, id) })
+		maps.DeleteFunc(n.stale, func(id string, _ bool) bool { return !slices.Contains(watched, id) })
 		maps.DeleteFunc(n.readings, func(id string, _ reading) bool { return !slices.Contains(watched, id) })
 	}
 	t.Accounts = all

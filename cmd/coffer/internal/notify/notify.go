@@ -102,11 +102,21 @@ func (n *notifier) run(ctx context.Context) {
 		workers.Go(func() { n.follow(ctx, n.tracker.nodes[i], node) })
 	}
 	for wait(ctx, n.interval, nil) {
-		n.update(func(t *tracker) []Message { return t.review(time.Now()) })
+		n.review(time.Now())
 		n.save()
 	}
 	workers.Wait()
 	n.save()
+}
+
+// review queues the messages that depend on all nodes together.
+func (n *notifier) review(now time.Time) {
+	n.update(func(t *tracker) []Message {
+		if n.group != nil {
+			n.group.reportInterruptions(now)
+		}
+		return t.review(now)
+	})
 }
 
 // nodeNames returns distinct names without the credentials that a node's URL may contain.

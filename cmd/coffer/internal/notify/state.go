@@ -41,7 +41,8 @@ type nodeState struct {
 
 	replayAfter                  uint64 // If it is not 0, the next stream goes back to this cursor.
 	advanced, answered, streamed time.Time
-	stalePrices, lookupFailed    bool
+	lookupFailed                 bool
+	stale                        map[string]bool // the accounts that lack a current price
 	market                       market
 	readings                     map[string]reading        // by account
 	escrows                      map[string]*client.Escrow // by account, from the last poll
@@ -53,6 +54,7 @@ type accountState struct {
 	Warned  time.Time    `json:"warned,omitzero"`
 	Unknown bool         `json:"unknown,omitempty"`
 	Cuts    []toldCut    `json:"cuts,omitempty"`
+	Closed  time.Time    `json:"closed,omitzero"` // since when a hosted notifier has seen it closed
 }
 
 func loadState(file string) (state, error) {

@@ -78,7 +78,7 @@ func newTracker(saved state, nodes, accounts []string, levels client.Levels, now
 	maps.Copy(t.Seen, saved.Seen)
 	maps.Copy(t.Accounts, saved.Accounts)
 	for _, name := range nodes {
-		n := &nodeState{Levels: map[string]client.Level{}, readings: map[string]reading{}, advanced: now, answered: now, streamed: now}
+		n := &nodeState{Levels: map[string]client.Level{}, readings: map[string]reading{}, stale: map[string]bool{}, advanced: now, answered: now, streamed: now}
 		if old := saved.Nodes[name]; old != nil {
 			n.Height, n.Cursor, n.Listed = old.Height, old.Cursor, old.Listed
 			maps.Copy(n.Levels, old.Levels)
@@ -95,7 +95,7 @@ func newTracker(saved state, nodes, accounts []string, levels client.Levels, now
 func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message) {
 	n := t.Nodes[node]
 	advanced := s.height > n.Height
-	n.Height, n.market, n.stalePrices = s.height, s.market, false
+	n.Height, n.market = s.height, s.market
 	if advanced {
 		n.advanced = now
 	}
@@ -111,12 +111,15 @@ func (t *tracker) polled(node string, s snapshot, now time.Time) (out []Message)
 			continue
 		}
 		r, valued := s.market.read(h)
+		stale := !valued || r.healthFactor != nil && s.market.stale(h)
 		if e := s.escrows[id]; e != nil {
 			out = append(out, t.polledEscrow(node, id, e, &r, now)...)
 			price := s.market[client.EscrowPool].Price // The positions do not include the escrow's bitcoin.
-			n.stalePrices = n.stalePrices || r.healthFactor != nil && (price == nil || price.Stale)
+			stale = stale || r.healthFactor != nil && (price == nil || price.Stale)
 		}
-		n.stalePrices = n.stalePrices || !valued || r.healthFactor != nil && s.market.stale(h)
+		if delete(n.stale, id); stale {
+			n.stale[id] = true
+		}
 		previous, known := n.Levels[id]
 		if !valued || known && !advanced { // A stalled node has nothing new to say.
 			continue
@@ -319,7 +322,7 @@ func (n *nodeState) coverage(now time.Time) coverage {
 		return unreachable
 	case !n.current(now):
 		return stalled
-	case n.stalePrices:
+	case len(n.stale) > 0:
 		return stalePrices
 	}
 	return covered
