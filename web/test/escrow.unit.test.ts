@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Coffer, Pool } from 'coffer-sdk'
 import { type EscrowLoan, keySigner } from 'coffer-sdk/escrow'
-import { checkFacts, pinApplies, worstLoss } from '../src/escrow/checks.ts'
+import { checkFacts, worstLoss } from '../src/escrow/checks.ts'
 import { heightIn, keysIn, resume, reviewed } from '../src/escrow/progress.ts'
 import { headline, penalty, viewOf } from '../src/escrow/view.ts'
 import { healthOf } from '../src/lib/health.ts'
@@ -140,14 +140,6 @@ test('the worst loss is the ceiling at the exit height, with the penalty and the
   // The exit is one year away: 10,000 × 1.3 × 1.08 × 1.02 / 0.97 = 14,763.71.
   const loan = { amount: '10000', blocks: 48_240, quorum: 3, guardians: [...'abcde'], bonusBps: 10_800, rateLimitBps: 3000 }
   assert.deepEqual(worstLoss(loan), { alone: 14_764, withMinority: 44_292 })
-})
-
-test('typed keys replace the pinned guardians only for a running loan that this browser has not checked', () => {
-  const pinned = [{ key: 'ab'.repeat(32) }]
-  assert.ok(pinApplies(pinned, loanWith({ phase: 'WAITING' })))
-  assert.ok(pinApplies(pinned, loanWith({ phase: 'ACTIVE' }), ['ab'.repeat(32)]), 'only a node says that the loan is active')
-  assert.ok(!pinApplies(pinned, loanWith({ phase: 'ACTIVE' })))
-  assert.ok(!pinApplies([], loanWith({ phase: 'WAITING' })))
 })
 
 test('the field for the guardians’ keys warns against the links that a node supplies', () => {

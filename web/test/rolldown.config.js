@@ -20,7 +20,7 @@ if (process.env.ONLY === 'escrow-nodes') input['escrow-nodes.browser'] = here('e
 export default defineConfig({
   input,
   platform: 'node',
-  external: ['playwright-core'],
+  external: ['playwright-core', 'vite'],
   resolve: {
     alias: {
       'coffer-sdk': here('../../sdk/src'),

@@ -8,7 +8,7 @@ import { bare, when } from '../lib/format.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
 import { failure } from '../lib/words.ts'
 import ConnectOwner from '../parts/ConnectOwner.svelte'
-import { checkFacts, pinApplies } from './checks.ts'
+import { checkFacts } from './checks.ts'
 import Facts from './Facts.svelte'
 import { progressOf, reviewed } from './progress.ts'
 import Risks from './Risks.svelte'
@@ -18,7 +18,6 @@ const { c, loan, verify }: { c: Coffer; loan: EscrowLoan; verify(expected: Expec
 const { terms } = $derived(loan)
 const { signed, accepted, signedAt } = $derived(progressOf(loan.account))
 const form = $derived(draft(`confirm ${loan.account}`, { height: '', guardians: '' }))
-const pinned = $derived(pinApplies(net.guardians, loan, progressOf(loan.account).guardians))
 let understands = $state(false)
 let recognizes = $state(false)
 let failed = $state('')
@@ -35,7 +34,7 @@ async function agreement(): Promise<Pick<Expected, 'signed' | 'accepted'>> {
 
 async function submit(e: Event) {
   e.preventDefault()
-  const { height, guardians, problem } = checkFacts(form, pinned ? net.guardians : [], { ...terms, height: terms.openedHeight })
+  const { height, guardians, problem } = checkFacts(form, net.guardians, { ...terms, height: terms.openedHeight })
   failed = ''
   busy = true
   try {
@@ -62,16 +61,9 @@ async function submit(e: Event) {
         The terms on this page are those that I signed, and {bare(terms.refundTo)} is my address
       </label>
     {/if}
-    {#if !pinned}
-      <p class="says">
-        {net.guardians.length > 0 ? 'This loan does not have the guardians that you pinned.' : ''}
-        The <a href="#/committee">committee page</a> lists the current guardians.
-      </p>
-    {/if}
     <Facts
       bind:height={form.height}
       bind:guardians={form.guardians}
-      {pinned}
       time={signedAt ? `at ${when(signedAt)}` : 'when you opened the loan, by your own records'}
       fill={() => Object.assign(form, { height: String(terms.openedHeight), guardians: terms.guardians.join('\n') })}
     />

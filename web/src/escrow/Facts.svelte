@@ -7,17 +7,16 @@ import { testnet } from '../lib/testnet.svelte.ts'
 interface Props {
   height: string
   guardians: string
-  pinned: boolean
   /** The words after "block height". */
   time: string
   /** Fills in the node's values, which only a testnet offers. */
   fill(): void
 }
-let { height = $bindable(), guardians = $bindable(), pinned, time, fill }: Props = $props()
+let { height = $bindable(), guardians = $bindable(), time, fill }: Props = $props()
 const explorer = $derived(explorerHome(net.client?.pin.chains.btc ?? ''))
 </script>
 
-{#if !pinned}
+{#if net.guardians.length === 0}
   <label for="guardians">Public keys of the guardians</label>
   <textarea id="guardians" class="mono" rows="4" spellcheck="false" aria-describedby="guardians-hint" bind:value={guardians}></textarea>
   <p id="guardians-hint" class="under small">

@@ -20,7 +20,7 @@ import Holders from '../parts/Holders.svelte'
 import LoanKind from '../parts/LoanKind.svelte'
 import MonthlyCost from '../parts/MonthlyCost.svelte'
 import Submit from '../parts/Submit.svelte'
-import { checkFacts } from './checks.ts'
+import { checkFacts, conditionsOf } from './checks.ts'
 import Facts from './Facts.svelte'
 import Interest from './Interest.svelte'
 import { remember } from './progress.ts'
@@ -82,9 +82,10 @@ const f = $derived.by(() => {
   }
 })
 
-const entered = draft('escrow checks', { height: '', guardians: '', read: false as boolean })
+const entered = draft('escrow checks', { height: '', guardians: '', read: '' })
 const facts = $derived(offer && checkFacts(entered, net.guardians, offer))
-const unchecked = $derived(facts?.problem || (entered.read ? '' : 'Confirm that you have read the risks.'))
+const hasRead = $derived(!!offer && entered.read === conditionsOf(offer))
+const unchecked = $derived(facts?.problem || (hasRead ? '' : 'Confirm that you have read the risks.'))
 
 const why = $derived.by(() => {
   if (f?.sendProblem || f?.wantProblem) return 'Correct the amounts.'
@@ -202,7 +203,7 @@ function next(e: Event) {
                 <option value={String(n)}>About {duration(n)}</option>
               {/each}
             </select>
-            <p class="under small">You can repay early, but not extend.</p>
+            <p class="under small">You can repay early, but not extend or borrow more.</p>
           </div>
         </div>
 
@@ -246,7 +247,8 @@ function next(e: Event) {
           />
           <h2>Wallet that holds the escrow’s key</h2>
           <p class="small">
-            Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Check that you can export its private key: you need it if Coffer disappears.
+            You need this wallet to get your bitcoin back. Use Xverse, UniSat, OKX Wallet or Bitcoin Core. Check that you can export its
+            private key: you need it if Coffer disappears.
           </p>
           {#if form.key}
             <p class="says">You use {form.holder || 'another wallet'}, with the key <code>{form.key}</code>.</p>
@@ -264,7 +266,6 @@ function next(e: Event) {
           <Facts
             bind:height={entered.height}
             bind:guardians={entered.guardians}
-            pinned={net.guardians.length > 0}
             time="now"
             fill={() => Object.assign(entered, { height: String(offer.height), guardians: offer.guardians.join('\n') })}
           />
@@ -272,7 +273,7 @@ function next(e: Event) {
           <Risks
             of={{ ...offer, amount: f.borrowed, blocks, bonusBps: offer.liquidationBonusBps }}
             collateral={coins(f.collateral, bitcoin)}
-            bind:read={entered.read}
+            bind:read={() => hasRead, on => (entered.read = on ? conditionsOf(offer) : '')}
           />
         </div>
         <div class="act">

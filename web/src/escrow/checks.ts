@@ -1,20 +1,11 @@
 /** What a borrower checks before signing: the guardians, Bitcoin's height, and how much thieves could take. */
-import { type EscrowLoan, exitDelay, maxHeightGap } from 'coffer-sdk/escrow'
+import { type Expected, exitDelay, maxHeightGap } from 'coffer-sdk/escrow'
 import { heightIn, keysIn } from './progress.ts'
 
 /** Whether the borrower's keys are exactly those that a node reports. */
-export function sameGuardians(own: readonly string[], reported: readonly string[]): boolean {
+function sameGuardians(own: readonly string[], reported: readonly string[]): boolean {
   const keys = new Set(own.map(key => key.toLowerCase().slice(-64)))
   return keys.size > 0 && [...keys].sort().join() === [...reported].sort().join()
-}
-
-/**
- * Whether a loan must have the pinned guardians. A running loan keeps its guardians after a vote has replaced them, so it may have
- * others. `checked` are those that the borrower confirmed for it in this browser.
- */
-export function pinApplies(pinned: readonly { key: string }[], loan: EscrowLoan, checked?: readonly string[]): boolean {
-  const keys = pinned.map(g => g.key)
-  return keys.length > 0 && (loan.phase === 'WAITING' || sameGuardians(keys, checked ?? loan.terms.guardians))
 }
 
 /** The borrower's height and guardians, and why they do not confirm a node's. Pinned guardians take the place of typed ones. */
@@ -34,6 +25,10 @@ export function checkFacts(
   }
   return { height, guardians, problem: problem() }
 }
+
+/** Identifies the conditions that determine the risks. A node can change its offer after the borrower has read them. */
+export const conditionsOf = (offer: Expected['accepted']): string =>
+  [offer.quorum, offer.rateLimitBps, offer.liquidationBonusBps, offer.liquidationThresholdBps, offer.feeRate].join()
 
 export interface Exposure {
   /** The loan, in whole stablecoins. */

@@ -50,7 +50,9 @@ export function balanceRows({ side, lines }: Pick<Balance, 'side' | 'lines'>, de
   const rows = [...lines, ...(lacksInterest ? [{ kind: 'interest', amount: '0' }] : [])].map(({ kind, amount }) => {
     const before = sum / step
     sum += amount.startsWith('-') ? -toUnits(amount.slice(1), decimals) : toUnits(amount, decimals)
-    return { label: (side === 'debt' && labels[kind]?.[1]) || labels[kind]?.[0] || 'Other', amount: text(sum / step - before) }
+    // A node counts rounding as interest.
+    const names = kind === 'interest' && amount.startsWith('-') ? ['Rounding'] : labels[kind]
+    return { label: (side === 'debt' && names?.[1]) || names?.[0] || 'Other', amount: text(sum / step - before) }
   })
   return { rows, total: text(sum / step) }
 }

@@ -324,7 +324,7 @@ function next() {
         <div class="act">
           {#if !f.problem}
             <p class="phone small">
-              Health factor {f.h.healthFactorShown ?? '–'}{f.sold ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
+              Health factor {f.h.healthFactorShown ?? '–'}{f.sold && take.stable ? ` · Liquidation price ${price(f.sold.price, 'up')}` : ''}
             </p>
           {/if}
           <Submit label={unsigned ? 'Continue without a wallet' : 'Review loan'} {why} {unsigned} large />

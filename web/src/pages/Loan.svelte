@@ -53,7 +53,8 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
   return { c, account: a, activities: all, payout: payout?.o, why: payout?.w, left: payout?.left, pools }
 })
 // Nodes of earlier releases have no summary, and the loan must stay manageable without it.
-const summary = live([`account:${id}`], c => readSummary(c, id))
+const summaryReading = live([`account:${id}`], c => readSummary(c, id))
+const summary = $derived(summaryReading.failed ? undefined : summaryReading.value)
 let confirmed: Terms | undefined
 const terms = live([], async c => (confirmed ??= receipt ? undefined : await agreedTerms(c, id)))
 // The page leaves a node that contradicts the terms, and takes its next reading from another.
@@ -69,7 +70,7 @@ $effect(() => {
 })
 const transfer = $derived(data.value && unseenCollateral(data.value.c, data.value.account))
 const unseen = $derived(transfer?.txid ? transfer.amount : undefined)
-const view = $derived(data.value && loanPage(data.value, unseen, terms.value, summary.value))
+const view = $derived(data.value && loanPage(data.value, unseen, terms.value, summary))
 const addresses = $derived(receipt?.terms ?? view?.addresses)
 const tab = $derived.by(() => {
   if (!view) return 'Loan'
@@ -144,7 +145,7 @@ const tab = $derived.by(() => {
 
       <div class="two form">
         <div>
-          <LoanSales sales={summary.value?.sales ?? []} pools={v.pools} />
+          <LoanSales sales={summary?.sales ?? []} pools={v.pools} />
           {#if receipt}
             <UnsignedTerms c={v.c} terms={receipt.terms} stage={view.waits ? 'unfunded' : view.runs ? 'active' : 'ended'} />
             {#if view.waits}
@@ -198,8 +199,8 @@ const tab = $derived.by(() => {
               {@render links()}
             </LoanTerms>
           {:else}
-            {#if summary.value && !view.waits}
-              <LoanBalances summary={summary.value} pools={v.pools} borrowed={view.take.id} />
+            {#if summary && !view.waits}
+              <LoanBalances {summary} pools={v.pools} borrowed={view.take.id} />
             {/if}
             {#if view.runs}
               <Warnings c={v.c} account={id} shown={view.waits ? null : view.health} />

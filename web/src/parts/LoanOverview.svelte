@@ -2,8 +2,9 @@
 // The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import { afterCut, health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
-import { bps, coins, ticker, when } from '../lib/format.ts'
+import { bps, coins, price, ticker, when } from '../lib/format.ts'
 import { worse } from '../lib/health.ts'
+import { liquidationPrices } from '../lib/loan-risk.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
 import Health from './Health.svelte'
@@ -30,6 +31,8 @@ const command = $derived(quote.value?.prepared.command)
 const maxFee = $derived(command && 'maxFee' in command ? command.maxFee : undefined)
 /** For a payment link with an amount, the maximum fee is borrowed on top of what was entered. */
 const debt = $derived(command && 'amount' in command ? command.amount : borrowed)
+const prices = $derived(liquidationPrices([{ pool: give, amount: collateral }], [{ pool: take, amount: debt }]))
+const rising = $derived(prices.find(p => p.rises))
 const afterCuts = $derived(
   give.thresholdCut && {
     cuts: [give.thresholdCut],
@@ -43,9 +46,12 @@ function received(deducted = '0'): string {
 </script>
 
 <Health shown={worse(told?.after, estimate)} symbol={ticker(give)} today={give.price?.low ?? '0'} {sold} />
+{#if rising}
+  <p>The loan can also be liquidated if {ticker(take)} is above <b>{price(rising.price)}</b>.</p>
+{/if}
 <ThresholdCut after={afterCuts} pools={[give]} />
-{#if net.client && sold}
-  <PriceChart c={net.client} pool={give} liquidationPrice={sold.price} />
+{#if net.client && prices[0]}
+  <PriceChart c={net.client} pool={prices[0].pool} liquidationPrice={prices[0].price} />
 {/if}
 <dl class="rows">
   <dt>You receive</dt>
