@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -24,11 +25,13 @@ var (
 	contactName    = regexp.MustCompile(`^[\pL\pM\pN.,&'()-]{1,24}( [\pL\pM\pN.,&'()-]{1,24})*$`)
 	contactWebsite = regexp.MustCompile(`^https://[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+(/[\w./~-]*)?$`)
 	contactEmail   = regexp.MustCompile(`^[\w.+-]+@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+$`)
+	longWord       = regexp.MustCompile(`[A-Za-z0-9]{32}`)
 	guardianKey    = regexp.MustCompile(`^[0-9a-f]{64}$`)
 )
 
 // Validate returns an error unless the contact describes one member or guardian, and a page can safely show it.
 func (c Contact) Validate() error {
+	host, _, _ := strings.Cut(strings.TrimPrefix(c.Website, "https://"), "/")
 	switch {
 	case (c.Member == "") == (c.Guardian == ""):
 		return errors.New("set either member or guardian")
@@ -42,6 +45,8 @@ func (c Contact) Validate() error {
 		return errors.New("website must be an https URL without a password, port or query")
 	case c.Email != "" && !contactEmail.MatchString(c.Email):
 		return errors.New("email must be a plain address, such as operator@example.org")
+	case longWord.MatchString(host + " " + c.Email):
+		return errors.New("email and the website's host may have at most 31 letters and digits in a row")
 	}
 	return nil
 }

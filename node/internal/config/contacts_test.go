@@ -34,6 +34,8 @@ func TestContactsAreValidated(t *testing.T) {
 		{named + "website = 'https://example.org@example.com'", "website must"},
 		{named + "website = 'https://example.org/" + strings.Repeat("a", 100) + "'", "at most 100"},
 		{named + "email = 'a@example.org?body=pay'", "email must"},
+		{named + "email = '" + strings.Repeat("a", 32) + "@example.org'", "in a row"},
+		{named + "website = 'https://" + strings.Repeat("a", 32) + ".example.org'", "in a row"},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "node.toml"), []byte(string(model)+tc.text), 0o600); err != nil {
 			t.Fatal(err)
