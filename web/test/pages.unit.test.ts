@@ -18,6 +18,8 @@ const vite = await createServer({
 after(() => vite.close())
 const storage = { getItem: () => null }
 Object.assign(globalThis, { location: new URL('http://127.0.0.1/'), addEventListener() {}, sessionStorage: storage, localStorage: storage })
+// The app's timers would keep the process running.
+Object.assign(globalThis, { setInterval() {} })
 const load = (file: string) => vite.ssrLoadModule(`/src/${file}`)
 const { net, readings } = await load('lib/cluster.svelte.ts')
 const { render } = await vite.ssrLoadModule('svelte/server')
