@@ -191,10 +191,14 @@ func (v view) inflow(f ledger.Inflow, seen ...Sighting) client.Inflow {
 	}
 	total, _ := f.Amount.Uint64()
 	required := v.InflowDepth(f.Chain, total)
+	var depth uint64
+	if f.State == ledger.InflowCredited || st.status == processing { // Other deposits do not become collateral by waiting.
+		depth = v.collateralDepth(f.Chain, f.Purpose, required)
+	}
 	return client.Inflow{
 		ID: f.ID, Chain: f.Chain, Asset: f.Asset, Purpose: purposeWord(f.Purpose), Address: f.Address,
 		Amount: f.Amount.String(), Height: f.Height, State: st.name, Status: st.status,
-		Confirmations: v.confirmations(f.Chain, f.Height), Required: required, CollateralDepth: v.collateralDepth(f.Chain, f.Purpose, required),
+		Confirmations: v.confirmations(f.Chain, f.Height), Required: required, CollateralDepth: depth,
 		Reason: f.Reason, Shortfall: v.shortfall(f, seen...), Sweep: f.Outflow, Counted: at(f.Millis),
 		Fee: unlessZero(f.Fee), MergedInto: f.MergedInto,
 	}

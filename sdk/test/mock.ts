@@ -78,6 +78,8 @@ export class Cluster {
       to.on('close', () => this.#streams.delete(to))
       this.#send(to, after)
     })
+    // The client shares this process. After a long computation, it would reuse a connection just as the idle timer closes it.
+    server.keepAliveTimeout = 0
     await new Promise<void>(done => server.listen(0, '127.0.0.1', done))
     const stop = (): void => void server.close().closeAllConnections()
     t.after(stop)

@@ -17,7 +17,7 @@ import (
 
 func newPositionCmd() *cobra.Command {
 	var w session.Who
-	var wait bool
+	var wait, summaryOnly bool
 	var deposit string
 	cmd := session.ClientCommand(&cobra.Command{
 		SuggestFor: []string{"balance", "balances", "health", "portfolio"},
@@ -64,15 +64,19 @@ so pass --timeout 2h.`,
 			}
 		}
 		view.HideEscrowAddresses(a)
-		out := struct {
-			client.Health
-			Summary *client.Summary `json:"summary,omitempty"`
-		}{a.Health, view.SummaryOrNone(ctx, c, a)}
-		err = s.Show(out, func(p *cli.Printer) {
-			view.LoanRows(p, a, out.Summary)
+		if summaryOnly {
+			summary, err := c.Summary(ctx, id)
+			if err != nil {
+				return err
+			}
+			return s.Show(summary, func(p *cli.Printer) { view.SummaryRows(p, summary) })
+		}
+		err = s.Show(a.Health, func(p *cli.Printer) {
+			summary := view.SummaryOrNone(ctx, c, a)
+			view.LoanRows(p, a, summary)
 			view.PositionRows(p, a.Health, view.PoolsOrNone(ctx, c))
 			view.OfferRows(p, a)
-			view.SummaryRows(p, out.Summary)
+			view.SummaryRows(p, summary)
 		})
 		if err != nil {
 			return err
@@ -80,6 +84,7 @@ so pass --timeout 2h.`,
 		return s.ShowNextStep(ctx, c, a, false)
 	}))
 	w.Flags(cmd)
+	cmd.Flags().BoolVar(&summaryOnly, "summary", false, "show only how the balances came about, including interest and liquidations")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the account has collateral and no deposit is pending")
 	cmd.Flags().StringVar(&deposit, "deposit", "", "like --wait, but first wait for the deposit with this transaction ID")
 	return cmd

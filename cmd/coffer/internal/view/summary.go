@@ -83,7 +83,7 @@ func SummaryRows(p *cli.Printer, s *client.Summary) {
 		p.Under(when)
 	}
 	if len(s.Sales) > shownSales {
-		p.Remark("Add --json to see the earlier ones.")
+		p.Remark("coffer position --summary --json lists the earlier ones.")
 	}
 	if !s.Complete {
 		p.Remark("This node's history is incomplete, so a liquidation may be missing. Try another node.")
