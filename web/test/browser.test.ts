@@ -140,6 +140,7 @@ const everyCoin = (async () => {
   await button(borrower.page, 'Send test coins').click()
   const paid: [page: Page, at: string, said: RegExp][] = []
   const further = [
+    ['USDT on Ethereum', 'Borrow USDT', '2000'], // The lender of the previous test earns interest on this loan.
     ['SOL on Solana', 'Borrow SOL', '5'],
     ['USDC on Solana', 'Borrow USDC', '500'],
     ['ICP on the Internet Computer', 'Borrow ICP', '100'],
