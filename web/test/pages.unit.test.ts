@@ -9,11 +9,18 @@ import { conditionsOf } from '../src/escrow/checks.ts'
 const cluster = `
   export const net = { guardians: [], now: 0 }, readings = []
   export const live = () => readings.shift() ?? {}, pools = () => ({}), silent = () => false, oldestReading = () => 0`
+/** Text has no events, so this form hands `c.onForm` a function that checks its boxes and submits it. `c` also lists the wallet's loans. */
+const confirmForm = readFileSync('src/escrow/Confirm.svelte', 'utf8')
+  .replace('escrowsOf(', 'c.escrowsOf(')
+  .replace('</script>', `c.onForm?.(() => { understands = recognizes = true; return submit(new Event('submit')) })</script>`)
 const vite = await createServer({
   server: { middlewareMode: true, ws: false, watch: null },
   optimizeDeps: { noDiscovery: true },
   logLevel: 'error',
-  plugins: [{ name: 'cluster', enforce: 'pre', load: id => (id.endsWith('/cluster.svelte.ts') ? cluster : undefined) }],
+  plugins: [
+    { name: 'cluster', enforce: 'pre', load: id => (id.endsWith('/cluster.svelte.ts') ? cluster : undefined) },
+    { name: 'confirm', enforce: 'pre', load: id => (id.endsWith('/escrow/Confirm.svelte') ? confirmForm : undefined) },
+  ],
 })
 after(() => vite.close())
 const storage = { getItem: () => null }
@@ -91,4 +98,26 @@ test('the risks of an escrow count as read only for the conditions that were sho
 test('the escrow form says that every release needs the wallet, and that the loan cannot grow', async () => {
   const text = await textOf('escrow/Open.svelte', {}, { value: { pools, offer } })
   assert.match(text, /not extend or borrow more.*You need this wallet to get your bitcoin back/)
+})
+
+test('terms that a node changes during the check of the owner do not count as confirmed', async () => {
+  const [{ wallet }, { draft }] = [await load('lib/wallet.svelte.ts'), await load('lib/draft.svelte.ts')]
+  wallet.current = { signer: 'owner' }
+  net.guardians = terms.guardians.map((key: string) => ({ key }))
+  draft(`confirm ${terms.account}`, {}).height = String(terms.openedHeight)
+  const loan = { terms, account: terms.account, signer: 'owner' }
+  async function escrowsOf() {
+    loan.terms = { ...terms, refundTo: 'another address' }
+    return [loan.account]
+  }
+  const forms: (() => Promise<void>)[] = []
+  const confirmed: string[] = []
+  await textOf('escrow/Confirm.svelte', {
+    c: { ...c, escrowsOf, onForm: (submit: () => Promise<void>) => forms.push(submit) },
+    loan,
+    verify: ({ signed }: { signed: { refundTo: string } }) => confirmed.push(signed.refundTo),
+  })
+  await forms[0]?.()
+  wallet.current = undefined
+  assert.deepEqual(confirmed, [terms.refundTo])
 })

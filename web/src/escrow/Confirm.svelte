@@ -27,9 +27,10 @@ let busy = $state(false)
 async function agreement(): Promise<Pick<Expected, 'signed' | 'accepted'>> {
   if (signed && accepted) return { signed, accepted }
   if (!recognizes) throw new Error('Compare the terms on this page with those that you signed, and confirm that they match')
+  const shown = reviewed(c, loan) // A node can change the loan while it delays the next answer.
   if (!wallet.current || !(await escrowsOf(c, wallet.current.signer)).includes(loan.account))
     throw new Error('The connected wallet did not open this loan. Do not send bitcoin to a loan that somebody else has opened')
-  return reviewed(c, loan)
+  return shown
 }
 
 async function submit(e: Event) {
