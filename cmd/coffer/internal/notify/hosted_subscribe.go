@@ -77,7 +77,7 @@ func (h *host) place(to recipient, account string, reports []report) (p placemen
 		for id := range g.usage {
 			if id == account {
 				p.group = g
-			} else if g.debtFree(id) {
+			} else if g.debtFree(id) && (yielding == nil || !g.tracker.Accounts[id].Closed.IsZero()) { // Closed loans yield first.
 				yielding, debtFree = g, id
 			}
 		}
