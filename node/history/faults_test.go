@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -76,4 +77,28 @@ func TestEveryMissingDepositIsInAGap(t *testing.T) {
 		}
 		must(t, s.Close())
 	}
+}
+
+func TestFilesThatCannotBeOpenedAreKept(t *testing.T) {
+	dir, volume := t.TempDir(), t.TempDir()
+	s := openManual(t, dir)
+	tellPrices(s, 1, 40)
+	paths := []string{s.segs[1].path, s.segs[2].path}
+	must(t, s.Close())
+	// Root ignores permissions, so the files become links to a volume that is not mounted.
+	mountPoint := filepath.Join(t.TempDir(), "volume")
+	for _, path := range paths {
+		must(t, os.Rename(path, filepath.Join(volume, filepath.Base(path))))
+		must(t, os.Symlink(filepath.Join(mountPoint, filepath.Base(path)), path))
+	}
+
+	s = openManual(t, dir)
+	tellPrices(s, 1, 15) // The node replays its log.
+	if _, err := s.Find(ByAccount(account(0)), 0, 1); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("the history answers without its files: %v", err)
+	}
+	must(t, s.Close())
+
+	must(t, os.Symlink(volume, mountPoint))
+	wantHistory(t, openManual(t, dir), 40, 4)
 }

@@ -54,6 +54,9 @@ type Config struct {
 // writes behind it.
 type Store struct {
 	cfg Config
+	// unopened is why a file that may be intact could not be opened. The store then writes no records, because they
+	// could overwrite or duplicate those in the file.
+	unopened error
 
 	mu      sync.Mutex
 	recent  []Record // ascending, at most maxRecent
@@ -87,9 +90,8 @@ type queued struct {
 	since uint64
 }
 
-// Open continues the history in a directory. It never fails: what cannot be
-// used is set aside, with a line in the log, and a directory that cannot be used
-// leaves a Store that answers ErrUnavailable until it can.
+// Open continues the history in a directory. It never fails. It logs a damaged file and sets it aside. The Store answers
+// ErrUnavailable while the directory cannot be used, and for its whole life if a file cannot be opened.
 func Open(cfg Config) *Store {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -124,6 +126,10 @@ func (s *Store) load() error {
 	slices.Sort(names)
 	for i, name := range names {
 		g, err := open(name, s.cfg.Cluster, i == len(names)-1)
+		if err != nil && !errors.Is(err, errDamaged) {
+			s.unopened = fmt.Errorf("make the file accessible and restart the node: %w", err)
+			return s.unopened
+		}
 		if err != nil {
 			if err := s.setAside(name, err); err != nil {
 				return err
@@ -273,7 +279,7 @@ func (s *Store) flush() {
 	s.mu.Lock()
 	todo, dropped, last, since := s.pending, s.dropped, s.last, s.since
 	s.mu.Unlock()
-	n, err := 0, os.MkdirAll(s.cfg.Dir, 0o700) // it may have been the reason of the last failure
+	n, err := 0, errors.Join(s.unopened, os.MkdirAll(s.cfg.Dir, 0o700)) // it may have been the reason of the last failure
 	if err == nil {
 		n, err = s.put(todo)
 	}
