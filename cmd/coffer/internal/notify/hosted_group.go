@@ -36,7 +36,7 @@ type subscription struct {
 
 // usage is one node's report on whether an account needs to be watched.
 type usage struct {
-	indebted bool
+	class    int    // of the account's rank
 	closedAt uint64 // the height at which the account was first seen closed; 0 while it is in use
 }
 
@@ -183,17 +183,17 @@ func (g *group) observe(node, id string, height uint64, a *client.Account, err e
 	switch reports := g.usage[id]; {
 	case reports == nil || height < g.openAt(id): // A node that is catching up may not know the account yet.
 	case client.IsCode(err, "UNKNOWN_ACCOUNT"):
-		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, height)}
+		reports[node] = usage{class: finishedLoan, closedAt: cmp.Or(reports[node].closedAt, height)}
 	case err != nil:
 	case a.InUse():
 		g.noteInUse(node, id, a)
 	default:
-		reports[node] = usage{closedAt: cmp.Or(reports[node].closedAt, a.AsOf)}
+		reports[node] = usage{class: finishedLoan, closedAt: cmp.Or(reports[node].closedAt, a.AsOf)}
 	}
 }
 
 func (g *group) noteInUse(node, id string, a *client.Account) {
-	g.usage[id][node], g.tracker.Accounts[id].Closed = usage{indebted: a.HasDebt()}, time.Time{}
+	g.usage[id][node], g.tracker.Accounts[id].Closed = usage{class: rankOf(a).class}, time.Time{}
 }
 
 // openAt returns the latest height at which a new subscription found the account in use.
@@ -222,14 +222,17 @@ func (g *group) closed(account string, now time.Time) bool {
 	return agreeing >= min(2, len(g.Nodes))
 }
 
-// debtFree reports whether some node has answered about the account, and none reports any debt.
-func (g *group) debtFree(account string) bool {
-	for _, report := range g.usage[account] {
-		if report.indebted {
-			return false
-		}
+// classOf returns the most urgent class that a node reports for an account. One node among several cannot
+// decide alone that it has no debt.
+func (g *group) classOf(account string) int {
+	if len(g.usage[account]) < min(2, len(g.Nodes)) {
+		return indebtedLoan
 	}
-	return len(g.usage[account]) > 0
+	class := finishedLoan
+	for _, report := range g.usage[account] {
+		class = min(class, report.class)
+	}
+	return class
 }
 
 // maintain ends the subscriptions of closed accounts, and saves the results of deliveries. It does so at

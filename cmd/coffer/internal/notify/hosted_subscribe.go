@@ -69,7 +69,7 @@ func (h *host) place(to recipient, account string, reports []report) (p placemen
 	var roomy, yielding *group
 	var accounts, onChannel, onAccount int
 	var debtFree string
-	mailbox := to.mailbox()
+	mailbox, leastUrgent := to.mailbox(), indebtedLoan
 	h.eachGroup(func(g *group) {
 		if accounts += len(g.usage); len(g.usage) < MaxAccounts {
 			roomy = cmp.Or(roomy, g)
@@ -77,8 +77,8 @@ func (h *host) place(to recipient, account string, reports []report) (p placemen
 		for id := range g.usage {
 			if id == account {
 				p.group = g
-			} else if g.debtFree(id) && (yielding == nil || !g.tracker.Accounts[id].Closed.IsZero()) { // Closed loans yield first.
-				yielding, debtFree = g, id
+			} else if class := g.classOf(id); class > leastUrgent {
+				yielding, debtFree, leastUrgent = g, id, class
 			}
 		}
 		for _, s := range g.tracker.Subscriptions {

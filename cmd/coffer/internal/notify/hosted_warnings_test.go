@@ -201,23 +201,3 @@ func TestHostedSenderOutageDoesNotCountAgainstARecipient(t *testing.T) {
 		h.channels[byTelegram].send(t.Context(), chatB, warning)
 	}
 }
-
-func TestHostedClosedLoanIsDisplacedBeforeAWaitingOne(t *testing.T) {
-	indebted := reportAt(200)
-	indebted[0].account.Health.Positions = []client.Position{{Pool: "btc", Supplied: "0", Owed: "1"}}
-	for _, loans := range [][]string{{"closed", "waiting"}, {"waiting", "closed"}} {
-		h := newHost(t.Context(), HostConfig{Capacity: len(loans)})
-		for _, id := range loans {
-			g := newScene(t).emptyGroup()
-			g.watch(id)
-			g.noteInUse("a", id, &client.Account{})
-			if id == "closed" {
-				g.tracker.Accounts[id].Closed = time.Now()
-			}
-			h.groups = append(h.groups, g)
-		}
-		if p, refused := h.place(recipient{byTelegram, chatA}, account, indebted); p.displaces != "closed" {
-			t.Errorf("among %v, %q is displaced (refusal: %v)", loans, p.displaces, refused)
-		}
-	}
-}

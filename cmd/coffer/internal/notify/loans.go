@@ -156,6 +156,7 @@ type rank struct {
 
 const (
 	indebtedLoan = iota
+	fundedLoan
 	openLoan
 	finishedLoan
 )
@@ -166,12 +167,20 @@ func rankOf(a *client.Account) rank {
 	switch {
 	case a == nil || !a.InUse():
 		return rank{finishedLoan, zero}
+	case !a.HasDebt() && hasCollateral(a):
+		return rank{fundedLoan, zero}
 	case !a.HasDebt():
 		return rank{openLoan, zero}
 	case a.Health.HealthFactor == nil:
 		return rank{indebtedLoan, zero}
 	}
 	return rank{indebtedLoan, cmp.Or(number(*a.Health.HealthFactor), zero)}
+}
+
+func hasCollateral(a *client.Account) bool {
+	positive := func(amount string) bool { return amount != "" && amount != "0" }
+	return a.Escrow != nil && positive(a.Escrow.Balance) ||
+		slices.ContainsFunc(a.Health.Positions, func(p client.Position) bool { return positive(p.Supplied) })
 }
 
 // listed takes the loans to watch on a node, from a lookup that began at the node's cursor. It
