@@ -57,6 +57,20 @@ async function confirmFacts(page: Page, height: number) {
   await page.getByLabel(/block height/).fill(String(height))
 }
 
+async function assertOtherCollateralRevokesConsent(page: Page) {
+  const consent = page.getByLabel(/those that I signed/)
+  const collateral = page.locator('dt:text-is("Signed collateral") + dd')
+  await consent.check()
+  await page.route(/\/v1\/accounts\/\w+\/escrow/, async route => {
+    const response = await route.fetch()
+    await route.fulfill({ response, json: { ...(await response.json()), signedCollateral: '500000000' } })
+  })
+  await collateral.getByText(/^5\sBTC/).waitFor()
+  assert.ok(!(await consent.isChecked()))
+  await page.unrouteAll({ behavior: 'wait' })
+  await collateral.getByText(/^0\.5\sBTC/).waitFor()
+}
+
 async function saveKit(page: Page): Promise<string> {
   const [download] = await Promise.all([page.waitForEvent('download'), button(page, /^Download the recovery kit/).click()])
   return readFile(await download.path(), 'utf8')
@@ -89,6 +103,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   await heading(page, /^The escrow is waiting for 0\.5\sBTC/)
   const path = new URL(page.url()).hash
   await button(page, 'Sign with UniSat').waitFor()
+  assert.match(await page.locator('dt:text-is("Interest") + dd').innerText(), /% a year\s+fixed/)
   await picture(page, 'escrow-prove', true)
   await assertAccessible(page)
   tweaks = true
@@ -128,6 +143,7 @@ test('a borrower opens, proves, funds, repays and releases an escrow loan', { ti
   const other = await visit(path)
   other.page.setDefaultTimeout(60_000)
   await button(other.page, 'Add collateral').click()
+  await assertOtherCollateralRevokesConsent(other.page)
   await other.page.getByLabel(/those that I signed/).check()
   await assertNoAddress(other.page)
   await confirmFacts(other.page, offer.height)

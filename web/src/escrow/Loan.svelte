@@ -34,8 +34,8 @@ function withoutText(error: unknown): never {
 const data = live([`account:${id}`, 'markets'], c => snapshot(c).catch(withoutText))
 const view = $derived(data.value && viewOf(data.value.loan, data.value.pools))
 const [before, emphasized, after, explanation] = $derived(view ? headline(view) : ['Your ', 'escrow loan', '', ''])
-/** Other terms have another address, so they are verified again. */
-const terms = $derived(JSON.stringify(view?.loan.terms))
+/** If a node changes anything that the borrower confirms, the checks begin again. */
+const terms = $derived(JSON.stringify([view?.loan.terms, view?.loan.signedCollateral]))
 /** A node that contradicts the pinned keys must not leave its earlier figures on the page. */
 const lied = $derived(/_MISMATCH$|^INVALID_ANSWER$/.test(Object(data.failed).code))
 const chosen = draft(`manage ${id}`, { topUp: false as boolean })
@@ -151,8 +151,14 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
         <aside>
           {#if running}
             <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
-          {:else if view.waits && view.sold}
-            <p class="part">Liquidation price: <b>{price(view.sold.price, 'up')}</b></p>
+          {:else if view.waits}
+            <dl class="rows part">
+              <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
+              {#if view.sold}
+                <dt>Liquidation price</dt>
+                <dd>{price(view.sold.price, 'up')}</dd>
+              {/if}
+            </dl>
           {/if}
           <Terms c={v.c} {view} />
         </aside>
