@@ -1,6 +1,8 @@
 /** What a borrower is shown before they commit. The test of escrow loans runs only on a testnet that offers them. */
 import assert from 'node:assert/strict'
 import { test as conditional } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { read } from 'coffer-sdk'
 import { escrowOffer } from 'coffer-sdk/escrow/offer.ts'
 import type { Page } from 'playwright-core'
 import type { Schemas } from '../src/lib/types.ts'
@@ -11,6 +13,13 @@ import { ethereumKey, uniSat, wallets } from './wallets.ts'
 const c = await cluster()
 await provideLiquidity(c, 'usdt.eth', 150_000)
 const offersEscrow = (await escrowOffer(c)) !== undefined
+
+// A node samples prices once a minute, so a new testnet has nothing to draw yet.
+const hasSample = async () => (await read(c, '/v1/pools/{id}/history', { id: 'btc', step: '1m' })).points.some(p => Number(p.price) > 0)
+for (let seconds = 0; !(await hasSample()); seconds++) {
+  assert.ok(seconds < 120, 'the node has not sampled a price')
+  await setTimeout(1000)
+}
 
 const phone = { viewport: { width: 390, height: 700 } }
 const returnAddress = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
@@ -176,6 +185,8 @@ conditional(
     assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
     await amount(page).fill('12000')
     await button(page, 'Use UniSat').click()
+    await button(page, 'Fill in the testnet’s values').click()
+    await page.getByLabel('I have read these risks').check()
     await button(page, 'Review escrow loan').click()
     await assertConsentUnlocks(page, 'Sign')
     await assertInformed(page, /^BTC below \$34,\d{3}/)

@@ -141,6 +141,13 @@ describe('the dashboard and slow nodes', { concurrency: true, timeout: 240_000 }
     const download = page.waitForEvent('download')
     await button(page, 'Download loan statement (CSV)').click()
     assert.match(await readFile(await (await download).path(), 'utf8'), /USDT/)
+    const gap = '2026-03-01T10:00:00Z,missing-history,BTC,0,,,supplied,btc,,1,2026-03-01T10:00:00Z/2026-03-04T11:30:00Z\n'
+    await page.route(/\/statement\?/, async route => {
+      const response = await route.fetch()
+      await route.fulfill({ response, body: (await response.text()) + gap })
+    })
+    await button(page, 'Download loan statement (CSV)').click()
+    await page.getByText('The statement lacks any transactions from 2026-03-01 10:00 to 2026-03-04 11:30 (UTC).').waitFor()
     await done()
 
     // The search is submitted before the page has connected to the cluster.
