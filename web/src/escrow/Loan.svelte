@@ -152,13 +152,15 @@ const funding = $derived(view?.waits || (view?.active && chosen.topUp))
           {#if running}
             <Warnings c={v.c} account={id} shown={view.active ? view.health : null} escrow />
           {:else if view.waits}
-            <dl class="rows part">
-              <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
-              {#if view.sold}
-                <dt>Liquidation price</dt>
-                <dd>{price(view.sold.price, 'up')}</dd>
-              {/if}
-            </dl>
+            <section class="part">
+              <dl class="rows">
+                <Interest pool={take} fixedRateBps={loan.fixedRateBps} total={loan.totalDue} />
+                {#if view.sold}
+                  <dt>Liquidation price</dt>
+                  <dd>{price(view.sold.price, 'up')}</dd>
+                {/if}
+              </dl>
+            </section>
           {/if}
           <Terms c={v.c} {view} />
         </aside>

@@ -40,8 +40,8 @@ export async function tryLoan(c: Coffer, t: Terms, say: (step: string) => void):
 
 async function pay(c: Coffer, id: string, pool: Pool, amount: string) {
   const { depositAddress } = await import('./keys.ts')
-  const { address } = await depositAddress(c, { account: id, asset: pool.id, purpose: 'supply' })
-  await faucet(pool, address, amount)
+  const { address, taproot } = await depositAddress(c, { account: id, asset: pool.id, purpose: 'supply' })
+  await faucet(pool, taproot ?? address, amount)
 }
 
 async function lend(c: Coffer, lender: Wallet, pool: Pool, amount: string) {
