@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core'
 import type { Schemas } from '../src/lib/types.ts'
 import { assertAccessible, button, cluster, heading, origin, picture, test, visit } from './browser.ts'
 import { provideLiquidity } from './liquidity.ts'
-import { ethereumKey, uniSat, wallets } from './wallets.ts'
+import { ethereumKey, wallets } from './wallets.ts'
 
 const c = await cluster()
 await provideLiquidity(c, 'usdt.eth', 150_000)
@@ -178,13 +178,13 @@ conditional(
   'an escrow loan shows its fixed cost, and needs consent if it is risky',
   { skip: !offersEscrow, timeout: 240_000 },
   async () => {
-    const { page, done } = await visit('#/escrow', phone, uniSat)
+    const { page, done } = await visit('#/escrow', phone)
     await page.getByRole('radio', { name: 'Escrow loan' }).waitFor()
     await picture(page, 'first-screen-escrow')
     await assertRateOnFirstScreen(page)
     assert.ok(Number(await page.locator('.health b').innerText()) >= 1.5)
     await amount(page).fill('12000')
-    await button(page, 'Use UniSat').click()
+    await button(page, 'Use a test key').click()
     await button(page, 'Fill in the testnet’s values').click()
     await page.getByLabel('I have read these risks').check()
     await button(page, 'Review escrow loan').click()

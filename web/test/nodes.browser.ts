@@ -128,7 +128,7 @@ test('the repayment panel says where an overpayment goes', async () => {
   await button(page, send).click()
   await page.getByText('Amount to repay in full').waitFor({ timeout: 90_000 })
   const panel = page.locator('section', { hasText: 'Manage your loan' }).last()
-  const overpaymentTo = await page.locator('dt:text-is("Overpayment address") + dd').innerText()
+  const overpaymentTo = await page.locator('dt:text-is("Payout and overpayment address") + dd').innerText()
   const inFull = await panel.innerText()
   await button(page, 'Change amount').click()
   await page.getByLabel('USDT to send').fill('900')
