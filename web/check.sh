@@ -2,7 +2,7 @@
 # Checks the app and the SDK. It needs Go, Node.js 20.19 and git.
 #
 #     check.sh          runs everything
-#     check.sh --quick  runs the linters, types and unit tests, and only one journey on the testnet
+#     check.sh --quick  runs the linters, types, unit tests and the claim page, and only one journey on the testnet
 #
 # PICTURES=DIR keeps pictures of the journeys there. Seconds are those since the start.
 set -euo pipefail
@@ -71,6 +71,9 @@ else
 	step "install the SDK as its README says"
 	bash sdk/test/readme.sh install "$tmp/readme"
 fi
+
+step "file claims with a guardian in a browser"
+COFFER_BROWSER=1 go test -count=1 -run '^TestClaimPageInABrowser$' ./node/guardian
 
 step "wait for the testnet"
 await_testnet 480

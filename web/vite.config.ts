@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { svelte } from '@sveltejs/vite-plugin-svelte'
-import { defineConfig, type Plugin } from 'vite'
+import { build, defineConfig, type Plugin } from 'vite'
 
 // `npm run dev` shows the sources as they are, on the testnet whose link is in COFFER_APP.
 const app = new URL(process.env.COFFER_APP ?? 'http://127.0.0.1:7001').origin
@@ -20,9 +20,24 @@ const withoutUnusedCode: Plugin = {
   },
 }
 
+/** Builds the guardians' claim page into the same directory. It shares no file with the app, so it adds nothing to the app's download. */
+const claimPage: Plugin = {
+  name: 'claim-page',
+  apply: (_, { command, mode }) => command === 'build' && mode !== 'claim',
+  async writeBundle({ dir = 'dist' }) {
+    const output = { entryFileNames: 'claim.js', assetFileNames: 'claim[extname]', codeSplitting: false }
+    // The app's license file covers this page's libraries.
+    await build({
+      mode: 'claim',
+      base: './',
+      build: { outDir: dir, emptyOutDir: false, license: false, rollupOptions: { input: 'claim.html', output } },
+    })
+  },
+}
+
 export default defineConfig({
   base: '/_/',
-  plugins: [svelte(), withoutUnusedCode],
+  plugins: [svelte(), withoutUnusedCode, claimPage],
   resolve: { alias: { 'coffer-sdk': fileURLToPath(new URL('../sdk/src', import.meta.url)) } },
   server: { host: '127.0.0.1', proxy: Object.fromEntries(served.map(path => [path, { target: app, changeOrigin: true }])) },
   build: {

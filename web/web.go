@@ -70,7 +70,7 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 	}
 	routes := map[string]http.Handler{"GET /_/start.json": page("start.json", first, policy)}
 	return routes, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || claimFiles[name] != "" {
 			return err
 		}
 		body, err := fs.ReadFile(files, name)
@@ -87,6 +87,21 @@ func Routes(files fs.FS, start Start) (map[string]http.Handler, error) {
 		routes[at] = page(name, body, policy)
 		return nil
 	})
+}
+
+// claimFiles are the files of the claim page with their mux patterns. Only guardians serve them.
+var claimFiles = map[string]string{"claim.html": "GET /{$}", "claim.js": "GET /claim.js", "claim.css": "GET /claim.css"}
+
+// ClaimRoutes returns the handlers of a guardian's claim page by mux pattern. The page connects only to
+// its own origin, with relative URLs, so a reverse proxy can serve it below any path.
+func ClaimRoutes() map[string]http.Handler {
+	policy, _ := policyFor(Start{}) // Only a URL can be invalid.
+	routes := map[string]http.Handler{}
+	for name, pattern := range claimFiles {
+		body, _ := fs.ReadFile(Built(), name) // A test checks that the build has the file.
+		routes[pattern] = page(name, body, policy)
+	}
+	return routes
 }
 
 // policyFor returns the Content Security Policy of a page that connects to the nodes and the notifier.

@@ -97,6 +97,15 @@ func TestBuilt(t *testing.T) {
 	if routes["GET /{$}"] == nil {
 		t.Error("there is no page")
 	}
+	if routes["GET /_/claim.html"] != nil {
+		t.Error("nodes serve the guardians' claim page")
+	}
+	for pattern, file := range web.ClaimRoutes() {
+		w := httptest.NewRecorder()
+		if file.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil)); w.Body.Len() == 0 {
+			t.Errorf("the claim page's file for %s is not built", pattern)
+		}
+	}
 }
 
 func TestNotifierIsAnnouncedAndReachable(t *testing.T) {

@@ -145,7 +145,8 @@ func TestAPlainWalletAddressStaysOnEthereum(t *testing.T) {
 	c := plantest.RunningRollup(t)
 	ethereum, _ := c.State.Chain(ledger.Ethereum)
 	g := &Guardian{books: c.State.Frozen()}
-	text, err := g.textFor(wallet, plantest.WalletOf(t, 1).ID.Address)
+	g.publish()
+	text, err := g.desk.view.Load().textFor(wallet, "", plantest.WalletOf(t, 1).ID.Address)
 	if err != nil || !strings.Contains(text, ethereum.CAIP2+":"+wallet) {
 		t.Errorf("the request is %q (%v)", text, err)
 	}

@@ -62,7 +62,7 @@ func (g *Guardian) TakeRequest(in ledger.Intent) (Payment, error) {
 	if err != nil {
 		return Payment{}, err
 	}
-	owed, err := g.Claims()
+	owed, err := g.owed()
 	if err != nil {
 		return Payment{}, err
 	}

@@ -2,8 +2,8 @@ package guardian
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	_ "embed"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -22,6 +22,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/coffer-network/coffer/node/internal/logarchive"
+	"github.com/coffer-network/coffer/web"
 )
 
 // Watch calls Look until ctx ends, passes each result to tell, and pauses for the duration every between calls. Unless
@@ -55,11 +56,6 @@ func (g *Guardian) Watch(ctx context.Context, every time.Duration, l net.Listene
 	}
 }
 
-// page is the claim form for depositors who use a browser wallet.
-//
-//go:embed redeem.html
-var page []byte
-
 // maxRequest limits the size of a depositor's request, whose text has at most 1 KiB.
 const maxRequest = 8 << 10
 
@@ -80,6 +76,8 @@ var (
 type claimDesk struct {
 	mu   sync.Mutex               // held for one request, which may read and replace a file in redeemDir
 	view atomic.Pointer[Guardian] // has only the directory and frozen states
+
+	index func() (ClaimIndex, error) // only in a view; computed at the first request for its snapshot
 }
 
 // publish gives the desk the guardian's present states. Only the goroutine that looks may call it.
@@ -87,6 +85,11 @@ func (g *Guardian) publish() {
 	view := &Guardian{dir: g.dir}
 	if g.books != nil {
 		view.books, view.replayed = g.books.Frozen(), g.replayed
+		books := view.books
+		view.cert, view.desk.index = g.cert, sync.OnceValues(func() (ClaimIndex, error) { return IndexClaims(books) })
+		if last := g.desk.view.Load(); last != nil && last.books != nil && last.cert.Approval.Root == g.cert.Approval.Root {
+			view.desk.index = last.desk.index
+		}
 	}
 	g.desk.view.Store(view)
 }
@@ -104,14 +107,22 @@ func (g *Guardian) handler() http.Handler {
 	route("GET /v1/books", classBooks, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, g.at(booksFile)) })
 	route("GET "+logarchive.Path, logarchive.Class, func(w http.ResponseWriter, r *http.Request) { g.log.Load().ServeHTTP(w, r) })
 	route("GET "+segmentPath+"{number}", logarchive.Class, g.serveSegment)
-	route("GET /{$}", classPage, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", "default-src 'self' 'unsafe-inline'; frame-ancestors 'none'")
-		_, _ = w.Write(page) // A write fails only if the client has disconnected.
+	for pattern, file := range web.ClaimRoutes() {
+		route(pattern, classPage, file.ServeHTTP)
+	}
+	route("GET /claims", classRequest, func(w http.ResponseWriter, r *http.Request) {
+		skip, _ := strconv.Atoi(r.FormValue("skip")) // The default is 0.
+		list, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (claimList, error) { return view.listClaims(r.FormValue("wallet"), skip) })
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(list) // A write fails only if the client has disconnected.
 	})
 	route("GET /text", classRequest, func(w http.ResponseWriter, r *http.Request) {
 		text, err := atDesk(r.Context(), &g.desk, func(view *Guardian) (string, error) {
-			return view.textFor(r.FormValue("wallet"), r.FormValue("to"))
+			return view.textFor(r.FormValue("wallet"), r.FormValue("account"), r.FormValue("to"))
 		})
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
@@ -171,25 +182,21 @@ func (g *Guardian) detectScheme(in ledger.Intent) ledger.Intent {
 	return in
 }
 
-// textFor is Text for a wallet and an address as a user typed them.
-func (g *Guardian) textFor(wallet, to string) (string, error) {
-	if g.books == nil {
-		return "", errors.New("this guardian has no snapshot of the ledger yet")
+// textFor is Text for a wallet and an address as a user typed them. The default account is the wallet's first claim.
+func (g *Guardian) textFor(wallet string, id ledger.AccountID, to string) (string, error) {
+	list, err := g.listClaims(wallet, 0)
+	if list.wallet.Address == "" { // A snapshot that cannot be valued still has messages.
+		return "", cmp.Or(err, errors.New("wallet: the address is missing"))
 	}
-	chains := typed.WalletChains(g.books.Wallets)
-	for _, c := range g.books.Chains {
-		chains = append(chains, typed.Listed{Name: c.Name, CAIP2: c.CAIP2})
-	}
-	by, err := typed.ReadListed(wallet, chains...)
-	if err != nil {
-		return "", fmt.Errorf("wallet: %w", err)
+	if id == "" && len(list.Claims) > 0 {
+		id = list.Claims[0].Account
 	}
 	bitcoin, _ := g.books.Chain(ledger.Bitcoin)
 	payee, err := typed.Address(to, bitcoin.CAIP2)
 	if err != nil {
 		return "", fmt.Errorf("payout address: %w", err)
 	}
-	return Text(g.books, by.CAIP10, "", payee.Address)
+	return Text(g.books, list.wallet, id, payee.Address)
 }
 
 // Books downloads the snapshot that a guardian or a node serves, and checks that a quorum of members has

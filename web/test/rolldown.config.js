@@ -16,6 +16,8 @@ if (process.env.ONLY === 'endings') input['endings.browser'] = here('endings.ts'
 // These two need a testnet with escrow loans.
 if (process.env.ONLY === 'escrow') input['escrow.browser'] = here('escrow.ts')
 if (process.env.ONLY === 'escrow-nodes') input['escrow-nodes.browser'] = here('escrow-nodes.ts')
+// TestClaimPageInABrowser in node/guardian runs this suite against its guardian.
+if (process.env.ONLY === 'claims') input['claims.browser'] = here('claims.ts')
 
 export default defineConfig({
   input,

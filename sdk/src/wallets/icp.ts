@@ -17,8 +17,14 @@ const providerOf = (chain: string): string | null =>
 
 /** Offers Internet Identity if this page can keep a session key and the cluster accepts its signatures. */
 export async function icp(chain: string, c: Coffer): Promise<Found[]> {
+  const found = internetIdentity(chain)
+  return found.length > 0 && (await read(c, '/v1/cluster')).schemes.includes('ic-delegation') ? found : []
+}
+
+/** Offers Internet Identity if this page can keep a session key. It asks no node. */
+export function internetIdentity(chain: string): Found[] {
   const provider = globalThis.isSecureContext && providerOf(chain)
-  if (!provider || !(await read(c, '/v1/cluster')).schemes.includes('ic-delegation')) return []
+  if (!provider) return []
   const connect = (): Promise<Wallet> =>
     connecting(async () => {
       const own = sessionKey()
