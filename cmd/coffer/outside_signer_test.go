@@ -236,7 +236,7 @@ func TestOutsideSignerRedeemsWithoutANode(t *testing.T) {
 	c, line := payeeCLI{t: t}, "redeem --to "+btcPayee+" --signer "+signer.Address+" --guardian "+os.Getenv("COFFER_API")
 	c.fails(line, "--genesis")
 	c.fails(line+" --genesis "+strings.Repeat("1", 64), "could not download")
-	c.succeeds(line + " --genesis " + b.View().Genesis.Hash().String())
+	c.succeeds(line + " --account " + strings.Repeat("1", 32) + " --genesis " + b.View().Genesis.Hash().String())
 }
 
 // person is the standard error of a command. It calls paste with the last message at each prompt for a signature.
