@@ -104,6 +104,8 @@ func (x *execution) say(a *Attestation) Code {
 		return handle(a, x.evidence)
 	case KindBondKey:
 		return handle(a, x.bondKey)
+	case KindHeartbeat:
+		return handle(a, x.heartbeat)
 	case KindKeyNotice:
 		return handle(a, x.committee().SignKeyNotice)
 	case KindScanned:

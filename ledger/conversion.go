@@ -23,7 +23,10 @@ type conversion struct {
 var conversions = []conversion{
 	{to: 3, atOnce: (*execution).convertInflows, account: (*execution).convertAccount},
 	{to: 4, atOnce: (*execution).recordVetoBaselines},
-	{to: 5, atOnce: func(x *execution) { x.escrows().FixRates() }},
+	{to: 5, atOnce: func(x *execution) {
+		x.escrows().FixRates()
+		x.carryBondKeys()
+	}},
 }
 
 // Conversion is the progress of a walk over all accounts. The walk repairs what older rules could

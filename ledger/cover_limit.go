@@ -13,15 +13,15 @@ import (
 const FullCoverBps = core.BpsScale
 
 // TheftCoverBps is TheftCover as a part of the funds that it has to cover, tenfold at most.
-func (s *State) TheftCoverBps() uint64 { return s.theftCoverWith("", fixed.Int{}) }
+func (s *State) TheftCoverBps() uint64 { return s.theftCoverWith(s.coverBasis(), "", fixed.Int{}) }
 
-// theftCoverWith is TheftCoverBps after a further amount has been supplied to a pool.
-func (s *State) theftCoverWith(pool string, amount fixed.Int) uint64 {
+// theftCoverWith is TheftCoverBps on a basis, after a further amount has been supplied to a pool.
+func (s *State) theftCoverWith(basis coverBasis, pool string, amount fixed.Int) uint64 {
 	if s.Has(core.CoverLimit) && pool != "" && s.Prices.at(pool).High.IsZero() {
 		return 0 // Otherwise any amount would fit until the asset has its first price.
 	}
 	var c fixed.Calc
-	exposed, cover := s.exposure(&c, pool, amount), s.TheftCover()
+	exposed, cover := s.exposure(&c, pool, amount), s.theftCover(basis)
 	if exposed.IsZero() && !cover.IsZero() && (!s.Has(core.CoverLimit) || c.Err() == nil) {
 		return core.MaxCoverBps
 	}
@@ -82,6 +82,8 @@ func (s *State) CoverRoomIn(pool string) (units fixed.Int, limited bool) {
 
 // Insured reports whether the external bonds can pay every claim, and the cover limit keeps it so.
 // Without that limit, thieves could dilute the claims with a deposit just before their theft.
+// From protocol version 5 on, the guardians must also be watching.
 func (s *State) Insured() bool {
-	return s.Has(core.CoverLimit) && min(s.Params.TheftCoverBps, s.TheftCoverBps()) >= FullCoverBps
+	return s.Has(core.CoverLimit) && min(s.Params.TheftCoverBps, s.TheftCoverBps()) >= FullCoverBps &&
+		(!s.Has(core.GuardianHeartbeats) || s.GuardiansWatching())
 }

@@ -352,7 +352,11 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 	}
 	lendingOf(s).Sync() // at the old parameters
 	s.VoluntaryInsurers = lendingOf(s).VoluntaryAmong(all.Insurance)
+	newGuardians := !sameGuardians(&s.Params, &all)
 	s.Params = all
+	if newGuardians && s.Has(core.LastingCover) {
+		x.carryBondKeys()
+	}
 	for _, p := range pools {
 		if code := lendingOf(s).SetPool(p.Asset, lending.PoolChange{Param: &p}); code != OK {
 			return nil, 0, code

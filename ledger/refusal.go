@@ -72,7 +72,7 @@ func (s *State) refusalNumbers(r Request, code Code) (limit, found string) {
 		return pool.Cash.String(), amount.String()
 	case Uncovered: // of a loan or its collateral: an inflow is not refused
 		if coll, err := fixed.Parse(c.Collateral.Units); err == nil && s.Has(core.CoverLimit) {
-			if cover := s.synced("").theftCoverWith(c.CollateralPool, coll); cover < s.Params.TheftCoverBps {
+			if cover := s.synced("").theftCoverWith(s.coverBasis(), c.CollateralPool, coll); cover < s.Params.TheftCoverBps {
 				return strconv.FormatUint(s.Params.TheftCoverBps, 10), strconv.FormatUint(cover, 10)
 			}
 		}

@@ -33,6 +33,15 @@ func (s *State) KeyGeneration() uint64 { return committee.NewestGeneration(keyBy
 // Rotation returns the latest key rotation, or false if the cluster still has its first keys.
 func (s *State) Rotation() (Rotation, bool) { return committeeOf(s).Rotation() }
 
+// ExposedEpochs returns the epochs whose members have held shares of a key that controls the pools' funds:
+// all epochs with keys, or those since the latest completed key rotation. The caller must not modify them.
+func (s *State) ExposedEpochs() []Epoch {
+	if len(s.Epochs) < 2 {
+		return nil
+	}
+	return slices.Clip(committeeOf(s).ExposedEpochs())
+}
+
 // Retired reports whether a key rotation has replaced the key with this ID.
 func (s *State) Retired(key string) bool { return custodyOf(s).Retired(key) }
 
@@ -54,10 +63,10 @@ func (s *State) AllAddressesOf(id, chain string, purpose Purpose) []Watch {
 func (s *State) Evacuates(b Batch) bool { return s.KeyGeneration() > 1 && payoutsOf(s).Evacuates(b) }
 
 // Unmoved returns the chains on which retired keys still control funds that are worth their fee.
-// Bitcoin is among them while a retired key has an open escrow loan.
+// Before protocol version 5, Bitcoin is among them while a retired key has an open escrow loan.
 func (s *State) Unmoved() []string {
 	chains := payoutsOf(s).Unmoved()
-	if !slices.Contains(chains, Bitcoin) && s.KeyGeneration() > 1 && s.hasRetiredEscrows() {
+	if !s.Has(core.LastingCover) && !slices.Contains(chains, Bitcoin) && s.KeyGeneration() > 1 && s.hasRetiredEscrows() {
 		chains = append(chains, Bitcoin)
 		slices.Sort(chains)
 	}

@@ -124,6 +124,9 @@ type State struct {
 	External externalBondByName `cbor:"107,keyasint,omitzero"` // by outpoint
 	Faults   faultByName        `cbor:"108,keyasint,omitzero"` // by "member/epoch"
 
+	Heartbeats []LastHeartbeat `cbor:"240,keyasint,omitempty"` // one for each guardian, oldest first (heartbeat.go); replaced, never written to
+	SpentBonds []SpentBond     `cbor:"241,keyasint,omitempty"` // that may have been renewed (external_bond.go); replaced, never written to
+
 	Converting *Conversion `cbor:"120,keyasint,omitempty"` // accounts are being converted to a newer rules version (conversion.go); replaced, never written to
 
 	LoansDeferred textByName         `cbor:"121,keyasint,omitzero"` // simple loans that wait for their owners, by when they are due (loan_defer.go)

@@ -29,6 +29,7 @@ func committeeOf(s *State) *committee.State { v := committeePartOf(s); return &v
 func committeePartOf(s *State) committee.State {
 	return committee.State{
 		Env:        s.env(),
+		Host:       (*committeeHost)(s),
 		Head:       s.Head,
 		Raw:        s.Raw,
 		Seats:      seatByNameRows(&s.Seats),
@@ -56,6 +57,13 @@ func committeePartOf(s *State) committee.State {
 
 func (x *execution) committee() *committee.Execution {
 	return &committee.Execution{Emitter: core.Emitter{Events: &x.events}, State: committeeOf(x.s)}
+}
+
+// committeeHost implements committee.Host.
+type committeeHost State
+
+func (h *committeeHost) LacksBond(next Epoch, newcomer MemberID) bool {
+	return (*State)(h).lacksBond(next, newcomer)
 }
 
 func lendingOf(s *State) *lending.State { v := lendingPartOf(s); return &v }
@@ -151,7 +159,7 @@ func (h *lendingHost) Scratch(id AccountID) *lending.State { return lendingOf((*
 func (h *lendingHost) Synced(id AccountID) *lending.State { return lendingOf((*State)(h).synced(id)) }
 
 func (h *lendingHost) TheftCoverWith(pool string, amount fixed.Int) uint64 {
-	return (*State)(h).theftCoverWith(pool, amount)
+	return (*State)(h).theftCoverWith((*State)(h).coverBasis(), pool, amount)
 }
 
 func custodyOf(s *State) *custody.State { v := custodyPartOf(s); return &v }

@@ -190,7 +190,11 @@ var versions = map[uint64]known{
 		actions:  []string{address.ActionOpenLoan},  // UnsignedLoans: one must be granted, and one restored.
 		attempts: []string{"eth retry", "eth bump"}, // GasWindow: the bump needs a rise in fees.
 		upgrades: []uint64{1, 2, 3, 4},
-		kinds:    []ledger.Kind{ledger.KindDeepFork}, // ChainHalts: another chain must pay during the halt.
+		kinds: []ledger.Kind{
+			ledger.KindDeepFork,  // ChainHalts: another chain must pay during the halt.
+			ledger.KindHeartbeat, // GuardianHeartbeats
+			ledger.KindBondKey,   // LastingCover: an admitted node must bond, a guardian change, and a bond be renewed.
+		},
 
 		proposals: []ledger.ProposalKind{
 			ledger.ProposeReplace, ledger.ProposeEvict, // JointChanges: two members must be offline.

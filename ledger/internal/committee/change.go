@@ -15,7 +15,7 @@ import (
 // dropped, its number is used up, and a joining node returns to the queue.
 //
 // An admitted node waits in the queue until its first quarantine is over and it attests its clock.
-// It holds no key shares, and its attestations count towards nothing.
+// It holds no key shares, and its attestations count towards nothing, but it can register a bond key.
 
 // ChangeKind is the type of a committee change.
 type ChangeKind uint8
@@ -52,6 +52,9 @@ type SeatChange struct {
 	Since  uint64        `cbor:"5,keyasint"` // ledger time when it was decided, ms
 	From   uint64        `cbor:"6,keyasint"` // ledger time when the first quarantine is over, ms
 	Failed uint64        `cbor:"7,keyasint"` // ledger time when its epoch was dropped, ms, or 0; a new vote retries it
+
+	// BondFirst marks a change that is not urgent, so that it can wait for the external bond of In.
+	BondFirst bool `cbor:"8,keyasint,omitempty"`
 }
 
 // maxQueued limits the queue of changes. The committee has at most ten members.
@@ -189,6 +192,16 @@ func (s *State) after(c SeatChange) core.Epoch {
 	return core.Epoch{Members: c.applyTo(s.Epoch().Members), F: c.Row.F, M: c.Row.M, FactQuorum: c.Row.FactQuorum}
 }
 
+// EpochAfter returns the epoch that a proposal would lead to, without a number. It returns false
+// for a proposal that queues no change, or an impossible one.
+func (s *State) EpochAfter(p core.Proposal) (core.Epoch, bool) {
+	if p.Seats == nil || p.Kind == core.ProposeAbort || p.Kind == core.ProposeRollback {
+		return core.Epoch{}, false
+	}
+	c := seatChangeOf(p)
+	return s.after(c), s.possibleChange(c) == nil
+}
+
 // applyTo returns the members after the change, sorted by ID.
 func (c SeatChange) applyTo(members []core.Member) (next []core.Member) {
 	for _, m := range members {
@@ -227,6 +240,7 @@ func (x *Execution) CarryOutSeats(p core.Proposal) core.Code {
 		c.Since, c.From = s.Millis, s.Millis
 		if c.In != nil && !p.Seats.Urgent {
 			c.From += s.Params.AdmitSeconds * 1000
+			c.BondFirst = s.Has(core.LastingCover)
 		}
 		x.Queue(c)
 	}
@@ -340,8 +354,16 @@ func (s *State) WhyWaits(c SeatChange) string {
 		return fmt.Sprintf("only %d members that can reshare the keys are online, but m = %d are needed", len(present), s.Epoch().M)
 	case conflict != nil:
 		return "it cannot be combined with the changes that remove the other offline members: " + conflict.Why
+	case s.awaitsBond(c, next):
+		return "the new member's external bond is missing or too small to keep the theft cover: its operator runs coffer bond script, and funds that address"
 	}
 	return ""
+}
+
+// awaitsBond reports whether a change waits for its new member's external bond. The replacement of an offline member never does.
+func (s *State) awaitsBond(c SeatChange, next core.Epoch) bool {
+	routine := c.Kind == ChangeAdmit || s.present(c.Out)
+	return c.BondFirst && c.In != nil && routine && s.possibleChange(c) == nil && s.Host.LacksBond(next, c.In.ID)
 }
 
 // PlanChange starts the first queued change that is due.

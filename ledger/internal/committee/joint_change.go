@@ -102,7 +102,7 @@ func (s *State) RefitChanges(gone []core.MemberID) {
 			if c.In == nil {
 				continue
 			}
-			c.Kind, c.Out = ChangeAdmit, core.MemberID{}
+			c.Kind, c.Out, c.BondFirst = ChangeAdmit, core.MemberID{}, false
 		}
 		if next := s.after(c); len(gone) > 0 {
 			c.Row.N, c.Row.FactQuorum = next.N(), min(c.Row.FactQuorum, next.N()-next.C())

@@ -112,6 +112,8 @@ func (s *State) MayAttest(m core.MemberID, k core.Kind) bool {
 	switch k {
 	case core.KindClock:
 		return s.admitted(m) >= 0
+	case core.KindBondKey: // A new member posts its bond before it is seated.
+		return s.Has(core.LastingCover) && s.MayAttest(m, core.KindClock)
 	case core.KindWiped:
 		return slices.ContainsFunc(s.Epochs, func(e core.Epoch) bool { return e.Has(m) })
 	}

@@ -9,6 +9,7 @@ import (
 // State is the committee's part of the ledger's state. The fields are described in ledger.State.
 type State struct {
 	core.Env
+	Host Host
 
 	Head       core.Hash
 	Raw        uint64
@@ -32,6 +33,12 @@ type State struct {
 	Live       *storage.Table[uint64, uint64]
 	PlannedAt  *uint64
 	Children   *storage.Table[uint64, []batches.DescendantWord]
+}
+
+// Host is what the committee needs from the rest of the ledger.
+type Host interface {
+	// LacksBond reports whether the theft cover needs a larger external bond from the new member of an epoch.
+	LacksBond(next core.Epoch, newcomer core.MemberID) bool
 }
 
 // Execution is a log entry that is being applied to a State.

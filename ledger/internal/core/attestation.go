@@ -153,3 +153,6 @@ const KindBundle Kind = 40
 
 // KindScanned carries the heights up to which a member has read its chains, from protocol version 4 on.
 const KindScanned Kind = 41
+
+// KindHeartbeat carries a guardian's Heartbeat, from protocol version 5 on. It is self-verifying.
+const KindHeartbeat Kind = 42

@@ -121,6 +121,10 @@ const (
 	// UnsignedLoans opens a simple loan without a signature, under an account ID that commits to its terms.
 	// As with TokenReturns, the grammar checks the version.
 	UnsignedLoans Feature = 5
+	// GuardianHeartbeats records when guardians were last seen, and makes the insurance depend on it.
+	GuardianHeartbeats Feature = 5
+	// LastingCover keeps the theft cover through renewals, changes of guardians and members, and key rotations under escrow loans.
+	LastingCover Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.
