@@ -663,7 +663,8 @@ func TestEscrow18_KeysChange(t *testing.T) {
 	l.want("the waiting escrow", []any{l.Escrow(waiting.id).Ending, waiting.permits()}, []any{ledger.EscrowEndCancelled, 1})
 	l.fund(1_000_000) // The rules for retired deposit addresses do not apply.
 	l.want("collateral", escrow.Sum(l.Escrow(l.id).Counted), 101_000_000)
-	l.want("unmoved", l.State.Unmoved(), []string{ledger.Bitcoin})
+	rotation, _ := l.State.Rotation()
+	l.want("the rotation is complete", rotation.Moved != 0, l.State.Has(ledger.LastingCover))
 	l.wantCode(l.open(2), ledger.OK)
 	l.want("a new escrow's keys", l.Escrow(EscrowOf(l.Cluster, l.borrower, 2)).Contract.Terms.KeyID(), ledger.KeyID(ledger.CurveSecp256k1, 2))
 

@@ -72,12 +72,13 @@ func TestExternalBonds(t *testing.T) {
 	}
 	spent := c.Apart()
 	spent.All(KindForeign, ForeignFact{Chain: Bitcoin, Resource: coins[1].ID, TxID: "t", Height: 1, Block: "b"})
+	spent.Later(600_000) // No renewal follows.
 	worth(spent, 60_000_000)
 	if spent.State.OutflowsHalt != "" {
 		t.Errorf("a bond that is taken back halts: %s", spent.State.OutflowsHalt)
 	}
 	other := c.Apart()
-	other.Voted(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Name: "guardians", Value: bondKeys[0] + "," + bondKeys[2]}}})
+	other.Voted(Proposal{Kind: ProposeSet, Text: "x", Changes: []Change{{Name: "guardians", Value: bondKeys[0] + "," + bondKeys[6]}}})
 	if !other.State.TheftCover().IsZero() {
 		t.Error("they count although other guardians are in force")
 	}

@@ -52,6 +52,9 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).limitCover, (*wholeWorld).fillCoverRoom, (*wholeWorld).fillCoverRoom, (*wholeWorld).settleOrder,
 		(*wholeWorld).lockBond, (*wholeWorld).borrow, (*wholeWorld).liquidate,
 	},
+	{ // guardians
+		(*wholeWorld).relayHeartbeats, (*wholeWorld).changeGuardians, (*wholeWorld).renewBond, (*wholeWorld).replaceWithBond, (*wholeWorld).limitCover,
+	},
 	{ // governance
 		(*wholeWorld).changeSetting, (*wholeWorld).changeSetting, (*wholeWorld).stopSomething,
 		(*wholeWorld).pause, (*wholeWorld).resume, (*wholeWorld).voteAgain, (*wholeWorld).object, (*wholeWorld).reconsider,
