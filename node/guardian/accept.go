@@ -81,11 +81,7 @@ func (g *Guardian) findRoot(ctx context.Context, root ledger.Hash) (s snapshot, 
 }
 
 // abandonReplay discards the log and the states that the guardian has computed, and continues at s.
-func (g *Guardian) abandonReplay(s snapshot) error {
-	err := g.noteDiscardedBatches()
-	if err != nil {
-		return err
-	}
+func (g *Guardian) abandonReplay(s snapshot) (err error) {
 	// Verified segments stay, because nobody may serve them again. Those of another history must not fill a gap.
 	if slices.ContainsFunc(g.audit.Disputes, func(d dispute) bool { return d.Fork }) {
 		err = os.RemoveAll(g.at(archiveDir))

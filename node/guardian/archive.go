@@ -1,8 +1,6 @@
 package guardian
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -10,7 +8,7 @@ import (
 
 // The ledger archives a record a day after it has finished, by a clock that the members control. A guardian
 // therefore stores the segments, and puts their records back before it compares two states. Totals in the
-// state could not replace the records, because the guardian's own chain nodes must decide the outcome of
+// state could not replace the records, because the guardian's own chain nodes must confirm the outcome of
 // each payout.
 //
 // The records between two states are complete if and only if the segments at hand lead from the archive's
@@ -20,21 +18,6 @@ import (
 type fullState struct {
 	*ledger.State
 	complete bool
-}
-
-// checkDeductible fails while records are missing, because an account could be paid twice or too little.
-// Thieves can withhold segments, so the wait ends. It runs once for each snapshot, or they could renew it.
-func (g *Guardian) checkDeductible(s fullState) error {
-	const advice = "this guardian lacks payouts and deposits that the ledger has archived, so it cannot compute the deductions: " +
-		"add a node or a guardian that has them to its nodes, and run coffer guardian watch --once"
-	switch end := g.audit.SegmentsDue; {
-	case s.complete:
-	case end.IsZero(): // No look has tried to download them yet.
-		return errors.New(advice)
-	case g.now().Before(end):
-		return fmt.Errorf("%s, or wait until %s", advice, end.UTC().Format(timeLayout))
-	}
-	return nil
 }
 
 // withArchived returns the later of two states of the guardian's history, with the records that were

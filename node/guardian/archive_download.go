@@ -30,7 +30,7 @@ func (g *Guardian) restoreArchive(ctx context.Context) error {
 	defer stop()
 	var diskErr error
 	servers := g.Nodes
-	_, complete, err := g.segmentsBetween(earlier.Archive, g.latest().Archive, func(head ledger.ArchiveHead) (l *link) {
+	_, _, err = g.segmentsBetween(earlier.Archive, g.latest().Archive, func(head ledger.ArchiveHead) (l *link) {
 		if l = g.storedLink(head); l != nil || diskErr != nil {
 			return l
 		}
@@ -41,9 +41,6 @@ func (g *Guardian) restoreArchive(ctx context.Context) error {
 		diskErr = g.writeArchived(segmentName(head), encoded)
 		return l
 	})
-	if !complete && g.audit.SegmentsDue.IsZero() {
-		g.audit.SegmentsDue = g.now().Add(withholdFor)
-	}
 	return errors.Join(err, diskErr)
 }
 

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"net/http/httptest"
 	"os"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -110,22 +108,9 @@ func TestATheftIsFoundAfterAGapAndAnAccept(t *testing.T) {
 	})
 }
 
-func TestAPayoutInNewBlocksStaysDeductedAfterAGap(t *testing.T) {
-	withEachNode(t, func(t *testing.T, pruned bool) {
-		c := newServedCluster(t)
-		g, w, account := c.funded()
-		c.ok(withoutPrices(g).Judge("a test"))
-		c.crossGap(g, pruned)
-		c.payOut(w)
-		c.look(g)
-		c.endWithholding(g)
-		c.expectDeduction(g, account, 10_000_000)
-	})
-}
-
 func TestAnUnusableCursorOfAnotherChainRejectsNoSegment(t *testing.T) {
 	c := newServedCluster(t)
-	g, w, account := c.funded()
+	g, w, _ := c.funded()
 	c.ok(withoutPrices(g).Judge("a test"))
 	c.ok(os.WriteFile(g.at(cursorFileOf(ledger.Ethereum)), []byte("damaged"), 0o600))
 	c.archiveBatch(c.payOut(w))
@@ -133,26 +118,12 @@ func TestAnUnusableCursorOfAnotherChainRejectsNoSegment(t *testing.T) {
 	if r := c.look(g); g.inspected.lacksRecords {
 		t.Errorf("the server has sent every segment, but the warning is %q", r.Warning)
 	}
-	g.clock = func() time.Time { return c.now().Add(withholdFor) }
-	c.expectDeduction(g, account, 10_000_000)
-}
-
-func TestALateSegmentNeedsNoOldBlocks(t *testing.T) {
-	c, g, w, account := tokenDepositor(t)
-	c.ok(g.Judge("a test"))
-	c.crossWithoutSegment(g, c.payOutToken(w))
-	g.injected[ledger.Ethereum] = &prunedNode{Chain: c.chains[ledger.Ethereum], below: g.observed[ledger.Ethereum].Head.Height}
-	if r := c.look(g); strings.Contains(r.Warning, "outcomes") {
-		t.Errorf("the warning is %q", r.Warning)
-	}
-	if d := c.deductionAfterWithholding(g, account); d.paid != d.planned {
-		t.Errorf("the payout's outcome is unknown: %+v", d)
-	}
+	c.expectRecords(g, 1, true)
 }
 
 // Crossing a disaster recovery leaves the segments of the abandoned history in the directory.
 func TestAGuardianServesTheSegmentOfItsPresentHistory(t *testing.T) {
-	c, g, _ := paidAfterATheft(t)
+	c, g := paidAfterATheft(t)
 	head := g.latest().Archive
 	abandoned := link{g.storedLink(head).previous, &ledger.Segment{Number: head.Segments}}
 	for segmentName(abandoned.head()) > segmentName(head) {

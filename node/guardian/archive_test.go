@@ -1,7 +1,6 @@
 package guardian
 
 import (
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -63,14 +62,6 @@ func (c *servedCluster) expectClaim(g *Guardian, account ledger.AccountID, sats 
 	}
 }
 
-// deductible returns why a guardian would neither create nor sign an order, or nil.
-func (c *servedCluster) deductible(g *Guardian) error {
-	c.t.Helper()
-	claims, err := g.claimsIn(g.books)
-	c.ok(err)
-	return claims.incomplete
-}
-
 func TestArchivedPayoutIsNoTheft(t *testing.T) {
 	for _, how := range []string{"replayed", "in a gap", "unconfirmed before a gap", "withheld in a gap", "before the guardian's start"} {
 		t.Run(how, func(t *testing.T) {
@@ -88,7 +79,6 @@ func TestArchivedPayoutIsNoTheft(t *testing.T) {
 			}
 			c.advances(withoutPrices(g))
 			c.expectClaim(g, account, 90_000_000)
-			c.ok(c.deductible(g)) // The snapshot has passed whatever is missing.
 
 			for coin := range c.State.Coins.All() {
 				c.chains[ledger.Bitcoin].Foreign(coin)
@@ -101,82 +91,31 @@ func TestArchivedPayoutIsNoTheft(t *testing.T) {
 	}
 }
 
-func TestArchivedRecordsStillChangeAClaim(t *testing.T) {
+func TestOnlyAGenuineSegmentIsDownloaded(t *testing.T) {
 	c := newServedCluster(t)
-	g, w, account := c.funded()
+	g, w, _ := c.funded()
 	absent := c.guardian()
 	c.advances(absent)
 	c.ok(g.Judge("a test"))
 	c.ok(absent.Judge("a test"))
-	batch := c.payOut(w)
-	deposit := c.deposit(account, "btc", "4000000")
-	c.minute()
-	c.minute()
+	c.archiveBatch(c.payOut(w))
 	c.look(g)
-	c.expectClaim(g, account, 94_000_000)
-	want, err := g.claimsIn(g.books)
-	c.ok(err)
-
-	c.archiveBatch(batch)
-	if _, kept := c.State.Inflows.Get(deposit); kept {
-		t.Fatal("the deposit was not archived")
-	}
-	unchanged := func(g *Guardian) {
-		t.Helper()
-		c.look(g)
-		if got, err := g.claimsIn(g.books); err != nil || got.incomplete != nil || !maps.Equal(got.deductions, want.deductions) {
-			t.Errorf("the deductions are %v, expected %v: %v, %v", got.deductions, want.deductions, err, got.incomplete)
-		}
-	}
-	unchanged(g)
-	unchanged(c.reopen(g))
-
-	// A guardian that has missed the payout waits for its record, and takes only the genuine one.
 	c.set(func() { c.noLog, c.noLinks = true, true })
 	c.look(absent)
-	if c.deductible(absent) == nil {
-		t.Fatal("a guardian that lacks the payout would pay it again")
-	}
-	absent.clock = func() time.Time { return c.now().Add(withholdFor) }
-	c.ok(c.deductible(absent))
-	absent.clock = c.now
+	c.expectRecords(absent, 0, false)
 
 	forger := c.serverWith(segmentPath, func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(link{absent.books.Archive, &ledger.Segment{Number: absent.books.Archive.Segments + 1}}.encode())
 	})
 	absent.Nodes = []string{forger}
-	if r := c.look(absent); c.deductible(absent) == nil || !strings.Contains(r.Warning, "archived records") {
+	if r := c.look(absent); !strings.Contains(r.Warning, "archived records") {
 		t.Fatalf("a forged segment is accepted: %+v", r)
 	}
 	other := httptest.NewServer(g.handler())
 	defer other.Close()
 	absent.Nodes = []string{forger, other.URL}
 	c.look(absent)
-	c.ok(c.deductible(absent))
-	// Its chain node may no longer show the payout, which is then withheld.
-	if got, err := absent.claimsIn(absent.books); err != nil || got.deductions[account].current != want.deductions[account].current {
-		t.Errorf("the deductions are %v, expected %v: %v", got.deductions, want.deductions, err)
-	}
-}
-
-func TestNoOrderWhilePayoutsAreMissing(t *testing.T) {
-	c := newBondedCluster(t, wholeCoin)
-	who := c.supply(wholeCoin)
-	c.lose()
-	c.file(0, who)
-	o := c.newSlash(0)
-	b := c.withdraw(who, 4_000_000)
-	c.Settle()
-	c.Tick(26 * time.Hour)
-	if _, kept := c.View().Batches.Get(b.ID); kept {
-		t.Fatal("the batch was not archived")
-	}
-	for _, g := range c.guardians {
-		g.replayed = c.View()
-	}
-	_, _, err := c.guardians[0].NewSlash(t.Context())
-	c.failsWith(err, "lacks payouts")
-	c.refuses(1, o, "lacks payouts")
+	c.expectRecords(absent, 1, true)
 }
 
 func TestSegmentsBelowTheSnapshotAreDeleted(t *testing.T) {
@@ -218,7 +157,7 @@ func TestSpendsOfOldChangeAreForgotten(t *testing.T) {
 // Guardians must agree on a root. One that accepts an older root of its own history needs the segments above it.
 func TestAcceptingAnOlderRootKeepsVerifiedSegments(t *testing.T) {
 	c := newServedCluster(t)
-	g, w, account := c.funded()
+	g, w, _ := c.funded()
 	older := snapshot{g.books, g.cert}
 	for range 3 {
 		c.leap(baseInterval)
@@ -230,7 +169,7 @@ func TestAcceptingAnOlderRootKeepsVerifiedSegments(t *testing.T) {
 	c.look(g)
 	c.archiveBatch(batch)
 	c.look(g)
-	c.expectDeduction(g, account, 10_000_000)
+	c.expectRecords(g, 1, true)
 
 	c.set(func() { c.noLog, c.noLinks = true, true })
 	g.Nodes = append(g.Nodes, c.serverWith("/v1/books", func(w http.ResponseWriter, _ *http.Request) { _ = ledger.WriteBooks(w, older.state, older.cert) }))
@@ -238,6 +177,5 @@ func TestAcceptingAnOlderRootKeepsVerifiedSegments(t *testing.T) {
 	if c.look(g); g.latest().Archive != c.State.Archive || g.books.Height != older.state.Height {
 		t.Fatal("the guardian has not crossed the gap from the accepted root")
 	}
-	g.clock = func() time.Time { return c.now().Add(withholdFor) }
-	c.expectDeduction(g, account, 10_000_000)
+	c.expectRecords(g, 1, true)
 }

@@ -36,9 +36,8 @@ type audit struct {
 	PassedOver   []heightRange `json:"passedOver,omitempty"` // roots with a fact reversed before its confirmation
 	Readings     []reading     `json:"readings,omitempty"`
 	WaitingSince time.Time     `json:"waitingSince,omitzero"` // since when no new root has passed the checks
-	// SegmentsDue is when the wait for missing segments ends. The first look that lacks one sets it, and only a
-	// newer snapshot clears it.
-	SegmentsDue time.Time `json:"segmentsDue,omitzero"`
+	AllClear     time.Time     `json:"allClear,omitzero"`     // the time of the last look, unless it had an alarm
+	Custody      custodyRecord `json:"custody,omitzero"`
 
 	// ExcessSats is the excess of claims over custody at the start or at the last Accept.
 	ExcessSats *uint64 `json:"excessSats,omitempty"`

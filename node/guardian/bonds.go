@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/chains/bitcoin"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
 const (
@@ -24,30 +25,10 @@ const (
 	lastingBlocks = 30 * dayBlocks
 )
 
-// coin is an output that guardians can spend: a bond, or the remainder of an order.
-type coin struct {
-	Outpoint string            `json:"outpoint"`
-	Sats     uint64            `json:"sats"`
-	Height   uint64            `json:"height"`
-	Member   ledger.MemberID   `json:"member"`
-	Terms    address.BondTerms `json:"terms"`
-}
+type coin = compensation.Coin
 
-func (c coin) isBond() bool { return c.Terms.Operator != "" }
-
-func (c coin) txid() string { return ledger.DepositTransaction(c.Outpoint) }
-
-// lockedAt reports whether only guardians can spend the coin in a block of that height.
-func (c coin) lockedAt(height uint64) bool {
-	return !c.isBond() || height < c.Height+address.BondBlocks
-}
-
-func sumSats(coins []coin) (sats uint64) {
-	for _, c := range coins {
-		sats += c.Sats
-	}
-	return sats
-}
+// less returns a − b, or 0 if b is larger.
+func less(a, b uint64) uint64 { return a - min(a, b) }
 
 func sameGuardians(a, b address.BondTerms) bool {
 	return a.Quorum == b.Quorum && slices.Equal(a.Guardians, b.Guardians)
@@ -96,14 +77,18 @@ type bondTotals struct {
 	lasting uint64 // of those that no operator can take back within lastingBlocks
 }
 
-// bonds follows Bitcoin, and adds up the unspent bonds of the current guardians.
+// bonds follows Bitcoin, and adds up the unspent bonds whose quorum the current guardians can form.
 func (g *Guardian) bonds(ctx context.Context) (sats bondTotals, err error) {
 	r, err := g.followBonds(ctx)
 	if err != nil {
 		return sats, err
 	}
-	for _, c := range r.unspent(currentGuardians(g.books)) {
-		if sats.all += c.Sats; c.lockedAt(r.Height + lastingBlocks) {
+	for _, c := range r.Bonds {
+		present := slices.DeleteFunc(slices.Clone(c.Terms.Guardians), func(key string) bool { return !slices.Contains(g.books.Params.Guardians, key) })
+		if _, spent := r.Spends[c.Outpoint]; spent || len(present) < c.Terms.Quorum {
+			continue
+		}
+		if sats.all += c.Sats; c.LockedAt(r.Height + lastingBlocks) {
 			sats.lasting += c.Sats
 		}
 	}
@@ -121,7 +106,7 @@ func (g *Guardian) knownBonds() (*bondRecord, error) {
 		r.Height, r.Bonds = bitcoinTip(g.books), nil
 		for outpoint, b := range g.books.External.All() {
 			v, _ := g.books.Vouchers.Get(b.Address)
-			r.Bonds = append(r.Bonds, coin{outpoint, b.Sats, b.Height, v.Member, v.Terms})
+			r.Bonds = append(r.Bonds, coin{Outpoint: outpoint, Sats: b.Sats, Height: b.Height, Member: v.Member, Terms: v.Terms})
 		}
 	}
 	return r, nil
@@ -223,7 +208,7 @@ func (r *bondRecord) observe(o chains.Observations) {
 	for _, in := range o.Inflows {
 		i := r.find(in.Fact.Address)
 		if sats, _ := in.Fact.Amount.Uint64(); i >= 0 && sats >= ledger.MinBondSats && r.Addresses[i].Terms.Operator != "" {
-			r.Bonds = append(r.Bonds, coin{in.Fact.ID, sats, in.Fact.Height, r.Addresses[i].Member, r.Addresses[i].Terms})
+			r.Bonds = append(r.Bonds, coin{Outpoint: in.Fact.ID, Sats: sats, Height: in.Fact.Height, Member: r.Addresses[i].Member, Terms: r.Addresses[i].Terms})
 		}
 	}
 	for _, s := range o.Spends {

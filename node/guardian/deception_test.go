@@ -488,7 +488,7 @@ func TestAFalseReversalThatIsTakenBackMustDoNoHarm(t *testing.T) {
 }
 
 // A hold needs no vote, and leaves the payout in its account's claim.
-func TestAPaidWithdrawalOnHoldIsDeducted(t *testing.T) {
+func TestAPaidWithdrawalOnHoldKeepsItsClaim(t *testing.T) {
 	c := newServedCluster(t)
 	g, w, _ := c.funded()
 	c.distort = func(body any) any {
@@ -506,7 +506,7 @@ func TestAPaidWithdrawalOnHoldIsDeducted(t *testing.T) {
 		c.minute()
 		c.advances(g)
 	}
-	if r := c.look(g); c.State.OnHold.Len() != 1 || r.Claims != 90_000_000 {
+	if r := c.look(g); c.State.OnHold.Len() != 1 || r.Claims != 100_000_000 {
 		t.Errorf("the claims are %d sats with %d batches on hold", r.Claims, c.State.OnHold.Len())
 	}
 }

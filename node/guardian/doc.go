@@ -8,7 +8,7 @@
 //
 // After a theft, depositors submit signed claims to a guardian. An Order is the transaction that pays them
 // from the bonds, which the cluster's key shares cannot spend. Each guardian recomputes the payments from its
-// own snapshot before it signs.
+// own snapshot before it signs. Package compensation holds that calculation.
 //
 // An escrow guardian runs the same looks with a key that is online, and also co-signs the collections of escrow
 // loans (see [Guardian.EnableCosigning]). Package cosign holds that decision.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coffer-network/coffer/internal/series"
 	"github.com/coffer-network/coffer/ledger"
@@ -203,63 +202,6 @@ func TestTheReversalOfAnEscrowsCoinIsConfirmed(t *testing.T) {
 	c.quietly(g, 1)
 	if _, ok := g.books.EscrowCoins.Get(topUp.Outpoint); ok {
 		t.Error("the snapshot still has the top-up")
-	}
-}
-
-func TestALiquidatorIsCompensatedOnlyForACollectionThatFails(t *testing.T) {
-	series.LongTest(t, "follows a cluster through an hour or more")
-	for name, openInSnapshot := range map[string]bool{"liquidated before the snapshot": true, "liquidated after it": false} {
-		t.Run(name, func(t *testing.T) {
-			c := newEscrowCluster(t)
-			c.lend()
-			c.prices(33_000, 33_000)
-			c.minutes(3)
-			if openInSnapshot {
-				c.liquidate()
-				c.minute()
-			}
-			g := c.watcher()
-			c.ok(g.Judge("a test"))
-			whole := c.claimOf(g, c.liquidator)
-			if !openInSnapshot {
-				c.liquidate()
-			}
-			// deducts checks the deduction in an order, and that of the claim.
-			deducts := func(withheld, paid bool) {
-				t.Helper()
-				c.look(g)
-				table, err := c.reopen(g).claimsIn(g.books)
-				c.ok(err)
-				sats := map[bool]uint64{}
-				if collection := c.escrow().Collection; collection != nil {
-					sats[true] = g.books.ClaimSats(usdt, collection.Repaid)
-				}
-				if d := table.deductions[c.liquidator]; d.current != sats[withheld] || c.claimOf(g, c.liquidator) != whole-sats[paid] {
-					t.Fatalf("the deduction is %+v while the escrow is %s", d, c.escrow().Phase)
-				}
-			}
-			deducts(true, false)
-			c.awaitUndo()
-			deducts(false, false)
-			c.liquidate()
-			c.cosign()
-			c.publish()
-			deducts(true, false)
-
-			all, err := g.knownCollections()
-			c.ok(err)
-			open := all[c.escrow().Collection.TxID]
-			open.Since = time.Now().Add(-withholdFor)
-			all[c.escrow().Collection.TxID] = open
-			c.ok(writeJSON(g.at(collectionsFile), all))
-			deducts(false, false)
-
-			c.collect()
-			c.chain.mine(6) // The members never attest it.
-			deducts(true, true)
-			c.chain.setDown(true)
-			deducts(true, true)
-		})
 	}
 }
 

@@ -193,6 +193,34 @@ func (g *Guardian) Judge(why string) error {
 	return err
 }
 
+// WithdrawJudgment takes back a theft that the guardian has declared, unless they have signed a slash or a return.
+// The next look writes new evidence if it can prove a loss.
+func (g *Guardian) WithdrawJudgment(ctx context.Context) error {
+	unlock, err := g.lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	t, err := g.Theft()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return errors.New("this guardian has not declared a theft")
+	case err != nil:
+		return err
+	case t.Judged == "":
+		return errors.New("the watcher found this theft, and withdraws it by itself when nothing is missing")
+	}
+	n, noticeErr := g.noticeOf(*t)
+	orders, err := g.knownOrders(nil)
+	if err = errors.Join(noticeErr, err); err != nil {
+		return err
+	}
+	if n.Sealed || slices.ContainsFunc(orders, func(k knownOrder) bool { return k.signed }) {
+		return errors.New("this guardian has signed an order that takes the bonds, and a signature cannot be withdrawn")
+	}
+	return g.withdrawEvidence()
+}
+
 // Theft returns the theft recorded in the evidence file. The error wraps fs.ErrNotExist if there is none.
 func (g *Guardian) Theft() (*Theft, error) {
 	t, _, err := readEvidence(g.at(theftFile))

@@ -45,9 +45,6 @@ type inspection struct {
 	weighed      map[string]bool  // assets whose balance was compared
 	complete     bool             // every listed chain was checked without a problem
 	problems     []string
-
-	undecided    []string // chains with a batch whose outcome is unknown
-	lacksBatches bool     // the guardian has seen batches that the replayed state has not planned yet
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or

@@ -21,7 +21,7 @@ type Report struct {
 	Height uint64    `json:"height"` // LogIndex of the guardian's snapshot
 	Time   time.Time `json:"time"`   // ledger time of that snapshot
 	Claims uint64    `json:"claimsSats"`
-	Bonds  uint64    `json:"bondsSats"`       // unspent bonds of the current guardians
+	Bonds  uint64    `json:"bondsSats"`       // unspent bonds that the current guardians can take
 	Theft  *Theft    `json:"theft,omitempty"` // set if a theft is proven
 	Alarm  string    `json:"alarm,omitempty"` // what is wrong, or empty
 
@@ -63,7 +63,10 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 	if err == nil && found.verdict == verdictSound {
 		r.Waiting, err = g.advance()
 	}
-	g.audit.LastLook = g.now()
+	g.audit.LastLook, g.audit.AllClear = g.now(), time.Time{}
+	if err == nil && g.books != nil && g.alarm(p, found, r.Waiting) == "" {
+		g.audit.AllClear = g.audit.LastLook
+	}
 	if err := errors.Join(err, g.saveReplica()); err != nil {
 		return r, err
 	}
@@ -127,7 +130,8 @@ func (g *Guardian) compareWithChains(ctx context.Context, p progress) (finding, 
 	}
 	g.checkFacts(ctx, g.inspected.state)
 	g.checkLiquidations(v)
-	return found, g.recordPayouts()
+	g.recordCustody(p, found.theft)
+	return found, nil
 }
 
 // excuse returns the reason why the replayed state may lack honest payouts or cannot be relied on. Any
@@ -186,13 +190,7 @@ func (g *Guardian) warning() string {
 		list = append(list, "the cluster serves no log, so its snapshots are taken without a replay")
 	}
 	if g.inspected.lacksRecords {
-		list = append(list, "no server has sent the archived records that this guardian lacks, which delays compensation")
-	}
-	if names := slices.Compact(slices.Sorted(slices.Values(g.inspected.undecided))); len(names) > 0 && g.snapshotHasStopped() {
-		list = append(list, "the outcomes of some payouts are unknown, because this guardian's nodes of these chains have not shown them: "+strings.Join(names, ", "))
-	}
-	if g.inspected.lacksBatches {
-		list = append(list, "this guardian has seen transactions that its present log lacks, and would compensate the payouts among them again: add a server that has the later log")
+		list = append(list, "no server has sent the archived records that this guardian lacks")
 	}
 	if names := g.unwatched(v); len(names) > 0 {
 		list = append(list, "these chains are not checked, because no node is configured: "+strings.Join(names, ", "))

@@ -113,13 +113,6 @@ func TestAnUnconfirmedReturnIsCheckedAndDecided(t *testing.T) {
 	if compareOutcome(w.State, *f, newPicture(seen)) != confirmed {
 		t.Error("the true fee is not confirmed")
 	}
-	store := (&Guardian{dir: t.TempDir()}).outcomes(w.State)
-	if err := store.add(seen.Spends); err != nil {
-		t.Fatal(err)
-	}
-	if status, err := store.status(b, b.Outflows[0]); err != nil || status == payoutWithheld {
-		t.Errorf("its outcome stays unknown: %v", err)
-	}
 	if seen.Spends[0].Fee = fixed.New(1); compareOutcome(w.State, *f, newPicture(seen)) != contradicted {
 		t.Error("a false fee is not contradicted")
 	}

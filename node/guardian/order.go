@@ -9,16 +9,21 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
 // Order is a Bitcoin transaction that guardians sign one after the other. Each guardian recomputes
 // the transaction from their own records, and signs nothing else.
 type Order struct {
-	Why      string          `json:"why"` // Slash, Roll or Return
+	Why      string          `json:"why"` // Slash, Roll, Return or Excess
 	Requests []ledger.Intent `json:"requests,omitempty"`
 	Fee      uint64          `json:"feeSats"`
 	Part     uint64          `json:"partSats,omitempty"` // how much of all claims the bonds cover
 	PSBT     string          `json:"psbt"`
+
+	// Guardians and Quorum are the set to which a renewal hands the bonds over, if it does.
+	Guardians []string `json:"guardians,omitempty"`
+	Quorum    int      `json:"quorum,omitempty"`
 
 	// Renewals and the orders of releases up to 0.3.0 have none of the following fields.
 
@@ -27,7 +32,8 @@ type Order struct {
 	Height   uint64                      `json:"height,omitempty"`       // the order takes the bonds that were final at this Bitcoin height
 	Opened   bool                        `json:"opened,omitempty"`       // it also takes bonds that have opened, or are about to
 	Member   ledger.MemberID             `json:"member,omitzero"`        // whom a Return clears
-	Deducted map[ledger.AccountID]uint64 `json:"deductedSats,omitempty"` // for payouts after the snapshot
+	Deducted map[ledger.AccountID]uint64 `json:"deductedSats,omitempty"` // left to a later order; only release 0.4.0 sets it
+	Custody  uint64                      `json:"custodySats,omitempty"`  // for Excess: all coins in custody at or since the snapshot
 	Payments []Payment                   `json:"payments,omitempty"`     // the outputs, without the last one, which commits to them
 	Earlier  []*Order                    `json:"earlier,omitempty"`      // the confirmed orders before this one
 }
@@ -35,21 +41,14 @@ type Order struct {
 // The purposes of an order.
 const (
 	Slash  = "slash"  // pays depositors from all bonds
-	Roll   = "roll"   // renews a bond at its own address
+	Roll   = "roll"   // renews a member's bonds
 	Return = "return" // pays a cleared operator from the surplus above all claims
+	Excess = "excess" // pays every operator what exceeds their share of the damage
 )
 
 // Payment is one output of an order. Without an account or a member, it is a renewed bond or the
 // remainder that guardians keep for later claims.
-type Payment struct {
-	Account ledger.AccountID `json:"account,omitempty"`
-	To      string           `json:"to"`
-	Sats    uint64           `json:"sats"`
-	Fee     uint64           `json:"feeSats,omitempty"` // the account's share of the network fee, in addition to Sats
-	Member  ledger.MemberID  `json:"member,omitzero"`   // whose bond is returned
-}
-
-func (p Payment) isRemainder() bool { return p.Account == "" && p.Member == ledger.MemberID{} }
+type Payment = compensation.Payment
 
 // committed reports whether the order's transaction ends with a commitment to the order file.
 func (o *Order) committed() bool { return o.Root != ledger.Hash{} }

@@ -28,7 +28,7 @@ func (c *bondedCluster) appointAfterLoss() []coin {
 	c.t.Helper()
 	c.appoint(ledger.MinBondSats)
 	c.guardians = c.guardians[:3]
-	c.replayAll(ledger.Batch{}, 0)
+	c.replayAll()
 	r, err := c.guardians[0].followBonds(c.t.Context())
 	c.ok(err)
 	return r.unspent(currentGuardians(c.View()))
@@ -40,7 +40,8 @@ func TestClaimantCannotBlockAnOrderByWithdrawing(t *testing.T) {
 	c.lose()
 	c.file(0, victim, thief)
 	o := c.newSlash(0)
-	c.replayAll(c.withdraw(thief, 20_000), 0)
+	c.withdraw(thief, 20_000)
+	c.replayAll()
 	c.execute(o, 0, 1)
 	c.received(victim, wholeCoin, 0)
 }
@@ -83,7 +84,7 @@ func TestBondRegisteredAfterAnOrderDoesNotBlockIt(t *testing.T) {
 	o := c.newSlash(0)
 	_, err = c.Member(0).Say(t.Context(), ledger.KindBondKey, ledger.BondKey{Key: hidden.Operator})
 	c.ok(err)
-	c.replayAll(ledger.Batch{}, 0)
+	c.replayAll()
 	c.look()
 	c.execute(o, 0, 1)
 	c.look()

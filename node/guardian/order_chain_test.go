@@ -134,7 +134,7 @@ func (c *scriptChain) accept(tx *wire.MsgTx) error {
 		fee += out.Value
 	}
 	for _, out := range tx.TxOut {
-		if fee -= out.Value; out.Value < dust && !txscript.IsNullData(out.PkScript) {
+		if fee -= out.Value; out.Value < 546 && !txscript.IsNullData(out.PkScript) {
 			return errors.New("dust")
 		}
 	}

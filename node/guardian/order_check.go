@@ -47,7 +47,7 @@ func (g *Guardian) check(o *Order) (*checkedOrder, error) {
 	switch {
 	case o.Why == Roll && !o.committed():
 		c.coins, c.pays, err = g.checkRoll(o, k.tx, r)
-	case o.Why == Slash || o.Why == Return && o.committed():
+	case o.Why == Slash || (o.Why == Return || o.Why == Excess) && o.committed():
 		err = g.checkSeizure(k, r, c)
 	default:
 		err = fmt.Errorf("the file is not a valid order of the kind %.20q", o.Why)
@@ -93,33 +93,35 @@ func (g *Guardian) checkSeizure(k knownOrder, r *bondRecord, checked *checkedOrd
 	if err != nil {
 		return err
 	}
-	for _, c := range e.inputs {
+	for _, c := range e.Inputs {
 		if !slices.Contains(inputs, c.Outpoint) {
 			return fmt.Errorf("the order omits the coin %s, and it must take all bonds", c.Outpoint)
 		}
 	}
-	checked.coins = e.inputs
+	checked.coins = e.Inputs
 	checked.continues = slices.ContainsFunc(h.past, func(p pastOrder) bool {
 		return sameGuardians(p.set, set) && bitcoinTip(g.books) < p.height && p.height <= r.Height
 	})
-	var part uint64
-	switch {
-	case !k.committed():
-		checked.pays, err = e.checkUncommittedSlash(k)
+	if !k.committed() {
+		checked.pays, err = e.legacyPayments(k)
 		return err
-	case k.Why == Return:
-		checked.pays, part, err = e.returnBonds(k.Member, k.Fee)
-	default:
-		var risen map[ledger.AccountID]uint64
-		if risen, err = g.recentRises(k.Order); err == nil {
-			checked.pays, part, err = e.checkSlash(k.Order, risen)
+	}
+	if k.Why == Excess {
+		custody, err := g.custodySince(e.books, k.Height)
+		if err != nil {
+			return err
+		}
+		if k.Custody < custody-custody/100 { // The tolerance keeps small deposits from invalidating every order.
+			return fmt.Errorf("the order assumes that coins worth %d sats were in custody, but this guardian has seen %d: let this guardian create the order", k.Custody, custody)
 		}
 	}
+	var part uint64
+	checked.pays, part, err = e.payments(k.Order)
 	switch {
 	case err != nil:
 		return err
 	case part != k.Part:
-		return fmt.Errorf("the order covers %d of the %d sats in claims, but this guardian computes %d", k.Part, e.claims.total, part)
+		return fmt.Errorf("the order covers %d sats of the claims, but this guardian computes %d", k.Part, part)
 	case !maps.Equal(k.Prices, closingPrices(e.books)) || !slices.Equal(checked.pays, k.Payments):
 		return errOrderDiffers
 	}

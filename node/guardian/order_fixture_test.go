@@ -309,12 +309,13 @@ func (c *bondedCluster) forge(guardian int, alter func(*Order, *estate), claiman
 	for _, who := range claimants {
 		in, err := Request(g.books, who.signer, "", who.to)
 		c.ok(err)
-		requests, o.Requests = append(requests, request{in, who.account, who.to}), append(o.Requests, in)
+		requests, o.Requests = append(requests, request{Account: who.account, To: who.to}), append(o.Requests, in)
 	}
-	o.Fee = proposedFee(e.books, r, e.size(len(requests)))
+	o.Fee = proposedFee(e.books, r, e.Size(len(requests)))
 	alter(o, e)
-	o.Payments, o.Part, err = e.compensate(requests, o.Deducted, o.Fee)
+	requests[0].Deferred = o.Deducted[requests[0].Account]
+	o.Payments, o.Part, err = e.Slash(slices.CompactFunc(requests, func(a, b request) bool { return a.Account == b.Account }), o.Fee)
 	c.ok(err)
-	c.ok(o.encode(e.books, e.inputs, o.Payments))
+	c.ok(o.encode(e.books, e.Inputs, o.Payments))
 	return o
 }

@@ -16,7 +16,7 @@ func TestUnconfirmedEarlierOrderOfBondsNeedsAQuorumOfSignatures(t *testing.T) {
 	victim, thief := c.supply(wholeCoin), c.supply(wholeCoin/10)
 	c.lose()
 	g := c.guardians[0]
-	invented, err := decodeOrder(c.forge(0, func(_ *Order, e *estate) { e.inputs = e.inputs[:1] }, thief))
+	invented, err := decodeOrder(c.forge(0, func(_ *Order, e *estate) { e.Inputs = e.Inputs[:1] }, thief))
 	c.ok(err)
 	c.ok(g.remember(orderDir, invented.Order))
 	r, err := g.knownBonds()
@@ -26,12 +26,12 @@ func TestUnconfirmedEarlierOrderOfBondsNeedsAQuorumOfSignatures(t *testing.T) {
 	c.file(0, victim)
 	requests, err := g.filedRequests(g.books)
 	c.ok(err)
-	o := &Order{Why: Slash, Requests: []ledger.Intent{requests[0].intent}, Fee: 1000}
+	o := &Order{Why: Slash, Requests: []ledger.Intent{requests[0].Intent}, Fee: 1000}
 	e, err := g.draft(o, r, currentGuardians(g.books))
 	c.ok(err)
-	o.Payments, o.Part, err = e.compensate(requests, nil, o.Fee)
+	o.Payments, o.Part, err = e.Slash(requests, o.Fee)
 	c.ok(err)
-	c.ok(o.encode(e.books, e.inputs, o.Payments))
+	c.ok(o.encode(e.books, e.Inputs, o.Payments))
 	c.refuses(1, o, "neither a bond nor the remainder")
 }
 
@@ -44,7 +44,7 @@ func TestSlashCannotPassForARenewal(t *testing.T) {
 	decoy.to = c.bondAddress(4)
 	_, err := c.Member(0).Say(t.Context(), ledger.KindBondKey, ledger.BondKey{Key: c.terms(4).Operator})
 	c.ok(err)
-	c.replayAll(ledger.Batch{}, 0)
+	c.replayAll()
 	c.chain.fund(c.script(decoy.to), ledger.MinBondSats)
 	c.chain.mine(6)
 	c.look()
@@ -137,9 +137,8 @@ func TestOrderOfTheLastReleaseCountsWhenARequestNoLongerVerifies(t *testing.T) {
 	c.ok(err)
 	e, err := g.draft(&Order{Why: Slash}, r, currentGuardians(g.books))
 	c.ok(err)
-	if due := e.due(who.account, e.part(0), 0); due != 0 {
-		t.Errorf("%d sats are due a second time", due)
-	}
+	_, _, err = e.Slash([]request{{Account: who.account, To: who.to}}, 0)
+	c.failsWith(err, "already been paid")
 }
 
 // Signers must judge the requests of another set's order by the same snapshot.
@@ -190,7 +189,7 @@ func (c *bondedCluster) lockAgain(sats uint64) {
 		c.chain.fund(c.script(c.bondAddress(i)), sats)
 	}
 	c.chain.mine(6)
-	c.replayAll(ledger.Batch{}, 0)
+	c.replayAll()
 	c.look()
 }
 
@@ -225,8 +224,9 @@ func TestSettledTheftTakesNoNewBondsWithoutAClaim(t *testing.T) {
 	o = &Order{Why: Slash, Fee: 1000}
 	e, err := g.draft(o, r, currentGuardians(g.books))
 	c.ok(err)
-	o.Payments, o.Part, err = e.keepAll(o.Fee)
+	e.Past[0].Recent = true
+	o.Payments, o.Part, err = e.Slash(nil, o.Fee)
 	c.ok(err)
-	c.ok(o.encode(e.books, e.inputs, o.Payments))
-	c.refuses(1, o, "has 0 requests")
+	c.ok(o.encode(e.books, e.Inputs, o.Payments))
+	c.refuses(1, o, "no unpaid claims")
 }

@@ -101,7 +101,7 @@ func (h *orderHistory) genuine(p pastOrder) bool {
 	// An operator can spend an opened bond alone, and make the transaction look like an order. An
 	// unconfirmed transaction can wait until its bonds have opened.
 	_, confirmed := h.spends[p.inputs[0].Outpoint]
-	needsGuardians := func(c coin) bool { return !c.isBond() || confirmed && c.lockedAt(p.height) }
+	needsGuardians := func(c coin) bool { return !c.IsBond() || confirmed && c.LockedAt(p.height) }
 	return slices.ContainsFunc(p.inputs, needsGuardians) || p.hasQuorum(h.books, p.inputs)
 }
 
@@ -125,7 +125,7 @@ func (h *orderHistory) accountsForOutputs(p pastOrder) bool {
 func (k knownOrder) remainderIndex() int {
 	switch {
 	case k.committed():
-		return slices.IndexFunc(k.Payments, Payment.isRemainder)
+		return slices.IndexFunc(k.Payments, func(p Payment) bool { return p.Account == "" && p.Member == ledger.MemberID{} })
 	case len(k.tx.TxOut) > len(k.Requests):
 		return len(k.tx.TxOut) - 1
 	}
@@ -185,17 +185,22 @@ func (h *orderHistory) unspent(set address.BondTerms) []coin {
 // renewalKey names a transaction together with the address of a coin.
 func renewalKey(txid string, c coin) string { return txid + "/" + c.Terms.Descriptor() }
 
-// renewals returns the transactions that spent a bond and created one at the same address, by renewalKey.
+// renewals returns the transactions that spent a bond and created one for the same operator, by the renewalKey of the
+// spent bond. A different address counts only if the snapshot has it, because a slash cannot pay a claim there.
 func (h *orderHistory) renewals() map[string]bool {
-	spenders, renewals := map[string]bool{}, map[string]bool{}
-	for name, s := range h.spends {
-		if c, ok := h.coins[name]; ok && c.isBond() && c.lockedAt(s.Height) {
-			spenders[renewalKey(s.TxID, c)] = true
-		}
-	}
+	created, registered, renewals := map[string][]coin{}, map[string]bool{}, map[string]bool{}
 	for _, c := range h.coins {
-		if key := renewalKey(c.txid(), c); c.isBond() && spenders[key] {
-			renewals[key] = true
+		created[c.TxID()] = append(created[c.TxID()], c)
+	}
+	for _, v := range h.books.Vouchers.All() {
+		registered[v.Terms.Descriptor()] = true
+	}
+	for name, s := range h.spends {
+		c := h.coins[name]
+		if c.IsBond() && c.LockedAt(s.Height) && slices.ContainsFunc(created[s.TxID], func(next coin) bool {
+			return next.Terms.Operator == c.Terms.Operator && (sameGuardians(next.Terms, c.Terms) || registered[next.Terms.Descriptor()])
+		}) {
+			renewals[renewalKey(s.TxID, c)] = true
 		}
 	}
 	return renewals
@@ -229,7 +234,7 @@ func (h *orderHistory) checkComplete(inputs []coin) error {
 	for _, name := range slices.Sorted(maps.Keys(h.spends)) {
 		c, known := h.coins[name]
 		s := h.spends[name]
-		if !known || explained[renewalKey(s.TxID, c)] || !c.lockedAt(s.Height) || s.Height <= bitcoinTip(h.books) {
+		if !known || explained[renewalKey(s.TxID, c)] || !c.LockedAt(s.Height) || s.Height <= bitcoinTip(h.books) {
 			continue
 		}
 		set := c.Terms.Kept().Descriptor()

@@ -47,11 +47,11 @@ func TestOnlyOneOperatorOfFourIsCleared(t *testing.T) {
 	o := &Order{Why: Return}
 	e, err := g.draft(o, r, currentGuardians(g.books))
 	c.ok(err)
-	e.history.past = e.history.past[:1] // A dishonest guardian overlooks the first return.
+	e.Past = e.Past[:1] // A dishonest guardian overlooks the first return.
 	o.Member, o.Fee = c.memberID(2), 1000
-	o.Payments, o.Part, err = e.returnBonds(o.Member, o.Fee)
+	o.Payments, o.Part, err = e.payments(o)
 	c.ok(err)
-	c.ok(o.encode(e.books, e.inputs, o.Payments))
+	c.ok(o.encode(e.books, e.Inputs, o.Payments))
 	_, err = c.guardians[1].SignReturn(t.Context(), o, o.Member)
 	c.failsWith(err, "at most 1 of the 4")
 
@@ -72,4 +72,34 @@ func TestReturnLeavesEnoughForAllClaims(t *testing.T) {
 	c.file(0, who)
 	c.execute(c.newSlash(0), 0, 1)
 	c.received(who, 3*wholeCoin+wholeCoin/2, 1000)
+}
+
+func TestTheExcessOverASmallLossIsReturned(t *testing.T) {
+	c := newBondedCluster(t, wholeCoin)
+	who, g := c.supply(12_000_000), c.guardians[0]
+	c.lose()
+	_, _, err := g.NewExcessReturn(t.Context())
+	c.failsWith(err, "the damage is unknown")
+	for _, g := range c.guardians {
+		g.inspected.complete = true // The fixture has only Bitcoin.
+		g.recordCustody(progress{}, nil)
+	}
+	o, pays, err := g.NewExcessReturn(t.Context())
+	c.ok(err)
+	c.guardians[2].audit.Custody.Deposits = 1_000_000
+	c.refuses(2, o, "has seen 13000000")
+	c.execute(o, 0, 1)
+	for _, p := range pays[:4] {
+		if got := c.balance(p.To); got != 95_000_000 {
+			t.Errorf("an operator received %d sats", got)
+		}
+	}
+	_, _, err = g.NewExcessReturn(t.Context())
+	c.failsWith(err, "no bond exceeds")
+	if got := c.clear(3); got != wholeCoin {
+		t.Errorf("the cleared operator received %d sats", got)
+	}
+	c.file(0, who)
+	c.execute(c.newSlash(0), 0, 1)
+	c.received(who, 12_000_000, 0)
 }

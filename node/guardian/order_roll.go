@@ -12,30 +12,36 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
 // NewRoll creates the order that renews a member's bonds, so that they count for another 60 days.
 // It also works after a theft, where it keeps bonds from opening during a dispute.
 func (g *Guardian) NewRoll(ctx context.Context, member ledger.MemberID) (*Order, []Payment, error) {
+	return g.NewHandover(ctx, member, address.BondTerms{})
+}
+
+// NewHandover is NewRoll for the bonds of former guardians, which it pays to the present ones, whom the caller names.
+func (g *Guardian) NewHandover(ctx context.Context, member ledger.MemberID, to address.BondTerms) (*Order, []Payment, error) {
 	return g.newOrder(ctx, func(r *bondRecord, set address.BondTerms) (*Order, []Payment, error) {
 		coins := slices.DeleteFunc(r.unspent(set), func(c coin) bool { return c.Member != member })
-		if len(coins) == 0 {
-			return nil, nil, fmt.Errorf("%w: the member has no external bond", errNoBonds)
+		if len(coins) == 0 || sameGuardians(set, to) {
+			return nil, nil, fmt.Errorf("%w: the member has no external bond that this guardian can renew or still has to hand over", errNoBonds)
 		}
 		// With an opened coin in the order, the operator could prevent the renewal of the others.
-		if locked := slices.DeleteFunc(slices.Clone(coins), func(c coin) bool { return !c.lockedAt(r.Height + 1) }); len(locked) > 0 {
+		if locked := slices.DeleteFunc(slices.Clone(coins), func(c coin) bool { return !c.LockedAt(r.Height + 1) }); len(locked) > 0 {
 			coins = locked
 		}
 		// The oldest coins open first. If there are too many, the next renewal takes the others.
 		slices.SortStableFunc(coins, func(a, b coin) int { return cmp.Compare(a.Height, b.Height) })
 		coins = coins[:min(len(coins), maxBondInputs)]
 		sortInputs(coins)
-		pays, err := g.renewals(coins, 0)
+		pays, err := g.renewals(coins, to, 0)
 		if err != nil {
 			return nil, nil, err
 		}
-		o := &Order{Why: Roll, Fee: proposedFee(g.books, r, virtualSize(coins, len(pays)))}
-		if pays, err = g.renewals(coins, o.Fee); err != nil {
+		o := &Order{Why: Roll, Guardians: to.Guardians, Quorum: to.Quorum, Fee: proposedFee(g.books, r, compensation.VirtualSize(coins, len(pays)))}
+		if pays, err = g.renewals(coins, to, o.Fee); err != nil {
 			return nil, nil, err
 		}
 		return o, pays, o.encode(g.books, coins, pays)
@@ -52,19 +58,39 @@ func (g *Guardian) checkRoll(o *Order, tx *wire.MsgTx, r *bondRecord) ([]coin, [
 		}
 		coins = append(coins, r.Bonds[i])
 	}
-	pays, err := g.renewals(coins, o.Fee)
+	pays, err := g.renewals(coins, o.successors(), o.Fee)
 	return coins, pays, err
 }
 
-// renewals pays the coins back to their own addresses. Each coin bears an equal part of the fee.
-func (g *Guardian) renewals(coins []coin, fee uint64) ([]Payment, error) {
+func (o *Order) successors() address.BondTerms {
+	return address.BondTerms{Guardians: o.Guardians, Quorum: o.Quorum}
+}
+
+// renewedAt returns the address of a bond under the named guardians, or its own address if none are named.
+func (g *Guardian) renewedAt(c coin, to address.BondTerms) (string, error) {
+	if len(to.Guardians) == 0 {
+		return addressOf(g.books, c.Terms)
+	}
+	if !sameGuardians(to, currentGuardians(g.books)) {
+		return "", errors.New("the named guardians and quorum are not those in this guardian's snapshot: check them, and wait until their vote has taken effect")
+	}
+	to.Operator = c.Terms.Operator
+	at, err := addressOf(g.books, to)
+	if v, _ := g.books.Vouchers.Get(at); err == nil && v.Member != c.Member {
+		err = fmt.Errorf("the new bond address is not registered to the member: its operator must run coffer bond script %s", to.Operator)
+	}
+	return at, err
+}
+
+// renewals returns the outputs that renew the coins. Each coin bears an equal part of the fee.
+func (g *Guardian) renewals(coins []coin, to address.BondTerms, fee uint64) ([]Payment, error) {
 	renewed := map[string]uint64{}
 	unpaid := fee
 	for i, c := range coins {
 		if c.Member != coins[0].Member || !sameGuardians(c.Terms, coins[0].Terms) {
 			return nil, errors.New("a renewal must spend the bonds of one member and one set of guardians")
 		}
-		at, err := addressOf(g.books, c.Terms)
+		at, err := g.renewedAt(c, to)
 		if err != nil {
 			return nil, err
 		}
@@ -82,5 +108,5 @@ func (g *Guardian) renewals(coins []coin, fee uint64) ([]Payment, error) {
 		}
 		pays = append(pays, Payment{To: at, Sats: renewed[at]})
 	}
-	return pays, checkOrderFee(g.books, fee, virtualSize(coins, len(pays)))
+	return pays, checkOrderFee(g.books, fee, compensation.VirtualSize(coins, len(pays)))
 }

@@ -6,7 +6,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 	"github.com/btcsuite/btcd/btcutil/psbt"
@@ -14,13 +16,17 @@ import (
 	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
-// Sign checks a slash or a renewal against the guardian's directory, and adds this guardian's
+// Sign checks an order against the guardian's directory, and adds this guardian's
 // signatures. It needs no chain node.
 func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 	if o.Why == Return {
 		return nil, errors.New("the order returns an operator's bond: if you have cleared that member of the theft, name it with --clear")
+	}
+	if len(o.Guardians) > 0 {
+		return nil, errors.New("the order hands the bonds over to other guardians: if you trust them, get their keys from them, and name them with --guardians")
 	}
 	return g.sign(ctx, o)
 }
@@ -30,6 +36,19 @@ func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 func (g *Guardian) SignReturn(ctx context.Context, o *Order, cleared ledger.MemberID) ([]Payment, error) {
 	if o.Why != Return || o.Member != cleared {
 		return nil, errors.New("the order does not return the bond of the member that you named")
+	}
+	return g.sign(ctx, o)
+}
+
+// SignHandover is Sign for a renewal that pays a changed set of guardians. Members can appoint puppets in a log that
+// passes every check, so each signer names the set, and must have made a look without an alarm in the last day.
+func (g *Guardian) SignHandover(ctx context.Context, o *Order, to address.BondTerms) ([]Payment, error) {
+	if o.Why != Roll || !sameGuardians(o.successors(), to) {
+		return nil, errors.New("the order does not hand bonds over to the guardians and the quorum that you named")
+	}
+	if _, err := g.Theft(); !errors.Is(err, fs.ErrNotExist) || g.now().Sub(g.audit.AllClear) > 24*time.Hour {
+		return nil, errors.New("bonds are handed over only within a day of a check without an alarm: run coffer guardian watch --once and resolve what it reports, " +
+			"or renew them at their own address, without --guardians")
 	}
 	return g.sign(ctx, o)
 }

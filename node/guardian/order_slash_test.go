@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
 func TestLateClaimsReceiveTheSameShareOnce(t *testing.T) {
@@ -26,7 +27,7 @@ func TestLateClaimsReceiveTheSameShareOnce(t *testing.T) {
 	if _, err := c.guardians[0].Send(t.Context(), first); err != nil || len(c.chain.accepted()) != 1 {
 		t.Errorf("sending the order again: %v, %d transactions", err, len(c.chain.accepted()))
 	}
-	c.refuses(2, c.forge(0, func(_ *Order, e *estate) { clear(e.paid) }, one), "already been paid")
+	c.refuses(2, c.forge(0, func(_ *Order, e *estate) { e.Past = nil }, one), "already been paid")
 
 	// Guardian 1 has seen neither the first order nor its block. The second order proves both.
 	c.file(0, two)
@@ -134,10 +135,9 @@ func TestDishonestOrdersAreRefused(t *testing.T) {
 	c.lose()
 	c.file(0, one)
 	for reason, alter := range map[string]func(*Order, *estate){
-		"omits the coin":     func(_ *Order, e *estate) { e.inputs, e.funds = e.inputs[:1], wholeCoin },
-		"guardian computes":  func(_ *Order, e *estate) { e.claims.total *= 2 },
-		"differs":            func(_ *Order, e *estate) { e.claims.of[one.account]++ },
-		"deducts 1000 sats":  func(o *Order, _ *estate) { o.Deducted = map[ledger.AccountID]uint64{one.account: 1000} },
+		"omits the coin":     func(_ *Order, e *estate) { e.Inputs = e.Inputs[:1] },
+		"guardian computes":  func(_ *Order, e *estate) { e.Claims["invented"] = 3 * wholeCoin },
+		"differs":            func(_ *Order, e *estate) { e.Claims[one.account]++; e.Claims[two.account]-- },
 		"from the one that":  func(o *Order, _ *estate) { o.Prices["btc"] = fixed.New(1) },
 		"guardian accept":    func(o *Order, _ *estate) { o.Root = ledger.Hash{1} },
 		"has read only":      func(o *Order, _ *estate) { o.Height += address.BondBlocks },
@@ -243,8 +243,8 @@ func TestOpenedBondsAreTakenLast(t *testing.T) {
 	for opened, part := range map[bool]uint64{false: 3 * wholeCoin, true: 4 * wholeCoin} {
 		e, err := g.draft(&Order{Why: Slash, Opened: opened}, r, currentGuardians(g.books))
 		c.ok(err)
-		if sumSats(e.inputs) != part || e.part(0) != part {
-			t.Errorf("opened %v: the order spends %d sats and covers %d", opened, sumSats(e.inputs), e.part(0))
+		if compensation.Sum(e.Inputs) != part || e.Waiting != 0 {
+			t.Errorf("opened %v: the order spends %d sats and counts %d more", opened, compensation.Sum(e.Inputs), e.Waiting)
 		}
 	}
 }
@@ -254,7 +254,7 @@ func TestOperatorCannotForgeAnEarlierOrder(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who := c.supply(wholeCoin)
 	c.lose()
-	forged, err := decodeOrder(c.forge(0, func(_ *Order, e *estate) { e.inputs = e.inputs[:1] }, who))
+	forged, err := decodeOrder(c.forge(0, func(_ *Order, e *estate) { e.Inputs = e.Inputs[:1] }, who))
 	c.ok(err)
 	g := c.guardians[0]
 	r, err := g.knownBonds()
@@ -321,7 +321,7 @@ func (c *bondedCluster) uncommitted(who claimant, sats uint64, inputs int) *Orde
 	kept, err := c.terms(0).Kept().Address(address.Regtest)
 	c.ok(err)
 	o := &Order{Why: Slash, Requests: []ledger.Intent{in}, Fee: 1000, Part: sats}
-	c.ok(o.encode(g.books, coins, []Payment{{To: who.to, Sats: sats}, {To: kept, Sats: sumSats(coins) - sats - o.Fee}}))
+	c.ok(o.encode(g.books, coins, []Payment{{To: who.to, Sats: sats}, {To: kept, Sats: compensation.Sum(coins) - sats - o.Fee}}))
 	return o
 }
 

@@ -12,23 +12,9 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
-const (
-	dust = address.BitcoinDust
-
-	// With 15 guardians, an input has up to 445 vB and an output 43 vB. These limits keep an order
-	// near 90,000 vB, and nodes relay at most 100,000 vB. Later orders take and pay the rest.
-	maxBondInputs = 150
-	maxPayments   = 500
-)
-
-// virtualSize returns an upper bound on the size of a signed order, in vB.
-func virtualSize(coins []coin, outputs int) uint64 {
-	weight := 4 * (12 + 43*outputs)
-	for _, c := range coins {
-		weight += 4*41 + len(c.Terms.Slash()) + 66*c.Terms.Quorum + len(c.Terms.Guardians) + 75
-	}
-	return uint64(weight+3) / 4
-}
+// maxBondInputs keeps an order with the most payments near 90,000 vB, and nodes relay at most 100,000 vB. With 15
+// guardians, an input has up to 445 vB. Later orders take the other bonds.
+const maxBondInputs = 150
 
 func feeAt(rate, size uint64) uint64 { return (size*rate + 999) / 1000 }
 

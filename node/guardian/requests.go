@@ -8,14 +8,27 @@ import (
 	"path/filepath"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/guardian/internal/compensation"
 )
 
-// request is a depositor's verified request for compensation.
-type request struct {
-	intent  ledger.Intent
-	account ledger.AccountID
-	to      string
+// Claims returns each account's claim in the guardian's snapshot, in satoshi. Payments from the bonds are not deducted.
+func (g *Guardian) Claims() (map[ledger.AccountID]uint64, error) {
+	if g.books == nil {
+		return nil, errNothingToClaimFrom
+	}
+	return claimsIn(g.books)
 }
+
+func claimsIn(closing *ledger.State) (map[ledger.AccountID]uint64, error) {
+	list, err := closing.Claims()
+	claims := make(map[ledger.AccountID]uint64, len(list))
+	for _, c := range list {
+		claims[c.Account] = c.Sats
+	}
+	return claims, err
+}
+
+type request = compensation.Request
 
 // readRequest verifies a request, and that an order can pay its address.
 func readRequest(books *ledger.State, in ledger.Intent) (request, error) {
@@ -27,7 +40,7 @@ func readRequest(books *ledger.State, in ledger.Intent) (request, error) {
 		return request{}, err
 	}
 	_, err = scriptOf(books, to)
-	return request{in, id, to}, err
+	return request{Intent: in, Account: id, To: to}, err
 }
 
 // filedRequests returns one request per account from the guardian's directory. It skips the files
@@ -44,8 +57,8 @@ func (g *Guardian) filedRequests(books *ledger.State) ([]request, error) {
 		if readJSON(file, &in) != nil {
 			continue
 		}
-		if r, err := readRequest(books, in); err == nil && !seen[r.account] {
-			list, seen[r.account] = append(list, r), true
+		if r, err := readRequest(books, in); err == nil && !seen[r.Account] {
+			list, seen[r.Account] = append(list, r), true
 		}
 	}
 	return list, nil
@@ -66,22 +79,22 @@ func (g *Guardian) TakeRequest(in ledger.Intent) (Payment, error) {
 	if err != nil {
 		return Payment{}, err
 	}
-	if owed[r.account] == 0 {
-		return Payment{}, fmt.Errorf("account %s is owed nothing", r.account)
+	if owed[r.Account] == 0 {
+		return Payment{}, fmt.Errorf("account %s is owed nothing", r.Account)
 	}
 	if err := os.MkdirAll(g.at(redeemDir), 0o700); err != nil {
 		return Payment{}, err
 	}
-	file := filepath.Join(g.at(redeemDir), r.account+".json")
+	file := filepath.Join(g.at(redeemDir), r.Account+".json")
 	var last ledger.Intent
 	if readJSON(file, &last) == nil { // An unreadable file is replaced.
 		now, _ := g.books.Read(in.Text) // Both were read before.
 		then, _ := g.books.Read(last.Text)
 		if now.Expires < then.Expires {
-			return Payment{}, fmt.Errorf("account %s has already submitted a newer claim, which replaces this one", r.account)
+			return Payment{}, fmt.Errorf("account %s has already submitted a newer claim, which replaces this one", r.Account)
 		}
 	}
-	return Payment{Account: r.account, To: r.to, Sats: owed[r.account]}, writeJSON(file, in)
+	return Payment{Account: r.Account, To: r.To, Sats: owed[r.Account]}, writeJSON(file, in)
 }
 
 // jsonFiles lists the JSON files of a subdirectory, which need not exist.

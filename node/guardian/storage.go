@@ -113,9 +113,6 @@ func (g *Guardian) keep(s snapshot) error {
 	if err := g.writeSnapshot(booksFile, s); err != nil {
 		return err
 	}
-	if g.books == nil || s.state.Height > g.books.Height {
-		g.audit.SegmentsDue = time.Time{}
-	}
 	g.books, g.cert = s.state, s.cert
 	for len(g.candidates) > 0 && g.candidates[0].state.Height <= s.state.Height {
 		g.candidates = g.candidates[1:]

@@ -162,18 +162,35 @@ func printLook(p *cli.Printer, r guardian.Report) {
 }
 
 func newGuardianJudgeCmd() *cobra.Command {
-	return guardianCmd(&cobra.Command{
-		Use: "judge WHY", Short: "Declare a loss that your chain nodes cannot prove",
+	var withdraw bool
+	cmd := guardianCmd(&cobra.Command{
+		Use: "judge [WHY]", Short: "Declare a loss that your chain nodes cannot prove",
 		Long: `Records your own finding that the funds in custody are lost, with WHY as the reason. Use it if the
 key shares are lost, or if "coffer guardian watch" reports a loss as unproven and you have
-established that it is a theft. The finding starts a new notice period and is never withdrawn
-automatically.
+established that it is a theft. The finding starts a new notice period. You can take it back with
+--withdraw until you have signed a slash or a return.
+
+A cluster that makes no payouts because nobody has requested one is idle, not lost.
 
 The finding applies only to this guardian. Slashing the bonds still requires a quorum of guardians
 who have reached the same conclusion.`,
 		Example: "  coffer guardian judge 'the USDT vault was emptied by 0x5f…, nodes 1 to 3 are gone' --dir ./g1",
-		Args:    cli.Args(cobra.ExactArgs(1)),
-	}, func(_ context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
+		Args: cli.Args(func(cmd *cobra.Command, a []string) error {
+			if withdraw {
+				return cobra.MaximumNArgs(0)(cmd, a)
+			}
+			return cobra.ExactArgs(1)(cmd, a)
+		}),
+	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
+		if withdraw {
+			t, _ := g.Theft() // WithdrawJudgment reports the error.
+			if err := g.WithdrawJudgment(ctx); err != nil {
+				return err
+			}
+			return s.Show(t, func(p *cli.Printer) {
+				p.Row("Withdrawn. Your snapshot advances again at the next check that finds no loss.")
+			})
+		}
 		if err := g.Judge(strings.TrimSpace(a[0])); err != nil {
 			return err
 		}
@@ -183,6 +200,8 @@ who have reached the same conclusion.`,
 		}
 		return s.Show(t, func(p *cli.Printer) { p.Row(t.String()) })
 	})
+	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "take back the theft that you have declared")
+	return cmd
 }
 
 func newEvidenceCmd() *cobra.Command {
@@ -254,7 +273,7 @@ common snapshot for an order. The watcher prints the roots, and it can keep runn
 
 The command checks nothing but the members' signatures. First find out what caused the dispute,
 and compare the root with those of the other guardians. Evidence of a theft is kept as long as
-coins are missing.`,
+coins are missing, and a declared theft until "coffer guardian judge --withdraw".`,
 		Example: "  coffer guardian accept 5f6c… --dir ./g1",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {

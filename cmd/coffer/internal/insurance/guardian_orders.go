@@ -1,9 +1,12 @@
 package insurance
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -30,6 +33,9 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		sign := "coffer guardian sign " + out
 		if o.Why == guardian.Return {
 			sign += " --clear " + typed.Clean(a[0])
+		}
+		if len(o.Guardians) > 0 { // Each signer must get the keys from their owners.
+			sign += fmt.Sprintf(" --guardians KEYS --quorum %d", o.Quorum)
 		}
 		s.Note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
@@ -70,7 +76,7 @@ func newGuardianSlashCmd() *cobra.Command {
 		Use: "slash", Short: "Create the order that pays depositors from all bonds after a theft",
 		Long: `Creates an order that pays the claims that depositors have submitted to this guardian with
 "coffer redeem". Every depositor receives the same fraction of their claim, regardless of when
-they submit it. Payouts that a depositor received after the snapshot are deducted. The order skips
+they submit it. Payouts that the cluster made after the snapshot are not deducted. The order skips
 requests that it cannot pay, and the guardians keep the remainder for later claims.
 
 One order takes at most 150 bonds. Repeat the command until it has nothing left to do, because it
@@ -88,16 +94,24 @@ signatures within a day, and wait for the order to confirm before you create the
 
 func newGuardianReturnCmd() *cobra.Command {
 	return withEarlierOrders(orderCmd(&cobra.Command{
-		Use: "return MEMBER", Short: "Create the order that returns the bond of an operator whom you have cleared",
+		Use: "return [MEMBER]", Short: "Create the order that returns what exceeds the damage, or a cleared bond",
 		Long: `After a theft, the guardians take all external bonds, because a threshold signature does not show
-who signed. This command creates an order that pays one member's bond back, as far as the bonds
-exceed all claims. It pays the Taproot (BIP-86) address of the operator's bond key.
+who signed. This command creates an order that pays a part of them back, to the Taproot (BIP-86)
+addresses of the operators' bond keys. Enough for all unpaid claims always remains.
 
-With n members and a signing threshold of m, the guardians can clear at most n - m members. Each
-guardian who agrees signs the order with "coffer guardian sign FILE --clear MEMBER".`,
-		Example: "  coffer guardian return node-4 --dir ./g1 --out return.json",
-		Args:    cli.Args(cobra.ExactArgs(1)),
+Without MEMBER, it returns each operator's bond above 125%/m of the damage, where m is the signing
+threshold. The damage is the greater of all claims and all coins that were in custody at or since
+the snapshot. Wait until deposits have stopped, because thieves can take later ones too.
+
+With MEMBER, it returns the whole bond of an operator whom you have cleared of the theft. Of n
+members, the guardians can clear at most n - m. Each guardian who agrees signs that order with
+"coffer guardian sign FILE --clear MEMBER".`,
+		Example: "  coffer guardian return --dir ./g1 --out excess.json\n  coffer guardian return node-4 --dir ./g1 --out return.json",
+		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
+		if len(a) == 0 {
+			return g.NewExcessReturn(ctx)
+		}
 		member, err := guardianMember(g, a[0])
 		if err != nil {
 			return nil, nil, err
@@ -106,10 +120,42 @@ guardian who agrees signs the order with "coffer guardian sign FILE --clear MEMB
 	}))
 }
 
+// namedGuardians holds the flags with which a guardian names the set that takes over a bond.
+type namedGuardians struct {
+	keys   []string
+	quorum uint8
+}
+
+func (n *namedGuardians) addTo(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringSliceVar(&n.keys, "guardians", nil, "keys of all present guardians, to hand the bond over to them")
+	cmd.Flags().Uint8Var(&n.quorum, "quorum", 0, "their quorum (default: the smallest majority)")
+	return cmd
+}
+
+// set returns no guardians if neither flag was given.
+func (n *namedGuardians) set() (to address.BondTerms, err error) {
+	if len(n.keys) == 0 && n.quorum == 0 {
+		return to, nil
+	}
+	for key := range strings.FieldsSeq(strings.Join(n.keys, " ")) {
+		to.Guardians = append(to.Guardians, strings.TrimPrefix(strings.ToLower(typed.Clean(key)), "0x"))
+	}
+	slices.Sort(to.Guardians)
+	to.Quorum = cmp.Or(int(n.quorum), len(to.Guardians)/2+1)
+	if err := address.CheckGuardians(to.Guardians, uint64(to.Quorum)); err != nil {
+		return to, cli.Usagef("--guardians: %w", err)
+	}
+	return to, nil
+}
+
 // RollCommand returns the command that creates the order to renew an external bond.
 func RollCommand() *cobra.Command {
-	return orderCmd(&cobra.Command{
+	var named namedGuardians
+	return named.addTo(orderCmd(&cobra.Command{
 		Use: "roll MEMBER", Short: "Create the order that renews a member's external bond for 60 days",
+		Long: `Creates an order that pays a member's bonds back to their own address. After a change of
+guardians, pass --guardians to hand the bonds over to the present set instead. Each signer then
+names that set too, and must have no alarm, because the members could appoint their own people.`,
 		Example: "  coffer guardian roll node-1 --dir ./g1 --out roll.json",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
@@ -117,14 +163,24 @@ func RollCommand() *cobra.Command {
 		if err != nil {
 			return nil, nil, err
 		}
-		return g.NewRoll(ctx, member)
-	})
+		to, err := named.set()
+		if err != nil {
+			return nil, nil, err
+		}
+		return g.NewHandover(ctx, member, to)
+	}))
 }
 
 func newGuardianSignCmd() *cobra.Command {
 	var cleared string
+	var named namedGuardians
 	sign := func(ctx context.Context, g *guardian.Guardian, o *guardian.Order) ([]guardian.Payment, error) {
-		if cleared == "" {
+		switch to, err := named.set(); {
+		case err != nil:
+			return nil, err
+		case len(to.Guardians) > 0:
+			return g.SignHandover(ctx, o, to)
+		case cleared == "":
 			return g.Sign(ctx, o)
 		}
 		member, err := guardianMember(g, cleared)
@@ -152,7 +208,7 @@ func newGuardianSignCmd() *cobra.Command {
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&cleared, "clear", "", "member whom you have cleared, if the order returns a bond")
-	return withEarlierOrders(cmd)
+	return withEarlierOrders(named.addTo(cmd))
 }
 
 func newGuardianSendCmd() *cobra.Command {
