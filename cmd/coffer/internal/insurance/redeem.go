@@ -25,15 +25,16 @@ func newRedeemCmd() *cobra.Command {
 	var r redemption
 	cmd := &cobra.Command{
 		Use: "redeem", Short: "Claim your balance from the guardians after a theft, paid in Bitcoin",
-		Long: `Submits the claims of every account and simple loan that your wallet controls to a guardian. It works
-even if all nodes of the cluster are offline.
+		Long: `Submits the claims of every account and simple loan that your wallet controls to a guardian.
+It works even if all nodes of the cluster are offline.
 
 The command downloads the last state snapshot before the theft from the guardian and verifies it.
 For each claim, your wallet then signs a message that names the Bitcoin address to pay. Every
 depositor receives the same fraction of their claim, regardless of when they submit it.
 
 A loan that was opened without a signature is controlled by its collateral return address. Anybody
-can open one with your address, so these loans come last, the largest first. You can stop at any claim.
+can open one with your address, so these loans come last, the largest first.
+You can stop at any claim.
 
 With --json, "claims" lists the submitted claims, and the other fields repeat the first one.`,
 		Example: "  coffer redeem --to bc1q… --guardian https://guardian.example.org\n" +
