@@ -197,7 +197,7 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 		return "", "", errors.New("the request must be a Redeem request with a Bitcoin address")
 	case r.Cluster != s.ClusterName():
 		return "", "", fmt.Errorf("the request is for cluster %s, not for %s", r.Cluster, s.ClusterName())
-	case s.mayAsk(r) != OK:
+	case s.mayAsk(r) != OK && !s.mayReopen(r):
 		return "", "", fmt.Errorf("%s does not control account %s", r.Signer, r.account)
 	}
 	if in.Scheme == address.SchemeICDelegation {
@@ -209,6 +209,12 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 		return "", "", errors.New("the signature does not match the signer and the message")
 	}
 	return r.account, r.To.Address, nil
+}
+
+// mayReopen reports whether the request's account is its signer's own, and has no wallet because its coins arrived after its pruning.
+func (s *State) mayReopen(r Request) bool {
+	a, exists := s.Accounts.get(r.account)
+	return exists && len(a.Wallets) == 0 && s.ownAccount(r.Signer.String()) == r.account
 }
 
 // Unplanned returns the transaction and the coin or nonce of the unplanned spend for which all payouts are halted.

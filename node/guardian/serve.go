@@ -84,7 +84,7 @@ type claimDesk struct {
 func (g *Guardian) publish() {
 	view := &Guardian{dir: g.dir}
 	if g.books != nil {
-		view.books, view.replayed = g.books.Frozen(), g.replayed
+		view.books = g.books.Frozen()
 		books := view.books
 		view.cert, view.desk.index = g.cert, sync.OnceValues(func() (ClaimIndex, error) { return IndexClaims(books) })
 		if last := g.desk.view.Load(); last != nil && last.books != nil && last.cert.Approval.Root == g.cert.Approval.Root {

@@ -21,13 +21,14 @@ type WalletClaim struct {
 // ClaimIndex holds the claims of a snapshot.
 type ClaimIndex struct {
 	owed     map[ledger.AccountID]uint64
-	byWallet map[string][]WalletClaim
+	byWallet map[string][]WalletClaim // by account ID for an account without a wallet
+	cluster  string
 }
 
 // IndexClaims reads every account of a snapshot.
 func IndexClaims(books *ledger.State) (ClaimIndex, error) {
 	claims, err := books.Claims()
-	x := ClaimIndex{map[ledger.AccountID]uint64{}, map[string][]WalletClaim{}}
+	x := ClaimIndex{map[ledger.AccountID]uint64{}, map[string][]WalletClaim{}, books.ClusterName()}
 	for _, c := range slices.DeleteFunc(claims, func(c ledger.Claim) bool { return c.Sats == 0 }) {
 		kind := "account"
 		if loan, ok := books.Loans.Get(c.Account); loan.IsUnsigned() {
@@ -37,6 +38,9 @@ func IndexClaims(books *ledger.State) (ClaimIndex, error) {
 		}
 		x.owed[c.Account] = c.Sats
 		account, _ := books.Accounts.Get(c.Account)
+		if len(account.Wallets) == 0 {
+			account.Wallets = []string{c.Account}
+		}
 		for _, wallet := range ledger.Controllers(account) {
 			x.byWallet[wallet] = append(x.byWallet[wallet], WalletClaim{c.Account, kind, c.Sats})
 		}
@@ -49,7 +53,12 @@ func IndexClaims(books *ledger.State) (ClaimIndex, error) {
 
 // Of returns a wallet's claims by kind, and the largest of each kind first. Unsigned loans come last,
 // because anybody can open them with the wallet as the return address.
-func (x ClaimIndex) Of(wallet address.CAIP10) []WalletClaim { return x.byWallet[wallet.String()] }
+func (x ClaimIndex) Of(wallet address.CAIP10) []WalletClaim {
+	if pruned := x.byWallet[fmt.Sprintf("%x", address.AccountID(x.cluster, wallet))]; pruned != nil {
+		return slices.Concat(pruned, x.byWallet[wallet.String()])
+	}
+	return x.byWallet[wallet.String()]
+}
 
 // owed is Claims, from the index if g is the view of a desk.
 func (g *Guardian) owed() (map[ledger.AccountID]uint64, error) {

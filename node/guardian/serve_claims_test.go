@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -183,5 +184,22 @@ func TestClaimsAreComputedOncePerSnapshot(t *testing.T) {
 	}
 	if large := cost(2_000_000); large >= small+others {
 		t.Errorf("%d more accounts raise the allocations of a claim from %v to %v", others, small, large)
+	}
+}
+
+func TestOnlyItsOwnerClaimsForAPrunedAccount(t *testing.T) {
+	c := newClaimCluster(t)
+	g, w := c.guardians[0], sure(client.NewWallet(c.pin))
+	id := c.send(address.Command{Action: address.ActionOpenAccount}, w.SignerETH())
+	for open := true; open; _, open = c.View().Accounts.Get(id) {
+		c.Wait(24 * time.Hour)
+	}
+	c.Deposit(id, "btc", ledger.PurposeSupply, 10_000_000)
+	c.convene()
+	for by, owns := range map[client.Signer]bool{w.SignerETH(): true, w.SignerBTC(): false} {
+		_, err := g.TakeRequest(sure(Request(g.books, by, id, payee)))
+		if listed := sure(IndexClaims(g.books)).Of(by.ID()); (err == nil) != owns || (len(listed) == 1) != owns {
+			t.Errorf("%s has the claims %v, and filing returns %v", by.ID(), listed, err)
+		}
 	}
 }
