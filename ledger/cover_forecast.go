@@ -33,12 +33,18 @@ func (s *State) TheftCoverAfter(p Proposal) (bps uint64, changes bool) {
 	return s.theftCoverWith(after, "", fixed.Int{}), changes
 }
 
-// lacksBond reports whether an epoch would leave the cover below its limit, and a larger bond of its
-// new member would raise the cover.
+// AwaitsBond reports whether a queued change waits for its new member's external bond.
+func (s *State) AwaitsBond(c SeatChange) bool { return committeeOf(s).AwaitsBond(c) }
+
+// lacksBond reports whether a larger bond of an epoch's new member would raise the cover, in a cluster with a cover
+// limit, while that member has no bond or the epoch would leave the cover below the limit.
 func (s *State) lacksBond(next Epoch, newcomer MemberID) bool {
 	seated := s.coverBasis()
 	seated.epochs = append(seated.epochs, next)
 	bonded := seated
 	bonded.ample = newcomer
+	if s.Params.TheftCoverBps > 0 && s.bondedSats(seated)[newcomer] == 0 {
+		return s.theftCover(seated).Less(s.theftCover(bonded))
+	}
 	return s.theftCoverWith(seated, "", fixed.Int{}) < min(s.Params.TheftCoverBps, s.theftCoverWith(bonded, "", fixed.Int{}))
 }

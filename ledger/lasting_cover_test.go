@@ -208,7 +208,11 @@ func TestOnlyRoutineChangesWaitForABond(t *testing.T) {
 	}
 	for name, happen := range map[string]func(*seats){
 		"the old member is lost": func(c *seats) { c.wait(c.State.Params.PresenceMillis, out) },
-		"the limit allows it":    func(c *seats) { c.Voted(SetProposal("", "theft_cover_bps", "10000")) },
+		"the limit allows a small bond": func(c *seats) {
+			c.by(in.ID, KindBondKey, BondKey{Key: spareKey(0)})
+			c.All(KindInflow, bondCoinOf(c.State, spareKey(0), MinBondSats))
+			c.Voted(SetProposal("", "theft_cover_bps", "10000"))
+		},
 		"it becomes urgent": func(c *seats) {
 			c.decide(seatProposal(ProposeReplace, Seats{In: &in, Out: out, Row: row, Urgent: true}), c.members())
 		},
@@ -248,4 +252,15 @@ func TestCoverUnderVersion4AndAtItsUpgrade(t *testing.T) {
 	c.VoteRules(LastingCover.Since())
 	wantTheftCover(c.Cluster, 15_000)
 	renewAllBonds(c.Cluster)
+}
+
+// The cover is 150%, and the limit 100%.
+func TestANewcomerBondsEvenIfTheLimitWouldHold(t *testing.T) {
+	c, _ := bondedCluster(t, LastingCover.Since(), func(g *Genesis) { g.Params.TheftCoverBps = 10_000 })
+	wantDepositCredited(c.Cluster)
+	in := newcomer(7)
+	c.decide(seatProposal(ProposeAdmit, Seats{In: &in, Row: rowFor(5)}), c.members())
+	if c.wait(70_000); c.State.Next != nil || !c.State.AwaitsBond(c.State.Changes[0]) {
+		t.Error("the newcomer is seated without a bond")
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 func TestCustodyCountsEachLaterDepositOnce(t *testing.T) {
@@ -45,5 +46,82 @@ func TestCustodyCountsEachLaterDepositOnce(t *testing.T) {
 	c.look(g)
 	if _, err := g.custodySince(g.books, c.chains[ledger.Bitcoin].Height()); err == nil {
 		t.Error("the custody is known although a chain was not read")
+	}
+}
+
+// custodyNow makes the deposits final, looks, and returns the guardian's value of custody.
+func (c *servedCluster) custodyNow(g *Guardian) uint64 {
+	c.t.Helper()
+	for _, chain := range c.chains {
+		chain.Mine(10)
+	}
+	c.look(g)
+	sats, err := g.custodySince(g.books, 0)
+	c.ok(err)
+	return sats
+}
+
+func TestAcceptingACommonRootCountsDepositsOnce(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	common := c.State.Root
+	c.minute()
+	c.advances(g)
+	c.ok(g.Judge("a test"))
+	c.deposit(account, "btc", oneBitcoin)
+	before := c.custodyNow(g)
+	c.ok(g.Accept(t.Context(), common))
+	if after := c.custodyNow(g); after != before {
+		t.Errorf("accepting a root changed the custody from %d to %d sats", before, after)
+	}
+}
+
+// The guardian sees each deposit, and the empty address after each theft.
+func TestEtherThatIsStolenRepeatedlyAddsUp(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	c.ok(g.Judge("a test"))
+	at, _ := c.State.AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
+	for range 4 {
+		c.deposit(account, "eth", tenEther)
+		c.custodyNow(g)
+		c.chains[ledger.Ethereum].Rob(at.Address, "eth", fixed.MustParse(tenEther))
+		c.custodyNow(g)
+	}
+	if got := c.custodyNow(g); got < 299_000_000 {
+		t.Errorf("the custody is %d sats, but the guardian saw 300000000", got)
+	}
+}
+
+func TestUnattestedEtherAddsToSweptEther(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	c.ok(g.Judge("a test"))
+	c.deposit(account, "eth", tenEther)
+	for range 5 {
+		c.minute()
+	}
+	c.custodyNow(g)
+	c.deposit(account, "eth", tenEther)
+	if got := c.custodyNow(g); got < 199_000_000 {
+		t.Errorf("the custody is %d sats, but coins worth 200000000 are still there", got)
+	}
+}
+
+func TestDamageIsUnknownAtAGapInTheLog(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	c.ok(g.Judge("a test"))
+	c.look(g)
+	c.signers = c.Keys[:3]
+	_, account := c.depositor(7)
+	c.deposit(account, "btc", "500000000")
+	c.minute()
+	c.dropLog()
+	c.minute()
+	c.chains[ledger.Bitcoin].Mine(2 * dayBlocks)
+	r := c.look(g)
+	if got, err := g.custodySince(g.books, c.chains[ledger.Bitcoin].Height()); err == nil && got < 600_000_000 {
+		t.Errorf("the custody is taken as %d of 600000000 sats, with the alarm %q and the warning %q", got, r.Alarm, r.Warning)
 	}
 }

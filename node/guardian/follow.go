@@ -23,6 +23,7 @@ type progress struct {
 	catchingUp bool  // more pages are on offer
 	served     bool  // some server had a page, or said that it has nothing newer
 	unanswered bool  // some server failed to say whether it has the log
+	pruned     bool  // some server has only later entries
 	problem    error // why nothing newer can be had, if no server gave a proper answer
 	gap        string
 }
@@ -108,7 +109,9 @@ func (g *Guardian) noteAnswer(a pageAnswer, applied bool, p *progress) {
 	case applied:
 	case errors.As(a.err, &rules), errors.Is(a.err, logarchive.ErrDiverged):
 		g.audit.Stalled = a.err.Error()
-	case !errors.As(a.err, &pruned) && !errors.Is(a.err, logarchive.ErrNoLog):
+	case errors.As(a.err, &pruned):
+		p.pruned = true
+	case !errors.Is(a.err, logarchive.ErrNoLog):
 		p.unanswered = true
 	}
 	p.problem = errors.Join(p.problem, fmt.Errorf("%s: %w", secret.Host(a.server), a.err))

@@ -67,6 +67,10 @@ const (
 // Guardian is a guardian that runs on an open directory.
 type Guardian struct {
 	Settings
+	// OnlySet restricts new orders to the BondSet with this address. Members could otherwise appoint a set that has
+	// this guardian but needs their puppets, and make every order spend a small coin of that set.
+	OnlySet string
+
 	dir  string
 	http *http.Client
 	wait time.Duration // for the other nodes once one has answered

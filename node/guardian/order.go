@@ -60,8 +60,42 @@ var (
 	errOldEvidence        = errors.New("no order can take the bonds of guardians who were appointed after the theft")
 )
 
-// newOrder follows Bitcoin, and returns the first order that create makes for a set of guardians.
-// It tries the current set before former ones, and skips the sets of which this guardian is no member.
+// BondSet is a set of guardians that holds or has held bonds. Each order spends the coins of one set.
+type BondSet struct {
+	Terms   address.BondTerms
+	Address string // of the set's remainders, which identifies it
+	Sats    uint64 // of its unspent bonds
+}
+
+// BondSets returns the sets of which this guardian is a member, the current one first. A directory without a key
+// can prepare an order for any set.
+func (g *Guardian) BondSets() (sets []BondSet, err error) {
+	if g.books == nil {
+		return nil, errNothingToClaimFrom
+	}
+	r, err := g.knownBonds()
+	if err != nil {
+		return nil, err
+	}
+	key, keyErr := g.Key()
+	for _, c := range r.Bonds {
+		set := BondSet{Terms: c.Terms.Kept()}
+		if keyErr == nil && !slices.Contains(c.Terms.Guardians, key) || slices.ContainsFunc(sets, func(s BondSet) bool { return sameGuardians(s.Terms, c.Terms) }) {
+			continue
+		}
+		if set.Address, err = addressOf(g.books, set.Terms); err != nil {
+			return nil, err
+		}
+		if set.Sats = compensation.Sum(r.unspent(set.Terms)); sameGuardians(set.Terms, currentGuardians(g.books)) {
+			sets = slices.Insert(sets, 0, set)
+		} else {
+			sets = append(sets, set)
+		}
+	}
+	return sets, nil
+}
+
+// newOrder follows Bitcoin, and returns the first order that create makes for one of the BondSets.
 func (g *Guardian) newOrder(ctx context.Context, create func(*bondRecord, address.BondTerms) (*Order, []Payment, error)) (*Order, []Payment, error) {
 	if g.books == nil {
 		return nil, nil, errNothingToClaimFrom
@@ -70,20 +104,17 @@ func (g *Guardian) newOrder(ctx context.Context, create func(*bondRecord, addres
 	if err != nil {
 		return nil, nil, err
 	}
-	sets := []address.BondTerms{currentGuardians(g.books)}
-	for _, c := range r.Bonds {
-		if !slices.ContainsFunc(sets, func(s address.BondTerms) bool { return sameGuardians(s, c.Terms) }) {
-			sets = append(sets, c.Terms.Kept())
-		}
+	sets, err := g.BondSets()
+	if err != nil {
+		return nil, nil, err
 	}
-	key, keyErr := g.Key() // A directory without a key can prepare an order for any set.
 	failure := errNoBonds
 	var oldEvidence error // Reported beside the failure of another set, because it says what to do.
 	for _, set := range sets {
-		if keyErr == nil && !slices.Contains(set.Guardians, key) {
+		if g.OnlySet != "" && g.OnlySet != set.Address {
 			continue
 		}
-		o, pays, err := create(r, set)
+		o, pays, err := create(r, set.Terms)
 		if err == nil {
 			return o, pays, nil
 		}

@@ -150,13 +150,14 @@ func (e *estate) earlierRoot() (root ledger.Hash) {
 	return root
 }
 
-// pastOrders returns the history. Of other guardians' orders, only the payments that the accounts requested count.
+// pastOrders returns the history. Of other guardians' orders, only the payments that the accounts requested count,
+// and the clearings that this guardian has signed.
 func (e *estate) pastOrders() (list []compensation.Past) {
 	for _, p := range e.history.past {
 		past := compensation.Past{
 			Inputs: p.inputs, Payments: p.Payments, Own: sameGuardians(p.set, e.Guardians), Recent: p.height > bitcoinTip(e.books), Clears: p.Why == Return,
 		}
-		if _, past.Settled = e.books.Settled.Get(p.txid); !past.Own || !p.committed() {
+		if _, past.Settled = e.books.Settled.Get(p.txid); !past.Own && (!past.Clears || !p.signed) || !p.committed() {
 			past.Payments = p.requestedPayments(e.books)
 		}
 		list = append(list, past)

@@ -98,7 +98,7 @@ func (g *Guardian) renewals(coins []coin, to address.BondTerms, fee uint64) ([]P
 		renewed[at] += less(c.Sats, share)
 		unpaid -= share
 	}
-	if g.books.Epoch().Seat(coins[0].Member) < 0 {
+	if !g.books.MaySay(coins[0].Member, ledger.KindBondKey) {
 		return nil, errors.New("the bond belongs to a former member, and is not renewed so that its operator can take it back")
 	}
 	var pays []Payment

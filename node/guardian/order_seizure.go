@@ -127,10 +127,15 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 	return e.LegacySlash(pays, k.Fee)
 }
 
-// MemberNamed returns the current or former member with that name.
+// MemberNamed returns the current, former or admitted member with that name.
 func (g *Guardian) MemberNamed(name string) (ledger.MemberID, bool) {
 	if g.books == nil {
 		return ledger.MemberID{}, false
+	}
+	for _, c := range g.books.Changes {
+		if c.In != nil && c.In.Name == name {
+			return c.In.ID, true
+		}
 	}
 	for _, e := range slices.Backward(g.books.Epochs) {
 		if i := slices.IndexFunc(e.Members, func(m ledger.Member) bool { return m.Name == name }); i >= 0 {

@@ -62,6 +62,9 @@ func (g *Guardian) latest() *ledger.State {
 	return g.books
 }
 
+// LogEnd returns the ledger time of the newest log entry of a guardian that has a snapshot.
+func (g *Guardian) LogEnd() time.Time { return ledgerTime(g.latest()) }
+
 // checked returns the newest state whose facts need no more checks. Until the guardian has a snapshot, that
 // is the state at which the replay began. The chains must keep showing everything that came later.
 func (g *Guardian) checked(v *ledger.State) (_ *ledger.State, err error) {

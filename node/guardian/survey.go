@@ -68,7 +68,8 @@ type survey struct {
 
 	read     bool // the chain was read to its tip, and seen is valid
 	seen     chains.Observations
-	weighed  map[string]bool // assets whose balance was compared
+	weighed  map[string]bool     // assets whose balance was compared
+	balances []ledger.InflowFact // of ether, at the deposit addresses that were polled
 	losses   []loss
 	problems []error // what could not be checked
 }
@@ -156,7 +157,11 @@ func (s *survey) view() chains.View {
 		view.Retired = func(string) bool { return true }
 	}
 	if view.Native != nil {
-		view.Native = plan.NativeReceived(s.books, s.chain)
+		ether, _ := s.state.Native(s.chain)
+		view.Native = func(at string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {
+			s.balances = append(s.balances, ledger.InflowFact{Chain: s.chain, Address: at, Asset: ether.ID, Height: height, Balance: balance})
+			return s.books.NativeReceivedOn(s.chain, at, height, balance)
+		}
 	}
 	for id, b := range s.state.Batches.All() {
 		if b.Kind != ledger.BatchPay || b.Chain != s.chain {

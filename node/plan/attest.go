@@ -180,7 +180,7 @@ func clockOfReturn(v *ledger.State, w World) uint64 {
 	}
 	for _, c := range v.Changes {
 		absent := slices.DeleteFunc(v.WaitsFor(c), func(m ledger.MemberID) bool { return m != w.Self && slices.Contains(w.Connected, m) })
-		if c.Failed != 0 || c.From > v.Millis || len(absent) != 1 || absent[0] != w.Self {
+		if c.Failed != 0 || c.From > v.Millis || len(absent) != 1 || absent[0] != w.Self || v.AwaitsBond(c) {
 			continue
 		}
 		heard := uint64(ClockIdleMillis) // Within this time, others attest their clocks and the ledger ticks.

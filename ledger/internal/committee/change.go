@@ -354,14 +354,15 @@ func (s *State) WhyWaits(c SeatChange) string {
 		return fmt.Sprintf("only %d members that can reshare the keys are online, but m = %d are needed", len(present), s.Epoch().M)
 	case conflict != nil:
 		return "it cannot be combined with the changes that remove the other offline members: " + conflict.Why
-	case s.awaitsBond(c, next):
+	case s.AwaitsBond(c):
 		return "the new member's external bond is missing or too small to keep the theft cover: its operator runs coffer bond script, and funds that address"
 	}
 	return ""
 }
 
-// awaitsBond reports whether a change waits for its new member's external bond. The replacement of an offline member never does.
-func (s *State) awaitsBond(c SeatChange, next core.Epoch) bool {
+// AwaitsBond reports whether a change waits for its new member's external bond. The replacement of an offline member never does.
+func (s *State) AwaitsBond(c SeatChange) bool {
+	next, _ := s.afterJoint(c, s.companions(c))
 	routine := c.Kind == ChangeAdmit || s.present(c.Out)
 	return c.BondFirst && c.In != nil && routine && s.possibleChange(c) == nil && s.Host.LacksBond(next, c.In.ID)
 }

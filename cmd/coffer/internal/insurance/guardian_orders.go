@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
@@ -21,9 +22,11 @@ import (
 
 // orderCmd makes cmd create an order and write it to a file.
 func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, []string) (*guardian.Order, []guardian.Payment, error)) *cobra.Command {
-	var out string
+	var out, set string
 	cmd = guardianCmd(cmd, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
+		g.OnlySet = strings.ToLower(typed.Clean(set))
 		o, pays, err := do(ctx, g, a)
+		noteSets(s, g)
 		if err != nil {
 			return err
 		}
@@ -37,11 +40,31 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		if len(o.Guardians) > 0 { // Each signer must get the keys from their owners.
 			sign += fmt.Sprintf(" --guardians KEYS --quorum %d", o.Quorum)
 		}
+		noteDamage(s, g, o)
 		s.Note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&out, "out", "order.json", "order file to write")
+	cmd.Flags().StringVar(&set, "set", "", "address of the set of guardians whose bonds to spend, as this command lists it")
 	return cmd
+}
+
+// noteSets lists the sets of guardians if there is a choice.
+func noteSets(s *session.Session, g *guardian.Guardian) {
+	if sets, _ := g.BondSets(); len(sets) > 1 || g.OnlySet != "" { // Creating the order has reported any error.
+		s.Note("An order spends the bonds of one set of guardians, by default the first that has something to do:")
+		for _, set := range sets {
+			s.Note("  --set %s  %d of %d guardians, %s in bonds", set.Address, set.Terms.Quorum, len(set.Terms.Guardians), cli.Human(fmt.Sprint(set.Sats), 8, "BTC"))
+		}
+	}
+}
+
+// noteDamage says on what a return of the excess rests.
+func noteDamage(s *session.Session, g *guardian.Guardian, o *guardian.Order) {
+	if o.Why == guardian.Excess {
+		s.Note("The order assumes that coins worth %s were in custody. Your log ends at %s, and deposits to accounts that were opened later are not counted.",
+			cli.Human(fmt.Sprint(o.Custody), 8, "BTC"), g.LogEnd().Format(time.RFC3339))
+	}
 }
 
 // withEarlierOrders gives a guardian's command the flag --after.
@@ -202,6 +225,7 @@ func newGuardianSignCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		noteDamage(s, g, o)
 		if err := WriteOrder(a[0], o); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -20,11 +21,14 @@ func (e Estate) Cleared(member ledger.MemberID) ([]Payment, error) {
 	cleared := map[ledger.MemberID]bool{member: true}
 	for _, p := range e.Past {
 		for _, pay := range p.Payments {
-			if p.Own && p.Clears && pay.Member != (ledger.MemberID{}) {
+			if p.Clears {
 				cleared[pay.Member] = true
 			}
 		}
 	}
+	maps.DeleteFunc(cleared, func(m ledger.MemberID, _ bool) bool { // Such an operator had no key share.
+		return !slices.ContainsFunc(e.Epochs, func(epoch ledger.Epoch) bool { return epoch.Has(m) })
+	})
 	if epoch := e.Epochs[len(e.Epochs)-1]; len(cleared) > len(epoch.Members)-epoch.M {
 		return nil, fmt.Errorf("guardians can clear at most %d of the %d members, because a theft needs the other %d", len(epoch.Members)-epoch.M, len(epoch.Members), epoch.M)
 	}
