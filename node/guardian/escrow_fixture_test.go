@@ -39,11 +39,21 @@ type escrowCluster struct {
 	liquidator       ledger.AccountID // the lender's account, which supplies 100,000 USDT
 	id               ledger.AccountID // of the newest escrow
 	opened           uint64
+	termBlocks       uint64 // of the next escrow
 }
 
 func newEscrowCluster(t *testing.T, change ...func(*ledger.Genesis)) *escrowCluster {
 	t.Helper()
-	c := &escrowCluster{chain: newScriptChain(), borrower: plantest.WalletOf(t, plantest.HolderSeed)}
+	c := newUnfundedEscrowCluster(t, change...)
+	c.lender, c.liquidator = c.depositor(plantest.LenderSeed)
+	c.deposit(c.liquidator, usdt, "100000000000")
+	c.minutes(3)
+	return c
+}
+
+func newUnfundedEscrowCluster(t *testing.T, change ...func(*ledger.Genesis)) *escrowCluster {
+	t.Helper()
+	c := &escrowCluster{chain: newScriptChain(), termBlocks: escrow.MinBlocks, borrower: plantest.WalletOf(t, plantest.HolderSeed)}
 	var dirs, keys []string
 	for range 3 {
 		dir := t.TempDir()
@@ -72,9 +82,6 @@ func newEscrowCluster(t *testing.T, change ...func(*ledger.Genesis)) *escrowClus
 		c.ok(err)
 		c.cosigners = append(c.cosigners, c.restart(g))
 	}
-	c.lender, c.liquidator = c.depositor(plantest.LenderSeed)
-	c.deposit(c.liquidator, usdt, "100000000000")
-	c.minutes(3)
 	return c
 }
 
@@ -164,7 +171,7 @@ func (c *escrowCluster) openIn(asset string) {
 	text := g.Render(&address.Command{
 		Action: address.ActionOpenEscrow, Collateral: g.Amount("btc", oneBitcoin), Amount: g.Amount(asset, "25000000000"), Pool: asset,
 		To: payee, MaxFee: g.Amount(asset, "10000000"), RefundTo: c.borrower.ID, Key: [32]byte(schnorr.SerializePubKey(c.borrower.Key.PubKey())),
-		Blocks: escrow.MinBlocks, Account: id, Signer: c.borrower.ID, Cluster: cluster, Nonce: c.opened, Expires: int64(c.State.Time() + 300),
+		Blocks: c.termBlocks, Account: id, Signer: c.borrower.ID, Cluster: cluster, Nonce: c.opened, Expires: int64(c.State.Time() + 300),
 	})
 	sig, err := address.SignBIP322Simple(c.borrower.Key, address.Regtest, c.borrower.ID.Address, []byte(text))
 	c.ok(err)

@@ -162,7 +162,7 @@ func (g *Guardian) maySlash() error {
 	switch end := n.Since.Add(time.Duration(g.Notice)); {
 	case n.Since.IsZero():
 		return errors.New("this guardian has not checked the evidence in its directory yet: run coffer guardian watch --once")
-	case time.Now().Before(end):
+	case g.now().Before(end):
 		return fmt.Errorf("the order cannot be signed before %s: until then, the log may still explain the suspected theft", end.UTC().Format(timeLayout))
 	case look.Began.Before(end):
 		return errors.New("this guardian has not checked the log and the chains since its notice period ended: run coffer guardian watch --once")
@@ -189,7 +189,7 @@ func (g *Guardian) Judge(why string) error {
 	if t, err := g.Theft(); err == nil && t.Judged != "" {
 		return nil
 	}
-	_, err = g.writeEvidence(Theft{Judged: why}, time.Now())
+	_, err = g.writeEvidence(Theft{Judged: why}, g.now())
 	return err
 }
 

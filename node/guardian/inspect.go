@@ -57,7 +57,7 @@ type inspection struct {
 //
 // A chain node that fails makes the verdict unproven. Errors concern only the guardian's directory.
 func (g *Guardian) inspect(ctx context.Context, v *ledger.State, excuse string) (finding, error) {
-	began := time.Now()
+	began := g.now()
 	g.inspected = inspection{}
 	books, err := g.checked(v)
 	if err != nil {
@@ -166,7 +166,7 @@ func (g *Guardian) unproven(in inspection, l loss) string {
 	if why := cmp.Or(in.excuse, l.inconclusive); why != "" {
 		return why
 	}
-	if due := in.doubts[l.key()].Since.Add(time.Duration(g.Patience)); time.Now().Before(due) {
+	if due := in.doubts[l.key()].Since.Add(time.Duration(g.Patience)); g.now().Before(due) {
 		return "the log may still explain it until " + due.UTC().Format(timeLayout)
 	}
 	return ""

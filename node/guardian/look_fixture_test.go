@@ -211,7 +211,7 @@ func (c *servedCluster) minute() {
 func (c *servedCluster) round() {
 	c.t.Helper()
 	for _, b := range c.Live() {
-		if chain := c.chains[b.Chain]; b.Kind == ledger.BatchPay && b.Spent == nil {
+		if chain := c.chains[b.Chain]; chain != nil && b.Kind == ledger.BatchPay && b.Spent == nil {
 			u, err := chain.Build(b.Newest())
 			c.ok(err)
 			raw, err := chain.Finish(u, make([]chains.Signature, len(u.Inputs)))
