@@ -403,6 +403,11 @@ func (n *backend) AddressesShown(caller string, account ledger.AccountID) {
 // SightingsOf are the sightings of one transaction or deposit id.
 func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.SightingsOf(id) }
 
+// RelayHeartbeat implements api.HeartbeatRelay.
+func (n *backend) RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (api.Outcome, error) {
+	return n.Say(ctx, ledger.KindHeartbeat, h)
+}
+
 // RelayCosign implements api.EscrowRelay.
 func (n *backend) RelayCosign(ctx context.Context, c ledger.Cosign) (api.Outcome, error) {
 	return n.Say(ctx, ledger.KindCosign, c)

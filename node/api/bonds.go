@@ -17,6 +17,7 @@ import (
 
 func (s *server) bonds(api huma.API) {
 	route(s, api, "get-bonds", "/v1/bonds", "List the bonds that operators have locked to cover losses ahead of depositors", s.allBonds)
+	s.heartbeats(api)
 }
 
 func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bonds, error) {
@@ -24,6 +25,8 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 		Bonds: []client.Bond{}, CoverBps: v.CoverBps(), External: []client.ExternalBond{}, TheftCoverBps: v.TheftCoverBps(),
 		Guardians: append([]string{}, v.Params.Guardians...), GuardianQuorum: v.Params.GuardianQuorum, Faults: []client.Fault{},
 		Insured: v.Insured(), CoverLimitBps: v.Params.TheftCoverBps,
+		BondWatch:   v.guardianWatch(v.Params.Guardians, v.Params.GuardianQuorum, v.GuardiansWatching()),
+		EscrowWatch: v.guardianWatch(v.Params.EscrowGuardians, v.Params.EscrowQuorum, v.EscrowGuardiansWatching()),
 	}
 	if room, limited := v.CoverRoom(); limited {
 		out.CoverRoom = new(room.String())
@@ -37,6 +40,7 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 		out.External = append(out.External, client.ExternalBond{
 			Member: v.name(by.Member), MemberID: by.Member.String(), Address: b.Address, Outpoint: id, Symbol: "BTC", Decimals: 8, Amount: strconv.FormatUint(b.Sats, 10),
 			Height: b.Height, Blocks: v.BondCounts(b),
+			FormerGuardians: !slices.Equal(by.Terms.Guardians, v.Params.Guardians) || uint64(by.Terms.Quorum) != v.Params.GuardianQuorum,
 		})
 	}
 	for id, b := range v.Bonds.All() {
@@ -64,7 +68,10 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 // bondKey registers the key with which the operator can reclaim their external bond.
 func (c control) bondKey(ctx context.Context, in *struct{ Body client.BondKey }) (*reply[client.BondScript], error) {
 	key := strings.ToLower(typed.Clean(in.Body.Key))
-	v := c.b.View()
+	v, err := c.fresh(ctx, &ReadInput{Consistency: "linearizable"}) // A new node may still be reading the log.
+	if err != nil {
+		return nil, c.answer(err)
+	}
 	terms := address.BondTerms{Operator: key, Guardians: v.Params.Guardians, Quorum: int(v.Params.GuardianQuorum)}
 	if len(terms.Guardians) == 0 {
 		return nil, c.problem(ledger.NotAllowed, "an external bond requires guardians, and none have been appointed: run coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2")

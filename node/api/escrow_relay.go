@@ -122,9 +122,19 @@ func cosignOf(b client.EscrowSignatures) (c ledger.Cosign, err error) {
 	return c, nil
 }
 
-// relayCosign puts valid signatures into the log. Calls take turns, so that copies of them cannot enter it as well.
+// relayCosign puts valid signatures into the log.
 func (s *server) relayCosign(ctx context.Context, c ledger.Cosign) (ledger.Code, error) {
-	if s.relay == nil || !s.view().Epoch().Has(s.b.Status().Member) {
+	return s.relayInTurn(ctx, s.relay != nil, func(ctx context.Context) (Outcome, error) {
+		if wanted, code := s.view().WantsCosign(c); !wanted {
+			return Outcome{Code: code}, nil
+		}
+		return s.relay.RelayCosign(ctx, c)
+	})
+}
+
+// relayInTurn runs one relay at a time, so that each can check that no copy of its message has entered the log.
+func (s *server) relayInTurn(ctx context.Context, supported bool, relay func(context.Context) (Outcome, error)) (ledger.Code, error) {
+	if !supported || !s.view().Epoch().Has(s.b.Status().Member) {
 		return "", s.rejection(unavailable, "only a member relays a guardian's signatures: try another node")
 	}
 	defer admission.Idle(ctx)()
@@ -134,13 +144,10 @@ func (s *server) relayCosign(ctx context.Context, c ledger.Cosign) (ledger.Code,
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	if wanted, code := s.view().WantsCosign(c); !wanted {
-		return code, nil
-	}
 	// A caller that hangs up must not end its turn before the entry is applied.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*postWait)
 	defer cancel()
-	o, err := s.relay.RelayCosign(ctx, c)
+	o, err := relay(ctx)
 	return o.Code, err
 }
 

@@ -78,6 +78,7 @@ func TestGuardedClusterShowsItsCover(t *testing.T) {
 	}
 	expect("external bonds", false, "supply", "borrow")
 	w.lockExternalBonds()
+	w.postHeartbeat(w.heartbeat(0), http.StatusOK, 1)
 	expect("liquidity", true, "borrow")
 	account, err := w.client.Open(w.ctx, w.wallet.SignerBTC())
 	if err != nil {

@@ -108,6 +108,8 @@ var routeClasses = map[string]*admission.Class{
 	"POST /v1/escrows/signatures": classQuote,
 	"POST /v1/escrows/releases":   classQuote,
 
+	"POST /v1/guardians/heartbeats": classQuote,
+
 	"GET /v1/events":               classStream,
 	"GET /v1/accounts/{id}/events": classStream,
 	"GET /v1/requests/{id}/events": classStream,

@@ -77,8 +77,9 @@ type server struct {
 	solana    SolanaReader    // nil if the backend does not implement it
 	evm       EVMReader       // nil if the backend does not implement it
 
-	relay    EscrowRelay   // nil if the backend does not implement it
-	relaying chan struct{} // full while a guardian's signatures are on their way to the log
+	relay          EscrowRelay    // nil if the backend does not implement it
+	heartbeatRelay HeartbeatRelay // nil if the backend does not implement it
+	relaying       chan struct{}  // full while a guardian's signatures are on their way to the log
 
 	// askEndpoint calls the node's chain endpoint within the limits that all such calls share.
 	askEndpoint func(ctx context.Context, ask func(context.Context) error) error
@@ -174,6 +175,7 @@ func newServer(b Backend, cfg Config) *server {
 	s.solana, _ = b.(SolanaReader)
 	s.evm, _ = b.(EVMReader)
 	s.relay, _ = b.(EscrowRelay)
+	s.heartbeatRelay, _ = b.(HeartbeatRelay)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

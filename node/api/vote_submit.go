@@ -175,7 +175,7 @@ func (v view) previewOfChanges(p ledger.Proposal) (*client.ChangesPreview, ledge
 	terms := v.Terms(p)
 	out := &client.ChangesPreview{
 		Changes: v.proposal(p).Changes, Effects: v.effects(p), Needs: terms.Quorum, DelaySeconds: terms.DelayMillis / 1000,
-		Unhealthy: impact.Unhealthy, Unpriced: impact.Unpriced,
+		Unhealthy: impact.Unhealthy, Unpriced: impact.Unpriced, TheftCover: v.coverChange(p),
 	}
 	out.SetAsOf(v.Height)
 	return out, ledger.OK

@@ -87,6 +87,9 @@ func (v view) ballot(key string, b ledger.Ballot) client.Ballot {
 		Yes: v.names(b.Yes), No: v.names(b.No), Needs: t.Quorum, DelaySeconds: t.DelayMillis / 1000,
 		Effects: v.remainingEffects(b), Expires: atOrNil(b.Opened + v.Params.ProposalSeconds*1000), ObjectedBps: v.ObjectedBps(b),
 	}
+	remaining := b.Proposal
+	remaining.Changes = b.Left
+	out.TheftCover = v.coverChange(remaining)
 	out.Tally = &client.Tally{Twice: t.Twice}
 	out.Tally.Yes, out.Tally.No = v.CountedVotes(b)
 	if v.Has(ledger.RevocableVotes) {
@@ -511,6 +514,10 @@ func (c control) say(ctx context.Context, kind ledger.Kind, body any, hash strin
 		switch b := body.(type) {
 		case ledger.Vote:
 			about = view{c.b.View()}.whyRejected(b)
+		case ledger.BondKey:
+			if o.Code == ledger.NotAllowed {
+				about = "the key must not be another member's, and this node must be a member or, from protocol version 5 on, admitted by a vote"
+			}
 		case ledger.Drill:
 			about = map[ledger.Code]string{
 				ledger.BadParam:     "a drill with this name has already been recorded",

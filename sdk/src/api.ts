@@ -520,6 +520,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/guardians/heartbeats": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report that a guardian is watching
+         * @description The call waits until this node has applied the heartbeat. It also succeeds if the ledger already has a recent one. It requires protocol version 5.
+         */
+        post: operations["post-guardian-heartbeat"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/inflows/{id}": {
         parameters: {
             query?: never;
@@ -1454,6 +1474,8 @@ export interface components {
             state: "open" | "first passed" | "waiting" | "stepping";
             /** @description The votes that count. Absent before release 0.5.0. */
             tally?: components["schemas"]["Tally"];
+            /** @description For a change of the guardians or members, the theft cover that would follow it. */
+            theftCover?: components["schemas"]["CoverChange"];
             /** @description The members that voted for the proposal. */
             yes: string[];
         };
@@ -1572,6 +1594,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description When the guardians were last seen. Absent if there are none, and before protocol version 5, where it is unknown. */
+            bondWatch?: components["schemas"]["GuardianWatch"];
             /** @description The bonds in the pools, at most one per member and pool. */
             bonds: components["schemas"]["Bond"][];
             /**
@@ -1586,6 +1610,8 @@ export interface components {
             coverLimitBps?: number;
             /** @description The value that can still be supplied to all pools together under the cover limit, in USD with 8 decimals. Absent if there is no limit. */
             coverRoomValue?: string;
+            /** @description The same for the guardians of new escrow loans. */
+            escrowWatch?: components["schemas"]["GuardianWatch"];
             /** @description Bitcoin that operators have locked outside the pools, to compensate depositors for theft by members. */
             external: components["schemas"]["ExternalBond"][];
             /** @description Members that approved two conflicting histories. They lose some or all of their bonds in the pools. */
@@ -1597,7 +1623,7 @@ export interface components {
             guardianQuorum: number;
             /** @description The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available. */
             guardians: string[];
-            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. Otherwise deposits are not insured against theft. */
+            /** @description True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. From version 5 on, the guardians must also be watching. Otherwise deposits are not insured against theft. */
             insured?: boolean;
             /**
              * Format: int64
@@ -1919,6 +1945,20 @@ export interface components {
             name: string;
             /** @description An https URL. */
             website?: string;
+        };
+        CoverChange: {
+            /**
+             * Format: int64
+             * @description The theft cover after the change, with the current bonds, supply and prices.
+             */
+            afterBps: number;
+            /**
+             * Format: int64
+             * @description The current theft cover, in basis points.
+             */
+            nowBps: number;
+            /** @description True if that is below the cover limit, so that new deposits would be suspended. */
+            suspendsDeposits: boolean;
         };
         Credit: {
             /**
@@ -2678,7 +2718,7 @@ export interface components {
             amount: string;
             /**
              * Format: int64
-             * @description The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 if it no longer counts, or was locked for different guardians.
+             * @description The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum. Before protocol version 5, it is 0 after any change of the guardians.
              */
             blocks: number;
             /**
@@ -2686,6 +2726,8 @@ export interface components {
              * @description The asset's number of decimals. One whole coin is 10^decimals base units.
              */
             decimals: number;
+            /** @description True if the guardians or their quorum have changed since the bond's address was registered. */
+            formerGuardians?: boolean;
             /**
              * Format: int64
              * @description The height of the block that contains the coin.
@@ -2812,6 +2854,30 @@ export interface components {
             /** @description The amount, in base units. */
             amount: string;
         };
+        GuardianSeen: {
+            /** @description The guardian's x-only public key, in hex. */
+            key: string;
+            /**
+             * Format: date-time
+             * @description The time of the last heartbeat. Absent if there was none.
+             */
+            seen?: string;
+            /**
+             * Format: date-time
+             * @description The ledger time of the guardian's snapshot. Absent if they have reported none.
+             */
+            snapshot?: string;
+        };
+        GuardianWatch: {
+            guardians: components["schemas"]["GuardianSeen"][];
+            /**
+             * Format: int64
+             * @description The number of guardians that must be watching.
+             */
+            quorum: number;
+            /** @description True if a quorum has reported snapshots that are less than a day old. Where the cover depends on bonds under former guardians, they must form the quorum of those too. Escrow guardians need only heartbeats of that age. */
+            watching: boolean;
+        };
         Health: {
             /** @description Present while a passed vote is due to lower the liquidation threshold of the loan's collateral. */
             afterCuts?: components["schemas"]["HealthAfterCuts"];
@@ -2904,6 +2970,47 @@ export interface components {
              * @description The ledger time.
              */
             time: string;
+        };
+        Heartbeat: {
+            /** @description The guardian's BIP-340 signature of the watcher key, in hex. */
+            delegation: string;
+            /** @description The guardian's x-only public key, in hex. */
+            guardian: string;
+            /**
+             * Format: int64
+             * @description The sender's clock, in Unix milliseconds.
+             */
+            millis: number;
+            /** @description The state root of the guardian's snapshot in hex, or 64 zeros if they have none. */
+            root: string;
+            /** @description The watcher key's BIP-340 signature of the heartbeat, in hex. */
+            signature: string;
+            /**
+             * Format: int64
+             * @description The ledger time of that snapshot in Unix milliseconds, or 0.
+             */
+            snapshotMillis: number;
+            /** @description The x-only public key that signs the guardian's heartbeats, in hex. */
+            watcher: string;
+        };
+        HeartbeatReceipt: {
+            /**
+             * Format: int64
+             * @description The log index of the state that this response shows.
+             */
+            asOf: number;
+            /** @description The guardian's x-only public key, in hex. */
+            key: string;
+            /**
+             * Format: date-time
+             * @description The time of the last heartbeat. Absent if there was none.
+             */
+            seen?: string;
+            /**
+             * Format: date-time
+             * @description The ledger time of the guardian's snapshot. Absent if they have reported none.
+             */
+            snapshot?: string;
         };
         Height: {
             /** @description The chain's name, such as btc. */
@@ -8397,6 +8504,112 @@ export interface operations {
             };
             /** @description Not Found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too Many Requests */
+            429: {
+                headers: {
+                    /** @description The number of calls allowed in a burst. */
+                    "RateLimit-Limit"?: number;
+                    /** @description The number of calls that remain in the current burst. */
+                    "RateLimit-Remaining"?: number;
+                    /** @description The number of seconds until the full burst is available again. */
+                    "RateLimit-Reset"?: number;
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Service Unavailable */
+            503: {
+                headers: {
+                    /** @description The number of seconds to wait before you try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    "post-guardian-heartbeat": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Heartbeat"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HeartbeatReceipt"];
+                };
+            };
+            /** @description Bad Request */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unauthorized */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Forbidden */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request Entity Too Large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unprocessable Entity */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -206,8 +206,17 @@ func (c *Cluster) MoveBitcoinPrice(usd uint64) {
 
 // RelayCosign implements api.EscrowRelay. Hold and Stall apply to it.
 func (c *Cluster) RelayCosign(ctx context.Context, cosign ledger.Cosign) (api.Outcome, error) {
+	return c.relay(ctx, ledger.KindCosign, cosign)
+}
+
+// RelayHeartbeat implements api.HeartbeatRelay. Hold and Stall apply to it.
+func (c *Cluster) RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (api.Outcome, error) {
+	return c.relay(ctx, ledger.KindHeartbeat, h)
+}
+
+func (c *Cluster) relay(ctx context.Context, kind ledger.Kind, body any) (api.Outcome, error) {
 	if c.leader != nil {
-		return c.leader.RelayCosign(ctx, cosign)
+		return c.leader.relay(ctx, kind, body)
 	}
 	c.mu.Lock()
 	s := c.stop
@@ -218,7 +227,7 @@ func (c *Cluster) RelayCosign(ctx context.Context, cosign ledger.Cosign) (api.Ou
 	if s != nil {
 		<-s.until
 	}
-	return c.Member(0).Say(ctx, ledger.KindCosign, cosign)
+	return c.Member(0).Say(ctx, kind, body)
 }
 
 // BroadcastRelease implements api.EscrowRelay. It only records the transaction for Releases.

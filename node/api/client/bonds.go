@@ -17,9 +17,12 @@ type Bonds struct {
 	Guardians      []string       `json:"guardians" doc:"The x-only public keys of the guardians, who can slash external bonds. If the list is empty, external bonds are not available."`
 	GuardianQuorum uint64         `json:"guardianQuorum" doc:"The number of guardians needed to slash a bond."`
 
-	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. Otherwise deposits are not insured against theft."`
+	Insured       bool    `json:"insured,omitempty" doc:"True if both the theft cover and the cover limit are at least 100%, under protocol version 4 or later. From version 5 on, the guardians must also be watching. Otherwise deposits are not insured against theft."`
 	CoverLimitBps uint64  `json:"coverLimitBps,omitempty" doc:"The cover limit: the theft cover below which new deposits are suspended, in basis points. Absent if there is no limit."`
 	CoverRoom     *string `json:"coverRoomValue,omitempty" doc:"The value that can still be supplied to all pools together under the cover limit, in USD with 8 decimals. Absent if there is no limit."`
+
+	BondWatch   *GuardianWatch `json:"bondWatch,omitempty" doc:"When the guardians were last seen. Absent if there are none, and before protocol version 5, where it is unknown."`
+	EscrowWatch *GuardianWatch `json:"escrowWatch,omitempty" doc:"The same for the guardians of new escrow loans."`
 
 	Faults []Fault `json:"faults" doc:"Members that approved two conflicting histories. They lose some or all of their bonds in the pools."`
 }
@@ -64,7 +67,9 @@ type ExternalBond struct {
 	Decimals uint8  `json:"decimals"`
 	Amount   string `json:"amount" doc:"The coin's value, in satoshis."`
 	Height   uint64 `json:"height" doc:"The height of the block that contains the coin."`
-	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 if it no longer counts, or was locked for different guardians."`
+	Blocks   uint64 `json:"blocks" doc:"The number of blocks for which the bond still counts as cover. It counts until 30 days before the operator can reclaim it. 0 after that, or if the current guardians cannot form its quorum. Before protocol version 5, it is 0 after any change of the guardians."`
+
+	FormerGuardians bool `json:"formerGuardians,omitempty" doc:"True if the guardians or their quorum have changed since the bond's address was registered."`
 }
 
 // Bonds reads the operators' bonds.

@@ -104,6 +104,8 @@ type Ballot struct {
 	ObjectUntil *time.Time `json:"objectUntil,omitempty" doc:"The time until which depositors can veto the proposal. Absent if they cannot."`
 
 	Tally *Tally `json:"tally,omitempty" doc:"The votes that count. Absent before release 0.5.0."`
+
+	TheftCover *CoverChange `json:"theftCover,omitempty" doc:"For a change of the guardians or members, the theft cover that would follow it."`
 }
 
 // Tally counts the votes on a proposal, without those of members who may not decide it.
@@ -139,6 +141,8 @@ type ChangesPreview struct {
 	DelaySeconds uint64    `json:"delaySeconds" doc:"The delay between the deciding vote and the change, in seconds."`
 	Unhealthy    int       `json:"unhealthyLoans" doc:"The number of healthy loans that the new values would make unhealthy at current prices."`
 	Unpriced     int       `json:"unpricedLoans" doc:"The number of loans that could not be checked, because a price is missing."`
+
+	TheftCover *CoverChange `json:"theftCover,omitempty" doc:"For a change of the guardians or members, the theft cover that would follow it."`
 }
 
 // PreviewChanges checks a change of parameters, and proposes nothing.
