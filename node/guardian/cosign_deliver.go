@@ -20,7 +20,15 @@ const signaturesPath = "/v1/escrows/signatures"
 // deliver sends signatures to all servers, because one that accepts them may still drop them. Each look sends
 // them again until the replayed state has them. It fails if no server has accepted any.
 func (g *Guardian) deliver(ctx context.Context, signed []ledger.Cosign) error {
-	if len(signed) == 0 {
+	var messages []any
+	for _, c := range signed {
+		messages = append(messages, map[string]any{"account": c.Account, "guardian": c.Guardian, "txid": c.TxID, "signatures": c.Signatures})
+	}
+	return g.postToAll(ctx, signaturesPath, "signatures", messages...)
+}
+
+func (g *Guardian) postToAll(ctx context.Context, path, what string, messages ...any) error {
+	if len(messages) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.wait)
@@ -29,8 +37,8 @@ func (g *Guardian) deliver(ctx context.Context, signed []ledger.Cosign) error {
 	var all sync.WaitGroup
 	for i, server := range g.Nodes {
 		all.Go(func() {
-			for n, c := range signed {
-				if err := g.postSignatures(ctx, server, c); err == nil {
+			for n, message := range messages {
+				if err := g.post(ctx, server, path, message); err == nil {
 					errs[i] = nil
 				} else if n == 0 {
 					errs[i] = fmt.Errorf("%s: %w", secret.Host(server), secret.Hide(err))
@@ -41,15 +49,15 @@ func (g *Guardian) deliver(ctx context.Context, signed []ledger.Cosign) error {
 	if all.Wait(); slices.Contains(errs, nil) {
 		return nil
 	}
-	return fmt.Errorf("no node has accepted the signatures: %w", errors.Join(errs...))
+	return fmt.Errorf("no node has accepted the %s: %w", what, errors.Join(errs...))
 }
 
-func (g *Guardian) postSignatures(ctx context.Context, server string, c ledger.Cosign) error {
-	body, err := json.Marshal(map[string]any{"account": c.Account, "guardian": c.Guardian, "txid": c.TxID, "signatures": c.Signatures})
+func (g *Guardian) post(ctx context.Context, server, path string, message any) error {
+	body, err := json.Marshal(message)
 	if err != nil {
 		return err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimRight(server, "/")+signaturesPath, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimRight(server, "/")+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

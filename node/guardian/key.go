@@ -2,6 +2,7 @@ package guardian
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2"
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/secret"
 )
 
@@ -44,7 +46,11 @@ func (g *Guardian) Key() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return hex.EncodeToString(schnorr.SerializePubKey(k.PubKey())), nil
+	return publicKey(k), nil
+}
+
+func publicKey(k *btcec.PrivateKey) string {
+	return hex.EncodeToString(schnorr.SerializePubKey(k.PubKey()))
 }
 
 func (g *Guardian) secret() (*btcec.PrivateKey, error) {
@@ -61,4 +67,44 @@ func (g *Guardian) secret() (*btcec.PrivateKey, error) {
 	}
 	k, _ := btcec.PrivKeyFromBytes(b)
 	return k, nil
+}
+
+const watcherFile = "watcher.key"
+
+// watcherKey signs a guardian's heartbeats and nothing else, so that the guardian's own key can stay offline.
+type watcherKey struct {
+	Guardian   string `json:"guardian"`
+	Secret     []byte `json:"secret"`
+	Delegation []byte `json:"delegation"`
+}
+
+// MakeWatcherKey creates a watcher key from the guardian's key unless the directory has one, and returns its path.
+func MakeWatcherKey(dir string) (path string, err error) {
+	g := &Guardian{dir: dir}
+	_, err = g.watcherKey(func(string) bool { return false })
+	return g.at(watcherFile), err
+}
+
+// watcherKey reads the watcher key. If the directory has a guardian's key, it creates a missing one. It replaces
+// another guardian's only if the directory's key is appointed, as after a restore of that key.
+func (g *Guardian) watcherKey(appointed func(key string) bool) (w watcherKey, err error) {
+	text, err := secret.Read(g.at(watcherFile))
+	if err == nil && (json.Unmarshal(text, &w) != nil || len(w.Secret) != btcec.PrivKeyBytesLen) {
+		err = fmt.Errorf("%s does not contain a watcher key", g.at(watcherFile))
+	}
+	own, noKey := g.secret()
+	if noKey != nil || !errors.Is(err, fs.ErrNotExist) && (appointed(w.Guardian) || !appointed(publicKey(own))) {
+		return w, err
+	}
+	k, err := btcec.NewPrivateKey()
+	if err != nil {
+		return w, err
+	}
+	digest := ledger.WatcherDigest(publicKey(k))
+	delegation, err := schnorr.Sign(own, digest[:])
+	if err != nil {
+		return w, err
+	}
+	w = watcherKey{Guardian: publicKey(own), Secret: k.Serialize(), Delegation: delegation.Serialize()}
+	return w, writeJSON(g.at(watcherFile), w)
 }

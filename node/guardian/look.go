@@ -74,6 +74,7 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 		return r, errors.Join(errors.New("no snapshot could be downloaded or computed yet"), p.problem)
 	}
 	r.Theft, r.Alarm, r.Warning = found.theft, g.alarm(p, found, r.Waiting), g.warning()
+	r.Warning = joinNotes(r.Warning, g.heartbeat(ctx))
 	return r, g.report(ctx, &r)
 }
 

@@ -42,7 +42,9 @@ guard both bonds and escrows, create a directory for each role, because an escro
 online.
 
 To use the directory with "coffer guardian watch", also pass --genesis, --node and --bitcoin. You
-can do that later, or in a separate directory with --watch-only, because watching needs no key.
+can do that later, or in a separate directory with --watch-only, so that DIR/key stays offline.
+In that case, copy DIR/watcher.key to the watching directory. It signs only the heartbeats that tell
+the cluster that you are watching. If the file is missing, run this command again with only --dir.
 
 Pass --ethereum, --solana, --icp or --network for every chain that the cluster uses, and --venues.
 Without them, the guardian does not check that chain or the prices. If a URL contains a password or
@@ -79,9 +81,16 @@ To add or change a setting, run the command again with only that flag, and resta
 		if err != nil {
 			return err
 		}
+		var watcher string
+		if key != "" {
+			if watcher, err = guardian.MakeWatcherKey(o.dir); err != nil {
+				return err
+			}
+		}
 		return s.Show(map[string]string{"key": key}, func(p *cli.Printer) {
 			p.Row("directory", o.dir)
 			p.Optional("public key", key)
+			p.Optional("watcher key", watcher)
 		})
 	}
 	return cmd

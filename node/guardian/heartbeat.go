@@ -1,0 +1,69 @@
+package guardian
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/btcsuite/btcd/btcec/v2"
+	"github.com/btcsuite/btcd/btcec/v2/schnorr"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+const (
+	heartbeatPath  = "/v1/guardians/heartbeats"
+	heartbeatEvery = time.Hour
+)
+
+// heartbeat tells the cluster that this guardian is watching, and returns a warning if it cannot.
+func (g *Guardian) heartbeat(ctx context.Context) (warning string) {
+	v := g.latest()
+	w, err := g.watcherKey(func(key string) bool { return g.serves(v, key) })
+	switch {
+	case !v.Has(ledger.GuardianHeartbeats):
+	case errors.Is(err, fs.ErrNotExist): // Anyone may watch without being a guardian.
+		if len(v.Params.Guardians) > 0 && !v.GuardiansWatching() {
+			return "too few guardians are watching: if you are one, copy " + watcherFile + " here from the directory of your key"
+		}
+	case err != nil:
+		return "no heartbeat was sent: " + err.Error()
+	case g.serves(v, w.Guardian):
+		if err := g.sendHeartbeat(ctx, v, w); err != nil {
+			return strings.ReplaceAll(err.Error(), "\n", "; ")
+		}
+	}
+	return ""
+}
+
+// serves reports whether the watcher does the work for which the cluster has appointed a key.
+func (g *Guardian) serves(v *ledger.State, key string) bool {
+	return slices.Contains(v.Params.Guardians, key) ||
+		g.cosigner != nil && g.cosigner.key == key && slices.Contains(v.Params.EscrowGuardians, key)
+}
+
+// sendHeartbeat sends a heartbeat unless the replayed state has a recent one, so a lost one is repeated.
+func (g *Guardian) sendHeartbeat(ctx context.Context, v *ledger.State, w watcherKey) error {
+	k, _ := btcec.PrivKeyFromBytes(w.Secret)
+	h := ledger.Heartbeat{Guardian: w.Guardian, Watcher: publicKey(k), Delegation: w.Delegation, Millis: uint64(g.now().UnixMilli())}
+	if g.books != nil {
+		h.Root, h.SnapshotMillis = g.cert.Approval.Root, g.books.Millis
+	}
+	seen, snapshot := v.GuardianSeen(w.Guardian)
+	if every := uint64(heartbeatEvery.Milliseconds()); h.Millis < seen+every && h.SnapshotMillis < snapshot+every {
+		return nil
+	}
+	digest := h.Digest(v.Cluster)
+	signature, err := schnorr.Sign(k, digest[:])
+	if err != nil {
+		return err
+	}
+	return g.postToAll(ctx, heartbeatPath, "heartbeat", map[string]any{
+		"guardian": h.Guardian, "watcher": h.Watcher, "delegation": hex.EncodeToString(h.Delegation), "millis": h.Millis,
+		"root": h.Root, "snapshotMillis": h.SnapshotMillis, "signature": hex.EncodeToString(signature.Serialize()),
+	})
+}
