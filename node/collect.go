@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -78,6 +79,8 @@ var (
 	descCover    = desc("coffer_coverage_bps", "Share of the funds at risk that bonds cover, in basis points, for theft and for bad debt.", "kind")
 	descWanted   = desc("coffer_coverage_wanted_bps", "Minimum bond coverage that is required, in basis points. Absent if there is no minimum.", "kind")
 	descBond     = desc("coffer_bond_days_left", "Days until a member's external bonds stop counting as coverage.", "member")
+	descAhead    = desc("coffer_coverage_ahead_bps", "Theft cover in 14 days if no external bond is renewed, at the current supply and prices, in basis points.")
+	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians, and before protocol version 5.", "role")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
@@ -92,7 +95,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descDrill, descAwaited, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
 	}, escrowDescs...) {
 		ch <- d
 	}
@@ -455,4 +458,35 @@ func (c collector) coverage(v *ledger.State, gauge func(*prometheus.Desc, float6
 	for name, d := range days {
 		gauge(descBond, d, name)
 	}
+	gauge(descAhead, float64(v.TheftCoverIn(14*144)))
+	guardianAges(v, gauge)
+}
+
+// guardianAges reports the age of the snapshots that a quorum of bond guardians has, and that of the heartbeats of a
+// quorum of escrow guardians.
+func guardianAges(v *ledger.State, gauge func(*prometheus.Desc, float64, ...string)) {
+	var snapshots, heartbeats []uint64
+	var recent uint64
+	for _, key := range v.Params.Guardians {
+		_, snapshot := v.GuardianSeen(key)
+		if snapshots = append(snapshots, snapshot); snapshot+ledger.WatchingMillis > v.Millis {
+			recent++
+		}
+	}
+	needed := v.Params.GuardianQuorum
+	if !v.GuardiansWatching() { // Bonds under former guardians can depend on one who is missing from the quorum.
+		needed = min(max(needed, recent+1), uint64(len(snapshots)))
+	}
+	for _, key := range v.Params.EscrowGuardians {
+		seen, _ := v.GuardianSeen(key)
+		heartbeats = append(heartbeats, seen)
+	}
+	report := func(role string, millis []uint64, quorum uint64) {
+		if slices.Sort(millis); quorum > 0 && v.Has(ledger.GuardianHeartbeats) {
+			since := max(millis[len(millis)-int(quorum)], v.Genesis.Millis)
+			gauge(descWatched, float64(v.Millis-min(since, v.Millis))/1000, role)
+		}
+	}
+	report("bond", snapshots, needed)
+	report("escrow", heartbeats, v.Params.EscrowQuorum)
 }

@@ -315,11 +315,18 @@ groups:
           summary: "The bonds against {{ $labels.kind }} cover less than the members voted to require."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#coveragelow
       - alert: BondEnds
-        expr: coffer_bond_days_left < 14
+        expr: coffer_coverage_ahead_bps < on(instance) coffer_coverage_bps{kind="theft"} and on(instance) (coffer_coverage_ahead_bps < 10000 or coffer_coverage_ahead_bps < on(instance) coffer_coverage_wanted_bps{kind="theft"})
         labels: {severity: ticket}
         annotations:
-          summary: "The external bond of {{ $labels.member }} stops counting in less than 14 days."
+          summary: "External bonds stop counting within 14 days, and the theft cover will then be too low."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#bondends
+      - alert: GuardiansNotWatching
+        expr: coffer_guardians_age_seconds > 43200
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "No quorum of {{ $labels.role }} guardians has been seen watching for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#guardiansnotwatching
       - alert: EscrowUnliquidated
         expr: coffer_escrow_unliquidated > 0
         for: 15m
