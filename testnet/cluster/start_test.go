@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.edit(0, "genesis.toml",
 		"0xaA8E23Fb1079EA71e0a56F48a2aA51851D8433D0", eth.token.Hex(),
 		"LiftSeconds = 3_600", "LiftSeconds = 3", "SetSeconds = 172_800", "SetSeconds = 3",
-		"LowerSeconds = 604_800", "LowerSeconds = 3", "AdmitSeconds = 604_800", "AdmitSeconds = 3")
+		"LowerSeconds = 604_800", "LowerSeconds = 3", "AdmitSeconds = 604_800", "AdmitSeconds = 15")
 	for i := 1; i < founders; i++ {
 		if err := copyProgram(m.at(0, "genesis.toml"), m.at(i, "genesis.toml")); err != nil {
 			t.Fatal(err)
@@ -134,7 +135,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	}
 
 	borrow := m.line("coffer borrow")
-	m.admitsFifth()
+	m.admitsFifth(btc)
 	m.stop[3]() // Four of five must sign, so every payout now needs the newcomer.
 	before := eth.tokensOf(t, to)
 	if _, err := m.say(1, strings.Replace(borrow, "ADDRESS", to, 1)); err != nil {
@@ -183,11 +184,33 @@ func (m *manual) insures(btc *signet) {
 	m.passes("coffer vote param theft_cover_bps")
 	m.awaitsSetting("theft_cover_bps", "12500")
 	m.until("the insured cluster needs nothing", func() bool { return len(m.needs(0)) == 0 })
+	m.shows("coffer status", "not insured, because too few guardians are watching")
+	m.shows("coffer vote param --dry-run --dir ./node guardian_quorum=1 guardians="+guardians[0], `theft cover .* → 0% .*\nwarning .* would be suspended`)
+	m.guardiansWatch()
 	m.step("the deposits are insured")
 }
 
+// shows waits until the output of a command on the first machine matches a pattern.
+func (m *manual) shows(line, pattern string) {
+	m.t.Helper()
+	var out string
+	defer func() { m.t.Logf("%s\n%s", line, out) }()
+	m.until(line+" shows "+pattern, func() bool {
+		out, _ = m.say(0, line+" 2>&1 || true")
+		return regexp.MustCompile(pattern).MatchString(out)
+	})
+}
+
+// guardiansWatch has two guardians watch, the second from a directory that has only the watcher key.
+func (m *manual) guardiansWatch() {
+	settings := fmt.Sprintf(" --genesis %x --node %s --bitcoin %s", sha256.Sum256([]byte(readFile(m.t, m.at(0, "node/genesis.cbor")))), m.apis[0], m.bitcoin)
+	m.shows("coffer guardian init --dir ./guardian"+settings, "watcher key")
+	m.shows("cp -p "+m.at(1, "guardian/watcher.key")+" . && coffer guardian init --watch-only"+settings, "directory")
+	m.shows("coffer guardian watch --once --dir ./guardian; coffer guardian watch --once; coffer status", `theft cover +external bonds cover .*\nguardians +watching`)
+}
+
 // admitsFifth follows the section on joining in docs/committee.md, whose commands replace those in m.lines.
-func (m *manual) admitsFifth() {
+func (m *manual) admitsFifth(btc *signet) {
 	const newcomer = founders
 	_, section, _ := strings.Cut(readFile(m.t, "../../docs/committee.md"), "## Join a running cluster")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -207,11 +230,25 @@ func (m *manual) admitsFifth() {
 	m.configures(newcomer, "'btc'\nurl = '", "'btc'\nurl = '"+m.bitcoin, "'eth'\nurl = '", "'eth'\nurl = '"+m.ethereum)
 	m.passes("coffer vote admit CODE", "CODE", code)
 	m.starts(newcomer)
+	m.bondsBeforeSeat(newcomer, btc)
 	m.inForce(2, 2, 0, 1, 2, 3, newcomer)
 	if st := m.answer(newcomer); st.M != 4 || st.N != 5 {
 		m.t.Fatalf("%d of %d must sign, want 4 of 5", st.M, st.N)
 	}
 	m.until("node-5 votes", func() bool { return m.answer(newcomer).Role != "non-voter" })
+}
+
+// bondsBeforeSeat has an admitted node lock its external bond.
+func (m *manual) bondsBeforeSeat(newcomer int, btc *signet) {
+	m.until("node-5 follows the log", func() bool { return m.status(newcomer).Applied > 0 })
+	script, err := m.say(newcomer, "coffer bond script f9308a019258c31049344f85f89d5229b531c845836f99b08601f113bce036f9 --dir ./node")
+	if n := m.answer(0).N; err != nil || n != founders {
+		m.t.Fatalf("the bond script of an admitted node, with %d members: %v", n, err)
+	}
+	btc.send(m.t, m.ctx, addressIn(script), 10_000_000)
+	btc.blocks(m.t, m.ctx, 7)
+	m.shows("coffer bond", `node-5 +0\.10* BTC +60 days`)
+	m.step(fmt.Sprintf("node-5 has a bond, and the cluster has %d members", m.answer(0).N))
 }
 
 // configures enters the endpoints and a backup destination in a machine's node.toml. Because all machines are one,

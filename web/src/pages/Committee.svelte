@@ -291,6 +291,14 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
                 {b.tally?.yes ?? b.yes.length} of {b.needs} required votes{b.expires ? ` · expires ${when(b.expires)}` : ''}
               {/if}
             </p>
+            {#if b.theftCover}
+              <p class="small">
+                Theft cover: {bps(b.theftCover.nowBps, 'down')} → {bps(b.theftCover.afterBps, 'down')} with the current bonds.
+                {#if b.theftCover.suspendsDeposits}
+                  <strong>New deposits would be suspended until more bonds count.</strong>
+                {/if}
+              </p>
+            {/if}
             {#if b.objectUntil}
               <p class="small">
                 Depositors can veto this until {when(b.objectUntil)}. Owners of {bps(b.objectedBps, 'down')} of deposits have objected, and

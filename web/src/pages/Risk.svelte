@@ -5,6 +5,7 @@ import { bps, coins, short, usd, when } from '../lib/format.ts'
 import { count, failure, refusal, which } from '../lib/words.ts'
 import EscrowExposure from '../parts/EscrowExposure.svelte'
 import Fresh from '../parts/Fresh.svelte'
+import GuardianWatch from '../parts/GuardianWatch.svelte'
 import Icon from '../parts/Icon.svelte'
 import Tx from '../parts/Tx.svelte'
 
@@ -92,12 +93,16 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
           {#if v.external.length > 0}
             The theft cover is <strong>{bps(v.theftCoverBps, 'down')}</strong> of deposits.
             {#if !v.insured && Math.min(v.theftCoverBps, v.coverLimitBps ?? 0) >= 10_000}
-              Deposits are <strong>not insured</strong>, because the cover limit is effective only from protocol version 4 on.
+              Deposits are <strong>not insured</strong>, because
+              {v.bondWatch ? 'too few guardians are watching' : 'the cover limit is effective only from protocol version 4 on'}.
             {:else if !v.insured}
               Deposits are <strong>not insured</strong>, because the cluster does not keep it at 100% or more.
             {/if}
           {:else}
             Deposits are <strong>not insured</strong>, because no operator has locked an external bond.
+          {/if}
+          {#if v.guardians.length > 0 && !v.bondWatch}
+            Whether the guardians are watching is unknown before protocol version 5.
           {/if}
           {#if v.coverRoomValue !== undefined}
             There is room for {usd(v.coverRoomValue)} of new supply.
@@ -112,7 +117,9 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
           </p>
         {/if}
       </article>
+      <GuardianWatch title="Guardians" watch={v.bondWatch} />
       <EscrowExposure />
+      <GuardianWatch title="Escrow guardians" watch={v.escrowWatch} />
       {#if v.bonds.length > 0}
         <table>
           <thead>
@@ -153,7 +160,12 @@ const explained = $state<Record<number, ReturnType<typeof explain>>>({})
                 <th>
                   {b.member}<small><Tx chain={net.client?.pin.chains.btc ?? ''} txid={b.outpoint.split(':')[0] ?? ''} brief /></small>
                 </th>
-                <td class="n">{coins(b.amount, b)}</td>
+                <td class="n">
+                  {coins(b.amount, b)}
+                  {#if b.formerGuardians}
+                    <small>under former guardians</small>
+                  {/if}
+                </td>
                 <td class="n desk">{b.blocks > 0 ? count(Math.ceil(b.blocks / 144), 'day') : 'none'}</td>
               </tr>
             {/each}

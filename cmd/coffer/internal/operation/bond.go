@@ -93,8 +93,13 @@ func printBonds(p *cli.Printer, all *client.Bonds) {
 		if b.Blocks > 0 {
 			counts = fmt.Sprintf("%d days", (b.Blocks+143)/144)
 		}
+		if b.FormerGuardians {
+			counts += " (under former guardians)"
+		}
 		p.Row(b.Member, cli.Human(b.Amount, b.Decimals, b.Symbol), counts, b.Outpoint[:16]+"…")
 	}
+	p.Gap()
+	view.GuardianRows(p, all)
 }
 
 func newBondScriptCmd() *cobra.Command {
@@ -106,6 +111,9 @@ descriptor into that wallet.
 
 Bitcoin that you send to the address counts as your member's bond for 60 days once the transfer is
 final. After 90 days you can reclaim it with KEY.
+
+From protocol version 5 on, a new node can run this command as soon as a vote has admitted it. Lock
+its bond before it becomes a member, because a member without a bond lowers the theft cover.
 
 Guardians can spend the bond at any time. If funds are stolen from custody, they take the bonds of
 all members, because no member can prove that it did not sign.`,

@@ -280,6 +280,7 @@ func voteRows(p *cli.Printer, v *client.Votes) {
 	for _, b := range v.Proposals {
 		p.Row("proposal", fmt.Sprintf("%s by %s: %s", b.Hash, b.By, b.Proposal.Text))
 		effectRows(p, "  changes", b.Effects)
+		coverRows(p, "  ", b.TheftCover)
 		p.Row("  state", view.ProposalState(b.State))
 		tallyRows(p, "  ", b)
 		switch {

@@ -35,6 +35,7 @@ func showTally(s *session.Session, said *client.Said) error {
 			previewRows(p, o.Preview)
 		} else if o.Ballot != nil {
 			effectRows(p, "changes", o.Ballot.Effects)
+			coverRows(p, "", o.Ballot.TheftCover)
 		}
 		if b := o.Ballot; b != nil {
 			tallyRows(p, "", *b)
@@ -62,6 +63,18 @@ func previewRows(p *cli.Printer, preview *client.ChangesPreview) {
 		impact += ", not counting " + cli.Counting(preview.Unpriced, "loan") + " for which a price is missing"
 	}
 	p.Row("impact", impact)
+	coverRows(p, "", preview.TheftCover)
+}
+
+// coverRows prints the theft cover that would follow a proposal, if the proposal concerns it.
+func coverRows(p *cli.Printer, indent string, c *client.CoverChange) {
+	if c == nil {
+		return
+	}
+	p.Row(indent+"theft cover", cli.Bps(c.NowBps)+" → "+cli.Bps(c.AfterBps)+" with the current bonds")
+	if c.Suspends {
+		p.Row(indent+"warning", "that is below the cover limit, so new deposits would be suspended until more bonds count")
+	}
 }
 
 // tallyRows prints who has voted on a ballot.

@@ -238,6 +238,7 @@ func newStatusCmd() *cobra.Command {
 			}
 			if bonds, err := c.Bonds(ctx); err == nil { // Nodes of release 0.1.0 have no bonds.
 				p.Row("theft cover", view.TheftCoverText(bonds))
+				view.GuardianRows(p, bonds)
 			}
 		})
 	})

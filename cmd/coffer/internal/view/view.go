@@ -87,6 +87,8 @@ func TheftCoverText(b *client.Bonds) string {
 		text = "external bonds cover " + cover + " of deposits"
 	case b.TheftCoverBps < ledger.FullCoverBps:
 		text = "not insured, because external bonds cover only " + cover + " of deposits"
+	case b.CoverLimitBps >= ledger.FullCoverBps && b.BondWatch != nil:
+		text = "not insured, because too few guardians are watching (external bonds cover " + cover + ")"
 	case b.CoverLimitBps >= ledger.FullCoverBps:
 		text = WeakCoverLimit
 	}
