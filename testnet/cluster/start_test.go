@@ -241,7 +241,7 @@ func (m *manual) admitsFifth(btc *signet) {
 // bondsBeforeSeat has an admitted node lock its external bond.
 func (m *manual) bondsBeforeSeat(newcomer int, btc *signet) {
 	m.until("node-5 follows the log", func() bool { return m.status(newcomer).Applied > 0 })
-	script, err := m.say(newcomer, "coffer bond script f9308a019258c31049344f85f89d5229b531c845836f99b08601f113bce036f9 --dir ./node")
+	script, err := m.say(newcomer, strings.Replace(m.line("coffer bond script"), "KEY", "f9308a019258c31049344f85f89d5229b531c845836f99b08601f113bce036f9", 1))
 	if n := m.answer(0).N; err != nil || n != founders {
 		m.t.Fatalf("the bond script of an admitted node, with %d members: %v", n, err)
 	}

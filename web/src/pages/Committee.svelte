@@ -295,7 +295,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
               <p class="small">
                 Theft cover: {bps(b.theftCover.nowBps, 'down')} → {bps(b.theftCover.afterBps, 'down')} with the current bonds.
                 {#if b.theftCover.suspendsDeposits}
-                  <strong>New deposits would be suspended until more bonds count.</strong>
+                  <strong>New deposits would be suspended if this took effect now.</strong>
                 {/if}
               </p>
             {/if}

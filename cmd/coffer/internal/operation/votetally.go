@@ -73,7 +73,7 @@ func coverRows(p *cli.Printer, indent string, c *client.CoverChange) {
 	}
 	p.Row(indent+"theft cover", cli.Bps(c.NowBps)+" → "+cli.Bps(c.AfterBps)+" with the current bonds")
 	if c.Suspends {
-		p.Row(indent+"warning", "that is below the cover limit, so new deposits would be suspended until more bonds count")
+		p.Row(indent+"warning", "that is below the cover limit: new deposits would be suspended if this took effect now")
 	}
 }
 
