@@ -175,10 +175,14 @@ func (c *insuredCluster) runUntil(day time.Duration) {
 	c.t.Helper()
 	for c.elapsed() < day*oneDay {
 		c.step(max(2*time.Hour, min(10*oneDay, day*oneDay-c.elapsed())))
+		before := c.renewals
 		for _, m := range c.State.Epoch().Members {
 			if c.bondCounts(m.ID) < 14*dayBlocks {
 				c.renew(m.ID)
 			}
+		}
+		if c.renewals > before {
+			c.step(2 * time.Hour) // The members attest the renewed bonds.
 		}
 	}
 }

@@ -42,7 +42,8 @@ func TestInsuranceLastsThroughAYear(t *testing.T) {
 	t.Logf("%d renewals cost %d sats, and the cover is %d bps", c.renewals, c.feeSats, c.State.TheftCoverBps())
 	c.stealBitcoin()
 	c.awaitNotice()
-	c.returnExcess(c.compensate())
+	c.compensate()
+	c.returnExcess()
 }
 
 // launch locks the external bonds and the loss cover, and supplies 100,000 USDT and 0.5 BTC.
@@ -159,8 +160,8 @@ func (c *insuredCluster) alarmAfter(d time.Duration, alarm string) {
 	}
 }
 
-// compensate pays every depositor's claim in full, and returns their sum.
-func (c *insuredCluster) compensate() (totalSats uint64) {
+// compensate pays every depositor's claim in full.
+func (c *insuredCluster) compensate() {
 	g := c.guardians[0]
 	for _, w := range c.wallets {
 		in, err := Request(g.Books(), bitcoinSigner{w}, "", w.ID.Address)
@@ -176,21 +177,20 @@ func (c *insuredCluster) compensate() (totalSats uint64) {
 	for id, w := range c.wallets {
 		got := c.chain.holds(c.script(w.ID.Address))
 		c.require(got == claims[id], "a claim of %d sats is paid with %d", claims[id], got)
-		totalSats += got
 	}
-	return totalSats
 }
 
-// returnExcess leaves each operator with a loss of 125%/m of the damage, which is a little above the claims.
-func (c *insuredCluster) returnExcess(claimsSats uint64) {
+// returnExcess leaves each operator with a loss of 125%/m of the coins in custody, which exceed the claims.
+func (c *insuredCluster) returnExcess() {
 	c.alarmAfter(2*time.Hour, "theft")
 	c.execute(c.order(c.guardians[0].NewExcessReturn(c.t.Context())))
-	least := claimsSats * modelCoverBps / ledger.FullCoverBps / 3
+	custodySats := c.savedSats + 109_000*wholeCoin/c.oracle["btc"] // 107,000 USDT supplied, 25,000 lent and 27,000 repaid
+	want := custodySats * modelCoverBps / ledger.FullCoverBps / 3
 	for _, m := range c.State.Epoch().Members {
 		at, err := address.P2TR(address.Regtest, c.operators[m.ID].SerializeCompressed())
 		c.ok(err)
 		lost := yearBondSats - c.chain.holds(c.script(at))
 		c.t.Logf("%s forfeits %d of %d sats", m.Name, lost, yearBondSats)
-		c.require(least <= lost && lost < least+least/100, "%s forfeits %d sats, want about %d", m.Name, lost, least)
+		c.require(max(lost, want)-min(lost, want) < 10_000, "%s forfeits %d sats, want %d apart from fees", m.Name, lost, want)
 	}
 }
