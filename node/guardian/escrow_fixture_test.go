@@ -81,6 +81,7 @@ func newEscrowCluster(t *testing.T, change ...func(*ledger.Genesis)) *escrowClus
 func (c *escrowCluster) withSignatures(rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)
+	mux.HandleFunc("POST "+heartbeatPath, func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("POST "+signaturesPath, func(w http.ResponseWriter, r *http.Request) {
 		var signed ledger.Cosign
 		err := json.NewDecoder(r.Body).Decode(&signed)
