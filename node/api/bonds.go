@@ -68,10 +68,7 @@ func (s *server) allBonds(_ context.Context, v view, _ *ReadInput) (*client.Bond
 // bondKey registers the key with which the operator can reclaim their external bond.
 func (c control) bondKey(ctx context.Context, in *struct{ Body client.BondKey }) (*reply[client.BondScript], error) {
 	key := strings.ToLower(typed.Clean(in.Body.Key))
-	v, err := c.fresh(ctx, &ReadInput{Consistency: "linearizable"}) // A new node may still be reading the log.
-	if err != nil {
-		return nil, c.answer(err)
-	}
+	v := c.b.View()
 	terms := address.BondTerms{Operator: key, Guardians: v.Params.Guardians, Quorum: int(v.Params.GuardianQuorum)}
 	if len(terms.Guardians) == 0 {
 		return nil, c.problem(ledger.NotAllowed, "an external bond requires guardians, and none have been appointed: run coffer vote param guardians=KEY,KEY,KEY guardian_quorum=2")

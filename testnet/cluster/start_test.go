@@ -61,7 +61,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.edit(0, "genesis.toml",
 		"0xaA8E23Fb1079EA71e0a56F48a2aA51851D8433D0", eth.token.Hex(),
 		"LiftSeconds = 3_600", "LiftSeconds = 3", "SetSeconds = 172_800", "SetSeconds = 3",
-		"LowerSeconds = 604_800", "LowerSeconds = 3", "AdmitSeconds = 604_800", "AdmitSeconds = 15")
+		"LowerSeconds = 604_800", "LowerSeconds = 3", "AdmitSeconds = 604_800", "AdmitSeconds = 3")
 	for i := 1; i < founders; i++ {
 		if err := copyProgram(m.at(0, "genesis.toml"), m.at(i, "genesis.toml")); err != nil {
 			t.Fatal(err)
@@ -240,7 +240,8 @@ func (m *manual) admitsFifth(btc *signet) {
 
 // bondsBeforeSeat has an admitted node lock its external bond.
 func (m *manual) bondsBeforeSeat(newcomer int, btc *signet) {
-	m.until("node-5 follows the log", func() bool { return m.status(newcomer).Applied > 0 })
+	height := m.answer(0).Applied
+	m.until("node-5 follows the log", func() bool { return m.status(newcomer).Applied >= height })
 	script, err := m.say(newcomer, strings.Replace(m.line("coffer bond script"), "KEY", "f9308a019258c31049344f85f89d5229b531c845836f99b08601f113bce036f9", 1))
 	if n := m.answer(0).N; err != nil || n != founders {
 		m.t.Fatalf("the bond script of an admitted node, with %d members: %v", n, err)
