@@ -1,8 +1,10 @@
 package guardian
 
 import (
+	"context"
 	"testing"
 
+	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -76,20 +78,16 @@ func TestAcceptingACommonRootCountsDepositsOnce(t *testing.T) {
 	}
 }
 
-// The guardian sees each deposit, and the empty address after each theft.
-func TestEtherThatIsStolenRepeatedlyAddsUp(t *testing.T) {
+func TestEtherThatWasSeenStaysCountedAfterItsTheft(t *testing.T) {
 	c := newServedCluster(t)
 	g, _, account := c.funded()
 	c.ok(g.Judge("a test"))
 	at, _ := c.State.AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
-	for range 4 {
-		c.deposit(account, "eth", tenEther)
-		c.custodyNow(g)
-		c.chains[ledger.Ethereum].Rob(at.Address, "eth", fixed.MustParse(tenEther))
-		c.custodyNow(g)
-	}
-	if got := c.custodyNow(g); got < 299_000_000 {
-		t.Errorf("the custody is %d sats, but the guardian saw 300000000", got)
+	c.deposit(account, "eth", tenEther)
+	c.custodyNow(g)
+	c.chains[ledger.Ethereum].Rob(at.Address, "eth", fixed.MustParse(tenEther))
+	if got := c.custodyNow(g); got < 149_000_000 {
+		t.Errorf("the custody is %d sats, but the guardian saw 150000000", got)
 	}
 }
 
@@ -122,6 +120,38 @@ func TestDamageIsUnknownAtAGapInTheLog(t *testing.T) {
 	c.chains[ledger.Bitcoin].Mine(2 * dayBlocks)
 	r := c.look(g)
 	if got, err := g.custodySince(g.books, c.chains[ledger.Bitcoin].Height()); err == nil && got < 600_000_000 {
+		t.Errorf("the custody is taken as %d of 600000000 sats, with the alarm %q and the warning %q", got, r.Alarm, r.Warning)
+	}
+}
+
+// stalledNode repeats its first picture, and marks it as the real adapters do.
+type stalledNode struct {
+	chains.Chain
+	last *chains.Observations
+}
+
+func (n *stalledNode) Watch(ctx context.Context, v chains.View, cur chains.Cursor) (chains.Observations, chains.Cursor, error) {
+	if n.last == nil {
+		o, next, err := n.Chain.Watch(ctx, v, cur)
+		n.last = &o
+		return o, next, err
+	}
+	o := *n.last
+	o.MarkBlind(chains.ErrStale)
+	return o, cur, nil
+}
+
+func TestDamageIsUnknownWithAStalledNode(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	c.ok(g.Judge("a test"))
+	g.injected[ledger.Ethereum] = &stalledNode{Chain: c.chains[ledger.Ethereum]}
+	c.look(g)
+	c.deposit(account, "usdt.eth", "250000000000")
+	c.chains[ledger.Ethereum].Mine(10)
+	c.chains[ledger.Bitcoin].Mine(3 * dayBlocks)
+	r := c.look(g)
+	if got, err := g.custodySince(g.books, c.chains[ledger.Bitcoin].Height()); err == nil && got < 599_000_000 {
 		t.Errorf("the custody is taken as %d of 600000000 sats, with the alarm %q and the warning %q", got, r.Alarm, r.Warning)
 	}
 }

@@ -115,3 +115,19 @@ func TestEscrowGuardiansSendHeartbeatsOnlyWhileCosigning(t *testing.T) {
 		}
 	}
 }
+
+func TestEscrowGuardiansWhoCannotSignAreNotWatching(t *testing.T) {
+	c := newEscrowCluster(t)
+	c.lend()
+	var r Report
+	for _, g := range c.cosigners {
+		relay := c.acceptHeartbeats(g)
+		c.chain.setDown(true)
+		r = c.look(g)
+		c.chain.setDown(false)
+		relay()
+	}
+	if c.State.EscrowGuardiansWatching() {
+		t.Errorf("the escrow guardians count as watching, and each reports: %s", r.Alarm)
+	}
+}

@@ -45,7 +45,6 @@ type inspection struct {
 	weighed      map[string]bool  // assets whose balance was compared
 	complete     bool             // every listed chain was checked without a problem
 	problems     []string
-	balances     []ledger.InflowFact // see survey
 }
 
 // inspect compares v, the newest replayed state, with the guardian's own chain nodes, and writes or
@@ -142,7 +141,7 @@ func join(surveys []*survey, record lookRecord, v fullState, now time.Time) insp
 	in := inspection{state: v.State, lacksRecords: !v.complete, doubts: map[string]doubt{}, checked: map[string]bool{}, weighed: map[string]bool{}}
 	maps.Copy(in.doubts, record.Doubts)
 	for _, s := range surveys {
-		in.checked[s.chain], in.balances = s.read, append(in.balances, s.balances...)
+		in.checked[s.chain] = s.read
 		maps.Copy(in.weighed, s.weighed)
 		for _, err := range s.problems {
 			in.problems = append(in.problems, err.Error())

@@ -77,7 +77,9 @@ func (g *Guardian) Look(ctx context.Context) (r Report, err error) {
 		return r, errors.Join(errors.New("no snapshot could be downloaded or computed yet"), p.problem)
 	}
 	r.Theft, r.Alarm, r.Warning = found.theft, g.alarm(p, found, r.Waiting), g.warning()
-	r.Warning = joinNotes(r.Warning, g.heartbeat(ctx))
+	if r.Escrows == nil || r.Escrows.Problem == "" && r.Theft == nil { // An escrow guardian who cannot sign is not watching.
+		r.Warning = joinNotes(r.Warning, g.heartbeat(ctx))
+	}
 	return r, g.report(ctx, &r)
 }
 

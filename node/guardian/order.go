@@ -67,8 +67,7 @@ type BondSet struct {
 	Sats    uint64 // of its unspent bonds
 }
 
-// BondSets returns the sets of which this guardian is a member, the current one first. A directory without a key
-// can prepare an order for any set.
+// BondSets returns the sets of guardians, the current one first.
 func (g *Guardian) BondSets() (sets []BondSet, err error) {
 	if g.books == nil {
 		return nil, errNothingToClaimFrom
@@ -77,10 +76,9 @@ func (g *Guardian) BondSets() (sets []BondSet, err error) {
 	if err != nil {
 		return nil, err
 	}
-	key, keyErr := g.Key()
 	for _, c := range r.Bonds {
 		set := BondSet{Terms: c.Terms.Kept()}
-		if keyErr == nil && !slices.Contains(c.Terms.Guardians, key) || slices.ContainsFunc(sets, func(s BondSet) bool { return sameGuardians(s.Terms, c.Terms) }) {
+		if slices.ContainsFunc(sets, func(s BondSet) bool { return sameGuardians(s.Terms, c.Terms) }) {
 			continue
 		}
 		if set.Address, err = addressOf(g.books, set.Terms); err != nil {
@@ -95,7 +93,8 @@ func (g *Guardian) BondSets() (sets []BondSet, err error) {
 	return sets, nil
 }
 
-// newOrder follows Bitcoin, and returns the first order that create makes for one of the BondSets.
+// newOrder follows Bitcoin, and returns the first order that create makes for one of the BondSets. By default,
+// it skips the sets of which this guardian is no member.
 func (g *Guardian) newOrder(ctx context.Context, create func(*bondRecord, address.BondTerms) (*Order, []Payment, error)) (*Order, []Payment, error) {
 	if g.books == nil {
 		return nil, nil, errNothingToClaimFrom
@@ -108,10 +107,11 @@ func (g *Guardian) newOrder(ctx context.Context, create func(*bondRecord, addres
 	if err != nil {
 		return nil, nil, err
 	}
+	key, keyErr := g.Key()
 	failure := errNoBonds
 	var oldEvidence error // Reported beside the failure of another set, because it says what to do.
 	for _, set := range sets {
-		if g.OnlySet != "" && g.OnlySet != set.Address {
+		if foreign := keyErr == nil && !slices.Contains(set.Terms.Guardians, key); g.OnlySet != set.Address && (foreign || g.OnlySet != "") {
 			continue
 		}
 		o, pays, err := create(r, set.Terms)

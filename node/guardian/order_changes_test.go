@@ -136,3 +136,19 @@ func TestAnUnseatedNewcomerGetsTheirBondBack(t *testing.T) {
 		t.Errorf("the newcomer gets back %d sats, and a cleared member %d", newcomer, member)
 	}
 }
+
+func TestAClaimFiledWithTheNewGuardianIsPaid(t *testing.T) {
+	c := newBondedCluster(t, wholeCoin)
+	who, former := c.supply(wholeCoin), currentGuardians(c.View())
+	c.replaceGuardian()
+	c.lose()
+	c.file(3, who)
+	g := c.guardians[3]
+	g.OnlySet = sure(addressOf(g.books, former))
+	o, _, err := g.NewSlash(t.Context())
+	if err != nil {
+		t.Fatalf("the guardian accepted the claim and reports %d sats of bonds, but: %v", sure(g.bonds(t.Context())).all, err)
+	}
+	c.execute(o, 0, 1)
+	c.received(who, wholeCoin, 0)
+}

@@ -78,23 +78,35 @@ func TestTheExcessOverASmallLossIsReturned(t *testing.T) {
 	c := newBondedCluster(t, wholeCoin)
 	who, g := c.supply(12_000_000), c.guardians[0]
 	c.lose()
-	_, _, err := g.NewExcessReturn(t.Context())
+	_, _, err := g.NewExcessReturn(t.Context(), 0)
 	c.failsWith(err, "the damage is unknown")
 	for _, g := range c.guardians {
 		g.inspected.complete = true // The fixture has only Bitcoin.
 		g.recordCustody(progress{}, nil)
 	}
-	o, pays, err := g.NewExcessReturn(t.Context())
+	o, pays, err := g.NewExcessReturn(t.Context(), 0)
 	c.ok(err)
 	c.guardians[2].audit.Custody.Deposits = 1_000_000
-	c.refuses(2, o, "has seen 13000000")
-	c.execute(o, 0, 1)
+	_, err = c.guardians[2].SignExcessReturn(t.Context(), o, 0)
+	c.failsWith(err, "has seen 13000000")
+	c.refuses(0, o, "--custody")
+	if _, raised, err := g.NewExcessReturn(t.Context(), 24_000_000); err != nil || raised[0].Sats != 90_000_000 {
+		t.Errorf("with twice the custody, the order pays %v: %v", raised, err)
+	}
+	for _, g := range c.guardians[:2] {
+		_, err = g.SignExcessReturn(t.Context(), o, 12_000_001)
+		c.failsWith(err, "that you named")
+		_, err = g.SignExcessReturn(t.Context(), o, 12_000_000)
+		c.ok(err)
+	}
+	_, err = g.Send(t.Context(), o)
+	c.ok(err)
 	for _, p := range pays[:4] {
 		if got := c.balance(p.To); got != 95_000_000 {
 			t.Errorf("an operator received %d sats", got)
 		}
 	}
-	_, _, err = g.NewExcessReturn(t.Context())
+	_, _, err = g.NewExcessReturn(t.Context(), 0)
 	c.failsWith(err, "no bond exceeds")
 	if got := c.clear(3); got != wholeCoin {
 		t.Errorf("the cleared operator received %d sats", got)

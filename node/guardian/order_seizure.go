@@ -23,9 +23,10 @@ func (g *Guardian) NewReturn(ctx context.Context, member ledger.MemberID) (*Orde
 	return g.newSeizure(ctx, Order{Why: Return, Member: member})
 }
 
-// NewExcessReturn creates the order that returns what each operator's bonds exceed their share of the damage by.
-func (g *Guardian) NewExcessReturn(ctx context.Context) (*Order, []Payment, error) {
-	return g.newSeizure(ctx, Order{Why: Excess})
+// NewExcessReturn creates the order that returns the operators' bonds above their shares of the damage. It takes the
+// coins in custody at or since the snapshot to be worth custodySats, unless the guardian has seen more.
+func (g *Guardian) NewExcessReturn(ctx context.Context, custodySats uint64) (*Order, []Payment, error) {
+	return g.newSeizure(ctx, Order{Why: Excess, Custody: custodySats})
 }
 
 // newSeizure completes a slash or a return.
@@ -63,7 +64,9 @@ func (g *Guardian) propose(o *Order, r *bondRecord, set address.BondTerms) error
 	case Return:
 		owed, err = e.Cleared(o.Member)
 	case Excess:
-		if o.Custody, err = g.custodySince(e.books, o.Height); err == nil {
+		var seen uint64
+		if seen, err = g.custodySince(e.books, o.Height); err == nil {
+			o.Custody = max(o.Custody, seen)
 			owed, err = e.Excess(o.Custody)
 		}
 	}

@@ -22,10 +22,12 @@ import (
 // Sign checks an order against the guardian's directory, and adds this guardian's
 // signatures. It needs no chain node.
 func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
-	if o.Why == Return {
+	switch {
+	case o.Why == Excess:
+		return nil, errors.New("the order returns bonds to all operators: if deposits have stopped, name the value of all coins that were in custody with --custody")
+	case o.Why == Return:
 		return nil, errors.New("the order returns an operator's bond: if you have cleared that member of the theft, name it with --clear")
-	}
-	if len(o.Guardians) > 0 {
+	case len(o.Guardians) > 0:
 		return nil, errors.New("the order hands the bonds over to other guardians: if you trust them, get their keys from them, and name them with --guardians")
 	}
 	return g.sign(ctx, o)
@@ -36,6 +38,14 @@ func (g *Guardian) Sign(ctx context.Context, o *Order) ([]Payment, error) {
 func (g *Guardian) SignReturn(ctx context.Context, o *Order, cleared ledger.MemberID) ([]Payment, error) {
 	if o.Why != Return || o.Member != cleared {
 		return nil, errors.New("the order does not return the bond of the member that you named")
+	}
+	return g.sign(ctx, o)
+}
+
+// SignExcessReturn is Sign for a return of the excess. The signer names the least value of custody that they accept.
+func (g *Guardian) SignExcessReturn(ctx context.Context, o *Order, custodySats uint64) ([]Payment, error) {
+	if o.Why != Excess || o.Custody < custodySats {
+		return nil, errors.New("the order is not a return of the excess that assumes at least the custody that you named")
 	}
 	return g.sign(ctx, o)
 }

@@ -276,28 +276,21 @@ func Ask(ctx context.Context, url string, in ledger.Intent) (p Payment, err erro
 	if err != nil {
 		return p, err
 	}
-	b, err := post(ctx, url+"/redeem", body)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url+"/redeem", bytes.NewReader(body))
 	if err != nil {
 		return p, err
 	}
-	return p, json.Unmarshal(b, &p)
-}
-
-func post(ctx context.Context, url string, body []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
 	a, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return nil, err
+		return p, err
 	}
 	defer a.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(a.Body, maxRequest))
 	if err == nil && a.StatusCode != http.StatusOK {
-		err = errors.New(string(b))
+		return p, errors.New(string(b))
 	}
-	return b, err
+	err = cmp.Or(err, json.Unmarshal(b, &p))
+	return p, err
 }

@@ -68,8 +68,7 @@ type survey struct {
 
 	read     bool // the chain was read to its tip, and seen is valid
 	seen     chains.Observations
-	weighed  map[string]bool     // assets whose balance was compared
-	balances []ledger.InflowFact // of ether, at the deposit addresses that were polled
+	weighed  map[string]bool // assets whose balance was compared
 	losses   []loss
 	problems []error // what could not be checked
 }
@@ -157,11 +156,7 @@ func (s *survey) view() chains.View {
 		view.Retired = func(string) bool { return true }
 	}
 	if view.Native != nil {
-		ether, _ := s.state.Native(s.chain)
-		view.Native = func(at string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {
-			s.balances = append(s.balances, ledger.InflowFact{Chain: s.chain, Address: at, Asset: ether.ID, Height: height, Balance: balance})
-			return s.books.NativeReceivedOn(s.chain, at, height, balance)
-		}
+		view.Native = plan.NativeReceived(s.books, s.chain)
 	}
 	for id, b := range s.state.Batches.All() {
 		if b.Kind != ledger.BatchPay || b.Chain != s.chain {

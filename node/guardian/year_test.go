@@ -183,7 +183,12 @@ func (c *insuredCluster) compensate() {
 // returnExcess leaves each operator with a loss of 125%/m of the coins in custody, which exceed the claims.
 func (c *insuredCluster) returnExcess() {
 	c.alarmAfter(2*time.Hour, "theft")
-	c.execute(c.order(c.guardians[0].NewExcessReturn(c.t.Context())))
+	o := c.order(c.guardians[0].NewExcessReturn(c.t.Context(), 0))
+	for _, g := range c.guardians {
+		_, err := g.SignExcessReturn(c.t.Context(), o, o.Custody)
+		c.ok(err)
+	}
+	c.send(o)
 	custodySats := c.savedSats + 109_000*wholeCoin/c.oracle["btc"] // 107,000 USDT supplied, 25,000 lent and 27,000 repaid
 	want := custodySats * modelCoverBps / ledger.FullCoverBps / 3
 	for _, m := range c.State.Epoch().Members {

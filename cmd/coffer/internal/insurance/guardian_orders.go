@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,7 +27,7 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 	cmd = guardianCmd(cmd, func(ctx context.Context, s *session.Session, g *guardian.Guardian, a []string) error {
 		g.OnlySet = strings.ToLower(typed.Clean(set))
 		o, pays, err := do(ctx, g, a)
-		noteSets(s, g)
+		noteSets(s, g, err != nil)
 		if err != nil {
 			return err
 		}
@@ -36,6 +37,9 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		sign := "coffer guardian sign " + out
 		if o.Why == guardian.Return {
 			sign += " --clear " + typed.Clean(a[0])
+		}
+		if o.Why == guardian.Excess {
+			sign += " --custody BTC"
 		}
 		if len(o.Guardians) > 0 { // Each signer must get the keys from their owners.
 			sign += fmt.Sprintf(" --guardians KEYS --quorum %d", o.Quorum)
@@ -49,10 +53,10 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 	return cmd
 }
 
-// noteSets lists the sets of guardians if there is a choice.
-func noteSets(s *session.Session, g *guardian.Guardian) {
-	if sets, _ := g.BondSets(); len(sets) > 1 || g.OnlySet != "" { // Creating the order has reported any error.
-		s.Note("An order spends the bonds of one set of guardians, by default the first that has something to do:")
+// noteSets lists the sets of guardians if there is a choice, or if no order could be created.
+func noteSets(s *session.Session, g *guardian.Guardian, failed bool) {
+	if sets, _ := g.BondSets(); len(sets) > 1 || failed && len(sets) > 0 { // Creating the order has reported any error.
+		s.Note("An order spends the bonds of one set of guardians, by default your first that has something to do:")
 		for _, set := range sets {
 			s.Note("  --set %s  %d of %d guardians, %s in bonds", set.Address, set.Terms.Quorum, len(set.Terms.Guardians), cli.Human(fmt.Sprint(set.Sats), 8, "BTC"))
 		}
@@ -61,9 +65,9 @@ func noteSets(s *session.Session, g *guardian.Guardian) {
 
 // noteDamage says on what a return of the excess rests.
 func noteDamage(s *session.Session, g *guardian.Guardian, o *guardian.Order) {
-	if o.Why == guardian.Excess {
-		s.Note("The order assumes that coins worth %s were in custody. Your log ends at %s, and deposits to accounts that were opened later are not counted.",
-			cli.Human(fmt.Sprint(o.Custody), 8, "BTC"), g.LogEnd().Format(time.RFC3339))
+	if o.Why == guardian.Excess && g.Books() != nil {
+		s.Note("The order assumes that coins worth %s were in custody. Your log ends at %s. Your watcher misses deposits to accounts that were opened later, and ether or Solana deposits that were stolen before the log had them.",
+			address.Amount{Units: fmt.Sprint(o.Custody), Decimals: 8, Symbol: "BTC"}, g.LogEnd().Format(time.RFC3339))
 	}
 }
 
@@ -115,8 +119,19 @@ signatures within a day, and wait for the order to confirm before you create the
 	}))
 }
 
+// custodySats parses the flag --custody.
+func custodySats(text string) (uint64, error) {
+	units, err := typed.Amount(text, 8, "BTC")
+	sats, rangeErr := strconv.ParseUint(units, 10, 64)
+	if err = cmp.Or(err, rangeErr); err != nil && text != "" {
+		return 0, cli.Usagef("--custody: %w", err)
+	}
+	return sats, nil
+}
+
 func newGuardianReturnCmd() *cobra.Command {
-	return withEarlierOrders(orderCmd(&cobra.Command{
+	var custody string
+	cmd := withEarlierOrders(orderCmd(&cobra.Command{
 		Use: "return [MEMBER]", Short: "Create the order that returns what exceeds the damage, or a cleared bond",
 		Long: `After a theft, the guardians take all external bonds, because a threshold signature does not show
 who signed. This command creates an order that pays a part of them back, to the Taproot (BIP-86)
@@ -124,7 +139,8 @@ addresses of the operators' bond keys. Enough for all unpaid claims always remai
 
 Without MEMBER, it returns each operator's bond above 125%/m of the damage, where m is the signing
 threshold. The damage is the greater of all claims and all coins that were in custody at or since
-the snapshot. Wait until deposits have stopped, because thieves can take later ones too.
+the snapshot. Wait until deposits have stopped, because thieves can take later ones too. Each signer
+names the value of those coins with --custody, because a watcher can miss deposits.
 
 With MEMBER, it returns the whole bond of an operator whom you have cleared of the theft. Of n
 members, the guardians can clear at most n - m. Each guardian who agrees signs that order with
@@ -133,7 +149,11 @@ members, the guardians can clear at most n - m. Each guardian who agrees signs t
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
 		if len(a) == 0 {
-			return g.NewExcessReturn(ctx)
+			sats, err := custodySats(custody)
+			if err != nil {
+				return nil, nil, err
+			}
+			return g.NewExcessReturn(ctx, sats)
 		}
 		member, err := guardianMember(g, a[0])
 		if err != nil {
@@ -141,6 +161,8 @@ members, the guardians can clear at most n - m. Each guardian who agrees signs t
 		}
 		return g.NewReturn(ctx, member)
 	}))
+	cmd.Flags().StringVar(&custody, "custody", "", "value in BTC of all coins in custody, if the watcher has missed some")
+	return cmd
 }
 
 // namedGuardians holds the flags with which a guardian names the set that takes over a bond.
@@ -195,7 +217,7 @@ names that set too, and must have no alarm, because the members could appoint th
 }
 
 func newGuardianSignCmd() *cobra.Command {
-	var cleared string
+	var cleared, custody string
 	var named namedGuardians
 	sign := func(ctx context.Context, g *guardian.Guardian, o *guardian.Order) ([]guardian.Payment, error) {
 		switch to, err := named.set(); {
@@ -203,6 +225,12 @@ func newGuardianSignCmd() *cobra.Command {
 			return nil, err
 		case len(to.Guardians) > 0:
 			return g.SignHandover(ctx, o, to)
+		case custody != "":
+			sats, err := custodySats(custody)
+			if err != nil {
+				return nil, err
+			}
+			return g.SignExcessReturn(ctx, o, sats)
 		case cleared == "":
 			return g.Sign(ctx, o)
 		}
@@ -221,17 +249,18 @@ func newGuardianSignCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		noteDamage(s, g, o)
 		pays, err := sign(ctx, g, o)
 		if err != nil {
 			return err
 		}
-		noteDamage(s, g, o)
 		if err := WriteOrder(a[0], o); err != nil {
 			return err
 		}
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
 	cmd.Flags().StringVar(&cleared, "clear", "", "member whom you have cleared, if the order returns a bond")
+	cmd.Flags().StringVar(&custody, "custody", "", "least value in BTC of all coins in custody, if the order returns the excess")
 	return withEarlierOrders(named.addTo(cmd))
 }
 
