@@ -423,7 +423,7 @@ func (d *theft) repayAll(ctx context.Context, s *Step) error {
 	// The thieves may yet collect whatever their accomplice is owed.
 	d.out.ThievesGainUSD = d.stolenUSD + dollars(d.before, btcPool, fixed.New(claims[d.accomplice.account])) - dollars(d.before, btcPool, fixed.New(uint64(d.M)*bondSats))
 	d.out.Bore = append(d.out.Bore, Bore{"bonds of all operators", uint64(len(d.Nodes)) * bondSats, kept})
-	s.TxID, s.what = &d.paidIn, fmt.Sprintf("All %d depositors are paid in full. The guardians hold the remaining %s for operators whom they find innocent.", len(paid), readable(kept, 8, "BTC"))
+	s.TxID, s.what = &d.paidIn, fmt.Sprintf("All %d depositors are paid in full. The guardians hold the remaining %s, from which they can return what exceeds the damage, or an innocent operator's bond.", len(paid), readable(kept, 8, "BTC"))
 	if d.out.ClaimsUnpaid > 0 {
 		return fmt.Errorf("%d sats of claims are unpaid", d.out.ClaimsUnpaid)
 	}
