@@ -40,7 +40,7 @@ func (s *State) AwaitsBond(c SeatChange) bool { return committeeOf(s).AwaitsBond
 // limit, while that member has no bond or the epoch would leave the cover below the limit.
 func (s *State) lacksBond(next Epoch, newcomer MemberID) bool {
 	seated := s.coverBasis()
-	seated.epochs = append(seated.epochs, next)
+	seated.epochs = []Epoch{next} // An earlier epoch may limit the cover now, but only until a key rotation.
 	bonded := seated
 	bonded.ample = newcomer
 	if s.Params.TheftCoverBps > 0 && s.bondedSats(seated)[newcomer] == 0 {

@@ -264,3 +264,38 @@ func TestANewcomerBondsEvenIfTheLimitWouldHold(t *testing.T) {
 		t.Error("the newcomer is seated without a bond")
 	}
 }
+
+// One rotation follows two replacements, and the first former member's bond has stopped counting.
+func TestASecondNewcomerBondsFirst(t *testing.T) {
+	c, _ := bondedCluster(t, LastingCover.Since())
+	first, second, founders, row := newcomer(7), newcomer(8), c.members(), c.State.Epoch().Row()
+	c.decide(seatProposal(ProposeReplace, Seats{In: &first, Out: founders[3], Row: row}), c.members())
+	c.by(first.ID, KindBondKey, BondKey{Key: spareKey(0)})
+	c.All(KindInflow, bondCoinOf(c.State, spareKey(0), 100_000_000))
+	c.wait(70_000)
+	c.completeSeating()
+	c.Mine(Bitcoin, 45*144)
+	renewAllBonds(c.Cluster)
+	c.Mine(Bitcoin, 15*144)
+	for c.State.QuarantineUntil() != 0 {
+		c.wait(70_000)
+	}
+	rekey := seatProposal(ProposeRekey, Seats{Row: row})
+	before, _ := c.State.TheftCoverAfter(rekey)
+	c.decide(seatProposal(ProposeReplace, Seats{In: &second, Out: founders[2], Row: row}), c.members())
+	if c.wait(70_000); c.State.Next != nil {
+		c.completeSeating()
+		after, _ := c.State.TheftCoverAfter(rekey)
+		t.Errorf("the newcomer is seated without a bond, and the cover after a rotation falls from %d to %d bps", before, after)
+	}
+}
+
+func (c *seats) completeSeating() {
+	c.reshare()
+	c.inForce(c.members())
+	c.proveTests()
+	c.Keys = nil
+	for _, m := range c.members() {
+		c.Keys = append(c.Keys, c.known[m])
+	}
+}

@@ -86,7 +86,7 @@ func (g *Guardian) recordCustody(p progress, evidence *Theft) {
 	} else if r.Theft && old.Theft { // A root that was accepted after the theft may lack the stolen coins.
 		r.Held = max(r.Held, less(old.Held+old.Deposits, r.Deposits))
 	}
-	unread := !g.inspected.complete || p.gap != "" || p.pruned && !p.advanced || p.catchingUp || g.audit.Stalled != ""
+	unread := !g.inspected.complete || g.inspected.lacksRecords || p.gap != "" || p.pruned && !p.advanced || p.catchingUp || g.audit.Stalled != ""
 	for _, o := range g.observed {
 		unread = unread || o.Stuck != nil || o.Polling != nil && (o.Polling.Backlog > 0 || o.Polling.Unreachable)
 	}
@@ -101,7 +101,7 @@ func (g *Guardian) recordCustody(p progress, evidence *Theft) {
 func (g *Guardian) custodySince(closing *ledger.State, height uint64) (uint64, error) {
 	r := g.audit.Custody
 	if r.Snapshot != g.books.Height || r.ReadTo == 0 || r.ReadTo+dayBlocks < height {
-		return 0, errors.New("the damage is unknown until this guardian has read every chain, and the log without a gap: " +
+		return 0, errors.New("the damage is unknown until this guardian has read every chain, and the log and its archive without a gap: " +
 			"keep coffer guardian watch running, with an up-to-date node of each chain and a server that has the log")
 	}
 	return max(r.Held, custodyAt(closing)+depositsSince(closing, g.books, nil)) + r.Deposits, nil

@@ -155,3 +155,63 @@ func TestDamageIsUnknownWithAStalledNode(t *testing.T) {
 		t.Errorf("the custody is taken as %d of 600000000 sats, with the alarm %q and the warning %q", got, r.Alarm, r.Warning)
 	}
 }
+
+func TestEtherOfAnAccountOpenedAfterTheSnapshot(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, _ := c.funded()
+	c.ok(g.Judge("a test"))
+	_, account := c.depositor(7)
+	c.minute()
+	before := c.custodyNow(g)
+	c.deposit(account, "eth", tenEther)
+	if got := c.custodyNow(g); got < before+49_000_000 {
+		t.Errorf("the custody went from %d to %d", before, got)
+	}
+}
+
+func TestEtherAfterASweepThatTheSnapshotLacks(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	at, _ := c.State.AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
+	c.deposit(account, "eth", tenEther)
+	for c.State.SenderOn(ledger.Ethereum, at.Address).Received.IsZero() {
+		c.round()
+	}
+	for range 4 {
+		c.Tick(15_000)
+	}
+	c.publish()
+	c.advances(g)
+	c.ok(g.Judge("a test"))
+	for range 5 {
+		c.minute()
+	}
+	before := c.custodyNow(g)
+	c.deposit(account, "eth", tenEther)
+	if got := c.custodyNow(g); got < before+49_000_000 {
+		t.Errorf("ether worth 50000000 sats arrived and is still there, and the custody went from %d to %d", before, got)
+	}
+}
+
+func TestDamageIsUnknownWithoutArchivedRecords(t *testing.T) {
+	c := newServedCluster(t)
+	g, _, account := c.funded()
+	c.ok(g.Judge("a test"))
+	c.look(g)
+	c.deposit(account, "eth", tenEther+"0")
+	for range 5 {
+		c.minute()
+	}
+	c.archiveBatch(0)
+	c.dropLog()
+	c.set(func() { c.noLinks = true })
+	var r Report
+	for range 3 {
+		c.minute()
+		r = c.look(g)
+	}
+	got, err := g.custodySince(g.books, c.chains[ledger.Bitcoin].Height())
+	if err == nil && got < 599_000_000 {
+		t.Errorf("the custody is taken as %d of 600000000 sats, with the warning %q", got, r.Warning)
+	}
+}

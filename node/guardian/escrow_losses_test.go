@@ -22,13 +22,6 @@ func (c *escrowCluster) quietly(g *Guardian, minutes int) {
 	c.advances(g)
 }
 
-func (c *escrowCluster) claimOf(g *Guardian, id ledger.AccountID) uint64 {
-	c.t.Helper()
-	claims, err := g.Claims()
-	c.ok(err)
-	return claims[id]
-}
-
 func TestEscrow18_SoundBooksAdvanceAndCollectionsCompleteWhileKeysChange(t *testing.T) {
 	series.LongTest(t, "follows a cluster through an hour or more")
 	c := newEscrowCluster(t)

@@ -152,3 +152,31 @@ func TestAClaimFiledWithTheNewGuardianIsPaid(t *testing.T) {
 	c.execute(o, 0, 1)
 	c.received(who, wholeCoin, 0)
 }
+
+// The snapshot stays behind while the honest members replace a lost node.
+func TestTheForfeitAllowsForALaterEpoch(t *testing.T) {
+	c := newInsuredCluster(t)
+	for _, node := range c.Keys {
+		c.lockBond(node)
+	}
+	c.skip(2 * time.Hour)
+	c.saver = c.openAccount(11)
+	c.save(wholeCoin)
+	c.skip(2 * time.Hour)
+	g := c.guardians[0]
+	c.advances(g)
+	node := ed25519.NewKeyFromSeed(plantest.SeedOf("newcomer", 0))
+	in := ledger.Member{ID: plantest.IDOf(node), Name: "node-5", Operator: "operator-5", Addr: "/ip4/127.0.0.1/tcp/4105"}
+	c.vote(ledger.Proposal{Kind: ledger.ProposeReplace, Text: "a node is lost", Seats: &ledger.Seats{
+		In: &in, Out: plantest.IDOf(c.Keys[3]), Row: c.State.Epoch().Row(), Urgent: true,
+	}})
+	c.seat(node)
+	c.minute()
+	c.ok(g.Judge("a test"))
+	c.look(g)
+	c.require(g.latest().Epoch().Has(in.ID), "the guardian has not replayed the replacement")
+	o := c.order(g.NewExcessReturn(t.Context(), 0))
+	if lost := 2 * (yearBondSats - o.Payments[0].Sats); lost < o.Custody {
+		t.Errorf("at a cover of %d bps, the newcomer and two members can take %d sats, and forfeit %d", c.State.TheftCoverBps(), o.Custody, lost)
+	}
+}

@@ -59,6 +59,7 @@ func (g *Guardian) newEstate(h *orderHistory, set address.BondTerms, root ledger
 		return nil, err
 	}
 	e.Epochs, e.Past = e.books.ExposedEpochs(), e.pastOrders()
+	e.Later = g.latest().Epochs[min(len(e.books.Epochs), len(g.latest().Epochs)):]
 	e.Claims, err = claimsIn(e.books)
 	return e, err
 }

@@ -156,7 +156,13 @@ func (s *survey) view() chains.View {
 		view.Retired = func(string) bool { return true }
 	}
 	if view.Native != nil {
-		view.Native = plan.NativeReceived(s.books, s.chain)
+		view.Native = func(at string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {
+			total, word := s.books.NativeReceivedOn(s.chain, at, height, balance)
+			if later, news := s.state.NativeReceivedOn(s.chain, at, height, balance); word != ledger.NativeMore && news == ledger.NativeMore {
+				return later, news // The snapshot lacks the address or its last sweep.
+			}
+			return total, word
+		}
 	}
 	for id, b := range s.state.Batches.All() {
 		if b.Kind != ledger.BatchPay || b.Chain != s.chain {

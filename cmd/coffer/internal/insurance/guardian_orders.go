@@ -58,7 +58,7 @@ func noteSets(s *session.Session, g *guardian.Guardian, failed bool) {
 	if sets, _ := g.BondSets(); len(sets) > 1 || failed && len(sets) > 0 { // Creating the order has reported any error.
 		s.Note("An order spends the bonds of one set of guardians, by default your first that has something to do:")
 		for _, set := range sets {
-			s.Note("  --set %s  %d of %d guardians, %s in bonds", set.Address, set.Terms.Quorum, len(set.Terms.Guardians), cli.Human(fmt.Sprint(set.Sats), 8, "BTC"))
+			s.Note("  --set %s  %d of %d guardians, %s in bonds, plus any reserve at that address", set.Address, set.Terms.Quorum, len(set.Terms.Guardians), cli.Human(fmt.Sprint(set.Sats), 8, "BTC"))
 		}
 	}
 }

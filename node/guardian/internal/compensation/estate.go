@@ -27,6 +27,7 @@ type Estate struct {
 
 	Claims map[ledger.AccountID]uint64 // in the closing snapshot
 	Epochs []ledger.Epoch              // whose members could sign at that snapshot, the active one last
+	Later  []ledger.Epoch              // since then; they can only raise the forfeit
 
 	Inputs  []Coin // what the order spends
 	Waiting uint64 // the bonds that do not fit into the order

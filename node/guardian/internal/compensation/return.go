@@ -69,7 +69,7 @@ func (e Estate) Excess(custody uint64) ([]Payment, error) {
 // member has as much. Otherwise the larger bonds make up for the smaller ones, or thieves would put all their bonds
 // under one name and get most of them back.
 func (e Estate) forfeit(damage uint64, held map[ledger.MemberID]uint64) (sats uint64) {
-	for _, epoch := range e.Epochs {
+	for _, epoch := range slices.Concat(e.Epochs, e.Later) {
 		var bonds []uint64
 		for _, m := range epoch.Members {
 			if !e.wasCleared(m.ID) {
