@@ -335,7 +335,7 @@ func TestCheckEvidenceDecidesByItself(t *testing.T) {
 	w := newVigil(t)
 	check := func(hint Theft, refusal string) *Theft {
 		t.Helper()
-		hint.Found = time.Now().AddDate(-1, 0, 0)
+		hint.Found = w.g.now().AddDate(-1, 0, 0)
 		hint.Late, hint.Paid = []ledger.Claim{{Account: w.account, Sats: 1e11}}, []uint64{1}
 		theft, err := w.g.CheckEvidence(t.Context(), w.evidenceFile(hint))
 		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
@@ -360,7 +360,7 @@ func TestCheckEvidenceDecidesByItself(t *testing.T) {
 	w.attestHeights()
 	w.deliverLog()
 	theft := check(shortage, "")
-	if pool, _ := w.View().Pools.Get("sol"); theft.Missing != pool.Cash.String() || theft.Late != nil || theft.Paid != nil || theft.Found.Before(time.Now().AddDate(0, -1, 0)) {
+	if pool, _ := w.View().Pools.Get("sol"); theft.Missing != pool.Cash.String() || theft.Late != nil || theft.Paid != nil || theft.Found.Before(w.g.now().AddDate(0, -1, 0)) {
 		t.Errorf("the file was believed: %+v", theft)
 	}
 	w.expectRefusal("has not found a theft")

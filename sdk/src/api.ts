@@ -2869,6 +2869,7 @@ export interface components {
             snapshot?: string;
         };
         GuardianWatch: {
+            /** @description The present guardians, each with their last heartbeat. */
             guardians: components["schemas"]["GuardianSeen"][];
             /**
              * Format: int64

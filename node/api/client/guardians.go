@@ -10,7 +10,7 @@ import (
 type GuardianWatch struct {
 	Watching  bool           `json:"watching" doc:"True if a quorum has reported snapshots that are less than a day old. Where the cover depends on bonds under former guardians, they must form the quorum of those too. Escrow guardians need only heartbeats of that age."`
 	Quorum    uint64         `json:"quorum" doc:"The number of guardians that must be watching."`
-	Guardians []GuardianSeen `json:"guardians"`
+	Guardians []GuardianSeen `json:"guardians" doc:"The present guardians, each with their last heartbeat."`
 }
 
 // GuardianSeen is a guardian's last heartbeat.
