@@ -39,7 +39,7 @@ You can stop at any claim.
 With --json, "claims" lists the submitted claims, and the other fields repeat the first one.`,
 		Example: "  coffer redeem --to bc1q… --guardian https://guardian.example.org\n" +
 			"  coffer redeem --to bc1q… --guardian https://guardian.example.org --signer 0x… --genesis HASH",
-		Args:    cli.Args(cobra.NoArgs),
+		Args: cli.Args(cobra.NoArgs),
 	}
 	s := &session.Session{Cmd: cmd}
 	f := cmd.Flags()
