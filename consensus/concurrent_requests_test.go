@@ -25,7 +25,7 @@ func TestRequestIsCheckedAfterTheOneBefore(t *testing.T) {
 		m.log = slowLog{m.log}
 		s.start(m)
 		s.cut(m, true)
-		last, term := m.fence.lastIndex(), m.term()+10
+		last, term := m.settledIndex(), m.term()+10
 		done := make(chan error)
 		go func() { done <- s.appendAfter(m, last, term, true, &raft.Log{Type: raft.LogNoop, Term: term}) }()
 		time.Sleep(time.Millisecond)

@@ -73,7 +73,7 @@ func replaced(t *testing.T, n int, test func(t *testing.T, s *siege)) {
 
 // configure sends an uncommitted configuration.
 func (s *siege) configure(to *member, term uint64, servers ...raft.Server) {
-	err := s.appendAfter(to, to.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogConfiguration, Term: term, Data: configuration(servers...)})
+	err := s.appendAfter(to, to.settledIndex(), term, false, &raft.Log{Type: raft.LogConfiguration, Term: term, Data: configuration(servers...)})
 	if !errors.Is(err, errConfiguration) {
 		s.t.Errorf("member %d answered %v", to.n, err)
 	}
@@ -175,7 +175,7 @@ func (s *siege) mustElect(joined, late *member) {
 	s.stop(s.faulty)
 	s.sleep(5 * time.Second)
 	term := joined.term() + 1
-	if err := s.appendAfter(joined, joined.fence.lastIndex(), term, false, &raft.Log{Type: raft.LogNoop, Term: term}); err != nil {
+	if err := s.appendAfter(joined, joined.settledIndex(), term, false, &raft.Log{Type: raft.LogNoop, Term: term}); err != nil {
 		s.t.Fatal(err)
 	}
 	s.cut(late, false)

@@ -3,9 +3,17 @@ package consensus
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 )
+
+// settledIndex returns the end of the log once all work of the current instant is done. A test can wake at the
+// same instant as the clocks, whose entries would otherwise take the index that it is about to use.
+func (m *member) settledIndex() uint64 {
+	synctest.Wait()
+	return m.fence.lastIndex()
+}
 
 // appendAfter sends entries, all called committed or none, that follow one of the receiver's.
 func (s *siege) appendAfter(to *member, prev, term uint64, committed bool, es ...*raft.Log) error {
@@ -25,12 +33,12 @@ func (s *siege) appendAfter(to *member, prev, term uint64, committed bool, es ..
 func TestHeldEntryHidesNoConfiguration(t *testing.T) {
 	for name, attack := range map[string]func(s *siege, m *member, term uint64, alone func(term uint64) *raft.Log) error{
 		"as the base of the next": func(s *siege, m *member, term uint64, alone func(uint64) *raft.Log) error {
-			last := m.fence.lastIndex()
+			last := m.settledIndex()
 			held, _ := m.termAt(last)
 			return s.appendAfter(m, last-1, term, true, alone(held), alone(term))
 		},
 		"behind a conflict": func(s *siege, m *member, term uint64, alone func(uint64) *raft.Log) error {
-			last := m.fence.lastIndex()
+			last := m.settledIndex()
 			if err := s.appendAfter(m, last, term+1, false, &raft.Log{Type: raft.LogNoop, Term: term}, &raft.Log{Type: raft.LogNoop, Term: term + 1}); err != nil {
 				s.t.Fatal(err)
 			}
@@ -61,7 +69,7 @@ func TestRefusedEntryHidesNoReplacement(t *testing.T) {
 	besiege(t, func(t *testing.T, s *siege) {
 		m := s.honest[0]
 		s.cut(m, true)
-		last, term := m.fence.lastIndex(), m.term()
+		last, term := m.settledIndex(), m.term()
 		s.commit(m, term+1, &raft.Log{Type: raft.LogNoop})
 		err := s.appendAfter(m, last, term+2, false, &raft.Log{Term: term + 2, Data: []byte("x")}, &raft.Log{Term: term + 2, Type: 255})
 		if got, _ := m.termAt(last + 1); got != term+1 {

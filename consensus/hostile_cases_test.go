@@ -140,7 +140,7 @@ func besiege(t *testing.T, test func(t *testing.T, s *siege)) {
 // commit gives a member entries in a new term and calls them committed.
 func (s *siege) commit(to *member, term uint64, es ...*raft.Log) {
 	s.t.Helper()
-	last := to.fence.lastIndex()
+	last := to.settledIndex()
 	lastTerm, _ := to.termAt(last)
 	for i, e := range es {
 		e.Index, e.Term = last+1+uint64(i), term
@@ -195,7 +195,7 @@ func TestCommittedNoOpIsNotReplaced(t *testing.T) {
 	besiege(t, func(t *testing.T, s *siege) {
 		m := s.honest[0]
 		s.cut(m, true)
-		last, term := m.fence.lastIndex(), m.term()
+		last, term := m.settledIndex(), m.term()
 		s.commit(m, term+1, &raft.Log{Type: raft.LogNoop})
 		err := m.rpc(s.faulty, &raft.AppendEntriesRequest{RPCHeader: s.faulty.header(), Term: term + 2, PrevLogEntry: last, PrevLogTerm: term,
 			Entries: []*raft.Log{{Index: last + 1, Term: term + 2, Data: []byte("x")}}})

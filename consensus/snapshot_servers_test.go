@@ -107,7 +107,7 @@ func TestFalseEntriesRightBehindASnapshotAreDropped(t *testing.T) {
 		s.stop(s.faulty)
 		s.sleep(time.Second / 2) // between two clocks
 		m := s.honest[0]
-		last, term := m.fence.lastIndex(), m.term()+1
+		last, term := m.settledIndex(), m.term()+1
 		es := make([]*raft.Log, maxAppendEntries)
 		for i := range es {
 			es[i] = &raft.Log{Type: raft.LogNoop, Term: term}
