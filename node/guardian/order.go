@@ -57,6 +57,7 @@ var (
 	errNothingToClaimFrom = errors.New("this guardian has no snapshot of the ledger yet: run coffer guardian watch, or copy the directory in which it runs")
 	errNoTheftFound       = errors.New("this guardian has not found a theft: run coffer guardian watch, or declare one with coffer guardian judge")
 	errNoBonds            = errors.New("there are no bonds for the order to spend")
+	errNotFinal           = errors.New("is not final yet")
 	errOldEvidence        = errors.New("no order can take the bonds of guardians who were appointed after the theft")
 )
 
@@ -120,7 +121,7 @@ func (g *Guardian) newOrder(ctx context.Context, create func(*bondRecord, addres
 		}
 		if errors.Is(err, errOldEvidence) {
 			oldEvidence = err
-		} else if errors.Is(failure, errNoBonds) {
+		} else if errors.Is(failure, errNoBonds) && !errors.Is(failure, errNotFinal) {
 			failure = err
 		}
 	}

@@ -180,3 +180,14 @@ func TestTheForfeitAllowsForALaterEpoch(t *testing.T) {
 		t.Errorf("at a cover of %d bps, the newcomer and two members can take %d sats, and forfeit %d", c.State.TheftCoverBps(), o.Custody, lost)
 	}
 }
+
+func TestASlashNamesAHandoverThatIsNotFinal(t *testing.T) {
+	c := newBondedCluster(t, wholeCoin)
+	who, set := c.supply(wholeCoin), c.replaceGuardian()
+	c.snapshot()
+	c.handOver(set, 0, 1, 2, 3)
+	c.lose()
+	c.file(0, who)
+	_, _, err := c.guardians[0].NewSlash(t.Context())
+	c.failsWith(err, "not final yet")
+}

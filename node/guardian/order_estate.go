@@ -176,7 +176,7 @@ func (g *Guardian) estateFor(o *Order, h *orderHistory, set address.BondTerms) (
 	renewals := h.renewals()
 	for _, c := range h.unspent(set) {
 		if renewals[renewalKey(c.TxID(), c)] && !final(c) {
-			return nil, fmt.Errorf("the renewal %s is not final yet: create the order after Bitcoin block %d", c.TxID(), c.Height+p.Final-1)
+			return nil, fmt.Errorf("the renewal %s %w: create the order after Bitcoin block %d", c.TxID(), errNotFinal, c.Height+p.Final-1)
 		}
 	}
 	return g.newEstate(h, set, o.Root, func(c coin) bool { return final(c) && (o.Opened || c.LockedAt(o.Height+orderBlocks)) })

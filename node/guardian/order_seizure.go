@@ -3,8 +3,10 @@ package guardian
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -40,6 +42,13 @@ func (g *Guardian) newSeizure(ctx context.Context, kind Order) (*Order, []Paymen
 			o.Opened = opened
 			if err = g.propose(&o, r, set); err == nil {
 				return &o, o.Payments, nil
+			}
+		}
+		// An order does not wait for such a bond, because anybody could keep sending more.
+		bitcoin, _ := g.books.Chain(ledger.Bitcoin)
+		for _, c := range r.unspent(set) {
+			if final := c.Height + bitcoin.Final - 1; final > r.Height && !errors.Is(err, errNotFinal) {
+				return nil, nil, fmt.Errorf("%w; the bond %s %w: try again after Bitcoin block %d", err, c.Outpoint, errNotFinal, final)
 			}
 		}
 		return nil, nil, err
@@ -130,10 +139,11 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 	return e.LegacySlash(pays, k.Fee)
 }
 
-// MemberNamed returns the current, former or admitted member with that name.
-func (g *Guardian) MemberNamed(name string) (ledger.MemberID, bool) {
-	if g.books == nil {
-		return ledger.MemberID{}, false
+// MemberNamed returns the current, former or admitted member with that name. It also accepts any member ID, because the
+// snapshot has no name for a node whose admission came later or was withdrawn.
+func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
+	if ok = id.UnmarshalText([]byte(strings.ToLower(name))) == nil; ok || g.books == nil {
+		return id, ok
 	}
 	for _, c := range g.books.Changes {
 		if c.In != nil && c.In.Name == name {

@@ -1,11 +1,18 @@
 package plan
 
 import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
+	"github.com/decred/dcrd/dcrec/secp256k1/v4"
+
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
@@ -102,4 +109,36 @@ func TestRestoredMemberWaitsForOthers(t *testing.T) {
 	expect(t, "the other one is restored too", c.plan(together), ledger.KindClock)
 	tick(3, 500)
 	expect(t, "it alone is missing", c.plan(w), ledger.KindClock)
+}
+
+// Its clock would only make signers wait for it, because the change cannot begin without the bond.
+func TestRestoredMemberWaitsForANewcomersBond(t *testing.T) {
+	publicKey := func(i byte) string {
+		return hex.EncodeToString(secp256k1.PrivKeyFromBytes([]byte{i}).PubKey().SerializeCompressed()[1:])
+	}
+	for limit, want := range map[uint64][]ledger.Kind{0: {ledger.KindClock}, 12_500: nil} {
+		c := running(t, func(g *ledger.Genesis) {
+			g.Params.Guardians = slices.Sorted(slices.Values([]string{publicKey(1), publicKey(2), publicKey(3)}))
+			g.Params.GuardianQuorum, g.Params.TheftCoverBps = 2, limit
+		})
+		for i := range c.Keys {
+			c.Say(i, ledger.KindBondKey, ledger.BondKey{Key: publicKey(byte(4 + i))})
+		}
+		for i, at := range slices.Sorted(maps.Keys(maps.Collect(c.State.Vouchers.All()))) {
+			c.All(ledger.KindInflow, ledger.InflowFact{
+				Chain: ledger.Bitcoin, ID: fmt.Sprintf("%064x:0", i), Address: at, Asset: "btc", Amount: fixed.New(1e8), Height: c.Height(ledger.Bitcoin), Block: "b",
+			})
+		}
+		in, row := ledger.Member{ID: plantest.IDOf(ed25519.NewKeyFromSeed(plantest.SeedOf("newcomer", 0))), Name: "node-5", Operator: "operator-5"}, c.State.Epoch().Row()
+		row.N++
+		for range 40 {
+			c.Some(3, ledger.KindClock, ledger.Clock{Millis: c.State.Millis + 500})
+		}
+		p := ledger.Proposal{Kind: ledger.ProposeAdmit, Text: "a new operator", Seats: &ledger.Seats{In: &in, Row: row}}
+		c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+		c.Some(3, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
+		c.State.Changes[0].From = c.State.Millis
+		w := World{Self: plantest.IDOf(c.Keys[3]), Returns: true, CaughtUp: true, Vouched: true, Connected: []ledger.MemberID{in.ID}}
+		expect(t, fmt.Sprint("cover limit ", limit), c.plan(w), want...)
+	}
 }

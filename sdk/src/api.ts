@@ -5211,7 +5211,7 @@ export interface components {
             generation: number;
             /**
              * Format: int64
-             * @description The number of open escrow loans under retired keys. Their coins cannot be moved, so Bitcoin stays unmoved until they have ended.
+             * @description The number of open escrow loans under retired keys. Their coins cannot be moved. Before protocol version 5, Bitcoin stays unmoved until they have ended.
              */
             openEscrowLoans?: number;
             /** @description True once they have made their test signatures. No funds move before that. */

@@ -246,7 +246,7 @@ type PendingChange struct {
 
 // Rotation is the progress of a key rotation.
 type Rotation struct {
-	Escrows uint64 `json:"openEscrowLoans,omitempty" doc:"The number of open escrow loans under retired keys. Their coins cannot be moved, so Bitcoin stays unmoved until they have ended."`
+	Escrows uint64 `json:"openEscrowLoans,omitempty" doc:"The number of open escrow loans under retired keys. Their coins cannot be moved. Before protocol version 5, Bitcoin stays unmoved until they have ended."`
 
 	Generation  uint64     `json:"generation" doc:"The generation of the newest keys. The first keys are generation 1."`
 	Epoch       uint64     `json:"epoch" doc:"The epoch that introduced them."`
