@@ -174,7 +174,7 @@ func TestAGapThatOnlyTheMarkClaimsIsIgnored(t *testing.T) {
 	s := openManual(t, dir)
 	tellPrices(s, 1, 50)
 	compactAll(t, s)
-	mark := encodeMark(50, s.segs[1].from, 0) // An earlier release has taken a merge for a gap.
+	mark := encodeMark(50, s.segs[1].from) // An earlier release has taken a merge for a gap.
 	must(t, errors.Join(s.Close(), os.WriteFile(s.markPath(), mark, 0o600)))
 	wantHistory(t, openManual(t, dir), 50, 5)
 }

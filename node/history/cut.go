@@ -31,8 +31,8 @@ func (s *Store) Cut(from uint64) {
 	s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(q queued) bool { return q.Height >= from })
 	var err error
 	if s.cfg.Dir != "" {
-		err = atomicfile.Write(s.markPath(), encodeMark(s.last, s.since, 0))
-		if err = errors.Join(err, s.cutFiles(from)); err != nil {
+		err = atomicfile.Write(s.markPath(), encodeMark(s.last, s.since))
+		if err = errors.Join(err, os.RemoveAll(s.coveredPath()), s.cutFiles(from)); err != nil {
 			for _, g := range s.segs {
 				g.remove()
 			}

@@ -54,9 +54,7 @@ func TestAReleasedMarkIsNoGap(t *testing.T) {
 	dir := t.TempDir()
 	s := openManual(t, dir)
 	tellPrices(s, 1, 10)
-	mark := encodeMark(15, 1, 0)[:16]
-	mark = binary.BigEndian.AppendUint32(mark, crc32.Checksum(mark, castagnoli))
-	must(t, errors.Join(s.Close(), os.WriteFile(s.markPath(), mark, 0o600)))
+	must(t, errors.Join(s.Close(), os.Remove(s.coveredPath()), os.WriteFile(s.markPath(), encodeMark(15, 1), 0o600)))
 	wantHistory(t, openManual(t, dir), 15, 1)
 }
 
@@ -82,5 +80,17 @@ func TestAStatementFailsIfItsRecordsArePruned(t *testing.T) {
 	})
 	if !errors.Is(err, ErrUnavailable) {
 		t.Errorf("got %v, want %v", err, ErrUnavailable)
+	}
+}
+
+// After a rollback, release 0.4.0 would ignore any other format, and could see a gap where there is none.
+func TestTheMarkKeepsItsReleasedFormat(t *testing.T) {
+	s := openManual(t, t.TempDir())
+	tellPrices(s, 1, 15)
+	must(t, s.Close())
+	want := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, 15), s.Since())
+	want = binary.BigEndian.AppendUint32(want, crc32.Checksum(want, castagnoli))
+	if got, err := os.ReadFile(s.markPath()); string(got) != string(want) {
+		t.Errorf("the mark is %x, expected %x (%v)", got, want, err)
 	}
 }

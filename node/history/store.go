@@ -1,10 +1,8 @@
 package history
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -176,30 +174,6 @@ func (s *Store) whole() uint64 {
 	return s.segs[i].from
 }
 
-// The mark is the LogIndex told last and since: most commands have no effect
-// worth a record, and a restart must not take them for a gap.
-
-func (s *Store) markPath() string { return filepath.Join(s.cfg.Dir, "mark") }
-
-func (s *Store) readMark() (last, since uint64) {
-	b, err := os.ReadFile(s.markPath())
-	n := len(b) - 4 // Up to release 0.4.0, the mark does not name the last record.
-	if err != nil || n != 16 && n != 24 || crc32.Checksum(b[:n], castagnoli) != binary.BigEndian.Uint32(b[n:]) {
-		return 0, 0 // at worst a gap is seen where none is
-	}
-	if n == 24 && binary.BigEndian.Uint64(b[16:]) > s.written {
-		return 0, 0 // The disk has lost records that the mark covers.
-	}
-	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
-}
-
-func encodeMark(last, since, written uint64) []byte {
-	b := binary.BigEndian.AppendUint64(nil, last)
-	b = binary.BigEndian.AppendUint64(b, since)
-	b = binary.BigEndian.AppendUint64(b, written)
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-}
-
 // Applied tells of commands in the order of their LogIndex, those without
 // effects too. What was told before (a replay after a restart) is not told
 // again. It never waits for the disk.
@@ -284,8 +258,7 @@ func (s *Store) flush() {
 		n, err = s.put(todo)
 	}
 	if err == nil {
-		// The mark is not synced. Its checksum detects a torn write.
-		err = os.WriteFile(s.markPath(), encodeMark(last, since, s.written), 0o600)
+		err = s.writeMark(last, since)
 	}
 	s.mu.Lock()
 	if s.dropped == dropped {
