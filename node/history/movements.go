@@ -291,7 +291,8 @@ func (a *attribution) cause(asset string) (kind string, outflow uint64) {
 		if e.Event.Asset == asset {
 			score++
 		}
-		if score <= best {
+		// A bond's payment names its owner instead of its account, and can follow the events of the loss that it covers.
+		if bond := e.Event.Name == "bond-paid" && e.Event.Account != a.account; score < best || score == best && !bond {
 			continue
 		}
 		if kind, outflow, best = e.Event.Name, 0, score; refund {
