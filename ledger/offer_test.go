@@ -424,7 +424,7 @@ func TestFillsKeepTheOffersTerms(t *testing.T) {
 				continue
 			}
 			filled++
-			if broken := brokenOfferTerm(before, c.State, At(&before.Offers, lending.OfferKey(c.id, offer))); broken != "" {
+			if broken := brokenOfferTerm(before, c.State, At(&before.Offers, lending.OfferKey(c.id, offer)), c.Last.Events); broken != "" {
 				t.Fatalf("%s: %+v", broken, c.Last.Events)
 			}
 		}
@@ -436,7 +436,7 @@ func TestFillsKeepTheOffersTerms(t *testing.T) {
 
 // brokenOfferTerm compares the ledger before and after a fill, without the code that priced it, and names
 // a promise that the fill broke. Rounding may cost two base units of each asset.
-func brokenOfferTerm(before, after *State, o Offer) string {
+func brokenOfferTerm(before, after *State, o Offer, events []Event) string {
 	num := func(v fixed.Int) *big.Int { x, _ := new(big.Int).SetString(v.String(), 10); return x }
 	mul := func(factors ...*big.Int) *big.Int {
 		product := big.NewInt(1)
@@ -451,6 +451,11 @@ func brokenOfferTerm(before, after *State, o Offer) string {
 	}
 	owed, owes := LendingOf(before).OwedIn(o.Account, o.Pool), LendingOf(after).OwedIn(o.Account, o.Pool)
 	repaid, sold := fell(owed, owes, 2), fell(LendingOf(before).SuppliedIn(o.Account, o.CollateralPool), LendingOf(after).SuppliedIn(o.Account, o.CollateralPool), -2)
+	for _, e := range events { // A fill that ends the debt releases the recovery of an earlier loss, which is not a sale.
+		if e.Name == EventLossRecovered && e.Note == RecoveredSupply && e.Account == o.Account && e.Asset == o.CollateralPool {
+			sold.Sub(sold, num(Num(e.Amount)))
+		}
+	}
 	debt, coll := At(&before.Pools, o.Pool), At(&before.Pools, o.CollateralPool)
 	debtCoin, collCoin := num(Must(fixed.Pow10(debt.Decimals))), num(Must(fixed.Pow10(coll.Decimals)))
 	low := LendingOf(before).Quote(&coll, At(&before.Prices, o.CollateralPool), lending.AsClosed).Empty.Low

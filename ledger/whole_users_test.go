@@ -539,14 +539,14 @@ func (w *wholeWorld) fillOffer() {
 	}
 	for _, u := range slices.Backward(w.users) {
 		before := w.s.View()
-		code := w.ask(u, address.Command{
+		r := w.askForResult(u, address.Command{
 			Action: address.ActionFillOffer, Pool: o.Pool, CollateralPool: o.CollateralPool, Borrower: Must(core.HexBytes16(o.Account)), Offer: o.ID,
 			Amount: w.unitsOrMax(o.Pool, w.upTo(o.Pool, w.balance(u.id, o.Pool))),
 		})
-		if code != OK {
+		if r.Code != OK {
 			continue
 		}
-		if broken := brokenOfferTerm(before, w.s, At(&before.Offers, o.Key())); broken != "" {
+		if broken := brokenOfferTerm(before, w.s, At(&before.Offers, o.Key()), r.Events); broken != "" {
 			w.fail("a fill breaks its offer", "%s: %+v", broken, o)
 		}
 	}

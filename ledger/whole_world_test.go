@@ -358,7 +358,9 @@ func (w *wholeWorld) intent(u wholeUser, c address.Command) *Intent {
 }
 
 // ask submits a user's request.
-func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
+func (w *wholeWorld) ask(u wholeUser, c address.Command) Code { return w.askForResult(u, c).Code }
+
+func (w *wholeWorld) askForResult(u wholeUser, c address.Command) Result {
 	in, line, version := w.intent(u, c), len(w.trace), w.s.Version
 	_, fields, _ := strings.Cut(in.Text, "Action: ")
 	fields, _, _ = strings.Cut(fields, "\nAccount: ")
@@ -383,5 +385,5 @@ func (w *wholeWorld) ask(u wholeUser, c address.Command) Code {
 	if code == OK || code == NotAllowed && c.Action == address.ActionRedeem {
 		w.reached[actionCovered(c.Action)] = true
 	}
-	return code
+	return r
 }
