@@ -41,7 +41,8 @@ func (w *wholeWorld) repair() {
 				w.confirm(b, true)
 			}
 		}
-		changing := slices.ContainsFunc(w.s.Changes, func(c SeatChange) bool { return c.Failed == 0 })
+		// A change that waits for a bond begins once the repairs have removed the cover limit.
+		changing := slices.ContainsFunc(w.s.Changes, func(c SeatChange) bool { return c.Failed == 0 && !w.s.AwaitsBond(c) })
 		if w.s.Params.PresenceMillis < w.catalog.Params.PresenceMillis && w.s.Version == NewestRules {
 			changing = false // No member may count as online until that setting is restored.
 		}
