@@ -287,6 +287,14 @@ func (w *wholeWorld) confirm(b Batch, final bool) {
 		return
 	}
 	a, mined := b.BodySpent()
+	if mined && a.Bitcoin != nil {
+		for _, in := range a.Bitcoin.Inputs {
+			if slices.Contains(w.stolen, in.Outpoint) { // Only one spend of a coin can be final, so this block was replaced.
+				w.agree(KindUnmined, UnminedFact{Batch: b.ID, Block: b.Spent.Block})
+				return
+			}
+		}
+	}
 	if !mined {
 		if a = b.Newest(); w.oneIn(4) { // an older transaction wins the race
 			a = pickOne(w, b.Attempts...)
@@ -540,7 +548,10 @@ func (w *wholeWorld) spendUnplanned() {
 		f.Chain, f.Resource = Bitcoin, coin
 	}
 	f.Height, f.Block, w.losses = w.heights[f.Chain], w.block(f.Chain), true
-	w.attest(KindForeign, f)
+	held := Has(&w.s.Coins, f.Resource)
+	if w.attest(KindForeign, f); held && !Has(&w.s.Coins, f.Resource) {
+		w.stolen = append(w.stolen, f.Resource)
+	}
 }
 
 // reorganise takes a Bitcoin deposit out of the chain, and may mine it again.

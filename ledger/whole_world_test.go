@@ -48,6 +48,7 @@ type wholeWorld struct {
 	paused   map[string]bool // tokens that refuse every transfer, by address.OnNetwork
 	unpriced map[string]bool // assets whose price feed has stopped
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
+	stolen   []string        // the coins that unplanned transactions have spent
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
 
 	network wholeNetwork
