@@ -21,7 +21,7 @@ import (
 
 const module = "github.com/coffer-network/coffer/"
 
-// rooms is the table behind docs/architecture.md: what of ours each package's own code may
+// rooms is the table behind docs/contribute/architecture.md: what of ours each package's own code may
 // import. An entry speaks for the folders below it that have none themselves;
 // "x/..." means x and everything below.
 var rooms = []struct {

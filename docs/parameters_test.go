@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryPermanentParameterHasAReason(t *testing.T) {
-	page, err := os.ReadFile("economics.md")
+	page, err := os.ReadFile("operate/economics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/tomlfile"
 )
 
-// Package node/internal/config defines these types. docs/config.md describes their settings.
+// Package node/internal/config defines these types. docs/reference/config.md describes their settings.
 type (
 	Config       = config.Config       // the contents of node.toml
 	ChainConfig  = config.ChainConfig  // one endpoint of a chain

@@ -26,7 +26,7 @@ func (n *Network) Describe(w io.Writer) {
 	}
 	fmt.Fprintf(w, "\nTo use the app with test coins, open this link in your browser:\n\n  %s\n\n", n.control.Link())
 	n.describeRules(w)
-	fmt.Fprintf(w, `To use the command line, open another terminal. docs/tutorial.md continues from here.
+	fmt.Fprintf(w, `To use the command line, open another terminal. docs/use/tutorial.md continues from here.
 
   export COFFER_API=%[1]s
   coffer wallet new --file bob.json

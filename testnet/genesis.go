@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/testnet/internal/host"
 )
 
-// Network parameters that differ from the defaults (docs/testnet.md).
+// Network parameters that differ from the defaults (docs/reference/testnet.md).
 const (
 	clusterName = "coffer-testnet"
 	brand       = "coffer.testnet"

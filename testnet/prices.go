@@ -28,7 +28,7 @@ func Venues() []string { return []string{"alpha", "beta", "gamma"} }
 // maxPrice keeps a slip of the keyboard out of the ledger: a billion dollars per coin.
 var maxPrice = new(big.Int).Mul(big.NewInt(1e9), big.NewInt(1e8))
 
-// defaultPrices are those of the worked example (docs/testnet.md).
+// defaultPrices are those of the worked example (docs/reference/testnet.md).
 func defaultPrices() map[string]string {
 	return map[string]string{"BTC": "50000.00000000", "ETH": "3000.00000000", "USDT": "1.00000000", "SOL": "150.00000000", "USDC": "1.00000000", "ICP": "5.00000000"}
 }

@@ -82,7 +82,7 @@ func TestComposeServices(t *testing.T) {
 // The manual's commands and settings lead to a node that accepts the compose file's arguments, and
 // that serves its metrics where Prometheus looks for them.
 func TestComposeSetUp(t *testing.T) {
-	page := readFile(t, "../../docs/operate.md")
+	page := readFile(t, "../../docs/operate/node.md")
 	_, section, _ := strings.Cut(page, "\n## Run with Docker Compose\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	services, dir, secrets := composeServices(t), t.TempDir(), t.TempDir()

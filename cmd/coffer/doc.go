@@ -1,5 +1,5 @@
 // Command coffer contains all of Coffer in one binary: the node, the local test
-// network, and a client for any node's API. docs/cli.md is its reference.
+// network, and a client for any node's API. docs/reference/cli.md is its reference.
 //
 // Its exit codes are stable. With --json, the last line of standard output is one
 // JSON document. Without it, every request is shown before it is signed. The

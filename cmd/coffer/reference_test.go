@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-var writeReference = flag.Bool("write", false, "regenerate docs/cli.md")
+var writeReference = flag.Bool("write", false, "regenerate docs/reference/cli.md")
 
 const (
-	referencePage    = "../../docs/cli.md"
+	referencePage    = "../../docs/reference/cli.md"
 	referenceCommand = "go test ./cmd/coffer -run TestReferenceIsCurrent -write"
 	helpWidth        = 100
 	// A flag is described once for the whole page if this many commands define it identically.
@@ -32,7 +32,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 		}
 	}
 	if old, err := os.ReadFile(referencePage); err != nil || string(old) != page {
-		t.Errorf("docs/cli.md is out of date (%v): run %s", err, referenceCommand)
+		t.Errorf("docs/reference/cli.md is out of date (%v): run %s", err, referenceCommand)
 	}
 }
 
@@ -85,7 +85,7 @@ func visibleCommands(cmd *cobra.Command) []*cobra.Command {
 	return all
 }
 
-// referenceOf renders docs/cli.md.
+// referenceOf renders docs/reference/cli.md.
 func referenceOf(root *cobra.Command) string {
 	var page, index, sections strings.Builder
 	common := commonFlags(root)
@@ -104,7 +104,7 @@ func referenceOf(root *cobra.Command) string {
 		}
 	}
 	fmt.Fprintf(&page, "# Command-line reference\n\n<!-- Generated from the commands. To update it, run: %s -->\n\n", referenceCommand)
-	page.WriteString("This page lists every `coffer` command. `coffer COMMAND --help` prints the same information, and the\n[glossary](glossary.md) defines the terms.\n\n")
+	page.WriteString("This page lists every `coffer` command. `coffer COMMAND --help` prints the same information, and the\n[glossary](../glossary.md) defines the terms.\n\n")
 	fmt.Fprintf(&page, "%s\n\n## Commands\n%s", markdownProse(root.Long), &index)
 	page.WriteString("\n## Common flags\n\nThese flags mean the same in every command that lists them as common flags.\n\n")
 	page.WriteString(flagTable(common))

@@ -1,5 +1,5 @@
 // Package series separates the quick test suite from the long one. `go test ./...` skips the long tests and runs
-// the start of each series. With COFFER_LONG=1, it runs everything in full (docs/testing.md).
+// the start of each series. With COFFER_LONG=1, it runs everything in full (docs/contribute/testing.md).
 package series
 
 import (

@@ -32,7 +32,7 @@ const (
 )
 
 // Alert is the body that is posted. It is signed in the headers of Standard Webhooks, and in the
-// header Coffer-Signature: "sha256=" and the HMAC-SHA256 of the body in hex (docs/alerts.md).
+// header Coffer-Signature: "sha256=" and the HMAC-SHA256 of the body in hex (docs/build/webhooks.md).
 type Alert struct {
 	ID       string    `json:"id"` // the same for every try: drop doubles by it
 	Kind     string    `json:"kind"`

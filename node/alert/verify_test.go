@@ -41,7 +41,7 @@ func verifyCoffer(secret string, h http.Header, body []byte) bool {
 }
 
 func TestTheManualShowsTheTestedVerification(t *testing.T) {
-	page, err := os.ReadFile("../../docs/alerts.md")
+	page, err := os.ReadFile("../../docs/build/webhooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestTheManualShowsTheTestedVerification(t *testing.T) {
 	}
 	_, code, _ := strings.Cut(string(page), "```go\n")
 	if code, _, _ = strings.Cut(code, "```"); code == "" || !strings.Contains(string(source), code) {
-		t.Error("the Go code in docs/alerts.md differs from the functions in this file")
+		t.Error("the Go code in docs/build/webhooks.md differs from the functions in this file")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/logarchive"
 )
 
-// These are the classes of routes, with their limits. docs/api.md lists them for clients.
+// These are the classes of routes, with their limits. docs/build/api.md lists them for clients.
 var (
 	// probes must be answered while other calls of their address wait. Their rate is limited separately.
 	classProbe = &admission.Class{Name: "probes", Unmetered: true}

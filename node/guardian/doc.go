@@ -1,5 +1,5 @@
 // Package guardian implements the guardians, who watch for theft and pay depositors from the operators'
-// external bonds (docs/guardians.md).
+// external bonds (docs/operate/guardians.md).
 //
 // Members who can steal the funds in custody can also rewrite the ledger. A guardian therefore computes its
 // own copy by replaying the cluster's log, and compares it with its own chain nodes and prices. One round of

@@ -30,7 +30,7 @@ func TestSlowReadersHoldUpNeitherDepositorsNorTheGuardian(t *testing.T) {
 	defer close(end)
 	stall := func(from, path string) int {
 		r, rec, status := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder(), make(chan int)
-		r.RemoteAddr = "127.0.0.1:1000" // the proxy of docs/guardians.md
+		r.RemoteAddr = "127.0.0.1:1000" // the proxy of docs/operate/guardians.md
 		r.Header.Set("X-Forwarded-For", from)
 		all.Go(func() { h.ServeHTTP(stalledReader{rec, sync.OnceFunc(func() { status <- rec.Code }), end}, r) })
 		return <-status

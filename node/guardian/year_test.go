@@ -15,7 +15,7 @@ import (
 	"github.com/coffer-network/coffer/node/plan/plantest"
 )
 
-// Operators and guardians follow docs/guardians.md and docs/committee.md for a year, at constant prices. The cover is so
+// Operators and guardians follow docs/operate/guardians.md and docs/operate/committee.md for a year, at constant prices. The cover is so
 // close to its limit that deposits are suspended as soon as one bond does not count. Every step makes a deposit.
 func TestInsuranceLastsThroughAYear(t *testing.T) {
 	series.LongTest(t, "follows a year of Bitcoin blocks")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Follows sdk/README.md in two empty projects below WORK: with viem and the git URL, and with ethers and the archive.
-# Only the repository's URL and the testnet's directory and ports are replaced. It also runs the loan and the repayment of docs/sdk.md.
+# Only the repository's URL and the testnet's directory and ports are replaced. It also runs the loan and the repayment of docs/build/sdk.md.
 #
 #   readme.sh install WORK       installs from a fresh clone of the working tree
 #   readme.sh run WORK TESTNET   runs the programs against a running testnet; coffer must be on the PATH
@@ -30,7 +30,7 @@ follow() {
 	eval "$code"
 }
 
-# Prints the example of docs/sdk.md that contains the given text, after the variables that the guide assumes.
+# Prints the example of docs/build/sdk.md that contains the given text, after the variables that the guide assumes.
 guide() {
 	cat <<-'END'
 		import * as sdk from 'coffer-sdk'
@@ -41,7 +41,7 @@ guide() {
 		const wallet = { signer: to, sign, send }
 	END
 	echo "${2:-}"
-	block "$1" docs/sdk.md
+	block "$1" docs/build/sdk.md
 }
 
 install() {

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// guide runs the program in docs/api.md as a developer would. It borrows against BTC from the faucet.
+// guide runs the program in docs/build/api.md as a developer would. It borrows against BTC from the faucet.
 func (c *change) guide() {
 	c.t.Helper()
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") == "" {
-		c.t.Log("SKIPPED: docs/api.md's program needs Node.js")
+		c.t.Log("SKIPPED: docs/build/api.md's program needs Node.js")
 		return
 	}
 	folder := c.t.TempDir()
@@ -43,18 +43,18 @@ func (c *change) guide() {
 		paid = paid || strings.HasPrefix(lines.Text(), "paid by ")
 	}
 	if err := loan.Wait(); err != nil || !paid {
-		c.t.Fatalf("the program of docs/api.md: %v, paid: %v\n%s", err, paid, wrong.String())
+		c.t.Fatalf("the program of docs/build/api.md: %v, paid: %v\n%s", err, paid, wrong.String())
 	}
 	c.step("a builder's first loan")
 }
 
-// guideProgram returns the first program in docs/api.md.
+// guideProgram returns the first program in docs/build/api.md.
 func guideProgram(t *testing.T) string {
 	t.Helper()
-	_, rest, _ := strings.Cut(readFile(t, "../../docs/api.md"), "```js\n")
+	_, rest, _ := strings.Cut(readFile(t, "../../docs/build/api.md"), "```js\n")
 	program, _, ok := strings.Cut(rest, "```\n")
 	if !ok || !strings.Contains(program, "loan.outflow") {
-		t.Fatal("docs/api.md begins with another program")
+		t.Fatal("docs/build/api.md begins with another program")
 	}
 	return program
 }

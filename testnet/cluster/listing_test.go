@@ -29,7 +29,7 @@ func (c *change) takesICP() (lent func()) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = icp.Stop(context.WithoutCancel(c.ctx)) })
-	_, form, _ := strings.Cut(readFile(t, "../../docs/committee.md"), "```toml\n")
+	_, form, _ := strings.Cut(readFile(t, "../../docs/operate/committee.md"), "```toml\n")
 	form, _, _ = strings.Cut(form, "```")
 	form = strings.NewReplacer("icp:mainnet", "icp:test", "Start = 38_000_000", fmt.Sprintf("RootKey = '%s'\nStart = 0", hex.EncodeToString(icp.RootKey()))).Replace(form)
 	file := filepath.Join(t.TempDir(), "icp.toml")

@@ -26,8 +26,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 )
 
-// manualLeadsToTheFirstLoan runs the commands of docs/start.md in four directories that represent four machines, up to
-// the payout of a first loan. It then insures the cluster, and a fifth operator joins by docs/committee.md. It uses a
+// manualLeadsToTheFirstLoan runs the commands of docs/operate/README.md in four directories that represent four machines, up to
+// the payout of a first loan. It then insures the cluster, and a fifth operator joins by docs/operate/committee.md. It uses a
 // private signet and a chain with Sepolia's rules. In the genesis, it changes only the delays and the token's contract.
 func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m := readManual(t)
@@ -130,7 +130,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.insures(btc)
 	for _, line := range m.lines {
 		if !m.typed[line] {
-			t.Errorf("docs/start.md has the command %q, which this test did not run", line)
+			t.Errorf("docs/operate/README.md has the command %q, which this test did not run", line)
 		}
 	}
 
@@ -147,7 +147,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.step("node-5 has signed a payout")
 }
 
-// correctsWrongGenesis starts a node with a different genesis, and then applies the remedy in docs/start.md.
+// correctsWrongGenesis starts a node with a different genesis, and then applies the remedy in docs/operate/README.md.
 func (m *manual) correctsWrongGenesis(machine int) {
 	const agreed, wrong = "LiftSeconds = 3", "LiftSeconds = 4"
 	m.edit(machine, "genesis.toml", agreed, wrong)
@@ -162,7 +162,7 @@ func (m *manual) correctsWrongGenesis(machine int) {
 	m.starts(machine)
 }
 
-// insures follows the optional part of docs/start.md.
+// insures follows the optional part of docs/operate/README.md.
 func (m *manual) insures(btc *signet) {
 	t, ctx := m.t, m.ctx
 	var guardians []string
@@ -209,10 +209,10 @@ func (m *manual) guardiansWatch() {
 	m.shows("coffer guardian watch --once --dir ./guardian; coffer guardian watch --once; coffer status", `theft cover +external bonds cover .*\nguardians +watching`)
 }
 
-// admitsFifth follows the section on joining in docs/committee.md, whose commands replace those in m.lines.
+// admitsFifth follows the section on joining in docs/operate/committee.md, whose commands replace those in m.lines.
 func (m *manual) admitsFifth(btc *signet) {
 	const newcomer = founders
-	_, section, _ := strings.Cut(readFile(m.t, "../../docs/committee.md"), "## Join a running cluster")
+	_, section, _ := strings.Cut(readFile(m.t, "../../docs/operate/committee.md"), "## Join a running cluster")
 	section, _, _ = strings.Cut(section, "\n## ")
 	m.lines = append(pageCommands(strings.NewReplacer("\\\n", "", "DIR", "./node").Replace(section)),
 		m.line("export COFFER_API"), m.line("coffer votes"), m.line("coffer vote yes"))
@@ -326,7 +326,7 @@ type manual struct {
 func readManual(t *testing.T) *manual {
 	t.Helper()
 	m := &manual{typed: map[string]bool{}, change: &change{t: t, ctx: inTime(t), dir: t.TempDir(), began: time.Now()}}
-	m.lines = pageCommands(readFile(t, "../../docs/start.md"))
+	m.lines = pageCommands(readFile(t, "../../docs/operate/README.md"))
 	for i := range m.env {
 		if err := os.Mkdir(m.at(i, ""), 0o700); err != nil {
 			t.Fatal(err)
@@ -371,7 +371,7 @@ func pageCommands(page string) (commands []string) {
 	return commands
 }
 
-// A command cannot escape the test of docs/start.md through the way in which it is formatted.
+// A command cannot escape the test of docs/operate/README.md through the way in which it is formatted.
 func TestPageCommands(t *testing.T) {
 	page := "Set `listen` or `api = 'x'`, and run `systemctl start\ncoffer`.\n\n" +
 		"```sh\ncoffer status\n```\n\n```toml\nname = 'btc'\n```\n\n" +

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// tutorialStep is a block of commands in docs/tutorial.md, with the sample output that follows it.
+// tutorialStep is a block of commands in docs/use/tutorial.md, with the sample output that follows it.
 type tutorialStep struct{ commands, sample string }
 
 func readTutorial(t *testing.T) (steps []tutorialStep) {
 	t.Helper()
-	page := readFile(t, "../../docs/tutorial.md")
+	page := readFile(t, "../../docs/use/tutorial.md")
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	for _, block := range blocks.FindAllStringSubmatch(page, -1) {
 		switch kind, text := block[1], block[2]; {
@@ -45,7 +45,7 @@ func (s tutorialStep) missingLine(output string) string {
 	return ""
 }
 
-// tutorial runs every command of docs/tutorial.md in a shell, and compares what it prints with the page's samples.
+// tutorial runs every command of docs/use/tutorial.md in a shell, and compares what it prints with the page's samples.
 // Only the API's port is changed.
 func tutorial(t *testing.T, _ func()) {
 	ctx, cancel := context.WithTimeout(inTime(t), 15*time.Minute)

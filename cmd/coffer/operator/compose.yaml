@@ -1,4 +1,4 @@
-# One operator's Coffer node, with Prometheus and Grafana. docs/operate.md has the set-up steps.
+# One operator's Coffer node, with Prometheus and Grafana. docs/operate/node.md has the set-up steps.
 #
 # The containers use the host's network, and only the node's peer port listens beyond loopback. The
 # node serves metrics on loopback only. Prometheus could also reach them by joining the network of

@@ -131,7 +131,7 @@ func TestSeveralEndpoints(t *testing.T) {
 	})
 }
 
-// docs/config.md: "what only one shows, while another works, is not attested". The honest
+// docs/reference/config.md: "what only one shows, while another works, is not attested". The honest
 // endpoint answers every call; Bitcoin merely finds no block for five hours.
 func TestLyingEndpointIsNotBelievedBetweenTwoBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

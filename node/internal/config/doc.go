@@ -1,4 +1,4 @@
-// Package config reads, checks, redacts and reloads node.toml, which docs/config.md describes.
+// Package config reads, checks, redacts and reloads node.toml, which docs/reference/config.md describes.
 //
 // [Load] reads the file, and [Init] writes a commented one. [Config.Validate] checks it against the
 // genesis, [Config.Check] adds warnings, and [Config.Reach] and [Config.Diagnose] contact the endpoints.

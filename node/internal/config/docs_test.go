@@ -15,11 +15,11 @@ import (
 // tables are the types of which node.toml is made.
 var tables = []any{Config{}, ChainConfig{}, policy.Limit{}, DiskLimits{}, BackupTo{}, alert.Rule{}, client.Contact{}}
 
-var write = flag.Bool("write", false, "regenerate the node.toml in docs/config.md")
+var write = flag.Bool("write", false, "regenerate the node.toml in docs/reference/config.md")
 
-// docs/config.md shows the node.toml that `coffer node init` writes, with every key and default.
+// docs/reference/config.md shows the node.toml that `coffer node init` writes, with every key and default.
 func TestSettingsAreInTheManual(t *testing.T) {
-	const page = "../../../docs/config.md"
+	const page = "../../../docs/reference/config.md"
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -32,13 +32,13 @@ func TestSettingsAreInTheManual(t *testing.T) {
 	shown, after, ok := strings.Cut(rest, "```\n")
 	switch {
 	case !ok:
-		t.Fatal("docs/config.md has no TOML block")
+		t.Fatal("docs/reference/config.md has no TOML block")
 	case *write:
 		if err := os.WriteFile(page, []byte(before+"```toml\n"+string(model)+"```\n"+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	case shown != string(model):
-		t.Error("the node.toml in docs/config.md differs from the one that coffer node init writes; run: go test ./node/internal/config -run TestSettingsAreInTheManual -write")
+		t.Error("the node.toml in docs/reference/config.md differs from the one that coffer node init writes; run: go test ./node/internal/config -run TestSettingsAreInTheManual -write")
 	}
 }
 

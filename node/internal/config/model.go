@@ -72,7 +72,7 @@ var begun = map[string]bool{"listen": true, "api": true, "venues": true, "chain"
 // begunChains is the number of chains that a new node.toml enables: Bitcoin and Ethereum.
 const begunChains = 2
 
-// settingWords contains the comments of a new node.toml, by key. docs/config.md has the details.
+// settingWords contains the comments of a new node.toml, by key. docs/reference/config.md has the details.
 var settingWords = map[string]string{
 	"name":               "The node's name. Needed only if the node is not listed in the genesis.",
 	"listen":             "The address on which the node listens for peers. The other members must be able to reach it.",

@@ -55,7 +55,7 @@ func (r Report) outvoted() bool {
 	return false
 }
 
-const genesisAdvice = `Compare the genesis with the other operators, and see "Check the peers" in docs/operate.md`
+const genesisAdvice = `Compare the genesis with the other operators, and see "Check the peers" in docs/operate/node.md`
 
 // Mismatch describes the peers that claim a different genesis. It is empty if there are none.
 func (r Report) Mismatch() string {

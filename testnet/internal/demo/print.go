@@ -73,7 +73,7 @@ Try next:
   go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
   go run ./cmd/coffer testnet --demo=escrow      See loans against bitcoin that thieves cannot take.
   go run ./cmd/coffer testnet --demo=recovery    See the cluster recover from the loss of all disks.
-  docs/tutorial.md                               Make your first loan on the command line.
+  docs/use/tutorial.md                               Make your first loan on the command line.
 `)
 }
 
@@ -102,7 +102,7 @@ func (r Insured) Print(w io.Writer) {
 	fmt.Fprint(w, `
 Read next:
   docs/security.md    What the insurance covers, and what it does not.
-  docs/guardians.md   How to run a guardian.
+  docs/operate/guardians.md   How to run a guardian.
 `)
 }
 
@@ -114,7 +114,7 @@ func (r Rekeyed) Print(w io.Writer) {
 	paragraph(w, "", "The demo showed that a cluster can leave leaked keys behind without closing a loan. A rotation cannot outrun thieves who act first.")
 	fmt.Fprint(w, `
 Read next:
-  docs/committee.md   How to rotate the keys.
+  docs/operate/committee.md   How to rotate the keys.
 `)
 }
 
@@ -129,8 +129,8 @@ func (r Reconciled) Print(w io.Writer) {
 	}
 	fmt.Fprint(w, `
 Read next:
-  docs/networks.md   How to list an EVM network, and how to return a token.
-  docs/testnet.md    What the simulated rollup cannot prove.
+  docs/operate/networks.md   How to list an EVM network, and how to return a token.
+  docs/reference/testnet.md    What the simulated rollup cannot prove.
 `)
 }
 
@@ -143,8 +143,8 @@ func (r Escrowed) Print(w io.Writer) {
 		"The cluster and a quorum of guardians together can take them, and payouts and repayments remain in the cluster's custody.")
 	fmt.Fprint(w, `
 Read next:
-  docs/escrow.md      What an escrow loan protects against, and what lenders risk.
-  docs/guardians.md   How to run a guardian that co-signs.
+  docs/use/escrow.md      What an escrow loan protects against, and what lenders risk.
+  docs/operate/guardians.md   How to run a guardian that co-signs.
 `)
 }
 
@@ -156,8 +156,8 @@ func (r Recovered) Print(w io.Writer) {
 	paragraph(w, "", "The demo showed that backups and journals restore the keys and the ledger after the loss of every disk, with one command for each operator.")
 	fmt.Fprint(w, `
 Read next:
-  docs/backups.md    How to set up backups and a journal.
-  docs/recovery.md   How to recover a cluster.
+  docs/operate/backups.md    How to set up backups and a journal.
+  docs/operate/recovery.md   How to recover a cluster.
 `)
 }
 

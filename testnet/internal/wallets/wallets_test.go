@@ -25,9 +25,9 @@ func (u *user) signedBy(w wallet, args ...string) string {
 
 // documentedCommand returns the signing command that the manual's table gives for a program.
 func (u *user) documentedCommand(program string) string {
-	match := regexp.MustCompile("`--sign-command '(" + program + " .*)'`").FindStringSubmatch(u.read("../../../docs/wallets.md"))
+	match := regexp.MustCompile("`--sign-command '(" + program + " .*)'`").FindStringSubmatch(u.read("../../../docs/use/wallets.md"))
 	if match == nil {
-		u.Fatalf("docs/wallets.md has no signing command for %s", program)
+		u.Fatalf("docs/use/wallets.md has no signing command for %s", program)
 	}
 	return match[1]
 }

@@ -228,7 +228,7 @@ Exits with code 3 if the backup's passphrase or identity file is wrong.`,
 			}
 			next := "start the node, then have another operator run: coffer vote refresh"
 			if alone {
-				next = "keep the node stopped, and run with the other operators: coffer node recover (see docs/recovery.md)"
+				next = "keep the node stopped, and run with the other operators: coffer node recover (see docs/operate/recovery.md)"
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "role     learner: the node does not sign, approve or vote until the next resharing\nnext     "+next)
 			return nil

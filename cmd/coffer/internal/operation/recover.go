@@ -38,7 +38,7 @@ This needs protocol version 5, and enough witnesses: members whose own disk or j
 they signed nothing beyond that history. With four members, three are needed. Otherwise the command
 changes nothing, names the missing witnesses, and you use "coffer node disaster-recovery".
 
-If the command is interrupted, run it again. Read docs/recovery.md before you begin.
+If the command is interrupted, run it again. Read docs/operate/recovery.md before you begin.
 
 Exits with code 3 if a passphrase or identity file is wrong.`,
 		Example: `  coffer node recover --dir ./n1
@@ -81,7 +81,7 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 			"all with --without NAME if a member keeps failing. If too few witnesses remain, finish with `coffer node disaster-recovery`", err)
 	case errors.Is(err, node.ErrIncomplete):
 		return fmt.Errorf("%w\nNothing was changed. Bring in the missing witnesses, or leave out a faulty member with --without NAME. "+
-			"Otherwise follow \"Disaster recovery\" in docs/recovery.md, which uses `coffer node disaster-recovery`", err)
+			"Otherwise follow \"Disaster recovery\" in docs/operate/recovery.md, which uses `coffer node disaster-recovery`", err)
 	case err != nil:
 		return keyError(err)
 	case out.Unfinished != "":

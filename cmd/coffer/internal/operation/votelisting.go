@@ -25,7 +25,7 @@ import (
 const listingForm = `
 
 FILE has the format of a genesis.toml, with [[Chains]], [[Assets]] and [[Pools]] entries. See
-docs/committee.md and docs/networks.md for examples.`
+docs/operate/committee.md and docs/operate/networks.md for examples.`
 
 // listingCmd is a command that proposes the entries that read returns: one chain, or one asset and its pool.
 func listingCmd(cmd *cobra.Command, read func(ctx context.Context, c *client.Control, args []string) (ledger.Genesis, error)) *cobra.Command {
@@ -194,7 +194,7 @@ func assetNamed(ctx context.Context, c *client.Control, id string) (g ledger.Gen
 	}
 	n, known := address.RollupNamed(caip2)
 	if !known {
-		return g, cli.Usagef("this release does not know the assets of %s (%s): describe the asset in a file, as docs/networks.md shows", chain, caip2)
+		return g, cli.Usagef("this release does not know the assets of %s (%s): describe the asset in a file, as docs/operate/networks.md shows", chain, caip2)
 	}
 	n.Chain = chain
 	if g, err = networkEntries(n); err != nil {

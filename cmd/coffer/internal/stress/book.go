@@ -12,7 +12,7 @@ import (
 const (
 	lowestHealth, highestHealth = 1.05, 2.5
 
-	// Every fourth loan above the trigger has the standing offer of the example in docs/use.md.
+	// Every fourth loan above the trigger has the standing offer of the example in docs/use/tasks.md.
 	offerTrigger, offerTarget = 1.15, 1.40
 	offerDiscountBps          = 100
 

@@ -1,4 +1,4 @@
-// Package cosign decides what an escrow guardian signs (docs/guardians.md).
+// Package cosign decides what an escrow guardian signs (docs/operate/guardians.md).
 //
 // The decision is a pure function. It believes the cluster's ledger only as to what is asked and how much is owed,
 // and the terms limit the latter. The address, the coins, the height and the prices are the guardian's own.
