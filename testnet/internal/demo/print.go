@@ -73,7 +73,7 @@ Try next:
   go run ./cmd/coffer testnet --demo=networks    See a loan on a rollup, and a stray token returned.
   go run ./cmd/coffer testnet --demo=escrow      See loans against bitcoin that thieves cannot take.
   go run ./cmd/coffer testnet --demo=recovery    See the cluster recover from the loss of all disks.
-  docs/use/tutorial.md                               Make your first loan on the command line.
+  docs/use/tutorial.md                           Make your first loan on the command line.
 `)
 }
 
@@ -101,7 +101,7 @@ func (r Insured) Print(w io.Writer) {
 		"the depositors from the operators' bonds. Although the thieves fought back, they lost "+readableDollars(-r.ThievesGainUSD)+" more than they stole.")
 	fmt.Fprint(w, `
 Read next:
-  docs/security.md    What the insurance covers, and what it does not.
+  docs/security.md            What the insurance covers, and what it does not.
   docs/operate/guardians.md   How to run a guardian.
 `)
 }
@@ -129,8 +129,8 @@ func (r Reconciled) Print(w io.Writer) {
 	}
 	fmt.Fprint(w, `
 Read next:
-  docs/operate/networks.md   How to list an EVM network, and how to return a token.
-  docs/reference/testnet.md    What the simulated rollup cannot prove.
+  docs/operate/networks.md    How to list an EVM network, and how to return a token.
+  docs/reference/testnet.md   What the simulated rollup cannot prove.
 `)
 }
 
@@ -143,7 +143,7 @@ func (r Escrowed) Print(w io.Writer) {
 		"The cluster and a quorum of guardians together can take them, and payouts and repayments remain in the cluster's custody.")
 	fmt.Fprint(w, `
 Read next:
-  docs/use/escrow.md      What an escrow loan protects against, and what lenders risk.
+  docs/use/escrow.md          What an escrow loan protects against, and what lenders risk.
   docs/operate/guardians.md   How to run a guardian that co-signs.
 `)
 }
@@ -156,8 +156,8 @@ func (r Recovered) Print(w io.Writer) {
 	paragraph(w, "", "The demo showed that backups and journals restore the keys and the ledger after the loss of every disk, with one command for each operator.")
 	fmt.Fprint(w, `
 Read next:
-  docs/operate/backups.md    How to set up backups and a journal.
-  docs/operate/recovery.md   How to recover a cluster.
+  docs/operate/backups.md     How to set up backups and a journal.
+  docs/operate/recovery.md    How to recover a cluster.
 `)
 }
 
