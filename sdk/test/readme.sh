@@ -1,63 +1,77 @@
 #!/usr/bin/env bash
-# Follows sdk/README.md in two empty projects below WORK: with viem and the git URL, and with ethers and the archive.
-# Only the repository's URL and the testnet's directory and ports are replaced. It also runs the loan and the repayment of docs/build/sdk.md.
+# Follows docs/build/README.md in two empty projects below WORK: as written, with viem and the archive, and with ethers and the git
+# URL of sdk/README.md. Only the project's name, the repository's URL and the ports are replaced. The example of docs/build/sdk.md
+# then repays the loan.
 #
 #   readme.sh install WORK       installs from a fresh clone of the working tree
 #   readme.sh run WORK TESTNET   runs the programs against a running testnet; coffer must be on the PATH
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$2
+first_page=docs/build/README.md
+guide=docs/build/sdk.md
 
-# Prints the only code block of the README that contains the given text. A second argument names another page.
+# block PAGE TEXT prints the page's only code block that contains the text.
 block() {
-	awk -v text="$1" '
+	awk -v text="$2" '
 		/^```/ { if (inside && index(code, text)) { printf "%s", code; found++ } inside = !inside; code = ""; next }
 		inside { code = code $0 "\n" }
 		END { if (found != 1) { print FILENAME " has " found + 0 " code blocks with " text > "/dev/stderr"; exit 1 } }
-	' "$root/${2:-sdk/README.md}"
+	' "$root/$1"
 }
 
-# Runs the shell block that contains the given text. Further arguments are pairs of a text and its replacement.
+# follow PAGE TEXT runs that block. Further arguments are pairs of a text and its replacement.
 follow() {
-	local code
-	code=$(block "$1")
-	shift
+	local page=$1 code
+	code=$(block "$page" "$2")
+	shift 2
 	while [ $# -gt 0 ]; do
-		[[ $code == *"$1"* ]] || { echo "sdk/README.md no longer contains $1" >&2 && exit 1; }
-		code=${code/"$1"/"$2"}
+		[[ $code == *"$1"* ]] || { echo "$page does not contain $1" >&2 && exit 1; }
+		code=${code//"$1"/"$2"}
 		shift 2
 	done
 	eval "$code"
 }
 
-# Prints the example of docs/build/sdk.md that contains the given text, after the variables that the guide assumes.
-guide() {
+# Prints a program that defines the variables which the guide assumes, runs its repayment, and waits until no debt is left.
+repayment() {
 	cat <<-'END'
+		import { execFileSync } from 'node:child_process'
 		import * as sdk from 'coffer-sdk'
-		import { address as to, sign } from './wallet.mjs'
+		import { address } from './wallet.mjs'
 		const c = await sdk.connect({ nodes: process.env.COFFER_API.split(',') })
-		const refundTo = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080'
-		const send = (asset, address, units) => console.log(`Send ${sdk.toDecimal(units, asset.decimals)} ${asset.symbol} to ${address}`)
-		const wallet = { signer: to, sign, send }
+		const [{ id }] = await sdk.loansOf(c, address)
+		const wallet = {
+			send(asset, to, units) {
+				const amount = sdk.toDecimal(units, asset.decimals)
+				execFileSync('coffer', ['testnet', 'faucet', asset.id, to, amount, '--dir', '../coffer-net'])
+				console.log(`Repaid ${amount} ${asset.symbol}`)
+			},
+		}
 	END
-	echo "${2:-}"
-	block "$1" docs/build/sdk.md
+	block $guide fullRepay
+	cat <<-'END'
+		for await (const _ of sdk.watch(c, [`account:${id}`])) {
+			if (!(await sdk.account(c, id)).health.positions.some(({ owed }) => Number(owed) > 0)) break
+		}
+		console.log('Debt: 0 USDT')
+	END
 }
 
 install() {
-	mkdir "$work/$1" && cd "$work/$1"
+	cd "$work"
 	if [ "$1" = viem ]; then
-		follow 'npm install git+' https://github.com/coffer-network/coffer.git "file://$work/origin"
+		follow $first_page 'npm pack' first-loan viem
+		block $first_page "from 'viem" >wallet.mjs
 	else
-		follow 'npm pack'
+		mkdir ethers && cd ethers
+		follow sdk/README.md 'npm install git+' https://github.com/coffer-network/coffer.git "file://$work/origin"
+		follow $guide 'npm install ethers'
+		block $guide "from 'ethers" >wallet.mjs
 	fi
-	follow "npm install $1"
-	block "from '$1" >wallet.mjs
-	block '// supply.mjs' >supply.mjs
-	block '// borrow.mjs' >borrow.mjs
-	block '// repay.mjs' >repay.mjs
-	guide "action: 'Open loan'" >guide-loan.mjs
-	guide fullRepay 'const [{ id }] = await sdk.loansOf(c, to)' >guide-repay.mjs
+	block sdk/README.md 'pools(c)' >markets.mjs
+	block $first_page "action: 'Open loan'" >loan.mjs
+	repayment >repay.mjs
 	cmp "$root/LICENSE" node_modules/coffer-sdk/LICENSE
 	echo 'import "coffer-sdk/wallets"' >unused-entry.mjs
 	node unused-entry.mjs
@@ -65,24 +79,16 @@ install() {
 
 run() {
 	cd "$work/$1"
-	follow 'export COFFER_API' http://127.0.0.1:7001,http://127.0.0.1:7002 "$api"
+	follow $first_page 'export COFFER_API' http://127.0.0.1:7001,http://127.0.0.1:7002 "$api"
 	export NODE_OPTIONS="--require ./limit.cjs"
 	echo 'setTimeout(() => { throw new Error("the program did not finish in time") }, 400_000).unref()' >limit.cjs
-	for program in supply borrow repay; do
-		[ $program != repay ] || node guide-repay.mjs >guide-repayment
-		follow "node $program.mjs" | while read -r word amount asset _ address; do
-			[[ $word =~ ^(Send|Supplied|Paid|Debt:)$ ]] || continue
-			echo "$1: $word $amount $asset $address" | tee -a output
-			# shellcheck disable=SC2088 # The tilde is text of the README.
-			[ "$word" != Send ] || follow 'testnet faucet' 'ASSET ADDRESS AMOUNT' "$asset $address $amount" '~/coffer-net' '"$testnet"' >/dev/null
-		done
-	done
-	grep -q "^$1: Paid 99[0-9][.0-9]* USDT 0x" output
+	node markets.mjs >markets
+	grep -q usdt.eth markets
+	follow $first_page 'node loan.mjs' | sed "s/^/$1: /" | tee output
+	grep -q "^$1: Paid 99[0-9][.0-9]* USDT to 0x" output
+	node repay.mjs | sed "s/^/$1: /" | tee output
+	grep -q "^$1: Repaid 10[0-9][0-9][.0-9]* USDT" output
 	grep -q "^$1: Debt: 0 USDT" output
-	# The guide asks for the transfer that has repaid the loan.
-	grep -q "^Send 10[0-9][0-9][.0-9]* USDT to $(awk '$2 == "Send" { to = $5 } END { print to }' output)$" guide-repayment
-	follow 'export COFFER_API' http://127.0.0.1:7001,http://127.0.0.1:7002 "$api" # This creates a new wallet.
-	node guide-loan.mjs | grep '^Collateral address: bcrt1'
 }
 
 # Each library gets a process group, so that its programs end with this script.
@@ -114,6 +120,9 @@ install)
 run)
 	testnet=$3
 	api=$(node -p 'JSON.parse(fs.readFileSync(process.argv[1])).api.join()' "$testnet/network.json")
+	# Step 1 of the first page leaves the binary and the network at these paths.
+	ln -sf "$(command -v coffer)" "$work/coffer/coffer"
+	ln -sfn "$testnet" "$work/coffer-net"
 	both run
 	;;
 *) echo "usage: readme.sh install WORK, or readme.sh run WORK TESTNET" >&2 && exit 2 ;;
