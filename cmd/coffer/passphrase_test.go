@@ -90,7 +90,7 @@ func TestPassphraseCommand(t *testing.T) {
 }
 
 func TestRepeatingTheGuideKeepsThePassphrase(t *testing.T) {
-	for _, page := range []string{"operate/README.md", "operate/committee.md"} {
+	for _, page := range []string{"operate/setup.md", "operate/committee.md"} {
 		line := regexp.MustCompile(`(?m)^.*urandom.*> pass.*$`).Find(must(os.ReadFile("../../docs/" + page)))
 		dir := t.TempDir()
 		run := func() []byte {

@@ -34,6 +34,7 @@ func TestNetworks(t *testing.T) {
 		{"rollup", rollupByVote},
 		{"journal", journalOutages},
 		{"tutorial", tutorial},
+		{"rehearsal", rehearsal},
 		{"manual", manualLeadsToTheFirstLoan},
 	} {
 		next := make(chan struct{})

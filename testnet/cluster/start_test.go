@@ -26,7 +26,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 )
 
-// manualLeadsToTheFirstLoan runs the commands of docs/operate/README.md in four directories that represent four machines, up to
+// manualLeadsToTheFirstLoan runs the commands of docs/operate/setup.md in four directories that represent four machines, up to
 // the payout of a first loan. It then insures the cluster, and a fifth operator joins by docs/operate/committee.md. It uses a
 // private signet and a chain with Sepolia's rules. In the genesis, it changes only the delays and the token's contract.
 func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
@@ -130,7 +130,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.insures(btc)
 	for _, line := range m.lines {
 		if !m.typed[line] {
-			t.Errorf("docs/operate/README.md has the command %q, which this test did not run", line)
+			t.Errorf("setup.md or insurance.md in docs/operate has the command %q, which this test did not run", line)
 		}
 	}
 
@@ -147,7 +147,7 @@ func manualLeadsToTheFirstLoan(t *testing.T, _ func()) {
 	m.step("node-5 has signed a payout")
 }
 
-// correctsWrongGenesis starts a node with a different genesis, and then applies the remedy in docs/operate/README.md.
+// correctsWrongGenesis starts a node with a different genesis, and then applies the remedy in docs/operate/node.md.
 func (m *manual) correctsWrongGenesis(machine int) {
 	const agreed, wrong = "LiftSeconds = 3", "LiftSeconds = 4"
 	m.edit(machine, "genesis.toml", agreed, wrong)
@@ -162,7 +162,7 @@ func (m *manual) correctsWrongGenesis(machine int) {
 	m.starts(machine)
 }
 
-// insures follows the optional part of docs/operate/README.md.
+// insures follows docs/operate/insurance.md.
 func (m *manual) insures(btc *signet) {
 	t, ctx := m.t, m.ctx
 	var guardians []string
@@ -326,7 +326,7 @@ type manual struct {
 func readManual(t *testing.T) *manual {
 	t.Helper()
 	m := &manual{typed: map[string]bool{}, change: &change{t: t, ctx: inTime(t), dir: t.TempDir(), began: time.Now()}}
-	m.lines = pageCommands(readFile(t, "../../docs/operate/README.md"))
+	m.lines = pageCommands(readFile(t, "../../docs/operate/setup.md") + readFile(t, "../../docs/operate/insurance.md"))
 	for i := range m.env {
 		if err := os.Mkdir(m.at(i, ""), 0o700); err != nil {
 			t.Fatal(err)
@@ -371,7 +371,7 @@ func pageCommands(page string) (commands []string) {
 	return commands
 }
 
-// A command cannot escape the test of docs/operate/README.md through the way in which it is formatted.
+// A command cannot escape the test of docs/operate/setup.md through the way in which it is formatted.
 func TestPageCommands(t *testing.T) {
 	page := "Set `listen` or `api = 'x'`, and run `systemctl start\ncoffer`.\n\n" +
 		"```sh\ncoffer status\n```\n\n```toml\nname = 'btc'\n```\n\n" +
