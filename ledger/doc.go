@@ -73,8 +73,10 @@
 //	attest.go             dispatch by kind; time, prices, fee rates and heights
 //	bundle.go             periodic attestations that share a log entry
 //	scanned.go            how far members have read each chain
+//	sequences.go          each asset's payment numbers on the Internet Computer
 //	inflow.go             crediting a deposit on any chain (inflow, then credit)
 //	reverse.go            reorganizations and unplanned spends
+//	chain_halt.go         reporting and lifting the halt of one chain
 //	conflict.go           transactions that make a reversed deposit impossible
 //	deposit_quote.go      how much to deposit for a repayment, a top-up or a loan
 //	solvency.go           reconciliation
@@ -83,8 +85,11 @@
 // Loans:
 //
 //	loan.go               simple loans, with loan_defer.go and loan_return.go
+//	loan_unsigned.go      simple loans that are opened without a signature
 //	escrow_loan.go        escrow loans in requests, attestations and the tick; escrow_queries.go reads them
+//	escrow_interest.go    the fixed rates of escrow loans, and the liquidity for them
 //	protection.go         grace periods and delays of liquidation
+//	unread_tokens.go      grace periods for tokens that too few members can read
 //	rescue.go             funds that Coffer holds for a borrower at risk
 //	losses.go             held funds and funds in transit when bad debt is booked
 //	quote.go              scratch states for queries
@@ -92,6 +97,8 @@
 // Governance:
 //
 //	vote.go, veto.go      counting votes and depositors' vetoes
+//	vote_overlap.go       proposals that concern the same thing
+//	vote_queries.go       awaited votes, and a proposal's impact on loans
 //	proposal.go           the terms and effects of proposals
 //	threshold_cut.go      the schedule of passed cuts of a liquidation threshold
 //	listing.go            adding chains and assets
@@ -105,6 +112,8 @@
 //	equivocation.go       fines for members who approved conflicting heads
 //	external_bond.go      bonds on Bitcoin
 //	cover_limit.go        limiting supply to what those bonds cover
+//	cover_forecast.go     the theft cover at a later block or after a proposal
+//	heartbeat.go          guardians' reports that they follow the ledger
 //	settlement.go         deducting the guardians' payments from accounts
 //
 // Disaster recovery:
@@ -113,6 +122,8 @@
 //	disaster_recovery_nonces.go  using up the nonces that a lost history may have signed
 //	disaster_recovery_losses.go  counting the bitcoin that a lost history spent
 //	lost_payouts.go              votes that record a lost history's payouts
+//	complete_recovery.go         resuming from a history that has the plan of every signature
+//	recovery_proof.go            the witnesses that prove a history complete
 //
 // Identifiers use some older names: an Intent is a request, an Inflow is a deposit, an
 // Outflow is a payout, and the rules version is the protocol version.

@@ -3,10 +3,12 @@
 //   - State and tables: state.go, pool.go, pool_table.go and account_table.go.
 //   - Operations: supply, borrow, repay and withdraw (operations.go), the shares of queued payouts
 //     (locked.go), refunds (refund.go), and interest (interest.go, fixed_rate.go).
-//   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go)
-//     and deposits that are not final (unfinal.go).
+//   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go),
+//     deposits that are not final (unfinal.go), balances on a halted chain (chain_halt.go) and the
+//     collateral that a withdrawal must leave (min_collateral.go).
 //   - Liquidation: liquidation.go, liquidation_record.go, grace periods (first_dip.go,
-//     repay_grace.go, delay.go) and the use of suspended deposits (rescue.go).
+//     repay_grace.go, delay.go) and the use of suspended deposits, both a borrower's (rescue.go)
+//     and a liquidator's (liquidation_funds.go).
 //   - Losses: bad debt (booking.go), funds that arrive after it is booked (recovery.go), deficits
 //     (deficit.go, deficit_charge.go) and their cover (insurance.go, bond.go, bond_debt.go).
 //   - Write-offs of protocol version 3, which later versions only complete: writeoff.go and
