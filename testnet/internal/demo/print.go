@@ -129,7 +129,8 @@ func (r Reconciled) Print(w io.Writer) {
 	}
 	fmt.Fprint(w, `
 Read next:
-  docs/operate/networks.md    How to list an EVM network, and how to return a token.
+  docs/operate/networks.md    How to list an EVM network.
+  docs/use/networks.md        How to return a token.
   docs/reference/testnet.md   What the simulated rollup cannot prove.
 `)
 }
