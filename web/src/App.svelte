@@ -67,7 +67,7 @@ $effect(() => {
 </main>
 <section class="wide help small" aria-label="More information">
   <a href="#/market">Markets</a>
-  <a href="{manual}/use.md" target="_blank" rel="noopener noreferrer">Help</a>
+  <a href="{manual}/use/README.md" target="_blank" rel="noopener noreferrer">Help</a>
   <a href="{manual}/glossary.md" target="_blank" rel="noopener noreferrer">Glossary</a>
 </section>
 {#if more}

@@ -88,7 +88,7 @@ export async function visit(path = '', options: BrowserContextOptions = {}, prep
   }
 }
 
-/** Takes desktop and phone screenshots for the README if PICTURES names a directory. */
+/** Takes desktop and phone screenshots if PICTURES names a directory. */
 export async function picture(page: Page, name: string, fullPage = false) {
   const dir = process.env.PICTURES
   if (!dir) return

@@ -9,6 +9,8 @@ const here = name => fileURLToPath(new URL(name, import.meta.url))
 const input = { 'app.unit.test': here('unit.test.ts'), 'app.browser': here('browser.test.ts') }
 for (const file of readdirSync(here('.'))) if (/\.(unit\.test|browser)\.ts$/.test(file)) input[file.slice(0, -'.ts'.length)] = here(file)
 if (process.env.ONLY === 'journey') input['journey.browser'] = here('journey.ts')
+// This suite follows docs/use/README.md, and needs a new testnet.
+if (process.env.ONLY === 'manual') input['manual.browser'] = here('manual.ts')
 // This suite needs a testnet with the chains btc,eth,base.
 if (process.env.ONLY === 'networks') input['networks.browser'] = here('networks.ts')
 // This suite changes prices and halts the cluster, so it needs a testnet of its own.
