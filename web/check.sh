@@ -117,4 +117,11 @@ await_testnet $((SECONDS + 240))
 # The second suite lowers the price of bitcoin, so it comes last.
 (cd web && ONLY=escrow-nodes COFFER_APP=$link npm run -s browser)
 (cd web && ONLY=escrow COFFER_APP=$link npm run -s browser)
+
+step "follow the manual's first loan in a browser"
+kill "$net"
+wait "$net" || true
+start_testnet --chains btc,eth --settings model --dir "$tmp/manual"
+await_testnet $((SECONDS + 240))
+(cd web && ONLY=manual COFFER_APP=$link npm run -s browser)
 step "all checks passed"
