@@ -68,7 +68,7 @@ if [ -n "$quick" ]; then
 	step "test the SDK without a testnet"
 	(cd sdk && COFFER_TESTNET= npm test -s)
 else
-	step "install the SDK as its README says"
+	step "install the SDK as the manual says"
 	bash sdk/test/readme.sh install "$tmp/readme"
 fi
 
@@ -85,7 +85,7 @@ if [ -n "$quick" ]; then
 	exit
 fi
 
-step "test the SDK and the programs of its README against the testnet"
+step "test the SDK and the programs of the manual against the testnet"
 PATH=$tmp:$PATH bash sdk/test/readme.sh run "$tmp/readme" "$tmp/net" &
 readme=$!
 (cd sdk && COFFER_TESTNET=$tmp/net npm test -s)
