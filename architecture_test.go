@@ -48,6 +48,7 @@ var rooms = []struct {
 	{"internal/signtime", nil, "real and modeled sessions share these timeouts", []string{"tss", "node"}},
 	{"internal/series", nil, "it tells tests how long to run", nil},
 	{"internal/testsig", []string{"ledger"}, "only test fixtures may skip the verification of a signature", nil},
+	{"internal/ledgerdriver", []string{"ledger", "ledger/address", "ledger/escrow", "ledger/fixed"}, "its keys are public and it can skip signatures, so only simulated clusters may use it", []string{fixture, "node/api/apitest", "node/plan/plantest", "cmd/coffer/internal/stress"}},
 	{"internal/tablegen", nil, "it writes source text", nil},
 	{"ledger/internal/storage", []string{"internal/cborshape"}, "tables store values without knowing what they mean", nil},
 	{"ledger/internal/core", append(below(), "ledger/escrow"), "what all subjects share cannot depend on one of them", nil},
@@ -299,6 +300,7 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"own imports", "elsewhere/x.go", `import "fmt"`, 1},
 		{"who imports", "consensus/x_test.go", `import "~/node"`, 1},
 		{"who imports", "consensus/x_test.go", `import "~/node/p2p"`, 0},
+		{"who imports", "node/api/x.go", `import "~/internal/ledgerdriver"`, 1},
 		{"who imports", "node/x_test.go", `import "~/testnet"`, 1},
 		{"who imports", "chains/bitcoin/x_test.go", `import "~/chains/ethereum"`, 1},
 		{"who imports", "chains/bitcoin/x_test.go", `import "~/testnet"`, 1},
@@ -392,6 +394,9 @@ func ownImports(files []source) []violation {
 				continue
 			}
 			if ours == "internal/testsig" && (f.dir() == "node/api/apitest" || f.dir() == "node/plan/plantest") { // These are test fixtures.
+				continue
+			}
+			if ours == "internal/ledgerdriver" { // Its own row lists its importers, which whoImports checks.
 				continue
 			}
 			if ours == fixture {
