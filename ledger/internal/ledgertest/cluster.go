@@ -5,24 +5,23 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"github.com/coffer-network/coffer/ledger/internal/transcript"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
 const (
-	StartMillis   = 1_700_000_000_000 // ledger time at genesis
-	TokenContract = "0x5FbDB2315678afecb367f032d93F642f64180aa3"
+	StartMillis   = ledgerdriver.StartMillis // ledger time at genesis
+	TokenContract = ledgerdriver.USDTContract
 	PayeeETH      = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"
-	BitcoinCAIP2  = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
-	EthereumCAIP2 = "eip155:1337"
+	BitcoinCAIP2  = ledgerdriver.BitcoinCAIP2
+	EthereumCAIP2 = ledgerdriver.EthereumCAIP2
 	Gwei          = 1_000_000_000
 )
 
@@ -46,57 +45,30 @@ type Cluster struct {
 	Gas        func(ledger.GasAsk) uint64 // the members' estimate; nil gives 21,000, or 80,000 with call data
 }
 
-func SeedOf(what string, i int) []byte {
-	h := sha256.Sum256(fmt.Append(nil, "coffer/test/", what, "/", i))
-	return h[:]
-}
+const seeds ledgerdriver.Seeds = "coffer/test"
 
-func MemberKey(i int) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(SeedOf("member", i)) }
+func SeedOf(what string, i int) []byte { return seeds.Seed(what, i) }
 
-func IDOf(k ed25519.PrivateKey) ledger.MemberID {
-	return ledger.MemberID(k.Public().(ed25519.PublicKey))
-}
+func MemberKey(i int) ed25519.PrivateKey { return seeds.Ed25519("member", i) }
+
+func IDOf(k ed25519.PrivateKey) ledger.MemberID { return ledgerdriver.MemberID(k) }
 
 func NewMembers(count int) (keys []ed25519.PrivateKey, members []ledger.Member) {
-	for i := range count {
-		keys = append(keys, MemberKey(i))
-	}
-	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int {
-		x, y := IDOf(a), IDOf(b)
-		return slices.Compare(x[:], y[:])
-	})
-	for i, k := range keys {
-		members = append(members, ledger.Member{ID: IDOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: fmt.Sprint("/ip4/127.0.0.1/tcp/", 4100+i)})
+	keys, members = seeds.Members(count, "operator-")
+	for i := range members {
+		members[i].Addr = fmt.Sprint("/ip4/127.0.0.1/tcp/", 4100+i)
 	}
 	return keys, members
 }
 
 func NewGenesis() (ledger.Genesis, []ed25519.PrivateKey) {
 	keys, members := NewMembers(4)
-	pool := func(asset string, base, opt, s1, s2, rf, ltv, lt, least uint64) ledger.PoolParam {
-		return ledger.PoolParam{
-			Asset: asset, Base: base, Opt: opt, S1: s1, S2: s2, RF: rf, LTV: ltv, LT: lt, Bonus: 10_500, LiqFee: 1000,
-			MinSupply: fixed.New(least), MinBorrow: fixed.New(least), MinWithdraw: fixed.New(least),
-		}
-	}
-	return ledger.Genesis{
-		Version: *InitialVersion, Name: "coffer-test", Brand: "coffer.test", Millis: StartMillis,
-		Epoch: ledger.Epoch{Members: members, F: 1, M: 3, FactQuorum: 3},
-		Chains: []ledger.ChainParam{
-			{Name: ledger.Bitcoin, CAIP2: BitcoinCAIP2, Start: 100, Final: 6, MinRate: 1_500, MaxRate: 20_000, BlockSubsidy: 320_000_000},
-			{Name: ledger.Ethereum, CAIP2: EthereumCAIP2, Sweep: 2, MinRate: Gwei, MaxRate: 20 * Gwei, MinTip: Gwei, Float: TenEther},
-		},
-		Assets: []ledger.AssetParam{
-			{ID: "btc", Symbol: "BTC", Decimals: 8, Chain: ledger.Bitcoin},
-			{ID: "eth", Symbol: "ETH", Decimals: 18, Chain: ledger.Ethereum, Gas: 21_000},
-			{ID: "usdt.eth", Symbol: "USDT", Decimals: 6, Chain: ledger.Ethereum, Token: TokenContract, Gas: 100_000, Stable: true},
-		},
-		Pools: []ledger.PoolParam{
-			pool("btc", 0, 4500, 400, 30_000, 2000, 7500, 8000, 5_100),
-			pool("usdt.eth", 200, 9200, 700, 30_000, 1000, 6500, 7400, 1_000_000),
-		},
-		Params: ledger.DefaultParams(),
-	}, keys
+	g := ledgerdriver.Genesis(
+		ledgerdriver.Pool("btc", 5_100, ledger.PoolParam{Opt: 4500, S1: 400, S2: 30_000, RF: 2000, LTV: 7500, LT: 8000, Bonus: 10_500, LiqFee: 1000}),
+		ledgerdriver.Pool("usdt.eth", 1_000_000, ledger.PoolParam{Base: 200, Opt: 9200, S1: 700, S2: 30_000, RF: 1000, LTV: 6500, LT: 7400, Bonus: 10_500, LiqFee: 1000}),
+	)
+	g.Version, g.Epoch.Members, g.Chains[0].Start = *InitialVersion, members, 100
+	return g, keys
 }
 
 // NewCluster returns a cluster that has applied nothing but its genesis.
@@ -111,10 +83,7 @@ func NewCluster(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Cluster{
-		T: t, State: s, Keys: keys, ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)), Ed25519: ed25519.NewKeyFromSeed(SeedOf("ed25519", 0)),
-		tape: newTape(t, g),
-	}
+	return &Cluster{T: t, State: s, Keys: keys, ECDSA: seeds.Secp256k1("ecdsa", 0), Ed25519: seeds.Ed25519("ed25519", 0), tape: newTape(t, g)}
 }
 
 // Running returns a cluster with active keys, fee rates, heights, floats and prices: BTC at 50,000, ETH at 2,500 and
@@ -130,12 +99,8 @@ func Running(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 200, Hash: "b"}, {Chain: ledger.Ethereum, Height: 100, Hash: "e"}})
 	c.All(ledger.KindFee, []ledger.FeeReport{{Chain: ledger.Bitcoin, Rate: 2_000}, {Chain: ledger.Ethereum, Rate: Gwei, Tip: Gwei}})
 	c.Prices("5000000000000", "250000000000", "100000000")
-	for _, role := range []string{address.RoleGas, address.RoleHot} {
-		w, ok := c.State.Vault(ledger.Ethereum, role)
-		if !ok {
-			t.Fatalf("no vault %s", role)
-		}
-		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: w.Address, Amount: TenEther})
+	if !ledgerdriver.FundFloats(c.State, ledger.Ethereum, TenEther, c.All) {
+		t.Fatal("an Ethereum vault is missing")
 	}
 	return c
 }
@@ -284,22 +249,10 @@ func (c *Cluster) Refresh() {
 	c.Prices(At(&c.State.Prices, "btc").Low.String(), At(&c.State.Prices, "eth").Low.String(), At(&c.State.Prices, "usdt.eth").Low.String())
 }
 
-func (c *Cluster) Sign(key string, digest ledger.Hash) []byte {
-	secp, edwards := c.secrets(key)
-	if ledger.CurveOf(key) == ledger.CurveEd25519 {
-		return ed25519.Sign(edwards, digest[:])
-	}
-	return ecdsa.SignCompact(secp, digest[:], true)[1:]
-}
+func (c *Cluster) Sign(key string, digest ledger.Hash) []byte { return c.master().Sign(key, digest) }
 
 func (c *Cluster) ShareReady(key string) ledger.ShareReady {
-	k := c.NextKey(key)
-	r := ledger.ShareReady{Key: key, Epoch: c.State.Next.Epoch.Number, Try: k.Try, Transcript: sha256.Sum256([]byte(key))}
-	secp, edwards := c.secrets(key)
-	if r.Pub = secp.PubKey().SerializeCompressed(); ledger.CurveOf(key) == ledger.CurveEd25519 {
-		r.Pub = edwards.Public().(ed25519.PublicKey)
-	}
-	return r
+	return c.master().ShareReady(c.State, c.NextKey(key))
 }
 
 func (c *Cluster) NextKey(key string) ledger.NextKey {
@@ -315,14 +268,7 @@ func (c *Cluster) NextKey(key string) ledger.NextKey {
 // Keygen takes the planned keys to the opening of their epoch.
 func (c *Cluster) Keygen() {
 	c.T.Helper()
-	for _, k := range c.State.Next.Keys {
-		c.All(ledger.KindShareReady, c.ShareReady(k.Key))
-	}
-	for _, k := range c.State.Next.Keys {
-		for _, id := range k.Tests {
-			c.All(ledger.KindTestSig, ledger.TestSig{Batch: id, Signature: c.Sign(k.Key, At(&c.State.Batches, id).Digest)})
-		}
-	}
+	c.master().OpenEpoch(func() *ledger.State { return c.State }, c.All)
 }
 
 // FlipCertificate certifies the opened epoch with the given members.
@@ -331,15 +277,7 @@ func (c *Cluster) FlipCertificate(signers ...ed25519.PrivateKey) ledger.Certific
 	if c.State.Opening == nil {
 		c.T.Fatal("no epoch is opened")
 	}
-	o := c.State.Opening
-	cert := ledger.Certificate{Approval: ledger.Approval{
-		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, Height: o.Height, Head: o.Head,
-		RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),
-	}}
-	for _, k := range signers {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, cert.Approval))
-	}
-	return cert
+	return ledgerdriver.CertifyOpening(c.State, signers)
 }
 
 func (c *Cluster) Flip() {
@@ -352,38 +290,20 @@ func (c *Cluster) Flip() {
 // Clients.
 
 // Wallet signs requests with a scheme.
-type Wallet struct {
-	Key    *secp256k1.PrivateKey
-	ID     address.CAIP10
-	Scheme string
-}
+type Wallet = ledgerdriver.Wallet
 
-func BTCWallet(i int) Wallet {
-	k := secp256k1.PrivKeyFromBytes(SeedOf("wallet", i))
-	a := Must(address.P2WPKH("regtest", k.PubKey().SerializeCompressed()))
-	return Wallet{k, Must(address.ParseCAIP10(BitcoinCAIP2 + ":" + a)), address.SchemeBIP322}
-}
+func BTCWallet(i int) Wallet { return seeds.BitcoinWallet(i) }
 
 func TaprootWallet(i int) Wallet {
-	k := secp256k1.PrivKeyFromBytes(SeedOf("wallet", i))
+	k := seeds.Secp256k1("wallet", i)
 	a := Must(address.P2TR("regtest", k.PubKey().SerializeCompressed()))
-	return Wallet{k, Must(address.ParseCAIP10(BitcoinCAIP2 + ":" + a)), address.SchemeBIP322}
+	return Wallet{Key: k, ID: Must(address.ParseCAIP10(BitcoinCAIP2 + ":" + a)), Scheme: address.SchemeBIP322}
 }
 
 func ETHWallet(i int) Wallet {
-	k := secp256k1.PrivKeyFromBytes(SeedOf("wallet", i))
+	k := seeds.Secp256k1("wallet", i)
 	a := address.EthereumAddress(Must(address.EthereumOf(k.PubKey().SerializeCompressed())))
-	return Wallet{k, Must(address.ParseCAIP10(EthereumCAIP2 + ":" + a)), address.SchemeEIP191}
-}
-
-func (w Wallet) Sign(text string) *ledger.Intent {
-	in := &ledger.Intent{Scheme: w.Scheme, Text: text}
-	if w.Scheme == address.SchemeEIP191 {
-		in.Signature = address.SignEIP191(w.Key, []byte(text))
-	} else {
-		in.Signature = Must(address.SignBIP322Simple(w.Key, "regtest", w.ID.Address, []byte(text)))
-	}
-	return in
+	return Wallet{Key: k, ID: Must(address.ParseCAIP10(EthereumCAIP2 + ":" + a)), Scheme: address.SchemeEIP191}
 }
 
 func AccountOf(c *Cluster, w Wallet) ledger.AccountID {
@@ -395,8 +315,7 @@ func AccountOf(c *Cluster, w Wallet) ledger.AccountID {
 // may make it invalid.
 func (c *Cluster) Text(w Wallet, cmd address.Command, change ...func(*address.Command)) string {
 	cmd.Account = address.AccountID(c.State.Genesis.ClusterName(), w.ID)
-	cmd.Signer, cmd.Cluster = w.ID, c.State.Genesis.ClusterName()
-	cmd.Nonce, cmd.Expires = At(&c.State.Accounts, AccountOf(c, w)).Nonce, int64(c.State.Time()+300)
+	ledgerdriver.CompleteRequest(c.State, &cmd, w.ID, 300)
 	for _, f := range change {
 		f(&cmd)
 	}
@@ -443,16 +362,13 @@ func PayeeBTC(i int) string { return BTCWallet(1000 + i).ID.Address }
 // InflowTo returns the fact of a deposit. Deposits at different log heights are different transactions.
 func (c *Cluster) InflowTo(account ledger.AccountID, asset string, purpose ledger.Purpose, units string) ledger.InflowFact {
 	c.T.Helper()
-	a, _ := c.State.Asset(asset)
-	w, ok := c.State.AddressOf(account, a.Chain, purpose)
+	f, ok := ledgerdriver.Deposit(c.State, account, asset, purpose, Num(units))
 	if !ok {
-		c.T.Fatalf("account %s has no address on %s", account, a.Chain)
+		c.T.Fatalf("account %s has no address on %s", account, f.Chain)
 	}
 	id := sha256.Sum256(fmt.Append(nil, account, asset, purpose, units, c.State.Height))
-	return ledger.InflowFact{
-		Chain: a.Chain, ID: hex.EncodeToString(id[:]) + ":0", Address: w.Address, Asset: asset, Amount: Num(units),
-		Height: At(&c.State.Tips, a.Chain).Height, Block: "block-1",
-	}
+	f.ID, f.Block = hex.EncodeToString(id[:])+":0", "block-1"
+	return f
 }
 
 // Deposit makes a deposit that is attested, final and, where necessary, swept.
@@ -481,15 +397,7 @@ func (c *Cluster) Mine(chain string, blocks uint64) {
 }
 
 // Payments returns the open payment batches, oldest first.
-func (c *Cluster) Payments() []ledger.Batch {
-	var bs []ledger.Batch
-	for _, id := range Keys(&c.State.Live) {
-		if b := At(&c.State.Batches, id); b.Kind == ledger.BatchPay {
-			bs = append(bs, b)
-		}
-	}
-	return bs
-}
+func (c *Cluster) Payments() []ledger.Batch { return ledgerdriver.Payments(c.State) }
 
 func (c *Cluster) Payment() ledger.Batch {
 	c.T.Helper()
@@ -501,18 +409,14 @@ func (c *Cluster) Payment() ledger.Batch {
 }
 
 func (c *Cluster) SpentFact(b ledger.Batch) ledger.SpentFact {
-	return ledger.SpentFact{Batch: b.ID, Body: b.Newest().Body, Height: At(&c.State.Tips, b.Chain).Height + 1, Block: "block-2"}
+	return ledgerdriver.Spent(c.FinalFact(b, ledger.OutcomePaid))
 }
 
 func (c *Cluster) FinalFact(b ledger.Batch, how ledger.Outcome) ledger.FinalFact {
-	a, fee := b.Newest(), fixed.New(50_000*Gwei)
-	if a.Bitcoin != nil {
-		fee = fixed.New(a.Bitcoin.Fee)
-	}
-	txid := sha256.Sum256(fmt.Append(nil, "tx", b.ID, a.Body))
-	return ledger.FinalFact{
-		Batch: b.ID, Body: a.Body, Outcome: how, TxID: hex.EncodeToString(txid[:]), Fee: fee, Height: At(&c.State.Tips, b.Chain).Height + 1, Block: "block-2",
-	}
+	txid := sha256.Sum256(fmt.Append(nil, "tx", b.ID, b.Newest().Body))
+	return ledgerdriver.Final(b, ledger.FinalFact{
+		Outcome: how, TxID: hex.EncodeToString(txid[:]), Fee: fixed.New(50_000 * Gwei), Height: At(&c.State.Tips, b.Chain).Height + 1, Block: "block-2",
+	})
 }
 
 // Pay attests that a batch's newest attempt spent its anchor, is final and paid.

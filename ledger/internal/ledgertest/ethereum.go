@@ -3,6 +3,7 @@ package ledgertest
 import (
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -47,9 +48,7 @@ type Ethers struct {
 func NewEthers(t testing.TB, change ...func(*ledger.Genesis)) *Ethers {
 	t.Helper()
 	c := Running(t, func(g *ledger.Genesis) {
-		p := g.Pools[0]
-		p.Asset, p.MinSupply, p.MinBorrow, p.MinWithdraw = "eth", fixed.New(Gwei), fixed.New(Gwei), fixed.New(Gwei)
-		g.Pools = []ledger.PoolParam{g.Pools[0], p, g.Pools[1]}
+		g.Pools = []ledger.PoolParam{g.Pools[0], ledgerdriver.Pool("eth", Gwei, g.Pools[0]), g.Pools[1]}
 		for _, f := range change {
 			f(g)
 		}

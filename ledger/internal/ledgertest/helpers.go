@@ -1,19 +1,17 @@
 package ledgertest
 
 import (
-	"crypto/ed25519"
-	"crypto/sha256"
 	"encoding/hex"
 	"math"
 	"slices"
 	"strconv"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
 func (c *Cluster) Event(name string) (ledger.Event, bool) {
@@ -133,15 +131,7 @@ func Num(s string) fixed.Int { return fixed.MustParse(s) }
 
 // Certified returns a certificate for the current head.
 func (c *Cluster) Certified() ledger.Certificate {
-	a := ledger.Approval{
-		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, Height: c.State.Height, Head: c.State.Head,
-		RootHeight: c.State.RootHeight, Root: c.State.Root, Members: c.State.Epoch().MembersHash(),
-	}
-	cert := ledger.Certificate{Approval: a}
-	for _, k := range c.Keys[:c.State.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, a))
-	}
-	return cert
+	return ledgerdriver.CertifyHead(c.State, c.Keys[:c.State.Epoch().Q()])
 }
 
 // RunFor advances time while attesting prices and fee rates, so that it does not count as an outage.
@@ -151,20 +141,14 @@ func (c *Cluster) RunFor(seconds uint64) {
 	}
 }
 
-// secrets returns the private keys of a key's generation.
-func (c *Cluster) secrets(key string) (*secp256k1.PrivateKey, ed25519.PrivateKey) {
-	if ledger.KeyGenerationOf(key) <= 1 {
-		return c.ECDSA, c.Ed25519
-	}
-	seed := sha256.Sum256([]byte(key))
-	return secp256k1.PrivKeyFromBytes(seed[:]), ed25519.NewKeyFromSeed(seed[:])
+func (c *Cluster) master() ledgerdriver.MasterKeys {
+	return ledgerdriver.MasterKeys{ECDSA: c.ECDSA, Ed25519: c.Ed25519}
 }
 
 // VoteRekey has a quorum decide a key rotation.
 func (c *Cluster) VoteRekey() {
 	c.T.Helper()
-	p := ledger.Proposal{Kind: ledger.ProposeRekey, Text: "a backup has leaked", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
-	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledger.Vote{Hash: p.Hash(), Proposal: &p, Yes: true})
+	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledgerdriver.VoteFor(ledgerdriver.RekeyProposal(c.State)))
 }
 
 // ActivateNext makes the key shares of the epoch that is being prepared, and activates it.
@@ -179,10 +163,7 @@ func (c *Cluster) ActivateNext() {
 // ProveKeys makes the test signatures of the active epoch.
 func (c *Cluster) ProveKeys() {
 	c.T.Helper()
-	for _, id := range At(&c.State.Infos, c.State.Epoch().Number).Tests {
-		b := At(&c.State.Batches, id)
-		c.Some(1, ledger.KindTestSig, ledger.TestSig{Batch: id, Signature: c.Sign(b.Key, b.Digest)})
-	}
+	c.master().ProveEpoch(c.State, func(kind ledger.Kind, body any) { c.Some(1, kind, body) })
 }
 
 // Rekey rotates the keys. The next ticks plan the moves and register the accounts' addresses.

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -128,11 +129,6 @@ type MarketUser struct {
 	ID ledger.AccountID
 }
 
-// trusting skips signatures, which would take most of a long run's time.
-type trusting struct{}
-
-func (trusting) Verdict(ledger.SignatureCheck) bool { return true }
-
 func NewMarket(t testing.TB, change ...func(*ledger.Genesis)) *Market {
 	m := &Market{
 		Cluster: Running(t, append([]func(*ledger.Genesis){modelSettings}, change...)...), Gwei: 1, Tip: 0.01,
@@ -160,7 +156,7 @@ func (m *Market) Vault(chain, role string) ledger.Sender {
 }
 
 func (m *Market) apply(cmd ledger.Command) ledger.Code {
-	r := m.State.Simulate(cmd, trusting{})
+	r := m.State.Simulate(cmd, ledgerdriver.SkipSignatures{})
 	if len(r.Panics) > 0 {
 		m.T.Fatal(r.Panics)
 	}
@@ -296,9 +292,7 @@ func (m *Market) MineBlocks() {
 func (m *Market) confirm(chain string, final ledger.FinalFact) {
 	m.Mined[final.Batch] = true
 	delay := marketDelays[chain]
-	m.after(delay.mined, func() {
-		m.Attest(ledger.KindSpent, ledger.SpentFact{Batch: final.Batch, Body: final.Body, Height: final.Height, Block: final.Block})
-	})
+	m.after(delay.mined, func() { m.Attest(ledger.KindSpent, ledgerdriver.Spent(final)) })
 	m.after(delay.mined+delay.final, func() { m.Attest(ledger.KindFinal, final) })
 }
 

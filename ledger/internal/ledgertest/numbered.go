@@ -3,10 +3,9 @@ package ledgertest
 import (
 	"crypto/ed25519"
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -14,10 +13,9 @@ import (
 )
 
 const (
-	SolanaCAIP2 = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
-	ICPCAIP2    = "icp:test"
-	CKUSDC      = "xevnm-gaaaa-aaaar-qafnq-cai"
-	usdcMint    = "EPjFWdd5AufqSSqeM2qN1xzybapC8G4wEGGkZwyTDt1v"
+	SolanaCAIP2 = ledgerdriver.SolanaCAIP2
+	ICPCAIP2    = ledgerdriver.ICPCAIP2
+	CKUSDC      = ledgerdriver.USDCLedger
 	PayeeSOL    = "7S3P4HxJpyyigGzodYwHtCxZyUQe9JiBMHyRWXArAaKv"
 
 	ICPFee    = 10_000
@@ -31,23 +29,7 @@ var PayeeICP = address.Principal(Must(address.ICPPrincipalOf(MemberKey(9).Public
 // FourChains adds Solana and the Internet Computer to a genesis.
 func FourChains(g *ledger.Genesis) {
 	g.Version = max(*InitialVersion, 2)
-	g.Chains = append(g.Chains,
-		ledger.ChainParam{Name: ledger.ICP, CAIP2: ICPCAIP2, MinRate: 1, MaxRate: 1},
-		ledger.ChainParam{Name: ledger.Solana, CAIP2: SolanaCAIP2, MinRate: 1, MaxRate: 10_000_000, MinTip: 1, Float: fixed.New(10_000_000_000)},
-	)
-	assets := []ledger.AssetParam{
-		{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: ICPFee},
-		{ID: "sol", Symbol: "SOL", Decimals: 9, Chain: ledger.Solana},
-		{ID: "usdc.icp", Symbol: "USDC", Decimals: 6, Chain: ledger.ICP, Token: CKUSDC, Gas: TokenFee, Stable: true},
-		{ID: "usdc.sol", Symbol: "USDC", Decimals: 6, Chain: ledger.Solana, Token: usdcMint, Stable: true},
-	}
-	for _, a := range assets {
-		p := g.Pools[0]
-		p.Asset, p.MinSupply, p.MinBorrow, p.MinWithdraw = a.ID, fixed.New(100_000), fixed.New(100_000), fixed.New(100_000)
-		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, p)
-	}
-	slices.SortFunc(g.Assets, func(a, b ledger.AssetParam) int { return strings.Compare(a.ID, b.ID) })
-	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return strings.Compare(a.Asset, b.Asset) })
+	ledgerdriver.AddSolanaAndICP(g, ledgerdriver.Pool("", 100_000, g.Pools[0]), 10_000_000, TokenFee)
 }
 
 type NumberedCluster struct {
@@ -93,12 +75,8 @@ func (c *NumberedCluster) Time(ms uint64) {
 		c.Tick(step)
 		ms -= step
 		if round := c.State.Time() / 15; At(&c.State.Prices, "icp").Round < round {
-			var all []ledger.PriceReport
-			for asset, price := range map[string]string{"btc": "5000000000000", "eth": "250000000000", "usdt.eth": "100000000", "icp": "500000000", "sol": "15000000000", "usdc.sol": "100000000", "usdc.icp": "100000000"} {
-				all = append(all, ledger.PriceReport{Asset: asset, Round: round, Price: Num(price), Observed: c.State.Millis})
-			}
-			slices.SortFunc(all, func(a, b ledger.PriceReport) int { return strings.Compare(a.Asset, b.Asset) })
-			c.All(ledger.KindPrice, all)
+			usd := map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1, "icp": 5, "sol": 150, "usdc.sol": 1, "usdc.icp": 1}
+			c.All(ledger.KindPrice, ledgerdriver.Prices(c.State, round, usd))
 		}
 	}
 }

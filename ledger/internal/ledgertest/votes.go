@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
@@ -13,7 +14,7 @@ import (
 
 func (c *Cluster) Propose(i int, p ledger.Proposal) ledger.Code {
 	c.T.Helper()
-	return c.Say(i, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+	return c.Say(i, ledger.KindVote, ledgerdriver.VoteFor(p))
 }
 
 func (c *Cluster) Yes(i int, p ledger.Proposal) ledger.Code {
@@ -199,11 +200,9 @@ func UnderRules(version uint64) func(*ledger.Genesis) {
 func (c *Cluster) Restart() {
 	c.T.Helper()
 	root := RootOf(c.State.View())
-	cert := ledger.Certificate{Approval: c.Certified().Approval}
-	cert.Approval.Root, cert.Approval.RootHeight, cert.Approval.Height = root, c.State.Height, c.State.Height
-	for _, k := range c.Keys {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, cert.Approval))
-	}
+	a := c.Certified().Approval
+	a.Root, a.RootHeight = root, c.State.Height
+	cert := ledgerdriver.Certify(a, c.Keys)
 	var file bytes.Buffer
 	if err := ledger.WriteBooks(&file, c.State, cert); err != nil {
 		c.T.Fatal(err)
