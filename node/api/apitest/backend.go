@@ -3,8 +3,8 @@ package apitest
 import (
 	"context"
 	"errors"
-	"slices"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
@@ -154,26 +154,12 @@ func (c *Cluster) Certificate(min uint64) (ledger.Certificate, []ledger.Header, 
 	if min > v.Height {
 		return ledger.Certificate{}, nil, false
 	}
-	a := ledger.Approval{
-		Cluster: v.Cluster, Epoch: v.Epoch().Number, Height: v.Height, Head: v.Head,
-		RootHeight: v.RootHeight, Root: v.Root, Members: v.Epoch().MembersHash(),
-	}
-	cert := ledger.Certificate{Approval: a}
-	for _, k := range c.members[:v.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, a))
-	}
-	return cert, nil, true
+	return ledgerdriver.CertifyHead(v, c.members[:v.Epoch().Q()]), nil, true
 }
 
 // StrongCertificate is signed by all.
 func (c *Cluster) StrongCertificate() (ledger.Certificate, bool) {
-	cert, _, ok := c.Certificate(0)
-	cert.Signatures = nil
-	for _, k := range c.members {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, cert.Approval))
-	}
-	slices.SortFunc(cert.Signatures, func(a, b ledger.MemberSig) int { return slices.Compare(a.Member[:], b.Member[:]) })
-	return cert, ok
+	return ledgerdriver.CertifyHead(c.View(), c.members), true
 }
 
 // Member is the cluster with the voice of its i-th member, for its operator.

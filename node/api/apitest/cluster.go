@@ -7,9 +7,7 @@
 package apitest
 
 import (
-	"cmp"
 	"crypto/ed25519"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"log/slog"
@@ -19,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/internal/testsig"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -28,17 +27,16 @@ import (
 	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/archive"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
 // Chains of the test cluster.
 const (
-	BitcoinCAIP2  = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
-	EthereumCAIP2 = "eip155:1337"
-	Token         = "0x5FbDB2315678afecb367f032d93F642f64180aa3"
+	BitcoinCAIP2  = ledgerdriver.BitcoinCAIP2
+	EthereumCAIP2 = ledgerdriver.EthereumCAIP2
+	Token         = ledgerdriver.USDTContract
 )
 
-const start = 1_700_000_000_000 // ledger time at genesis, ms
+const seeds ledgerdriver.Seeds = "apitest"
 
 // Cluster is one replica whose commands are applied as they come.
 type Cluster struct {
@@ -47,8 +45,7 @@ type Cluster struct {
 	t       testing.TB
 	genesis ledger.Genesis       // before the members
 	members []ed25519.PrivateKey // sorted by id
-	ecdsa   *secp256k1.PrivateKey
-	ed25519 ed25519.PrivateKey
+	master  ledgerdriver.MasterKeys
 
 	mu      sync.Mutex
 	state   *ledger.State
@@ -105,24 +102,13 @@ func of(t testing.TB, g ledger.Genesis) *Cluster {
 		signed: map[uint64][]api.SignedSession{}, seen: map[ledger.AccountID][]api.Sighting{}, paid: map[string]payment{},
 		status: api.NodeStatus{Name: "node-1", Version: "test", Role: "leader", Leader: "node-1"},
 	}
-	for i := range 4 {
-		c.members = append(c.members, ed25519.NewKeyFromSeed(seed("member", i)))
+	keys, members := seeds.Members(4, "operator node-")
+	for i, m := range members {
+		m.Addr = fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", 4101+i)
+		g.Epoch.Members = append(g.Epoch.Members, m)
 	}
-	id := func(k ed25519.PrivateKey) ledger.MemberID { return ledger.MemberID(k.Public().(ed25519.PublicKey)) }
-	slices.SortFunc(c.members, func(a, b ed25519.PrivateKey) int {
-		x, y := id(a), id(b)
-		return slices.Compare(x[:], y[:])
-	})
-	c.status.Member = id(c.members[0])
-	c.ecdsa = secp256k1.PrivKeyFromBytes(seed("ecdsa", 0))
-	c.ed25519 = ed25519.NewKeyFromSeed(seed("ed25519", 0))
-	for i, k := range c.members {
-		name := fmt.Sprintf("node-%d", i+1)
-		g.Epoch.Members = append(g.Epoch.Members, ledger.Member{
-			ID: id(k), Name: name, Operator: "operator " + name, Addr: fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", 4101+i),
-		})
-	}
-	c.status.Member = id(c.members[0])
+	c.members, c.status.Member = keys, members[0].ID
+	c.master = ledgerdriver.MasterKeys{ECDSA: seeds.Secp256k1("ecdsa", 0), Ed25519: seeds.Ed25519("ed25519", 0), Seeds: seeds}
 	s, err := ledger.NewState(g)
 	if err != nil {
 		t.Fatalf("test genesis: %v", err)
@@ -164,54 +150,22 @@ func (c *Cluster) withKeys() *Cluster {
 	c.Say(ledger.KindHeight, []ledger.HeightReport{{Chain: "btc", Height: 100, Hash: "b"}, {Chain: "eth", Height: 100, Hash: "e"}})
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}, {Chain: "eth", Rate: 1_000_000_000, Tip: 1_000_000_000}})
 	c.Prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
-	if hot, ok := c.View().Vault("eth", address.RoleGas); ok {
-		c.Say(ledger.KindFloat, ledger.FloatFact{Chain: "eth", Address: hot.Address, Amount: ether})
-	}
-	if hot, ok := c.View().Vault("eth", address.RoleHot); ok {
-		c.Say(ledger.KindFloat, ledger.FloatFact{Chain: "eth", Address: hot.Address, Amount: ether})
-	}
+	ledgerdriver.FundFloats(c.View(), "eth", ether, c.Say)
 	c.startBase()
 	return c
 }
 
 var ether = fixed.New(1_000_000_000_000_000_000)
 
-func seed(what string, i int) []byte {
-	h := sha256.Sum256([]byte(fmt.Sprint("apitest/", what, "/", i)))
-	return h[:]
-}
-
 func genesis() ledger.Genesis {
-	pool := func(asset string, least uint64) ledger.PoolParam {
-		return ledger.PoolParam{
-			Asset: asset, Opt: 8000, S1: 400, S2: 6000, RF: 1000, LTV: 7500, LT: 8000, Bonus: 10500,
-			MinSupply: fixed.New(least), MinBorrow: fixed.New(least), MinWithdraw: fixed.New(least),
-		}
+	pool := ledger.PoolParam{Opt: 8000, S1: 400, S2: 6000, RF: 1000, LTV: 7500, LT: 8000, Bonus: 10500}
+	g := ledgerdriver.Genesis(ledgerdriver.Pool("btc", 10_000, pool), ledgerdriver.Pool("usdt.eth", 1_000_000, pool))
+	g.Name, g.Assets[2].Gas = "coffer-test-1", 65_000
+	g.Chains = []ledger.ChainParam{
+		{Name: "btc", CAIP2: BitcoinCAIP2, Final: 6, Sweep: 1, MinRate: 1_000, MaxRate: 50_000, BlockSubsidy: 5_000_000_000},
+		{Name: "eth", CAIP2: EthereumCAIP2, Sweep: 1, MinRate: 1, MaxRate: 10_000_000_000, MinTip: 1, Float: ether},
 	}
-	return ledger.Genesis{
-		Version: ledger.NewestRules, Name: "coffer-test-1", Brand: "coffer.test", Millis: start,
-		Epoch: ledger.Epoch{F: 1, M: 3, FactQuorum: 3},
-		Chains: []ledger.ChainParam{
-			{Name: "btc", CAIP2: BitcoinCAIP2, Final: 6, Sweep: 1, MinRate: 1_000, MaxRate: 50_000, BlockSubsidy: 5_000_000_000},
-			{Name: "eth", CAIP2: EthereumCAIP2, Sweep: 1, MinRate: 1, MaxRate: 10_000_000_000, MinTip: 1, Float: ether},
-		},
-		Assets: []ledger.AssetParam{
-			{ID: "btc", Symbol: "BTC", Decimals: 8, Chain: "btc"},
-			{ID: "eth", Symbol: "ETH", Decimals: 18, Chain: "eth", Gas: 21_000},
-			{ID: "usdt.eth", Symbol: "USDT", Decimals: 6, Chain: "eth", Token: Token, Gas: 65_000, Stable: true},
-		},
-		Pools:  []ledger.PoolParam{pool("btc", 10_000), pool("usdt.eth", 1_000_000)},
-		Params: ledger.DefaultParams(),
-	}
-}
-
-func (c *Cluster) sign(key string, digest ledger.Hash) []byte {
-	secp, edwards := c.secrets(key)
-	if ledger.CurveOf(key) == ledger.CurveEd25519 {
-		return ed25519.Sign(edwards, digest[:])
-	}
-	sig := ecdsa.SignCompact(secp, digest[:], true)
-	return sig[1:]
+	return g
 }
 
 // Drill is what operators print who signed with backups of the KeyShares in force.
@@ -219,7 +173,7 @@ func (c *Cluster) Drill(name string) client.Drilled {
 	v := c.View()
 	d := client.Drilled{Name: name, Signatures: map[string]string{}}
 	for _, k := range v.Keys.All() {
-		d.Signatures[k.ID] = hex.EncodeToString(c.sign(k.ID, ledger.DrillMessage(v.Cluster, k.ID, k.Epoch, name)))
+		d.Signatures[k.ID] = hex.EncodeToString(c.master.Sign(k.ID, ledger.DrillMessage(v.Cluster, k.ID, k.Epoch, name)))
 	}
 	return d
 }
@@ -228,31 +182,21 @@ func (c *Cluster) Drill(name string) client.Drilled {
 // quorum's sessions compute with, here in one place.
 func (c *Cluster) PrivateKey(p address.Path) *secp256k1.PrivateKey {
 	c.t.Helper()
-	delta, err := address.Delta(address.KeyECDSA, ledger.KeyECDSA1, c.ecdsa.PubKey().SerializeCompressed(), p)
+	delta, err := address.Delta(address.KeyECDSA, ledger.KeyECDSA1, c.master.ECDSA.PubKey().SerializeCompressed(), p)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	var tweak secp256k1.ModNScalar
-	tweak.SetBytes(&delta)
-	return secp256k1.NewPrivateKey(tweak.Add(&c.ecdsa.Key))
+	return ledgerdriver.ChildKey(c.master.ECDSA, delta)
 }
 
 // flip certifies the opened epoch.
 func (c *Cluster) flip() {
 	v := c.View()
-	o := v.Opening
-	if o == nil {
+	if v.Opening == nil {
 		c.t.Fatal("the test cluster opened no epoch")
 		return
 	}
-	a := ledger.Approval{
-		Cluster: v.Cluster, Epoch: v.Epoch().Number, Height: o.Height, Head: o.Head, RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),
-	}
-	cert := ledger.Certificate{Approval: a}
-	for _, k := range c.members[:v.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, a))
-	}
-	c.say(c.members[0], ledger.KindFlip, cert)
+	c.say(c.members[0], ledger.KindFlip, ledgerdriver.CertifyOpening(v, c.members[:v.Epoch().Q()]))
 }
 
 // EIP712 sets whether requests may be signed by that scheme, as a vote would.
@@ -276,12 +220,7 @@ func (c *Cluster) Insure(account ledger.AccountID) {
 // the whole cluster.
 func (c *Cluster) Stop(pool string, flag ledger.Flag) {
 	c.t.Helper()
-	p := ledger.Proposal{Kind: ledger.ProposeStop, Text: "test", Pool: pool, Flag: flag}
-	for _, k := range c.members[:c.View().Epoch().FactQuorum] {
-		if code := c.say(k, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p}); code != ledger.OK {
-			c.t.Fatalf("vote to stop %q: %s", pool, code)
-		}
-	}
+	c.vote(c.View().Epoch().FactQuorum, ledger.Proposal{Kind: ledger.ProposeStop, Text: "test", Pool: pool, Flag: flag})
 }
 
 // Say has every member attest body, and expects OK of each.
@@ -321,10 +260,7 @@ func (c *Cluster) Quench() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	cert := ledger.Certificate{Approval: c.state.QuenchApproval(next)}
-	for _, k := range c.members {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, cert.Approval))
-	}
+	cert := ledgerdriver.Certify(c.state.QuenchApproval(next), c.members)
 	if _, err := c.state.Quench(cert, nil); err != nil {
 		c.t.Fatal(err)
 	}
@@ -448,14 +384,7 @@ func (c *Cluster) Weigh(asset string, missing uint64) {
 // Prices closes a round, in whole USD.
 func (c *Cluster) Prices(usd map[string]uint64) {
 	v := c.View()
-	var rs []ledger.PriceReport
-	for asset, p := range usd {
-		rs = append(rs, ledger.PriceReport{
-			Asset: asset, Round: v.Time() / v.Params.RoundSeconds, Price: fixed.New(p * 100_000_000), Observed: v.Millis,
-		})
-	}
-	slices.SortFunc(rs, func(a, b ledger.PriceReport) int { return cmp.Compare(a.Asset, b.Asset) })
-	c.Say(ledger.KindPrice, rs)
+	c.Say(ledger.KindPrice, ledgerdriver.Prices(v, v.Time()/v.Params.RoundSeconds, usd))
 }
 
 // Mine raises a chain's height.
@@ -469,23 +398,21 @@ func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units u
 	c.t.Helper()
 	v := c.View()
 	a, _ := v.Asset(asset)
-	w, ok := v.AddressOf(account, a.Chain, purpose)
+	f, ok := ledgerdriver.Deposit(v, account, asset, purpose, fixed.New(units))
 	if !ok {
 		c.t.Fatalf("account %s has no address on %s", account, a.Chain)
 	}
-	tip, _ := v.Tips.Get(a.Chain)
 	c.mu.Lock()
 	c.blocks++
 	txid := fmt.Sprintf("%064x:0", c.blocks)
 	c.mu.Unlock()
 	if a.IsNative() { // Ether is attested as the balance of an address, so units is all that it has received.
-		txid = ledger.NativeIDOn(a.Chain, w.Address, tip.Height)
+		txid = ledger.NativeIDOn(a.Chain, f.Address, f.Height)
 	} else if address.IsFurtherNetwork(a.Chain) {
 		txid = address.OnNetwork(a.Chain, "0x"+txid)
 	}
-	c.Say(ledger.KindInflow, ledger.InflowFact{
-		Chain: a.Chain, ID: txid, Address: w.Address, Asset: asset, Amount: fixed.New(units), Height: tip.Height, Block: "block",
-	})
+	f.ID, f.Block = txid, "block"
+	c.Say(ledger.KindInflow, f)
 	c.Mine(a.Chain, 12)
 	if ledger.IsEVM(a.Chain) {
 		c.Settle()
@@ -503,22 +430,14 @@ func (c *Cluster) settle(outcome func(ledger.Batch) ledger.Outcome) {
 	c.t.Helper()
 	c.Tick(10 * time.Second)
 	v := c.View()
-	for id := range v.Live.All() {
-		b, _ := v.Batches.Get(id)
-		if b.Kind != ledger.BatchPay {
-			continue
-		}
+	for _, b := range ledgerdriver.Payments(v) {
 		tip, _ := v.Tips.Get(b.Chain)
-		a := b.Newest()
-		c.Say(ledger.KindSpent, ledger.SpentFact{Batch: id, Body: a.Body, Height: tip.Height, Block: "block"})
-		c.Mine(b.Chain, 12)
-		fee := fixed.New(1_000)
-		if a.Bitcoin != nil {
-			fee = fixed.New(a.Bitcoin.Fee)
-		}
-		c.Say(ledger.KindFinal, ledger.FinalFact{
-			Batch: id, Body: a.Body, Outcome: outcome(b), TxID: fmt.Sprintf("%064x", 1_000_000+id), Fee: fee, Height: tip.Height, Block: "block",
+		final := ledgerdriver.Final(b, ledger.FinalFact{
+			Outcome: outcome(b), TxID: fmt.Sprintf("%064x", 1_000_000+b.ID), Fee: fixed.New(1_000), Height: tip.Height, Block: "block",
 		})
+		c.Say(ledger.KindSpent, ledgerdriver.Spent(final))
+		c.Mine(b.Chain, 12)
+		c.Say(ledger.KindFinal, final)
 	}
 }
 

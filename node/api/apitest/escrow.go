@@ -2,16 +2,14 @@ package apitest
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
@@ -27,36 +25,19 @@ var _ api.EscrowRelay = (*Cluster)(nil)
 
 // EscrowGuardians returns the keys of the three guardians of WithEscrows, ascending.
 func EscrowGuardians() (keys []string) {
-	for _, k := range escrowGuardianKeys() {
-		keys = append(keys, xOnly(k))
-	}
+	keys, _ = seeds.EscrowGuardians(3)
 	return keys
 }
 
 // EscrowGuardianKey returns the private key of the i-th of EscrowGuardians.
-func EscrowGuardianKey(i int) *secp256k1.PrivateKey { return escrowGuardianKeys()[i] }
-
-func escrowGuardianKeys() (keys []*secp256k1.PrivateKey) {
-	for i := range 3 {
-		keys = append(keys, secp256k1.PrivKeyFromBytes(seed("escrow guardian", i)))
-	}
-	slices.SortFunc(keys, func(a, b *secp256k1.PrivateKey) int {
-		return slices.Compare(schnorr.SerializePubKey(a.PubKey()), schnorr.SerializePubKey(b.PubKey()))
-	})
-	return keys
-}
-
-func xOnly(k *secp256k1.PrivateKey) string {
-	return hex.EncodeToString(schnorr.SerializePubKey(k.PubKey()))
+func EscrowGuardianKey(i int) *secp256k1.PrivateKey {
+	public, private := seeds.EscrowGuardians(3)
+	return private[public[i]]
 }
 
 // WithEscrows enables escrow loans of up to $50,000 each and $90,000 in total, with two of three guardians and the
 // manual's starting ratios.
-func WithEscrows(g *ledger.Genesis) {
-	p := &g.Params
-	p.EscrowGuardians, p.EscrowQuorum, p.EscrowDebtCap, p.EscrowMaxLoan = EscrowGuardians(), 2, 90_000, 50_000
-	p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps = 6_000, 7_000, 10_800, 3_000
-}
+func WithEscrows(g *ledger.Genesis) { ledgerdriver.EnableEscrows(&g.Params, EscrowGuardians(), 2) }
 
 // Upgrade puts a later protocol version in force with its conversions, as if the members had decided it earlier.
 func (c *Cluster) Upgrade(version uint64) {
@@ -89,7 +70,7 @@ func (c *Cluster) wantEscrow(id ledger.AccountID, phase ledger.EscrowPhase) {
 func (c *Cluster) FundEscrow(id ledger.AccountID, sats uint64) escrow.Coin {
 	c.t.Helper()
 	tip, _ := c.View().Tips.Get(ledger.Bitcoin)
-	coin := escrow.Coin{Outpoint: fmt.Sprintf("%x:0", seed(id, int(c.View().Height))), Sats: sats}
+	coin := escrow.Coin{Outpoint: fmt.Sprintf("%x:0", seeds.Seed(id, int(c.View().Height))), Sats: sats}
 	c.Mine(ledger.Bitcoin, 6)
 	c.Say(ledger.KindInflow, ledger.InflowFact{
 		Chain: ledger.Bitcoin, ID: coin.Outpoint, Address: c.Escrow(id).Address, Asset: "btc", Amount: fixed.New(sats), Height: tip.Height + 1, Block: "block",
@@ -99,15 +80,7 @@ func (c *Cluster) FundEscrow(id ledger.AccountID, sats uint64) escrow.Coin {
 
 // SignSchnorr returns a key's BIP-340 signatures of digests.
 func (c *Cluster) SignSchnorr(k *secp256k1.PrivateKey, digests ...[32]byte) (sigs []escrow.Signature) {
-	c.t.Helper()
-	for _, d := range digests {
-		sig, err := schnorr.Sign(k, d[:], schnorr.FastSign())
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		sigs = append(sigs, escrow.Signature(sig.Serialize()))
-	}
-	return sigs
+	return ledgerdriver.SignSchnorr(k, digests...)
 }
 
 // Cosign returns the i-th guardian's signatures of an escrow's collection, or its acknowledgment if there is none.
@@ -115,9 +88,9 @@ func (c *Cluster) Cosign(id ledger.AccountID, i int) ledger.Cosign {
 	c.t.Helper()
 	e, key := c.Escrow(id), EscrowGuardianKey(i)
 	if spend, err := e.Spend(); err == nil {
-		return ledger.Cosign{Account: id, Guardian: xOnly(key), TxID: spend.TxID(), Signatures: c.SignSchnorr(key, spend.Digests()...)}
+		return ledgerdriver.Cosignature(id, spend, key)
 	}
-	return ledger.Cosign{Account: id, Guardian: xOnly(key), Signatures: c.SignSchnorr(key, e.Contract.Terms.AckDigest())}
+	return ledgerdriver.Acknowledgment(id, e.Contract.Terms, key)
 }
 
 // AcknowledgeEscrow has a quorum of guardians acknowledge a WAITING escrow.
@@ -164,16 +137,7 @@ func (c *Cluster) SignEscrow(id ledger.AccountID) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	key := signing.Contract.Terms.KeyID()
-	master, _ := c.secrets(key)
-	child, err := address.DeriveTaproot(key, master.PubKey().SerializeCompressed(), signing.Contract.Path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	var scalar secp256k1.ModNScalar
-	scalar.SetBytes(&child.Delta)
-	sigs := c.SignSchnorr(secp256k1.NewPrivateKey(scalar.Add(&master.Key)), signing.Digests...)
-	c.mustSay(c.members[0], ledger.KindEscrowSigned, ledger.EscrowSigned{Batch: batch, Signatures: sigs})
+	c.mustSay(c.members[0], ledger.KindEscrowSigned, c.master.SignEscrow(batch, signing))
 }
 
 // SpendEscrowCoin attests the final spend of an escrow's coin by a transaction.

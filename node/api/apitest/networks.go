@@ -1,7 +1,6 @@
 package apitest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -9,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -39,9 +39,7 @@ func WithBase(g *ledger.Genesis) {
 		ledger.AssetParam{ID: "eth.base", Symbol: "ETH", Decimals: 18, Chain: Base, Gas: 21_000},
 		ledger.AssetParam{ID: "usdc.base", Symbol: "USDC", Decimals: 6, Chain: Base, Token: BaseUSDC, Gas: 65_000, Stable: true},
 	)
-	slices.SortFunc(g.Chains, func(a, b ledger.ChainParam) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(g.Assets, func(a, b ledger.AssetParam) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
+	ledgerdriver.SortGenesis(g)
 }
 
 // NewWithBase is NewWithKeys with WithBase.
@@ -57,9 +55,8 @@ func (c *Cluster) startBase() {
 	}
 	c.Mine(Base, 100)
 	c.renewBase()
-	for _, role := range []string{address.RoleGas, address.RoleHot} {
-		vault, _ := c.View().Vault(Base, role)
-		c.Say(ledger.KindFloat, ledger.FloatFact{Chain: Base, Address: vault.Address, Amount: ether})
+	if !ledgerdriver.FundFloats(c.View(), Base, ether, c.Say) {
+		c.t.Fatal("a vault of base is missing")
 	}
 }
 

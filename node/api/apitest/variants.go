@@ -1,11 +1,11 @@
 package apitest
 
 import (
-	"cmp"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
@@ -29,12 +29,18 @@ func (c *Cluster) Pass(p ledger.Proposal) {
 	c.t.Helper()
 	p.Text = "test"
 	terms := c.View().Terms(p)
-	for _, k := range c.members[:terms.Quorum] {
-		if code := c.say(k, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p}); code != ledger.OK {
+	c.vote(terms.Quorum, p)
+	c.Wait(time.Duration(terms.DelayMillis) * time.Millisecond)
+}
+
+// vote has the first count members vote for a proposal.
+func (c *Cluster) vote(count int, p ledger.Proposal) {
+	c.t.Helper()
+	for _, k := range c.members[:count] {
+		if code := c.say(k, ledger.KindVote, ledgerdriver.VoteFor(p)); code != ledger.OK {
 			c.t.Fatalf("vote for %+v: %s", p, code)
 		}
 	}
-	c.Wait(time.Duration(terms.DelayMillis) * time.Millisecond)
 }
 
 // Wait lets time pass, and then renews the prices and fee rates of NewWithKeys.
@@ -48,28 +54,11 @@ func (c *Cluster) Wait(d time.Duration) {
 
 // Chains and tokens that WithSolanaAndICP adds.
 const (
-	SolanaCAIP2 = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
-	ICPCAIP2    = "icp:test"
-	USDCMint    = "EPjFWdd5AufqSSqeM2qN1xzybapC8G4wEGGkZwyTDt1v"
-	USDCLedger  = "xevnm-gaaaa-aaaar-qafnq-cai"
+	SolanaCAIP2 = ledgerdriver.SolanaCAIP2
+	ICPCAIP2    = ledgerdriver.ICPCAIP2
+	USDCMint    = ledgerdriver.USDCMint
+	USDCLedger  = ledgerdriver.USDCLedger
 )
 
 // WithSolanaAndICP lists both chains, each with pools for its own coin and for USDC.
-func WithSolanaAndICP(g *ledger.Genesis) {
-	g.Chains = append(g.Chains,
-		ledger.ChainParam{Name: ledger.ICP, CAIP2: ICPCAIP2, MinRate: 1, MaxRate: 1},
-		ledger.ChainParam{Name: ledger.Solana, CAIP2: SolanaCAIP2, MinRate: 1, MaxRate: 1_000, MinTip: 1, Float: fixed.New(10_000_000_000)},
-	)
-	for _, a := range []ledger.AssetParam{
-		{ID: "icp", Symbol: "ICP", Decimals: 8, Chain: ledger.ICP, Gas: 10_000},
-		{ID: "sol", Symbol: "SOL", Decimals: 9, Chain: ledger.Solana},
-		{ID: "usdc.icp", Symbol: "USDC", Decimals: 6, Chain: ledger.ICP, Token: USDCLedger, Gas: 10_000, Stable: true},
-		{ID: "usdc.sol", Symbol: "USDC", Decimals: 6, Chain: ledger.Solana, Token: USDCMint, Stable: true},
-	} {
-		pool := g.Pools[0]
-		pool.Asset = a.ID
-		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, pool)
-	}
-	slices.SortFunc(g.Assets, func(a, b ledger.AssetParam) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
-}
+func WithSolanaAndICP(g *ledger.Genesis) { ledgerdriver.AddSolanaAndICP(g, g.Pools[0], 1_000, 10_000) }
