@@ -4,26 +4,24 @@ package plantest
 
 import (
 	"crypto/ed25519"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/internal/testsig"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
 const (
-	Start        = 1_700_000_000_000
-	Token        = "0x5FbDB2315678afecb367f032d93F642f64180aa3"
+	Start        = ledgerdriver.StartMillis
+	Token        = ledgerdriver.USDTContract
 	Payee        = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"
-	BitcoinCAIP2 = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
-	EVMCAIP2     = "eip155:1337"
+	BitcoinCAIP2 = ledgerdriver.BitcoinCAIP2
+	EVMCAIP2     = ledgerdriver.EthereumCAIP2
 	Solana       = "EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
 	Gwei         = 1_000_000_000
 	LenderSeed   = 1
@@ -43,57 +41,28 @@ type Cluster struct {
 	serial  int
 }
 
-func SeedOf(what string, i int) []byte {
-	h := sha256.Sum256(fmt.Append(nil, "coffer/node/test/", what, "/", i))
-	return h[:]
-}
+const seeds ledgerdriver.Seeds = "coffer/node/test"
 
-func IDOf(k ed25519.PrivateKey) ledger.MemberID {
-	return ledger.MemberID(k.Public().(ed25519.PublicKey))
-}
+func SeedOf(what string, i int) []byte { return seeds.Seed(what, i) }
+
+func IDOf(k ed25519.PrivateKey) ledger.MemberID { return ledgerdriver.MemberID(k) }
 
 func Genesis(start uint64) (ledger.Genesis, []ed25519.PrivateKey) {
 	e, keys := epochOf(4, 1, 3)
-	pool := func(asset string, least uint64) ledger.PoolParam {
-		return ledger.PoolParam{
-			Asset: asset, Base: 200, Opt: 9200, S1: 700, S2: 30_000, RF: 1000, LTV: 7500, LT: 8000, Bonus: 10_500, LiqFee: 1000,
-			MinSupply: fixed.New(least), MinBorrow: fixed.New(least), MinWithdraw: fixed.New(least),
-		}
-	}
-	params := ledger.DefaultParams()
-	params.EIP712 = true
-	return ledger.Genesis{
-		Version: ledger.NewestRules, Name: "coffer-test", Brand: "coffer.test", Millis: start, Epoch: e,
-		Chains: []ledger.ChainParam{
-			{Name: ledger.Bitcoin, CAIP2: BitcoinCAIP2, Final: 6, MinRate: 1_500, MaxRate: 20_000, BlockSubsidy: 320_000_000},
-			{Name: ledger.Ethereum, CAIP2: EVMCAIP2, Sweep: 2, MinRate: Gwei, MaxRate: 20 * Gwei, MinTip: Gwei, Float: fixed.MustParse("10000000000000000000")},
-		},
-		Wallets: []string{"icp:test", "solana:" + Solana},
-		Assets: []ledger.AssetParam{
-			{ID: "btc", Symbol: "BTC", Decimals: 8, Chain: ledger.Bitcoin},
-			{ID: "eth", Symbol: "ETH", Decimals: 18, Chain: ledger.Ethereum, Gas: 21_000},
-			{ID: "usdt.eth", Symbol: "USDT", Decimals: 6, Chain: ledger.Ethereum, Token: Token, Gas: 100_000, Stable: true},
-		},
-		Pools:  []ledger.PoolParam{pool("btc", 5_100), pool("usdt.eth", 1_000_000)},
-		Params: params,
-	}, keys
+	pool := ledger.PoolParam{Base: 200, Opt: 9200, S1: 700, S2: 30_000, RF: 1000, LTV: 7500, LT: 8000, Bonus: 10_500, LiqFee: 1000}
+	g := ledgerdriver.Genesis(ledgerdriver.Pool("btc", 5_100, pool), ledgerdriver.Pool("usdt.eth", 1_000_000, pool))
+	g.Millis, g.Epoch, g.Params.EIP712 = start, e, true
+	g.Wallets = []string{"icp:test", "solana:" + Solana}
+	return g, keys
 }
 
 // epochOf returns a first epoch of n members, and their keys in the same order.
 func epochOf(n, f, m int) (ledger.Epoch, []ed25519.PrivateKey) {
-	var keys []ed25519.PrivateKey
-	for i := range n {
-		keys = append(keys, ed25519.NewKeyFromSeed(SeedOf("member", i)))
+	keys, members := seeds.Members(n, "operator-")
+	for i := range members {
+		members[i].Addr = "/ip4/127.0.0.1/tcp/4101"
 	}
-	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int {
-		x, y := IDOf(a), IDOf(b)
-		return slices.Compare(x[:], y[:])
-	})
-	e := ledger.Epoch{F: f, M: m, FactQuorum: m}
-	for i, k := range keys {
-		e.Members = append(e.Members, ledger.Member{ID: IDOf(k), Name: fmt.Sprint("node-", i+1), Operator: fmt.Sprint("operator-", i+1), Addr: "/ip4/127.0.0.1/tcp/4101"})
-	}
-	return e, keys
+	return ledger.Epoch{Members: members, F: f, M: m, FactQuorum: m}, keys
 }
 
 // SevenOfTen changes a genesis to ten members, of whom seven sign and three may be faulty.
@@ -111,9 +80,7 @@ func New(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Cluster{
-		T: t, State: s, Keys: keys, ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)), ed25519: ed25519.NewKeyFromSeed(SeedOf("ed25519", 0)),
-	}
+	return &Cluster{T: t, State: s, Keys: keys, ECDSA: seeds.Secp256k1("ecdsa", 0), ed25519: seeds.Ed25519("ed25519", 0)}
 }
 
 // Opened returns a cluster whose first epoch is opened but not activated.
@@ -140,10 +107,7 @@ func Running(t testing.TB, change ...func(*ledger.Genesis)) *Cluster {
 	c.Tick(15_000)
 	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: ledger.Bitcoin, Height: 200, Hash: "b"}, {Chain: ledger.Ethereum, Height: 100, Hash: "e"}})
 	c.All(ledger.KindFee, []ledger.FeeReport{{Chain: ledger.Bitcoin, Rate: 2_000}, {Chain: ledger.Ethereum, Rate: Gwei, Tip: Gwei}})
-	round := c.State.Time() / 15
-	for asset, p := range map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1} {
-		c.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: round, Price: fixed.New(p * 100_000_000), Observed: c.State.Millis}})
-	}
+	c.prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
 	return c
 }
 
@@ -192,57 +156,27 @@ func (c *Cluster) Tick(ms uint64) {
 	}
 }
 
-func (c *Cluster) Ready(k ledger.NextKey) ledger.ShareReady {
-	secp, edwards := c.secrets(k.Key)
-	r := ledger.ShareReady{Key: k.Key, Epoch: c.State.Next.Epoch.Number, Try: k.Try, Pub: secp.PubKey().SerializeCompressed(), Transcript: ledger.Hash{1}}
-	if ledger.CurveOf(k.Key) == ledger.CurveEd25519 {
-		r.Pub = edwards.Public().(ed25519.PublicKey)
-	}
-	return r
-}
+func (c *Cluster) Ready(k ledger.NextKey) ledger.ShareReady { return c.master().ShareReady(c.State, k) }
 
-// secrets returns the private keys of a key's generation.
-func (c *Cluster) secrets(key string) (*secp256k1.PrivateKey, ed25519.PrivateKey) {
-	if ledger.KeyGenerationOf(key) <= 1 {
-		return c.ECDSA, c.ed25519
-	}
-	return secp256k1.PrivKeyFromBytes(SeedOf(key, 0)), ed25519.NewKeyFromSeed(SeedOf(key, 0))
+func (c *Cluster) master() ledgerdriver.MasterKeys {
+	return ledgerdriver.MasterKeys{ECDSA: c.ECDSA, Ed25519: c.ed25519, Seeds: seeds, Transcript: ledger.Hash{1}}
 }
 
 // Rekey rotates the keys. The next ticks plan the moves and register the accounts' addresses.
 func (c *Cluster) Rekey() {
 	c.T.Helper()
-	p := ledger.Proposal{Kind: ledger.ProposeRekey, Text: "a backup has leaked", Seats: &ledger.Seats{Row: c.State.Epoch().Row()}}
-	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledger.Vote{Hash: p.Hash(), Proposal: &p, Yes: true})
+	c.Some(c.State.Epoch().Q(), ledger.KindVote, ledgerdriver.VoteFor(ledgerdriver.RekeyProposal(c.State)))
 	c.Tick(1000)
 	c.prepareNext(c.All)
 	c.Say(0, ledger.KindFlip, c.Flip())
-	info, _ := c.State.Infos.Get(c.State.Epoch().Number)
-	for _, id := range info.Tests {
-		c.Say(0, ledger.KindTestSig, c.Test(id))
-	}
+	c.master().ProveEpoch(c.State, func(kind ledger.Kind, body any) { c.Some(1, kind, body) })
 }
 
 // Test returns the test signature that a batch requires.
-func (c *Cluster) Test(id uint64) ledger.TestSig {
-	b := c.Batch(id)
-	secp, edwards := c.secrets(b.Key)
-	if ledger.CurveOf(b.Key) == ledger.CurveEd25519 {
-		return ledger.TestSig{Batch: id, Signature: ed25519.Sign(edwards, b.Digest[:])}
-	}
-	return ledger.TestSig{Batch: id, Signature: ecdsa.SignCompact(secp, b.Digest[:], true)[1:]}
-}
+func (c *Cluster) Test(id uint64) ledger.TestSig { return c.master().TestSig(c.Batch(id)) }
 
 func (c *Cluster) Flip() ledger.Certificate {
-	o := c.State.Opening
-	a := ledger.Approval{
-		Cluster: c.State.Cluster, Epoch: c.State.Epoch().Number, Height: o.Height, Head: o.Head, RootHeight: o.Height, Root: o.Root, Members: o.Epoch.MembersHash(),
-	}
-	cert := ledger.Certificate{Approval: a}
-	for _, k := range c.Keys[:c.State.Epoch().Q()] {
-		cert.Signatures = append(cert.Signatures, ledger.SignApproval(k, a))
-	}
-	return cert
+	return ledgerdriver.CertifyOpening(c.State, c.Keys[:c.State.Epoch().Q()])
 }
 
 func (c *Cluster) Batch(id uint64) ledger.Batch {
@@ -266,16 +200,11 @@ func (c *Cluster) Live() []ledger.Batch {
 // Payment returns the newest open payment batch.
 func (c *Cluster) Payment() ledger.Batch {
 	c.T.Helper()
-	var last ledger.Batch
-	for _, b := range c.Live() {
-		if b.Kind == ledger.BatchPay {
-			last = b
-		}
-	}
-	if last.ID == 0 {
+	open := ledgerdriver.Payments(c.State)
+	if len(open) == 0 {
 		c.T.Fatal("no payment is planned")
 	}
-	return last
+	return open[len(open)-1]
 }
 
 type Wallet struct {
@@ -284,17 +213,8 @@ type Wallet struct {
 }
 
 func WalletOf(t testing.TB, i int) Wallet {
-	t.Helper()
-	k := secp256k1.PrivKeyFromBytes(SeedOf("wallet", i))
-	a, err := address.P2WPKH("regtest", k.PubKey().SerializeCompressed())
-	if err != nil {
-		t.Fatal(err)
-	}
-	id, err := address.ParseCAIP10(BitcoinCAIP2 + ":" + a)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return Wallet{k, id}
+	w := seeds.BitcoinWallet(i)
+	return Wallet{w.Key, w.ID}
 }
 
 func (c *Cluster) Ask(w Wallet, cmd address.Command) {
@@ -313,15 +233,9 @@ func (c *Cluster) Intent(w Wallet, cmd address.Command) ledger.Command {
 
 // signed is Intent for a command that names its account.
 func (c *Cluster) signed(w Wallet, cmd address.Command) ledger.Command {
-	c.T.Helper()
-	a, _ := c.State.Accounts.Get(hex.EncodeToString(cmd.Account[:]))
-	cmd.Signer, cmd.Cluster, cmd.Nonce, cmd.Expires = w.ID, c.State.Genesis.ClusterName(), a.Nonce, int64(c.State.Time()+300)
-	text := c.State.Grammar().Render(&cmd)
-	sig, err := address.SignBIP322Simple(w.Key, "regtest", w.ID.Address, []byte(text))
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	return ledger.Command{Intent: &ledger.Intent{Scheme: address.SchemeBIP322, Text: text, Signature: sig}}
+	ledgerdriver.CompleteRequest(c.State, &cmd, w.ID, 300)
+	signer := ledgerdriver.Wallet{Key: w.Key, ID: w.ID, Scheme: address.SchemeBIP322}
+	return ledger.Command{Intent: signer.Sign(c.State.Grammar().Render(&cmd))}
 }
 
 func (c *Cluster) Open(w Wallet) ledger.AccountID {
@@ -334,16 +248,13 @@ func (c *Cluster) Open(w Wallet) ledger.AccountID {
 // Inflow returns the fact of a deposit, each time with a new transaction ID.
 func (c *Cluster) Inflow(account ledger.AccountID, asset, units, block string) ledger.InflowFact {
 	c.T.Helper()
-	a, _ := c.State.Asset(asset)
-	w, ok := c.State.AddressOf(account, a.Chain, ledger.PurposeSupply)
+	f, ok := ledgerdriver.Deposit(c.State, account, asset, ledger.PurposeSupply, fixed.MustParse(units))
 	if !ok {
 		c.T.Fatalf("no address of %s", account)
 	}
 	c.serial++
-	tip, _ := c.State.Tips.Get(a.Chain)
-	return ledger.InflowFact{
-		Chain: a.Chain, ID: fmt.Sprintf("%064x:0", c.serial), Address: w.Address, Asset: asset, Amount: fixed.MustParse(units), Height: tip.Height, Block: block,
-	}
+	f.ID, f.Block = fmt.Sprintf("%064x:0", c.serial), block
+	return f
 }
 
 // Paying returns a running cluster and the batch of a planned withdrawal of 0.4 BTC.

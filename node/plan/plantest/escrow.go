@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/btcsuite/btcd/btcec/v2/schnorr"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
@@ -32,12 +32,10 @@ func WaitingEscrow(t testing.TB) *Escrow {
 
 func waitingEscrow(t testing.TB, change func(*ledger.Genesis)) *Escrow {
 	t.Helper()
-	guardian := secp256k1.PrivKeyFromBytes(SeedOf("escrow guardian", 0))
+	guardians, keys := seeds.EscrowGuardians(1)
+	guardian := keys[guardians[0]]
 	c := Running(t, func(g *ledger.Genesis) {
-		p := &g.Params
-		p.EscrowGuardians, p.EscrowQuorum = []string{hex.EncodeToString(schnorr.SerializePubKey(guardian.PubKey()))}, 1
-		p.EscrowDebtCap, p.EscrowMaxLoan = 90_000, 50_000
-		p.EscrowLTV, p.EscrowLT, p.EscrowBonus, p.EscrowRateBps = 6_000, 7_000, 10_800, 3_000
+		ledgerdriver.EnableEscrows(&g.Params, guardians, 1)
 		change(g)
 	})
 	l := &Escrow{Cluster: c, guardian: guardian}
@@ -46,11 +44,8 @@ func waitingEscrow(t testing.TB, change func(*ledger.Genesis)) *Escrow {
 
 	w, g, cluster := WalletOf(t, HolderSeed), c.State.Grammar(), c.State.Genesis.ClusterName()
 	to, _ := address.SplitCAIP10(EVMCAIP2 + ":" + Payee)
-	cmd := address.Command{
-		Action: address.ActionOpenEscrow, Account: address.EscrowID(cluster, w.ID, 0), Collateral: g.Amount("btc", "100000000"),
-		Amount: g.Amount(escrowPool, "25000000000"), Pool: escrowPool, To: to, MaxFee: g.Amount(escrowPool, "10000000"),
-		RefundTo: w.ID, Key: [32]byte(schnorr.SerializePubKey(w.Key.PubKey())), Blocks: escrow.MinBlocks,
-	}
+	cmd := ledgerdriver.OpenEscrow(g, w.Key, to, w.ID)
+	cmd.Account = address.EscrowID(cluster, w.ID, 0)
 	if code := c.Run(c.signed(w, cmd)); code != ledger.OK {
 		t.Fatalf("%s: %s", cmd.Action, code)
 	}
@@ -70,7 +65,7 @@ func ActiveEscrowWith(t testing.TB, change func(*ledger.Genesis)) *Escrow {
 	l := waitingEscrow(t, change)
 	l.Fund(60_000_000)
 	l.Fund(40_000_000)
-	l.cosign("", l.Record().Contract.Terms.AckDigest())
+	l.Say(0, ledger.KindCosign, ledgerdriver.Acknowledgment(l.ID, l.Record().Contract.Terms, l.guardian))
 	l.Tick(2000)
 	l.WantPhase(ledger.EscrowActive)
 	return l
@@ -135,9 +130,7 @@ func (l *Escrow) Price(dollars uint64) {
 	l.T.Helper()
 	for range 6 {
 		l.Tick(15_000)
-		for asset, p := range map[string]uint64{"btc": dollars, "eth": 2_500, escrowPool: 1} {
-			l.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: l.State.Time() / 15, Price: fixed.New(p * 100_000_000), Observed: l.State.Millis}})
-		}
+		l.prices(map[string]uint64{"btc": dollars, "eth": 2_500, escrowPool: 1})
 	}
 }
 
@@ -158,12 +151,7 @@ func (l *Escrow) Seize() {
 	l.T.Helper()
 	l.settlePayments()
 	l.Price(33_000)
-	id, _ := hex.DecodeString(l.ID)
-	g := l.State.Grammar()
-	l.Ask(WalletOf(l.T, LenderSeed), address.Command{
-		Action: address.ActionLiquidate, Amount: g.MaxAmount(escrowPool), Pool: escrowPool, CollateralPool: "btc", Borrower: [16]byte(id),
-		AutoWithdrawTo: WalletOf(l.T, 99).ID, MaxFee: g.Amount("btc", "0"),
-	})
+	l.Ask(WalletOf(l.T, LenderSeed), ledgerdriver.LiquidateEscrow(l.State, l.ID, WalletOf(l.T, 99).ID))
 }
 
 // Cosign has the guardian sign the collection of a SEIZED escrow. The collection's batch is then open.
@@ -173,34 +161,14 @@ func (l *Escrow) Cosign() {
 	if err != nil {
 		l.T.Fatal(err)
 	}
-	l.cosign(spend.TxID(), spend.Digests()...)
+	l.Say(0, ledger.KindCosign, ledgerdriver.Cosignature(l.ID, spend, l.guardian))
 	l.Tick(1000)
-}
-
-func (l *Escrow) cosign(txid string, digests ...[32]byte) {
-	l.T.Helper()
-	l.Say(0, ledger.KindCosign, ledger.Cosign{Account: l.ID, Guardian: l.Record().Contract.Terms.Guardians[0], TxID: txid, Signatures: l.signEach(l.guardian, digests)})
-}
-
-func (l *Escrow) signEach(k *secp256k1.PrivateKey, digests [][32]byte) (sigs []escrow.Signature) {
-	l.T.Helper()
-	for _, d := range digests {
-		sig, err := schnorr.Sign(k, d[:])
-		if err != nil {
-			l.T.Fatal(err)
-		}
-		sigs = append(sigs, escrow.Signature(sig.Serialize()))
-	}
-	return sigs
 }
 
 // SignTweaked returns what a session yields for a digest: the BIP-340 signature by a master key plus a tweak.
 func (l *Escrow) SignTweaked(key string, tweak, digest [32]byte) escrow.Signature {
-	l.T.Helper()
-	master, _ := l.secrets(key)
-	var d secp256k1.ModNScalar
-	d.SetBytes(&tweak)
-	return l.signEach(secp256k1.NewPrivateKey(d.Add(&master.Key)), [][32]byte{digest})[0]
+	master, _ := l.master().Private(key)
+	return ledgerdriver.SignSchnorr(ledgerdriver.ChildKey(master, tweak), digest)[0]
 }
 
 // Signatures returns the cluster's signatures for the escrow's open batch.
@@ -211,14 +179,5 @@ func (l *Escrow) Signatures() ledger.EscrowSigned {
 	if err != nil {
 		l.T.Fatal(err)
 	}
-	key, _ := l.State.Keys.Get(b.Key)
-	child, err := address.DeriveTaproot(key.ID, key.Pub, d.Contract.Path)
-	if err != nil {
-		l.T.Fatal(err)
-	}
-	signed := ledger.EscrowSigned{Batch: b.ID}
-	for _, digest := range d.Digests {
-		signed.Signatures = append(signed.Signatures, l.SignTweaked(key.ID, child.Delta, digest))
-	}
-	return signed
+	return l.master().SignEscrow(b.ID, d)
 }

@@ -1,10 +1,9 @@
 package plantest
 
 import (
-	"cmp"
-	"slices"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -34,7 +33,7 @@ func WithRollup(g *ledger.Genesis) {
 	ether, token := g.Pools[0], g.Pools[0]
 	ether.Asset, token.Asset = RollupEther, RollupToken
 	g.Chains, g.Assets, g.Pools = l.Chains, l.Assets, append(g.Pools, ether, token)
-	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
+	ledgerdriver.SortGenesis(g)
 }
 
 // RunningRollup is Running with WithRollup, and with the floats of both EVM networks.
@@ -44,9 +43,7 @@ func RunningRollup(t testing.TB) *Cluster {
 	c.FundFloats()
 	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: Rollup, Height: 100, Hash: "r"}})
 	c.All(ledger.KindFee, []ledger.FeeReport{RollupFee})
-	for asset, p := range map[string]uint64{RollupEther: 2_500, RollupToken: 1} {
-		c.All(ledger.KindPrice, []ledger.PriceReport{{Asset: asset, Round: c.State.Time() / 15, Price: fixed.New(p * 100_000_000), Observed: c.State.Millis}})
-	}
+	c.prices(map[string]uint64{RollupEther: 2_500, RollupToken: 1})
 	for _, role := range address.FamilyOf(Rollup).Vaults {
 		w, _ := c.State.Vault(Rollup, role)
 		c.All(ledger.KindFloat, ledger.FloatFact{Chain: Rollup, Address: w.Address, Amount: fixed.New(Gwei * Gwei)})

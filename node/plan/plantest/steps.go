@@ -3,19 +3,23 @@ package plantest
 import (
 	"fmt"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
 // FundFloats attests the floats of the Ethereum vaults.
 func (c *Cluster) FundFloats() {
-	for _, role := range []string{address.RoleGas, address.RoleHot} {
-		w, ok := c.State.Vault(ledger.Ethereum, role)
-		if !ok {
-			c.T.Fatalf("no vault %s", role)
-		}
-		c.All(ledger.KindFloat, ledger.FloatFact{Chain: ledger.Ethereum, Address: w.Address, Amount: fixed.MustParse("10000000000000000000")})
+	if !ledgerdriver.FundFloats(c.State, ledger.Ethereum, fixed.New(10e18), c.All) {
+		c.T.Fatal("an Ethereum vault is missing")
+	}
+}
+
+// prices attests prices in whole USD, each in its own log entries.
+func (c *Cluster) prices(usd map[string]uint64) {
+	c.T.Helper()
+	for _, r := range ledgerdriver.Prices(c.State, c.State.Time()/15, usd) {
+		c.All(ledger.KindPrice, []ledger.PriceReport{r})
 	}
 }
 
@@ -41,7 +45,7 @@ func (c *Cluster) Refresh() {
 // Reseat passes a committee change with the votes of the first three members, and activates its epoch.
 func (c *Cluster) Reseat(p ledger.Proposal) {
 	c.T.Helper()
-	c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+	c.Say(0, ledger.KindVote, ledgerdriver.VoteFor(p))
 	for i := 1; c.State.Next == nil && i < 3; i++ {
 		if _, open := c.State.Ballots.Get(p.Hash().String()); open {
 			c.Say(i, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true})
@@ -58,14 +62,7 @@ func (c *Cluster) Reseat(p ledger.Proposal) {
 // prepareNext has the members attest their key shares of the next epoch, and then its test signatures.
 func (c *Cluster) prepareNext(attest func(ledger.Kind, any)) {
 	c.T.Helper()
-	for _, k := range c.State.Next.Keys {
-		attest(ledger.KindShareReady, c.Ready(k))
-	}
-	for _, k := range c.State.Next.Keys {
-		for _, id := range k.Tests {
-			attest(ledger.KindTestSig, c.Test(id))
-		}
-	}
+	c.master().OpenEpoch(func() *ledger.State { return c.State }, attest)
 }
 
 // AllNext has every member of the next epoch attest body.
