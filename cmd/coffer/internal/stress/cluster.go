@@ -2,15 +2,13 @@ package stress
 
 import (
 	"crypto/ed25519"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4"
-	"github.com/decred/dcrd/dcrec/secp256k1/v4/ecdsa"
 )
 
 // cluster writes the log of one ledger on behalf of its members and users.
@@ -28,12 +26,6 @@ type cluster struct {
 	// err is the first failure. Later entries are dropped, so callers need to check it only once a round.
 	err error
 }
-
-// trusted accepts every signature. A day has about 100,000 entries, and signing and verifying them
-// would take longer than applying them.
-type trusted struct{}
-
-func (trusted) Verdict(ledger.SignatureCheck) bool { return true }
 
 // newCluster returns a cluster whose members have generated their keys.
 func newCluster(g ledger.Genesis, keys []ed25519.PrivateKey) (*cluster, error) {
@@ -54,16 +46,17 @@ func (c *cluster) fail(format string, args ...any) {
 	}
 }
 
-// execute applies one log entry.
+// execute applies one log entry. A day has about 100,000 entries, and signing and verifying them
+// would take longer than applying them.
 func (c *cluster) execute(command ledger.Command) ledger.Code {
 	if c.err != nil {
 		return ledger.Broken
 	}
 	var result ledger.Result
 	if c.hashing {
-		result = c.state.ExecuteWith(ledger.Marshal(command), trusted{})
+		result = c.state.ExecuteWith(ledger.Marshal(command), ledgerdriver.SkipSignatures{})
 	} else {
-		result = c.state.Simulate(command, trusted{})
+		result = c.state.Simulate(command, ledgerdriver.SkipSignatures{})
 	}
 	if len(result.Panics) > 0 {
 		c.fail("a log entry triggered a bug in Coffer: %s", result.Panics[0])
@@ -97,47 +90,23 @@ func (c *cluster) attest(kind ledger.Kind, body any) { c.attestBy(c.quorum, kind
 
 // generateKeys attests a key generation and its test signatures, and activates the first epoch.
 func (c *cluster) generateKeys() {
-	s, all := c.state, len(c.keys)
+	s := c.state
+	all := func(kind ledger.Kind, body any) { c.attestBy(len(c.keys), kind, body) }
 	for range 2 {
-		c.attestBy(all, ledger.KindClock, ledger.Clock{Millis: s.Millis + 1_000})
+		all(ledger.KindClock, ledger.Clock{Millis: s.Millis + 1_000})
 	}
 	if s.Next == nil {
 		c.fail("the ledger did not start a key generation")
 		return
 	}
-	secp, edwards := secp256k1.PrivKeyFromBytes(seedFor("secp256k1", 0)), ed25519.NewKeyFromSeed(seedFor("ed25519", 0))
-	for _, k := range s.Next.Keys {
-		ready := ledger.ShareReady{Key: k.Key, Epoch: s.Next.Epoch.Number, Try: k.Try, Transcript: sha256.Sum256([]byte(k.Key))}
-		if ready.Pub = secp.PubKey().SerializeCompressed(); ledger.CurveOf(k.Key) == ledger.CurveEd25519 {
-			ready.Pub = edwards.Public().(ed25519.PublicKey)
-		}
-		c.attestBy(all, ledger.KindShareReady, ready)
-	}
-	signTests := func() {
-		for id := range s.View().Live.All() {
-			batch, _ := s.Batches.Get(id)
-			signature := ecdsa.SignCompact(secp, batch.Digest[:], true)[1:]
-			if ledger.CurveOf(batch.Key) == ledger.CurveEd25519 {
-				signature = ed25519.Sign(edwards, batch.Digest[:])
-			}
-			c.attestBy(all, ledger.KindTestSig, ledger.TestSig{Batch: id, Signature: signature})
-		}
-	}
-	signTests()
-	opening := s.Opening
-	if opening == nil {
+	master := ledgerdriver.MasterKeys{ECDSA: seeds.Secp256k1("secp256k1", 0), Ed25519: seeds.Ed25519("ed25519", 0)}
+	master.OpenEpoch(func() *ledger.State { return s }, all)
+	if s.Opening == nil {
 		c.fail("the ledger did not open the first epoch")
 		return
 	}
-	certificate := ledger.Certificate{Approval: ledger.Approval{
-		Cluster: s.Cluster, Epoch: s.Epoch().Number, Height: opening.Height, Head: opening.Head,
-		RootHeight: opening.Height, Root: opening.Root, Members: opening.Epoch.MembersHash(),
-	}}
-	for _, key := range c.keys {
-		certificate.Signatures = append(certificate.Signatures, ledger.SignApproval(key, certificate.Approval))
-	}
-	c.attestBy(1, ledger.KindFlip, certificate)
-	signTests()
+	c.attestBy(1, ledger.KindFlip, ledgerdriver.CertifyOpening(s, c.keys))
+	master.ProveEpoch(s, all)
 }
 
 // user is an account and the Ethereum wallet that signs for it.
@@ -153,7 +122,7 @@ func (c *cluster) openAccount() user {
 	if chain, ok := c.state.Chain(ledger.Ethereum); ok {
 		network = chain.CAIP2
 	}
-	wallet, err := address.ParseCAIP10(network + ":" + address.EthereumAddress([20]byte(seedFor("wallet", c.users))))
+	wallet, err := address.ParseCAIP10(network + ":" + address.EthereumAddress([20]byte(seeds.Seed("wallet", c.users))))
 	if err != nil {
 		c.fail("create a wallet on %s: %w", network, err)
 	}
@@ -168,9 +137,8 @@ func (c *cluster) openAccount() user {
 // request completes a user's request and applies it.
 func (c *cluster) request(u user, command address.Command) ledger.Code {
 	s := c.state
-	account, _ := s.Accounts.Get(u.id)
-	command.Account, command.Signer, command.Cluster = u.rawID, u.wallet, s.ClusterName()
-	command.Nonce, command.Expires = account.Nonce, int64(s.Time()+s.Params.ExpirySeconds)
+	command.Account = u.rawID
+	ledgerdriver.CompleteRequest(s, &command, u.wallet, s.Params.ExpirySeconds)
 	return c.execute(ledger.Command{Intent: &ledger.Intent{Scheme: address.SchemeEIP191, Text: s.Grammar().Render(&command)}})
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -67,13 +68,10 @@ func (w *world) broadcastPayments() {
 // confirm schedules the confirmations of a batch's newest transaction.
 func (w *world) confirm(batch ledger.Batch) {
 	attempt, d := batch.Newest(), w.delaysOf(batch.Chain)
-	final := ledger.FinalFact{
-		Batch: batch.ID, Body: attempt.Body, Outcome: ledger.OutcomePaid, Fee: fixed.New(numberedFee),
-		TxID: hex.EncodeToString(seedFor("transaction", int(batch.ID))), Height: w.height(batch.Chain) + 1, Block: "block",
-	}
-	if tx := attempt.Bitcoin; tx != nil {
-		final.Fee = fixed.New(tx.Fee)
-	}
+	final := ledgerdriver.Final(batch, ledger.FinalFact{
+		Outcome: ledger.OutcomePaid, Fee: fixed.New(numberedFee),
+		TxID: hex.EncodeToString(seeds.Seed("transaction", int(batch.ID))), Height: w.height(batch.Chain) + 1, Block: "block",
+	})
 	if tx := attempt.Ethereum; tx != nil {
 		used := w.gasFor(ledger.GasAsk{Data: tx.Data})
 		final.Fee = fixed.New(min(used, tx.Gas) * min(tx.FeeCap, w.baseFeeOn(batch.Chain)+tx.Tip))
@@ -82,9 +80,7 @@ func (w *world) confirm(batch ledger.Batch) {
 		final.Outcome = ledger.OutcomeSelf
 	}
 	if d.mined > 0 {
-		w.after(d.mined, func() {
-			w.attest(ledger.KindSpent, ledger.SpentFact{Batch: batch.ID, Body: final.Body, Height: final.Height, Block: final.Block})
-		})
+		w.after(d.mined, func() { w.attest(ledger.KindSpent, ledgerdriver.Spent(final)) })
 	}
 	w.after(d.final, func() {
 		w.attest(ledger.KindFinal, final)
@@ -117,7 +113,7 @@ func exchangeAddress(chain ledger.ChainParam) (address.CAIP10, error) {
 	if err != nil {
 		return to, err
 	}
-	seed := seedFor("exchange", 0)
+	seed := seeds.Seed("exchange", 0)
 	switch address.FamilyOf(chain.Name).Name {
 	case ledger.Bitcoin:
 		to.Address, err = address.P2WPKH(to.Network(), secp256k1.PrivKeyFromBytes(seed).PubKey().SerializeCompressed())

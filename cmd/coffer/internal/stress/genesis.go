@@ -3,7 +3,6 @@ package stress
 import (
 	"cmp"
 	"crypto/ed25519"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -133,35 +133,17 @@ func (l assetList) borrowed(name string) (*asset, error) {
 	return slices.MaxFunc(l, func(a, b *asset) int { return cmp.Compare(rank(a), rank(b)) }), nil
 }
 
-// seedFor returns the seed of a simulated key. These keys are public knowledge and hold no funds.
-func seedFor(purpose string, number int) []byte {
-	sum := sha256.Sum256(fmt.Append(nil, "coffer/stress/", purpose, "/", number))
-	return sum[:]
-}
-
-func memberID(key ed25519.PrivateKey) ledger.MemberID {
-	return ledger.MemberID(key.Public().(ed25519.PublicKey))
-}
+// seeds derives the simulated keys, which are public knowledge and hold no funds.
+const seeds ledgerdriver.Seeds = "coffer/stress"
 
 // simulatedGenesis returns a copy of g with simulated members, and their keys in the same order. It
 // also replaces the names, times and heights, which identify a cluster but do not affect its risk.
 func simulatedGenesis(g ledger.Genesis) (ledger.Genesis, []ed25519.PrivateKey) {
-	keys := make([]ed25519.PrivateKey, len(g.Epoch.Members))
-	for i := range keys {
-		keys[i] = ed25519.NewKeyFromSeed(seedFor("member", i))
-	}
-	slices.SortFunc(keys, func(a, b ed25519.PrivateKey) int { return cmp.Compare(memberID(a).String(), memberID(b).String()) })
-	g.Epoch.Members = nil
-	for i, key := range keys {
-		name := fmt.Sprint("node-", i+1)
-		g.Epoch.Members = append(g.Epoch.Members, ledger.Member{ID: memberID(key), Name: name, Operator: name})
-	}
-	g.Name, g.Millis = "stress", startMillis
+	keys, members := seeds.Members(len(g.Epoch.Members), "node-")
+	g.Name, g.Millis, g.Epoch.Members = "stress", startMillis, members
 
 	g.Chains, g.Assets, g.Pools = slices.Clone(g.Chains), slices.Clone(g.Assets), slices.Clone(g.Pools)
-	slices.SortFunc(g.Chains, func(a, b ledger.ChainParam) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(g.Assets, func(a, b ledger.AssetParam) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(g.Pools, func(a, b ledger.PoolParam) int { return cmp.Compare(a.Asset, b.Asset) })
+	ledgerdriver.SortGenesis(&g)
 	for i := range g.Chains {
 		g.Chains[i].Start = 0
 	}
@@ -200,6 +182,6 @@ func (c *cluster) restoreCaps(a *asset) {
 		}
 	}
 	if len(proposal.Changes) > 0 {
-		c.attestBy(c.state.Epoch().Q(), ledger.KindVote, ledger.Vote{Hash: proposal.Hash(), Proposal: &proposal, Yes: true})
+		c.attestBy(c.state.Epoch().Q(), ledger.KindVote, ledgerdriver.VoteFor(proposal))
 	}
 }

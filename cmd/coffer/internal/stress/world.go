@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -74,10 +75,8 @@ func newWorld(c *cluster, assets assetList) *world {
 // fundFloats attests the coins that the operators provide for network fees.
 func (w *world) fundFloats() {
 	for _, chain := range w.state.Chains {
-		for _, role := range []string{address.RoleGas, address.RoleHot} {
-			if vault, ok := w.state.Vault(chain.Name, role); ok && address.FamilyOf(chain.Name).Float {
-				w.attest(ledger.KindFloat, ledger.FloatFact{Chain: chain.Name, Address: vault.Address, Amount: chain.Float})
-			}
+		if address.FamilyOf(chain.Name).Float {
+			ledgerdriver.FundFloats(w.state, chain.Name, chain.Float, w.attest)
 		}
 	}
 }
@@ -138,7 +137,7 @@ func (w *world) attestBlocks() {
 	}
 	w.attestBy(max(w.quorum, w.state.Epoch().FactQuorum), ledger.KindHeight, heights)
 	if _, ok := w.state.Chain(ledger.Solana); ok {
-		hash := address.SolanaAddress(seedFor("block", w.round))
+		hash := address.SolanaAddress(seeds.Seed("block", w.round))
 		w.attest(ledger.KindRecent, ledger.RecentFact{Chain: ledger.Solana, Height: w.height(ledger.Solana), Hash: hash})
 	}
 }
@@ -220,13 +219,10 @@ func (w *world) deposit(u user, a *asset, coins float64) {
 	var attest func()
 	attest = func() {
 		w.deposits++
-		watch, _ := w.state.AddressOf(u.id, a.Chain, ledger.PurposeSupply)
-		fact := ledger.InflowFact{
-			Chain: a.Chain, ID: hex.EncodeToString(seedFor("deposit", w.deposits)) + ":0", Address: watch.Address,
-			Asset: a.ID, Amount: units, Height: w.height(a.Chain), Block: "block",
-		}
+		fact, _ := ledgerdriver.Deposit(w.state, u.id, a.ID, ledger.PurposeSupply, units)
+		fact.ID, fact.Height, fact.Block = hex.EncodeToString(seeds.Seed("deposit", w.deposits))+":0", w.height(a.Chain), "block"
 		if a.IsNative() { // Members attest all ether that an address has ever received.
-			sender := w.state.SenderOn(a.Chain, watch.Address)
+			sender := w.state.SenderOn(a.Chain, fact.Address)
 			fact.ID = ledger.NativeIDOn(a.Chain, fact.Address, fact.Height)
 			fact.Amount, _ = fixed.Add(sender.Received, units) // An overflow gives zero, which the ledger rejects.
 		} else if address.IsFurtherNetwork(a.Chain) {
