@@ -1,6 +1,7 @@
 package ledgerdriver
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -15,6 +16,18 @@ func Prices(s *ledger.State, round uint64, usd map[string]uint64) (reports []led
 		reports = append(reports, ledger.PriceReport{Asset: asset, Round: round, Price: fixed.New(usd[asset] * 1e8), Observed: s.Millis})
 	}
 	return reports
+}
+
+// GasAsks returns the open requests for gas estimates in a fixed order, so that a seed reproduces its run.
+func GasAsks(s *ledger.State) iter.Seq2[string, ledger.GasAsk] {
+	return func(yield func(string, ledger.GasAsk) bool) {
+		asks := s.GasAsks()
+		for _, of := range slices.Sorted(maps.Keys(asks)) {
+			if !yield(of, asks[of]) {
+				return
+			}
+		}
+	}
 }
 
 // FundFloats attests a float for a chain's gas vault and for its hot vault, and reports whether both exist.

@@ -149,7 +149,7 @@ func (c *Cluster) rawWith(b []byte, verdicts ledger.Verdicts) ledger.Code {
 	if !c.Estimating {
 		c.Estimating = true
 		last := c.Last
-		for of, ask := range c.State.GasAsks() {
+		for of, ask := range ledgerdriver.GasAsks(c.State) {
 			c.Estimate(of, ask)
 		}
 		c.Last, c.Estimating = last, false

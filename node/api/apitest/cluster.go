@@ -242,7 +242,7 @@ func (c *Cluster) say(k ed25519.PrivateKey, kind ledger.Kind, body any) ledger.C
 		return c.execute(ledger.Marshal(ledger.Command{Attestation: a})).Code
 	}
 	code := attest(k, kind, body)
-	for of, ask := range c.state.GasAsks() { // members' nodes answer at once
+	for of, ask := range ledgerdriver.GasAsks(c.state) { // members' nodes answer at once
 		need, _ := c.EstimateGas(c.t.Context(), ask)
 		for _, k := range c.members {
 			attest(k, ledger.KindGas, []ledger.GasReport{{Of: of, Gas: need}})

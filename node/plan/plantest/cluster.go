@@ -116,7 +116,7 @@ func (c *Cluster) Run(cmd ledger.Command) ledger.Code {
 	c.Log = append(c.Log, ledger.Marshal(cmd))
 	code := c.State.ExecuteWith(c.Log[len(c.Log)-1], testsig.Verdicts{}).Code
 	if cmd.Attestation != nil && cmd.Attestation.Kind != ledger.KindGas {
-		for of := range c.State.GasAsks() {
+		for of := range ledgerdriver.GasAsks(c.State) {
 			c.All(ledger.KindGas, []ledger.GasReport{{Of: of, Gas: 80_000}})
 		}
 	}

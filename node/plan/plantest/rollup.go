@@ -44,9 +44,8 @@ func RunningRollup(t testing.TB) *Cluster {
 	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: Rollup, Height: 100, Hash: "r"}})
 	c.All(ledger.KindFee, []ledger.FeeReport{RollupFee})
 	c.prices(map[string]uint64{RollupEther: 2_500, RollupToken: 1})
-	for _, role := range address.FamilyOf(Rollup).Vaults {
-		w, _ := c.State.Vault(Rollup, role)
-		c.All(ledger.KindFloat, ledger.FloatFact{Chain: Rollup, Address: w.Address, Amount: fixed.New(Gwei * Gwei)})
+	if !ledgerdriver.FundFloats(c.State, Rollup, fixed.New(Gwei*Gwei), c.All) {
+		t.Fatal("a vault of the rollup is missing")
 	}
 	return c
 }
