@@ -68,3 +68,12 @@ func TestANewcomerWhoseAdmissionWasWithdrawnCanBeCleared(t *testing.T) {
 	c.ok(g.Judge("a test"))
 	c.requireClearable(g, in)
 }
+
+func TestANewcomerCannotPresentAnotherMembersID(t *testing.T) {
+	c := coveredCluster(t)
+	seated := c.State.Epoch().Members[0]
+	_, ok := c.guardians[0].MemberNamed(seated.ID.String())
+	c.require(!ok, "the guardian accepts the member ID of %s, which hides whom an order clears", seated.Name)
+	id, ok := c.guardians[0].MemberNamed(seated.Name)
+	c.require(ok && id == seated.ID, "the name %s yields %s", seated.Name, id)
+}

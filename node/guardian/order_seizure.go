@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -37,17 +38,24 @@ func (g *Guardian) NewExcessReturn(ctx context.Context, custodySats uint64) (*Or
 // many small coins. Opened bonds are therefore taken only when nothing more can be paid without them.
 func (g *Guardian) newSeizure(ctx context.Context, kind Order) (*Order, []Payment, error) {
 	return g.newOrder(ctx, func(r *bondRecord, set address.BondTerms) (_ *Order, _ []Payment, err error) {
+		var e *estate
 		for _, opened := range []bool{false, true} {
 			o := kind
 			o.Opened = opened
-			if err = g.propose(&o, r, set); err == nil {
+			if e, err = g.draft(&o, r, set); err != nil {
+				continue
+			}
+			if err = g.propose(&o, e, r); err == nil {
 				return &o, o.Payments, nil
 			}
+		}
+		if e == nil && !errors.Is(err, errNoBonds) {
+			return nil, nil, err // More bonds would not help.
 		}
 		// An order does not wait for such a bond, because anybody could keep sending more.
 		bitcoin, _ := g.books.Chain(ledger.Bitcoin)
 		for _, c := range r.unspent(set) {
-			if final := c.Height + bitcoin.Final - 1; final > r.Height && !errors.Is(err, errNotFinal) {
+			if final := c.Height + bitcoin.Final - 1; final > r.Height {
 				return nil, nil, fmt.Errorf("%w; the bond %s %w: try again after Bitcoin block %d", err, c.Outpoint, errNotFinal, final)
 			}
 		}
@@ -56,11 +64,7 @@ func (g *Guardian) newSeizure(ctx context.Context, kind Order) (*Order, []Paymen
 }
 
 // propose makes the choices that are left to an order's creator, and computes the rest as its signers will.
-func (g *Guardian) propose(o *Order, r *bondRecord, set address.BondTerms) error {
-	e, err := g.draft(o, r, set)
-	if err != nil {
-		return err
-	}
+func (g *Guardian) propose(o *Order, e *estate, r *bondRecord) (err error) {
 	fee := func(size uint64) uint64 { return proposedFee(e.books, r, size) }
 	var owed []Payment
 	switch o.Why {
@@ -139,21 +143,34 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 	return e.LegacySlash(pays, k.Fee)
 }
 
-// MemberNamed returns the current, former or admitted member with that name. It also accepts any member ID, because the
-// snapshot has no name for a node whose admission came later or was withdrawn.
+// MemberNamed returns the current, former or admitted member with that name.
+//
+// The snapshot has no name for a node whose admission came later or was withdrawn, so it accepts such a node's member
+// ID. It rejects the ID of a member that has a name, which a newcomer could otherwise present as their own.
 func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
-	if ok = id.UnmarshalText([]byte(strings.ToLower(name))) == nil; ok || g.books == nil {
-		return id, ok
+	names := g.memberNames()
+	if id.UnmarshalText([]byte(strings.ToLower(name))) == nil {
+		return id, !slices.Contains(slices.Collect(maps.Values(names)), id)
 	}
-	for _, c := range g.books.Changes {
-		if c.In != nil && c.In.Name == name {
-			return c.In.ID, true
+	id, ok = names[name]
+	return id, ok
+}
+
+// memberNames returns the newest holder of each name in the snapshot.
+func (g *Guardian) memberNames() map[string]ledger.MemberID {
+	names := map[string]ledger.MemberID{}
+	if g.books == nil {
+		return names
+	}
+	for _, e := range g.books.Epochs {
+		for _, m := range e.Members {
+			names[m.Name] = m.ID
 		}
 	}
-	for _, e := range slices.Backward(g.books.Epochs) {
-		if i := slices.IndexFunc(e.Members, func(m ledger.Member) bool { return m.Name == name }); i >= 0 {
-			return e.Members[i].ID, true
+	for _, c := range slices.Backward(g.books.Changes) {
+		if c.In != nil {
+			names[c.In.Name] = c.In.ID
 		}
 	}
-	return ledger.MemberID{}, false
+	return names
 }

@@ -93,7 +93,7 @@ func withEarlierOrders(cmd *cobra.Command) *cobra.Command {
 func guardianMember(g *guardian.Guardian, name string) (ledger.MemberID, error) {
 	id, ok := g.MemberNamed(typed.Clean(name))
 	if !ok {
-		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name, or pass the member ID", name)
+		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name. A member ID is accepted only for a newcomer that the snapshot does not list", name)
 	}
 	return id, nil
 }
@@ -143,9 +143,10 @@ the snapshot. Wait until deposits have stopped, because thieves can take later o
 names the value of those coins with --custody, because a watcher can miss deposits. If a bond is
 smaller than its share, the others forfeit more.
 
-With MEMBER, a name or a member ID, it returns the whole bond of an operator whom you have cleared
-of the theft. Of the n members in the snapshot, the guardians can clear at most n - m. Each guardian
-who agrees signs that order with "coffer guardian sign FILE --clear MEMBER".`,
+With MEMBER, it returns the whole bond of an operator whom you have cleared of the theft. MEMBER is a
+name, or the member ID of a newcomer that the snapshot does not list. Of the n members in the
+snapshot, the guardians can clear at most n - m. Each guardian who agrees signs that order with
+"coffer guardian sign FILE --clear MEMBER".`,
 		Example: "  coffer guardian return --dir ./g1 --out excess.json\n  coffer guardian return node-4 --dir ./g1 --out return.json",
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
