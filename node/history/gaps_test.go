@@ -94,3 +94,14 @@ func TestTheMarkKeepsItsReleasedFormat(t *testing.T) {
 		t.Errorf("the mark is %x, expected %x (%v)", got, want, err)
 	}
 }
+
+// The process ends after it has written mark.covered, and before it writes the mark.
+func TestACrashBetweenTheMarkFilesIsNoGap(t *testing.T) {
+	dir := t.TempDir()
+	s := openManual(t, dir)
+	tellPrices(s, 1, 10)
+	must(t, errors.Join(s.Close(), os.WriteFile(s.markPath(), encodeMark(13, 1), 0o600), os.WriteFile(s.coveredPath(), encodeMark(15, 10), 0o600)))
+	s = openManual(t, dir)
+	tellPrices(s, 14, 20)
+	wantHistory(t, s, 20, 2)
+}
