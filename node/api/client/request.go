@@ -383,7 +383,11 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 	if err != nil {
 		return nil, err
 	}
-	return c.SubmitText(ctx, out, hex.EncodeToString(a.Command.Account[:]))
+	r, err := c.SubmitText(ctx, out, hex.EncodeToString(a.Command.Account[:]))
+	if u, ok := errors.AsType[*Unsettled](err); ok {
+		u.signedByCall = true
+	}
+	return r, err
 }
 
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
@@ -409,6 +413,8 @@ type Unsettled struct {
 	Submission Submission
 	Account    string
 	err        error
+
+	signedByCall bool // Repeating a call such as Borrow would sign a second text.
 }
 
 func (u *Unsettled) Error() string { return u.err.Error() }
@@ -475,8 +481,14 @@ func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
 	return nil, err
 }
 
-// Retryable reports whether the call that failed with err may be made again as it was.
-func Retryable(err error) bool { return errors.Is(err, ErrPending) || retryable(err) }
+// Retryable reports whether the call that failed with err may be made again as it was. That is never true
+// for the *Unsettled of a call that signs, such as Submit, Borrow or Withdraw.
+func Retryable(err error) bool {
+	if u, ok := errors.AsType[*Unsettled](err); ok && u.signedByCall {
+		return false
+	}
+	return errors.Is(err, ErrPending) || retryable(err)
+}
 
 // SubmitText posts a signed text until it is known to be applied or refused, or
 // the context ends, then with an *Unsettled. Posting it again is safe: a text counts once.
@@ -488,11 +500,14 @@ func (c *Client) SubmitText(ctx context.Context, s Submission, account string) (
 		if signed, malformed := AccountID(account); err == nil && malformed == nil {
 			r.Account = signed // Callers derive deposit addresses from it, so it must not come from the node.
 		}
-		if err == nil || !Retryable(err) {
+		if p, answered := errors.AsType[*Problem](err); err == nil || answered && !p.Retryable {
 			return r, err
 		}
+		if !Retryable(err) { // The call was interrupted or its answer is unreadable, but the node may have the request.
+			return nil, &Unsettled{Submission: s, Account: account, err: err}
+		}
 		if werr := sleep(ctx, max(pause, busyFor(err))); werr != nil {
-			return nil, &Unsettled{s, account, fmt.Errorf("request %s of account %s: %w: %w", id, account, werr, err)}
+			return nil, &Unsettled{Submission: s, Account: account, err: fmt.Errorf("request %s of account %s: %w: %w", id, account, werr, err)}
 		}
 		pause = min(2*pause, 2*time.Second)
 	}
