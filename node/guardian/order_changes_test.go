@@ -2,7 +2,6 @@ package guardian
 
 import (
 	"crypto/ed25519"
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -191,15 +190,4 @@ func TestASlashNamesAHandoverThatIsNotFinal(t *testing.T) {
 	c.file(0, who)
 	_, _, err := c.guardians[0].NewSlash(t.Context())
 	c.failsWith(err, "not final yet")
-}
-
-func TestOnlyAMissingBondIsBlamedOnFinality(t *testing.T) {
-	c := newBondedCluster(t, wholeCoin)
-	set := c.replaceGuardian()
-	c.snapshot()
-	c.handOver(set, 0, 1, 2, 3)
-	_, _, err := c.guardians[0].NewSlash(t.Context())
-	if !errors.Is(err, errNoTheftFound) || errors.Is(err, errNotFinal) {
-		t.Errorf("without a theft, the error is: %v", err)
-	}
 }

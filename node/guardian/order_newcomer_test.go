@@ -26,9 +26,9 @@ func coveredCluster(t *testing.T) *insuredCluster {
 	return c
 }
 
-func (c *insuredCluster) admitNewcomer() (ed25519.PrivateKey, ledger.Member) {
+func (c *insuredCluster) admitNewcomer(name string) (ed25519.PrivateKey, ledger.Member) {
 	node := ed25519.NewKeyFromSeed(plantest.SeedOf("newcomer", 0))
-	in := ledger.Member{ID: plantest.IDOf(node), Name: "node-5", Operator: "operator-5", Addr: "/ip4/127.0.0.1/tcp/4105"}
+	in := ledger.Member{ID: plantest.IDOf(node), Name: name, Operator: "operator-5", Addr: "/ip4/127.0.0.1/tcp/4105"}
 	c.vote(ledger.Proposal{Kind: ledger.ProposeReplace, Text: "an operator leaves", Seats: &ledger.Seats{
 		In: &in, Out: plantest.IDOf(c.Keys[3]), Row: c.State.Epoch().Row(),
 	}})
@@ -49,7 +49,7 @@ func TestANewcomerAdmittedAfterTheSnapshotCanBeCleared(t *testing.T) {
 	c := coveredCluster(t)
 	g := c.guardians[0]
 	c.ok(g.Judge("a test"))
-	node, in := c.admitNewcomer()
+	node, in := c.admitNewcomer("node-5")
 	c.lockBond(node)
 	c.skip(2 * time.Hour)
 	c.requireClearable(g, in)
@@ -58,7 +58,7 @@ func TestANewcomerAdmittedAfterTheSnapshotCanBeCleared(t *testing.T) {
 func TestANewcomerWhoseAdmissionWasWithdrawnCanBeCleared(t *testing.T) {
 	c := coveredCluster(t)
 	g := c.guardians[0]
-	node, in := c.admitNewcomer()
+	node, in := c.admitNewcomer("node-5")
 	c.lockBond(node)
 	c.skip(2 * time.Hour)
 	c.vote(ledger.Proposal{Kind: ledger.ProposeEvict, Text: "withdrawn", Seats: &ledger.Seats{Out: in.ID, Row: c.State.Epoch().Row()}})
@@ -71,7 +71,10 @@ func TestANewcomerWhoseAdmissionWasWithdrawnCanBeCleared(t *testing.T) {
 
 func TestANewcomerCannotPresentAnotherMembersID(t *testing.T) {
 	c := coveredCluster(t)
-	seated := c.State.Epoch().Members[0]
+	seated := c.State.Epoch().Members[3]
+	c.admitNewcomer(seated.Name) // A replacement may reuse the name.
+	c.skip(2 * time.Hour)
+	c.advances(c.guardians[0])
 	_, ok := c.guardians[0].MemberNamed(seated.ID.String())
 	c.require(!ok, "the guardian accepts the member ID of %s, which hides whom an order clears", seated.Name)
 	id, ok := c.guardians[0].MemberNamed(seated.Name)

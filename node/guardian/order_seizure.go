@@ -38,25 +38,18 @@ func (g *Guardian) NewExcessReturn(ctx context.Context, custodySats uint64) (*Or
 // many small coins. Opened bonds are therefore taken only when nothing more can be paid without them.
 func (g *Guardian) newSeizure(ctx context.Context, kind Order) (*Order, []Payment, error) {
 	return g.newOrder(ctx, func(r *bondRecord, set address.BondTerms) (_ *Order, _ []Payment, err error) {
-		var e *estate
 		for _, opened := range []bool{false, true} {
 			o := kind
 			o.Opened = opened
-			if e, err = g.draft(&o, r, set); err != nil {
-				continue
-			}
-			if err = g.propose(&o, e, r); err == nil {
+			if err = g.propose(&o, r, set); err == nil {
 				return &o, o.Payments, nil
 			}
-		}
-		if e == nil && !errors.Is(err, errNoBonds) {
-			return nil, nil, err // More bonds would not help.
 		}
 		// An order does not wait for such a bond, because anybody could keep sending more.
 		bitcoin, _ := g.books.Chain(ledger.Bitcoin)
 		for _, c := range r.unspent(set) {
-			if final := c.Height + bitcoin.Final - 1; final > r.Height {
-				return nil, nil, fmt.Errorf("%w; the bond %s %w: try again after Bitcoin block %d", err, c.Outpoint, errNotFinal, final)
+			if final := c.Height + bitcoin.Final - 1; final > r.Height && !errors.Is(err, errNotFinal) {
+				return nil, nil, fmt.Errorf("%w (the bond %s %w, and counts only after Bitcoin block %d)", err, c.Outpoint, errNotFinal, final)
 			}
 		}
 		return nil, nil, err
@@ -64,7 +57,11 @@ func (g *Guardian) newSeizure(ctx context.Context, kind Order) (*Order, []Paymen
 }
 
 // propose makes the choices that are left to an order's creator, and computes the rest as its signers will.
-func (g *Guardian) propose(o *Order, e *estate, r *bondRecord) (err error) {
+func (g *Guardian) propose(o *Order, r *bondRecord, set address.BondTerms) error {
+	e, err := g.draft(o, r, set)
+	if err != nil {
+		return err
+	}
 	fee := func(size uint64) uint64 { return proposedFee(e.books, r, size) }
 	var owed []Payment
 	switch o.Why {
@@ -145,8 +142,8 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 
 // MemberNamed returns the current, former or admitted member with that name.
 //
-// The snapshot has no name for a node whose admission came later or was withdrawn, so it accepts such a node's member
-// ID. It rejects the ID of a member that has a name, which a newcomer could otherwise present as their own.
+// It also accepts the member ID of a node that no name selects, such as one whose admission came after the snapshot or
+// was withdrawn. It rejects all other IDs, because a newcomer could present one as their own.
 func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
 	names := g.memberNames()
 	if id.UnmarshalText([]byte(strings.ToLower(name))) == nil {
@@ -156,20 +153,20 @@ func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
 	return id, ok
 }
 
-// memberNames returns the newest holder of each name in the snapshot.
+// memberNames returns the holder of each name. If a name was reused, that is the last member to be seated under it.
 func (g *Guardian) memberNames() map[string]ledger.MemberID {
 	names := map[string]ledger.MemberID{}
 	if g.books == nil {
 		return names
 	}
+	for _, c := range g.books.Changes {
+		if c.In != nil {
+			names[c.In.Name] = c.In.ID
+		}
+	}
 	for _, e := range g.books.Epochs {
 		for _, m := range e.Members {
 			names[m.Name] = m.ID
-		}
-	}
-	for _, c := range slices.Backward(g.books.Changes) {
-		if c.In != nil {
-			names[c.In.Name] = c.In.ID
 		}
 	}
 	return names

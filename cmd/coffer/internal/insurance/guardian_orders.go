@@ -93,7 +93,7 @@ func withEarlierOrders(cmd *cobra.Command) *cobra.Command {
 func guardianMember(g *guardian.Guardian, name string) (ledger.MemberID, error) {
 	id, ok := g.MemberNamed(typed.Clean(name))
 	if !ok {
-		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name. A member ID is accepted only for a newcomer that the snapshot does not list", name)
+		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name. A member ID is accepted only for a node that no name selects", name)
 	}
 	return id, nil
 }

@@ -150,7 +150,7 @@ func (f *nodeFlags) showQuench(cmd *cobra.Command, q *node.Quench) error {
 		fmt.Fprintf(w, "This node cannot verify that state. Wait for %d other operators to sign first.\n", e.F+1)
 	}
 	fmt.Fprintf(w, "Members with active key shares: %s (%d are needed).\n", names(q.Holders), e.M)
-	fmt.Fprintf(w, "The committee would have %d members. Anything acknowledged after that height is lost.\nDeposits are detected again, but users must sign their requests again.\n", q.Next.N())
+	fmt.Fprintf(w, "The committee would have %d members. Anything acknowledged after that height is lost.\nDeposits are detected again, but users must sign their requests again, unless their payouts have arrived.\n", q.Next.N())
 	fmt.Fprintf(w, "If this is correct, run the same command with --sign. Recovery needs %d signatures.\n", e.Q())
 	return nil
 }
