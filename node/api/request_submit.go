@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -36,6 +37,14 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	case stored != nil:
 		return s.applied(v, r, Outcome{Height: stored.Height, Code: stored.Code})
 	case refused.Code != ledger.OK && refused.Code != ledger.ExpiryTooFar && !v.early(r, refused.Code): // those two may be good when they are applied
+		// The ledger keeps only an account's last results. Rejecting an older request would make its sender sign again.
+		if refused.Code == ledger.BadNonce || refused.Code == ledger.Expired {
+			if old, known := s.lookUp(v, r.ID, accountID(r.Command)); known && old.Phase == phaseApplied && old.Code == string(ledger.OK) {
+				_ = s.records(v).addPayoutStatus(&old) // A gap must not make an accepted request look failed.
+				old.AsOf = v.Height
+				return &postReply{Status: http.StatusOK, Body: old}, nil
+			}
+		}
 		return nil, s.notLogged(v, r, intent, refused)
 	}
 	id, account := r.ID, accountID(r.Command)

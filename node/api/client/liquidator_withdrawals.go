@@ -223,8 +223,7 @@ func (r *round) prepareWithdrawal(ctx context.Context, pool string, amount *big.
 func (r *round) submitWithdrawal(ctx context.Context, pool string, b *backlog) error {
 	w := b.pending
 	q, err := r.Client.SubmitText(ctx, w.Submission, r.Account)
-	var refused *Problem
-	if err == nil || errors.As(err, &refused) && !refused.Retryable {
+	if _, unsettled := errors.AsType[*Unsettled](err); !unsettled {
 		b.pending = nil
 	}
 	if err != nil {

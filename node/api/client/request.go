@@ -383,11 +383,7 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.SubmitText(ctx, out, hex.EncodeToString(a.Command.Account[:]))
-	if u, ok := errors.AsType[*Unsettled](err); ok {
-		u.signedByCall = true
-	}
-	return r, err
+	return c.SubmitText(ctx, out, hex.EncodeToString(a.Command.Account[:]))
 }
 
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
@@ -414,7 +410,7 @@ type Unsettled struct {
 	Account    string
 	err        error
 
-	signedByCall bool // Repeating a call such as Borrow would sign a second text.
+	preparedByCall bool // Repeating a call such as Borrow would sign a second text.
 }
 
 func (u *Unsettled) Error() string { return u.err.Error() }
@@ -482,9 +478,9 @@ func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
 }
 
 // Retryable reports whether the call that failed with err may be made again as it was. That is never true
-// for the *Unsettled of a call that signs, such as Submit, Borrow or Withdraw.
+// for the *Unsettled of a call that prepares its own text, such as Borrow or Withdraw.
 func Retryable(err error) bool {
-	if u, ok := errors.AsType[*Unsettled](err); ok && u.signedByCall {
+	if u, ok := errors.AsType[*Unsettled](err); ok && u.preparedByCall {
 		return false
 	}
 	return errors.Is(err, ErrPending) || retryable(err)
@@ -492,6 +488,7 @@ func Retryable(err error) bool {
 
 // SubmitText posts a signed text until it is known to be applied or refused, or
 // the context ends, then with an *Unsettled. Posting it again is safe: a text counts once.
+// An unreadable answer or an internal error of the node yields an *Unsettled immediately.
 func (c *Client) SubmitText(ctx context.Context, s Submission, account string) (*Request, error) {
 	id := TextID(s.Text)
 	pause := 50 * time.Millisecond // an election takes about a second
@@ -500,10 +497,10 @@ func (c *Client) SubmitText(ctx context.Context, s Submission, account string) (
 		if signed, malformed := AccountID(account); err == nil && malformed == nil {
 			r.Account = signed // Callers derive deposit addresses from it, so it must not come from the node.
 		}
-		if p, answered := errors.AsType[*Problem](err); err == nil || answered && !p.Retryable {
+		if p, answered := errors.AsType[*Problem](err); err == nil || answered && !p.Retryable && p.Code != "INTERNAL" {
 			return r, err
 		}
-		if !Retryable(err) { // The call was interrupted or its answer is unreadable, but the node may have the request.
+		if !Retryable(err) { // The node may have the request, although the call was interrupted or failed.
 			return nil, &Unsettled{Submission: s, Account: account, err: err}
 		}
 		if werr := sleep(ctx, max(pause, busyFor(err))); werr != nil {
@@ -563,7 +560,11 @@ func (c *Client) payout(ctx context.Context, action string, s Signer, account st
 	if err != nil {
 		return nil, err
 	}
-	return c.Submit(ctx, s, a)
+	r, err := c.Submit(ctx, s, a)
+	if u, ok := errors.AsType[*Unsettled](err); ok {
+		u.preparedByCall = true
+	}
+	return r, err
 }
 
 // Preview asks what a would do now.

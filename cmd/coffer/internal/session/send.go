@@ -156,7 +156,8 @@ func (s *Session) alone(ctx context.Context, wallet string) (done func(), err er
 // decided reports whether err is the ledger's final decision on a request.
 func decided(err error) bool {
 	var p *client.Problem
-	return errors.As(err, &p) && !client.Retryable(err)
+	_, unsettled := errors.AsType[*client.Unsettled](err)
+	return errors.As(err, &p) && !unsettled
 }
 
 // sentFile holds signed requests whose result is not known.
