@@ -26,9 +26,9 @@ func coveredCluster(t *testing.T) *insuredCluster {
 	return c
 }
 
-func (c *insuredCluster) admitNewcomer(name string) (ed25519.PrivateKey, ledger.Member) {
+func (c *insuredCluster) admitNewcomer() (ed25519.PrivateKey, ledger.Member) {
 	node := ed25519.NewKeyFromSeed(plantest.SeedOf("newcomer", 0))
-	in := ledger.Member{ID: plantest.IDOf(node), Name: name, Operator: "operator-5", Addr: "/ip4/127.0.0.1/tcp/4105"}
+	in := ledger.Member{ID: plantest.IDOf(node), Name: "node-5", Operator: "operator-5", Addr: "/ip4/127.0.0.1/tcp/4105"}
 	c.vote(ledger.Proposal{Kind: ledger.ProposeReplace, Text: "an operator leaves", Seats: &ledger.Seats{
 		In: &in, Out: plantest.IDOf(c.Keys[3]), Row: c.State.Epoch().Row(),
 	}})
@@ -49,7 +49,7 @@ func TestANewcomerAdmittedAfterTheSnapshotCanBeCleared(t *testing.T) {
 	c := coveredCluster(t)
 	g := c.guardians[0]
 	c.ok(g.Judge("a test"))
-	node, in := c.admitNewcomer("node-5")
+	node, in := c.admitNewcomer()
 	c.lockBond(node)
 	c.skip(2 * time.Hour)
 	c.requireClearable(g, in)
@@ -58,7 +58,7 @@ func TestANewcomerAdmittedAfterTheSnapshotCanBeCleared(t *testing.T) {
 func TestANewcomerWhoseAdmissionWasWithdrawnCanBeCleared(t *testing.T) {
 	c := coveredCluster(t)
 	g := c.guardians[0]
-	node, in := c.admitNewcomer("node-5")
+	node, in := c.admitNewcomer()
 	c.lockBond(node)
 	c.skip(2 * time.Hour)
 	c.vote(ledger.Proposal{Kind: ledger.ProposeEvict, Text: "withdrawn", Seats: &ledger.Seats{Out: in.ID, Row: c.State.Epoch().Row()}})
@@ -69,14 +69,17 @@ func TestANewcomerWhoseAdmissionWasWithdrawnCanBeCleared(t *testing.T) {
 	c.requireClearable(g, in)
 }
 
-func TestANewcomerCannotPresentAnotherMembersID(t *testing.T) {
+func TestAGuardianTellsWhoHasAMemberID(t *testing.T) {
 	c := coveredCluster(t)
-	seated := c.State.Epoch().Members[3]
-	c.admitNewcomer(seated.Name) // A replacement may reuse the name.
+	g, outgoing := c.guardians[0], plantest.IDOf(c.Keys[3])
+	describes := func(id ledger.MemberID, want string) {
+		t.Helper()
+		c.require(strings.Contains(g.DescribeMember(id), want), "got %s, want %s", g.DescribeMember(id), want)
+	}
+	_, in := c.admitNewcomer()
+	describes(in.ID, "your snapshot does not list")
 	c.skip(2 * time.Hour)
-	c.advances(c.guardians[0])
-	_, ok := c.guardians[0].MemberNamed(seated.ID.String())
-	c.require(!ok, "the guardian accepts the member ID of %s, which hides whom an order clears", seated.Name)
-	id, ok := c.guardians[0].MemberNamed(seated.Name)
-	c.require(ok && id == seated.ID, "the name %s yields %s", seated.Name, id)
+	c.advances(g)
+	describes(in.ID, `newcomer "node-5" of the operator "operator-5"`)
+	describes(outgoing, `seated member "node-4"`)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -140,34 +139,46 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 	return e.LegacySlash(pays, k.Fee)
 }
 
-// MemberNamed returns the current, former or admitted member with that name.
-//
-// It also accepts the member ID of a node that no name selects, such as one whose admission came after the snapshot or
-// was withdrawn. It rejects all other IDs, because a newcomer could present one as their own.
+// MemberNamed returns the current, former or admitted member with that name. It also accepts any member ID, because the
+// snapshot has no name for a node whose admission came later or was withdrawn.
 func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
-	names := g.memberNames()
-	if id.UnmarshalText([]byte(strings.ToLower(name))) == nil {
-		return id, !slices.Contains(slices.Collect(maps.Values(names)), id)
-	}
-	id, ok = names[name]
-	return id, ok
-}
-
-// memberNames returns the holder of each name. If a name was reused, that is the last member to be seated under it.
-func (g *Guardian) memberNames() map[string]ledger.MemberID {
-	names := map[string]ledger.MemberID{}
-	if g.books == nil {
-		return names
+	if ok = id.UnmarshalText([]byte(strings.ToLower(name))) == nil; ok || g.books == nil {
+		return id, ok
 	}
 	for _, c := range g.books.Changes {
-		if c.In != nil {
-			names[c.In.Name] = c.In.ID
+		if c.In != nil && c.In.Name == name {
+			return c.In.ID, true
 		}
 	}
-	for _, e := range g.books.Epochs {
-		for _, m := range e.Members {
-			names[m.Name] = m.ID
+	for _, e := range slices.Backward(g.books.Epochs) {
+		if i := slices.IndexFunc(e.Members, func(m ledger.Member) bool { return m.Name == name }); i >= 0 {
+			return e.Members[i].ID, true
 		}
 	}
-	return names
+	return ledger.MemberID{}, false
+}
+
+// DescribeMember says who has a member ID, and whether they are seated in the snapshot. A name alone does not show
+// that, because a replacement can reuse it.
+func (g *Guardian) DescribeMember(id ledger.MemberID) string {
+	if g.books == nil {
+		return "the node " + id.String()
+	}
+	describe := func(role string, m ledger.Member) string {
+		return fmt.Sprintf("the %s %q of the operator %q, with the member ID %s", role, m.Name, m.Operator, id)
+	}
+	for _, e := range slices.Backward(g.books.Epochs) {
+		if i := slices.IndexFunc(e.Members, func(m ledger.Member) bool { return m.ID == id }); i >= 0 {
+			if g.books.Epoch().Has(id) {
+				return describe("seated member", e.Members[i])
+			}
+			return describe("former member", e.Members[i])
+		}
+	}
+	for _, c := range g.books.Changes {
+		if c.In != nil && c.In.ID == id {
+			return describe("newcomer", *c.In)
+		}
+	}
+	return fmt.Sprintf("the node %s, which your snapshot does not list", id)
 }

@@ -44,7 +44,7 @@ func orderCmd(cmd *cobra.Command, do func(context.Context, *guardian.Guardian, [
 		if len(o.Guardians) > 0 { // Each signer must get the keys from their owners.
 			sign += fmt.Sprintf(" --guardians KEYS --quorum %d", o.Quorum)
 		}
-		noteDamage(s, g, o)
+		noteReturn(s, g, o)
 		s.Note("Wrote %s. Each guardian now signs it in turn with: %s", out, sign)
 		return s.Show(pays, func(p *cli.Printer) { printPayments(p, pays) })
 	})
@@ -63,8 +63,11 @@ func noteSets(s *session.Session, g *guardian.Guardian, failed bool) {
 	}
 }
 
-// noteDamage says on what a return of the excess rests.
-func noteDamage(s *session.Session, g *guardian.Guardian, o *guardian.Order) {
+// noteReturn says whom a return clears, or on what a return of the excess rests.
+func noteReturn(s *session.Session, g *guardian.Guardian, o *guardian.Order) {
+	if o.Why == guardian.Return {
+		s.Note("The order clears %s.", g.DescribeMember(o.Member))
+	}
 	if o.Why == guardian.Excess && g.Books() != nil {
 		s.Note("The order assumes that coins worth %s were in custody. Your log ends at %s. Your watcher misses deposits to accounts that were opened later, and ether or Solana deposits that were stolen before the log had them.",
 			address.Amount{Units: fmt.Sprint(o.Custody), Decimals: 8, Symbol: "BTC"}, g.LogEnd().Format(time.RFC3339))
@@ -93,7 +96,7 @@ func withEarlierOrders(cmd *cobra.Command) *cobra.Command {
 func guardianMember(g *guardian.Guardian, name string) (ledger.MemberID, error) {
 	id, ok := g.MemberNamed(typed.Clean(name))
 	if !ok {
-		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name. A member ID is accepted only for a node that no name selects", name)
+		return id, cli.Usagef("the guardian's snapshot has no member named %q: check the name, or pass the member ID", name)
 	}
 	return id, nil
 }
@@ -143,10 +146,9 @@ the snapshot. Wait until deposits have stopped, because thieves can take later o
 names the value of those coins with --custody, because a watcher can miss deposits. If a bond is
 smaller than its share, the others forfeit more.
 
-With MEMBER, it returns the whole bond of an operator whom you have cleared of the theft. MEMBER is a
-name, or the member ID of a newcomer that the snapshot does not list. Of the n members in the
-snapshot, the guardians can clear at most n - m. Each guardian who agrees signs that order with
-"coffer guardian sign FILE --clear MEMBER".`,
+With MEMBER, a name or a member ID, it returns the whole bond of an operator whom you have cleared
+of the theft. Of the n members in the snapshot, the guardians can clear at most n - m. Each guardian
+who agrees signs that order with "coffer guardian sign FILE --clear MEMBER".`,
 		Example: "  coffer guardian return --dir ./g1 --out excess.json\n  coffer guardian return node-4 --dir ./g1 --out return.json",
 		Args:    cli.Args(cobra.MaximumNArgs(1)),
 	}, func(ctx context.Context, g *guardian.Guardian, a []string) (*guardian.Order, []guardian.Payment, error) {
@@ -251,7 +253,7 @@ func newGuardianSignCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		noteDamage(s, g, o)
+		noteReturn(s, g, o)
 		pays, err := sign(ctx, g, o)
 		if err != nil {
 			return err
