@@ -139,20 +139,20 @@ func (e *estate) legacyPayments(k knownOrder) ([]Payment, error) {
 	return e.LegacySlash(pays, k.Fee)
 }
 
-// MemberNamed returns the current, former or admitted member with that name. It also accepts any member ID, because the
-// snapshot has no name for a node whose admission came later or was withdrawn.
+// MemberNamed returns the last member to be seated under that name, or else the admitted newcomer who has it. It also
+// accepts any member ID, because the snapshot has no name for a node whose admission came later or was withdrawn.
 func (g *Guardian) MemberNamed(name string) (id ledger.MemberID, ok bool) {
 	if ok = id.UnmarshalText([]byte(strings.ToLower(name))) == nil; ok || g.books == nil {
 		return id, ok
 	}
-	for _, c := range g.books.Changes {
-		if c.In != nil && c.In.Name == name {
-			return c.In.ID, true
-		}
-	}
 	for _, e := range slices.Backward(g.books.Epochs) {
 		if i := slices.IndexFunc(e.Members, func(m ledger.Member) bool { return m.Name == name }); i >= 0 {
 			return e.Members[i].ID, true
+		}
+	}
+	for _, c := range g.books.Changes {
+		if c.In != nil && c.In.Name == name {
+			return c.In.ID, true
 		}
 	}
 	return ledger.MemberID{}, false
