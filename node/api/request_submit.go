@@ -37,13 +37,8 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	case stored != nil:
 		return s.applied(v, r, Outcome{Height: stored.Height, Code: stored.Code})
 	case refused.Code != ledger.OK && refused.Code != ledger.ExpiryTooFar && !v.early(r, refused.Code): // those two may be good when they are applied
-		// The ledger keeps only an account's last results. Rejecting an older request would make its sender sign again.
-		if refused.Code == ledger.BadNonce || refused.Code == ledger.Expired {
-			if old, known := s.lookUp(v, r.ID, accountID(r.Command)); known && old.Phase == phaseApplied && old.Code == string(ledger.OK) {
-				_ = s.records(v).addPayoutStatus(&old) // A gap must not make an accepted request look failed.
-				old.AsOf = v.Height
-				return &postReply{Status: http.StatusOK, Body: old}, nil
-			}
+		if old := s.executedBefore(v, r, refused.Code); old != nil {
+			return old, nil
 		}
 		return nil, s.notLogged(v, r, intent, refused)
 	}
@@ -77,7 +72,26 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 		}
 		return nil, s.withID(s.answer(f.err), id)
 	}
-	return s.applied(s.view(), r, f.outcome)
+	v = s.view()
+	if old := s.executedBefore(v, r, f.outcome.Code); old != nil { // This node was behind when it forwarded the request.
+		return old, nil
+	}
+	return s.applied(v, r, f.outcome)
+}
+
+// executedBefore returns the earlier result of a validly signed request that is now rejected with code, or nil. The
+// ledger keeps only an account's last results, and rejecting an older request would make its sender sign again.
+func (s *server) executedBefore(v view, r ledger.Request, code ledger.Code) *postReply {
+	if code == ledger.OK || code == ledger.BadSignature || code == ledger.Malformed {
+		return nil
+	}
+	old, known := s.lookUp(v, r.ID, accountID(r.Command))
+	if !known || old.Phase != phaseApplied || old.Code != string(ledger.OK) {
+		return nil
+	}
+	_ = s.records(v).addPayoutStatus(&old) // A gap must not make an accepted request look failed.
+	old.AsOf = v.Height
+	return &postReply{Status: http.StatusOK, Body: old}
 }
 
 // intentOf is the command that a submission asks for.
