@@ -23,8 +23,7 @@ async function figure(page: Page, name: string, height: number) {
 test('a reader of the manual supplies USDT', async () => {
   const { page, done } = await visit('', { viewport })
   await page.getByRole('link', { name: 'Earn', exact: true }).click()
-  for (const name of ['Supply USDT on Ethereum', 'Open an account', 'Sign', 'Supply USDT on Ethereum', 'Send test coins'])
-    await button(page, name).click()
+  for (const name of ['Supply USDT on Ethereum', 'Open an account', 'Sign', 'Send test coins']) await button(page, name).click()
   await heading(page, /^Your (9,99\d|10,000)(\.\d+)? USDT/)
   await done()
 })

@@ -131,7 +131,7 @@ func (t *task) Add(steps int64) { t.done.Add(steps) }
 
 func (t *task) show(elapsed time.Duration) {
 	if t.draw == nil {
-		t.p.Say(t.label + ": " + seconds(elapsed) + t.outlook(elapsed, t.done.Load()))
+		t.p.Say(t.label + ": " + seconds(elapsed) + " so far" + t.outlook(elapsed, t.done.Load()))
 		return
 	}
 	t.p.mu.Lock()

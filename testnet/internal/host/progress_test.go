@@ -28,12 +28,12 @@ func TestProgressLines(t *testing.T) {
 		p.Begin("something", Size{}).End(nil)
 
 		want := `build btcd, about 1m30s left
-build btcd: 1m0s, about 30s left
-build btcd: 2m0s
-build btcd: 3m0s
+build btcd: 1m0s so far, about 30s left
+build btcd: 2m0s so far
+build btcd: 3m0s so far
 build btcd: done in 3m20s
 pre-params, 0 of 4
-pre-params: 1m0s, 1 of 4, about 3m0s left
+pre-params: 1m0s so far, 1 of 4, about 3m0s left
 pre-params: failed after 1m12s
 something
 something: done in 0s
