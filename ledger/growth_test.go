@@ -80,15 +80,16 @@ func withBacklog(t testing.TB, count int) *Cluster {
 	c.Accepts(lender, c.Payout(address.ActionWithdraw, "usdt.eth", "10000000", PayeeETH, "5000000"))
 	model := At(&c.State.Outflows, c.State.NextOutflow-1)
 	for range count {
-		if _, code := LendingOf(c.State).Withdraw(model.Account, model.Asset, model.Gross, false); code != OK {
+		o := model
+		if code := LendingOf(c.State).AcceptWithdrawal(&o, false); code != OK {
 			t.Fatal(code)
 		}
-		ExecutionOf(c.State).NewOutflow(model)
+		ExecutionOf(c.State).NewOutflow(o)
 	}
 	c.Tick(1_000)
 	c.Tick(1_000)
-	if c.State.Live.Len() == 0 || c.State.Queue.Len() < count-c.State.Live.Len() {
-		t.Fatalf("%d payouts are planned and %d queued", c.State.Live.Len(), c.State.Queue.Len())
+	if c.State.OutflowsHalt != "" || c.State.Live.Len() == 0 || c.State.Queue.Len() < count-c.State.Live.Len() {
+		t.Fatalf("%d payouts are planned and %d queued, with the halt %q", c.State.Live.Len(), c.State.Queue.Len(), c.State.OutflowsHalt)
 	}
 	return c
 }

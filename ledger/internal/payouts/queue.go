@@ -119,7 +119,9 @@ func (x *Execution) planQueued(ids []uint64) {
 	t := queueTurn{reversed: x.State.ReversedDepositors(), slots: x.State.estimateSlots(true), sample: uint64(len(ids)/maxFailedPlans + 1)}
 	t.failed, t.behind = map[string]int{}, map[string]int{}
 	for _, id := range x.State.inPlanOrder(ids) {
-		if o := x.State.Outflows.At(id); o.State == core.Queued || !x.State.Has(core.MarketFees) { // A sweep is withdrawn with its gas.
+		o := x.State.Outflows.At(id)
+		queued := o.State == core.Queued || !x.State.Has(core.MarketFees) // A sweep is withdrawn with its gas.
+		if queued && !t.skips(x.State, o) {
 			x.planInTurn(&t, o)
 		}
 	}
@@ -135,9 +137,6 @@ func (x *Execution) planQueued(ids []uint64) {
 
 func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 	s := x.State
-	if t.skips(s, o) {
-		return
-	}
 	ask, asked := s.Gas.Get(GasKey(o.ID))
 	switch first := s.Outflows.At(o.After); {
 	case o.After != 0 && first.State != core.Mined && first.State != core.Paid && (first.State != core.Refunded || !s.Has(core.Rekey)):
