@@ -79,7 +79,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	return s.applied(v, r, f.outcome)
 }
 
-// executedBefore returns the earlier result of a validly signed request that is now rejected with code, or nil. The
+// executedBefore returns the earlier result of a request that is now rejected with code, or nil. The
 // ledger keeps only an account's last results, and rejecting an older request would make its sender sign again.
 func (s *server) executedBefore(v view, r ledger.Request, code ledger.Code) *postReply {
 	if code == ledger.OK || code == ledger.BadSignature || code == ledger.Malformed {
