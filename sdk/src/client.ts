@@ -1057,7 +1057,8 @@ export async function post(
       }
     } catch (e) {
       if (!(e instanceof CofferError) || e.code === 'PIN_MISMATCH' || e.code === 'NODES_DISAGREE') throw e
-      last = e
+      // A node can fail after it has forwarded the request, so an internal error is not a rejection.
+      last = e.code === 'INTERNAL' ? new CofferError(e.code, e.message, { ...e, retryable: true }) : e
     }
     if (!last.retryable && !waits(last)) {
       // Signing again is safe only after a second node has rejected the same message.

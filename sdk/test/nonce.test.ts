@@ -103,3 +103,14 @@ test('loans have their own nonces, and wait for nothing', async t => {
   await send(first)
   assert.ok(cluster.nonces.has(first.command.account) && cluster.nonces.has(second.command.account))
 })
+
+test('a request is not signed twice after the nodes executed it and reported INTERNAL', async t => {
+  const { cluster, c, due } = await opened(t)
+  const first = await prepare(c, { ...borrow, amount: '10' })
+  for (const node of cluster.nodes)
+    node.lie = (path, _, to) => path.startsWith('/v1/requests?') && to.writeHead(500).end('{"code":"INTERNAL","retryable":false}')
+  await assert.rejects(submit(c, first, await wallet.sign(first.text), { patience: 500 }), { code: 'INTERNAL', retryable: true })
+  for (const node of cluster.nodes) delete node.lie
+  await assert.rejects(prepare(c, { ...borrow, amount: '10' }), { code: 'ALREADY_DONE' })
+  assert.equal(due(), 5n)
+})
