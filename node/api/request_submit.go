@@ -81,8 +81,9 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 
 // executedBefore returns the earlier result of a request that is now rejected with code, or nil. The
 // ledger keeps only an account's last results, and rejecting an older request would make its sender sign again.
+// An unsigned loan's terms are meant to be executed again after pruning, so their earlier result does not count.
 func (s *server) executedBefore(v view, r ledger.Request, code ledger.Code) *postReply {
-	if code == ledger.OK || code == ledger.BadSignature || code == ledger.Malformed {
+	if r.Unsigned || code == ledger.OK || code == ledger.BadSignature || code == ledger.Malformed {
 		return nil
 	}
 	old, known := s.lookUp(v, r.ID, accountID(r.Command))

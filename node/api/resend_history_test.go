@@ -1,0 +1,45 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/apitest"
+)
+
+// A receipt is the one message that is meant to be executed again, so its first result does not answer a restoration.
+func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	w.borrower()
+	terms, _ := returningTerms(w.wallet)
+	receipt, err := w.client.PrepareUnsignedLoan(w.ctx, terms)
+	if err != nil {
+		t.Fatal(err)
+	}
+	loan, err := w.client.SubmitUnsigned(w.ctx, receipt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	exists := func() bool {
+		_, ok := w.View().Loans.Get(loan.ID)
+		return ok
+	}
+	w.Wait(10 * 24 * time.Hour)
+	w.Deposit(loan.ID, "btc", ledger.PurposeSupply, 10_000_000)
+	w.Say(ledger.KindClock, ledger.Clock{Millis: w.View().Millis + 600_000}) // The cluster resumes after ten minutes.
+	if exists() || !w.View().Catching {
+		t.Fatalf("the loan exists: %t, the clock is catching up: %t", exists(), w.View().Catching)
+	}
+
+	body := map[string]string{"text": receipt.Text}
+	if status, _, r := w.post("/v1/requests", body); r["code"] != string(ledger.CatchingUp) {
+		t.Errorf("got %d %v, want CATCHING_UP; the loan exists: %t", status, r, exists())
+	}
+
+	w.Wait(2 * time.Hour)
+	if status, _, r := w.post("/v1/requests", body); status != http.StatusOK || !exists() {
+		t.Errorf("after the clock has caught up: %d %v; the loan exists: %t", status, r, exists())
+	}
+}
