@@ -242,6 +242,8 @@ async function fetchOnce<T>(link: Link, node: string, path: string, call: Call):
   const problem = out as Partial<Schemas['Problem']> | null
   if (typeof problem?.code !== 'string')
     throw new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${answer.status})`, { node })
+  // A node can fail after it has forwarded a request, so an internal error counts as a lost response and not as a rejection.
+  if (problem.code === 'INTERNAL') problem.retryable = true
   throw new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
 }
 
@@ -1057,15 +1059,14 @@ export async function post(
       }
     } catch (e) {
       if (!(e instanceof CofferError) || e.code === 'PIN_MISMATCH' || e.code === 'NODES_DISAGREE') throw e
-      // A node can fail after it has forwarded the request, so an internal error is not a rejection.
-      last = e.code === 'INTERNAL' ? new CofferError(e.code, e.message, { ...e, retryable: true }) : e
+      last = e
     }
     if (!last.retryable && !waits(last)) {
       // Signing again is safe only after a second node has rejected the same message.
       if (c.nodes.length === 1 || (refusal && refusal.node !== node)) throw refusal ?? last
       if (!refusal) refusedAt = Date.now()
       refusal ??= last
-    } else if (refusal && refusal.node !== node && (last.code !== 'NO_ANSWER' || taken)) heard = true
+    } else if (refusal && refusal.node !== node && (taken || !['NO_ANSWER', 'INTERNAL'].includes(last.code))) heard = true
     if (refusal && !heard && Date.now() > refusedAt + othersWait) throw refusal
     if (Date.now() > until)
       throw last.retryable
