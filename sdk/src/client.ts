@@ -239,12 +239,17 @@ async function fetchOnce<T>(link: Link, node: string, path: string, call: Call):
     throw new CofferError('UNAVAILABLE', `${node} runs a release that cannot limit a statement to a period`, { node, retryable: true })
   }
   if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
-  const problem = out as Partial<Schemas['Problem']> | null
+  throw errorOf(node, answer.status, out)
+}
+
+/** Converts the body of a node's unsuccessful response. */
+export function errorOf(node: string, status: number, body: unknown): CofferError {
+  const problem = body as Partial<Schemas['Problem']> | null
   if (typeof problem?.code !== 'string')
-    throw new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${answer.status})`, { node })
+    return new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${status})`, { node })
   // A node can fail after it has forwarded a request, so an internal error counts as a lost response and not as a rejection.
   if (problem.code === 'INTERNAL') problem.retryable = true
-  throw new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
+  return new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
 }
 
 /** The problem in a response with status 429. A proxy in front of the node may send one in any format. */
@@ -1017,6 +1022,10 @@ async function postOnce(
   body: Schemas['Submission'],
   signal: AbortSignal | undefined,
 ): Promise<Schemas['Request']> {
+  // A node that fails the check never receives the request, so its error is no rejection.
+  await vouch(c, node).catch(e => {
+    throw e instanceof CofferError && !e.retryable ? new CofferError('NO_ANSWER', e.message, { node, cause: e }) : e
+  })
   try {
     return await fetchOnce(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
   } catch (e) {
@@ -1034,39 +1043,37 @@ export async function post(
   { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number },
 ): Promise<Schemas['Request']> {
   const until = Date.now() + patience
+  const first = c.link.at // Concurrent calls change it, and no node may get two turns in a row.
   let refusal: CofferError | undefined
   let refusedAt = 0
   let heard = false // Another node is up, and may still execute the request.
   for (let i = 0, wait = 50; ; i++, wait = Math.min(2 * wait, 2000)) {
-    const node = c.nodes[(c.link.at + i) % c.nodes.length]!
-    let taken = false
+    const node = c.nodes[(first + i) % c.nodes.length]!
+    let done: Schemas['Request'] | undefined
     let last = new CofferError('NO_ANSWER', 'no node has reported the result of the request yet: submit the same signed message again', {
       node,
     })
     try {
-      await vouch(c, node)
-      const done = await postOnce(c, node, { text, ...signed }, signal)
-      taken = true
-      if (done.phase === 'applied') {
-        if (!refusal?.logIndex) {
-          c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
-          return done
-        }
+      done = await postOnce(c, node, { text, ...signed }, signal)
+    } catch (e) {
+      if (!(e instanceof CofferError)) throw e
+      last = e
+    }
+    if (done?.phase === 'applied') {
+      if (refusal?.logIndex)
         throw new CofferError(
           'NODES_DISAGREE',
           `${refusal.node} reports that the request was rejected, but ${node} reports that it was executed`,
         )
-      }
-    } catch (e) {
-      if (!(e instanceof CofferError) || e.code === 'PIN_MISMATCH' || e.code === 'NODES_DISAGREE') throw e
-      last = e
+      c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
+      return done
     }
     if (!last.retryable && !waits(last)) {
       // Signing again is safe only after a second node has rejected the same message.
       if (c.nodes.length === 1 || (refusal && refusal.node !== node)) throw refusal ?? last
       if (!refusal) refusedAt = Date.now()
       refusal ??= last
-    } else if (refusal && refusal.node !== node && (taken || !['NO_ANSWER', 'INTERNAL'].includes(last.code))) heard = true
+    } else if (refusal && refusal.node !== node && (done || !['NO_ANSWER', 'INTERNAL'].includes(last.code))) heard = true
     if (refusal && !heard && Date.now() > refusedAt + othersWait) throw refusal
     if (Date.now() > until)
       throw last.retryable
@@ -1087,7 +1094,11 @@ async function settle(c: Coffer, signer: string, action: Action, signal?: AbortS
     try {
       done = await submit(c, { text }, signed, { patience: 5000, ...(signal && { signal }) })
     } catch (e) {
-      if (!c.link.open.has(id)) continue
+      if (!c.link.open.has(id)) {
+        if (!(e instanceof CofferError) || e.code !== 'NODES_DISAGREE') continue
+        // One node reports that the request was executed, so the user must be warned although another denies it.
+        throw new CofferError('ALREADY_DONE', `${e.message}: check your account before you sign again`, { requestId: id })
+      }
       const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
       if (e instanceof CofferError && waits(e)) {
         if (action === 'Cancel') continue // It consumes the missing nonce, and cannot repeat a payment.

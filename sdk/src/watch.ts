@@ -1,5 +1,5 @@
 import type { components } from './api.js'
-import { admitted, type Coffer, pause, pieces, vouch } from './client.js'
+import { admitted, type Coffer, errorOf, pause, pieces, vouch } from './client.js'
 import { CofferError } from './codes.js'
 import { inCoins } from './coins.js'
 
@@ -63,7 +63,7 @@ export async function* watch(
         cache: 'no-store',
       })
       c.link.traffic.observe(node, false, answer)
-      if (!answer.ok) await refuse(answer, node)
+      if (!answer.ok) throw errorOf(node, answer.status, await answer.json())
       for await (const { id, event, data } of frames(answer, stop.signal)) {
         clearTimeout(quiet)
         quiet = setTimeout(end, silence)
@@ -93,11 +93,6 @@ export async function* watch(
     }
     wait = Math.min(2 * wait, 5000)
   }
-}
-
-async function refuse(answer: Response, node: string): Promise<never> {
-  const problem = (await answer.json()) as Schemas['Problem']
-  throw new CofferError(problem.code, problem.detail, { ...problem, node })
 }
 
 /** The frames of a text/event-stream. */

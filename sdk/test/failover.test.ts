@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict'
+import { describe, type TestContext, test } from 'node:test'
+import { account, accountOf, connect, prepare, submit, watch } from '../src/index.js'
+import { Cluster, type Lie, pin } from './mock.js'
+import { testWallet } from './wallet.js'
+
+const wallet = testWallet()
+const borrow = { action: 'Borrow', signer: wallet.signer, pool: 'usdt.eth', to: wallet.address, maxFee: '6', amount: '10' } as const
+
+const posts = '/v1/requests?'
+const answers =
+  (route: string, status: number, body: object): Lie =>
+  (path, _, to) =>
+    path.startsWith(route) && to.writeHead(status).end(JSON.stringify(body))
+const fails = (route: string): Lie => answers(route, 500, { code: 'INTERNAL', retryable: false })
+const rejects = answers(posts, 422, { code: 'BORROW_CAP', retryable: false })
+const foreign = answers('/v1/cluster', 200, { cluster: 'other', genesis: '00', keys: [], chains: [] })
+/** The node executes a posted request, but its response is lost. */
+const silent: Lie = (path, _, to) => path.startsWith(posts) && to.destroy()
+const healthy: Lie = () => undefined
+
+/** Starts one node for each behavior, and signs a borrow with nonce 4. */
+async function signed(t: TestContext, ...behaviors: Lie[]) {
+  const cluster = new Cluster()
+  for (const behavior of behaviors) await cluster.add(t, behavior)
+  const c = await connect({ nodes: cluster.nodes.map(n => n.url), pin })
+  const id = accountOf(c, wallet.signer)
+  cluster.nonces.set(id, 4n)
+  const request = await prepare(c, borrow)
+  const signature = await wallet.sign(request.text)
+  const become = (...next: Lie[]): void => {
+    for (const [i, lie] of next.entries()) cluster.nodes[i]!.lie = lie
+  }
+  const send = (patience = 25_000) => submit(c, request, signature, { patience })
+  /** Has the first node execute the request and lose the response. */
+  const lose = async (): Promise<void> => {
+    become(silent)
+    await assert.rejects(send(0), { retryable: true })
+    assert.equal(cluster.nonces.get(id), 5n)
+  }
+  return { c, cluster, id, become, send, lose }
+}
+
+// The tests run together, because some include the 20 seconds that the SDK waits for a second node.
+describe('a signed request', { concurrency: true }, () => {
+  for (const [name, fault, later] of [
+    ['once reported INTERNAL for /v1/cluster', fails('/v1/cluster'), healthy],
+    ['keeps reporting INTERNAL', fails(posts), fails(posts)],
+    ['belongs to another cluster', foreign, foreign],
+  ] as const)
+    test(`is reported as rejected if the other node ${name}`, async t => {
+      const { c, cluster, become, send } = await signed(t, healthy, fault)
+      cluster.refuses = () => 'BORROW_CAP'
+      become(healthy, later)
+      await assert.rejects(send(), { code: 'BORROW_CAP' })
+      assert.equal((await prepare(c, borrow)).command.nonce, 5n)
+    })
+
+  test('is not rejected on the word of one node and a node of another cluster', async t => {
+    const { send } = await signed(t, rejects, foreign, healthy)
+    assert.equal((await send()).phase, 'applied')
+  })
+
+  test('is remembered while only a node of another cluster responds', async t => {
+    const { c, become, send } = await signed(t, silent, foreign)
+    await assert.rejects(send(), { code: 'NO_ANSWER' })
+    become(healthy)
+    await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+  })
+
+  test('is remembered if one node rejects it falsely and the other does not respond', async t => {
+    const { c, become, lose } = await signed(t, healthy, silent)
+    await lose()
+    become(rejects)
+    await assert.rejects(prepare(c, borrow), { code: 'NO_ANSWER' })
+    become(rejects, healthy)
+    await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+  })
+
+  for (const [name, lie] of [
+    ['claims a logged rejection', answers(posts, 422, { code: 'BORROW_CAP', retryable: false, logIndex: 9 })],
+    ['responds with one of the error codes of the SDK', answers(posts, 503, { code: 'NODES_DISAGREE', retryable: true })],
+  ] as const)
+    test(`is reported once as executed if one node ${name}`, async t => {
+      const { c, become, lose } = await signed(t, healthy, healthy)
+      await lose()
+      become(lie)
+      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+      assert.equal((await prepare(c, borrow)).command.nonce, 5n)
+    })
+
+  test('goes to the second node next, although a concurrent read changes the preferred node', async t => {
+    const { c, id, become, send } = await signed(t, healthy, healthy)
+    let turns = 0
+    become(async (path, answer, to) => {
+      if (!path.startsWith(posts)) return to.destroy()
+      turns++
+      await account(c, id)
+      return rejects(path, answer, to)
+    })
+    assert.equal((await send()).phase, 'applied')
+    assert.equal(turns, 1)
+  })
+})
+
+test('watch tries the next node after INTERNAL', async t => {
+  const { c, cluster } = await signed(t, fails('/v1/events'), healthy)
+  const stream = watch(c, ['markets'])
+  const first = await stream.next()
+  await stream.return()
+  assert.equal(first.value?.node, cluster.nodes[1]!.url)
+})
