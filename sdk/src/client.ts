@@ -302,7 +302,7 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   })
   c.link.vouched.set(node, now)
   now.catch(e => {
-    if (e instanceof CofferError && e.retryable) c.link.vouched.delete(node)
+    if (e?.code !== 'PIN_MISMATCH') c.link.vouched.delete(node)
   })
   return now
 }
@@ -1012,7 +1012,10 @@ function waits(e: CofferError): boolean {
   return e.code === 'BAD_NONCE' && BigInt(e.found ?? 0) > BigInt(e.limit ?? 0)
 }
 
-/** How long to wait for unresponsive nodes to confirm a rejection. */
+/**
+ * How long to wait for unresponsive nodes to confirm a rejection. The wait must fit into the caller's patience, so that
+ * `settle`, which reports no rejection to the user, never believes a single node.
+ */
 const othersWait = 20_000
 
 /** Nodes of 0.1.0 and 0.2.0 refuse the field `allowDoubtfulPayee`, and ask for no consent, so they get the request without it. */
@@ -1024,7 +1027,7 @@ async function postOnce(
 ): Promise<Schemas['Request']> {
   // A node that fails the check never receives the request, so its error is no rejection.
   await vouch(c, node).catch(e => {
-    throw e instanceof CofferError && !e.retryable ? new CofferError('NO_ANSWER', e.message, { node, cause: e }) : e
+    throw e instanceof CofferError && e.retryable ? e : new CofferError('NO_ANSWER', e.message, { node, cause: e })
   })
   try {
     return await fetchOnce(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
@@ -1074,7 +1077,7 @@ export async function post(
       if (!refusal) refusedAt = Date.now()
       refusal ??= last
     } else if (refusal && refusal.node !== node && (done || !['NO_ANSWER', 'INTERNAL'].includes(last.code))) heard = true
-    if (refusal && !heard && Date.now() > refusedAt + othersWait) throw refusal
+    if (refusal && !heard && refusedAt + othersWait < Math.min(Date.now(), until)) throw refusal
     if (Date.now() > until)
       throw last.retryable
         ? last

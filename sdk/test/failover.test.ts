@@ -31,7 +31,7 @@ async function signed(t: TestContext, ...behaviors: Lie[]) {
   const become = (...next: Lie[]): void => {
     for (const [i, lie] of next.entries()) cluster.nodes[i]!.lie = lie
   }
-  const send = (patience = 25_000) => submit(c, request, signature, { patience })
+  const send = (patience = 60_000) => submit(c, request, signature, { patience })
   /** Has the first node execute the request and lose the response. */
   const lose = async (): Promise<void> => {
     become(silent)
@@ -63,7 +63,7 @@ describe('a signed request', { concurrency: true }, () => {
 
   test('is remembered while only a node of another cluster responds', async t => {
     const { c, become, send } = await signed(t, silent, foreign)
-    await assert.rejects(send(), { code: 'NO_ANSWER' })
+    await assert.rejects(send(25_000), { code: 'NO_ANSWER' })
     become(healthy)
     await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
   })
@@ -75,6 +75,26 @@ describe('a signed request', { concurrency: true }, () => {
     await assert.rejects(prepare(c, borrow), { code: 'NO_ANSWER' })
     become(rejects, healthy)
     await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+  })
+
+  test('is remembered if one node rejects it falsely and then delays the call beyond the wait for a second node', async t => {
+    const { c, become, lose } = await signed(t, healthy, silent)
+    await lose()
+    become((...call) => {
+      if (call[0].startsWith(posts)) become(answers(posts, 503, { code: 'OVERLOADED', retryable: true, retryAfter: 21 }))
+      return rejects(...call)
+    })
+    await assert.rejects(prepare(c, borrow), { retryable: true })
+    become(healthy, healthy)
+    await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+  })
+
+  test('is resolved with the help of a node whose proxy once reported an error', async t => {
+    const { c, cluster, become, lose } = await signed(t, healthy, answers('/v1/cluster', 502, { code: 'BadGateway' }))
+    cluster.refuses = () => 'BORROW_CAP'
+    await lose()
+    become(healthy, healthy)
+    assert.equal((await prepare(c, borrow)).command.nonce, 5n)
   })
 
   for (const [name, lie] of [
