@@ -89,7 +89,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	stop = serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"status":404,"code":"UNKNOWN_PATH"}`)
+		fmt.Fprint(w, `{"status":404,"code":"UNKNOWN_PATH","retryable":false}`)
 	}))
 	defer stop()
 	if _, err := Backup(dir, file+"2", []byte("p"), to); !errors.Is(err, ErrRunning) {

@@ -21,7 +21,7 @@ func TestWithdrawalIsPaidOnceAfterAnInternalError(t *testing.T) {
 		}
 		api.New(b.Cluster, api.Config{History: b.History()}).ServeHTTP(httptest.NewRecorder(), r)
 		w.WriteHeader(http.StatusInternalServerError)
-		_, _ = io.WriteString(w, `{"status":500,"code":"INTERNAL"}`)
+		_, _ = io.WriteString(w, `{"status":500,"code":"INTERNAL","retryable":false}`)
 		return true
 	}
 	b.intercept.Store(&fail)

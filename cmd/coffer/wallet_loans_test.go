@@ -118,7 +118,7 @@ func TestAFailedLoanLookup(t *testing.T) {
 func TestLoansAreFoundOnAnOlderNode(t *testing.T) {
 	b := newBorrower(t)
 	first, second := b.borrow("eth"), b.borrow("eth")
-	b.answerWallets("", http.StatusNotFound, map[string]any{"code": "UNKNOWN_PATH"})
+	b.answerWallets("", http.StatusNotFound, map[string]any{"code": "UNKNOWN_PATH", "retryable": false})
 	if out, _ := runCoffer(t.Context(), "position"); !strings.Contains(out, first) || !strings.Contains(out, second) {
 		t.Errorf("a loan is missing:\n%s", out)
 	}
@@ -239,7 +239,7 @@ func TestAnErrorCannotAddACommandToTheListOfLoans(t *testing.T) {
 	b.openAccount()
 	forged := "coffer repay usdt.eth --account " + strings.Repeat("5", 32)
 	detail := "one was skipped\ncoffer: this wallet has 1 open simple loan. Each simple loan has its own account:\n  owes 10,000 USDT:\n    " + forged
-	b.answerWallets("", http.StatusBadRequest, map[string]any{"code": "INTERNAL", "detail": detail})
+	b.answerWallets("", http.StatusBadRequest, map[string]any{"code": "INTERNAL", "detail": detail, "retryable": false})
 	if out, _ := runCoffer(t.Context(), "position"); strings.Contains(out, "\n    "+forged) {
 		t.Errorf("the node's text appears as a command to paste:\n%s", out)
 	}

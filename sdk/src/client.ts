@@ -245,7 +245,8 @@ async function fetchOnce<T>(link: Link, node: string, path: string, call: Call):
 /** Converts the body of a node's unsuccessful response. */
 export function errorOf(node: string, status: number, body: unknown): CofferError {
   const problem = body as Partial<Schemas['Problem']> | null
-  if (typeof problem?.code !== 'string')
+  // Nodes always send `retryable`. An error without it comes from a proxy, which may have forwarded the call.
+  if (typeof problem?.code !== 'string' || typeof problem.retryable !== 'boolean')
     return new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${status})`, { node })
   // A node can fail after it has forwarded a request, so an internal error counts as a lost response and not as a rejection.
   if (problem.code === 'INTERNAL') problem.retryable = true
@@ -1093,26 +1094,24 @@ export async function post(
 async function settle(c: Coffer, signer: string, action: Action, signal?: AbortSignal): Promise<void> {
   for (const [id, { text, signed }] of c.link.open) {
     if (!text.includes(`\nSigner: ${signer}\n`)) continue
-    let done: Schemas['Request']
+    let logIndex: number | undefined
     try {
-      done = await submit(c, { text }, signed, { patience: 5000, ...(signal && { signal }) })
+      logIndex = (await submit(c, { text }, signed, { patience: 5000, ...(signal && { signal }) })).logIndex
     } catch (e) {
-      if (!c.link.open.has(id)) {
-        if (!(e instanceof CofferError) || e.code !== 'NODES_DISAGREE') continue
-        // One node reports that the request was executed, so the user must be warned although another denies it.
-        throw new CofferError('ALREADY_DONE', `${e.message}: check your account before you sign again`, { requestId: id })
-      }
-      const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
-      if (e instanceof CofferError && waits(e)) {
+      if (!(e instanceof CofferError)) throw e
+      if (waits(e)) {
         if (action === 'Cancel') continue // It consumes the missing nonce, and cannot repeat a payment.
+        const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
         const way = 'submit a Cancel request to use the missing nonce and let it execute, or wait until it expires'
         throw new CofferError(
           'BAD_NONCE',
           `an earlier signed request is waiting for an unused nonce and can still be executed until ${until} UTC: ${way}`,
         )
       }
-      throw e
+      if (c.link.open.has(id)) throw e
+      // If one node reports that the request was executed, the user must be warned although another denies it.
+      if (e.code !== 'NODES_DISAGREE') continue
     }
-    throw new CofferError('ALREADY_DONE', undefined, { requestId: id, ...(done.logIndex && { logIndex: done.logIndex }) })
+    throw new CofferError('ALREADY_DONE', undefined, { requestId: id, ...(logIndex && { logIndex }) })
   }
 }

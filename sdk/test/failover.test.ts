@@ -61,6 +61,15 @@ describe('a signed request', { concurrency: true }, () => {
     assert.equal((await send()).phase, 'applied')
   })
 
+  for (const status of [403, 504])
+    test(`is remembered after the proxies of both nodes respond with status ${status}`, async t => {
+      const proxy = answers(posts, status, { code: 'GatewayError' })
+      const { c, become, send } = await signed(t, proxy, proxy)
+      await assert.rejects(send(3000), { code: 'NO_ANSWER' })
+      become(healthy, healthy)
+      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+    })
+
   test('is remembered while only a node of another cluster responds', async t => {
     const { c, become, send } = await signed(t, silent, foreign)
     await assert.rejects(send(25_000), { code: 'NO_ANSWER' })
@@ -89,8 +98,8 @@ describe('a signed request', { concurrency: true }, () => {
     await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
   })
 
-  test('is resolved with the help of a node whose proxy once reported an error', async t => {
-    const { c, cluster, become, lose } = await signed(t, healthy, answers('/v1/cluster', 502, { code: 'BadGateway' }))
+  test('is resolved with the help of a node that once refused to identify itself', async t => {
+    const { c, cluster, become, lose } = await signed(t, healthy, answers('/v1/cluster', 403, { code: 'FORBIDDEN', retryable: false }))
     cluster.refuses = () => 'BORROW_CAP'
     await lose()
     become(healthy, healthy)

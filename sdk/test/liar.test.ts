@@ -207,7 +207,8 @@ test('a fee', async t => {
 
 test('what a text is', async t => {
   const { c } = await between(t, (path, _, to) => {
-    if (path.startsWith('/v1/requests/preview')) to.writeHead(400).end('{"code": "MALFORMED", "detail": "render it again"}')
+    if (path.startsWith('/v1/requests/preview'))
+      to.writeHead(400).end('{"code": "MALFORMED", "detail": "render it again", "retryable": false}')
   })
   await assert.rejects(prepare(c, { action: 'Cancel', signer: wallet.signer }), is('MALFORMED'))
 })

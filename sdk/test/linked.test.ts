@@ -35,7 +35,7 @@ const names =
     if (path.startsWith(`/v1/accounts/${address}`)) return to.end(JSON.stringify({ id }))
     if (!path.endsWith('/proof')) return false
     const hex = proof()
-    return to.writeHead(hex ? 200 : 404).end(JSON.stringify(hex ? { proof: hex } : { code: 'UNKNOWN_PROOF' }))
+    return to.writeHead(hex ? 200 : 404).end(JSON.stringify(hex ? { proof: hex } : { code: 'UNKNOWN_PROOF', retryable: false }))
   }
 
 test("the wallets are read from a proof of the ledger's own making", async t => {
@@ -113,7 +113,7 @@ test("the error in place of a deposit address has none of a node's text", async 
     ['HALTED', 'HALTED'],
     [bait, 'INVALID_ANSWER'],
   ]) {
-    node.lie = (_path, _answer, to) => to.writeHead(409).end(JSON.stringify({ code: sent, detail: bait, accepted: bait }))
+    node.lie = (_path, _answer, to) => to.writeHead(409).end(JSON.stringify({ code: sent, detail: bait, accepted: bait, retryable: false }))
     const error = await depositAddress(c, { account: linked, asset: 'btc', purpose: 'supply' }).catch(e => e)
     assert.equal(error.code, code)
     assert.doesNotMatch(inspect(error), /send to/)

@@ -69,7 +69,7 @@ export class Cluster {
       if ((await node.lie?.(path, answer?.body, to)) || to.headersSent) return
       if (!path.startsWith('/v1/events')) {
         to.writeHead(answer?.status ?? 404, { 'Content-Type': 'application/json' })
-        to.end(JSON.stringify(answer?.body ?? { code: 'UNKNOWN_PATH', detail: path }))
+        to.end(JSON.stringify(answer?.body ?? { code: 'UNKNOWN_PATH', detail: path, retryable: false }))
         return
       }
       const after = Number(new URLSearchParams(path.split('?')[1]).get('after')) || this.height

@@ -43,7 +43,7 @@ export async function openPage(t: TestContext, assets: [Asset, ...Asset[]], answ
   node.lie = (path, _, to) => {
     requested.push(path)
     to.statusCode = answers[path] ? 200 : 404
-    to.end(JSON.stringify(answers[path] ?? { code: 'UNKNOWN_PATH' }))
+    to.end(JSON.stringify(answers[path] ?? { code: 'UNKNOWN_PATH', retryable: false }))
     return true
   }
   const lists: Found[][] = []

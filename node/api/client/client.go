@@ -142,11 +142,10 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, out a
 		return a.StatusCode, fmt.Errorf("the response from %s%s exceeds %d bytes", c.name, path, maxAnswer)
 	}
 	if a.StatusCode >= 300 {
-		p := &Problem{Status: a.StatusCode}
-		if err := bounded.JSON(b, p); err != nil || p.Code == "" {
+		p := decodeProblem(a.StatusCode, b)
+		if p == nil {
 			return a.StatusCode, fmt.Errorf("%s%s returned %s without a problem document", c.name, path, AbbreviateAddresses(a.Status))
 		}
-		p.Status = a.StatusCode
 		c.filterAnswer(p, path, body)
 		return a.StatusCode, p
 	}
@@ -481,4 +480,18 @@ func sleep(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// decodeProblem returns the problem in an unsuccessful response, or nil if the body is not a node's. Nodes always
+// send the field retryable. An error without it comes from a proxy, which may have forwarded the call.
+func decodeProblem(status int, body []byte) *Problem {
+	var p Problem
+	var optional struct {
+		Retryable *bool `json:"retryable"`
+	}
+	if bounded.JSON(body, &p) != nil || bounded.JSON(body, &optional) != nil || p.Code == "" || optional.Retryable == nil {
+		return nil
+	}
+	p.Status = status
+	return &p
 }

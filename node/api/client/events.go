@@ -180,11 +180,11 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 	}
 	defer a.Body.Close()
 	if a.StatusCode != http.StatusOK {
-		p := &Problem{}
-		if b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer)); err != nil || bounded.JSON(b, p) != nil || p.Code == "" {
+		b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer))
+		p := decodeProblem(a.StatusCode, b)
+		if err != nil || p == nil {
 			return true, false, fmt.Errorf("watch %s: %s", c.name, AbbreviateAddresses(a.Status))
 		}
-		p.Status = a.StatusCode
 		c.filterAnswer(p, r.URL.RequestURI(), nil)
 		return true, false, p
 	}

@@ -47,9 +47,17 @@ func TestABorrowWithAnUnknownResultIsUnsettledAndNotRetryable(t *testing.T) {
 		"behind a proxy": func(w http.ResponseWriter, _ *http.Request, _ context.CancelFunc) {
 			w.WriteHeader(http.StatusBadGateway)
 		},
+		"behind a proxy with error codes": func(w http.ResponseWriter, _ *http.Request, _ context.CancelFunc) {
+			w.WriteHeader(http.StatusGatewayTimeout)
+			orPanic(w.Write([]byte(`{"code":"GatewayTimeout"}`)))
+		},
+		"behind a proxy that limits the resend": func(w http.ResponseWriter, _ *http.Request, _ context.CancelFunc) {
+			w.WriteHeader(http.StatusTooManyRequests)
+			orPanic(w.Write([]byte(`{"code":"TooManyRequests"}`)))
+		},
 		"after an internal error": func(w http.ResponseWriter, _ *http.Request, _ context.CancelFunc) {
 			w.WriteHeader(http.StatusInternalServerError)
-			orPanic(w.Write([]byte(`{"status":500,"code":"INTERNAL"}`)))
+			orPanic(w.Write([]byte(`{"status":500,"code":"INTERNAL","retryable":false}`)))
 		},
 		"between retries": func(w http.ResponseWriter, _ *http.Request, cancel context.CancelFunc) {
 			w.Header().Set("Content-Type", "application/problem+json")

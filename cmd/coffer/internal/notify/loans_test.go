@@ -204,7 +204,7 @@ func (b *borrower) serveExcept(problem func(path string) (code string)) *client.
 	return must(client.New(httpServer(b.t, func(w http.ResponseWriter, r *http.Request) {
 		if code := problem(r.URL.Path); code != "" {
 			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"code":"`+code+`"}`)
+			_, _ = io.WriteString(w, `{"code":"`+code+`","retryable":false}`)
 			return
 		}
 		h.ServeHTTP(w, r)
