@@ -1095,6 +1095,7 @@ async function settle(c: Coffer, signer: string, action: Action, signal?: AbortS
   for (const [id, { text, signed }] of c.link.open) {
     if (!text.includes(`\nSigner: ${signer}\n`)) continue
     let logIndex: number | undefined
+    let dispute: string | undefined
     try {
       logIndex = (await submit(c, { text }, signed, { patience: 5000, ...(signal && { signal }) })).logIndex
     } catch (e) {
@@ -1111,7 +1112,8 @@ async function settle(c: Coffer, signer: string, action: Action, signal?: AbortS
       if (c.link.open.has(id)) throw e
       // If one node reports that the request was executed, the user must be warned although another denies it.
       if (e.code !== 'NODES_DISAGREE') continue
+      dispute = e.message
     }
-    throw new CofferError('ALREADY_DONE', undefined, { requestId: id, ...(logIndex && { logIndex }) })
+    throw new CofferError('ALREADY_DONE', dispute, { requestId: id, ...(logIndex && { logIndex }) })
   }
 }

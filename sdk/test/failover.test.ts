@@ -106,15 +106,15 @@ describe('a signed request', { concurrency: true }, () => {
     assert.equal((await prepare(c, borrow)).command.nonce, 5n)
   })
 
-  for (const [name, lie] of [
-    ['claims a logged rejection', answers(posts, 422, { code: 'BORROW_CAP', retryable: false, logIndex: 9 })],
-    ['responds with one of the error codes of the SDK', answers(posts, 503, { code: 'NODES_DISAGREE', retryable: true })],
+  for (const [name, lie, message] of [
+    ['claims a logged rejection', answers(posts, 422, { code: 'BORROW_CAP', retryable: false, logIndex: 9 }), /was rejected, but/],
+    ['responds with one of the error codes of the SDK', answers(posts, 503, { code: 'NODES_DISAGREE', retryable: true }), /was lost/],
   ] as const)
     test(`is reported once as executed if one node ${name}`, async t => {
       const { c, become, lose } = await signed(t, healthy, healthy)
       await lose()
       become(lie)
-      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE', message })
       assert.equal((await prepare(c, borrow)).command.nonce, 5n)
     })
 

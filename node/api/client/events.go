@@ -183,7 +183,7 @@ func (c *Client) stream(ctx context.Context, topics []string, levels Levels, aft
 		b, err := io.ReadAll(io.LimitReader(a.Body, maxAnswer))
 		p := decodeProblem(a.StatusCode, b)
 		if err != nil || p == nil {
-			return true, false, fmt.Errorf("watch %s: %s", c.name, AbbreviateAddresses(a.Status))
+			return false, false, fmt.Errorf("watch %s: %s", c.name, AbbreviateAddresses(a.Status))
 		}
 		c.filterAnswer(p, r.URL.RequestURI(), nil)
 		return true, false, p
