@@ -193,7 +193,7 @@ func (s *State) Redeems(in Intent) (id AccountID, to string, err error) {
 	switch {
 	case err != nil:
 		return "", "", err
-	case r.Action != address.ActionRedeem || r.To.Namespace != address.NamespaceBitcoin:
+	case r.Action != address.ActionRedeem || !r.To.IsBitcoin():
 		return "", "", errors.New("the request must be a Redeem request with a Bitcoin address")
 	case r.Cluster != s.ClusterName():
 		return "", "", fmt.Errorf("the request is for cluster %s, not for %s", r.Cluster, s.ClusterName())

@@ -131,6 +131,7 @@ const (
 	RootInterval        = core.RootInterval
 	MaxInsurance        = core.MaxInsurance
 	Bitcoin             = core.Bitcoin
+	Litecoin            = core.Litecoin
 	Ethereum            = core.Ethereum
 	Solana              = core.Solana
 	ICP                 = core.ICP

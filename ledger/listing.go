@@ -82,7 +82,7 @@ func (s *State) mayAddChain(c ChainParam) error {
 	}
 	known := address.FamilyOf(c.Name)
 	id, err := address.SplitCAIP10(c.CAIP2 + ":x")
-	if err != nil || id.Namespace != known.Namespace || id.Network() == "" {
+	if err != nil || id.Family().Name != known.Name {
 		return fmt.Errorf("chain %s: %.60q is not a valid CAIP-2 id for this chain: it must begin with %s: and name a known network", c.Name, c.CAIP2, known.Namespace)
 	}
 	for _, n := range []uint64{c.Start, c.Final, c.Sweep, c.MaxRate, c.MinTip, c.BlockSubsidy} {
@@ -94,7 +94,7 @@ func (s *State) mayAddChain(c ChainParam) error {
 	if err != nil || hex.EncodeToString(root) != c.RootKey || len(root) > 1000 || c.RootKey != "" && !known.Root {
 		return fmt.Errorf("chain %s: invalid root key %.40q: only the Internet Computer has one, and it must be in lowercase hex", c.Name, c.RootKey)
 	}
-	return nil
+	return s.MayAddChain(c)
 }
 
 // carryOutAddition lists a chain or an asset. If the asset's chain is not listed yet, it returns

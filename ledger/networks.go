@@ -12,6 +12,9 @@ const (
 	TokenReturns = core.TokenReturns
 )
 
+// IsUTXO reports whether a chain's funds are unspent transaction outputs, as on Bitcoin and Litecoin.
+func IsUTXO(chain string) bool { return address.IsUTXO(chain) }
+
 // IsEVM reports whether a listed chain is Ethereum or a further EVM network.
 func IsEVM(chain string) bool { return core.IsEVM(chain) }
 

@@ -12,6 +12,7 @@ import (
 const (
 	StartMillis   = 1_700_000_000_000
 	BitcoinCAIP2  = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328"
+	LitecoinCAIP2 = "bip122:530827f38f93b43ed12af0b3ad25a288"
 	EthereumCAIP2 = "eip155:1337"
 	SolanaCAIP2   = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
 	ICPCAIP2      = "icp:test"
@@ -58,6 +59,20 @@ func AddSolanaAndICP(g *ledger.Genesis, pool ledger.PoolParam, solanaMaxRate, ic
 		pool.Asset = a.ID
 		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, pool)
 	}
+	SortGenesis(g)
+}
+
+// Litecoin returns the parameters of Litecoin's regtest and of its coin.
+func Litecoin() (ledger.ChainParam, ledger.AssetParam) {
+	return ledger.ChainParam{Name: ledger.Litecoin, CAIP2: LitecoinCAIP2, Final: 24, MinRate: 10_000, MaxRate: 200_000, Taproot: true},
+		ledger.AssetParam{ID: ledger.Litecoin, Symbol: "LTC", Decimals: 8, Chain: ledger.Litecoin}
+}
+
+// AddLitecoin lists Litecoin and its coin, which gets a copy of pool.
+func AddLitecoin(g *ledger.Genesis, pool ledger.PoolParam) {
+	chain, coin := Litecoin()
+	pool.Asset = coin.ID
+	g.Chains, g.Assets, g.Pools = append(g.Chains, chain), append(g.Assets, coin), append(g.Pools, pool)
 	SortGenesis(g)
 }
 

@@ -13,23 +13,12 @@ import (
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
-var bitcoin = Chain{
-	Name: ChainBTC, Namespace: NamespaceBitcoin, Key: KeyECDSA, Vaults: []string{RoleMinter, RolePool}, Deposit: RoleMinter, Least: BitcoinDust,
-	network: BitcoinNetwork,
-	check: func(network, address string) error {
-		_, err := ScriptOf(network, address)
-		return err
-	},
-	payee: func(network, address string) (lost bool, err error) {
-		script, err := ScriptOf(network, address)
-		p, ok := programOf(script)
-		return !ok || allZero(p.hash) || p.unspendable(), err
-	},
-	signer:  P2WPKH,
-	control: bitcoinControl,
+var bitcoin = utxoChain(Chain{
+	Name: ChainBTC, Vaults: []string{RoleMinter, RolePool}, Least: BitcoinDust,
+	UTXO: &UTXO{Title: "Bitcoin", LinkScheme: "bitcoin", MaxSupply: 21_000_000e8, BlockSeconds: 600, networks: bitcoinNetworks[:]},
 
 	FeeBounds: FeeBounds{MinRate: [2]uint64{1_000, 20_000}, MaxRate: [2]uint64{20_000, 2_000_000}},
-}
+})
 
 // BitcoinDust is the smallest output we make, in satoshi (spec: outflows W11).
 const BitcoinDust = 546
@@ -63,15 +52,8 @@ var bitcoinNetworks = [...]bitcoinNetwork{
 	{Signet, "00000008819873e925422c1ff0f99f7c", "tb", 0x6f, 0xc4, "tb1"},
 }
 
-// BitcoinNetwork is the network of a bip122 reference.
-func BitcoinNetwork(reference string) (string, error) {
-	for _, n := range bitcoinNetworks {
-		if n.reference == reference {
-			return n.name, nil
-		}
-	}
-	return "", fmt.Errorf("%w: bip122:%s", ErrChain, reference)
-}
+// BitcoinNetwork is the network of a bip122 reference. It rejects those of other UTXO chains, which UTXONetwork accepts.
+func BitcoinNetwork(reference string) (string, error) { return bitcoin.network(reference) }
 
 // BitcoinChain is the CAIP-2 id of a network.
 func BitcoinChain(network string) (string, error) {
@@ -185,7 +167,7 @@ const maxBitcoinAddress = 90
 // Why not btcutil.DecodeAddress: it takes other networks' bech32, hex public
 // keys, and reads a version 1 program of 20 bytes as P2WPKH (trap 3).
 func (n bitcoinNetwork) decode(addr string) (program, error) {
-	refused := fmt.Errorf("%w: Bitcoin %s", ErrAddress, n.name)
+	refused := fmt.Errorf("%w: %s", ErrAddress, n.title())
 	if len(addr) > maxBitcoinAddress {
 		return program{}, refused
 	}
@@ -245,7 +227,7 @@ func (n bitcoinNetwork) decodeBase58(addr string) (program, bool) {
 // ScriptOf is the output script of an address on a network. It refuses another
 // network's address, another spelling, and every form we do not pay to.
 func ScriptOf(network, addr string) ([]byte, error) {
-	n, err := bitcoinParams(network)
+	n, err := utxoParams(network)
 	if err != nil {
 		return nil, err
 	}
@@ -258,7 +240,7 @@ func ScriptOf(network, addr string) ([]byte, error) {
 
 // AddressOf is the address of an output script on a network.
 func AddressOf(network string, script []byte) (string, error) {
-	n, err := bitcoinParams(network)
+	n, err := utxoParams(network)
 	if err != nil {
 		return "", err
 	}

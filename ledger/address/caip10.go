@@ -72,10 +72,28 @@ func (a CAIP10) Network() string {
 	return network
 }
 
+// Family returns the properties of a's chain, or the zero Chain if its network is unknown. Unlike the
+// namespace, it tells Bitcoin from Litecoin. Every EVM network has the properties of Ethereum.
+func (a CAIP10) Family() Chain {
+	if c, _, err := a.of(); err == nil {
+		return c
+	}
+	return Chain{}
+}
+
+// IsBitcoin reports whether a is on one of Bitcoin's networks.
+func (a CAIP10) IsBitcoin() bool { return a.Family().Name == ChainBTC }
+
+// CanSign reports whether wallets on a's chain can sign requests.
+func (a CAIP10) CanSign() bool {
+	c := a.Family()
+	return c.Name != "" && !c.NoSigners
+}
+
 // IsMultisig reports whether a is of the one form that several people sign for,
 // P2WSH; its requests may run for longer (spec: requests §4.1).
 func (a CAIP10) IsMultisig() bool {
-	if a.Namespace != NamespaceBitcoin {
+	if !a.IsBitcoin() {
 		return false
 	}
 	script, err := ScriptOf(a.Network(), a.Address)

@@ -17,6 +17,10 @@ type Chain struct {
 	Deposit   string   // role of accounts' addresses
 	Root      bool     // a root key of the network certifies its nodes' responses
 
+	UTXO *UTXO // nil unless its funds are unspent transaction outputs
+
+	NoSigners bool // its wallets cannot sign requests
+
 	Float bool   // the operators' float pays fees; otherwise the transferred asset does
 	Least uint64 // native base units that a payee must get
 
@@ -61,7 +65,7 @@ type Chain struct {
 type FeeBounds struct{ MinRate, MinTip, MaxRate [2]uint64 }
 
 // chains lists the supported chains. A new one needs a Protocol version that no release contains yet.
-var chains = [...]Chain{bitcoin, ethereum, solana, icp}
+var chains = [...]Chain{bitcoin, ethereum, solana, icp, litecoin}
 
 // Chains returns all supported chains, in the order in which their vaults are registered.
 func Chains() []Chain { return chains[:] }
@@ -78,6 +82,9 @@ func ChainOf(name string) Chain {
 
 // of finds a's chain, and the name of its network.
 func (a CAIP10) of() (c Chain, network string, err error) {
+	if c, network, ok := utxoNetwork(a.Namespace, a.Reference); ok { // These chains share a namespace.
+		return c, network, nil
+	}
 	i := slices.IndexFunc(chains[:], func(c Chain) bool { return c.Namespace == a.Namespace })
 	if i < 0 {
 		return c, "", fmt.Errorf("%w: %s", ErrChain, a.Chain())

@@ -27,6 +27,7 @@ const (
 	ChainETH = "eth"
 	ChainSOL = "sol"
 	ChainICP = "icp"
+	ChainLTC = "ltc"
 
 	RoleMinter  = "minter"
 	RolePool    = "pool"

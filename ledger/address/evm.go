@@ -41,7 +41,7 @@ func CheckNetworkName(name string) error {
 
 // IsFurtherNetwork reports whether a listed chain is an EVM network other than Ethereum.
 func IsFurtherNetwork(listed string) bool {
-	return listed != "" && listed != ChainBTC && listed != ChainETH && listed != ChainSOL && listed != ChainICP
+	return listed != "" && listed != ChainBTC && listed != ChainETH && listed != ChainSOL && listed != ChainICP && listed != ChainLTC
 }
 
 // IsEVM reports whether a listed chain is Ethereum or a further EVM network.
@@ -59,10 +59,10 @@ func FamilyOf(listed string) Chain {
 // NamesNetwork reports whether an asset's ID ends with the name of a chain, as usdc.base does with base.
 func NamesNetwork(assetID, listed string) bool { return strings.HasSuffix(assetID, "."+listed) }
 
-// OnNetwork makes an ID unique among the EVM networks, which share addresses and can share transaction hashes.
-// On a further network it returns "name:id", and on every other chain the ID itself.
+// OnNetwork makes an ID unique among chains that can share addresses or transaction hashes. On a further EVM
+// network, and on a UTXO chain other than Bitcoin, it returns "name:id". On every other chain it returns the ID itself.
 func OnNetwork(listed, id string) string {
-	if IsFurtherNetwork(listed) {
+	if IsFurtherNetwork(listed) || listed != ChainBTC && IsUTXO(listed) {
 		return listed + ":" + id
 	}
 	return id

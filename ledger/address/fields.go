@@ -176,7 +176,7 @@ func walletField(key string, at func(*Command) *CAIP10) field {
 		parse: func(c *Command, s string) bool {
 			a, err := ParseCAIP10(s)
 			*at(c) = a
-			return err == nil
+			return err == nil && a.CanSign()
 		},
 		check: func(g *Grammar, c *Command) error {
 			if chain := at(c).Chain(); !slices.Contains(g.Chains, chain) && !slices.Contains(g.Wallets, chain) {

@@ -8,8 +8,8 @@ type Network struct {
 	Test        bool // it is a test network, whose coins have no value
 }
 
-// Networks returns the public networks that a cluster can use for Bitcoin, Ethereum, Solana and the Internet
-// Computer. Rollups returns the further EVM networks that are known by name.
+// Networks returns the public networks that a cluster can use for Bitcoin, Ethereum, Solana, the Internet
+// Computer and Litecoin. Rollups returns the further EVM networks that are known by name.
 func Networks() []Network {
 	return []Network{
 		{"bitcoin", NamespaceBitcoin + ":000000000019d6689c085ae165831e93", false},
@@ -21,6 +21,8 @@ func Networks() []Network {
 		{"solana", NamespaceSolana + ":5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp", false},
 		{"solana-devnet", NamespaceSolana + ":EtWTRABZaYq6iMfeYKouRu166VU2xqa1", true},
 		{"icp", NamespaceICP + ":mainnet", false},
+		{Litecoin, NamespaceBitcoin + ":" + litecoinNetworks[0].reference, false},
+		{LitecoinTestnet, NamespaceBitcoin + ":" + litecoinNetworks[1].reference, true},
 	}
 }
 
@@ -70,10 +72,8 @@ func NetworkName(caip2 string) string {
 	if r, ok := RollupNamed(caip2); ok {
 		return r.Name
 	}
-	if reference, ok := strings.CutPrefix(caip2, NamespaceBitcoin+":"); ok {
-		if name, err := BitcoinNetwork(reference); err == nil {
-			return name
-		}
+	if _, name, err := UTXONetwork(caip2); err == nil {
+		return name
 	}
 	return caip2
 }
@@ -84,11 +84,12 @@ func NetworkTitle(listed, caip2 string) string {
 	if r, ok := RollupNamed(caip2); ok {
 		return r.Title
 	}
+	if utxo := UTXOOf(listed); utxo != nil {
+		return utxo.Title
+	}
 	switch listed {
 	case "":
 		return ""
-	case ChainBTC:
-		return "Bitcoin"
 	case ChainETH:
 		return "Ethereum"
 	case ChainSOL:

@@ -78,7 +78,7 @@ func (t Terms) Check() error {
 	case t.FeeRate == 0 || t.FeeRate > maxFeeRate:
 		return fmt.Errorf("the fee rate is %d sat/kvB, but must be between 1 and %d", t.FeeRate, maxFeeRate)
 	}
-	if to, err := address.ParseCAIP10(t.RefundTo); err != nil || to.Namespace != address.NamespaceBitcoin {
+	if to, err := address.ParseCAIP10(t.RefundTo); err != nil || !to.IsBitcoin() {
 		return fmt.Errorf("the refund address %.140q is not a Bitcoin address in CAIP-10 form", t.RefundTo)
 	}
 	return errors.Join(address.CheckBondKey(t.Key), CheckGuardians(t.Guardians, t.Quorum))

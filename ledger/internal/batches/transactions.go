@@ -144,10 +144,8 @@ func (tx BitcoinTx) VSize() uint64 {
 // ScriptLen is the length of the output script of an address that was valid
 // when it was planned.
 func ScriptLen(to string) int {
-	for _, net := range []string{address.Mainnet, address.Testnet, address.Regtest} {
-		if script, err := address.ScriptOf(net, to); err == nil {
-			return len(script)
-		}
+	if script := ScriptOf(to); script != nil {
+		return len(script)
 	}
 	return 34
 }

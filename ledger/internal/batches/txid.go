@@ -22,7 +22,8 @@ func (tx BitcoinTx) TxID() string {
 	b := le32(nil, 2)
 	b = compactSize(b, len(tx.Inputs))
 	for _, in := range tx.Inputs {
-		txid, vout, _ := strings.Cut(in.Outpoint, ":")
+		_, outpoint := address.CutOutpoint(in.Outpoint)
+		txid, vout, _ := strings.Cut(outpoint, ":")
 		raw, err := hex.DecodeString(txid)
 		n, err2 := strconv.ParseUint(vout, 10, 32)
 		if err != nil || err2 != nil || len(raw) != 32 {
@@ -51,6 +52,14 @@ func (tx BitcoinTx) TxID() string {
 	return hex.EncodeToString(id[:])
 }
 
+// Chain returns the chain of the coins that the transaction spends.
+func (tx BitcoinTx) Chain() string {
+	if len(tx.Inputs) == 0 {
+		return address.ChainBTC
+	}
+	return address.ChainOfOutpoint(tx.Inputs[0].Outpoint)
+}
+
 // compactSize appends a count below 2¹⁶, which is more than a transaction holds.
 func compactSize(b []byte, n int) []byte {
 	if n < 0xfd {
@@ -61,10 +70,5 @@ func compactSize(b []byte, n int) []byte {
 
 // ScriptOf is the output script of an address that was valid when it was planned.
 func ScriptOf(to string) []byte {
-	for _, net := range []string{address.Mainnet, address.Testnet, address.Regtest} {
-		if script, err := address.ScriptOf(net, to); err == nil {
-			return script
-		}
-	}
-	return nil
+	return address.AnyScriptOf(to)
 }

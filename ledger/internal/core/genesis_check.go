@@ -19,6 +19,7 @@ const (
 	Ethereum = address.ChainETH
 	Solana   = address.ChainSOL
 	ICP      = address.ChainICP
+	Litecoin = address.ChainLTC
 )
 
 // Validate returns an error if the genesis is invalid. It checks everything that a node later assumes about it.
@@ -52,7 +53,7 @@ func (g Genesis) Validate() error {
 	for i, id := range g.Wallets {
 		namespace, reference, _ := strings.Cut(id, ":")
 		chain := address.CAIP10{Namespace: namespace, Reference: reference}
-		if _, err := address.SplitCAIP10(id + ":x"); err != nil || chain.Network() == "" || i > 0 && g.Wallets[i-1] >= id ||
+		if _, err := address.SplitCAIP10(id + ":x"); err != nil || !chain.CanSign() || i > 0 && g.Wallets[i-1] >= id ||
 			slices.ContainsFunc(g.Chains, func(c ChainParam) bool { return c.CAIP2 == id }) {
 			return fmt.Errorf("wallet chain %q must have a supported signature scheme, must not be a listed chain, and must be in sorted order", id)
 		}
@@ -67,6 +68,9 @@ func (g Genesis) Validate() error {
 		if err := errors.Join(a.validate(), a.validatePricedAs(g.Version)); err != nil {
 			return err
 		}
+	}
+	if err := g.Listing().checkCoinAssets(); err != nil {
+		return err
 	}
 	for i, p := range g.Pools {
 		if i > 0 && g.Pools[i-1].Asset >= p.Asset {
@@ -112,10 +116,10 @@ func (c ChainParam) Validate(v uint64) error {
 	if c.MinRate == 0 || c.MaxRate < c.MinRate {
 		return fmt.Errorf("chain %s: MinRate is %d and MaxRate is %d, but MinRate must be above 0 and at most MaxRate", c.Name, c.MinRate, c.MaxRate)
 	}
-	if c.Name == Bitcoin && (c.Final == 0 || c.BlockSubsidy == 0) {
-		return fmt.Errorf("chain %s: Final (the finality depth) and BlockSubsidy must be set", c.Name)
+	if err := c.validateUTXO(); err != nil {
+		return fmt.Errorf("chain %s: %w", c.Name, err)
 	}
-	if c.Taproot && (c.Name != Bitcoin || v < 2) {
+	if c.Taproot && (!IsUTXO(c.Name) || v < 2) {
 		return fmt.Errorf("chain %s: Taproot addresses need Bitcoin and protocol version 2 or later", c.Name)
 	}
 	if err := c.checkChallenge(); err != nil {

@@ -96,8 +96,11 @@ func (a AssetParam) Knows(to string) bool {
 // credited when the sweep is final.
 func (l Listing) InflowDepth(chain string, total uint64) uint64 {
 	c, _ := l.Chain(chain)
-	if chain != Bitcoin {
+	switch utxo := address.UTXOOf(chain); {
+	case utxo == nil:
 		return max(c.Sweep, 1)
+	case utxo.CreditsAtFinal:
+		return c.Final
 	}
 	const smallSats = 100_000
 	if total < smallSats {
@@ -123,7 +126,7 @@ func (l Listing) MayAddAsset(a AssetParam, p PoolParam) error {
 	if len(l.Assets) >= MaxAssets {
 		return fmt.Errorf("the limit of %d listed assets has been reached", len(l.Assets))
 	}
-	if err := errors.Join(a.validate(), a.validatePricedAs(NewestRules)); err != nil {
+	if err := errors.Join(a.validate(), a.validatePricedAs(NewestRules), l.With(nil, []AssetParam{a}).checkCoinAssets()); err != nil {
 		return err
 	}
 	// Check that requests can express the asset's amounts.

@@ -3,6 +3,7 @@ package custody
 import (
 	"fmt"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -11,7 +12,7 @@ import (
 
 // Coin is a Bitcoin output in custody.
 type Coin struct {
-	Outpoint string    `cbor:"1,keyasint"` // "txid:vout"
+	Outpoint string    `cbor:"1,keyasint"` // "txid:vout", after the prefix that address.OnNetwork adds
 	Sats     uint64    `cbor:"2,keyasint"`
 	Address  string    `cbor:"3,keyasint"`
 	Height   uint64    `cbor:"4,keyasint"` // of its block; 0 for unconfirmed change
@@ -23,6 +24,9 @@ type Coin struct {
 
 	Rotations uint64 `cbor:"10,keyasint,omitempty"` // key rotations before its key was made
 }
+
+// Chain returns the chain that the coin is on.
+func (k Coin) Chain() string { return address.ChainOfOutpoint(k.Outpoint) }
 
 // Generation returns the generation of the coin's key.
 func (k Coin) Generation() uint64 { return k.Rotations + 1 }
