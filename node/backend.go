@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/consensus"
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger"
@@ -343,7 +342,7 @@ func (n *backend) Signed(batch uint64) []api.SignedSession {
 // Sent are the transactions of a batch that the chain took from this node.
 func (n *backend) Sent(batch uint64) []client.SentTransaction { return n.broadcaster.Sent(batch) }
 
-// txid is known before the chain has the transaction on Bitcoin alone.
+// txid is known before the chain has the transaction on UTXO chains alone.
 func (n *backend) txid(b ledger.Batch, a ledger.Attempt) string {
 	if c, ok := n.chain(b.Chain); ok && a.Bitcoin != nil {
 		if u, err := c.Build(a); err == nil {
@@ -388,8 +387,8 @@ func (n *backend) Sightings(account ledger.AccountID) []api.Sighting {
 	v, all := n.View(), n.observer.Sightings(account)
 	e, _ := v.Escrows.Get(account)
 	for i, x := range all {
-		if bitcoin, _ := v.Chain(ledger.Bitcoin); x.Address == e.Address { // An escrow's coin counts only once it is final.
-			all[i].Required = max(x.Required, bitcoin.Final)
+		if c, _ := v.Chain(x.Chain); x.Address == e.Address { // An escrow's coin counts only once it is final.
+			all[i].Required = max(x.Required, c.Final)
 		}
 	}
 	return all
@@ -406,29 +405,6 @@ func (n *backend) SightingsOf(id string) []api.Sighting { return n.observer.Sigh
 // RelayHeartbeat implements api.HeartbeatRelay.
 func (n *backend) RelayHeartbeat(ctx context.Context, h ledger.Heartbeat) (api.Outcome, error) {
 	return n.Say(ctx, ledger.KindHeartbeat, h)
-}
-
-// RelayCosign implements api.EscrowRelay.
-func (n *backend) RelayCosign(ctx context.Context, c ledger.Cosign) (api.Outcome, error) {
-	return n.Say(ctx, ledger.KindCosign, c)
-}
-
-// BroadcastRelease implements api.EscrowRelay.
-func (n *backend) BroadcastRelease(ctx context.Context, transaction []byte) error {
-	c, ok := n.chain(ledger.Bitcoin)
-	if !ok {
-		return errors.New("the node has no Bitcoin endpoint")
-	}
-	switch err := c.Broadcast(ctx, transaction); {
-	case errors.Is(err, chains.ErrTooCheap):
-		return &api.ReleaseRefused{Reason: "its fee is too low, so sign it again with a higher fee rate"}
-	case errors.Is(err, chains.ErrAnchorSpent):
-		return &api.ReleaseRefused{Reason: "another transaction has spent one of its coins"}
-	case errors.Is(err, chains.ErrRefused):
-		return &api.ReleaseRefused{Reason: "check its outputs and its fee, which must be higher than that of a release that it replaces"}
-	default:
-		return err
-	}
 }
 
 // operatorToken makes the one-time token of the operators' listener, readable

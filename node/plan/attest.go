@@ -418,7 +418,7 @@ func isDepositAt(v *ledger.State, w ledger.Watch, f ledger.InflowFact) bool {
 // ours reports whether the ledger still relies on a resource that a foreign transaction has consumed. One
 // report is enough for a sequence of nonces, because it halts all payouts.
 func ours(v *ledger.State, chain, resource string) bool {
-	if chain != ledger.Bitcoin {
+	if !ledger.IsUTXO(chain) {
 		return v.OutflowsHalt == "" && !v.NonceOnHold(chain, resource) || v.RetiredNonce(chain, resource)
 	}
 	return v.Follows(resource)

@@ -79,7 +79,7 @@ func awaitsCount(v *ledger.State, w ledger.Watch, f ledger.InflowFact, screened 
 	if v.FloatWanted(w) {
 		sats, _ := f.Amount.Uint64()
 		_, booked := v.VaultCoins.Get(f.ID)
-		return sats >= v.Params.MinCoin && !booked && isFloat(v, w, f)
+		return sats >= v.Params.MinCoinOn(f.Chain) && !booked && isFloat(v, w, f)
 	}
 	return w.Purpose == ledger.PurposeBond && v.IsBond(f) || isDepositAt(v, w, f) && (screened == nil || screened[f.ID])
 }
@@ -95,7 +95,7 @@ func FirstBlock(v *ledger.State, chain string) uint64 {
 		return 0
 	}
 	height := BelowOpenBatches(v, chain, v.Scanned(chain))
-	if chain == ledger.Bitcoin {
+	if ledger.IsUTXO(chain) {
 		return lowerBy(height, ledger.WantedBlocks)
 	}
 	return lowerBy(height, searchedBlocks)
@@ -126,8 +126,19 @@ func BelowOpenBatches(v *ledger.State, chain string, height uint64) uint64 {
 // lowerBy returns the height that is n blocks lower, or 0.
 func lowerBy(height, n uint64) uint64 { return height - min(height, n) }
 
-// FollowedCoins iterates over the Bitcoin outputs that v follows, and reports for each whether the certified
-// state, which may be nil, follows it too.
+// FollowedCoinsOn is FollowedCoins for one chain.
+func FollowedCoinsOn(v, certified *ledger.State, chain string) iter.Seq2[ledger.Coin, bool] {
+	return func(yield func(ledger.Coin, bool) bool) {
+		for k, covered := range FollowedCoins(v, certified) {
+			if k.Chain() == chain && !yield(k, covered) {
+				return
+			}
+		}
+	}
+}
+
+// FollowedCoins iterates over the outputs that v follows on all UTXO chains, and reports for each whether the
+// certified state, which may be nil, follows it too.
 func FollowedCoins(v, certified *ledger.State) iter.Seq2[ledger.Coin, bool] {
 	return func(yield func(ledger.Coin, bool) bool) {
 		give := func(k ledger.Coin) bool { return yield(k, certified != nil && certified.Follows(k.Outpoint)) }
@@ -149,7 +160,7 @@ func FollowedCoins(v, certified *ledger.State) iter.Seq2[ledger.Coin, bool] {
 		}
 		for id, in := range v.Inflows.All() { // Deposits at retired addresses are not coins yet.
 			sats, _ := in.Amount.Uint64()
-			if in.Chain == ledger.Bitcoin && in.State == ledger.InflowWaiting &&
+			if ledger.IsUTXO(in.Chain) && in.State == ledger.InflowWaiting &&
 				!give(ledger.Coin{Outpoint: id, Sats: sats, Address: in.Address, Height: in.Height}) {
 				return
 			}

@@ -32,7 +32,7 @@ func Forked(v *ledger.State, chain string, o chains.Observations, height uint64)
 // AskOf returns the custody query for a reconciliation of an asset.
 func AskOf(v *ledger.State, chain, asset string, k ledger.Check) chains.Ask {
 	ask := chains.Ask{Asset: asset, Height: k.Height, At: k.At}
-	if chain == ledger.Bitcoin {
+	if ledger.IsUTXO(chain) {
 		ask.Ours = v.Ours(k)
 	} else {
 		ask.At = slices.Concat(k.At, retiredVaults(v, chain))

@@ -39,8 +39,10 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	}
 	view.Vaults = append(view.Vaults, retiredVaults(v, chain)...)
 	switch {
-	case chain == ledger.Bitcoin:
-		view.Coin, view.Reversed = v.Follows, v.ReversedAnchors()
+	case ledger.IsUTXO(chain):
+		view.Coin, view.Reversed = v.Follows, slices.DeleteFunc(v.ReversedAnchors(), func(r ledger.ReversedAnchor) bool {
+			return address.ChainOfOutpoint(r.Outpoint) != chain
+		})
 		view.Escrow = func(f ledger.InflowFact) bool { return atEscrow(v, f) }
 	case c.Numbered:
 		vaults := map[string]ledger.Watch{}
@@ -82,14 +84,14 @@ func NativeReceived(v *ledger.State, chain string) func(string, uint64, fixed.In
 	}
 }
 
-// Obsolete reports whether an arrival is at a vault or an escrow and can never be counted. On Bitcoin, a vote or a
+// Obsolete reports whether an arrival is at a vault or an escrow and can never be counted. On a UTXO chain, a vote or a
 // disaster recovery can let in a recent coin, and the operators' float can be of any age.
 func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
 	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
 	if w.Purpose == ledger.PurposeEscrow {
 		return !v.WantsEscrowCoin(f)
 	}
-	if w.Purpose != ledger.PurposeVault || f.Chain != ledger.Bitcoin {
+	if w.Purpose != ledger.PurposeVault || !ledger.IsUTXO(f.Chain) {
 		return w.Purpose == ledger.PurposeVault
 	}
 	tip, _ := v.Tips.Get(f.Chain)

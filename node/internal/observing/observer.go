@@ -162,7 +162,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 			certified.advance(n)
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
 			view.Obsolete, view.Bond = certified.obsolete(v), v.IsBond
-			view.First, view.Coins = certified.firstBlock(v, name), plan.FollowedCoins(v, certified.last)
+			view.First, view.Coins = certified.firstBlock(v, name), plan.FollowedCoinsOn(v, certified.last, name)
 			newest := newestAsk(view.Gas)
 			var wanted bool
 			view.Focus, wanted = poll.plan(v)
@@ -414,8 +414,9 @@ func (n *Observer) Forget(chain string) {
 func (n *Observer) Sightings(account ledger.AccountID) []api.Sighting {
 	v := n.View()
 	e, escrowed := v.Escrows.Get(account)
-	ours := map[string]bool{ledger.Bitcoin + "/" + e.Address: escrowed}
+	ours := map[string]bool{}
 	for _, c := range v.Chains {
+		ours[c.Name+"/"+e.Address] = escrowed // Only one chain has such an address.
 		for _, p := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
 			for _, w := range v.AllAddressesOf(account, c.Name, p) {
 				ours[c.Name+"/"+w.Address] = true

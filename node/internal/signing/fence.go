@@ -30,9 +30,9 @@ var ErrFence = errors.New("the chain has already spent a coin or nonce that this
 // freeResources are what the ledger would plan the next payments of a chain with.
 func freeResources(v *ledger.State, chain string) (names []string) {
 	switch {
-	case chain == ledger.Bitcoin:
+	case ledger.IsUTXO(chain):
 		for name, k := range v.Coins.All() {
-			if freeCoin(v, k) {
+			if freeCoin(v, chain, k) {
 				names = append(names, name)
 			}
 		}
@@ -49,14 +49,14 @@ func freeResources(v *ledger.State, chain string) (names []string) {
 	return names
 }
 
-func freeCoin(v *ledger.State, k ledger.Coin) bool {
-	tip, _ := v.Tips.Get(ledger.Bitcoin)
-	return k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height && !v.RetiredAt(ledger.Bitcoin, k.Address)
+func freeCoin(v *ledger.State, chain string, k ledger.Coin) bool {
+	tip, _ := v.Tips.Get(chain)
+	return k.State == ledger.CoinAvailable && k.Height > 0 && k.Height <= tip.Height && k.Chain() == chain && !v.RetiredAt(chain, k.Address)
 }
 
-// Fence compares a chain with the ledger before a payout is signed. It remembers the Bitcoin coins that it has seen
-// unspent, because the chain view reports their later spends. On other chains it queries every time. The zero value
-// is ready to use. A Fence is not safe for concurrent use.
+// Fence compares a chain with the ledger before a payout is signed. On a UTXO chain it remembers the coins that it
+// has seen unspent, because the chain view reports their later spends. On other chains it queries every time. The zero
+// value is ready to use. A Fence serves one chain, and is not safe for concurrent use.
 type Fence struct{ seen map[string]bool }
 
 // Check fails with ErrFence if the chain has consumed one of spends, or a coin or nonce that the ledger considers
@@ -65,13 +65,13 @@ func (f *Fence) Check(ctx context.Context, v *ledger.State, name string, c chain
 	if err := checkPicture(v, name, picture); err != nil {
 		return err
 	}
-	if name != ledger.Bitcoin {
+	if !ledger.IsUTXO(name) {
 		return checkUnspent(ctx, name, c, slices.Concat(spends, withoutOtherAssets(freeResources(v, name), spends)))
 	}
 	if err := checkUnspent(ctx, name, c, spends); err != nil {
 		return err
 	}
-	return f.checkCoins(ctx, v, c)
+	return f.checkCoins(ctx, v, name, c)
 }
 
 // withoutOtherAssets removes the numbers of other assets if a transfer is numbered in its own asset's sequence, so
@@ -90,11 +90,11 @@ func withoutOtherAssets(free, spends []string) []string {
 // checkPicture fails if the observer has seen a spend of a coin or nonce that the ledger considers free.
 func checkPicture(v *ledger.State, chain string, picture chains.Observations) error {
 	var free []string
-	if chain != ledger.Bitcoin { // Coins are too many to list, and are looked up instead.
+	if !ledger.IsUTXO(chain) { // Coins are too many to list, and are looked up instead.
 		free = freeResources(v, chain)
 	}
 	for _, s := range picture.Spends {
-		if k, ok := v.Coins.Get(s.Anchor); ok && chain == ledger.Bitcoin && freeCoin(v, k) || slices.Contains(free, s.Anchor) || reassigned(v, chain, s) {
+		if k, ok := v.Coins.Get(s.Anchor); ok && freeCoin(v, chain, k) || slices.Contains(free, s.Anchor) || reassigned(v, chain, s) {
 			return fmt.Errorf("%w: %s, by %s at height %d", ErrFence, s.Anchor, s.TxID, s.Height)
 		}
 	}
@@ -123,10 +123,10 @@ const (
 
 // checkCoins queries the free coins that the fence has not seen unspent. It remembers the answers even if it fails,
 // so an endpoint that limits requests still gets through all coins.
-func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain) error {
+func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, name string, c chains.Chain) error {
 	seen := make(map[string]bool, len(f.seen))
 	var unseen []string
-	for _, coin := range freeResources(v, ledger.Bitcoin) {
+	for _, coin := range freeResources(v, name) {
 		if f.seen[coin] {
 			seen[coin] = true
 		} else {
@@ -139,9 +139,9 @@ func (f *Fence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain)
 		errs := make([]error, len(queries))
 		var asking sync.WaitGroup
 		for i, coins := range queries[1:] {
-			asking.Go(func() { errs[i+1] = checkUnspent(ctx, ledger.Bitcoin, c, coins) })
+			asking.Go(func() { errs[i+1] = checkUnspent(ctx, name, c, coins) })
 		}
-		errs[0] = checkUnspent(ctx, ledger.Bitcoin, c, queries[0])
+		errs[0] = checkUnspent(ctx, name, c, queries[0])
 		asking.Wait()
 		for i, coins := range queries {
 			if errs[i] != nil {

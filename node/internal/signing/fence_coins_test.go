@@ -84,14 +84,14 @@ func TestManyCoinsAreCheckedInParallelAndOnce(t *testing.T) {
 func TestANewCoinThatIsMissingStopsEveryCheck(t *testing.T) {
 	c, _ := plantest.Paying(t)
 	f := newSharedFence()
-	if err := f.checkCoins(t.Context(), c.State, &consuming{}); err != nil {
+	if err := f.checkCoins(t.Context(), c.State, ledger.Bitcoin, &consuming{}); err != nil {
 		t.Fatal(err)
 	}
 	c.All(ledger.KindInflow, c.Inflow(c.Open(plantest.WalletOf(t, 7)), "btc", "1000000", "block-2"))
 	c.Mine()
 	chain := &consuming{gone: freeResources(c.State, ledger.Bitcoin)}
 	for check := range 2 {
-		if err := f.checkCoins(t.Context(), c.State, chain); !errors.Is(err, ErrFence) {
+		if err := f.checkCoins(t.Context(), c.State, ledger.Bitcoin, chain); !errors.Is(err, ErrFence) {
 			t.Errorf("check %d: %v", check, err)
 		}
 	}

@@ -40,11 +40,11 @@ func (f *sharedFence) inTurn(ctx context.Context, do func() error) error {
 	}
 }
 
-// checkCoins fails unless all free Bitcoin coins of v were unspent, whenever the attempt was planned: an outdated
+// checkCoins fails unless all free coins of v on a chain were unspent, whenever the attempt was planned: an outdated
 // ledger may learn only later of the spent coin that reveals it as outdated. The chain is asked only about coins that
 // are new to the fence.
-func (f *sharedFence) checkCoins(ctx context.Context, v *ledger.State, c chains.Chain) error {
-	return f.inTurn(ctx, func() error { return f.coins.checkCoins(ctx, v, c) })
+func (f *sharedFence) checkCoins(ctx context.Context, v *ledger.State, name string, c chains.Chain) error {
+	return f.inTurn(ctx, func() error { return f.coins.checkCoins(ctx, v, name, c) })
 }
 
 // sharedChain is a chain whose callers of Consumed share their queries. The jobs of a backlog all ask about the same

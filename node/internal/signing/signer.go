@@ -343,10 +343,10 @@ func (w *Signer) checkFence(ctx context.Context, v *ledger.State, b ledger.Batch
 		// A thief may have taken other funds already. A move pays no user, so it cannot pay one twice.
 		return checkUnspent(ctx, chain, c, spends)
 	}
-	if chain != ledger.Bitcoin {
+	if !ledger.IsUTXO(chain) {
 		return new(Fence).Check(ctx, v, chain, sharedChain{c, fence}, spends, w.Observer.Picture(chain))
 	}
-	if err := fence.checkCoins(ctx, v, c); err != nil {
+	if err := fence.checkCoins(ctx, v, chain, c); err != nil {
 		return err
 	}
 	if err := checkUnspent(ctx, chain, c, spends); err != nil {
