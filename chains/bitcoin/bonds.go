@@ -15,7 +15,7 @@ import (
 // forgetSpentBonds drops the arrivals of bonds whose spend is final.
 func (c *Chain) forgetSpentBonds(v chains.View, s *follow.State) {
 	maps.DeleteFunc(s.Inflows, func(id string, f ledger.InflowFact) bool {
-		op, err := parseOutpoint(id)
+		op, err := c.parseCoin(id)
 		if err != nil || v.Bond == nil || !v.Bond(f) {
 			return false
 		}

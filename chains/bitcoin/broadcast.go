@@ -7,7 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"math/big"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/btcsuite/btcd/blockchain"
@@ -37,7 +40,7 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 		if refused.Code == codeInChain {
 			return nil
 		}
-		class, look := c.classify(ctx, tx)
+		class, look := c.classify(ctx, tx, refused.Message)
 		if look != nil {
 			return fmt.Errorf("broadcast %s on %s: %w", tx.TxHash(), c.name, look)
 		}
@@ -50,7 +53,7 @@ func (c *Chain) Broadcast(ctx context.Context, raw []byte) error {
 }
 
 // classify says why a node refused tx; nil: it has it.
-func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error) {
+func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx, reason string) (class, err error) {
 	id := tx.TxHash().String()
 	var text string
 	switch err := c.rpc.call(ctx, &text, "getrawtransaction", id, 0); {
@@ -64,14 +67,10 @@ func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error)
 			return nil, err // confirmed, or not to be found out now
 		}
 	}
-	type outpoint struct {
-		TxID string `json:"txid"`
-		Vout uint32 `json:"vout"`
-	}
 	var in, out btcutil.Amount
-	var ops []outpoint
+	var ops []rpcOutpoint
 	for _, i := range tx.TxIn {
-		op := outpoint{i.PreviousOutPoint.Hash.String(), i.PreviousOutPoint.Index}
+		op := rpcOutpoint{i.PreviousOutPoint.Hash.String(), i.PreviousOutPoint.Index}
 		coin, err := c.txOut(ctx, op.TxID, op.Vout)
 		if err != nil {
 			return nil, err
@@ -82,15 +81,9 @@ func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error)
 		in += coin.value
 		ops = append(ops, op)
 	}
-	var spenders []struct {
-		By string `json:"spendingtxid"`
-	}
-	if err := c.rpc.call(ctx, &spenders, "gettxspendingprevout", ops); err != nil {
+	conflict, err := c.inConflict(ctx, ops, reason)
+	if err != nil {
 		return nil, err
-	}
-	conflict := false
-	for _, s := range spenders {
-		conflict = conflict || s.By != ""
 	}
 	if conflict {
 		return chains.ErrTooCheap, nil // a replacement that does not outbid
@@ -110,6 +103,28 @@ func (c *Chain) classify(ctx context.Context, tx *wire.MsgTx) (class, err error)
 	return chains.ErrRefused, nil
 }
 
+type rpcOutpoint struct {
+	TxID string `json:"txid"`
+	Vout uint32 `json:"vout"`
+}
+
+// conflictReasons are the words in which Litecoin Core refuses a replacement. By default it refuses every one with
+// the first.
+var conflictReasons = []string{"txn-mempool-conflict", "insufficient fee", "too many potential replacements"}
+
+// inConflict reports whether the node's mempool spends one of the inputs of a transaction that it refused for a reason.
+func (c *Chain) inConflict(ctx context.Context, inputs []rpcOutpoint, reason string) (bool, error) {
+	if c.params.noSpenders {
+		return slices.ContainsFunc(conflictReasons, func(words string) bool { return strings.Contains(reason, words) }), nil
+	}
+	type spender struct {
+		By string `json:"spendingtxid"`
+	}
+	var spenders []spender
+	err := c.rpc.call(ctx, &spenders, "gettxspendingprevout", inputs)
+	return slices.ContainsFunc(spenders, func(s spender) bool { return s.By != "" }), err
+}
+
 // Consumed implements chains.Chain.
 func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string, err error) {
 	if err := c.checkNetwork(ctx); err != nil {
@@ -118,7 +133,7 @@ func (c *Chain) Consumed(ctx context.Context, resources []string) (gone []string
 	for names := range slices.Chunk(resources, verifyAtOnce) {
 		coins := make([]follow.Coin, len(names))
 		for i, name := range names {
-			op, err := parseOutpoint(name)
+			op, err := c.parseCoin(name)
 			if err != nil {
 				return nil, fmt.Errorf("check coins on %s: %w", c.name, err)
 			}
@@ -190,23 +205,25 @@ func (c *Chain) leastRate(ctx context.Context) (btcutil.Amount, error) {
 	return amount(info.Minimum)
 }
 
-// amount reads whole coins as both backends print them.
+// amount converts whole coins, as the backends print them, to base units. It avoids float64, which loses the last
+// decimal of amounts that Litecoin's supply allows.
 func amount(n json.Number) (btcutil.Amount, error) {
-	f, err := n.Float64()
-	if err != nil {
-		return 0, fmt.Errorf("%w: amount %.20q", chains.ErrEndpoint, n)
+	const maxDigits, precision = 40, 128
+	if len(n) <= maxDigits {
+		if coins, _, err := big.ParseFloat(string(n), 10, precision, big.ToNearestEven); err == nil && coins.Sign() >= 0 {
+			// Counting half units rounds to the nearest unit. Int64 saturates.
+			if halves, _ := coins.Mul(coins, big.NewFloat(2*btcutil.SatoshiPerBitcoin)).Int64(); halves < math.MaxInt64 {
+				return btcutil.Amount((halves + 1) / 2), nil
+			}
+		}
 	}
-	a, err := btcutil.NewAmount(f)
-	if err != nil {
-		return 0, fmt.Errorf("%w: amount %.20q", chains.ErrEndpoint, n)
-	}
-	return a, nil
+	return 0, fmt.Errorf("%w: amount %.20q", chains.ErrEndpoint, n)
 }
 
 // Spender is the transaction in a block that consumes an output, by this member's node;
 // "" where none does. The block is checked against its hash.
 func (c *Chain) Spender(ctx context.Context, hash, outpoint string) (txid string, err error) {
-	op, err := parseOutpoint(outpoint)
+	op, err := c.parseCoin(outpoint)
 	if err != nil {
 		return "", err
 	}

@@ -78,7 +78,7 @@ func (c *Chain) resumeSearch(ctx context.Context, a ledger.ReversedAnchor, earli
 			return earlier, err
 		}
 	}
-	deposit, err := parseOutpoint(a.Outpoint)
+	deposit, err := c.parseCoin(a.Outpoint)
 	if err != nil {
 		return nil, err
 	}

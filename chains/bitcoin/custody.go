@@ -23,7 +23,7 @@ func (c *Chain) Custody(_ context.Context, v chains.View, cur chains.Cursor, ask
 	fail := func(err error) (chains.Held, error) {
 		return chains.Held{}, fmt.Errorf("custody of %s on %s at %d: %w", ask.Asset, c.name, ask.Height, err)
 	}
-	if ask.Asset != asset || v.Watched == nil {
+	if ask.Asset != c.asset || v.Watched == nil {
 		return fail(fmt.Errorf("%w: the asset is unknown, or no address is watched", chains.ErrNoBalance))
 	}
 	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
@@ -40,7 +40,7 @@ func (c *Chain) Custody(_ context.Context, v chains.View, cur chains.Cursor, ask
 	var sats, strangers uint64 // all there are fit
 	c.ours.update(c.network, v.Watched)
 	s.Coins.Unspent(ask.Height, func(k follow.Coin) {
-		if ask.Ours != nil && ask.Ours(k.Name()) {
+		if ask.Ours != nil && ask.Ours(s.Name(k)) {
 			sats += k.Sats
 			return
 		}

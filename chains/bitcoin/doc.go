@@ -1,7 +1,10 @@
-// Package bitcoin is the chain adapter for Bitcoin. It builds transactions with P2WPKH and Taproot
-// inputs from planned attempts (tx.go), broadcasts them (broadcast.go), and follows the chain
+// Package bitcoin is the chain adapter for Bitcoin and Litecoin. It builds transactions with P2WPKH and
+// Taproot inputs from planned attempts (tx.go), broadcasts them (broadcast.go), and follows the chain
 // (watch.go). The follower reads raw blocks, so it needs no wallet or transaction index, and it
 // works with both btcd and Bitcoin Core.
+//
+// The differences between the chains are a table (networks.go). Litecoin's outpoints have the prefix "ltc:"
+// in everything that the adapter takes and returns, and lose it only on the way to the chain node.
 //
 // The adapter accepts a block only if its hash, proof of work, Merkle root and witness commitment
 // are valid. It relies on the chain node to check difficulty rules and scripts. Its transactions

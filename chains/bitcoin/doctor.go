@@ -2,6 +2,8 @@ package bitcoin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -11,25 +13,32 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/chains/internal/probe"
-	"github.com/coffer-network/coffer/ledger/address"
 )
 
 const (
 	// codeUndecodable is RPC_DESERIALIZATION_ERROR of both backends.
 	codeUndecodable = -22
-	// The network finds no block for two hours with probability e^-12, and for six with e^-36.
-	lateBlock, stalledBlock = 2 * time.Hour, 6 * time.Hour
+	// A network finds no block in n block times with probability e^-n. On Bitcoin, these are two and six hours.
+	lateBlocks, stalledBlocks = 12, 36
 )
+
+// blockTimes returns how long the network takes for n blocks on average.
+func (c *Chain) blockTimes(n uint64) time.Duration {
+	return time.Duration(n*c.utxo.BlockSeconds) * time.Second
+}
 
 // Diagnose implements chains.Diagnoser.
 func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) []chains.Finding {
 	r := probe.Start(ctx, c.rpc.Client, c.Reach)
+	if c.params.minVersion > 0 {
+		r.Check("version", func() chains.Finding { return c.probeVersion(ctx) })
+	}
 	var best uint64
 	var newest *btcutil.Block
 	if r.Check("blocks", func() chains.Finding {
 		var err error
 		if best, newest, err = c.probeBlocks(ctx); err != nil {
-			return probe.Result(err, "")
+			return explainBlock(err)
 		}
 		return probe.Pass("verified the newest blocks, up to %d", best)
 	}) {
@@ -60,6 +69,36 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 	return r.Findings()
 }
 
+// probeVersion checks that the chain node has the fixes without which it may follow an invalid chain.
+func (c *Chain) probeVersion(ctx context.Context) chains.Finding {
+	var info struct {
+		Version uint64 `json:"version"`
+	}
+	if err := c.rpc.call(ctx, &info, "getnetworkinfo"); err != nil {
+		return probe.Result(err, "")
+	}
+	release := func(v uint64) string {
+		return fmt.Sprintf("%s Core %d.%d.%d.%d", c.utxo.Title, v/1_00_00_00, v/1_00_00%100, v/100%100, v%100)
+	}
+	if info.Version < c.params.minVersion {
+		return probe.Fail(nil, "Upgrade to "+release(c.params.minVersion)+" or later.", "%s lacks security fixes", release(info.Version))
+	}
+	return probe.Pass("%s", release(info.Version))
+}
+
+// explainBlock returns the finding for a block that cannot be read.
+func explainBlock(err error) chains.Finding {
+	switch {
+	case errors.Is(err, errMWEB):
+		return probe.Fail(err, "Restart the chain node with -rpcserialversion=1, or use an endpoint that has this setting.",
+			"blocks include MWEB data, which Coffer does not decode")
+	case errors.Is(err, errWork):
+		return probe.Fail(err, "The endpoint is faulty or forges blocks, so Coffer attests nothing from it. Use another endpoint.",
+			"a block lacks valid proof of work")
+	}
+	return probe.Result(err, "")
+}
+
 // probeBlocks reads the three newest blocks, and returns the last of them with its height.
 func (c *Chain) probeBlocks(ctx context.Context) (uint64, *btcutil.Block, error) {
 	best, err := c.Best(ctx)
@@ -81,7 +120,7 @@ type syncState struct {
 	InitialDownload bool  `json:"initialblockdownload"`
 }
 
-func (c *Chain) isPrivate() bool { return c.network == address.Regtest || c.param.Challenge != "" }
+func (c *Chain) isPrivate() bool { return c.isRegtest() || c.param.Challenge != "" }
 
 // CheckSynced fails with chains.ErrBehind if the chain node is still syncing. On a private network only missing
 // blocks count, because Bitcoin Core also reports an initial download if nobody has mined for a day.
@@ -102,11 +141,11 @@ func (c *Chain) probeSync(ctx context.Context, newest *btcutil.Block, now time.T
 	if missing := info.Headers - info.Blocks; missing > 1 {
 		return probe.Fail(nil, probe.Sync, "the chain node lags: it has %d more blocks to download", missing)
 	}
-	stalled := stalledBlock
+	stalled := c.blockTimes(stalledBlocks)
 	if c.isPrivate() {
 		stalled = math.MaxInt64 // The owner of a private network decides when it has a block.
 	}
-	return probe.Age("block", newest.MsgBlock().Header.Timestamp, now, lateBlock, stalled)
+	return probe.Age("block", newest.MsgBlock().Header.Timestamp, now, c.blockTimes(lateBlocks), stalled)
 }
 
 // probeMempool asks about a transaction that does not exist, which every backend can answer.
@@ -116,7 +155,7 @@ func (c *Chain) probeMempool(ctx context.Context) error {
 	if refusal, refused := asRPC(err); err != nil && (!refused || refusal.Code != codeNotThere) {
 		return err
 	}
-	if err := c.rpc.call(ctx, new([]struct{}), "gettxspendingprevout", []map[string]any{{"txid": id, "vout": 0}}); err != nil {
+	if _, err := c.inConflict(ctx, []rpcOutpoint{{TxID: id}}, ""); err != nil {
 		return err
 	}
 	if _, err := c.leastRate(ctx); err != nil {

@@ -58,7 +58,7 @@ func TestEscrowCoinsAreInNoBalance(t *testing.T) {
 	w.pay(440, 1, false)
 	for _, first := range []uint64{0, lateFirst} {
 		_, cur := caughtUp(t, w.chain, w.escrowView(first), nil)
-		h, err := w.chain.Custody(t.Context(), w.escrowView(first), cur, chains.Ask{Asset: asset, Height: lateTip, Ours: func(string) bool { return false }})
+		h, err := w.chain.Custody(t.Context(), w.escrowView(first), cur, chains.Ask{Asset: "btc", Height: lateTip, Ours: func(string) bool { return false }})
 		if err != nil || !h.Amount.IsZero() || !h.Strangers.IsZero() {
 			t.Errorf("from block %d: %+v, %v", first, h, err)
 		}

@@ -35,7 +35,7 @@ func (c *Chain) unseeded(v chains.View, s *follow.State, f func(k follow.Coin, c
 	}
 	below := max(s.First, s.Next-min(s.Next, follow.Window))
 	for held, certified := range v.Coins {
-		op, err := parseOutpoint(held.Outpoint)
+		op, err := c.parseCoin(held.Outpoint)
 		spend, spent := s.Spends[held.Outpoint]
 		if spent && spend.Height+follow.Window+1 < s.Next {
 			continue // It counts in no balance that can still be asked for.
@@ -77,7 +77,7 @@ func doubtful(v chains.View, s *follow.State) map[follow.Doubt][]follow.Coin {
 	if s.First == 0 {
 		return nil
 	}
-	return s.Coins.Doubtful(func(k follow.Coin) bool { return v.Coin != nil && v.Coin(k.Name()) })
+	return s.Coins.Doubtful(func(k follow.Coin) bool { return v.Coin != nil && v.Coin(s.Name(k)) })
 }
 
 // verify asks the chain node about some of the seeds, and keeps the answers that it gets before an error.
@@ -141,7 +141,7 @@ func (c *Chain) settleSeeds(ctx context.Context, v chains.View, s *follow.State,
 func reportSeeds(v chains.View, s *follow.State, o *chains.Observations) {
 	seeds := doubtful(v, s)
 	for _, k := range seeds[follow.Missing] {
-		o.Missing = append(o.Missing, k.Name())
+		o.Missing = append(o.Missing, s.Name(k))
 	}
 	if pending := len(seeds[follow.Unverified]) + len(o.Missing); pending > 0 {
 		o.Scanned, o.Again = nil, o.Again+uint64(pending)
@@ -154,8 +154,8 @@ func (c *Chain) checkSeeds(v chains.View, s *follow.State, ask chains.Ask) error
 	unknown := slices.Concat(seeds[follow.Unverified], seeds[follow.Missing])
 	c.unseeded(v, s, func(k follow.Coin, _ bool) { unknown = append(unknown, k) })
 	for _, k := range unknown {
-		if ask.Ours != nil && ask.Ours(k.Name()) {
-			return fmt.Errorf("%w: coin %s is not verified yet", chains.ErrNoBalance, k.Name())
+		if ask.Ours != nil && ask.Ours(s.Name(k)) {
+			return fmt.Errorf("%w: coin %s is not verified yet", chains.ErrNoBalance, s.Name(k))
 		}
 	}
 	return nil

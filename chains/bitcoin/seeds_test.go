@@ -103,7 +103,7 @@ func (w *seeded) view(first uint64) chains.View {
 }
 
 func (w *seeded) custody(cur chains.Cursor, height uint64) (chains.Held, error) {
-	return w.chain.Custody(w.t.Context(), w.view(0), cur, chains.Ask{Asset: asset, Height: height, Ours: w.holds})
+	return w.chain.Custody(w.t.Context(), w.view(0), cur, chains.Ask{Asset: "btc", Height: height, Ours: w.holds})
 }
 
 func (w *seeded) wantCoins(cur chains.Cursor, height, coins uint64) chains.Held {
@@ -347,7 +347,7 @@ func TestLateStart(t *testing.T) {
 			yield(ledger.Coin{Outpoint: old.ID, Sats: sats, Address: old.Address, Height: 1}, true)
 		}
 		o, cur := caughtUp(t, c, v, nil)
-		h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: asset, Height: best, Ours: ours})
+		h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: "btc", Height: best, Ours: ours})
 		if err != nil || h.Amount != old.Amount || len(o.Inflows) > 0 {
 			t.Errorf("holds %s, %v, after reading %+v; want %s from a lookup", h.Amount, err, o.Inflows, old.Amount)
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2"
 	"github.com/btcsuite/btcd/btcec/v2/ecdsa"
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
-	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/chaincfg/chainhash"
 	"github.com/btcsuite/btcd/txscript"
 	"github.com/btcsuite/btcd/wire"
@@ -25,8 +24,6 @@ import (
 )
 
 const (
-	asset = "btc"
-
 	txVersion = 2                           // spec: outflows B6
 	sequence  = wire.MaxTxInSequenceNum - 2 // 0xfffffffd: replaceable, lock time in force (B6)
 
@@ -66,7 +63,7 @@ func (c *Chain) build(p *ledger.BitcoinTx) (chains.Unsigned, error) {
 	scripts := make([][]byte, len(p.Inputs))
 	var in, out uint64
 	for i, coin := range p.Inputs {
-		op, err := parseOutpoint(coin.Outpoint)
+		op, err := c.parseCoin(coin.Outpoint)
 		if err != nil {
 			return chains.Unsigned{}, fmt.Errorf("input %d: %w", i, err)
 		}
@@ -77,7 +74,7 @@ func (c *Chain) build(p *ledger.BitcoinTx) (chains.Unsigned, error) {
 		if scripts[i], err = scriptOf(coin.Pub); err != nil {
 			return chains.Unsigned{}, fmt.Errorf("input %d: %w", i, err)
 		}
-		if coin.Sats == 0 || coin.Sats > btcutil.MaxSatoshi {
+		if coin.Sats == 0 || coin.Sats > c.utxo.MaxSupply {
 			return chains.Unsigned{}, fmt.Errorf("input %d of %d sat", i, coin.Sats)
 		}
 		in += coin.Sats
@@ -89,13 +86,13 @@ func (c *Chain) build(p *ledger.BitcoinTx) (chains.Unsigned, error) {
 		if err != nil {
 			return chains.Unsigned{}, fmt.Errorf("output %d: %w", i, err)
 		}
-		if o.Sats == 0 || o.Sats > btcutil.MaxSatoshi {
+		if o.Sats == 0 || o.Sats > c.utxo.MaxSupply {
 			return chains.Unsigned{}, fmt.Errorf("output %d of %d sat", i, o.Sats)
 		}
 		out += o.Sats
 		tx.AddTxOut(wire.NewTxOut(int64(o.Sats), script))
 	}
-	if in != out+p.Fee { // spec: outflows I6; at most 104 × 2⁵¹, no overflow but by Fee
+	if in != out+p.Fee { // spec: outflows I6; at most 104 × 2⁵³, no overflow but by Fee
 		return chains.Unsigned{}, fmt.Errorf("the inputs (%d) do not equal the outputs (%d) plus the fee (%d)", in, out, p.Fee)
 	}
 	u := chains.Unsigned{Chain: c.name, Bytes: noWitness(tx), TxID: tx.TxHash().String()}
@@ -124,14 +121,14 @@ func (c *Chain) Reads(u chains.Unsigned) (spends []string, pays []ledger.Payment
 		return nil, nil, fmt.Errorf("%w: %w", chains.ErrUnsigned, err)
 	}
 	for _, in := range tx.TxIn {
-		spends = append(spends, outpointName(in.PreviousOutPoint))
+		spends = append(spends, c.coinName(in.PreviousOutPoint))
 	}
 	for i, o := range tx.TxOut {
 		addr, err := address.AddressOf(c.network, o.PkScript)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%w: output %d: %w", chains.ErrUnsigned, i, err)
 		}
-		pays = append(pays, ledger.Payment{Asset: asset, To: addr, Amount: fixed.New(uint64(o.Value))})
+		pays = append(pays, ledger.Payment{Asset: c.asset, To: addr, Amount: fixed.New(uint64(o.Value))})
 	}
 	return spends, pays, nil
 }
@@ -165,13 +162,13 @@ func (c *Chain) parse(u chains.Unsigned) (*wire.MsgTx, error) {
 			return nil, fmt.Errorf("input %d is a duplicate", i)
 		case in.Sequence != sequence || len(in.SignatureScript) != 0:
 			return nil, fmt.Errorf("input %d: sequence %#x, script of %d bytes", i, in.Sequence, len(in.SignatureScript))
-		case u.Inputs[i].Sats == 0 || u.Inputs[i].Sats > btcutil.MaxSatoshi:
+		case u.Inputs[i].Sats == 0 || u.Inputs[i].Sats > c.utxo.MaxSupply:
 			return nil, fmt.Errorf("input %d of %d sat", i, u.Inputs[i].Sats)
 		}
 		seen[in.PreviousOutPoint] = true
 	}
 	for i, o := range tx.TxOut {
-		if o.Value <= 0 || o.Value > btcutil.MaxSatoshi {
+		if o.Value <= 0 || uint64(o.Value) > c.utxo.MaxSupply {
 			return nil, fmt.Errorf("output %d of %d sat", i, o.Value)
 		}
 	}

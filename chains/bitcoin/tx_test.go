@@ -227,7 +227,7 @@ func TestCheckBlock(t *testing.T) {
 	}
 	good := *params.GenesisBlock
 	hash := params.GenesisHash.String()
-	if _, err := checkBlock(encode(&good), hash, params.PowLimit); err != nil {
+	if _, err := checkBlock(encode(&good), hash, bitcoinNetwork(params)); err != nil {
 		t.Fatal(err)
 	}
 	doubled := good
@@ -249,7 +249,7 @@ func TestCheckBlock(t *testing.T) {
 		return m.Header.BlockHash().String()
 	}
 	thirdHash := mine(&third)
-	if _, err := checkBlock(encode(&third), thirdHash, params.PowLimit); err != nil {
+	if _, err := checkBlock(encode(&third), thirdHash, bitcoinNetwork(params)); err != nil {
 		t.Fatal(err)
 	}
 	cve := third
@@ -272,7 +272,7 @@ func TestCheckBlock(t *testing.T) {
 		"CVE-2012-2459":       {encode(&cve), thirdHash, params.PowLimit},
 		"uncommitted witness": {encode(&witness), thirdHash, params.PowLimit},
 	} {
-		if _, err := checkBlock(x.b, x.hash, x.pow); err == nil {
+		if _, err := checkBlock(x.b, x.hash, bitcoinNetwork(&chaincfg.Params{PowLimit: x.pow})); err == nil {
 			t.Errorf("%s: accepted", what)
 		}
 	}

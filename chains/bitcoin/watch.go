@@ -9,14 +9,12 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/btcsuite/btcd/blockchain"
 	"github.com/btcsuite/btcd/btcutil"
-	"github.com/btcsuite/btcd/chaincfg"
 	"github.com/btcsuite/btcd/chaincfg/chainhash"
 	"github.com/btcsuite/btcd/wire"
 
@@ -48,12 +46,14 @@ type Config struct {
 	Cookie         string // file with user:password, which Bitcoin Core writes anew at each start; "": none
 }
 
-// Chain is Bitcoin. It implements chains.Chain.
+// Chain is Bitcoin or Litecoin. It implements chains.Chain.
 type Chain struct {
 	name    string
+	asset   string // the ID of the native asset, which is also the chain's name in package address
+	utxo    *address.UTXO
 	param   ledger.ChainParam
 	network string
-	params  *chaincfg.Params
+	params  network
 	rpc     *client
 	known   atomic.Bool // the node is of this network
 	best    atomic.Pointer[best]
@@ -69,15 +69,14 @@ type Chain struct {
 	freshness follow.Freshness
 }
 
-// New returns the adapter for one of Bitcoin's networks; it talks to nobody yet.
+// New returns the adapter for a network of a UTXO chain. It does not contact the chain node.
 func New(cfg Config) (*Chain, error) {
-	reference, ok := strings.CutPrefix(cfg.Chain.CAIP2, address.NamespaceBitcoin+":")
-	if !ok {
-		return nil, fmt.Errorf("bitcoin: chain %q is not of namespace %s", cfg.Chain.CAIP2, address.NamespaceBitcoin)
-	}
-	network, err := address.BitcoinNetwork(reference)
+	on, network, err := address.UTXONetwork(cfg.Chain.CAIP2)
 	if err != nil {
 		return nil, fmt.Errorf("bitcoin: %w", err)
+	}
+	if address.IsUTXO(cfg.Chain.Name) && cfg.Chain.Name != on.Name {
+		return nil, fmt.Errorf("bitcoin: %w: %s is a network of %s, not of chain %s", address.ErrChain, cfg.Chain.CAIP2, on.UTXO.Title, cfg.Chain.Name)
 	}
 	rpc, err := newClient(endpoint.Address{URL: cmp.Or(cfg.URL, "http://127.0.0.1:0"), User: cfg.User, Password: cfg.Password, Cookie: cfg.Cookie})
 	if err != nil {
@@ -87,27 +86,9 @@ func New(cfg Config) (*Chain, error) {
 		copy(p[:], programOf(network, addr))
 		return p
 	})
-	return &Chain{name: cfg.Chain.Name, param: cfg.Chain, network: network, params: networks[network], rpc: rpc, index: index}, nil
-}
-
-// networks are what a block must follow.
-var networks = map[string]*chaincfg.Params{
-	address.Mainnet:  &chaincfg.MainNetParams,
-	address.Testnet:  &chaincfg.TestNet3Params,
-	address.Testnet4: testnet4(),
-	address.Signet:   &chaincfg.SigNetParams, // who may sign blocks there is the node's business
-	address.Regtest:  &chaincfg.RegressionNetParams,
-}
-
-// testnet4 is, for what is looked at here, the third one with another beginning (BIP 94).
-func testnet4() *chaincfg.Params {
-	p := chaincfg.TestNet3Params
-	genesis, err := chainhash.NewHashFromStr("00000000da84f2bafbbc53dee25a72ae507ff4914b867c565be350b0da8bf043")
-	if err != nil {
-		panic(err)
-	}
-	p.Name, p.GenesisHash, p.BIP0034Height = address.Testnet4, genesis, 1
-	return &p
+	return &Chain{
+		name: cfg.Chain.Name, asset: on.Name, utxo: on.UTXO, param: cfg.Chain, network: network, params: networks[network], rpc: rpc, index: index,
+	}, nil
 }
 
 // ShareIndex makes the adapter use the index of recent blocks of another endpoint's adapter for the same
@@ -170,7 +151,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (ch
 	o.Tip = o.Head
 	o.Fee = c.fee(s, behind)
 	if b := c.best.Load(); b != nil && !c.isPrivate() {
-		o.MarkBlind(c.freshness.Check(time.Now(), b.height, b.unixSeconds, stalledBlock))
+		o.MarkBlind(c.freshness.Check(time.Now(), b.height, b.unixSeconds, c.blockTimes(stalledBlocks)))
 	}
 	if behind == 0 {
 		o.Descendants = c.descendants(ctx, v, s.Spends)
@@ -193,9 +174,9 @@ func (c *Chain) Rescan(cur chains.Cursor, height uint64) (chains.Cursor, error) 
 // blocks in by their clock, which says nothing here.
 func (c *Chain) fits(parent, child follow.Block) error {
 	switch {
-	case c.params.ReduceMinDifficulty && c.network != address.Regtest:
+	case c.params.ReduceMinDifficulty && !c.isRegtest():
 		return nil
-	case c.network == address.Regtest || child.Height%retargetBlocks != 0:
+	case c.isRegtest() || child.Height%retargetBlocks != 0:
 		if child.Bits != parent.Bits {
 			return fmt.Errorf("target %08x after %08x", child.Bits, parent.Bits)
 		}
@@ -379,7 +360,7 @@ func (c *Chain) block(ctx context.Context, hash string) (*btcutil.Block, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
 	}
-	block, err := checkBlock(b, hash, c.params.PowLimit)
+	block, err := checkBlock(b, hash, c.params)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", chains.ErrEndpoint, err)
 	}
@@ -389,7 +370,7 @@ func (c *Chain) block(ctx context.Context, hash string) (*btcutil.Block, error) 
 // checkHeight: a coinbase names its height from BIP-34 on, and no node but an
 // old one mines without.
 func (c *Chain) checkHeight(block *btcutil.Block, height uint64) error {
-	if height == 0 || c.network != address.Regtest && height < uint64(c.params.BIP0034Height) {
+	if height == 0 || !c.isRegtest() && height < uint64(c.params.BIP0034Height) {
 		return nil
 	}
 	coinbase := block.Transactions()[0]
@@ -406,8 +387,11 @@ func (c *Chain) checkHeight(block *btcutil.Block, height uint64) error {
 	return nil
 }
 
-func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error) {
+func checkBlock(b []byte, hash string, on network) (*btcutil.Block, error) {
 	if !bounded.IsBitcoinBlock(b) {
+		if on.mweb && bounded.HasMWEB(b) {
+			return nil, errMWEB
+		}
 		return nil, errors.New("decode: the block is incomplete, is too large or has trailing bytes")
 	}
 	msg := new(wire.MsgBlock)
@@ -422,8 +406,8 @@ func checkBlock(b []byte, hash string, powLimit *big.Int) (*btcutil.Block, error
 	if block.Hash().String() != hash {
 		return nil, fmt.Errorf("hash is %s", block.Hash())
 	}
-	if err := blockchain.CheckProofOfWork(block, powLimit); err != nil {
-		return nil, fmt.Errorf("proof of work: %w", err)
+	if err := on.checkWork(&msg.Header); err != nil {
+		return nil, err
 	}
 	if blockchain.CalcMerkleRoot(block.Transactions(), false) != msg.Header.MerkleRoot {
 		return nil, fmt.Errorf("the Merkle root does not match")
@@ -454,7 +438,7 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 	f.Rate, f.Full = c.rate(block, height)
 	fresh, anchors := map[wire.OutPoint]bool{}, map[wire.OutPoint]bool{}
 	for _, name := range w.Anchors() {
-		if op, err := parseOutpoint(name); err == nil {
+		if op, err := c.parseCoin(name); err == nil {
 			anchors[op] = true
 		}
 	}
@@ -474,7 +458,7 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 				if !ours && !anchors[op] {
 					continue
 				}
-				if name := outpointName(op); fresh[op] || w.Resource(name) {
+				if name := c.coinName(op); fresh[op] || w.Resource(name) {
 					txid := tx.Hash().String()
 					f.Spends = append(f.Spends, follow.Spend{
 						Resource: name, TxID: txid, Payload: txid, Height: height, Block: f.Hash,
@@ -515,7 +499,7 @@ func (c *Chain) scan(block *btcutil.Block, height uint64, w follow.Want) follow.
 			f.Coins = append(f.Coins, follow.Coin{TxID: op.Hash, Output: op.Index, Height: height, Sats: uint64(o.Value), Program: program})
 			f.Hidden = f.Hidden || len(script) == 2+taprootKey
 			f.Inflows = append(f.Inflows, ledger.InflowFact{
-				Chain: c.name, ID: outpointName(op), Address: addr, Asset: asset, Amount: fixed.New(uint64(o.Value)),
+				Chain: c.name, ID: c.coinName(op), Address: addr, Asset: c.asset, Amount: fixed.New(uint64(o.Value)),
 				Height: height, Block: f.Hash,
 			})
 		}
@@ -530,7 +514,7 @@ func (c *Chain) rate(block *btcutil.Block, height uint64) (uint64, bool) {
 	for _, o := range block.MsgBlock().Transactions[0].TxOut {
 		claimed += o.Value
 	}
-	fees := claimed - blockchain.CalcBlockSubsidy(int32(height), c.params)
+	fees := claimed - blockchain.CalcBlockSubsidy(int32(height), c.params.Params)
 	var weight, size int64 // without header and count, which nobody pays for
 	for i, tx := range block.Transactions() {
 		w := blockchain.GetTransactionWeight(tx)

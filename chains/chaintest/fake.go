@@ -436,7 +436,7 @@ func (s *books) move(f *Fake, t *transaction) {
 		}
 		s.add(o.To, o.Asset, o.Amount)
 		if !f.accounts {
-			s.coins[t.id+":"+strconv.Itoa(i)] = coin{o.To, o.Amount, s.height}
+			s.coins[address.OnNetwork(f.name, t.id+":"+strconv.Itoa(i))] = coin{o.To, o.Amount, s.height}
 		}
 	}
 }

@@ -101,6 +101,9 @@ func (f *Fake) buildCoins(b *body, p *ledger.BitcoinTx) ([]chains.ToSign, error)
 	var sign []chains.ToSign
 	b.LockTime = p.LockTime
 	for _, c := range p.Inputs {
+		if address.IsUTXO(f.name) && address.ChainOfOutpoint(c.Outpoint) != f.name {
+			return nil, fmt.Errorf("outpoint %s is not on chain %s", c.Outpoint, f.name)
+		}
 		in += c.Sats
 		b.Inputs = append(b.Inputs, c.Outpoint)
 		sign = append(sign, chains.ToSign{Pub: c.Pub, Path: c.Path, Sats: c.Sats})

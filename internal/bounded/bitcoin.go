@@ -17,9 +17,15 @@ func IsBitcoinTx(b []byte, witness bool) bool {
 // IsBitcoinBlock is IsBitcoinTx for a block.
 func IsBitcoinBlock(b []byte) bool {
 	s := bitcoinScanner{rest: b, failed: len(b) > maxBitcoinBytes}
-	s.take(80) // the header
-	s.repeat(s.count(), func() { s.tx(true) })
+	s.block()
 	return !s.failed && len(s.rest) == 0
+}
+
+// HasMWEB reports whether a transaction of a block has the flag with which Litecoin announces MWEB data.
+func HasMWEB(b []byte) bool {
+	s := bitcoinScanner{rest: b}
+	s.block()
+	return s.mweb
 }
 
 // IsPSBT is IsBitcoinTx for a PSBT of version 0 and the transactions in it. It rejects outputs with a
@@ -40,6 +46,7 @@ func IsPSBT(b []byte) bool {
 type bitcoinScanner struct {
 	rest   []byte
 	failed bool
+	mweb   bool
 }
 
 func (s *bitcoinScanner) take(n uint64) (b []byte) {
@@ -69,11 +76,19 @@ func (s *bitcoinScanner) repeat(n uint64, read func()) {
 
 func (s *bitcoinScanner) script() { s.take(s.count()) }
 
+func (s *bitcoinScanner) block() {
+	s.take(80) // the header
+	s.repeat(s.count(), func() { s.tx(true) })
+}
+
 func (s *bitcoinScanner) tx(witness bool) {
 	s.take(4) // the version
 	inputs := s.count()
 	if witness = witness && inputs == 0; witness {
-		s.take(1) // the flag
+		const mwebFlag = 8
+		if flag := s.take(1); !s.failed && flag[0]&mwebFlag != 0 {
+			s.mweb, s.failed = true, true
+		}
 		inputs = s.count()
 	}
 	s.repeat(inputs, func() { s.take(36); s.script(); s.take(4) })

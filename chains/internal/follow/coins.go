@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 // Coins is every output at scripts of ours that the best chain has unspent, or
@@ -186,7 +187,10 @@ func coinOf(r []byte) Coin {
 	}
 }
 
-// Name is the coin as ledgers name it, "txid:output".
+// Name returns a coin's outpoint as the ledger writes it, with the prefix of the follower's chain.
+func (s *State) Name(k Coin) string { return address.OnNetwork(s.utxoChain, k.Name()) }
+
+// Name returns "txid:output".
 func (k Coin) Name() string {
 	var id [32]byte
 	for i, b := range k.TxID {

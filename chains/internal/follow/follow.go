@@ -21,6 +21,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -76,7 +77,8 @@ type State struct {
 	Rescan  *Rescan `cbor:"10,keyasint"`
 	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early and Since count
 
-	stuck error // why backward work could not proceed in this step
+	stuck     error  // why backward work could not proceed in this step
+	utxoChain string // the name of the UTXO chain that Chain is a network of, or empty
 }
 
 // Rescan is a walk down the best chain through blocks that were read before
@@ -261,6 +263,9 @@ func Load(c chains.Cursor, chain string, start uint64) (*State, error) {
 		if s.Chain != chain {
 			return nil, fmt.Errorf("%w: it is for %s, expected %s", chains.ErrCursor, s.Chain, chain)
 		}
+	}
+	if on, _, err := address.UTXONetwork(chain); err == nil {
+		s.utxoChain = on.Name
 	}
 	s.Inflows = make(map[string]ledger.InflowFact, len(s.InflowList))
 	for _, f := range s.InflowList {

@@ -73,7 +73,7 @@ func (s *State) aboutMissing(f Found) Found {
 	names := map[string]bool{}
 	for _, g := range f.Gone {
 		if k := (Coin{TxID: g.TxID, Output: g.Output}); s.Coins.is(k, Missing) {
-			part.Gone, names[k.Name()] = append(part.Gone, g), true
+			part.Gone, names[s.Name(k)] = append(part.Gone, g), true
 		}
 	}
 	part.Spends = slices.DeleteFunc(f.Spends, func(p Spend) bool { return !names[p.Resource] })

@@ -36,7 +36,7 @@ func (c *Coins) is(k Coin, d Doubt) bool {
 // Adopt enters a coin of the ledger as an unverified seed, with its spend if the follower has seen that.
 func (s *State) Adopt(k Coin) {
 	s.Coins.Seed(k, Unverified)
-	if p, ok := s.Spends[k.Name()]; ok {
+	if p, ok := s.Spends[s.Name(k)]; ok {
 		s.Coins.spend(Gone{k.TxID, k.Output}, p.Height, false)
 	}
 }

@@ -33,7 +33,7 @@ type Endpoint struct {
 	URL      string
 	User     string
 	Password string
-	Cookie   string // path of Bitcoin Core's cookie file
+	Cookie   string // path of the cookie file of Bitcoin Core or Litecoin Core
 }
 
 // Open returns the adapter for an endpoint without contacting it. To support another chain, add a case here.
@@ -45,6 +45,8 @@ func Open(e Endpoint, p ledger.ChainParam, assets []ledger.AssetParam) (Adapter,
 	family := e.Name
 	if p.Kind != "" { // a further EVM network
 		family = ledger.Ethereum
+	} else if ledger.IsUTXO(e.Name) {
+		family = ledger.Bitcoin
 	}
 	switch family {
 	case ledger.Bitcoin:
@@ -83,10 +85,10 @@ func (e Endpoint) resolve() (Endpoint, error) {
 		return Endpoint{}, errNoURL
 	}
 	fields := e.User != "" || e.Password != ""
-	if e.Cookie != "" && (e.Name != ledger.Bitcoin || fields || u.User != nil) {
-		return Endpoint{}, errors.New("cookie_file works only with Bitcoin Core and cannot be combined with a user or password")
+	if e.Cookie != "" && (!ledger.IsUTXO(e.Name) || fields || u.User != nil) {
+		return Endpoint{}, errors.New("cookie_file works only with Bitcoin Core and Litecoin Core, and cannot be combined with a user or password")
 	}
-	if u.User != nil && (!fields || e.Name != ledger.Bitcoin) {
+	if u.User != nil && (!fields || !ledger.IsUTXO(e.Name)) {
 		e.User = u.User.Username()
 		e.Password, _ = u.User.Password()
 	}
