@@ -12,7 +12,7 @@ import (
 // relative change and last trade, as JSON numbers (docs.bitfinex.com/reference/rest-public-tickers).
 func bitfinex(base string) *Venue {
 	const bid, ask, last = 1, 3, 7
-	pairs := map[string]string{"BTC": "tBTCUSD", "ETH": "tETHUSD", "ICP": "tICPUSD", "SOL": "tSOLUSD", "USDC": "tUDCUSD", "USDT": "tUSTUSD"}
+	pairs := map[string]string{"BTC": "tBTCUSD", "ETH": "tETHUSD", "ICP": "tICPUSD", "LTC": "tLTCUSD", "SOL": "tSOLUSD", "USDC": "tUDCUSD", "USDT": "tUSTUSD"}
 	return &Venue{
 		minInterval: time.Second,
 		url: func(symbol string) (string, bool) {

@@ -10,7 +10,7 @@ import (
 // bitstamp is GET /api/v2/ticker/btcusd/: last trade, best bid and ask, and the
 // second in which it answered.
 func bitstamp(base string) *Venue {
-	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "SOL": "solusd", "USDC": "usdcusd", "USDT": "usdtusd"}
+	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "LTC": "ltcusd", "SOL": "solusd", "USDC": "usdcusd", "USDT": "usdtusd"}
 	return &Venue{
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]

@@ -10,7 +10,7 @@ import (
 // its time and best bid and ask. USDC has no market there: it is taken for a
 // dollar.
 func coinbase(base string) *Venue {
-	pairs := map[string]string{"BTC": "BTC-USD", "ETH": "ETH-USD", "ICP": "ICP-USD", "SOL": "SOL-USD", "USDT": "USDT-USD"}
+	pairs := map[string]string{"BTC": "BTC-USD", "ETH": "ETH-USD", "ICP": "ICP-USD", "LTC": "LTC-USD", "SOL": "SOL-USD", "USDT": "USDT-USD"}
 	return &Venue{
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]

@@ -10,7 +10,7 @@ import (
 // cryptocom uses Crypto.com Exchange's GET /exchange/v1/public/get-tickers?instrument_name=BTC_USD. The
 // response is a list, which would contain all markets if no name were given.
 func cryptocom(base string) *Venue {
-	pairs := map[string]string{"BTC": "BTC_USD", "ETH": "ETH_USD", "ICP": "ICP_USD", "SOL": "SOL_USD", "USDT": "USDT_USD"}
+	pairs := map[string]string{"BTC": "BTC_USD", "ETH": "ETH_USD", "ICP": "ICP_USD", "LTC": "LTC_USD", "SOL": "SOL_USD", "USDT": "USDT_USD"}
 	return &Venue{
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]

@@ -74,7 +74,7 @@ func (x *exchange) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // krakenTickers reports an unavailable pair as an error beside the results for the others.
 func krakenTickers(pairs []string) string {
-	names := strings.NewReplacer("XBTUSD", "XXBTZUSD", "ETHUSD", "XETHZUSD", "USDTUSD", "USDTZUSD")
+	names := strings.NewReplacer("XBTUSD", "XXBTZUSD", "ETHUSD", "XETHZUSD", "LTCUSD", "XLTCZUSD", "USDTUSD", "USDTZUSD")
 	var failed string
 	var results []string
 	for _, pair := range pairs {
@@ -99,7 +99,7 @@ func TestTwoNodesAtEachExchange(t *testing.T) {
 			}
 			for ; x.now.Sub(now) < 90*time.Second; x.now = x.now.Add(round) {
 				for _, v := range nodes {
-					for _, symbol := range []string{"BTC", "ETH", "ICP", "SOL", "USDC", "USDT"} {
+					for _, symbol := range []string{"BTC", "ETH", "ICP", "LTC", "SOL", "USDC", "USDT"} {
 						q, err := v.Quote(t.Context(), symbol, x.now)
 						if available := symbol != "SOL" && v.Lists(symbol); (err == nil) != available {
 							t.Fatalf("%s after %s: %v", symbol, x.now.Sub(now), err)

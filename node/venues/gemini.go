@@ -11,10 +11,10 @@ import (
 // the keys of the daily volume identify the market in the response. Its timestamp is not used, because it
 // belongs to that volume, which is updated only every few minutes.
 func gemini(base string) *Venue {
-	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "SOL": "solusd", "USDC": "usdcusd"}
+	pairs := map[string]string{"BTC": "btcusd", "ETH": "ethusd", "LTC": "ltcusd", "SOL": "solusd", "USDC": "usdcusd"}
 	return &Venue{
-		// Gemini recommends 60 requests a minute from one address and allows 120. Four markets take 30.
-		minInterval: 8 * time.Second,
+		// Gemini recommends 60 requests a minute from one address and allows 120. Five markets take 30.
+		minInterval: 10 * time.Second,
 		url: func(symbol string) (string, bool) {
 			p, ok := pairs[symbol]
 			return base + "/v1/pubticker/" + p, ok

@@ -14,8 +14,8 @@ import (
 // error comes with status 200.
 func kraken(base string) *Venue {
 	pairs := map[string]struct{ asked, answered string }{
-		"BTC": {"XBTUSD", "XXBTZUSD"}, "ETH": {"ETHUSD", "XETHZUSD"}, "ICP": {"ICPUSD", "ICPUSD"}, "SOL": {"SOLUSD", "SOLUSD"},
-		"USDC": {"USDCUSD", "USDCUSD"}, "USDT": {"USDTUSD", "USDTZUSD"},
+		"BTC": {"XBTUSD", "XXBTZUSD"}, "ETH": {"ETHUSD", "XETHZUSD"}, "ICP": {"ICPUSD", "ICPUSD"}, "LTC": {"LTCUSD", "XLTCZUSD"},
+		"SOL": {"SOLUSD", "SOLUSD"}, "USDC": {"USDCUSD", "USDCUSD"}, "USDT": {"USDTUSD", "USDTZUSD"},
 	}
 	return &Venue{
 		minInterval: time.Second,

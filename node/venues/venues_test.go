@@ -177,7 +177,7 @@ func TestVenueContract(t *testing.T) {
 
 // An asset has a price while three venues answer, so each has one to spare at the least.
 func TestEachAssetHasVenues(t *testing.T) {
-	for _, symbol := range []string{"BTC", "ETH", "ICP", "SOL", "USDC", "USDT"} {
+	for _, symbol := range []string{"BTC", "ETH", "ICP", "LTC", "SOL", "USDC", "USDT"} {
 		if on := Listing(symbol); len(on) < 4 {
 			t.Errorf("%s is priced by %v", symbol, on)
 		}

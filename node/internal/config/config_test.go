@@ -113,7 +113,7 @@ func TestConfigValidate(t *testing.T) {
 		t.Errorf("an asset that two of three venues list: %v", err)
 	}
 	c.Venues = example().Venues
-	for _, symbol := range []string{"ICP", "SOL", "USDC"} {
+	for _, symbol := range []string{"ICP", "LTC", "SOL", "USDC"} {
 		usdc.Assets = append(usdc.Assets, ledger.AssetParam{ID: symbol, Symbol: symbol})
 	}
 	if err := c.Validate(usdc); err != nil {
