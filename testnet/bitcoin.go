@@ -86,7 +86,7 @@ func StartBitcoin(ctx context.Context, cfg BitcoinConfig) (*Bitcoin, error) {
 	running, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
 	if cfg.Every > 0 {
-		b.miner.Go(func() { b.mineEvery(running) })
+		b.miner.Go(func() { mineEvery(running, b.Proc, cfg.Every, cfg.Log, b.Mine) })
 	}
 	return b, nil
 }
@@ -147,22 +147,30 @@ func (b *Bitcoin) prepare(ctx context.Context) error {
 	return err
 }
 
-func (b *Bitcoin) mineEvery(ctx context.Context) {
-	tick := time.NewTicker(b.cfg.Every)
+// mineEvery mines one block per interval until ctx or the node ends.
+func mineEvery(ctx context.Context, node *Proc, every time.Duration, log *slog.Logger, mine func(context.Context, int) (int64, error)) {
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-b.Done():
+		case <-node.Done():
 			return
 		case <-tick.C:
 		}
-		_, err := b.Mine(ctx, 1)
+		_, err := mine(ctx, 1)
 		if err != nil && ctx.Err() == nil {
-			b.cfg.Log.Warn("no bitcoin block mined", "err", err)
+			log.Warn("no block mined", "chain", node.Name(), "err", err)
 		}
 	}
+}
+
+func checkBlockCount(n int) error {
+	if n < 1 || n > MaxMine {
+		return fmt.Errorf("cannot mine %d blocks: the number must be between 1 and %d", n, MaxMine)
+	}
+	return nil
 }
 
 // RPC is the node's JSON-RPC address and credentials.
@@ -170,8 +178,8 @@ func (b *Bitcoin) RPC() BitcoinRPC { return b.rpc }
 
 // Mine makes n blocks at once and returns the new height.
 func (b *Bitcoin) Mine(ctx context.Context, n int) (height int64, err error) {
-	if n < 1 || n > MaxMine {
-		return 0, fmt.Errorf("cannot mine %d blocks: the number must be between 1 and %d", n, MaxMine)
+	if err := checkBlockCount(n); err != nil {
+		return 0, err
 	}
 	b.mining.Lock()
 	defer b.mining.Unlock()

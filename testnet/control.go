@@ -195,8 +195,8 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 		return c.faucetEthereum(ctx, req, etherDecimals, c.cfg.Ethereum.FundETH)
 	case "USDT":
 		return c.faucetEthereum(ctx, req, TokenDecimals, c.cfg.Ethereum.FundToken)
-	case "SOL", "USDC", "ICP":
-		units, err := parseAmount(req.Amount, map[string]int{"SOL": 9, "USDC": 6, "ICP": 8}[req.Asset])
+	case "SOL", "USDC", "ICP", "LTC":
+		units, err := parseAmount(req.Amount, map[string]int{"SOL": 9, "USDC": 6, "ICP": 8, "LTC": 8}[req.Asset])
 		if err != nil {
 			return answer, err
 		}
@@ -209,7 +209,7 @@ func (c *Control) faucet(ctx context.Context, req FaucetRequest) (answer faucetA
 		}
 		return answer, c.cfg.Further.Fund(ctx, req.Asset, req.Address, units.Uint64())
 	}
-	return answer, fmt.Errorf("the faucet has no %.20q: it gives BTC, ETH, USDT, SOL, USDC and ICP", req.Asset)
+	return answer, fmt.Errorf("the faucet has no %.20q: it gives BTC, ETH, USDT, SOL, USDC, ICP and LTC", req.Asset)
 }
 
 func (c *Control) faucetEthereum(ctx context.Context, req FaucetRequest, decimals int,

@@ -18,6 +18,9 @@ func (n *Network) Describe(w io.Writer) {
 	for _, r := range n.Rollups {
 		fmt.Fprintf(w, "  %-16s %s, chain ID %d, test USDC %s\n", "Rollup "+r.Name, r.URL(), r.spec.chainID, r.Token().Hex())
 	}
+	if n.Litecoin != nil {
+		fmt.Fprintf(w, "  Litecoin regtest %s (same user and password)\n", n.Litecoin.RPC().URL)
+	}
 	if n.Solana != nil {
 		fmt.Fprintf(w, "  Solana runtime   %s, test USDC %s\n", n.Solana.URL, n.Solana.Mint)
 	}
@@ -48,6 +51,9 @@ To change a price, mine Bitcoin blocks or crash a node:
   coffer testnet outage %[1]s on --dir %[2]s
 
 `, n.Rollups[0].Name, n.Dir)
+	}
+	if n.Litecoin != nil {
+		fmt.Fprintf(w, "To get LTC:\n\n  coffer testnet faucet LTC $(coffer deposit-address ltc --file bob.json) 10 --dir %s\n\n", n.Dir)
 	}
 	n.describeEscrows(w)
 	fmt.Fprintf(w, "Ctrl-C stops everything and keeps the data in %s.\n", n.Dir)

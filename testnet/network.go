@@ -33,7 +33,7 @@ type Options struct {
 	Dir              string
 	N, M, F          int
 	NoFaultTolerance bool
-	Chains           []string // of a new directory, ledger.Bitcoin and so on; nil: all four, Solana where there is Node.js; may also name RollupNames
+	Chains           []string // of a new directory, ledger.Bitcoin and so on; nil: all four, Solana where there is Node.js; may also name Litecoin and RollupNames
 	Self             string   // the coffer binary, from which nodes are started
 	APIPort          int      // first node's API; the others follow; 0: any
 	Guardians        []string // of a new directory: keys of who guards external bonds (MakeGuardians)
@@ -67,8 +67,9 @@ type Network struct {
 	Genesis  ledger.Genesis
 	Bitcoin  *Bitcoin
 	Ethereum *Ethereum
-	Solana   *Solana // nil: not on this network
-	ICP      *ICP    // likewise
+	Solana   *Solana   // nil: not on this network
+	ICP      *ICP      // likewise
+	Litecoin *Litecoin // likewise
 	Rollups  []*Rollup
 	Prices   *Prices
 	Nodes    []*NodeProc
@@ -100,6 +101,7 @@ type saved struct {
 	API         []string `json:"api"` // base URLs, for clients
 	Solana      int      `json:"solana,omitempty"`
 	ICP         int      `json:"icp,omitempty"`
+	Litecoin    int      `json:"litecoin,omitempty"`
 	Model       bool     `json:"model,omitempty"` // created with Options.Model
 
 	Rollups []RollupPorts `json:"rollups,omitempty"`
@@ -151,7 +153,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 	if err != nil && !fresh {
 		return nil, fmt.Errorf("resume %s: %w", n.Dir, err)
 	}
-	programs, err := n.findPrograms(ctx, fresh, s.Solana != 0)
+	programs, err := n.findPrograms(ctx, fresh, s)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +185,7 @@ func Start(ctx context.Context, o Options) (_ *Network, err error) {
 		return nil, err
 	}
 	if n.Place.Forward != nil {
-		out := slices.DeleteFunc([]int{s.BitcoinRPC, s.Ethereum, s.Solana, s.ICP, s.Prices}, func(port int) bool { return port == 0 })
+		out := slices.DeleteFunc([]int{s.BitcoinRPC, s.Ethereum, s.Solana, s.ICP, s.Litecoin, s.Prices}, func(port int) bool { return port == 0 })
 		for _, r := range s.Rollups {
 			out = append(out, r.Proxy)
 		}
@@ -267,6 +269,9 @@ func (n *Network) pickPorts() (saved, error) {
 	if slices.Contains(n.Chains, ledger.ICP) {
 		errs = append(errs, pick(&s.ICP, PortWish{Purpose: "Internet Computer"}))
 	}
+	if slices.Contains(n.Chains, ledger.Litecoin) {
+		errs = append(errs, pick(&s.Litecoin, PortWish{Purpose: "Litecoin RPC"}))
+	}
 	for _, name := range RollupNames() {
 		if r := (RollupPorts{Name: name}); slices.Contains(n.Chains, name) {
 			errs = append(errs, pick(&r.Node, PortWish{Purpose: "node of " + name}), pick(&r.Proxy, PortWish{Purpose: "RPC of " + name}))
@@ -287,7 +292,7 @@ func (n *Network) pickPorts() (saved, error) {
 
 // checkPorts: a resumed network must find its ports free, since genesis and configurations name them.
 func checkPorts(s saved) error {
-	optional := slices.DeleteFunc([]int{s.Solana, s.ICP}, func(port int) bool { return port == 0 })
+	optional := slices.DeleteFunc([]int{s.Solana, s.ICP, s.Litecoin}, func(port int) bool { return port == 0 })
 	for _, r := range s.Rollups {
 		optional = append(optional, r.Node, r.Proxy)
 	}
@@ -329,17 +334,22 @@ func (n *Network) startChains(ctx context.Context, with programs, s saved) error
 	if _, err := loadFaucetKeys(n.Dir); err != nil {
 		return err
 	}
-	errs := make([]error, 4+len(s.Rollups))
+	errs := make([]error, 5+len(s.Rollups))
 	var wg sync.WaitGroup
 	n.Rollups = make([]*Rollup, len(s.Rollups))
 	for i, ports := range s.Rollups {
-		wg.Go(func() { n.Rollups[i], errs[4+i] = StartRollup(ctx, n.Dir, with.ethNode, ports) })
+		wg.Go(func() { n.Rollups[i], errs[5+i] = StartRollup(ctx, n.Dir, with.ethNode, ports) })
 	}
 	if s.Solana != 0 {
 		wg.Go(func() { n.Solana, errs[0] = StartSolana(ctx, n.Dir, s.Solana) })
 	}
 	if s.ICP != 0 {
 		wg.Go(func() { n.ICP, errs[1] = StartICP(n.Dir, s.ICP) })
+	}
+	if s.Litecoin != 0 {
+		wg.Go(func() {
+			n.Litecoin, errs[4] = StartLitecoin(ctx, LitecoinConfig{Dir: n.Dir, Program: with.litecoind, Port: s.Litecoin, Every: bitcoinEvery, Log: n.Log})
+		})
 	}
 	wg.Go(func() {
 		n.Bitcoin, errs[2] = StartBitcoin(ctx, BitcoinConfig{
@@ -383,6 +393,9 @@ func (n *Network) writeGenesis(ctx context.Context, s saved, ids []ledger.Member
 		}
 		if n.Solana != nil {
 			c.Chains = append(c.Chains, node.ChainConfig{Name: ledger.Solana, URL: n.Solana.URL})
+		}
+		if n.Litecoin != nil {
+			c.Chains = append(c.Chains, n.Litecoin.Endpoint())
 		}
 		for _, r := range n.Rollups {
 			c.Chains = append(c.Chains, node.ChainConfig{Name: r.Name, URL: r.URL()})
@@ -616,6 +629,9 @@ func (n *Network) chainProcs() (ps []*Proc) {
 	if n.Solana != nil {
 		ps = append(ps, n.Solana.Proc)
 	}
+	if n.Litecoin != nil {
+		ps = append(ps, n.Litecoin.Proc)
+	}
 	for _, r := range n.Rollups {
 		ps = append(ps, r.Proc)
 	}
@@ -715,6 +731,9 @@ func (n *Network) Stop() {
 		}
 		if n.Bitcoin != nil {
 			n.note(n.Bitcoin.Stop(ctx))
+		}
+		if n.Litecoin != nil {
+			n.note(n.Litecoin.Stop(ctx))
 		}
 		if n.Ethereum != nil {
 			n.note(n.Ethereum.Stop(ctx))

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// This file holds the optional chains: Solana and the Internet Computer.
+// This file holds the optional chains: Solana, the Internet Computer and Litecoin.
 
 const (
 	solanaFloat = 10_000_000_000 // lamports at the vault, for fees
@@ -31,15 +31,15 @@ const (
 func Chains() []string { return []string{ledger.Bitcoin, ledger.Ethereum, ledger.Solana, ledger.ICP} }
 
 // programs holds the paths of the chain nodes' executables.
-type programs struct{ btcd, ethNode string }
+type programs struct{ btcd, ethNode, litecoind string }
 
 const firstRunNotice = "This first run also builds the chain nodes, which adds over a minute on two cores."
 
 // findPrograms finds the chain nodes' programs, and builds or installs the missing ones in parallel. If Solana's is
 // unavailable, a new network starts without Solana, unless the user chose the chains.
-func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (with programs, err error) {
+func (n *Network) findPrograms(ctx context.Context, fresh bool, s saved) (with programs, err error) {
 	chosen := n.Chains != nil
-	supported := slices.Concat(Chains(), RollupNames())
+	supported := slices.Concat(Chains(), []string{ledger.Litecoin}, RollupNames())
 	for _, c := range n.Chains {
 		if !slices.Contains(supported, c) {
 			return with, fmt.Errorf("unknown chain %.20q: a testnet supports %s", c, strings.Join(supported, ", "))
@@ -47,6 +47,11 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 	}
 	if !chosen {
 		n.Chains = Chains()
+	}
+	if s.Litecoin != 0 || fresh && slices.Contains(n.Chains, ledger.Litecoin) {
+		if with.litecoind, err = FindLitecoind(); err != nil {
+			return with, err
+		}
 	}
 	var noSolana error
 	building := &announcedProgress{Progress: n.Progress, line: firstRunNotice}
@@ -60,7 +65,7 @@ func (n *Network) findPrograms(ctx context.Context, fresh, resumesSolana bool) (
 		return err
 	})
 	g.Go(func() error {
-		if !resumesSolana && !(fresh && slices.Contains(n.Chains, ledger.Solana)) {
+		if s.Solana == 0 && !(fresh && slices.Contains(n.Chains, ledger.Solana)) {
 			return nil
 		}
 		_, _, noSolana = solana.Command(ctx)
@@ -104,6 +109,9 @@ func listFurther(g *ledger.Genesis, on LocalChains) {
 		p.MinSupply, p.MinBorrow, p.MinWithdraw = fixed.New(1_000_000), fixed.New(1_000_000), fixed.New(1_000_000)
 		g.Assets, g.Pools = append(g.Assets, a), append(g.Pools, p)
 	}
+	if on.LitecoinHeight != 0 {
+		listLitecoin(g, on.LitecoinHeight)
+	}
 	sortListing(g)
 }
 
@@ -134,6 +142,13 @@ func (n *Network) localChains(ctx context.Context) (on LocalChains, err error) {
 		}
 		on.Rollups = append(on.Rollups, l)
 	}
+	if n.Litecoin != nil {
+		height, err := n.Litecoin.RPC().Height(ctx)
+		if err != nil {
+			return on, fmt.Errorf("read Litecoin's height: %w", err)
+		}
+		on.LitecoinHeight = uint64(height)
+	}
 	if n.ICP != nil {
 		on.ICPRootKey = n.ICP.RootKey()
 	}
@@ -162,7 +177,7 @@ func (n *Network) fundSolana(ctx context.Context, to string) error {
 	return os.WriteFile(mark, nil, 0o600)
 }
 
-// Fund sends an asset of an optional chain: SOL, USDC or ICP.
+// Fund sends an asset of an optional chain: SOL, USDC, ICP or LTC.
 func (n *Network) Fund(ctx context.Context, asset, to string, units uint64) error {
 	_, err := n.send(ctx, asset, to, units)
 	return err
@@ -173,6 +188,8 @@ func (n *Network) send(ctx context.Context, asset, to string, units uint64) (id 
 	switch {
 	case asset == "ICP" && n.ICP != nil:
 		return n.ICP.send("", to, units)
+	case asset == "LTC" && n.Litecoin != nil:
+		return n.Litecoin.Fund(ctx, to, units)
 	case asset == "SOL" && n.Solana != nil:
 		return n.Solana.send(ctx, "", to, units)
 	case asset == "USDC" && n.ICP != nil && onICP(to):

@@ -31,6 +31,7 @@ func TestChainsOfANewNetwork(t *testing.T) {
 		"without npm":           {node: "v20.1.0", has: "btc eth icp", says: needs},
 		"without, and asked":    {chosen: []string{"btc", "eth", "sol"}, fails: needs},
 		"without, and not":      {chosen: []string{"btc", "eth"}, has: "btc eth"},
+		"without litecoind":     {chosen: []string{"btc", "eth", "ltc"}, fails: "apt install litecoind"},
 		"asked for what is not": {chosen: []string{"doge"}, fails: "a testnet supports btc, eth, sol, icp"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -50,7 +51,7 @@ func TestChainsOfANewNetwork(t *testing.T) {
 			t.Setenv("HOME", t.TempDir())
 			said := &told{Progress: NoProgress}
 			n := &Network{Options: Options{Chains: x.chosen, Progress: said}}
-			_, err := n.findPrograms(t.Context(), true, false)
+			_, err := n.findPrograms(t.Context(), true, saved{})
 			if x.fails != "" {
 				if err == nil || !strings.Contains(err.Error(), x.fails) {
 					t.Errorf("%v, want %s", err, x.fails)

@@ -30,7 +30,7 @@ var maxPrice = new(big.Int).Mul(big.NewInt(1e9), big.NewInt(1e8))
 
 // defaultPrices are those of the worked example (docs/reference/testnet.md).
 func defaultPrices() map[string]string {
-	return map[string]string{"BTC": "50000.00000000", "ETH": "3000.00000000", "USDT": "1.00000000", "SOL": "150.00000000", "USDC": "1.00000000", "ICP": "5.00000000"}
+	return map[string]string{"BTC": "50000.00000000", "ETH": "3000.00000000", "USDT": "1.00000000", "SOL": "150.00000000", "USDC": "1.00000000", "ICP": "5.00000000", "LTC": "100.00000000"}
 }
 
 // Prices is the testnet's price feed, the same at each venue, served over HTTP on loopback:

@@ -41,6 +41,8 @@ type LocalChains struct {
 	SolanaUSDC string // mint; empty if the network has no Solana
 	ICPRootKey []byte // nil if the network has no Internet Computer
 
+	LitecoinHeight uint64 // 0 if the network has no Litecoin
+
 	Rollups []RollupListing
 }
 

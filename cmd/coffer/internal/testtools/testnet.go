@@ -35,7 +35,8 @@ the Internet Computer (its ledgers). The testnet mines blocks, serves a price fe
 until the cluster is ready to lend.
 
 --chains can also name base and arbitrum. Each is a further Ethereum node behind a proxy that
-behaves like that rollup.
+behaves like that rollup. It can also name ltc, which starts Litecoin (regtest) and needs
+litecoind in the PATH.
 
 Ctrl-C stops everything and keeps the data directory. Pass the same --dir to resume the network.
 While it runs, you can stop and restart single nodes with the "stop" and "start" subcommands.
@@ -181,7 +182,7 @@ payouts are in flight, and the cluster recovers from backups and journals.`,
 	f.IntVar(&o.F, "traitors", 1, "number of Byzantine members to tolerate")
 	f.BoolVar(&o.NoFaultTolerance, "no-fault-tolerance", false, "allow a threshold equal to the number of nodes")
 	f.IntVar(&o.APIPort, "api-port", 0, "API port of the first node; the others use the following ports (default: any free ports)")
-	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
+	f.StringSliceVar(&o.Chains, "chains", nil, "chains of a new network: btc,eth and optionally sol, icp, ltc, base and arbitrum (default: btc,eth,sol,icp, without sol if Node.js is missing)")
 	f.Var(&settings, "settings", "settings of a new network: model or relaxed (default: model for the lending demo, otherwise relaxed)")
 	f.BoolVar(&o.Escrow, "escrow", false, "offer escrow loans, and run three guardians that co-sign their liquidations")
 	f.StringVar(&o.Notifier, "notifier", "", "URL of a hosted notifier for the web app to offer")
@@ -294,6 +295,8 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	switch r.Asset {
 	case "BTC":
 		chains, decimals = []string{"bip122:0f9188f13cb7b2c71f2a335e3a4fc328"}, 8 // regtest
+	case "LTC":
+		chains, decimals = []string{testnet.LitecoinCAIP2}, 8
 	case "USDT":
 		decimals = testnet.TokenDecimals
 	case "ETH":
@@ -304,7 +307,7 @@ func faucetRequest(asset, to, amount string) (r testnet.FaucetRequest, err error
 	case "ICP":
 		chains, decimals = []string{icp}, 8
 	default:
-		return r, cli.Usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC and ICP if their chains are running", typed.Shown(asset))
+		return r, cli.Usagef("the faucet has no %s: it gives BTC, ETH and USDT, and also SOL, USDC, ICP and LTC if their chains are running", typed.Shown(asset))
 	}
 	if id := testnet.RollupCAIP2(network); id != "" {
 		chains, r.Asset = []string{id}, symbol+"."+network
