@@ -23,6 +23,8 @@ func (s Settings) endpoint(chain string) adapters.Endpoint {
 	switch chain {
 	case ledger.Bitcoin:
 		e.URL, e.Cookie = s.Bitcoin, s.Cookie
+	case ledger.Litecoin:
+		e.URL, e.Cookie = s.Litecoin, s.LitecoinCookie
 	case ledger.Ethereum:
 		e.URL = s.Ethereum
 	case ledger.Solana:
@@ -37,7 +39,7 @@ func (s Settings) endpoint(chain string) adapters.Endpoint {
 
 // check reports a malformed address of a chain node or a price source, without quoting it.
 func (s Settings) check() error {
-	names := []string{ledger.Ethereum, ledger.Solana, ledger.ICP}
+	names := []string{ledger.Ethereum, ledger.Solana, ledger.ICP, ledger.Litecoin}
 	for _, name := range slices.Sorted(maps.Keys(s.Networks)) {
 		if address.CheckNetworkName(name) != nil { // Its error would quote the name, which may be a misplaced URL.
 			return errors.New("a further EVM network must have the name that the cluster gives it, such as base")

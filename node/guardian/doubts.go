@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -87,18 +88,19 @@ func (r lookRecord) established() map[string]bool {
 	return assets
 }
 
-// suspectedCoins returns the stolen Bitcoin outputs that may be in neither state: a coin that arrived
+// suspectedCoins returns the stolen outputs that may be in neither state: a coin that arrived
 // after the snapshot leaves the replayed state when members attest its theft. Accepting another
 // snapshot forgets them, except for the coin of the guardian's evidence while its pool has a deficit.
 func (r lookRecord) suspectedCoins(books, v *ledger.State, evidence *Theft) map[string]bool {
 	coins := map[string]bool{}
-	if btc, _ := v.Native(ledger.Bitcoin); evidence != nil {
-		pool, _ := v.Pools.Get(btc.ID)
+	if evidence != nil {
+		stolen, _ := v.Native(address.ChainOfOutpoint(evidence.Coin))
+		pool, _ := v.Pools.Get(stolen.ID)
 		_, open := r.Doubts[evidence.key()]
 		coins[evidence.Coin] = open && !pool.Deficit.IsZero()
 	}
 	for _, d := range r.Doubts {
-		if d.Chain == ledger.Bitcoin && r.Snapshot == books.Height {
+		if ledger.IsUTXO(d.Chain) && r.Snapshot == books.Height {
 			coins[d.Coin] = true
 		}
 	}

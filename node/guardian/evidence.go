@@ -316,7 +316,7 @@ func (g *Guardian) confirm(hint Theft) (*Theft, error) {
 // transaction (Coin), a shortage (Asset), or a guardian's own judgement (Judged).
 type Theft struct {
 	Chain   string    `json:"chain,omitempty"`
-	Coin    string    `json:"coin,omitempty"` // txid:vout on Bitcoin, sender:number on other chains
+	Coin    string    `json:"coin,omitempty"` // an outpoint on UTXO chains, sender:number on other chains
 	TxID    string    `json:"txid,omitempty"`
 	Asset   string    `json:"asset,omitempty"`
 	Missing string    `json:"missing,omitempty"` // of Asset, in base units

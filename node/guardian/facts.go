@@ -23,7 +23,7 @@ const deepestReorganization = 72
 // node has yet to confirm. Exactly one of Deposit, Reversed, Outcome and Spend is set.
 //
 // A deposit that is credited only after its sweep needs no fact of its own. It gives no claim before
-// then, and the outcome of the sweep proves that the amount was at its address. Bitcoin is the
+// then, and the outcome of the sweep proves that the amount was at its address. UTXO chains are the
 // exception, because a transaction names neither the amount nor the address of an input.
 type fact struct {
 	Height   uint64              `json:"height"` // of the log entry that counted it
@@ -113,7 +113,7 @@ func statement(s *ledger.State, a *ledger.Attestation) (_ fact, holds func() boo
 			in, kept := s.Inflows.Get(deposit.ID)
 			archived := !kept && s.Counted(deposit.ID)
 			credited := in.State == ledger.InflowCredited || in.State == ledger.InflowSuspense
-			return credited || archived || s.Unspent(deposit.ID) || in.Chain == ledger.Bitcoin && in.Incoming()
+			return credited || archived || s.Unspent(deposit.ID) || ledger.IsUTXO(in.Chain) && in.Incoming()
 		}
 	case a.Kind == ledger.KindForeign && ledger.Unmarshal(a.Body, &spend) == nil && escrowed(spend.Resource):
 		return fact{Chain: ledger.Bitcoin, Spend: &spend}, func() bool { return !escrowed(spend.Resource) }
@@ -266,7 +266,7 @@ func (g *Guardian) compareFact(ctx context.Context, v *ledger.State, f fact, p *
 	return confirmed
 }
 
-// asset returns the asset of a deposit or payout. It is empty for the other facts, which only Bitcoin has.
+// asset returns the asset of a deposit or payout. It is empty for the other facts, which only UTXO chains have.
 func (f fact) asset(v *ledger.State) string {
 	if f.Deposit != nil {
 		return f.Deposit.Asset

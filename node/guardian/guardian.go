@@ -20,11 +20,14 @@ type Settings struct {
 	Nodes   []string    `json:"nodes"`   // URLs of the cluster's APIs, preferably of several operators
 	Bitcoin string      `json:"bitcoin"` // URL of the guardian's own Bitcoin node
 	Cookie  string      `json:"cookie"`  // optional Bitcoin Core cookie file for that node
-	// Ethereum, Solana and ICP are the URLs of the guardian's own nodes of those chains. A chain
+	// Ethereum, Solana, ICP and Litecoin are the URLs of the guardian's own nodes of those chains. A chain
 	// without a URL is not checked.
 	Ethereum string `json:"ethereum,omitempty"`
 	Solana   string `json:"solana,omitempty"`
 	ICP      string `json:"icp,omitempty"`
+	Litecoin string `json:"litecoin,omitempty"`
+	// LitecoinCookie is the optional cookie file of the Litecoin node.
+	LitecoinCookie string `json:"litecoinCookie,omitempty"`
 	// Networks are the same for further EVM networks, by their names in the cluster.
 	Networks map[string]string `json:"networks,omitempty"`
 	// Venues are the sources of the guardian's own prices. Each is the name of an exchange, or the

@@ -88,7 +88,7 @@ func (s *survey) run(ctx context.Context) error {
 			s.problems = append(s.problems, err)
 			break
 		}
-		if s.chain != ledger.Bitcoin {
+		if !ledger.IsUTXO(s.chain) {
 			s.findShortages(ctx, view, cursor)
 		}
 		if try == retries || !errors.Is(errors.Join(s.problems...), chains.ErrNoBalance) || !pause(ctx) {
@@ -98,7 +98,7 @@ func (s *survey) run(ctx context.Context) error {
 	if s.read {
 		s.findSpends(view)
 	}
-	if s.read && s.chain == ledger.Bitcoin { // On other chains, findShortages notices a node that is behind.
+	if s.read && ledger.IsUTXO(s.chain) { // On other chains, findShortages notices a node that is behind.
 		p, _ := s.state.Chain(s.chain)
 		if attested, _ := s.state.Tips.Get(s.chain); s.seen.Head.Height+p.Final < attested.Height {
 			s.problems = append(s.problems, fmt.Errorf("this guardian's %s node is behind the height that the members attested", s.chain))
@@ -197,7 +197,7 @@ func staleSpends(last chains.Observations) map[string]bool {
 	return stale
 }
 
-// inCustody returns a test for the Bitcoin outputs that depositors own. These include the change of
+// inCustody returns a test for the outputs that depositors own. These include the change of
 // payouts that are not final, and exclude external bonds and uncredited deposits at retired addresses.
 func (s *survey) inCustody() func(coin string) bool {
 	pooled := s.pooled()
@@ -368,7 +368,7 @@ func (s *survey) findSpends(view chains.View) {
 		return
 	}
 	isLoss, lostHistory := s.nonceIsLoss(view), map[string]bool{}
-	if s.chain == ledger.Bitcoin {
+	if ledger.IsUTXO(s.chain) {
 		pooled, escrows := s.pooled(), s.escrowsByCoin()
 		foreign = slices.DeleteFunc(foreign, func(p chains.SeenSpend) bool {
 			// An earlier suspicion does not count here: a release looks like a theft until the log shows the repayment.
@@ -405,7 +405,7 @@ func senderOf(anchor string) string {
 	return sender
 }
 
-// plannedSpenders returns the IDs of all Bitcoin transactions that the two states have planned with one
+// plannedSpenders returns the IDs of all transactions that the two states have planned with one
 // of these coins. The adapter knows only those of unsettled batches.
 func (s *survey) plannedSpenders(spends []chains.SeenSpend) map[string]bool {
 	if len(spends) == 0 {

@@ -15,7 +15,7 @@ import (
 )
 
 // guardianSettingFlags are the flags of "guardian init" that specify what to watch.
-var guardianSettingFlags = []string{"genesis", "node", "bitcoin", "cookie-file", "ethereum", "solana", "icp", "network", "venues"}
+var guardianSettingFlags = []string{"genesis", "node", "bitcoin", "cookie-file", "ethereum", "solana", "icp", "litecoin", "litecoin-cookie-file", "network", "venues"}
 
 // guardianInit holds the flags of "guardian init".
 type guardianInit struct {
@@ -46,9 +46,9 @@ can do that later, or in a separate directory with --watch-only, so that DIR/key
 In that case, copy DIR/watcher.key to the watching directory. It signs only the heartbeats that tell
 the cluster that you are watching. If the file is missing, run this command again with only --dir.
 
-Pass --ethereum, --solana, --icp or --network for every chain that the cluster uses, and --venues.
-Without them, the guardian does not check that chain or the prices. If a URL contains a password or
-an API key, put it into a file that only you can read and pass @FILE.
+Pass --ethereum, --solana, --icp, --litecoin or --network for every chain that the cluster uses, and
+--venues. Without them, the guardian does not check that chain or the prices. If a URL contains a
+password or an API key, put it into a file that only you can read and pass @FILE.
 
 To add or change a setting, run the command again with only that flag, and restart
 "coffer guardian watch". An empty value removes a chain node or the price sources.`,
@@ -70,6 +70,8 @@ To add or change a setting, run the command again with only that flag, and resta
 	f.StringVar(&o.given.Ethereum, "ethereum", "", "RPC address of your own Ethereum node, or @FILE")
 	f.StringVar(&o.given.Solana, "solana", "", "RPC address of your own Solana node, or @FILE")
 	f.StringVar(&o.given.ICP, "icp", "", "address of an Internet Computer API node, or @FILE")
+	f.StringVar(&o.given.Litecoin, "litecoin", "", "RPC address of your own Litecoin node, or @FILE")
+	f.StringVar(&o.given.LitecoinCookie, "litecoin-cookie-file", "", "file with user:password for the Litecoin node")
 	f.StringArrayVar(&o.networks, "network", nil, "your own node of a further EVM network, as NAME=URL or NAME=@FILE (repeatable)")
 	f.StringSliceVar(&o.given.Venues, "venues", nil, "price sources: names of exchanges, URLs of price servers with {asset} for the symbol, or @FILE")
 	f.DurationVar(&o.patience, "patience", 24*time.Hour, "how long to wait for a new snapshot before raising an alarm, or before treating an unexplained loss as theft")
@@ -158,6 +160,9 @@ func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) boo
 	if selected("cookie-file") {
 		s.Cookie = o.given.Cookie
 	}
+	if selected("litecoin-cookie-file") {
+		s.LitecoinCookie = o.given.LitecoinCookie
+	}
 	if selected("patience") {
 		s.Patience = guardian.Duration(o.patience)
 	}
@@ -174,6 +179,7 @@ func (o *guardianInit) apply(s guardian.Settings, selected func(flag string) boo
 	set("ethereum", o.given.Ethereum, &s.Ethereum)
 	set("solana", o.given.Solana, &s.Solana)
 	set("icp", o.given.ICP, &s.ICP)
+	set("litecoin", o.given.Litecoin, &s.Litecoin)
 	for _, text := range o.networks {
 		name, url, ok := strings.Cut(typed.Clean(text), "=")
 		if !ok {
