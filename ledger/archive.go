@@ -129,7 +129,7 @@ func (s *State) keepPaid(o Outflow) {
 		l.ArchivedPaid[i] = o.ID
 		s.Loans.put(o.Account, l)
 	}
-	if asset, _ := s.Asset(o.Asset); asset.Chain != Bitcoin {
+	if asset, _ := s.Asset(o.Asset); !IsUTXO(asset.Chain) {
 		s.Tombstones.rw.Add(payoutTombstone(debitKey(o.Asset, o.TxID, o.Account)))
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -160,7 +159,7 @@ func (s *State) repaidLoans(c *fixed.Calc, paid []uint64) map[AccountID]fixed.In
 func ReducesClaim(o Outflow) bool { return o.Kind == OutflowWithdraw || o.Kind == OutflowBorrow }
 
 // claimPrice returns the price of one bitcoin at which claims are converted, in USD · 10⁸.
-func (s *State) claimPrice() fixed.Int { return s.Prices.at(custody.BtcAsset).Low }
+func (s *State) claimPrice() fixed.Int { return s.Prices.at(core.BtcAsset).Low }
 
 // ClaimSats values an amount as Claims values an open payout. The result is 0 for an asset without
 // a price, and at most the number of all satoshis, so that results can be added.

@@ -98,8 +98,10 @@ func (s *State) chainOfFact(a *Attestation) string {
 		return bodyOf[FloatFact](a).Chain
 	case KindRecent:
 		return bodyOf[RecentFact](a).Chain
-	case KindDescendants, KindCosign, KindEscrowSigned:
-		return Bitcoin
+	case KindCosign, KindEscrowSigned:
+		return escrowChain
+	case KindDescendants:
+		return s.ChainOfCoin(s.Batches.at(bodyOf[Descendants](a).Batch).Anchor)
 	case KindFeeAbsurd:
 		return s.Batches.at(bodyOf[FeeAbsurd](a).Batch).Chain
 	case KindGaveUp:

@@ -3,6 +3,7 @@ package ledger
 import (
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
@@ -19,12 +20,17 @@ const (
 )
 
 // creditSeconds is the time that a quote allows between sending a deposit and its final credit:
-// twelve blocks on Bitcoin, and elsewhere two final Ethereum blocks, the deposit's and the sweep's.
-func creditSeconds(chain string) uint64 {
-	if chain == Bitcoin {
-		return 7200
+// twelve blocks on Bitcoin, twice the finality depth on a UTXO chain that waits for it, and elsewhere two
+// final Ethereum blocks, the deposit's and the sweep's.
+func (s *State) creditSeconds(chain string) uint64 {
+	utxo := address.UTXOOf(chain)
+	switch c, _ := s.Chain(chain); {
+	case utxo == nil:
+		return 2400
+	case utxo.CreditsAtFinal:
+		return 2 * c.Final * utxo.BlockSeconds
 	}
-	return 2400
+	return 12 * utxo.BlockSeconds
 }
 
 // Sighted is a transfer to one of an account's addresses that a node has seen and the ledger has
@@ -72,8 +78,8 @@ func (s *State) depositTermsAt(a AssetParam, at string, purpose Purpose) (now, w
 	if purpose != PurposeRepay {
 		now.least = s.leastSupply(a.ID)
 	}
-	if a.Chain == Bitcoin {
-		now.least, now.eachAlone = now.least.Max(fixed.New(s.Params.MinCoin)), true
+	if IsUTXO(a.Chain) {
+		now.least, now.eachAlone = now.least.Max(fixed.New(s.Params.MinCoinOn(a.Chain))), true
 		return now, now, OK
 	}
 	now.eachAlone = s.Version < 3 && !a.IsNative()
@@ -128,7 +134,7 @@ func (s *State) pendingDeposits(id AccountID, a AssetParam, purpose Purpose, sig
 		if in.Asset != a.ID || in.Purpose != purpose || in.Doubtful || s.Version < 3 && in.Reverts > 0 {
 			continue
 		}
-		if s.RetiredAt(a.Chain, in.Address) && (in.State == InflowWaiting || a.Chain == Bitcoin) {
+		if s.RetiredAt(a.Chain, in.Address) && (in.State == InflowWaiting || IsUTXO(a.Chain)) {
 			retired = append(retired, in)
 			continue
 		}
@@ -164,7 +170,7 @@ func (s *State) addRetiredDeposits(p *pendingDeposits, a AssetParam, deposits []
 	var groups [][]Inflow // one for each transaction
 	for _, in := range deposits {
 		i := -1
-		if a.Chain != Bitcoin {
+		if !IsUTXO(a.Chain) {
 			i = slices.IndexFunc(groups, func(group []Inflow) bool { return group[0].Address == in.Address })
 		}
 		if i < 0 {
@@ -183,7 +189,7 @@ func (s *State) addRetiredDeposits(p *pendingDeposits, a AssetParam, deposits []
 		if !moves && first.State == InflowWaiting {
 			continue
 		}
-		if a.Chain == Bitcoin { // Its terms have no fee, and so no headroom for a bump.
+		if IsUTXO(a.Chain) { // Its terms have no fee, and so no headroom for a bump.
 			fee = must(fixed.Mul(fee.Max(s.Outflows.at(first.Outflow).Fee), fixed.New(feeHeadroom)))
 		}
 		p.sweeps, p.total = append(p.sweeps, pendingSweep{amounts: amounts, fee: fee, refuels: true}), addCapped(p.total, sum)
@@ -306,7 +312,7 @@ func (s *State) QuoteRepayment(id AccountID, pool string, sighted []Sighted) Dep
 	a, _ := s.Asset(pool)
 	later := s.withMostInterest(pool, debt, a.Chain)
 	if !(*lendingHost)(s).FixedRateOf(id, pool).IsZero() { // Other borrowers cannot raise this rate.
-		if later, code = s.FullRepay(id, pool, quoteSeconds+creditSeconds(a.Chain)); code != OK {
+		if later, code = s.FullRepay(id, pool, quoteSeconds+s.creditSeconds(a.Chain)); code != OK {
 			return DepositQuote{Code: code}
 		}
 	}
@@ -329,7 +335,7 @@ func (s *State) QuoteRepayment(id AccountID, pool string, sighted []Sighted) Dep
 func (s *State) withMostInterest(pool string, debt fixed.Int, chain string) fixed.Int {
 	p := s.Pools.at(pool).Param
 	var c fixed.Calc
-	x := c.MulDivCeil(fixed.New(p.Base+p.S1+p.S2), c.Mul(lending.RayPerBps, fixed.New(quoteSeconds+creditSeconds(chain))), lending.Year)
+	x := c.MulDivCeil(fixed.New(p.Base+p.S1+p.S2), c.Mul(lending.RayPerBps, fixed.New(quoteSeconds+s.creditSeconds(chain))), lending.Year)
 	growth := c.Add(x, c.MulDivCeil(x, x, fixed.Ray)) // e^x − 1 ≤ x + x² for x ≤ 1
 	if later := c.Add(debt, c.MulDivCeil(debt, growth, fixed.Ray)); c.Err() == nil {
 		return later
@@ -358,7 +364,7 @@ func (s *State) QuoteLoanCollateral(id AccountID, sighted []Sighted) DepositQuot
 		goal.net = goal.net.Max(addCapped(c.Sub(needed, held), lending.ShareRounding(p)))
 	}
 	q := s.quoteSupply(id, l.CollateralPool, goalNow, goal, sighted)
-	last := l.Until - min(l.Until, creditSeconds(p.Chain)*1000)
+	last := l.Until - min(l.Until, s.creditSeconds(p.Chain)*1000)
 	q.Until = max(min(q.Until, last), s.Millis)
 	return q
 }

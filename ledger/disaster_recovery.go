@@ -32,7 +32,12 @@ type Quenching struct {
 	Bitcoin uint64        `cbor:"3,keyasint,omitempty"` // coins up to this block are spent back; 0 if not known yet
 	Senders []SequenceEnd `cbor:"4,keyasint,omitempty"`
 	Over    uint64        `cbor:"5,keyasint,omitempty"` // ledger time when payouts resumed, ms; 0 while they wait
+
+	Heights core.ByChain[uint64] `cbor:"6,keyasint,omitzero"` // what Bitcoin is, for the other UTXO chains
 }
+
+// until returns the block of a UTXO chain up to which coins are spent back, or 0 if it is not known yet.
+func (q Quenching) until(chain string) uint64 { return q.Heights.Get(chain, q.Bitcoin) }
 
 // SequenceEnd gives the nonce below which all nonces of an Ethereum vault must be used up.
 type SequenceEnd struct {
@@ -207,7 +212,7 @@ func (x *execution) spendBack() {
 	done := true
 	for _, c := range s.Chains {
 		switch {
-		case c.Name == Bitcoin:
+		case IsUTXO(c.Name):
 			done = x.spendCoinsBack(c) && done
 		case IsEVM(c.Name):
 			if s.KeyGeneration() > 1 { // The newest vaults have no gas before the floats have moved.
@@ -226,7 +231,7 @@ func (x *execution) spendBack() {
 
 // moveDuringRecovery continues a key rotation as soon as a disaster recovery has its new key shares,
 // because a thief does not wait for the rest. Unless payouts are halted, spendBack plans the moves on
-// Bitcoin and Ethereum.
+// UTXO chains and Ethereum.
 func (x *execution) moveDuringRecovery() {
 	s := x.s
 	if !s.quenching() || s.keepsQuenchedShares() || s.Catching || custodyOf(s).Broken() {
@@ -262,41 +267,41 @@ func (x *execution) takeBack(b Batch) {
 func (x *execution) spendCoinsBack(c ChainParam) bool {
 	s := x.s
 	tip := s.Tips.at(c.Name)
-	if s.Quenched.Bitcoin == 0 {
+	if s.Quenched.until(c.Name) == 0 {
 		if tip.Millis <= s.Infos.at(s.Epoch().Number).Flipped {
 			return false // The attested height predates the current epoch.
 		}
 		q := *s.Quenched
-		q.Bitcoin = tip.Height
+		q.Heights.Set(c.Name, &q.Bitcoin, tip.Height)
 		s.Quenched = &q
 	}
-	until := s.Quenched.Bitcoin
+	until := s.Quenched.until(c.Name)
 	for _, p := range s.Coins.rw.Keys() { // The lost history may have spent an heir on something else.
-		if k := s.Coins.at(p); k.State == CoinHeir && k.Height <= until {
+		if k := s.Coins.at(p); k.State == CoinHeir && k.Chain() == c.Name && k.Height <= until {
 			x.payouts().FreeHeir(k.Heir)
 		}
 	}
 	left := false
 	if s.KeyGeneration() > 1 { // Coins under retired keys are spent by their moves.
-		x.payouts().EvacuateBitcoin(until)
-		left = payoutsOf(s).BitcoinUnmoved(until) || payoutsOf(s).DepositsUnmoved(until)
+		x.payouts().EvacuateBitcoin(c.Name, until)
+		left = payoutsOf(s).BitcoinUnmoved(c.Name, until) || payoutsOf(s).DepositsUnmoved(c.Name, until)
 	}
-	for _, role := range []string{address.RoleMinter, address.RolePool} {
-		vault, ok := s.Vault(Bitcoin, role)
+	for _, role := range address.ChainOf(c.Name).Vaults {
+		vault, ok := s.Vault(c.Name, role)
 		if !ok {
 			continue
 		}
-		old := slices.DeleteFunc(payoutsOf(x.s).SpareCoins(vault.Address), func(k Coin) bool { return k.Height > until })
+		old := slices.DeleteFunc(payoutsOf(x.s).SpareCoins(vault), func(k Coin) bool { return k.Height > until })
 		for part := range slices.Chunk(old, payouts.MaxInputs-2) {
 			if !slices.ContainsFunc(part, payoutsOf(x.s).Anchors) { // Any final coin can be the anchor.
-				coins := payoutsOf(x.s).SpareCoins(vault.Address)
+				coins := payoutsOf(x.s).SpareCoins(vault)
 				if i := slices.IndexFunc(coins, payoutsOf(x.s).Anchors); i >= 0 {
 					part = append(slices.Clone(part), coins[i])
 				}
 			}
 			code := x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, part) })
 			if code == BelowMin { // The coins are too small alone, so add the largest final one.
-				coins := payoutsOf(x.s).SpareCoins(vault.Address)
+				coins := payoutsOf(x.s).SpareCoins(vault)
 				if i := slices.IndexFunc(coins, func(k Coin) bool { return payoutsOf(x.s).Anchors(k) && !slices.Contains(part, k) }); i >= 0 {
 					code = x.try(func(x *execution) Code { return x.payouts().PlanMerge(vault, append(slices.Clone(part), coins[i])) })
 				}
@@ -306,7 +311,7 @@ func (x *execution) spendCoinsBack(c ChainParam) bool {
 	}
 	// Deposits up to that block count as soon as a quorum has seen them final. The wait is limited,
 	// because members whose screening rejects a deposit never attest it.
-	return !left && tip.Height >= until+2*c.Final && !x.s.busyOn(Bitcoin) && (!x.s.hearing(KindInflow) || tip.Height >= until+20*c.Final)
+	return !left && tip.Height >= until+2*c.Final && !x.s.busyOn(c.Name) && (!x.s.hearing(KindInflow) || tip.Height >= until+20*c.Final)
 }
 
 // maxHidden is how many nonces beyond the chain's may have been signed for a vault.
@@ -392,20 +397,20 @@ func (s *State) onlyReturns(b Batch) bool {
 	return b.Held == 0 && s.Outflows.rw.Row(b.Outflows[0]).Kind == OutflowReturn
 }
 
-// movesLaterCoins reports whether a batch is a Bitcoin move whose coins all arrived after the height
+// movesLaterCoins reports whether a batch is a move whose coins all arrived after the height
 // that a disaster recovery has recorded. Anybody can send such coins to a retired vault.
 func (s *State) movesLaterCoins(b Batch) bool {
-	if b.Chain != Bitcoin || b.Held != 0 || !s.quenching() || s.Outflows.at(b.Outflows[0]).Kind != OutflowMove {
+	if !IsUTXO(b.Chain) || b.Held != 0 || !s.quenching() || s.Outflows.at(b.Outflows[0]).Kind != OutflowMove {
 		return false
 	}
-	earlier := func(in BitcoinIn) bool { return s.Coins.at(in.Outpoint).Height <= s.Quenched.Bitcoin }
+	earlier := func(in BitcoinIn) bool { return s.Coins.at(in.Outpoint).Height <= s.Quenched.until(b.Chain) }
 	return !slices.ContainsFunc(b.Newest().Bitcoin.Inputs, earlier)
 }
 
 // comesBack reports whether an unknown coin at a vault is booked during a disaster recovery. It may
 // be the change of a lost payout, so it is booked regardless of its origin.
 func (s *State) comesBack(outpoint string) bool {
-	c, _ := s.Chain(Bitcoin)
+	c, _ := s.Chain(s.ChainOfCoin(outpoint))
 	return s.quenching() && (s.Two.Booked || c.Float.IsZero()) && !payoutsOf(s).KnownCoin(outpoint)
 }
 

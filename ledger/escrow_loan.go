@@ -15,6 +15,9 @@ import (
 
 // This file connects package escrows to requests, attestations, the tick and the accounts' life cycle.
 
+// escrowChain is the only chain that has escrows.
+const escrowChain = Bitcoin
+
 // openEscrow opens the account of an escrow loan. Like a simple loan, it must be possible to grant now.
 func (x *execution) openEscrow(r Request) Code {
 	s := x.s

@@ -153,7 +153,7 @@ func (x *execution) bondCoin(m MemberID, f InflowFact) Code {
 	if x.committee().CountFact(m, KindInflow, f, s.Epoch().Q()) {
 		s.External.put(f.ID, ExternalBond{Address: f.Address, Sats: sats, Height: f.Height})
 		s.awaitRenewals()
-		x.emit(Event{Name: "external-bond", Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
+		x.emit(Event{Name: "external-bond", Asset: core.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
 	}
 	return OK
 }
@@ -166,7 +166,7 @@ func (x *execution) bondSpent(m MemberID, f ForeignFact) Code {
 		if s.Has(core.LastingCover) && s.BondCounts(b) > 0 {
 			s.awaitRenewals(SpentBond{Coin: b, TxID: f.TxID, Until: s.Millis + renewalMillis})
 		}
-		x.emit(Event{Name: "external-bond-spent", Asset: custody.BtcAsset, Amount: fixed.New(b.Sats).String(), Note: f.TxID})
+		x.emit(Event{Name: "external-bond-spent", Asset: core.BtcAsset, Amount: fixed.New(b.Sats).String(), Note: f.TxID})
 	}
 	return OK
 }
@@ -262,7 +262,7 @@ func (s *State) bondedSats(basis coverBasis) map[MemberID]uint64 {
 func (s *State) TheftCover() fixed.Int { return s.theftCover(s.coverBasis()) }
 
 func (s *State) theftCover(basis coverBasis) fixed.Int {
-	price := s.Prices.at(custody.BtcAsset).Low
+	price := s.Prices.at(core.BtcAsset).Low
 	if len(basis.epochs) == 0 || s.Vouchers.len() == 0 || price.IsZero() {
 		return fixed.Int{}
 	}

@@ -32,10 +32,10 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		return Malformed
 	}
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
-	if ok && f.Chain == Bitcoin && w.Purpose == PurposeVault && s.Wants(f.ID) {
+	if ok && IsUTXO(f.Chain) && w.Purpose == PurposeVault && s.Wants(f.ID) {
 		return x.payouts().WantedCoin(m, w, f)
 	}
-	if ok && f.Chain == Bitcoin && w.Purpose == PurposeVault {
+	if ok && IsUTXO(f.Chain) && w.Purpose == PurposeVault {
 		return x.payouts().PoolFloat(m, w, f)
 	}
 	if ok && w.Purpose == PurposeBond {
@@ -65,10 +65,10 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 		in.Account = s.Inflows.at(f.ID).Account // It was taken back from this account, which may not be the address's own.
 		in.Millis = s.Inflows.at(f.ID).Millis   // Coins that are owed to a loan stay so (lending/reinstatement.go).
 	}
-	switch f.Chain {
-	case Bitcoin:
+	switch {
+	case IsUTXO(f.Chain):
 		sats, _ := f.Amount.Uint64()
-		if sats < s.Params.MinCoin {
+		if sats < s.Params.MinCoinOn(f.Chain) {
 			in.State = InflowSmall // worth less than its own spending: counted nowhere
 			s.Inflows.put(in.ID, in)
 			return OK
@@ -101,7 +101,7 @@ func (x *execution) awaitSweep(in Inflow) {
 	if acc, ok := s.Accounts.get(in.Account); ok {
 		s.putActive(acc) // is not dropped while its coins are on their way
 	}
-	if in.Chain != Bitcoin { // Each coin is moved by itself (payouts/bitcoin_rekey_deposits.go).
+	if !IsUTXO(in.Chain) { // Each coin is moved by itself (payouts/bitcoin_rekey_deposits.go).
 		payoutsOf(s).Wait(in.Address+"/"+in.Asset, in.ID)
 	}
 	s.keepForDeposit(in)

@@ -135,7 +135,7 @@ func (x *execution) openLoan(r Request) Code {
 		return code
 	}
 	if r.Unsigned && acc.Credited { // Nothing has recorded the height of coins that arrived while it was pruned.
-		l.Return.DepositHeight = s.Tips.at(Bitcoin).Height
+		l.Return.DepositHeight = s.Tips.at(s.EarlyCreditChain()).Height
 	}
 	x.makeLoanRoom()
 	s.Loans.put(r.account, l)

@@ -106,7 +106,7 @@ func (h *payoutsHost) RepeatReturn(o Outflow) {
 // noteReturnDeposit records the height of a credited deposit that a reorganization can undo.
 func (s *State) noteReturnDeposit(in Inflow) {
 	l := s.Loans.at(in.Account)
-	if !l.AutoReturns() || in.Chain != Bitcoin {
+	if !l.AutoReturns() || in.Chain != s.EarlyCreditChain() {
 		return
 	}
 	// The owner of an unsigned loan may be unable to claim a suspended balance, so dust must not hold it back.
@@ -120,7 +120,7 @@ func (s *State) noteReturnDeposit(in Inflow) {
 }
 
 func (s *State) bitcoinPending(height uint64) bool {
-	return height != 0 && lendingOf(s).Pending(Unfinal{Chain: Bitcoin, Height: height})
+	return height != 0 && lendingOf(s).Pending(Unfinal{Chain: s.EarlyCreditChain(), Height: height})
 }
 
 // scheduleReturns runs after every log entry and task. For each account written since before, it
@@ -248,7 +248,7 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 		switch {
 		case kind == OutflowWithdraw:
 			p.Amount, code = s.returnableSupply(p, held)
-		case s.bitcoinPending(l.Return.DepositHeight) && (!l.IsUnsigned() || s.Pools.at(leg.pool).Chain == Bitcoin):
+		case s.bitcoinPending(l.Return.DepositHeight) && (!l.IsUnsigned() || s.Pools.at(leg.pool).Chain == s.EarlyCreditChain()):
 			code = notFinal
 		default:
 			p.Amount, code = held, OK

@@ -40,6 +40,8 @@ type LostHistory struct {
 
 	Loss       OpenLoss `cbor:"4,keyasint,omitzero"`
 	UsedNonces bool     `cbor:"5,keyasint,omitempty"` // it has made a transaction on Ethereum, so a vault may hold less than its record says
+
+	Losses core.ByChain[OpenLoss] `cbor:"6,keyasint,omitzero"` // Loss is Bitcoin's, and these are of the other UTXO chains
 }
 
 // followLostHistory begins the period with a disaster recovery, or when a cluster upgrades during one.
@@ -52,7 +54,7 @@ func (s *State) followLostHistory() {
 		s.changeLostHistory(func(h *LostHistory) { h.Epoch, h.NextOutflow, h.Ended = q.Epoch, s.NextOutflow, q.Over })
 	case q != nil && h.Ended != q.Over:
 		s.changeLostHistory(func(h *LostHistory) { h.Ended = q.Over })
-	case q == nil && h != nil && h.Loss == (OpenLoss{}) && s.Millis > h.Ended+lostPayoutDays*core.DayMillis:
+	case q == nil && h != nil && !slices.ContainsFunc(s.Assets, s.hasOpenLoss) && s.Millis > h.Ended+lostPayoutDays*core.DayMillis:
 		if !slices.ContainsFunc(s.Assets, func(a AssetParam) bool { return s.haltedFor(a.ID) }) {
 			s.LostHistory = nil
 		}
@@ -136,7 +138,7 @@ func (s *State) MayRecordPaid(a OutflowAct) error {
 		return fmt.Errorf("payout %d is %s, but only a QUEUED payout can be recorded as paid", o.ID, o.State)
 	case !s.mayBeLost(o):
 		return fmt.Errorf("payout %d was requested after the disaster recovery began, so the lost history cannot have made it", o.ID)
-	case asset.Chain != Bitcoin && s.Debited.has(debitKey(o.Asset, a.TxID, o.Account)):
+	case !IsUTXO(asset.Chain) && s.Debited.has(debitKey(o.Asset, a.TxID, o.Account)):
 		return errors.New("the account has already been debited for this transaction")
 	}
 	return nil
@@ -163,7 +165,7 @@ func (s *State) MayDebit(a OutflowAct) error {
 	case s.Debited.has(key), s.Tombstones.rw.Has(payoutTombstone(key)):
 		return errors.New("the account has already been debited for this transaction")
 	}
-	if asset, _ := s.Asset(a.Asset); asset.Chain != Bitcoin {
+	if asset, _ := s.Asset(a.Asset); !IsUTXO(asset.Chain) {
 		for _, o := range s.Outflows.All() {
 			if o.State == Paid && o.Account == a.Account && debitKey(o.Asset, o.TxID, o.Account) == key {
 				return fmt.Errorf("this transaction made payout %d, for which the account has already been debited", o.ID)

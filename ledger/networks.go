@@ -15,6 +15,9 @@ const (
 // IsUTXO reports whether a chain's funds are unspent transaction outputs, as on Bitcoin and Litecoin.
 func IsUTXO(chain string) bool { return address.IsUTXO(chain) }
 
+// WantedBlocksOn returns the maximum age, in blocks, of a coin that a vote admits on a UTXO chain.
+func WantedBlocksOn(chain string) uint64 { return core.BlocksOn(chain, WantedBlocks) }
+
 // IsEVM reports whether a listed chain is Ethereum or a further EVM network.
 func IsEVM(chain string) bool { return core.IsEVM(chain) }
 

@@ -159,8 +159,8 @@ func (l *failingLoans) open() {
 	l.careful, l.losses = true, true
 	pools := LendingOf(l.s).Pools.Keys()
 	l.rng.Shuffle(len(pools), func(i, j int) { pools[i], pools[j] = pools[j], pools[i] })
-	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, custody.BtcAsset) {
-		l.assets[2] = custody.BtcAsset
+	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, core.BtcAsset) {
+		l.assets[2] = core.BtcAsset
 	}
 	debt, collateral := l.assets[0], l.assets[1]
 	lender, borrower := l.lendAgainst(debt, collateral)

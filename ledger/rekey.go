@@ -66,8 +66,8 @@ func (s *State) Evacuates(b Batch) bool { return s.KeyGeneration() > 1 && payout
 // Before protocol version 5, Bitcoin is among them while a retired key has an open escrow loan.
 func (s *State) Unmoved() []string {
 	chains := payoutsOf(s).Unmoved()
-	if !s.Has(core.LastingCover) && !slices.Contains(chains, Bitcoin) && s.KeyGeneration() > 1 && s.hasRetiredEscrows() {
-		chains = append(chains, Bitcoin)
+	if !s.Has(core.LastingCover) && !slices.Contains(chains, escrowChain) && s.KeyGeneration() > 1 && s.hasRetiredEscrows() {
+		chains = append(chains, escrowChain)
 		slices.Sort(chains)
 	}
 	return chains

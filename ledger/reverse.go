@@ -34,7 +34,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		x.emit(Event{Name: "reversed", Account: in.Account, Asset: in.Asset, Amount: in.Amount.String(), Note: f.ID})
 		return OK
 	}
-	if in.Chain == Bitcoin && in.State == InflowSweeping { // It is the anchor of its move, which may be signed already.
+	if IsUTXO(in.Chain) && in.State == InflowSweeping { // It is the anchor of its move, which may be signed already.
 		x.payouts().HoldReversed(s.Batches.at(s.Outflows.at(in.Outflow).Batch), in.Height, f.Block)
 		return OK
 	}
@@ -93,24 +93,28 @@ func (x *execution) foreign(m MemberID, f ForeignFact) Code {
 	if s.RetiredNonce(f.Chain, f.Resource) {
 		return x.foreignNonce(m, f)
 	}
-	if f.Chain == Bitcoin && s.External.has(f.Resource) {
+	utxo := s.CoinChain(f.Chain) != ""
+	if utxo && s.ChainOfCoin(f.Resource) != f.Chain {
+		return OK // The coin is not on that chain.
+	}
+	if utxo && s.External.has(f.Resource) {
 		return x.bondSpent(m, f)
 	}
-	if f.Chain == Bitcoin && s.EscrowCoins.has(f.Resource) {
+	if utxo && s.EscrowCoins.has(f.Resource) {
 		return x.escrowCoinSpent(m, f)
 	}
-	if f.Chain == Bitcoin && s.awaitsMove(f.Resource) {
+	if utxo && s.awaitsMove(f.Resource) {
 		if x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
 			x.payouts().LoseDeposit(f.Resource)
 		}
 		return OK
 	}
-	if b, a, own := payoutsOf(s).OwnSpend(f.Resource, f.TxID); own && f.Chain == Bitcoin {
+	if b, a, own := payoutsOf(s).OwnSpend(f.Resource, f.TxID); own && utxo {
 		return x.heldBatchConfirmed(m, f, b, a)
 	}
 	k, held := s.Coins.get(f.Resource)
-	held = held && k.State != CoinSpent                                                                                                     // whose spend is known
-	if f.Chain == Bitcoin && !held || f.Chain != Bitcoin && (s.OutflowsHalt != "" || s.quenching() || s.NonceOnHold(f.Chain, f.Resource)) { // then each sequence has a batch that says so
+	held = held && k.State != CoinSpent                                                                          // whose spend is known
+	if utxo && !held || !utxo && (s.OutflowsHalt != "" || s.quenching() || s.NonceOnHold(f.Chain, f.Resource)) { // then each sequence has a batch that says so
 		return OK
 	}
 	if !x.committee().CountFact(m, KindForeign, f, s.Epoch().Q()) {
@@ -136,7 +140,7 @@ func (s *State) Counted(inflow string) bool {
 	return ok && in.State != InflowUndone || s.External.has(inflow) || s.EscrowCoins.has(inflow) || !ok && custodyOf(s).Archived(inflow)
 }
 
-// Unspent reports whether the ledger has a Bitcoin output as unspent: in custody, or as an
+// Unspent reports whether the ledger has an output as unspent: in custody, or as an
 // external bond.
 func (s *State) Unspent(outpoint string) bool {
 	k, ok := s.Coins.get(outpoint)
@@ -147,14 +151,14 @@ func (s *State) Unspent(outpoint string) bool {
 // was credited.
 const InflowLost = core.InflowLost
 
-// Follows reports whether the ledger needs to hear of a foreign spend of a Bitcoin output. Beyond
+// Follows reports whether the ledger needs to hear of a foreign spend of an output. Beyond
 // what is Unspent, those are the coins of escrows and the deposits that wait for their move, which are not in the books.
 func (s *State) Follows(outpoint string) bool {
 	return s.Unspent(outpoint) || s.awaitsMove(outpoint) || s.EscrowCoins.has(outpoint)
 }
 
-// awaitsMove reports whether a Bitcoin output is a deposit at a retired address that has no move yet.
+// awaitsMove reports whether an output is a deposit at a retired address that has no move yet.
 func (s *State) awaitsMove(outpoint string) bool {
 	in := s.Inflows.rw.Row(outpoint)
-	return in != nil && in.Chain == Bitcoin && in.State == InflowWaiting
+	return in != nil && IsUTXO(in.Chain) && in.State == InflowWaiting
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -39,7 +38,7 @@ func (s *State) MaySettle(o Settlement) error {
 	switch {
 	case !s.Has(core.SettleVote):
 		return fmt.Errorf("settling an order requires protocol version %d, and this cluster runs version %d", core.SettleVote.Since(), s.Version)
-	case s.Vouchers.len() == 0 || s.settlementPrices(o)[custody.BtcAsset].IsZero():
+	case s.Vouchers.len() == 0 || s.settlementPrices(o)[core.BtcAsset].IsZero():
 		return errors.New("settling an order requires a registered external bond, and a Bitcoin pool with a price")
 	case s.Settled.has(o.TxID):
 		return errors.New("this order has already been settled")
@@ -82,7 +81,7 @@ func (x *execution) settleOrder(o Settlement) Code {
 				x.payouts().Refund(payout, fixed.Int{}, false)
 			}
 		}
-		if code := x.lending().SettleClaim(p.Account, custody.BtcAsset, fixed.New(p.Sats), prices); code != OK {
+		if code := x.lending().SettleClaim(p.Account, core.BtcAsset, fixed.New(p.Sats), prices); code != OK {
 			return code
 		}
 	}

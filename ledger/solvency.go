@@ -118,7 +118,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		b.Nobodys = row.Unattributed
 	}
 	row.Open, row.Newest = nil, b
-	if a.Chain == Bitcoin {
+	if IsUTXO(a.Chain) {
 		theirs := must(fixed.Sub(f.Strangers, core.Lesser(gone, f.Strangers))) // to whoever looked late, what was ours until then is a stranger's
 		if row.Unattributed.Less(theirs) {
 			x.emit(Event{Name: "unattributed", Asset: a.ID, Amount: theirs.String()})
@@ -263,7 +263,7 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 			unsure = must(fixed.Add(unsure, m.In))
 		}
 	}
-	if a.Chain == Bitcoin {
+	if IsUTXO(a.Chain) {
 		less, unsure = must(fixed.Add(less, c.Late)), must(fixed.Add(unsure, gone))
 	} else {
 		unsure = must(fixed.Add(unsure, c.Late))
@@ -290,7 +290,7 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 		if b.Kind != BatchPay || b.Chain != a.Chain {
 			continue
 		}
-		if body, ok := b.BodySpent(); ok && b.Chain == Bitcoin && b.Spent.Height <= height {
+		if body, ok := b.BodySpent(); ok && IsUTXO(b.Chain) && b.Spent.Height <= height {
 			sure = must(fixed.Add(sure, payoutsOf(s).Taken(body, a)))
 			continue
 		}
@@ -341,7 +341,7 @@ func (x *execution) askBalance(a AssetParam) {
 		s.Moves.delete(key)
 	}
 	c := Check{Asked: s.Millis, Height: tip, Vault: payoutsOf(s).VaultToRecount(a, tip)}
-	if a.Chain == Bitcoin {
+	if IsUTXO(a.Chain) {
 		c.Coins = s.CoinsIn
 	}
 	if IsEVM(a.Chain) {

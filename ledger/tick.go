@@ -61,9 +61,7 @@ func (x *execution) tick() {
 	}
 	x.s.followLostHistory()
 	x.dueBallots() // whatever else stands still: a vote lifts it
-	if x.s.hasOpenLoss() && !x.s.quenching() {
-		x.task("lost coins", func(x *execution) { x.countOpenLoss(x.s.expectedBack()) })
-	}
+	x.countOpenLosses()
 	if x.s.Added != nil && len(x.s.Added.Unaddressed) > 0 {
 		x.task("addresses", (*execution).addressAccounts)
 	}
@@ -114,7 +112,9 @@ func (x *execution) tick() {
 	}
 	x.eachChain("sweep", func(x *execution) { x.payouts().PlanSweeps() }, func(x *execution, chain string) { x.payouts().PlanDueSweeps(chain) })
 	x.eachChain("plan", func(x *execution) { x.payouts().PlanQueue() }, func(x *execution, chain string) { x.payouts().PlanPayouts(chain) })
-	x.bitcoinTasks()
+	for _, chain := range x.s.UTXOChains() {
+		x.bitcoinTasks(chain)
+	}
 }
 
 func (x *execution) task(name string, f func(*execution)) {
@@ -174,31 +174,25 @@ func (x *execution) gaveUp(m MemberID, g GaveUp) Code {
 	return OK
 }
 
-// bitcoinTasks are the timers of spec outflows §6.3 that plan something.
-func (x *execution) bitcoinTasks() {
-	if _, ok := x.s.Chain(Bitcoin); !ok {
-		return
+// bitcoinTasks are the timers of spec outflows §6.3 that plan something on a UTXO chain.
+func (x *execution) bitcoinTasks(chain string) {
+	every := func(name string, seconds uint64, f func(*payouts.Execution)) {
+		x.chainTask(chain, name, func(x *execution) {
+			if x.payouts().Every(address.OnNetwork(chain, name), seconds) {
+				f(x.payouts())
+			}
+		})
 	}
-	x.chainTask(Bitcoin, "rates", func(x *execution) { x.payouts().NoteRate() })
-	x.chainTask(Bitcoin, "burn", func(x *execution) {
-		if x.payouts().Every("burn", payouts.BurnSeconds) {
-			x.payouts().BurnBoost()
-		}
-	})
-	x.chainTask(Bitcoin, "boost", func(x *execution) {
-		if x.payouts().Every("boost", x.s.Params.BoostSeconds) {
-			x.payouts().PlanBoosted()
-		}
-	})
-	x.chainTask(Bitcoin, "reuse", func(x *execution) {
-		if x.payouts().Every("reuse", payouts.ReuseSeconds) {
-			x.payouts().ReuseCoins()
-		}
-	})
-	x.chainTask(Bitcoin, "consolidate", func(x *execution) {
-		if x.payouts().Every("consolidate", payouts.ConsolidateSeconds) && payoutsOf(x.s).CheapToday() {
-			for _, role := range []string{address.RoleMinter, address.RolePool} {
-				x.payouts().Consolidate(role, payouts.ManyCoins)
+	x.chainTask(chain, "rates", func(x *execution) { x.payouts().NoteRate(chain) })
+	if core.HasPoolVault(chain) {
+		every("burn", payouts.BurnSeconds, (*payouts.Execution).BurnBoost)
+		every("boost", x.s.Params.BoostSeconds, (*payouts.Execution).PlanBoosted)
+	}
+	every("reuse", payouts.ReuseSeconds, func(x *payouts.Execution) { x.ReuseCoins(chain) })
+	every("consolidate", payouts.ConsolidateSeconds, func(x *payouts.Execution) {
+		if x.State.CheapToday(chain) {
+			for _, role := range address.ChainOf(chain).Vaults {
+				x.Consolidate(chain, role, payouts.ManyCoins)
 			}
 		}
 	})

@@ -157,7 +157,7 @@ func (w *wholeWorld) bringFloats() {
 			switch v, ok := w.s.Vault(c.Name, role); {
 			case !ok || w.outages[c.Name]:
 			case w.s.FloatWanted(v):
-				w.transfer(v, custody.BtcAsset, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
+				w.transfer(v, core.BtcAsset, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
 			default:
 				w.bookFloat(c, v)
 			}

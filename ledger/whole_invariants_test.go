@@ -126,8 +126,8 @@ func (w *wholeWorld) reverseAnchor() {
 	}
 	if _, ok := recent(); !ok {
 		u, sats := w.user(), fixed.New(2*BoostLimit+w.rng.Uint64N(1_000_000_000))
-		w.supply(u.id, custody.BtcAsset, sats)
-		w.ask(u, w.plainPayout(address.ActionWithdraw, custody.BtcAsset, w.payable(custody.BtcAsset, LessOrZero(sats, fixed.New(10_000))), payeePlain))
+		w.supply(u.id, core.BtcAsset, sats)
+		w.ask(u, w.plainPayout(address.ActionWithdraw, core.BtcAsset, w.payable(core.BtcAsset, LessOrZero(sats, fixed.New(10_000))), payeePlain))
 		w.pass(1_000)
 	}
 	if r, ok := recent(); ok {

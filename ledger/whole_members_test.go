@@ -260,10 +260,10 @@ func (w *wholeWorld) cancelPayment(b Batch) {
 
 func (w *wholeWorld) topUp() {
 	w.losses = true
-	if At(&w.s.Pools, custody.BtcAsset).Cash.IsZero() {
-		w.supply(w.user().id, custody.BtcAsset, fixed.New(10*BoostLimit))
+	if At(&w.s.Pools, core.BtcAsset).Cash.IsZero() {
+		w.supply(w.user().id, core.BtcAsset, fixed.New(10*BoostLimit))
 	}
-	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), At(&w.s.Pools, custody.BtcAsset).Cash))})
+	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), At(&w.s.Pools, core.BtcAsset).Cash))})
 }
 
 // refillFloat sends the native coin to a vault and votes to book it as float.
@@ -280,9 +280,9 @@ func (w *wholeWorld) refillFloat() {
 
 // bookCoins sends coins to a vault and votes to book them for the treasury, or as Bitcoin's float.
 func (w *wholeWorld) bookCoins() {
-	asset := pickOne(w, custody.BtcAsset, w.asset())
+	asset := pickOne(w, core.BtcAsset, w.asset())
 	amount := pickOne(w, w.amount(asset), w.worth(asset, 100))
-	if asset != custody.BtcAsset {
+	if asset != core.BtcAsset {
 		w.reportBalance(asset, address.RoleHot, amount, fixed.Int{})
 		w.decideAct(ProposeBook, OutflowAct{Asset: asset, Amount: w.around(amount)})
 		return
@@ -453,7 +453,7 @@ func (w *wholeWorld) waive() {
 func (w *wholeWorld) lockExternalBond() {
 	w.say(w.member(), KindBondKey, BondKey{Key: pickOne(w, bondKeys[3:]...)})
 	if at := pickOne(w, Keys(&w.s.Vouchers)...); at != "" {
-		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), custody.BtcAsset, w.around(fixed.New(MinBondSats)))
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), core.BtcAsset, w.around(fixed.New(MinBondSats)))
 	}
 }
 

@@ -49,7 +49,7 @@ func (w *wholeWorld) amount(asset string) fixed.Int {
 		p.Param.MinSupply, p.Param.MinWithdraw, p.Param.SupplyCap, p.Cash, p.Deficit, fee, swept, swept, hour,
 		Must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
 	}
-	if asset == custody.BtcAsset {
+	if asset == core.BtcAsset {
 		limits = append(limits, fixed.New(BoostLimit))
 	}
 	limit, _ := pickWhere(w, limits, func(v fixed.Int) bool { return !v.IsZero() })
@@ -440,7 +440,7 @@ func (w *wholeWorld) removePayee() {
 }
 
 func (w *wholeWorld) redeem() {
-	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(custody.BtcAsset, payeePlain)})
+	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(core.BtcAsset, payeePlain)})
 }
 
 func (w *wholeWorld) requirePayoutList() {

@@ -167,23 +167,28 @@ const maxBitcoinAddress = 90
 // Why not btcutil.DecodeAddress: it takes other networks' bech32, hex public
 // keys, and reads a version 1 program of 20 bytes as P2WPKH (trap 3).
 func (n bitcoinNetwork) decode(addr string) (program, error) {
-	refused := fmt.Errorf("%w: %s", ErrAddress, n.title())
-	if len(addr) > maxBitcoinAddress {
-		return program{}, refused
+	p, ok := n.read(addr)
+	if !ok {
+		return program{}, fmt.Errorf("%w: %s", ErrAddress, n.title())
 	}
-	p, ok := program{}, false
+	return p, nil
+}
+
+// read is decode without the cost of an error.
+func (n bitcoinNetwork) read(addr string) (p program, ok bool) {
+	if len(addr) > maxBitcoinAddress {
+		return p, false
+	}
 	if strings.HasPrefix(addr, n.hrpSeparator) {
 		p, ok = decodeWitness(addr)
 	} else {
 		p, ok = n.decodeBase58(addr)
 	}
 	if !ok {
-		return program{}, refused
+		return p, false
 	}
-	if again, err := n.encode(p); err != nil || again != addr {
-		return program{}, refused
-	}
-	return p, nil
+	again, err := n.encode(p)
+	return p, err == nil && again == addr
 }
 
 func decodeWitness(addr string) (program, bool) {

@@ -128,7 +128,7 @@ func (n bitcoinNetwork) title() string {
 // Networks that share a prefix give it the same meaning, so the result does not depend on which one is meant.
 func AnyScriptOf(addr string) []byte {
 	for _, n := range allUTXONetworks {
-		if p, err := n.decode(addr); err == nil {
+		if p, ok := n.read(addr); ok {
 			return p.script()
 		}
 	}

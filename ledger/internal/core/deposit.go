@@ -68,6 +68,7 @@ func DepositTransaction(id string) string {
 		}
 		id = rest
 	}
+	_, id = address.CutOutpoint(id)
 	before, after, _ := strings.Cut(id, "/")
 	if _, err := strconv.ParseUint(after, 10, 64); err == nil {
 		return after

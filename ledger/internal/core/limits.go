@@ -72,4 +72,4 @@ const MaxAccounts = 10_000_000
 
 const ReportMaxMillis = 60_000 // a report older than this never counts
 
-const DustSats = 546 // for every script type; 294 would do for P2WPKH
+const DustSats = 546 // of Bitcoin, for every script type; DustOf has that of each chain

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +20,9 @@ func HasPoolVault(chain string) bool {
 	return slices.Contains(address.ChainOf(chain).Vaults, address.RolePool)
 }
 
+// BtcAsset is the ID of Bitcoin's native asset, in which bonds, escrows and guardians' payments are held.
+const BtcAsset = Bitcoin
+
 // CoinAsset returns the ID of a UTXO chain's native asset, which is the name of the chain.
 func CoinAsset(chain string) string { return chain }
 
@@ -31,6 +35,27 @@ func (l Listing) CoinChain(asset string) string {
 		return ""
 	}
 	return asset
+}
+
+// ChainOfCoin returns the chain of an outpoint that nothing has validated. Only a listed chain's prefix has a meaning.
+func (l Listing) ChainOfCoin(outpoint string) string {
+	return cmp.Or(l.CoinChain(address.ChainOfOutpoint(outpoint)), Bitcoin)
+}
+
+// EarlyCreditChain returns the listed chain whose deposits are credited before they are final, or "". Only
+// one chain has that property.
+func (l Listing) EarlyCreditChain() string {
+	for _, c := range l.Chains {
+		if utxo := address.UTXOOf(c.Name); utxo != nil && !utxo.CreditsAtFinal {
+			return c.Name
+		}
+	}
+	return ""
+}
+
+// BlocksOn converts a number of Bitcoin's blocks to as many of a UTXO chain as take the same time.
+func BlocksOn(chain string, bitcoinBlocks uint64) uint64 {
+	return bitcoinBlocks * address.UTXOOf(Bitcoin).BlockSeconds / address.UTXOOf(chain).BlockSeconds
 }
 
 // UTXOChains returns the names of the listed UTXO chains, in their order.
@@ -73,6 +98,8 @@ func (c ChainParam) validateUTXO() error {
 		return fmt.Errorf("%.60q is not the CAIP-2 id of a %s network", c.CAIP2, utxo.Title)
 	case c.Final < least || c.Final > ReversalWindow:
 		return fmt.Errorf("the finality depth (Final) is %d blocks, but must be between %d and %d", c.Final, least, ReversalWindow)
+	case !c.Taproot: // Clients can then rely on both kinds of addresses, and no vote has to add one.
+		return fmt.Errorf("%s always has Taproot addresses, so Taproot must be true", utxo.Title)
 	case !c.Float.IsZero() && !HasPoolVault(c.Name):
 		return fmt.Errorf("%s has no vault for boosted payouts, so Float must be 0", utxo.Title)
 	}

@@ -117,7 +117,7 @@ func (f BalanceFact) By(m core.MemberID) BalanceWord {
 func (f BalanceFact) Parts(chain string) bool {
 	var c fixed.Calc
 	apart := c.Add(f.Waiting, f.AtGas)
-	if chain == core.Bitcoin {
+	if core.IsUTXO(chain) {
 		return c.Err() == nil && apart.IsZero()
 	}
 	return c.Err() == nil && !f.Amount.Less(apart) && f.Strangers.IsZero()

@@ -4,11 +4,12 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Coins is the table of Bitcoin outputs in custody. It indexes them by their wallet, by whether they
+// Coins is the table of outputs in custody on all UTXO chains. It indexes them by their wallet, by whether they
 // are free, and by their value. The index follows from the rows, so it is in no snapshot and no root.
 type Coins struct {
 	storage.Table[string, Coin]
@@ -19,6 +20,7 @@ type Coins struct {
 
 // Wallet names the coins that one transaction may spend together.
 type Wallet struct {
+	Chain      string
 	Pool       bool // they are the pool vault's, and not the minter's
 	Generation uint64
 }
@@ -32,7 +34,7 @@ func (w Wallet) prefix(free bool) string {
 	if free {
 		flags |= 2
 	}
-	return string(append(binary.BigEndian.AppendUint64(nil, w.Generation), flags))
+	return string(append(binary.BigEndian.AppendUint64(nil, w.Generation), flags)) + w.Chain + "/"
 }
 
 // sortKey sorts larger coins first, and equal ones by their outpoints.
@@ -56,7 +58,7 @@ func (t *Coins) index(outpoint string, k *Coin, add bool) {
 	if k == nil {
 		return
 	}
-	prefix := Wallet{Pool: t.ofPool(k.Address), Generation: k.Generation()}.prefix(k.Free())
+	prefix := Wallet{Chain: k.Chain(), Pool: t.ofPool(k.Address), Generation: k.Generation()}.prefix(k.Free())
 	if key, total := sortKey(prefix, k.Sats, outpoint), t.totals.At(prefix); add {
 		t.sorted.Put(key, outpoint)
 		t.totals.Put(prefix, total+k.Sats)
@@ -109,7 +111,7 @@ func (t *Coins) Smallest(w Wallet, least uint64) iter.Seq[Coin] {
 func (t *Coins) within(prefix string, keys iter.Seq2[string, string]) iter.Seq[Coin] {
 	return func(yield func(Coin) bool) {
 		for key, outpoint := range keys {
-			if key[:len(prefix)] != prefix || !yield(t.At(outpoint)) {
+			if !strings.HasPrefix(key, prefix) || !yield(t.At(outpoint)) {
 				return
 			}
 		}

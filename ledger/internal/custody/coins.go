@@ -10,7 +10,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Coin is a Bitcoin output in custody.
+// Coin is an output in custody on a UTXO chain.
 type Coin struct {
 	Outpoint string    `cbor:"1,keyasint"` // "txid:vout", after the prefix that address.OnNetwork adds
 	Sats     uint64    `cbor:"2,keyasint"`
@@ -33,15 +33,15 @@ func (k Coin) Generation() uint64 { return k.Rotations + 1 }
 
 // NewCoin returns an available coin at one of the cluster's addresses, without storing it.
 func (s *State) NewCoin(outpoint, addr string, sats, height uint64) Coin {
-	return Coin{Outpoint: outpoint, Sats: sats, Address: addr, Height: height, State: CoinAvailable, Rotations: s.GenerationAt(addr) - 1}
+	return Coin{Outpoint: outpoint, Sats: sats, Address: addr, Height: height, State: CoinAvailable, Rotations: s.GenerationAt(address.ChainOfOutpoint(outpoint), addr) - 1}
 }
 
-// GenerationAt returns the key generation of one of the cluster's Bitcoin addresses.
-func (s *State) GenerationAt(addr string) uint64 {
+// GenerationAt returns the key generation of one of the cluster's addresses on a UTXO chain.
+func (s *State) GenerationAt(chain, addr string) uint64 {
 	if s.KeyGeneration() < 2 {
 		return 1
 	}
-	return max(committee.KeyGenerationOf(s.Watched.At(core.Bitcoin+"/"+addr).Key), 1)
+	return max(committee.KeyGenerationOf(s.Watched.At(chain+"/"+addr).Key), 1)
 }
 
 // RetiredCoin reports whether a key rotation has replaced the key of a coin.
@@ -80,12 +80,18 @@ func (s *State) CoinIn(f InflowFact, sats uint64) {
 // shows it as unspent below that height, but members who have applied this no longer count it.
 func (s *State) CoinGone(k Coin, height uint64) {
 	s.Coins.Delete(k.Outpoint)
-	m := s.Moves.At(MoveKey(BtcAsset, height))
+	key := MoveKey(core.CoinAsset(k.Chain()), height)
+	m := s.Moves.At(key)
 	m.Gone = storage.Must(fixed.Add(m.Gone, fixed.New(k.Sats)))
-	s.Moves.Put(MoveKey(BtcAsset, height), m)
+	s.Moves.Put(key, m)
 }
 
 func Outpoint(txid string, index int) string { return fmt.Sprintf("%s:%d", txid, index) }
+
+// OutpointOn is Outpoint with the prefix of a UTXO chain.
+func OutpointOn(chain, txid string, index int) string {
+	return address.OnNetwork(chain, Outpoint(txid, index))
+}
 
 // InflowFact attests that a transaction paid one of the cluster's addresses.
 type InflowFact struct {
@@ -101,5 +107,3 @@ type InflowFact struct {
 	// check Amount while transactions of that address are open.
 	Balance fixed.Int `cbor:"8,keyasint,omitzero" json:",omitzero"`
 }
-
-const BtcAsset = "btc"

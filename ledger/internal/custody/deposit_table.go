@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
@@ -16,21 +17,21 @@ type Inflows struct {
 	storage.Table[string, core.Inflow]
 	incoming storage.Table[string, struct{}] // "account/inflow"
 	undone   storage.Table[string, struct{}] // "account/inflow"
-	coins    storage.Table[string, string]   // the incoming ones on Bitcoin, by coinKey
+	coins    storage.Table[string, string]   // the incoming ones on UTXO chains, by coinKey
 }
 
-// coinKey sorts larger deposits first.
+// coinKey sorts the larger deposits of a chain first.
 func coinKey(in core.Inflow) string {
 	sats, _ := in.Amount.Uint64()
-	return fmt.Sprintf("%016x/%s", ^sats, in.ID)
+	return fmt.Sprintf("%s/%016x/%s", in.Chain, ^sats, in.ID)
 }
 
-// UncreditedCoins iterates over the Bitcoin deposits at retired addresses that are waiting for
+// UncreditedCoins iterates over a chain's deposits at retired addresses that are waiting for
 // their move or are in one, largest first.
-func (t *Inflows) UncreditedCoins() iter.Seq[core.Inflow] {
+func (t *Inflows) UncreditedCoins(chain string) iter.Seq[core.Inflow] {
 	return func(yield func(core.Inflow) bool) {
-		for _, id := range t.coins.All() {
-			if !yield(t.At(id)) {
+		for key, id := range t.coins.From(chain + "/") {
+			if !strings.HasPrefix(key, chain+"/") || !yield(t.At(id)) {
 				return
 			}
 		}
@@ -52,7 +53,7 @@ func (t *Inflows) Delete(id string) {
 func (t *Inflows) unindex(id string) {
 	if old := t.Row(id); old != nil && old.Incoming() {
 		t.incoming.Delete(old.Account + "/" + id)
-		if old.Chain == core.Bitcoin {
+		if core.IsUTXO(old.Chain) {
 			t.coins.Delete(coinKey(*old))
 		}
 	} else if old != nil && old.State == core.InflowUndone {
@@ -63,7 +64,7 @@ func (t *Inflows) unindex(id string) {
 func (t *Inflows) index(id string, in core.Inflow) {
 	if in.Incoming() {
 		t.incoming.Put(in.Account+"/"+id, struct{}{})
-		if in.Chain == core.Bitcoin {
+		if core.IsUTXO(in.Chain) {
 			t.coins.Put(coinKey(in), id)
 		}
 	} else if in.State == core.InflowUndone {

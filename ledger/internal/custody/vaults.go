@@ -47,7 +47,7 @@ func (s *State) FindVaults() {
 				of += retiredSuffix
 			}
 			(*s.VaultKeys)[of] = append((*s.VaultKeys)[of], p.Chain+"/"+w.Address)
-			if p.Chain == core.Bitcoin && p.Role == address.RolePool {
+			if p.Role == address.RolePool {
 				poolAt = append(poolAt, w.Address)
 			}
 		}
@@ -58,9 +58,9 @@ func (s *State) FindVaults() {
 // OfPool reports whether an address belongs to Bitcoin's pool vault. Coins at all other addresses are the minter's.
 func (s *State) OfPool(addr string) bool { return s.Coins.ofPool(addr) }
 
-// IsVault reports whether an address belongs to the Bitcoin vault with the given role.
-func (s *State) IsVault(role, addr string) bool {
-	w, ok := s.Watched.Get(core.Bitcoin + "/" + addr)
+// IsVault reports whether an address belongs to a chain's vault with the given role.
+func (s *State) IsVault(chain, role, addr string) bool {
+	w, ok := s.Watched.Get(chain + "/" + addr)
 	return ok && w.Purpose == core.PurposeVault && w.Path.Role == role
 }
 
@@ -87,7 +87,7 @@ func (x *Execution) WatchVaults(on []core.ChainParam) {
 			}
 			w.Purpose, w.From = core.PurposeVault, x.State.Tips.At(p.Chain).Height
 			x.State.Watch(w)
-			if p.Chain != core.Bitcoin {
+			if !core.IsUTXO(p.Chain) {
 				x.State.Senders.Put(w.Address, Sender{Address: w.Address})
 			}
 		}
@@ -159,8 +159,10 @@ func (s *State) deriveAs(generation uint64, c address.Chain, param core.ChainPar
 	return Watch{Chain: param.Name, Address: storage.Must(at, err), Path: child.Path, Key: id, Pub: child.Pub}
 }
 
+// BitcoinNetwork returns the name of a UTXO chain's network.
 func BitcoinNetwork(c core.ChainParam) (string, error) {
-	return address.BitcoinNetwork(c.CAIP2[len("bip122:"):])
+	_, network, err := address.UTXONetwork(c.CAIP2)
+	return network, err
 }
 
 // Vault returns the address at which the vault of a role receives change, which is the last of
@@ -222,4 +224,4 @@ func (s *State) AddressesUnder(generation uint64, id core.AccountID, chain strin
 }
 
 // VaultOf is the vault whose coins a batch spends.
-func (s *State) VaultOf(b batches.Batch) (Watch, bool) { return s.Vault(core.Bitcoin, b.Vault) }
+func (s *State) VaultOf(b batches.Batch) (Watch, bool) { return s.Vault(b.Chain, b.Vault) }

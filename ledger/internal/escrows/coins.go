@@ -60,7 +60,7 @@ func (x *Execution) Arrived(m core.MemberID, f custody.InflowFact) core.Code {
 	e.Look = s.Millis
 	s.put(e)
 	x.Host.Keep(e.ID())
-	x.Emit(core.Event{Name: EventCoin, Account: e.ID(), Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
+	x.Emit(core.Event{Name: EventCoin, Account: e.ID(), Asset: core.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
 	return core.OK
 }
 
@@ -90,7 +90,7 @@ func (x *Execution) remove(k Coin) {
 		e.Look = s.Millis
 	}
 	s.put(e)
-	x.Emit(core.Event{Name: EventCoinGone, Account: k.Account, Asset: custody.BtcAsset, Amount: fixed.New(k.Coin.Sats).String(), Note: outpoint})
+	x.Emit(core.Event{Name: EventCoinGone, Account: k.Account, Asset: core.BtcAsset, Amount: fixed.New(k.Coin.Sats).String(), Note: outpoint})
 }
 
 // Reverse removes a recorded coin whose block has left the chain. It is recorded again if it returns. A collection

@@ -25,7 +25,7 @@ func reject(code core.Code, format string, args ...any) *Rejection {
 
 // Offered reports whether the cluster has the guardians and the Bitcoin pool that escrow loans need.
 func (s *State) Offered() bool {
-	return s.Params.EscrowQuorum > 0 && s.Payouts.Pools.Has(custody.BtcAsset)
+	return s.Params.EscrowQuorum > 0 && s.Payouts.Pools.Has(core.BtcAsset)
 }
 
 // Draft returns the escrow that an Open escrow request asks for. refused means that parsing has rejected one of
@@ -60,9 +60,9 @@ func (s *State) Draft(c *address.Command, refused bool) (Escrow, *Rejection) {
 		return Escrow{}, reject(core.BorrowCap, "One escrow loan can be at most $%d.", p.EscrowMaxLoan)
 	case !s.fitsCap(dollars):
 		return Escrow{}, reject(core.BorrowCap, "Escrow loans are limited to $%d in total, of which $%d are lent.", p.EscrowDebtCap, *s.Lent)
-	case s.Payouts.Pools.Row(custody.BtcAsset).Paused:
+	case s.Payouts.Pools.Row(core.BtcAsset).Paused:
 		return Escrow{}, reject(core.Paused, "Loans against bitcoin are paused.")
-	case s.Payouts.Pools.Row(custody.BtcAsset).Frozen:
+	case s.Payouts.Pools.Row(core.BtcAsset).Frozen:
 		return Escrow{}, reject(core.Frozen, "The cluster accepts no new bitcoin as collateral.")
 	case s.tip() == 0 || s.Host.Quenching() || rotated && !rotation.Proven:
 		return Escrow{}, reject(core.Halted, "The cluster is starting, recovering or changing its keys. Try again later.")
@@ -107,7 +107,7 @@ func (x *Execution) Open(e Escrow) {
 	s := x.State
 	s.put(e)
 	s.Payouts.Custody.Watch(custody.Watch{Chain: core.Bitcoin, Address: e.Address, Purpose: core.PurposeEscrow, Escrow: e.ID(), From: s.tip()})
-	x.Emit(core.Event{Name: EventOpened, Account: e.ID(), Asset: custody.BtcAsset, Amount: fixed.New(e.Collateral).String(), Note: e.Signer})
+	x.Emit(core.Event{Name: EventOpened, Account: e.ID(), Asset: core.BtcAsset, Amount: fixed.New(e.Collateral).String(), Note: e.Signer})
 }
 
 // borrow makes an escrow ACTIVE and queues its loan. It returns the account's health afterwards.
@@ -145,7 +145,7 @@ func (x *Execution) grant(e Escrow) core.Code {
 		return core.NotArrived
 	case !s.fitsCap(e.Dollars):
 		return core.BorrowCap
-	case s.Payouts.Pools.Row(custody.BtcAsset).Paused:
+	case s.Payouts.Pools.Row(core.BtcAsset).Paused:
 		return core.Paused
 	}
 	h, code := x.borrow(e)

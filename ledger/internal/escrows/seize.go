@@ -7,7 +7,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -47,7 +46,7 @@ func (s *State) Quote(e Escrow) (Collection, core.Code) {
 	asset := l.EmptyLeg(t.Asset, lending.AsClosed)
 	c := Collection{
 		Coins: e.Counted, Debt: l.Owed(e.ID(), t.Asset), Height: tip,
-		Prices: escrow.Prices{Bitcoin: l.EmptyLeg(custody.BtcAsset, lending.AsClosed).Low, Asset: asset.High, Decimals: asset.Decimals},
+		Prices: escrow.Prices{Bitcoin: l.EmptyLeg(core.BtcAsset, lending.AsClosed).Low, Asset: asset.High, Decimals: asset.Decimals},
 	}
 	z, err := t.Seize(c.Coins, c.Debt, tip, c.Prices)
 	switch {
@@ -75,7 +74,7 @@ func (x *Execution) Seize(r *address.Command, refused bool) core.Code {
 	e, payee := s.Escrows.At(core.Hex16(r.Borrower)), r.AutoWithdrawTo
 	t := e.Contract.Terms
 	switch {
-	case e.Phase != Active || !r.Amount.Max || r.Pool != t.Asset || r.CollateralPool != custody.BtcAsset:
+	case e.Phase != Active || !r.Amount.Max || r.Pool != t.Asset || r.CollateralPool != core.BtcAsset:
 		return core.NotAllowed
 	case refused || payee.Address == "" || s.Payouts.RefusedDestination(actor, payee):
 		return core.DestinationRefused
@@ -147,7 +146,7 @@ func (x *Execution) applySuspense(e Escrow) {
 func (x *Execution) collected(e Escrow) {
 	c := *e.Collection
 	c.Guardians, c.Cluster, e.Collection = nil, nil, &c
-	x.Emit(core.Event{Name: EventCollected, Account: c.Liquidator, Asset: custody.BtcAsset, Amount: fixed.New(c.Sats).String(), Note: c.TxID})
+	x.Emit(core.Event{Name: EventCollected, Account: c.Liquidator, Asset: core.BtcAsset, Amount: fixed.New(c.Sats).String(), Note: c.TxID})
 	x.State.lending().ReleaseRepayment(e.Contract.Terms.Asset, c.Suspended.Amount)
 	x.close(e, EndCollected)
 	x.Host.Keep(c.Liquidator) // Writing the account ends the wait of a loss that this collection served.

@@ -8,7 +8,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // The cluster signs permits and collections alike, in a batch that ends when a member relays the signatures. Such
@@ -50,7 +49,7 @@ func (s *State) Stopped(plan batches.EscrowSigning) string {
 	case p.Custody.OnHaltedChain(asset): // The repayment may no longer exist.
 		return p.Custody.HaltOf(asset)
 	}
-	return s.Payouts.Custody.HaltOf(custody.BtcAsset)
+	return s.Payouts.Custody.HaltOf(core.BtcAsset)
 }
 
 // SigningOf computes the digests of an open batch from its escrow's record. It fails unless the escrow is CLOSED and
@@ -176,6 +175,6 @@ func (x *Execution) Signed(_ core.MemberID, f Signed) core.Code {
 	}
 	e.Look = s.Millis // Further coins may be waiting.
 	s.put(e)
-	x.Emit(core.Event{Name: EventPermitted, Account: e.ID(), Asset: custody.BtcAsset, Amount: fixed.New(escrow.Sum(signing.Coins)).String()})
+	x.Emit(core.Event{Name: EventPermitted, Account: e.ID(), Asset: core.BtcAsset, Amount: fixed.New(escrow.Sum(signing.Coins)).String()})
 	return core.OK
 }

@@ -66,8 +66,8 @@ func (s *State) MinimumNumbers(c *address.Command, amount fixed.Int) (limit, fou
 		return least.String(), amount.String()
 	}
 	keep := fixed.New(1)
-	if c.Pool == core.Bitcoin {
-		keep = fixed.New(core.DustSats)
+	if chain := s.CoinChain(c.Pool); chain != "" {
+		keep = fixed.New(core.DustOf(chain))
 	}
 	fee, _ := fixed.Parse(c.MaxFee.Units)
 	return SumText(fee, keep), amount.String()

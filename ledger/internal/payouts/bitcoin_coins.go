@@ -6,12 +6,11 @@ import (
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/internal/batches"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// OpenOutputs returns every output of the Bitcoin transactions of open and held batches, which may
+// OpenOutputs returns every output of the UTXO transactions of open and held batches, which may
 // be in a block but are not final. An outpoint maps to true if it counts as custody, and to false
 // if it pays a user or moves an uncredited deposit.
 func (s *State) OpenOutputs() (ours map[string]bool) {
@@ -25,7 +24,7 @@ func (s *State) OpenOutputs() (ours map[string]bool) {
 				txid := a.Bitcoin.TxID()
 				for i, o := range a.Bitcoin.Outputs {
 					paid := s.Outflows.At(o.Outflow) // A moved deposit counts only when its move is final.
-					ours[custody.Outpoint(txid, i)] = paid.Account == "" && len(paid.Carries) == 0
+					ours[custody.OutpointOn(a.Bitcoin.Chain(), txid, i)] = paid.Account == "" && len(paid.Carries) == 0
 				}
 			}
 		}
@@ -56,31 +55,31 @@ func spendVB(addr string) uint64 {
 
 // input returns the transaction input that spends a coin.
 func (s *State) input(k custody.Coin) batches.BitcoinIn {
-	w := s.Watched.At(core.Bitcoin + "/" + k.Address)
+	w := s.Watched.At(k.Chain() + "/" + k.Address)
 	return batches.BitcoinIn{Outpoint: k.Outpoint, Sats: k.Sats, Pub: w.Pub, Path: w.Path, Taproot: batches.IsTaproot(k.Address)}
 }
 
 // Anchors reports whether a coin may be an anchor: it is final, and no transaction that may still
 // confirm spends it (spec: outflows U3, §3.7).
 func (s *State) Anchors(k custody.Coin) bool {
-	return k.State != custody.CoinReusable && s.final(k.Height)
+	return k.State != custody.CoinReusable && s.final(k.Chain(), k.Height)
 }
 
-// final reports whether the Bitcoin block at a height is final.
-func (s *State) final(height uint64) bool {
-	c, _ := s.Chain(core.Bitcoin)
-	return height+c.Final-1 <= s.Tips.At(core.Bitcoin).Height
+// final reports whether a chain's block at a height is final.
+func (s *State) final(chain string, height uint64) bool {
+	c, _ := s.Chain(chain)
+	return height+c.Final-1 <= s.Tips.At(chain).Height
 }
 
 // SpareCoins returns a vault's confirmed coins that no batch reserves, largest first. They are all
 // under the key of the given address.
-func (s *State) SpareCoins(vault string) []custody.Coin {
+func (s *State) SpareCoins(vault custody.Watch) []custody.Coin {
 	return slices.Collect(s.largest(s.walletAt(vault)))
 }
 
 // walletAt returns the coins that one transaction of a vault may spend.
-func (s *State) walletAt(vault string) custody.Wallet {
-	return custody.Wallet{Pool: s.Custody.OfPool(vault), Generation: s.Custody.GenerationAt(vault)}
+func (s *State) walletAt(vault custody.Watch) custody.Wallet {
+	return custody.Wallet{Chain: vault.Chain, Pool: s.Custody.OfPool(vault.Address), Generation: s.Custody.GenerationAt(vault.Chain, vault.Address)}
 }
 
 // largest iterates over a wallet's spare coins, largest first.
@@ -94,7 +93,7 @@ func (s *State) smallest(w custody.Wallet, least uint64) iter.Seq[custody.Coin] 
 }
 
 // spareSats returns the value of a vault's spare coins.
-func (s *State) spareSats(vault string) (sats uint64) {
+func (s *State) spareSats(vault custody.Watch) (sats uint64) {
 	for k := range s.largest(s.walletAt(vault)) {
 		sats += k.Sats
 	}
@@ -123,7 +122,7 @@ func firstCoins(coins iter.Seq[custody.Coin], n int) (first []custody.Coin) {
 }
 
 func (s *State) spare(k custody.Coin) bool {
-	return k.Free() && k.Height <= s.Tips.At(core.Bitcoin).Height
+	return k.Free() && k.Height <= s.Tips.At(k.Chain()).Height
 }
 
 func largestFirst(a, b custody.Coin) int {

@@ -28,7 +28,7 @@ func (x *Execution) Descendants(m core.MemberID, f Descendants) core.Code {
 	if f.Sats > MaxDescendantSats {
 		return core.Malformed
 	}
-	if b, ok := s.Batches.Get(f.Batch); !ok || b.Kind != batches.BatchPay || b.Chain != core.Bitcoin || b.Done || !s.Committee.Epoch().Has(m) {
+	if b, ok := s.Batches.Get(f.Batch); !ok || b.Kind != batches.BatchPay || !core.IsUTXO(b.Chain) || b.Done || !s.Committee.Epoch().Has(m) {
 		return core.OK
 	}
 	words := slices.DeleteFunc(slices.Clone(s.Children.At(f.Batch)), func(w batches.DescendantWord) bool {
@@ -62,7 +62,7 @@ const DescendantsEvery = 10_000 // ms
 // old. Zero is not attested until some member has reported descendants, so most batches need no reports.
 func (s *State) WantsDescendants(m core.MemberID, d Descendants) bool {
 	b, ok := s.Batches.Get(d.Batch)
-	if !ok || b.Kind != batches.BatchPay || b.Chain != core.Bitcoin || b.Done || b.Spent != nil {
+	if !ok || b.Kind != batches.BatchPay || !core.IsUTXO(b.Chain) || b.Done || b.Spent != nil {
 		return false
 	}
 	words := s.Children.At(d.Batch)
@@ -77,7 +77,7 @@ func (s *State) WantsDescendants(m core.MemberID, d Descendants) bool {
 // CheckDescendants verifies that reports exist only for open Bitcoin batches, at most one per member, sorted.
 func (s *State) CheckDescendants() error {
 	for id, words := range s.Children.All() {
-		if b, ok := s.Batches.Get(id); !ok || b.Done || b.Chain != core.Bitcoin || len(words) == 0 {
+		if b, ok := s.Batches.Get(id); !ok || b.Done || !core.IsUTXO(b.Chain) || len(words) == 0 {
 			return fmt.Errorf("batch %d: unexpected record of %d attestations about descendant transactions", id, len(words))
 		}
 		for i := 1; i < len(words); i++ {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
@@ -11,13 +12,13 @@ import (
 )
 
 // Consolidate merges a vault's smallest coins into two if it has more than many spare coins.
-func (x *Execution) Consolidate(role string, many int) {
+func (x *Execution) Consolidate(chain, role string, many int) {
 	s := x.State
-	vault, ok := s.Custody.Vault(core.Bitcoin, role)
-	if !ok || s.Custody.HaltOf(custody.BtcAsset) != "" {
+	vault, ok := s.Custody.Vault(chain, role)
+	if !ok || s.Custody.HaltOf(core.CoinAsset(chain)) != "" {
 		return
 	}
-	coins := firstCoins(s.smallest(s.walletAt(vault.Address), 0), max(many+1, MaxInputs))
+	coins := firstCoins(s.smallest(s.walletAt(vault), 0), max(many+1, MaxInputs))
 	if len(coins) <= many {
 		return
 	}
@@ -30,12 +31,12 @@ func (x *Execution) Consolidate(role string, many int) {
 // internal outflow, so that it is settled like any other, and the other half is change.
 func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Code {
 	s := x.State
-	c, _ := s.Chain(core.Bitcoin)
-	rate, ok := s.FreshRate(core.Bitcoin)
+	c, _ := s.Chain(vault.Chain)
+	rate, ok := s.FreshRate(vault.Chain)
 	if !ok {
 		return core.Halted
 	}
-	tip := s.Tips.At(core.Bitcoin).Height
+	tip := s.Tips.At(vault.Chain).Height
 	coins = slices.Clone(coins)
 	i := slices.IndexFunc(coins, s.Anchors)
 	if i < 0 {
@@ -51,34 +52,35 @@ func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Co
 	}
 	own := batches.ScriptLen(vault.Address)
 	tx.Fee = (batches.BitcoinVSize(len(coins), batches.Taproots(tx.Inputs), own, own)*rate.Rate + 999) / 1000
-	if sum < tx.Fee || (sum-tx.Fee)/2 < core.DustSats+spendVB(vault.Address)*c.MaxRate/1000 {
+	if sum < tx.Fee || (sum-tx.Fee)/2 < core.DustOf(c.Name)+spendVB(vault.Address)*c.MaxRate/1000 {
 		return core.BelowMin
 	}
 	half := (sum - tx.Fee) / 2
-	o := x.NewOutflow(core.Outflow{Kind: core.OutflowMerge, Asset: custody.BtcAsset, Gross: fixed.New(half), To: vault.Address})
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowMerge, Asset: core.CoinAsset(c.Name), Gross: fixed.New(half), To: vault.Address})
 	tx.Outputs = []batches.BitcoinOut{{Address: vault.Address, Sats: half, Outflow: o.ID}, {Address: vault.Address, Sats: sum - tx.Fee - half}}
-	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, []core.Outflow{o}, []fixed.Int{{}})
+	b := x.NewBatch(vault.Chain, tx.Inputs[0].Outpoint, vault, []core.Outflow{o}, []fixed.Int{{}})
 	x.freeze(tx, b.ID)
 	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
 	return core.OK
 }
 
 // NoteRate records the agreed fee rate once an hour, and keeps a week of records.
-func (x *Execution) NoteRate() {
-	r, ok := x.State.FreshRate(core.Bitcoin)
-	if !ok || !x.Every("rates", 3600) {
+func (x *Execution) NoteRate(chain string) {
+	r, ok := x.State.FreshRate(chain)
+	if !ok || !x.Every(address.OnNetwork(chain, "rates"), 3600) {
 		return
 	}
-	hours := append(slices.Clone(x.State.Two.Hourly), r.Rate)
-	x.State.Two.Hourly = hours[max(0, len(hours)-rateHours):]
+	p := x.State.Two
+	hours := append(slices.Clone(p.HourlyOn.Get(chain, p.Hourly)), r.Rate)
+	p.HourlyOn.Set(chain, &p.Hourly, hours[max(0, len(hours)-rateHours):])
 }
 
 // CheapToday reports whether the agreed fee rate is in the lowest quartile of the past week.
-func (s *State) CheapToday() bool {
-	r, ok := s.FreshRate(core.Bitcoin)
-	if !ok || len(s.Two.Hourly) == 0 {
+func (s *State) CheapToday(chain string) bool {
+	r, ok := s.FreshRate(chain)
+	week := slices.Sorted(slices.Values(s.Two.HourlyOn.Get(chain, s.Two.Hourly)))
+	if !ok || len(week) == 0 {
 		return false
 	}
-	week := slices.Sorted(slices.Values(s.Two.Hourly))
 	return r.Rate <= week[(len(week)-1)/4]
 }

@@ -13,12 +13,15 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Bitcoin (spec: outflows §3.1, §6.4, §7).
+// Bitcoin and the other UTXO chains (spec: outflows §3.1, §6.4, §7). The planner needs no state, because every
+// vault, batch and coin names its chain.
 
-const (
-	MaxInputs   = 100
-	maxNoChange = 5_000 // the most satoshis that may go to the fee instead of a change output
-)
+// MaxInputs is the most coins that one transaction spends.
+const MaxInputs = 100
+
+// maxNoChange returns the most that may go to the fee instead of a change output. It is 5,000 satoshis on
+// Bitcoin and grows with a chain's dust limit, which it must exceed.
+func maxNoChange(chain string) uint64 { return 5_000 * core.DustOf(chain) / core.DustSats }
 
 // coinWaitMillis is two rounds of six Bitcoin blocks. A payout that has lacked coins for
 // this long is no longer passed by younger ones while change is on its way back.
@@ -36,8 +39,9 @@ type recipient struct {
 // to the first. The rest of the inputs returns as change. From protocol version 3 on, the minter prefers
 // the smallest coin that suffices alone, and splits its change for the payouts that are waiting.
 func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, waiting int) (tx batches.BitcoinTx, fees []fixed.Int, code core.Code) {
-	c, _ := s.Chain(core.Bitcoin)
-	rate, ok := s.FreshRate(core.Bitcoin)
+	c, _ := s.Chain(vault.Chain)
+	dust := core.DustOf(c.Name)
+	rate, ok := s.FreshRate(c.Name)
 	if !ok {
 		return tx, nil, core.Halted
 	}
@@ -51,7 +55,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		}
 		lens, gross = append(lens, len(script)), gross+p.Gross
 	}
-	tip := s.Tips.At(core.Bitcoin).Height
+	tip := s.Tips.At(c.Name).Height
 	anchors := s.Anchors
 
 	var picked []custody.Coin
@@ -65,7 +69,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		pick(s.Coins.At(heir))
 		anchored = true
 	}
-	wallet := s.walletAt(vault.Address)
+	wallet := s.walletAt(vault)
 	if s.Has(core.BoundedPlanning) && sum+s.Coins.FreeSats(wallet) < gross {
 		return tx, nil, core.NoLiquidity
 	}
@@ -94,7 +98,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		return tx, nil, core.NoLiquidity
 	}
 	kvb := func(vsize uint64) uint64 { return (vsize*rate.Rate + 999) / 1000 }
-	leastChange := min(core.DustSats+kvb(spendVB(vault.Address)), maxNoChange+1) // that is worth keeping
+	leastChange := min(dust+kvb(spendVB(vault.Address)), maxNoChange(c.Name)+1) // that is worth keeping
 	// Change that goes to the miners is the pool's loss, and a client can choose it. From protocol
 	// version 3 on, one further coin makes it worth keeping: the smallest that does so alone,
 	// because the payees pay for every input and a stranger can deposit many tiny coins.
@@ -123,7 +127,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 	}
 	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.
 	if s.Version >= 3 && parts == 0 && change > 0 {
-		topUp = core.DustSats - min(change, core.DustSats)
+		topUp = dust - min(change, dust)
 		parts, change = 1, change+topUp
 	}
 	for range parts {
@@ -142,7 +146,7 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 		if i == 0 {
 			part += fee % n
 		}
-		if n == 1 && (part >= p.Gross || p.Gross-part < core.DustSats) {
+		if n == 1 && (part >= p.Gross || p.Gross-part < dust) {
 			return tx, nil, core.BelowMin
 		}
 		fees = append(fees, fixed.New(part))
@@ -162,20 +166,20 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 }
 
 // bitcoinVault is the vault that pays a boosted or a standard payout.
-func (s *State) bitcoinVault(boosted bool) (custody.Watch, bool) {
+func (s *State) bitcoinVault(chain string, boosted bool) (custody.Watch, bool) {
 	if boosted {
-		return s.Custody.Vault(core.Bitcoin, address.RolePool)
+		return s.Custody.Vault(chain, address.RolePool)
 	}
-	return s.Custody.Vault(core.Bitcoin, address.RoleMinter)
+	return s.Custody.Vault(chain, address.RoleMinter)
 }
 
-func (bitcoinPlanner) plan(x *Execution, o core.Outflow, _ core.AssetParam) core.Code {
-	vault, ok := x.State.bitcoinVault(o.Boosted)
+func (bitcoinPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) core.Code {
+	vault, ok := x.State.bitcoinVault(a.Chain, o.Boosted)
 	if !ok {
 		return core.Halted
 	}
-	if o.Kind == core.OutflowRecoup && x.State.Custody.RetiredAt(core.Bitcoin, o.To) {
-		pool, _ := x.State.Custody.Vault(core.Bitcoin, address.RolePool)
+	if o.Kind == core.OutflowRecoup && x.State.Custody.RetiredAt(a.Chain, o.To) {
+		pool, _ := x.State.Custody.Vault(a.Chain, address.RolePool)
 		o.To = pool.Address
 	}
 	_, code := x.planBitcoinBatch(vault, []core.Outflow{o})
@@ -199,7 +203,7 @@ func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (to
 		return nil, code
 	}
 	for i, o := range os {
-		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < core.DustSats {
+		if o.MaxFee.Less(fees[i]) && o.Account != "" || tx.Outputs[i].Sats < core.DustOf(vault.Chain) {
 			too = append(too, o.ID) // It waits, and other payouts pass it.
 		}
 		tx.Outputs[i].Outflow = o.ID
@@ -207,7 +211,7 @@ func (x *Execution) planBitcoinBatch(vault custody.Watch, os []core.Outflow) (to
 	if len(too) > 0 {
 		return too, core.FeeTooHigh
 	}
-	b := x.NewBatch(core.Bitcoin, tx.Inputs[0].Outpoint, vault, os, fees)
+	b := x.NewBatch(vault.Chain, tx.Inputs[0].Outpoint, vault, os, fees)
 	x.freeze(tx, b.ID)
 	x.committee().OpenAttempt(b, batches.Attempt{Kind: batches.AttemptFirst, Bitcoin: &tx})
 	return nil, core.OK
@@ -236,14 +240,14 @@ func contendedParts(change uint64, left []custody.Coin, waiting int) uint64 {
 	return max(min(change/worthwhile, uint64(max(waiting, 0))+1, ChangePartsMost), 1)
 }
 
-// waitingBehind counts the other standard payouts of bitcoin in the queue. It is 0 for a payout
+// waitingBehind counts the other standard payouts of the asset in the queue. It is 0 for a payout
 // whose Max fee was too low before, so that this one does not have to pay for further outputs.
 func (s *State) waitingBehind(o core.Outflow) (n int) {
 	if s.Version < 3 || o.Boosted || o.Stall == core.StallTerms {
 		return 0
 	}
 	for id := range s.Queue.All() {
-		if other := s.Outflows.Row(id); other.Asset == custody.BtcAsset && !other.Boosted && id != o.ID && other.Stall != core.StallTerms {
+		if other := s.Outflows.Row(id); other.Asset == o.Asset && !other.Boosted && id != o.ID && other.Stall != core.StallTerms {
 			if n++; n == plentyCoins {
 				break
 			}
@@ -258,23 +262,24 @@ func (bitcoinPlanner) planFailed(x *Execution, t *queueTurn, o core.Outflow, cod
 		return false
 	}
 	s := x.State
-	change := s.returningChange()
+	chain := s.chainOf(o)
+	change := s.returningChange(chain)
 	if !change.IsZero() && s.Millis-o.Created > coinWaitMillis {
 		t.keepPlace(o)
 	}
 	if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
-		x.Consolidate(address.RoleMinter, MaxInputs)
+		x.Consolidate(chain, address.RoleMinter, MaxInputs)
 	}
 	return true
 }
 
 // returningChange is the change of the minter's recent transactions that are not final yet. An
 // older transaction may be stuck, and nothing waits for it.
-func (s *State) returningChange() fixed.Int {
+func (s *State) returningChange(chain string) fixed.Int {
 	var sum uint64
 	for id := range s.Live.All() {
 		b := s.Batches.Row(id)
-		if b.Chain != core.Bitcoin || b.Vault != address.RoleMinter || s.Millis-b.Attempts[0].Millis >= coinWaitMillis {
+		if b.Chain != chain || b.Vault != address.RoleMinter || s.Millis-b.Attempts[0].Millis >= coinWaitMillis {
 			continue
 		}
 		for _, out := range b.Newest().Bitcoin.Outputs {
@@ -287,13 +292,13 @@ func (s *State) returningChange() fixed.Int {
 }
 
 func (bitcoinPlanner) shortage(s *State, o core.Outflow, a core.AssetParam) PlanWait {
-	vault, _ := s.bitcoinVault(o.Boosted)
-	return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Need: o.Gross, Have: fixed.New(s.spareSats(vault.Address))}
+	vault, _ := s.bitcoinVault(a.Chain, o.Boosted)
+	return PlanWait{Code: core.NoLiquidity, Asset: a.ID, Need: o.Gross, Have: fixed.New(s.spareSats(vault))}
 }
 
 func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.Int) (fee, suggested fixed.Int, code core.Code) {
 	c, _ := s.Chain(a.Chain)
-	rate, ok := s.FreshRate(core.Bitcoin)
+	rate, ok := s.FreshRate(a.Chain)
 	if !ok {
 		return fixed.Int{}, fixed.Int{}, core.Halted
 	}
@@ -303,7 +308,7 @@ func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.
 	}
 	var topUp uint64
 	if sats, ok := gross.Uint64(); ok {
-		if vault, ok := s.bitcoinVault(s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross})); ok {
+		if vault, ok := s.bitcoinVault(a.Chain, s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross})); ok {
 			if tx, fees, code := s.bitcoinPlan(vault, "", []recipient{{to, sats}}, 0); code == core.OK {
 				vsize = tx.VSize()
 				if paid, _ := fees[0].Uint64(); paid > tx.Fee {

@@ -19,7 +19,8 @@ import (
 // smaller, boosted payouts from the operators' float, many in one transaction. M owes P what P has
 // advanced (Boost), and reimburses it in one transaction, called a recoup.
 //
-// If the genesis gives Bitcoin no float, there is only one tier, and M makes all payouts.
+// If the genesis gives Bitcoin no float, there is only one tier, and M makes all payouts. The other UTXO chains
+// never have a pool vault.
 
 const (
 	// BoostLimit is the largest boosted payout in satoshis, inclusive (spec: outflows §6.2). It is
@@ -49,13 +50,15 @@ type BitcoinPool struct {
 	Gained  uint64   `cbor:"8,keyasint"` // fees that users paid for them
 	Lost    uint64   `cbor:"9,keyasint"` // network fees of P's transactions and of recoups, and lost coins
 	Hourly  []uint64 `cbor:"10,keyasint"`
+
+	HourlyOn core.ByChain[[]uint64] `cbor:"11,keyasint,omitzero"` // Hourly, the fee rates of a week, on the other UTXO chains
 }
 
 // boosts reports whether an outflow is a boosted payout, which P makes.
 func (s *State) boosts(o core.Outflow) bool {
 	c, _ := s.Chain(core.Bitcoin)
 	gross, small := o.Gross.Uint64()
-	return o.Asset == custody.BtcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
+	return o.Asset == core.BtcAsset && o.Account != "" && !c.Float.IsZero() && small && gross <= BoostLimit
 }
 
 // mapAddress returns the permanent number of a Bitcoin address, and assigns one if needed
@@ -122,17 +125,17 @@ func (x *Execution) BurnBoost() {
 	if !ok || !s.Two.Booked || s.Two.Boost <= BoostLimit {
 		return
 	}
-	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: custody.BtcAsset, Gross: fixed.New(s.Two.Boost), To: pool.Address})
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: core.BtcAsset, Gross: fixed.New(s.Two.Boost), To: pool.Address})
 	x.State.Two.Recoup += x.State.Two.Boost
 	x.State.Two.Boost = 0
-	x.Emit(core.Event{Name: "boost-burnt", Asset: custody.BtcAsset, Amount: o.Gross.String(), Outflow: o.ID})
+	x.Emit(core.Event{Name: "boost-burnt", Asset: core.BtcAsset, Amount: o.Gross.String(), Outflow: o.ID})
 }
 
 // PlanBoosted plans all pending boosted payouts, oldest first and at most MaxBatchOutflows per transaction. A
 // payout that exceeds P's coins or its own Max fee waits without blocking others (spec: outflows W4–W9).
 func (x *Execution) PlanBoosted() {
 	pool, ok := x.State.Custody.Vault(core.Bitcoin, address.RolePool)
-	if !ok || !x.State.Two.Booked || x.State.Custody.HaltOf(custody.BtcAsset) != "" {
+	if !ok || !x.State.Two.Booked || x.State.Custody.HaltOf(core.BtcAsset) != "" {
 		return
 	}
 	var pending []core.Outflow
@@ -144,7 +147,7 @@ func (x *Execution) PlanBoosted() {
 	}
 	pending = x.boostedNow(pending)
 	for len(pending) > 0 {
-		have, want := x.State.spareSats(pool.Address), uint64(0)
+		have, want := x.State.spareSats(pool), uint64(0)
 		var batch, rest []core.Outflow
 		for _, o := range pending {
 			if gross := Sats(o.Gross); len(batch) < MaxBatchOutflows && want+gross <= have {
@@ -163,7 +166,7 @@ func (x *Execution) PlanBoosted() {
 				break
 			}
 			if code == core.OutflowCap {
-				x.Consolidate(address.RolePool, MaxInputs)
+				x.Consolidate(pool.Chain, address.RolePool, MaxInputs)
 			}
 			if len(wait) == 0 {
 				return // There is no anchor or fee rate, or too many inputs, so all payouts wait.
@@ -186,7 +189,7 @@ func (x *Execution) PlanBoosted() {
 // the ledger does not learn a transaction's ID before it is final.
 func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.InflowFact) core.Code {
 	s := x.State
-	c, _ := s.Chain(core.Bitcoin)
+	c, _ := s.Chain(w.Chain)
 	n, ok := f.Amount.Uint64()
 	if w.Path.Role != address.RolePool || c.Float.IsZero() || !ok || s.Custody.Retired(w.Key) {
 		return core.NotAllowed
@@ -205,7 +208,7 @@ func (x *Execution) PoolFloat(m core.MemberID, w custody.Watch, f custody.Inflow
 	s.VaultCoins.Put(f.ID, f.Height)
 	s.Two.Float += n
 	s.Two.Booked = !fixed.New(s.Two.Float).Less(c.Float)
-	x.Emit(core.Event{Name: "float", Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.Address})
+	x.Emit(core.Event{Name: "float", Asset: core.BtcAsset, Amount: f.Amount.String(), Note: f.Address})
 	return core.OK
 }
 
@@ -233,13 +236,33 @@ func (x *Execution) settleTier(o core.Outflow, b batches.Batch, paid bool, cost 
 	}
 }
 
+// poolFloat returns the operators' capital in the pool vault of a UTXO chain.
+func (s *State) poolFloat(chain string) uint64 {
+	if !core.HasPoolVault(chain) {
+		return 0
+	}
+	return s.Two.Float
+}
+
 // CheckTiers verifies P's accounts, and that the coins in custody equal what is owed (spec: outflows §6.2 I2, I3).
 func (s *State) CheckTiers() error {
-	if _, ok := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok {
+	for _, chain := range s.UTXOChains() {
+		if err := s.checkCoins(chain); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *State) checkCoins(chain string) error {
+	if _, ok := s.Custody.Vault(chain, address.RoleMinter); !ok {
 		return nil
 	}
 	var all, ofP, spent uint64
 	for _, k := range s.Coins.All() {
+		if k.Chain() != chain {
+			continue
+		}
 		if k.State == custody.CoinSpent {
 			spent += k.Sats // Its value is in the outputs of its transaction, but is not credited yet.
 			continue
@@ -249,19 +272,18 @@ func (s *State) CheckTiers() error {
 			ofP += k.Sats
 		}
 	}
-	t := *s.Two
-	if ofP+t.Boost+t.Recoup+t.Lost != t.Float+t.Pending+t.Over+t.Gained {
+	if t := *s.Two; core.HasPoolVault(chain) && ofP+t.Boost+t.Recoup+t.Lost != t.Float+t.Pending+t.Over+t.Gained {
 		return fmt.Errorf("btc pool: its coins total %d sats, which does not match its ledger record %+v", ofP, t)
 	}
-	p, ok := s.Pools.Get(custody.BtcAsset)
+	p, ok := s.Pools.Get(core.CoinAsset(chain))
 	if !ok {
 		return nil
 	}
 	var c fixed.Calc
-	owed := c.Add(c.Add(c.Add(p.Cash, p.Reserved), p.Suspended), fixed.New(t.Float+spent))
+	owed := c.Add(c.Add(c.Add(p.Cash, p.Reserved), p.Suspended), fixed.New(s.poolFloat(chain)+spent))
 	have := c.Add(fixed.New(all), p.Missing)
 	if c.Err() != nil || owed != have {
-		return fmt.Errorf("custody holds %d sats and owes %s", all, owed)
+		return fmt.Errorf("%s: custody holds %d sats and owes %s", chain, all, owed)
 	}
 	return nil
 }
@@ -269,7 +291,7 @@ func (s *State) CheckTiers() error {
 // mayTopUp checks that the minter can advance an amount to the pool vault. The amount must exceed
 // BoostLimit and be covered by the pool's cash, and the operators' float must have arrived.
 func (s *State) mayTopUp(amount fixed.Int) core.Code {
-	p, ok := s.Pools.Get(custody.BtcAsset)
+	p, ok := s.Pools.Get(core.BtcAsset)
 	n, small := amount.Uint64()
 	if _, has := s.Custody.Vault(core.Bitcoin, address.RolePool); !ok || !has || !s.Two.Booked || !small || n <= BoostLimit {
 		return core.BadParam
@@ -285,17 +307,17 @@ func (s *State) mayTopUp(amount fixed.Int) core.Code {
 func (x *Execution) topUp(amount fixed.Int) {
 	s := x.State
 	pool, _ := s.Custody.Vault(core.Bitcoin, address.RolePool)
-	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: custody.BtcAsset, Gross: amount, To: pool.Address})
+	o := x.NewOutflow(core.Outflow{Kind: core.OutflowRecoup, Asset: core.BtcAsset, Gross: amount, To: pool.Address})
 	x.State.Two.Recoup += Sats(amount)
 	x.State.Two.Over += Sats(amount)
-	x.Emit(core.Event{Name: "top-up", Asset: custody.BtcAsset, Amount: amount.String(), Outflow: o.ID})
+	x.Emit(core.Event{Name: "top-up", Asset: core.BtcAsset, Amount: amount.String(), Outflow: o.ID})
 }
 
 // boostedNow returns the pending payouts that the outflow caps allow, oldest first. A standard
 // payout that waits for a bucket keeps its place ahead of younger ones.
 func (x *Execution) boostedNow(pending []core.Outflow) []core.Outflow {
 	t := capTurn{}
-	first := x.waitsForCap(custody.BtcAsset)
+	first := x.waitsForCap(core.BtcAsset)
 	v := x.State.Host.View() // Draws are simulated on this copy.
 	payable := func(o core.Outflow) bool {
 		fee, _, code := v.Quote(o.Asset, o.To, o.Gross)

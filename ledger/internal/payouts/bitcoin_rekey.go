@@ -11,7 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// Key rotation on Bitcoin (spec: outflows §11.2). A batch has one key, and a batch under a retired
+// Key rotation on UTXO chains (spec: outflows §11.2). A batch has one key, and a batch under a retired
 // key plans only two kinds of transactions, which both pay nothing but the newest vault of its role:
 //
 //   - A cancel takes back the coins of an open batch, or gives an heir its successor.
@@ -21,16 +21,18 @@ import (
 // still holds to the newest vault. A move therefore survives a bump, the theft of a further input
 // and another rotation without ever being cancelled.
 
-func (bitcoinPlanner) planMoves(x *Execution, _ string) { x.EvacuateBitcoin(^uint64(0)) }
+func (bitcoinPlanner) planMoves(x *Execution, chain string) { x.EvacuateBitcoin(chain, ^uint64(0)) }
 
 // unmoved also counts the coins of open batches, and so their change. It uses the last agreed fee
 // rate, however old that is.
-func (bitcoinPlanner) unmoved(s *State, _ string) bool { return s.BitcoinUnmoved(^uint64(0)) }
+func (bitcoinPlanner) unmoved(s *State, chain string) bool {
+	return s.BitcoinUnmoved(chain, ^uint64(0))
+}
 
 // BitcoinUnmoved reports whether retired keys still hold coins up to a height that are worth moving.
-func (s *State) BitcoinUnmoved(until uint64) bool {
-	rate := s.Rates.At(core.Bitcoin).Rate
-	groups := s.retiredCoins(rate, func(k custody.Coin) bool { return k.State != custody.CoinSpent && k.Height <= until })
+func (s *State) BitcoinUnmoved(chain string, until uint64) bool {
+	rate := s.Rates.At(chain).Rate
+	groups := s.retiredCoins(chain, rate, func(k custody.Coin) bool { return k.State != custody.CoinSpent && k.Height <= until })
 	return slices.ContainsFunc(groups, func(coins []custody.Coin) bool {
 		return s.worthMoving(coins[:min(len(coins), MaxInputs)], rate)
 	})
@@ -38,28 +40,28 @@ func (s *State) BitcoinUnmoved(until uint64) bool {
 
 // EvacuateBitcoin plans the next transactions that take coins away from retired keys. It leaves
 // uncredited deposits above the height depositsUntil where they are.
-func (x *Execution) EvacuateBitcoin(depositsUntil uint64) {
+func (x *Execution) EvacuateBitcoin(chain string, depositsUntil uint64) {
 	s := x.State
 	if !s.newKeysProven() {
 		return
 	}
 	for _, id := range s.OnHold.Keys() {
-		if b := s.Batches.At(id); b.Chain == core.Bitcoin && s.Custody.Retired(b.Key) {
+		if b := s.Batches.At(id); b.Chain == chain && s.Custody.Retired(b.Key) {
 			x.releaseHeld(b)
 		}
 	}
-	rate, ok := s.FreshRate(core.Bitcoin)
+	rate, ok := s.FreshRate(chain)
 	if !ok {
 		return
 	}
 	for _, id := range s.Live.Keys() {
-		if b := s.Batches.At(id); b.Chain == core.Bitcoin && b.Spent == nil && s.Custody.Retired(b.Key) && !s.Evacuates(b) {
+		if b := s.Batches.At(id); b.Chain == chain && b.Spent == nil && s.Custody.Retired(b.Key) && !s.Evacuates(b) {
 			x.redirect(b)
 		}
 	}
-	x.moveHeirs(rate.Rate)
-	x.moveCoins(rate.Rate)
-	x.moveDeposits(rate.Rate, depositsUntil)
+	x.moveHeirs(chain, rate.Rate)
+	x.moveCoins(chain, rate.Rate)
+	x.moveDeposits(chain, rate.Rate, depositsUntil)
 }
 
 func (s *State) newKeysProven() bool {
@@ -69,7 +71,7 @@ func (s *State) newKeysProven() bool {
 
 // isBitcoinMove reports whether a batch is a move of coins or of an uncredited deposit.
 func (s *State) isBitcoinMove(b batches.Batch) bool {
-	return b.Chain == core.Bitcoin && s.Outflows.At(b.Outflows[0]).Kind == core.OutflowMove
+	return core.IsUTXO(b.Chain) && s.Outflows.At(b.Outflows[0]).Kind == core.OutflowMove
 }
 
 // evacuatesBitcoin is Evacuates for a Bitcoin batch.
@@ -102,7 +104,7 @@ func (x *Execution) releaseHeld(b batches.Batch) {
 	switch {
 	case b.Freed:
 	case b.Held == batches.HeldForeign:
-		defer x.Moves(core.Bitcoin, b.HeldAt)()
+		defer x.Moves(b.Chain, b.HeldAt)()
 		x.anchorGone(b, core.OutflowAct{})
 		if s.isBitcoinMove(b) {
 			x.dropMove(s.Outflows.At(b.Outflows[0]))
@@ -125,12 +127,12 @@ func (x *Execution) dropMove(o core.Outflow) {
 
 // moveHeirs gives each heir under a retired key a successor, so that its outflow's next anchor still
 // descends from the cancelled one. An heir that cannot pay for that becomes an ordinary coin.
-func (x *Execution) moveHeirs(rate uint64) {
+func (x *Execution) moveHeirs(chain string, rate uint64) {
 	s := x.State
 	for _, id := range s.Queue.Keys() {
 		o := s.Outflows.At(id)
 		switch heir := []custody.Coin{s.Coins.At(o.Heir)}; {
-		case o.Heir == "" || !s.Custody.RetiredCoin(heir[0]):
+		case o.Heir == "" || heir[0].Chain() != chain || !s.Custody.RetiredCoin(heir[0]):
 		case s.worthMoving(heir, rate) && !s.Host.InDoubt(o):
 			x.openEvacuation(o, heir, rate)
 		default:
@@ -140,9 +142,9 @@ func (x *Execution) moveHeirs(rate uint64) {
 }
 
 // moveCoins plans one move for each vault role and retired key, of its largest coins.
-func (x *Execution) moveCoins(rate uint64) {
+func (x *Execution) moveCoins(chain string, rate uint64) {
 	s := x.State
-	groups := s.retiredCoins(rate, s.spare)
+	groups := s.retiredCoins(chain, rate, s.spare)
 	if len(groups) == 0 {
 		return
 	}
@@ -151,7 +153,7 @@ func (x *Execution) moveCoins(rate uint64) {
 	open, held := s.inputsOf(s.Live.Keys()), s.inputsOf(s.OnHold.Keys())
 	for _, coins := range groups {
 		coins = slices.DeleteFunc(coins, func(k custody.Coin) bool { return open[k.Outpoint] })
-		i := slices.IndexFunc(coins, func(k custody.Coin) bool { return s.final(k.Height) && !held[k.Outpoint] })
+		i := slices.IndexFunc(coins, func(k custody.Coin) bool { return s.final(chain, k.Height) && !held[k.Outpoint] })
 		if i < 0 {
 			continue
 		}
@@ -166,7 +168,7 @@ func (x *Execution) moveCoins(rate uint64) {
 func (s *State) inputsOf(ids []uint64) map[string]bool {
 	inputs := map[string]bool{}
 	for _, id := range ids {
-		if b := s.Batches.Row(id); b.Chain == core.Bitcoin && !b.Freed {
+		if b := s.Batches.Row(id); core.IsUTXO(b.Chain) && !b.Freed {
 			for _, a := range b.Attempts {
 				for _, in := range a.Bitcoin.Inputs {
 					inputs[in.Outpoint] = true
@@ -180,10 +182,10 @@ func (s *State) inputsOf(ids []uint64) map[string]bool {
 // retiredCoins returns the eligible coins under retired keys that pay for their own input. Each group
 // has one key and one vault role, and ends after enough free coins for several transactions. Groups and
 // coins come largest first.
-func (s *State) retiredCoins(rate uint64, eligible func(custody.Coin) bool) (groups [][]custody.Coin) {
+func (s *State) retiredCoins(chain string, rate uint64, eligible func(custody.Coin) bool) (groups [][]custody.Coin) {
 	wanted := func(k custody.Coin) bool { return eligible(k) && k.Sats*1000 > spendVB(k.Address)*rate }
 	for generation := uint64(1); generation < s.Custody.KeyGeneration(); generation++ {
-		for _, w := range []custody.Wallet{{Generation: generation}, {Generation: generation, Pool: true}} {
+		for _, w := range []custody.Wallet{{Chain: chain, Generation: generation}, {Chain: chain, Generation: generation, Pool: true}} {
 			var group []custody.Coin
 			for k := range s.Coins.Largest(w) {
 				if len(group) == 4*MaxInputs || k.Sats*1000 <= batches.TaprootWeight/4*rate { // The rest is dust of any type.
@@ -212,7 +214,7 @@ func (s *State) roleOf(k custody.Coin) string {
 
 // worthMoving reports whether coins pay for their move and leave an output that is not dust.
 func (s *State) worthMoving(coins []custody.Coin, rate uint64) bool {
-	return sumOf(coins) >= s.moveFee(coins, rate)+core.DustSats
+	return sumOf(coins) >= s.moveFee(coins, rate)+core.DustOf(coins[0].Chain())
 }
 
 // moveFee is the fee of a move's first transaction, in satoshis.
@@ -223,7 +225,7 @@ func (s *State) moveFee(coins []custody.Coin, rate uint64) uint64 {
 			taproots++
 		}
 	}
-	vault, _ := s.Custody.Vault(core.Bitcoin, s.roleOf(coins[0]))
+	vault, _ := s.Custody.Vault(coins[0].Chain(), s.roleOf(coins[0]))
 	vsize := batches.BitcoinVSize(len(coins), taproots, batches.ScriptLen(vault.Address))
 	return (vsize*rate + 999) / 1000
 }
@@ -237,7 +239,7 @@ func sumOf(coins []custody.Coin) (sats uint64) {
 
 // newMove creates the outflow of a move. It must be planned at once, because the queue knows no moves.
 func (x *Execution) newMove(coins []custody.Coin, deposits []string) core.Outflow {
-	return x.NewOutflow(core.Outflow{Kind: core.OutflowMove, Asset: custody.BtcAsset, Gross: fixed.New(sumOf(coins)), Carries: deposits})
+	return x.NewOutflow(core.Outflow{Kind: core.OutflowMove, Asset: core.CoinAsset(coins[0].Chain()), Gross: fixed.New(sumOf(coins)), Carries: deposits})
 }
 
 // openEvacuation plans a new batch under the retired key of coins that are worthMoving. The first
@@ -245,7 +247,7 @@ func (x *Execution) newMove(coins []custody.Coin, deposits []string) core.Outflo
 func (x *Execution) openEvacuation(o core.Outflow, coins []custody.Coin, rate uint64) {
 	s := x.State
 	b := batches.Batch{
-		ID: *s.NextBatch, Kind: batches.BatchPay, Chain: core.Bitcoin, Key: committee.KeyID(committee.CurveSecp256k1, coins[0].Generation()),
+		ID: *s.NextBatch, Kind: batches.BatchPay, Chain: coins[0].Chain(), Key: committee.KeyID(committee.CurveSecp256k1, coins[0].Generation()),
 		Outflows: []uint64{o.ID}, Anchor: coins[0].Outpoint, Vault: s.roleOf(coins[0]),
 	}
 	*s.NextBatch++
@@ -256,7 +258,7 @@ func (x *Execution) openEvacuation(o core.Outflow, coins []custody.Coin, rate ui
 		kind, b.Cancel = batches.AttemptCancel, core.VoteRequeue
 		x.Move(o, core.Cancelling)
 	}
-	tx := batches.BitcoinTx{LockTime: s.Tips.At(core.Bitcoin).Height, Rate: rate}
+	tx := batches.BitcoinTx{LockTime: s.Tips.At(b.Chain).Height, Rate: rate}
 	for _, k := range coins {
 		tx.Inputs = append(tx.Inputs, s.input(k))
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
-// A Bitcoin deposit to a retired address is not credited until it has reached the newest vault.
+// On a UTXO chain, a deposit to a retired address is not credited until it has reached the newest vault.
 // Otherwise a holder of the old key could deposit, be credited, and take the coin back.
 //
 // Each such deposit is the only input of its move, so that its theft affects no other coin. It also pays
@@ -27,16 +27,16 @@ func (s *State) depositWorthMoving(deposit custody.Coin, rate uint64) bool {
 }
 
 // moveDeposits plans the moves of the largest final deposits up to a height.
-func (x *Execution) moveDeposits(rate, until uint64) {
+func (x *Execution) moveDeposits(chain string, rate, until uint64) {
 	s := x.State
 	var due []core.Inflow
 	unconfirmed := 0
-	for in := range s.Inflows.UncreditedCoins() {
+	for in := range s.Inflows.UncreditedCoins(chain) {
 		if unconfirmed == maxDepositMoves || !s.depositWorthMoving(s.depositCoin(in), rate) {
 			break
 		}
 		switch {
-		case in.State == core.InflowWaiting && s.final(in.Height) && in.Height <= until:
+		case in.State == core.InflowWaiting && s.final(chain, in.Height) && in.Height <= until:
 			due = append(due, in)
 			unconfirmed++
 		case in.State == core.InflowSweeping && s.Outflows.At(in.Outflow).State == core.Planned:
@@ -54,9 +54,9 @@ func (x *Execution) moveDeposits(rate, until uint64) {
 
 // DepositsUnmoved reports whether a deposit up to a height has no move yet, although it is worth one
 // at the last agreed fee rate.
-func (s *State) DepositsUnmoved(until uint64) bool {
-	for in := range s.Inflows.UncreditedCoins() {
-		if !s.depositWorthMoving(s.depositCoin(in), s.Rates.At(core.Bitcoin).Rate) {
+func (s *State) DepositsUnmoved(chain string, until uint64) bool {
+	for in := range s.Inflows.UncreditedCoins(chain) {
+		if !s.depositWorthMoving(s.depositCoin(in), s.Rates.At(chain).Rate) {
 			break
 		}
 		if in.State == core.InflowWaiting && in.Height <= until {
@@ -76,7 +76,7 @@ func (s *State) inputCoin(outpoint string) (custody.Coin, bool) {
 		return k, true
 	}
 	in := s.Inflows.At(outpoint)
-	if in.Chain != core.Bitcoin || in.State != core.InflowSweeping {
+	if !core.IsUTXO(in.Chain) || in.State != core.InflowSweeping {
 		return custody.Coin{}, false
 	}
 	k := s.depositCoin(in)
@@ -93,7 +93,7 @@ func (s *State) movesDeposit(b batches.Batch) bool {
 // credits the deposit less the fee.
 func (x *Execution) creditMoved(b batches.Batch, tx batches.BitcoinTx, f FinalFact) {
 	s := x.State
-	out, outpoint := tx.Outputs[0], custody.Outpoint(f.TxID, 0)
+	out, outpoint := tx.Outputs[0], custody.OutpointOn(b.Chain, f.TxID, 0)
 	s.Custody.CoinIn(custody.InflowFact{ID: outpoint, Address: out.Address, Height: f.Height}, out.Sats)
 	s.VaultCoins.Put(outpoint, f.Height)
 	x.Host.Swept(s.Outflows.At(b.Outflows[0]), true, fixed.New(tx.Fee))

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// The number of Bitcoin blocks without a spend of the anchor before the first and each later fee bump.
+	// The number of blocks without a spend of the anchor before the first and each later fee bump.
 	FirstBumpBlocks = 6
 	NextBumpBlocks  = 3
 	minRelayKvB     = 1_000 // sat/kvB that a replacement pays for its own size
@@ -58,8 +58,8 @@ func (bitcoinPlanner) replace(x *Execution, b batches.Batch, next *batches.Attem
 // satisfies BIP-125, as both backends apply it, against every earlier attempt that may be in a mempool (§3.2).
 func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*batches.BitcoinTx, core.Code) {
 	s := x.State
-	c, _ := s.Chain(core.Bitcoin)
-	today, ok := s.FreshRate(core.Bitcoin)
+	c, _ := s.Chain(b.Chain)
+	today, ok := s.FreshRate(b.Chain)
 	vault, has := s.Custody.VaultOf(b)
 	if !ok || !has {
 		return nil, core.Halted
@@ -88,7 +88,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 	}
 
 	// Use the newest inputs that the batch still holds, and add further coins if needed.
-	tx := batches.BitcoinTx{LockTime: s.Tips.At(core.Bitcoin).Height, Rate: rate}
+	tx := batches.BitcoinTx{LockTime: s.Tips.At(b.Chain).Height, Rate: rate}
 	var sum uint64
 	add := func(k custody.Coin) {
 		tx.Inputs = append(tx.Inputs, s.input(k))
@@ -108,7 +108,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 			return nil, core.NoLiquidity // The earlier transaction confirms when fees have fallen.
 		}
 	} else {
-		wallet := custody.Wallet{Pool: s.Custody.OfPool(vault.Address), Generation: committee.KeyGenerationOf(b.Key)}
+		wallet := custody.Wallet{Chain: b.Chain, Pool: s.Custody.OfPool(vault.Address), Generation: committee.KeyGenerationOf(b.Key)}
 		spare = firstCoins(only(s.largest(wallet), func(k custody.Coin) bool {
 			return !retired || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })
 		}), MaxInputs+1)
@@ -130,7 +130,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		spare = spare[1:]
 	}
 	slices.SortFunc(tx.Inputs[1:], func(a, b batches.BitcoinIn) int { return cmp.Compare(a.Outpoint, b.Outpoint) })
-	if tx.Fee*1000 > tx.VSize()*c.MaxRate+maxNoChange*1000 {
+	if tx.Fee*1000 > tx.VSize()*c.MaxRate+maxNoChange(b.Chain)*1000 {
 		return nil, core.FeeTooHigh
 	}
 	x.freeze(tx, b.ID)
@@ -163,7 +163,7 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 	}
 	if s.isBitcoinMove(b) {
 		tx.Outputs = []batches.BitcoinOut{{Address: vault, Outflow: b.Outflows[0]}}
-		if tx.Fee = fee(); sum < tx.Fee+core.DustSats {
+		if tx.Fee = fee(); sum < tx.Fee+core.DustOf(b.Chain) {
 			return core.NoLiquidity
 		}
 		tx.Outputs[0].Sats = sum - tx.Fee
@@ -178,7 +178,7 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 		}
 		n := uint64(len(tx.Outputs))
 		tx.Fee = fee()
-		if sum < tx.Fee || (sum-tx.Fee)/n < core.DustSats+cost {
+		if sum < tx.Fee || (sum-tx.Fee)/n < core.DustOf(b.Chain)+cost {
 			return core.NoLiquidity
 		}
 		part := (sum - tx.Fee) / n
@@ -200,12 +200,12 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 	alone := tx.Outputs
 	tx.Outputs = append(slices.Clone(alone), batches.BitcoinOut{Address: vault})
 	tx.Fee = fee()
-	if sum >= paid+tx.Fee+core.DustSats+cost {
+	if sum >= paid+tx.Fee+core.DustOf(b.Chain)+cost {
 		tx.Outputs[len(alone)].Sats = sum - paid - tx.Fee
 		return core.OK
 	}
 	tx.Outputs = alone
-	if sum-paid-fee() > maxNoChange {
+	if sum-paid-fee() > maxNoChange(b.Chain) {
 		return core.NoLiquidity // The excess is too large for a fee. Another coin will turn it into change.
 	}
 	tx.Fee = sum - paid
@@ -215,13 +215,13 @@ func (s *State) outputs(tx *batches.BitcoinTx, b batches.Batch, kind batches.Att
 // ReuseCoins lets other batches use the coins that a batch has reserved for twelve hours, except
 // its anchor (spec: outflows §3.7). Their transactions then conflict with the batch's. The anchor
 // is never released, so nothing is paid twice.
-func (x *Execution) ReuseCoins() {
-	if x.State.Custody.HaltOf(custody.BtcAsset) != "" {
+func (x *Execution) ReuseCoins(chain string) {
+	if x.State.Custody.HaltOf(core.CoinAsset(chain)) != "" {
 		return // Otherwise it would plan a fee bump for each batch.
 	}
 	for _, p := range x.State.Coins.Keys() {
 		k := x.State.Coins.At(p)
-		if k.State != custody.CoinFrozen || x.State.Custody.RetiredCoin(k) || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
+		if k.State != custody.CoinFrozen || k.Chain() != chain || x.State.Custody.RetiredCoin(k) || x.State.Millis-k.Frozen < ReuseSeconds*1000 {
 			continue
 		}
 		b := x.State.Batches.At(k.Batch)

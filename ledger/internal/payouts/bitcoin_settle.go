@@ -44,7 +44,7 @@ func (bitcoinPlanner) settle(x *Execution, b batches.Batch, a batches.Attempt, f
 		if out.Outflow != 0 && s.Outflows.At(out.Outflow).Account != "" {
 			continue
 		}
-		k := s.Custody.NewCoin(custody.Outpoint(f.TxID, i), out.Address, out.Sats, f.Height)
+		k := s.Custody.NewCoin(custody.OutpointOn(b.Chain, f.TxID, i), out.Address, out.Sats, f.Height)
 		if out.Heir != 0 {
 			k.State, k.Heir = custody.CoinHeir, out.Heir
 			o := s.Outflows.At(out.Heir)
@@ -86,7 +86,7 @@ func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) 
 
 func (s *State) holdsAnchor(b batches.Batch) bool {
 	k, _ := s.inputCoin(b.Anchor)
-	return b.Chain != core.Bitcoin || k.Batch == b.ID
+	return !core.IsUTXO(b.Chain) || k.Batch == b.ID
 }
 
 func (s *State) HoldsAll(b batches.Batch, a batches.Attempt) bool {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
-	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // verifyChange checks that all outputs of a Bitcoin transaction other than its outflows go to an
@@ -15,10 +14,10 @@ func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batc
 		return fmt.Errorf("batch %d has no vault", b.ID)
 	}
 	for _, p := range left {
-		if !s.Custody.IsVault(b.Vault, p.To) {
+		if !s.Custody.IsVault(b.Chain, b.Vault, p.To) {
 			return fmt.Errorf("batch %d: the transaction pays %s sats to %s, which is neither a payout nor the vault", b.ID, p.Amount, p.To)
 		}
-		if s.Custody.RetiredAt(core.Bitcoin, p.To) && !s.Custody.Retired(b.Key) {
+		if s.Custody.RetiredAt(b.Chain, p.To) && !s.Custody.Retired(b.Key) {
 			return fmt.Errorf("batch %d: the transaction returns %s sats to the retired vault %s", b.ID, p.Amount, p.To)
 		}
 	}
@@ -32,9 +31,9 @@ func (s *State) verifyChange(b batches.Batch, spends []string, pays, left []batc
 		out = c.Add(out, p.Amount)
 	}
 	fee := c.Sub(in, out)
-	chain, _ := s.Chain(core.Bitcoin)
+	chain, _ := s.Chain(b.Chain)
 	vsize := batches.BitcoinVSize(len(spends), 0, 34) + uint64(len(pays))*43
-	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange)
+	most := fixed.New(vsize*chain.MaxRate/1000 + maxNoChange(b.Chain))
 	if c.Err() != nil || most.Less(fee) {
 		return fmt.Errorf("batch %d: the fee of %s sats exceeds the limit of %s", b.ID, fee, most)
 	}

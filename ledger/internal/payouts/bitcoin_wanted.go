@@ -15,7 +15,8 @@ type WantedCoin struct {
 
 const (
 	// WantedBlocks is the maximum age of a coin that a vote admits. The cluster's own outputs at
-	// vaults are remembered for twice as long, so that none of them can be admitted again.
+	// vaults are remembered for twice as long, so that none of them can be admitted again. Both
+	// count Bitcoin's blocks, and other chains have as many as take the same time.
 	WantedBlocks = 1_008
 	vaultBlocks  = 2_016
 
@@ -26,7 +27,8 @@ const (
 // mayWant checks a vote to admit a coin. A coin that the cluster has, had or may yet create is rejected.
 func (s *State) mayWant(k core.ProposalKind, a core.OutflowAct) core.Code {
 	n, ok := a.Amount.Uint64()
-	if _, has := s.Pools.Get(custody.BtcAsset); !ok || !has || n < s.Params.MinCoin || k == core.ProposeBTCFloat && !s.Two.Booked {
+	chain := s.ChainOfCoin(a.Coin)
+	if !ok || !s.Pools.Has(core.CoinAsset(chain)) || n < s.Params.MinCoinOn(chain) || k == core.ProposeBTCFloat && !(s.Two.Booked && core.HasPoolVault(chain)) {
 		return core.BadParam
 	}
 	switch {
@@ -63,13 +65,13 @@ func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.Inflo
 		want.Sats = n
 	}
 	pool := w.Path.Role == address.RolePool
-	if n != want.Sats || want.Float && !pool || f.Height+WantedBlocks < s.Tips.At(core.Bitcoin).Height || s.KnownCoin(f.ID) {
+	if n != want.Sats || want.Float && !pool || f.Height+core.BlocksOn(f.Chain, WantedBlocks) < s.Tips.At(f.Chain).Height || s.KnownCoin(f.ID) {
 		return core.NotAllowed
 	}
 	if !x.committee().CountFact(m, core.KindInflow, f, s.Committee.Epoch().Q()) {
 		return core.OK
 	}
-	defer x.Moves(core.Bitcoin, f.Height)()
+	defer x.Moves(f.Chain, f.Height)()
 	s.Wanted.Delete(f.ID)
 	s.VaultCoins.Put(f.ID, f.Height)
 	s.Custody.CoinIn(f, n)
@@ -82,10 +84,10 @@ func (x *Execution) WantedCoin(m core.MemberID, w custody.Watch, f custody.Inflo
 			s.Two.Gained += n
 		}
 		s.Lending.Sync()
-		x.bookWindfall(custody.BtcAsset, f.Amount)
+		x.bookWindfall(core.CoinAsset(f.Chain), f.Amount)
 		s.Lending.RefreshRates()
 	}
-	x.Emit(core.Event{Name: name, Asset: custody.BtcAsset, Amount: f.Amount.String(), Note: f.ID})
+	x.Emit(core.Event{Name: name, Asset: core.CoinAsset(f.Chain), Amount: f.Amount.String(), Note: f.ID})
 	return core.OK
 }
 
@@ -98,7 +100,7 @@ func (x *Execution) ForgetWanted() {
 		}
 	}
 	for _, p := range s.VaultCoins.Keys() {
-		if s.VaultCoins.At(p)+vaultBlocks < s.Tips.At(core.Bitcoin).Height {
+		if chain := s.ChainOfCoin(p); s.VaultCoins.At(p)+core.BlocksOn(chain, vaultBlocks) < s.Tips.At(chain).Height {
 			s.VaultCoins.Delete(p)
 		}
 	}

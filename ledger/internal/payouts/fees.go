@@ -5,7 +5,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // FreshRate returns a chain's agreed fee rate, and false if it is missing or stale or the chain has stalled.
@@ -82,8 +81,8 @@ func (x *Execution) BookFee(pool string, fee, taken fixed.Int) {
 // bookWindfall gives a treasury coins that are not its income, and that no vote can pay out.
 func (x *Execution) bookWindfall(pool string, amount fixed.Int) {
 	x.bookTreasury(pool, amount, fixed.Int{})
-	if pool == custody.BtcAsset {
-		x.State.Host.NoteRegained(amount)
+	if chain := x.State.CoinChain(pool); chain != "" {
+		x.State.Host.NoteRegained(chain, amount)
 	}
 }
 

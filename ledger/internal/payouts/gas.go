@@ -97,12 +97,12 @@ func (s *State) estimated(of string) (uint64, bool) {
 	return TransferGas, false
 }
 
-// PayoutCall returns the transaction to estimate for a payout. It returns false for Bitcoin, for an
+// PayoutCall returns the transaction to estimate for a payout. It returns false for a UTXO chain, for an
 // unknown asset or an invalid Ethereum address, and under protocol version 1.
 func (s *State) PayoutCall(asset, to string, gross fixed.Int) (GasAsk, bool) {
 	a, ok := s.Asset(asset)
 	from, has := s.Custody.Vault(a.Chain, address.RoleHot)
-	if _, err := address.ParseEthereum(to); !ok || !has || a.Chain == core.Bitcoin || s.Version < 2 || core.IsEVM(a.Chain) && err != nil {
+	if _, err := address.ParseEthereum(to); !ok || !has || core.IsUTXO(a.Chain) || s.Version < 2 || core.IsEVM(a.Chain) && err != nil {
 		return GasAsk{}, false
 	}
 	return callOf(from.Address, to, a, gross.Max(fixed.New(1))), true // Zero would create no account or holder.

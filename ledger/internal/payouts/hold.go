@@ -79,7 +79,7 @@ func (s *State) mayLeaveHold(a core.OutflowAct) (b batches.Batch, ids []uint64, 
 		}
 	case ours:
 		t, has := b.Body(a.Body)
-		if !has || t.Cancels() || !whole || b.Freed || t.Bitcoin != nil && (!s.HoldsAll(b, t) || a.Height == 0 || a.Height > s.Tips.At(core.Bitcoin).Height) {
+		if !has || t.Cancels() || !whole || b.Freed || t.Bitcoin != nil && (!s.HoldsAll(b, t) || a.Height == 0 || a.Height > s.Tips.At(b.Chain).Height) {
 			return b, nil, core.NotAllowed
 		}
 	case b.Held == batches.HeldFork:
@@ -184,7 +184,7 @@ func (x *Execution) settleHeld(b batches.Batch, o core.Outflow, a core.OutflowAc
 			panic("payout paid by another transaction: " + string(code))
 		}
 		won := o.Fee
-		if b.Chain == core.Bitcoin {
+		if core.IsUTXO(b.Chain) {
 			won = o.Gross
 		}
 		if o.Boosted {

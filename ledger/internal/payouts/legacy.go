@@ -85,8 +85,8 @@ func (x *Execution) PlanQueue() {
 		if code == core.OK {
 			t.planned(o)
 		}
-		if a, _ := x.State.Asset(o.Asset); code == core.OutflowCap && a.Chain == core.Bitcoin {
-			x.Consolidate(address.RoleMinter, MaxInputs) // Wait for larger coins (spec: outflows U6).
+		if a, _ := x.State.Asset(o.Asset); code == core.OutflowCap && core.IsUTXO(a.Chain) {
+			x.Consolidate(a.Chain, address.RoleMinter, MaxInputs) // Wait for larger coins (spec: outflows U6).
 		}
 	}
 	for _, o := range t.rest(x.State) {

@@ -5,7 +5,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
@@ -17,8 +16,8 @@ func (s *State) Liabilities(a core.AssetParam) (owed, less fixed.Int) {
 	if p, ok := s.Pools.Get(a.ID); ok {
 		owed, less = c.Add(c.Add(p.Cash, p.Reserved), p.Suspended), c.Add(p.Missing, p.Unswept)
 	}
-	if a.ID == custody.BtcAsset {
-		owed = c.Add(owed, fixed.New(s.Two.Float))
+	if chain := s.CoinChain(a.ID); chain != "" {
+		owed = c.Add(owed, fixed.New(s.poolFloat(chain)))
 	}
 	if chain := address.FamilyOf(a.Chain); chain.Float && a.Token == "" {
 		for _, w := range s.allVaults(a.Chain) {

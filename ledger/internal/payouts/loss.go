@@ -75,9 +75,10 @@ func (x *Execution) Lose(k custody.Coin, height uint64) {
 		s.Two.Lost += k.Sats
 	}
 	s.Lending.Sync()
-	rest := x.chargeLoss(custody.BtcAsset, fixed.New(k.Sats))
-	if !s.Host.DefersLoss(fixed.New(k.Sats), rest) {
-		x.lending().Bear(custody.BtcAsset, rest)
+	asset := core.CoinAsset(k.Chain())
+	rest := x.chargeLoss(asset, fixed.New(k.Sats))
+	if !s.Host.DefersLoss(k.Chain(), fixed.New(k.Sats), rest) {
+		x.lending().Bear(asset, rest)
 	}
 	s.Lending.RefreshRates()
 }

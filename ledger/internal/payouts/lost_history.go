@@ -5,12 +5,11 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // Members vote to record the payouts that a lost history made (spec: outflows §2.3).
 //
-// On Bitcoin, the coins that such a payout spent are booked as a loss when a quorum attests the
+// On a UTXO chain, the coins that such a payout spent are booked as a loss when a quorum attests the
 // spend, and its change as a gain. Recording the payout wins its amount back, so the votes and the
 // facts can come in any order. On the other chains no fact books anything. Custody is short by what
 // the payout took, and recording it removes that amount from the liabilities.
@@ -46,7 +45,7 @@ func (x *Execution) recordPaid(a core.OutflowAct) core.Code {
 		s.Two.Fronted += Sats(o.Gross)
 		s.Two.Gained += Sats(o.Gross)
 	}
-	if o.Asset == custody.BtcAsset {
+	if s.CoinChain(o.Asset) != "" {
 		x.bookWindfall(o.Asset, o.Gross)
 	}
 	return s.Lending.RefreshRates()
@@ -57,7 +56,7 @@ func (x *Execution) recordPaid(a core.OutflowAct) core.Code {
 func (x *Execution) Debit(act core.OutflowAct) core.Code {
 	s := x.State
 	s.Lending.Sync()
-	if act.Asset == custody.BtcAsset {
+	if s.CoinChain(act.Asset) != "" {
 		x.bookWindfall(act.Asset, act.Amount)
 	}
 	a, p, code := s.Lending.Book(act.Account, act.Asset)

@@ -16,7 +16,7 @@ func (x *Execution) NewBatch(chain, anchor string, vault custody.Watch, os []cor
 	for i, o := range os {
 		o.Batch, o.Heir, o.Fee = b.ID, "", fees[i]
 		o.Net = storage.Must(fixed.Sub(o.Gross, o.Fee))
-		if o.Asset == custody.BtcAsset && o.Account != "" {
+		if s.CoinChain(o.Asset) != "" && o.Account != "" {
 			o.Mapped = s.mapAddress(o.To)
 		}
 		x.Move(s.Draw(o), core.Planned)
@@ -33,7 +33,7 @@ func (x *Execution) plan(o core.Outflow) core.Code {
 	switch {
 	case x.State.awaitsMove(o, a):
 		return core.NoLiquidity
-	case o.Account == "" && a.Chain != core.Bitcoin && x.State.keysUnproven():
+	case o.Account == "" && !core.IsUTXO(a.Chain) && x.State.keysUnproven():
 		return core.Halted
 	}
 	return plannerOf(a.Chain).plan(x, o, a)

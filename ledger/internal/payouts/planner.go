@@ -71,7 +71,7 @@ var (
 // which answers queries about it but refuses to plan, so no batch is ever on such a chain.
 func plannerOf(chain string) planner {
 	switch {
-	case chain == core.Bitcoin:
+	case core.IsUTXO(chain):
 		return bitcoinPlanner{}
 	case core.Numbered(chain):
 		return numberedPlanner{}

@@ -7,7 +7,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 const (
@@ -76,8 +75,8 @@ func (s *State) chainOf(o core.Outflow) string {
 // inPlanOrder sorts the queued outflows of a chain. They go oldest first, with three exceptions:
 //
 //   - Gas for sweeps goes in the order of what the sweeps are worth, largest first.
-//   - Each account's first payout of bitcoin goes before anybody's further ones, because every
-//     payout holds a coin for six blocks.
+//   - Each account's first payout on a UTXO chain goes before anybody's further ones, because every
+//     payout holds a coin until it is final.
 //   - Payouts that stalled on their own terms go last.
 func (s *State) inPlanOrder(ids []uint64) []uint64 {
 	var gas, first, further, stalled []uint64
@@ -88,7 +87,7 @@ func (s *State) inPlanOrder(ids []uint64) []uint64 {
 			gas = append(gas, id)
 		case o.Stall == core.StallTerms:
 			stalled = append(stalled, id)
-		case o.Asset == custody.BtcAsset && !o.Boosted && o.Account != "" && seen[o.Account]:
+		case s.CoinChain(o.Asset) != "" && !o.Boosted && o.Account != "" && seen[o.Account]:
 			further = append(further, id)
 		default:
 			first = append(first, id)
@@ -156,7 +155,7 @@ func (x *Execution) planInTurn(t *queueTurn, o core.Outflow) {
 		}
 		return
 	case o.Account != "" && slices.Contains(t.unsure, o.Asset):
-		if o.Asset != custody.BtcAsset && t.slots.free(o.Asset) > 0 && !asked {
+		if s.CoinChain(o.Asset) == "" && t.slots.free(o.Asset) > 0 && !asked {
 			x.planOrRequest(t, o, false) // it is estimated along with the older one, but does not pass it
 		}
 		return
@@ -200,7 +199,7 @@ func (x *Execution) planOrRequest(t *queueTurn, o core.Outflow, keep bool) (code
 			t.slots.request(s, GasKey(o.ID), a.ID, s.callOfOutflow(o))
 		}
 		t.keepPlace(o)
-	case code == core.OutflowCap && a.Chain != core.Bitcoin && o.Account != "" && s.Has(core.BoundedPlanning):
+	case code == core.OutflowCap && !core.IsUTXO(a.Chain) && o.Account != "" && s.Has(core.BoundedPlanning):
 		t.full = append(t.full, o.Asset)
 	case plannerOf(a.Chain).planFailed(x, t, o, code, keep):
 	case code == core.FeeTooHigh || code == core.BelowMin:

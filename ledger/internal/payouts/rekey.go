@@ -49,7 +49,7 @@ func (s *State) Evacuates(b batches.Batch) bool {
 	if b.Kind != batches.BatchPay || s.Custody.KeyGeneration() < 2 || s.Custody.Broken() || s.Custody.BrokenChain(b.Chain) != "" {
 		return false
 	}
-	if b.Chain == core.Bitcoin {
+	if core.IsUTXO(b.Chain) {
 		return s.evacuatesBitcoin(b)
 	}
 	if b.Newest().Cancels() {

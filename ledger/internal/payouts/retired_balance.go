@@ -14,7 +14,7 @@ import (
 // RetiredBalance returns the amount of an asset that the ledger expects at the retired vaults at a
 // height. It returns false if a transaction makes that uncertain.
 func (s *State) RetiredBalance(a core.AssetParam, height uint64) (sum fixed.Int, known bool) {
-	if a.Chain == core.Bitcoin {
+	if core.IsUTXO(a.Chain) {
 		return sum, true
 	}
 	for _, w := range s.Custody.AllRetiredVaults(a.Chain) {
@@ -61,7 +61,7 @@ func (s *State) changesBalance(b batches.Batch, vault string, a core.AssetParam)
 // own, or "". That is needed after a foreign spend or a shortage: the chain refuses a move of
 // more than is there, so what a thief has left would never move.
 func (s *State) VaultToRecount(a core.AssetParam, height uint64) string {
-	if a.Chain == core.Bitcoin {
+	if core.IsUTXO(a.Chain) {
 		return ""
 	}
 	last := s.Solvency.At(a.ID).Newest

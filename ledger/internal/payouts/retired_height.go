@@ -12,7 +12,7 @@ func (s *State) DateRetiredVaults() {
 	for key := range s.Custody.Moves.All() {
 		asset, height := custody.SplitMove(key)
 		a, _ := s.Asset(asset)
-		if a.Chain == core.Bitcoin || height <= s.Tips.At(a.Chain).Height {
+		if core.IsUTXO(a.Chain) || height <= s.Tips.At(a.Chain).Height {
 			continue
 		}
 		for _, w := range s.Custody.AllRetiredVaults(a.Chain) {

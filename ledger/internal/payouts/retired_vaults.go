@@ -24,7 +24,7 @@ func (x *Execution) RetireVaults() {
 	}
 	for _, a := range s.Assets {
 		retired := s.Custody.RetiredVaults(a.Chain, address.RoleHot)
-		if a.Chain == core.Bitcoin || len(retired) == 0 {
+		if core.IsUTXO(a.Chain) || len(retired) == 0 {
 			continue
 		}
 		s.addHolding(retired[len(retired)-1].Address, a.ID, s.pooled(a), s.atRetiredVaults(a))
@@ -35,7 +35,7 @@ func (x *Execution) RetireVaults() {
 		s.Solvency.Put(a.ID, row)
 	}
 	for _, c := range s.Chains {
-		if c.Name != core.Bitcoin {
+		if !core.IsUTXO(c.Name) {
 			s.closeGenesisFloats(c.Name)
 			s.redirectQueued(c.Name)
 		}
@@ -121,7 +121,7 @@ func (s *State) addHolding(vault, asset string, in, out fixed.Int) {
 // retiredVaultsOf returns the retired vaults whose balance a batch can change: the vault under
 // its key, and the vault that it pays. Either may be "".
 func (s *State) retiredVaultsOf(b batches.Batch) (from, to string) {
-	if b.Kind != batches.BatchPay || b.Chain == core.Bitcoin || s.Custody.KeyGeneration() < 2 {
+	if b.Kind != batches.BatchPay || core.IsUTXO(b.Chain) || s.Custody.KeyGeneration() < 2 {
 		return "", ""
 	}
 	var sender string
@@ -207,7 +207,7 @@ func (s *State) movedFunds(a core.AssetParam) (free fixed.Int, limited bool) {
 
 // awaitsMove reports whether a user's payout needs funds that are still at a retired vault.
 func (s *State) awaitsMove(o core.Outflow, a core.AssetParam) bool {
-	if o.Account == "" || a.Chain == core.Bitcoin {
+	if o.Account == "" || core.IsUTXO(a.Chain) {
 		return false
 	}
 	free, limited := s.movedFunds(a)

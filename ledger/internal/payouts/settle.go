@@ -60,7 +60,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 	switch {
 	case o.Kind == core.OutflowReturn:
 		x.endReturn(o, f.Outcome)
-	case o.Kind == core.OutflowMove && b.Chain != core.Bitcoin, o.Kind == core.OutflowGas && core.Numbered(b.Chain):
+	case o.Kind == core.OutflowMove && !core.IsUTXO(b.Chain), o.Kind == core.OutflowGas && core.Numbered(b.Chain):
 		if !paid { // The planner's settle has booked it, and planMoves makes the next one.
 			x.Move(o, core.Refunded)
 		}

@@ -100,9 +100,9 @@ type Host interface {
 	ComesBack(outpoint string) bool
 	// DefersLoss notes a spent coin and the part of it that became Deficit, and reports whether its cover
 	// waits for what a disaster recovery may regain.
-	DefersLoss(spent, uncovered fixed.Int) bool
-	// NoteRegained notes bitcoin that reduces such a loss.
-	NoteRegained(sats fixed.Int)
+	DefersLoss(chain string, spent, uncovered fixed.Int) bool
+	// NoteRegained notes an amount that reduces such a loss.
+	NoteRegained(chain string, sats fixed.Int)
 	// LostHistoryUsedNonces reports whether a recent disaster recovery has met a lost transaction on Ethereum.
 	LostHistoryUsedNonces() bool
 	// RepeatReturn lets a simple loan's automatic return begin again, if it has made the given payout, which was never planned.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // outflowArrows lists the permitted transitions between the states of an outflow.
@@ -28,7 +27,7 @@ func (x *Execution) NewOutflow(o core.Outflow) core.Outflow {
 	}
 	*s.NextOutflow++
 	// Later versions assign the number only with the plan, which costs a fee.
-	if o.Asset == custody.BtcAsset && o.Account != "" && s.Version < 3 {
+	if s.CoinChain(o.Asset) != "" && o.Account != "" && s.Version < 3 {
 		o.Mapped = s.mapAddress(o.To)
 	}
 	if o.Boosted = s.boosts(o); o.Boosted {

@@ -46,10 +46,10 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 			return fmt.Errorf("batch %d: the transaction spends %s twice", batch, r)
 		}
 		seen[r] = true
-		if c, coin := s.inputCoin(r); b.Chain == core.Bitcoin && (!coin || c.State != custody.CoinFrozen || c.Batch != batch) {
+		if c, coin := s.inputCoin(r); core.IsUTXO(b.Chain) && (!coin || c.State != custody.CoinFrozen || c.Batch != batch) {
 			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
-		if b.Chain != core.Bitcoin && r != b.Anchor {
+		if !core.IsUTXO(b.Chain) && r != b.Anchor {
 			return fmt.Errorf("batch %d: the transaction spends %s, which is not reserved for this batch", batch, r)
 		}
 	}
@@ -77,7 +77,7 @@ func (s *State) VerifySpend(batch, k uint64, spends []string, pays []batches.Pay
 		}
 		left = slices.Delete(left, i, i+1)
 	}
-	if b.Chain == core.Bitcoin {
+	if core.IsUTXO(b.Chain) {
 		return s.verifyChange(b, spends, pays, left)
 	}
 	if len(left) > 0 {

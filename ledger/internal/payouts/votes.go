@@ -6,7 +6,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 )
 
 // OutflowTerms returns the quorum and delay of a proposal about outflows (spec: committee §9).
@@ -114,7 +113,7 @@ func (x *Execution) CarryOutAct(k core.ProposalKind, a core.OutflowAct) core.Cod
 			break
 		}
 		x.State.Wanted.Put(a.Coin, WantedCoin{Sats: Sats(a.Amount), Float: k == core.ProposeBTCFloat, Millis: x.State.Millis})
-		x.Emit(core.Event{Name: "coin-wanted", Asset: custody.BtcAsset, Amount: a.Amount.String(), Note: a.Coin})
+		x.Emit(core.Event{Name: "coin-wanted", Asset: core.CoinAsset(x.State.ChainOfCoin(a.Coin)), Amount: a.Amount.String(), Note: a.Coin})
 	}
 	return core.OK
 }
