@@ -61,9 +61,12 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 		PayoutList: v.payoutList(a.ID), Loan: v.loan(a, seen...), Escrow: v.escrowOf(a.ID, seen), Offers: v.offers(a.ID),
 	}
 	for _, at := range v.addresses(a.ID) {
-		if address.IsFurtherNetwork(at.Chain) { // Earlier clients reject an account with an address that they cannot derive.
+		switch { // Earlier clients reject an account with an address that they cannot derive.
+		case address.IsFurtherNetwork(at.Chain):
 			out.NetworkAddresses = append(out.NetworkAddresses, at)
-		} else {
+		case isRecentChain(at.Chain):
+			out.ChainAddresses = append(out.ChainAddresses, at)
+		default:
 			out.Addresses = append(out.Addresses, at)
 		}
 	}

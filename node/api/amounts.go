@@ -103,7 +103,7 @@ func (v view) resolveMax(c *address.Command, amount string) string {
 // unless the deposit is held up by its size.
 func (v view) shortfall(f ledger.Inflow, seen ...Sighting) *client.Short {
 	switch {
-	case f.State == ledger.InflowWaiting && f.Chain != ledger.Bitcoin: // A further coin would not help this one.
+	case f.State == ledger.InflowWaiting && !ledger.IsUTXO(f.Chain): // A further coin would not help this one.
 		return v.waitingShortfall(f, v.sighted(seen))
 	case f.State == ledger.InflowSmall && f.MergedInto == "",
 		f.State == ledger.InflowSuspense && ledger.Code(f.Reason) == ledger.BelowMin && v.suspended(f):

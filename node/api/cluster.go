@@ -60,7 +60,9 @@ func (v view) stopped() string {
 func (v view) schemes() []string {
 	chains := slices.Clone(v.Wallets)
 	for _, c := range v.Chains {
-		chains = append(chains, c.CAIP2)
+		if !address.ChainOf(c.Name).NoSigners {
+			chains = append(chains, c.CAIP2)
+		}
 	}
 	return slices.DeleteFunc(address.Schemes(), func(scheme string) bool {
 		return !slices.ContainsFunc(chains, func(caip2 string) bool {
@@ -108,7 +110,7 @@ func (s *server) memberList(_ context.Context, v view, _ *ReadInput) (*client.Me
 func floatTargets(c ledger.ChainParam, vaults []client.Address) map[string]string {
 	out := map[string]string{}
 	for _, a := range vaults {
-		hasFloat := address.FamilyOf(c.Name).Float || c.Name == ledger.Bitcoin && a.Role == address.RolePool
+		hasFloat := address.FamilyOf(c.Name).Float || a.Role == address.RolePool
 		if hasFloat && !c.Float.IsZero() {
 			out[a.Role] = c.Float.String()
 		}
@@ -116,12 +118,20 @@ func floatTargets(c ledger.ChainParam, vaults []client.Address) map[string]strin
 	return out
 }
 
+// reportsTaproot is the field taproot of a chain. Released clients take it for Bitcoin's on whichever chain they find
+// it, and would then derive Bitcoin addresses that nobody watches. So a recent chain has it only if the others do.
+func (v view) reportsTaproot(c ledger.ChainParam) bool {
+	return c.Taproot && !slices.ContainsFunc(v.Chains, func(other ledger.ChainParam) bool {
+		return ledger.IsUTXO(other.Name) && !isRecentChain(other.Name) && !other.Taproot
+	})
+}
+
 func (v view) chains(local []ChainStatus) []client.Chain {
 	out := []client.Chain{}
 	for _, c := range v.Chains {
 		tip, _ := v.Tips.Get(c.Name)
 		x := client.Chain{
-			Name: c.Name, CAIP2: c.CAIP2, Height: tip.Height, Reached: atOrNil(tip.Millis), Final: c.Final, Vaults: v.vaults(c.Name), Taproot: c.Taproot,
+			Name: c.Name, CAIP2: c.CAIP2, Height: tip.Height, Reached: atOrNil(tip.Millis), Final: c.Final, Vaults: v.vaults(c.Name), Taproot: v.reportsTaproot(c),
 			Kind: c.Kind, Title: address.NetworkTitle(c.Name, c.CAIP2), Stalled: v.Stalled(c.Name), TokenReturns: v.returnsTokens(c),
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
@@ -143,7 +153,7 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 				x.Needs[a.Role] = c.Float.String()
 			}
 		}
-		if c.Name == ledger.Bitcoin && v.Two.Booked {
+		if v.Two.Booked && slices.Contains(address.ChainOf(c.Name).Vaults, address.RolePool) {
 			x.Floats = map[string]string{address.RolePool: strconv.FormatUint(v.Two.Float, 10)}
 		}
 		for _, l := range local {

@@ -46,8 +46,7 @@ func (s *server) paidTo(ctx context.Context, chain, txid string) (to string, hei
 // walletAddress reads the address of a wallet that signs. An account's ID depends on its wallet's chain ID, so an
 // address without a chain keeps the meaning that it had before any further EVM network was listed.
 func (v view) walletAddress(text string) (address.CAIP10, error) {
-	p, err := typed.ReadListed(text, append(v.listed(), typed.WalletChains(v.Wallets)...)...)
-	return p.CAIP10, err
+	return typed.ReadSigner(text, append(v.listed(), typed.WalletChains(v.Wallets)...)...)
 }
 
 // listed returns the chains on which payouts are made.
@@ -58,11 +57,15 @@ func (v view) listed() (chains []typed.Listed) {
 	return chains
 }
 
-// furtherLast moves the entries of further EVM networks to the end of a list. Released clients take the first entry
-// that fits. They place a wallet on the first chain of its format, for example, which decides its account.
+// isRecentChain reports whether a chain came with protocol version 5 or later, so that clients up to release 0.4.0
+// do not know it.
+func isRecentChain(name string) bool { return address.ChainOf(name).Rules >= 5 }
+
+// furtherLast moves the entries of further EVM networks and recent chains to the end of a list. Released clients take
+// the first entry that fits. They place a wallet on the first chain of its format, for example, which decides its account.
 func furtherLast[T any](list []T, chainOf func(T) string) []T {
 	rank := func(x T) int {
-		if address.IsFurtherNetwork(chainOf(x)) {
+		if address.IsFurtherNetwork(chainOf(x)) || isRecentChain(chainOf(x)) {
 			return 1
 		}
 		return 0
@@ -71,12 +74,16 @@ func furtherLast[T any](list []T, chainOf func(T) string) []T {
 	return list
 }
 
-// onEveryNetwork returns an ID as it is, followed by its form on each further EVM network if it can have one.
+// onEveryNetwork returns an ID as it is, followed by its form on each chain that prefixes such IDs.
 func (v view) onEveryNetwork(id string) []string {
 	ids := []string{id}
 	for _, c := range v.Chains {
 		on := address.OnNetwork(c.Name, id)
-		if chain, _ := address.CutNetwork(on); on != id && chain == c.Name {
+		chain, _ := address.CutNetwork(on)
+		if txid, _, _ := strings.Cut(id, ":"); ledger.IsUTXO(c.Name) && len(txid) == 2*len(ledger.Hash{}) {
+			chain = c.Name
+		}
+		if on != id && chain == c.Name {
 			ids = append(ids, on)
 		}
 	}

@@ -367,7 +367,7 @@ func (v view) planWaiting(o ledger.Outflow) client.Waiting {
 	switch {
 	case w.Code == ledger.OK:
 		return client.Waiting{What: "tick", Have: "the transfer is ready, and its transaction will be planned next"}
-	case w.Code == ledger.OutflowCap && a.Chain == ledger.Bitcoin:
+	case w.Code == ledger.OutflowCap && ledger.IsUTXO(a.Chain):
 		return client.Waiting{What: "prior outflow", Have: "the vault's coins are too small for a single transaction and are being consolidated"}
 	case w.Code == ledger.OutflowCap:
 		return client.Waiting{What: "prior outflow", Have: "the vault already has the maximum number of pending transactions"}

@@ -113,6 +113,9 @@ func additionEffects(a ledger.Addition) []string {
 		if c.Taproot {
 			lines = append(lines, fmt.Sprintf("chain %s: vaults and accounts get Taproot addresses. Existing addresses remain valid, and the change cannot be undone", c.Name))
 		}
+		if utxo := address.UTXOOf(c.Name); utxo != nil && utxo.CreditsAtFinal {
+			lines = append(lines, fmt.Sprintf("chain %s: deposits are credited after %d blocks, or about %d minutes", c.Name, c.Final, c.Final*utxo.BlockSeconds/60))
+		}
 		return append(lines, networkEffects(*c)...)
 	}
 	t, p := a.Asset, a.Pool

@@ -404,7 +404,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 		}
 		b.MaxFee = quote.Suggested
 		if x, ok := v.Suspense.Get(accountID(c) + "/" + feePool); ok && c.Action == address.ActionClaim {
-			b.MaxFee = quote.OfClaim(x.Amount.String())
+			b.MaxFee = quote.OfClaimTo(paid, x.Amount.String())
 		}
 	}
 	c.MaxFee = g.Amount(feePool, b.MaxFee)

@@ -234,7 +234,7 @@ func (r records) findDeposits(txid string, add func(client.Find)) (gap error) {
 		if gap = err; err != nil || len(found) >= maxDepositsRead {
 			break
 		}
-		if _, id := address.CutNetwork(in.ID); strings.HasPrefix(id, txid) { // A block's index is the transaction of a deposit of every token.
+		if strings.HasPrefix(strings.TrimPrefix(in.ID, address.OnNetwork(in.Chain, "")), txid) { // A block's index is the transaction of a deposit of every token.
 			found = append(found, in)
 		}
 	}

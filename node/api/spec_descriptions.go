@@ -86,7 +86,7 @@ var meanings = map[string]string{
 	"id":                      "A permanent ID, which you can use to look the object up.",
 	"inForce":                 "The active protocol version.",
 	"index":                   "The log index.",
-	"inflow":                  "The deposit ID, such as txid:vout on Bitcoin.",
+	"inflow":                  "The deposit ID, such as txid:vout on Bitcoin and ltc:txid:vout on Litecoin.",
 	"inflows":                 "The deposits, newest first.",
 	"input":                   "The index of the transaction input, starting at 0.",
 	"key":                     "The ID of the master key.",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
@@ -87,6 +88,9 @@ func (v view) amountUnit(p client.Proposal) unit {
 	case p.Address != "":
 		native, _ := v.FloatAsset(p.Address)
 		return coinUnit(native)
+	case p.Coin != "":
+		native, _ := v.Native(address.ChainOfOutpoint(p.Coin))
+		return coinUnit(native)
 	}
 	return bitcoinUnit
 }
@@ -125,7 +129,9 @@ func coinUnit(a ledger.AssetParam) unit {
 
 func feeUnit(c ledger.Change, native ledger.AssetParam) unit {
 	switch {
-	case c.Pool == ledger.Bitcoin:
+	case native.Symbol == "LTC" && ledger.IsUTXO(c.Pool):
+		return scaledUnit(3, "litoshi/vB", "litoshis/vB", "lit/vB", "sat/vB", "sats/vB")
+	case ledger.IsUTXO(c.Pool):
 		return scaledUnit(3, "sat/vB", "sats/vB")
 	case ledger.IsEVM(c.Pool):
 		return scaledUnit(9, "gwei")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/danielgtaylor/huma/v2"
@@ -280,7 +281,8 @@ func (v view) actEffect(p ledger.Proposal) string {
 	if a.Asset != "" {
 		return fmt.Sprintf("%s: %s of unattributed balance in the vaults is credited to the treasury", a.Asset, v.coins(a.Asset, a.Amount))
 	}
-	return fmt.Sprintf("btc: coin %s of %s is credited to the treasury once a quorum has attested it", a.Coin, bitcoin)
+	native, _ := v.Native(address.ChainOfOutpoint(a.Coin))
+	return fmt.Sprintf("%s: coin %s of %s is credited to the treasury once a quorum has attested it", native.Chain, a.Coin, coinUnit(native).show(a.Amount.String()))
 }
 
 // awaitedVault returns the ledger's spelling of a vault that members can abandon, or else why they cannot.

@@ -243,7 +243,7 @@ func ofBps(text string) string {
 
 type inflowInput struct {
 	ReadInput
-	ID      string `path:"id" maxLength:"200" doc:"The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit."`
+	ID      string `path:"id" maxLength:"200" doc:"The deposit ID: the outpoint on Bitcoin and Litecoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On Litecoin and on a further EVM network it begins with the chain's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit."`
 	Account string `query:"account" doc:"The deposit's account. It is needed for a deposit that is not attested yet."`
 }
 
@@ -486,7 +486,7 @@ func (s *server) whySeen(v view, x *client.Sighting, out *client.InflowWhy, wait
 // whyWaiting is why what lies at an account's own address is not on its way.
 func (s *server) whyWaiting(v view, f foundInflow, out *client.InflowWhy, wait func(what, have, need string)) {
 	out.Detail = "the deposit has arrived at the deposit address, and is waiting to be moved to the vault"
-	if c, _ := v.Chain(f.Chain); f.Chain == ledger.Bitcoin {
+	if c, _ := v.Chain(f.Chain); ledger.IsUTXO(f.Chain) {
 		out.Detail = "the deposit has arrived at an address of a retired key; it will be moved to the vault once it is final and worth the network fee"
 		if f.Confirmations < c.Final {
 			wait("confirmations", strconv.FormatUint(f.Confirmations, 10), strconv.FormatUint(c.Final, 10))

@@ -53,7 +53,7 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	case !colon:
 		a, err := bare(s, chains)
 		return Payee{CAIP10: a}, err
-	case scheme == "bitcoin" || scheme == "ethereum" || scheme == "solana" && isSolanaPay(rest):
+	case linkedChain(scheme).Name != "" || scheme == "ethereum" || scheme == "solana" && isSolanaPay(rest):
 		// The link's spaces have been removed. Only a label may have them, and it is ignored.
 		return link(scheme, strings.TrimPrefix(rest, "//"), chains)
 	}
@@ -62,14 +62,14 @@ func ReadPayee(text string, chains ...string) (Payee, error) {
 	}
 	reference, addr, ok := strings.Cut(rest, ":")
 	if !ok || strings.Contains(addr, ":") {
-		return Payee{}, fmt.Errorf("%s: expected an address, a chain and address (CAIP-10), or a bitcoin:, ethereum: or solana: link", Shown(s))
+		return Payee{}, fmt.Errorf("%s: expected an address, a chain and address (CAIP-10), or a bitcoin:, litecoin:, ethereum: or solana: link", Shown(s))
 	}
 	chain, err := chainID(scheme, reference)
 	if err != nil {
 		return Payee{}, err
 	}
 	if len(chains) > 0 && !slices.Contains(chains, chain) {
-		return Payee{}, fmt.Errorf("%s is on chain %s, but the address must be on %s", Shown(addr), chain, orOf(chains))
+		return Payee{}, fmt.Errorf("%s is on chain %s, but the address must be on %s", Shown(addr), titled(chain), titled(chains...))
 	}
 	a, err := onChain(chain, addr)
 	return Payee{CAIP10: a}, err
@@ -102,7 +102,9 @@ func chainID(namespace, reference string) (string, error) {
 	default:
 		var all []string
 		for _, c := range address.Chains() {
-			all = append(all, c.Namespace)
+			if !slices.Contains(all, c.Namespace) {
+				all = append(all, c.Namespace)
+			}
 		}
 		if !slices.Contains(all, namespace) {
 			return "", fmt.Errorf("%s is not a known chain: expected %s", Shown(namespace), orOf(all))
@@ -142,6 +144,9 @@ func bare(s string, chains []string) (address.CAIP10, error) {
 
 // looksOf reports whether s resembles an address of the chain. It selects the most helpful error if no chain accepts s.
 func looksOf(chain, s string) bool {
+	if c, own := resembledChain(s), utxoChainOf(chain); c.Name != "" || cameLater(own.Name) {
+		return c.Name == own.Name
+	}
 	evm := bareHex(s) != s || isHex(s)
 	return strings.HasPrefix(chain, address.NamespaceEthereum+":") == evm
 }
@@ -166,7 +171,7 @@ func spell(chain, s string) (address.CAIP10, error) {
 	}
 	switch namespace {
 	case address.NamespaceBitcoin:
-		return onBitcoin(a)
+		return onUTXO(a)
 	case address.NamespaceEthereum:
 		return onEthereum(a)
 	case address.NamespaceICP:
@@ -177,17 +182,25 @@ func spell(chain, s string) (address.CAIP10, error) {
 		a.Address = principal(s)
 	}
 	if a.Check() != nil {
+		if c := resembledChain(s); c.UTXO != nil {
+			return a, otherChain(s, c, chain)
+		}
 		return a, fmt.Errorf("%s is not a valid address on %s: a character is wrong or missing, so copy it again", Shown(s), chain)
 	}
 	return a, nil
 }
 
+// otherChain is the error of a UTXO chain's address where one on the chain with the CAIP-2 ID wanted is required.
+func otherChain(s string, c address.Chain, wanted string) error {
+	return fmt.Errorf("%s is a %s address, but the address must be on %s", Shown(s), c.UTXO.Title, wanted)
+}
+
 // onEthereum adds the checksum to an address that is all lowercase or all uppercase, and verifies that of any other.
 func onEthereum(a address.CAIP10) (address.CAIP10, error) {
 	digits := bareHex(a.Address)
-	switch {
-	case segwit(a.Address):
-		return a, fmt.Errorf("%s is a Bitcoin address, but the address must be on %s", Shown(a.Address), a.Chain())
+	switch c := resembledChain(a.Address); {
+	case c.UTXO != nil:
+		return a, otherChain(a.Address, c, a.Chain())
 	case !isHex(digits):
 		return a, fmt.Errorf("%s is not an Ethereum address: expected 0x and 40 hex digits", Shown(a.Address))
 	case len(digits) != 40:
@@ -212,42 +225,6 @@ func ethereum(digits string) string {
 		b[i] = byte(n)
 	}
 	return address.EthereumAddress(b)
-}
-
-// onBitcoin normalizes a Bitcoin address. Bech32 may be uppercase, as in QR codes, but not mixed. Base58 must be exact.
-func onBitcoin(a address.CAIP10) (address.CAIP10, error) {
-	typed, lower := a.Address, strings.ToLower(a.Address)
-	network := a.Network()
-	if network == "" {
-		return a, fmt.Errorf("%s is not a known Bitcoin network", a.Chain())
-	}
-	if digits := bareHex(typed); len(digits) == 40 && isHex(digits) {
-		return a, fmt.Errorf("%s is an Ethereum address, but the address must be on Bitcoin %s", Shown(typed), network)
-	}
-	if segwit(typed) {
-		if typed != lower && typed != strings.ToUpper(typed) {
-			return a, fmt.Errorf("%s mixes uppercase and lowercase letters, which this type of address never does: copy it again", Shown(typed))
-		}
-		a.Address = lower
-	}
-	if a.Check() == nil {
-		return a, nil
-	}
-	for _, other := range []string{address.Mainnet, address.Testnet, address.Regtest} {
-		if _, err := address.ScriptOf(other, a.Address); err == nil {
-			return a, fmt.Errorf("%s is an address on Bitcoin %s, but the address must be on %s", Shown(typed), other, network)
-		}
-	}
-	if strings.HasPrefix(lower, "ln") {
-		return a, fmt.Errorf("%s is a Lightning invoice: use an on-chain address", Shown(typed))
-	}
-	return a, fmt.Errorf("%s is not a valid payout address on Bitcoin %s: a character is wrong or missing, so copy it again", Shown(typed), network)
-}
-
-// segwit reports whether s begins like a SegWit address, in either case.
-func segwit(s string) bool {
-	s = strings.ToLower(s)
-	return strings.HasPrefix(s, "bc1") || strings.HasPrefix(s, "tb1") || strings.HasPrefix(s, "bcrt1")
 }
 
 // principal returns a principal in lowercase, with a dash after every five characters.

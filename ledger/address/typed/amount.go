@@ -22,6 +22,7 @@ type unit struct {
 // parts are smaller units that people write amounts in, by the asset's symbol.
 var parts = map[string][]unit{
 	"BTC": {{"sat", 0}, {"sats", 0}, {"satoshi", 0}, {"satoshis", 0}},
+	"LTC": {{"litoshi", 0}, {"litoshis", 0}},
 	"ETH": {{"wei", 0}, {"gwei", 9}},
 }
 
@@ -73,7 +74,7 @@ func wantDigits(text string) error {
 func split(s string) (number, name string) {
 	const ofNumber = "0123456789.,'’_"
 	isNumber := func(r rune) bool { return strings.ContainsRune(ofNumber, r) || unseen(r) }
-	if s = strings.Replace(s, "₿", "BTC", 1); s == "" {
+	if s = strings.Replace(strings.Replace(s, "₿", "BTC", 1), "Ł", "LTC", 1); s == "" {
 		return "", ""
 	}
 	if rest := strings.TrimLeftFunc(s, func(r rune) bool { return !isNumber(r) }); rest != s { // BTC 0.5

@@ -1,5 +1,5 @@
 // Package typed converts input that people type, paste or save into the canonical form
-// that the ledger accepts. Each kind of input has its own file: addresses (address.go),
+// that the ledger accepts. Each kind of input has its own file: addresses (address.go, utxo.go),
 // payment links (link.go), amounts (amount.go), IDs (id.go), signatures (signature.go) and
 // text files (file.go). secret.go recognizes a wallet secret that was pasted by mistake,
 // and cause.go explains why a signature is invalid.

@@ -13,7 +13,7 @@ import (
 var explorerPages = []string{"tx", "transaction", "transactions", "address", "addresses", "account", "accounts", "token"}
 
 // explorerChains are the segments that some explorers put between the page and the identifier.
-var explorerChains = []string{"btc", "btc-testnet", "eth", "sol", "base", "arb", "arbitrum", "op", "optimism"}
+var explorerChains = []string{"btc", "btc-testnet", "ltc", "ltctest", "eth", "sol", "base", "arb", "arbitrum", "op", "optimism"}
 
 // icpLedger is the canister that keeps the blocks of ICP itself.
 const icpLedger = "ryjl3-tyaaa-aaaaa-aaaba-cai"
@@ -38,7 +38,7 @@ func Reference(text string) string {
 			continue
 		}
 		id := path[i]
-		if slices.Contains(explorerChains, id) && i+1 < len(path) {
+		if slices.Contains(explorerChains, strings.ToLower(id)) && i+1 < len(path) {
 			id = path[i+1]
 		}
 		if isIndex(id) {

@@ -38,8 +38,8 @@ func Number(text, kind string) (uint64, error) {
 
 // Names returns the canonical IDs that a typed transaction or deposit may stand for. Bitcoin writes
 // an ID without 0x and Ethereum with it. A deposit adds :position, and an ether deposit is
-// address@height. On a further EVM network, a deposit begins with the network's name and a colon.
-// Any other text is returned cleaned.
+// address@height. On Litecoin and on a further EVM network, a deposit begins with the chain's name
+// and a colon. Any other text is returned cleaned.
 func Names(text string) []string {
 	s := word(text)
 	if network, rest := address.CutNetwork(strings.ToLower(s)); address.IsFurtherNetwork(network) {
@@ -48,6 +48,15 @@ func Names(text string) []string {
 			return []string{address.OnNetwork(network, id)}
 		case len(id) == len("0x")+64: // A transaction's ID has no network.
 			return []string{id}
+		}
+	}
+	if chain, rest, _ := strings.Cut(strings.ToLower(s), ":"); address.IsUTXO(chain) {
+		switch txid, _, outpoint := strings.Cut(bareHex(rest), ":"); {
+		case len(txid) != 64 || !isHex(txid):
+		case outpoint:
+			return []string{address.OnNetwork(chain, bareHex(rest))}
+		default:
+			return []string{txid}
 		}
 	}
 	if before, height, ok := strings.Cut(s, "@"); ok {

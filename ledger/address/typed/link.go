@@ -49,7 +49,7 @@ func (p Payee) Fits(units string, native bool, decimals uint8, symbol string) er
 	return nil
 }
 
-// link parses a payment link: bitcoin:ADDRESS?amount=… (BIP-21), Solana Pay or
+// link parses a payment link: bitcoin: or litecoin:ADDRESS?amount=… (BIP-21), Solana Pay or
 // ethereum:ADDRESS@CHAIN?value=… (ERC-681). It accepts only a plain payee, because the first
 // address in a link that calls a contract is the contract's, where coins are lost.
 func link(scheme, rest string, chains []string) (Payee, error) {
@@ -61,12 +61,12 @@ func link(scheme, rest string, chains []string) (Payee, error) {
 	}
 	var own []string
 	for _, c := range chains {
-		if namespace, _, _ := strings.Cut(c, ":"); namespace == linkNamespaces[scheme] {
+		if linkScheme(c) == scheme {
 			own = append(own, c)
 		}
 	}
 	if len(chains) > 0 && len(own) == 0 {
-		return Payee{}, fmt.Errorf("the link is for a payment on %s, but the address must be on %s", scheme, orOf(chains))
+		return Payee{}, fmt.Errorf("the link is for a payment on %s, but the address must be on %s", scheme, titled(chains...))
 	}
 	switch scheme {
 	case "ethereum":
@@ -77,7 +77,14 @@ func link(scheme, rest string, chains []string) (Payee, error) {
 	return bitcoinLink(target, fields, own)
 }
 
-var linkNamespaces = map[string]string{"bitcoin": address.NamespaceBitcoin, "ethereum": address.NamespaceEthereum, "solana": address.NamespaceSolana}
+// linkScheme returns the scheme of the payment links on the chain with a CAIP-2 ID, or "".
+func linkScheme(chain string) string {
+	if c := utxoChainOf(chain); c.UTXO != nil {
+		return c.UTXO.LinkScheme
+	}
+	namespace, _, _ := strings.Cut(chain, ":")
+	return map[string]string{address.NamespaceEthereum: "ethereum", address.NamespaceSolana: "solana"}[namespace]
+}
 
 func bitcoinLink(target string, fields url.Values, chains []string) (Payee, error) {
 	if target == "" {
@@ -93,7 +100,7 @@ func bitcoinLink(target string, fields url.Values, chains []string) (Payee, erro
 		switch name := strings.ToLower(key); {
 		case strings.HasPrefix(name, "req-"):
 			return Payee{}, fmt.Errorf("the payment link requires %s, which Coffer does not support: ask the payee for a plain address", Shown(key))
-		case name == "bc" || name == "tb" || name == "bcrt":
+		case slices.Contains(segwitPrefixes[a.Family().Name], name+"1"):
 			for _, v := range values {
 				if other, err := bare(word(v), chains); err != nil || other != a {
 					return Payee{}, errors.New("the payment link contains two addresses: enter only the one that you mean")

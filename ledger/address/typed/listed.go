@@ -1,6 +1,9 @@
 package typed
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
@@ -18,8 +21,8 @@ func WalletChains(ids []string) (chains []Listed) {
 }
 
 // ReadListed is ReadPayee for a cluster's chains. An address on an EVM network can also be written as NAME:ADDRESS.
-// An address without a chain keeps the meaning that it had before any further EVM network was listed, so it is on
-// such a network only if it fits none of the other chains.
+// An address without a chain keeps the meaning that it had before Litecoin or any further EVM network was listed, so
+// it is on one of those only if it fits none of the other chains.
 func ReadListed(text string, chains ...Listed) (Payee, error) {
 	name, rest, _ := strings.Cut(word(text), ":")
 	var fixed, all []string
@@ -27,7 +30,7 @@ func ReadListed(text string, chains ...Listed) (Payee, error) {
 		if address.IsEVM(c.Name) && strings.EqualFold(name, c.Name) && strings.HasPrefix(rest, "0x") {
 			text = c.CAIP2 + ":" + rest
 		}
-		if all = append(all, c.CAIP2); !address.IsFurtherNetwork(c.Name) {
+		if all = append(all, c.CAIP2); !cameLater(c.Name) {
 			fixed = append(fixed, c.CAIP2)
 		}
 	}
@@ -35,4 +38,33 @@ func ReadListed(text string, chains ...Listed) (Payee, error) {
 		return p, nil
 	}
 	return ReadPayee(text, all...)
+}
+
+// cameLater reports whether a listed chain can share addresses with a chain that earlier releases knew.
+func cameLater(name string) bool {
+	return address.IsFurtherNetwork(name) || address.IsUTXO(name) && address.ChainOf(name).Rules > 0
+}
+
+// ReadSigner is ReadListed for the address of a wallet that signs requests. An address on a chain whose wallets
+// cannot sign gets the error of CheckSigner, even if that chain is not listed.
+func ReadSigner(text string, chains ...Listed) (address.CAIP10, error) {
+	signing := slices.DeleteFunc(slices.Clone(chains), func(c Listed) bool { return utxoChainOf(c.CAIP2).NoSigners })
+	p, err := ReadListed(text, signing...)
+	if err == nil {
+		return p.CAIP10, CheckSigner(p.CAIP10)
+	}
+	s := word(text)
+	scheme, _, _ := strings.Cut(strings.ToLower(s), ":")
+	id, _ := address.SplitCAIP10(s)
+	return p.CAIP10, cmp.Or(CheckSigner(id), cannotSign(linkedChain(scheme)), cannotSign(resembledChain(s)), err)
+}
+
+// CheckSigner returns an error that says what to do instead if wallets on a's chain cannot sign requests.
+func CheckSigner(a address.CAIP10) error { return cannotSign(a.Family()) }
+
+func cannotSign(c address.Chain) error {
+	if !c.NoSigners {
+		return nil
+	}
+	return fmt.Errorf("%s wallets cannot sign requests: open an unsigned loan, which needs no signature, or sign with a wallet of another chain", address.NetworkTitle(c.Name, ""))
 }

@@ -21,11 +21,11 @@ func Secret(text string) string {
 		return "a wallet's recovery phrase"
 	}
 	s = word(s)
-	if len(s) > 100 && len(s) < 120 && strings.HasPrefix(s[1:], "prv") && strings.ContainsRune("xyztuvXYZTUV", rune(s[0])) {
+	if len(s) > 100 && len(s) < 120 && (s[1:4] == "prv" && strings.ContainsRune("xyztuvXYZTUV", rune(s[0])) || slices.Contains([]string{"Ltpv", "Mtpv", "ttpv"}, s[:4])) {
 		return "an extended private key"
 	}
-	if len(s) == 51 || len(s) == 52 { // Bitcoin's wallet import format
-		if b, version, err := base58.CheckDecode(s); err == nil && (version == 0x80 || version == 0xef) && len(b) >= 32 {
+	if len(s) == 51 || len(s) == 52 { // the wallet import format of Bitcoin, of Litecoin and of their test networks
+		if b, version, err := base58.CheckDecode(s); err == nil && (version == 0x80 || version == 0xb0 || version == 0xef) && len(b) >= 32 {
 			return "a private key"
 		}
 	}

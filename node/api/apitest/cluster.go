@@ -152,6 +152,7 @@ func (c *Cluster) withKeys() *Cluster {
 	c.Prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
 	ledgerdriver.FundFloats(c.View(), "eth", ether, c.Say)
 	c.startBase()
+	c.startLitecoin()
 	return c
 }
 
@@ -393,6 +394,12 @@ func (c *Cluster) Mine(chain string, n uint64) {
 	c.Say(ledger.KindHeight, []ledger.HeightReport{{Chain: chain, Height: tip.Height + n, Hash: fmt.Sprint(chain, tip.Height+n)}})
 }
 
+// finalize mines the blocks after which a chain's tip is final.
+func (c *Cluster) finalize(chain string) {
+	listed, _ := c.View().Chain(chain)
+	c.Mine(chain, max(12, listed.Final))
+}
+
 // Deposit pays an account's address, and settles whatever must be swept.
 func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units uint64) {
 	c.t.Helper()
@@ -410,10 +417,12 @@ func (c *Cluster) Deposit(account, asset string, purpose ledger.Purpose, units u
 		txid = ledger.NativeIDOn(a.Chain, f.Address, f.Height)
 	} else if address.IsFurtherNetwork(a.Chain) {
 		txid = address.OnNetwork(a.Chain, "0x"+txid)
+	} else {
+		txid = address.OnNetwork(a.Chain, txid)
 	}
 	f.ID, f.Block = txid, "block"
 	c.Say(ledger.KindInflow, f)
-	c.Mine(a.Chain, 12)
+	c.finalize(a.Chain)
 	if ledger.IsEVM(a.Chain) {
 		c.Settle()
 		c.Settle()
@@ -436,7 +445,7 @@ func (c *Cluster) settle(outcome func(ledger.Batch) ledger.Outcome) {
 			Outcome: outcome(b), TxID: fmt.Sprintf("%064x", 1_000_000+b.ID), Fee: fixed.New(1_000), Height: tip.Height, Block: "block",
 		})
 		c.Say(ledger.KindSpent, ledgerdriver.Spent(final))
-		c.Mine(b.Chain, 12)
+		c.finalize(b.Chain)
 		c.Say(ledger.KindFinal, final)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (c *Cluster) Fill(n int) {
 	c.t.Helper()
 	g, v := c.View().Grammar(), c.View()
-	pin := &client.Pin{Cluster: v.Genesis.ClusterName(), Chains: map[string]string{address.ChainBTC: BitcoinCAIP2, address.ChainETH: EthereumCAIP2}}
+	pin := &client.Pin{Cluster: v.Genesis.ClusterName(), Chains: map[string]string{"btc": BitcoinCAIP2, address.ChainETH: EthereumCAIP2}}
 	const each = 20_000 // sats
 	missing := func() int {
 		v := c.View()

@@ -50,6 +50,7 @@ func (c *Cluster) Wait(d time.Duration) {
 	c.Prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
 	c.Say(ledger.KindFee, []ledger.FeeReport{{Chain: "btc", Rate: 1_000}, {Chain: "eth", Rate: 1_000_000_000, Tip: 1_000_000_000}})
 	c.renewBase()
+	c.renewLitecoin()
 }
 
 // Chains and tokens that WithSolanaAndICP adds.

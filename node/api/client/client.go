@@ -217,7 +217,7 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 		if listed := cl.Chain(a.Chain); listed.Name == "" || listed.CAIP2 != a.CAIP2 { // Cluster has compared the chains with the pin.
 			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, AbbreviateAddresses(a.ID), a.Chain, AbbreviateAddresses(a.CAIP2))
 		}
-		if !optionalToken.MatchString(a.Token) || a.Token != "" && a.Chain == address.ChainBTC {
+		if !optionalToken.MatchString(a.Token) || a.Token != "" && address.IsUTXO(a.Chain) {
 			return nil, nil, fmt.Errorf("node %s lists a token whose address is invalid: do not use this node", c.name)
 		}
 		assets[a.ID] = a
@@ -266,8 +266,9 @@ func (c *Client) AssetNamed(ctx context.Context, name string) (Asset, error) {
 }
 
 // Account reads an account. The result has the requested ID, whatever the node answers, because
-// callers derive deposit addresses from it. Its Addresses include the NetworkAddresses. If id is a
-// wallet's address, a client with a pin checks the answer with VerifyLink.
+// callers derive deposit addresses from it. Its Addresses include the NetworkAddresses, and the
+// ChainAddresses on chains that this release knows. If id is a wallet's address,
+// a client with a pin checks the answer with VerifyLink.
 func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 	a, err := get[Account](ctx, c, "/v1/accounts/"+url.PathEscape(id))
 	if err != nil {
@@ -286,6 +287,12 @@ func (c *Client) Account(ctx context.Context, id string) (*Account, error) {
 		}
 	}
 	a.Addresses, a.NetworkAddresses = append(a.Addresses, a.NetworkAddresses...), nil
+	for _, at := range a.ChainAddresses {
+		if address.ChainOf(at.Chain).Name != "" {
+			a.Addresses = append(a.Addresses, at)
+		}
+	}
+	a.ChainAddresses = nil
 	return a, nil
 }
 

@@ -81,7 +81,7 @@ func maxFeeOnTop(action string, to address.CAIP10, net fixed.Int, quote func(to,
 	case opensLoan(action): // The payout may be a day away.
 		most = c.Int(fixed.Parse(first.Suggested))
 		return most, c.Err()
-	case to.Namespace == address.NamespaceBitcoin: // The larger amount may need another coin.
+	case to.Family().UTXO != nil: // The larger amount may need another coin.
 		second, err = quote(to.Address, c.Add(net, withMargin(fee)).String())
 	default: // The ledger accepts no maximum below the usual fee, even if this payee costs less.
 		second, err = quote("", "")

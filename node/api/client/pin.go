@@ -26,7 +26,7 @@ type Pin struct {
 	Genesis string            `json:"genesis"`
 	Keys    []PinnedKey       `json:"keys"`
 	Chains  map[string]string `json:"chains"` // path word to CAIP-2
-	// Taproot: accounts had P2TR addresses besides when the cluster was first met.
+	// Taproot: accounts had P2TR addresses on Bitcoin besides when the cluster was first met.
 	Taproot bool `json:"taproot,omitempty"`
 	// Rotated replaces Keys in the derivation of addresses. It is nil until the pin has advanced.
 	Rotated *RotatedKeys `json:"rotated,omitempty"`
@@ -150,7 +150,7 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 	for _, cl := range clusters {
 		pin = pin.with(cl)
 	}
-	own, err := pin.Derive(account, asset.Chain, purpose)
+	own, err := pin.derive(account, asset.Chain, purpose, true)
 	if err != nil {
 		return Address{}, err
 	}
@@ -190,7 +190,6 @@ func (a Address) namedAs(named Address) bool {
 // name. All addresses come from the pinned keys too.
 func (p *Pin) with(cl *Cluster) *Pin {
 	all := *p
-	all.Taproot = true
 	all.Chains = maps.Clone(p.Chains)
 	for _, c := range cl.Chains {
 		if _, known := all.Chains[c.Name]; !known {
@@ -200,8 +199,23 @@ func (p *Pin) with(cl *Cluster) *Pin {
 	return &all
 }
 
-// Derive computes an account's address from the pinned keys alone.
+// Derive computes an account's address from the pinned keys alone. It has a Taproot address only on Bitcoin, because
+// the pin does not record whether the cluster watches those on other chains. DepositAddress asks the nodes.
 func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
+	return p.derive(account, chain, purpose, p.Taproot && p.Chains[chain] == p.bitcoinChain())
+}
+
+// bitcoinChain returns the CAIP-2 ID of the cluster's Bitcoin network, or "".
+func (p *Pin) bitcoinChain() string {
+	for name, caip2 := range p.Chains {
+		if id, _ := address.SplitCAIP10(caip2 + ":x"); id.IsBitcoin() && id.Family().Name == name {
+			return caip2
+		}
+	}
+	return ""
+}
+
+func (p *Pin) derive(account, chain, purpose string, taproot bool) (Address, error) {
 	id, err := ParseAccount(account)
 	if err != nil {
 		return Address{}, err
@@ -213,6 +227,9 @@ func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
 	}
 	if c.Name == "" || !known {
 		return Address{}, fmt.Errorf("no deposit addresses on chain %q", chain)
+	}
+	if on, _, err := address.UTXONetwork(caip2); err == nil && on.Name != c.Name {
+		return Address{}, fmt.Errorf("chain %q is listed with the ID of a %s network", chain, on.UTXO.Title)
 	}
 	path := address.Path{Chain: c.Name, Role: c.Deposit}
 	switch purpose {
@@ -243,7 +260,7 @@ func (p *Pin) Derive(account, chain, purpose string) (Address, error) {
 	if paid := c.PaidAt(at, child.Pub, path.Subaccount); paid != at {
 		a.ICRC1 = paid
 	}
-	if p.Taproot && chain == address.ChainBTC {
+	if taproot && c.UTXO != nil {
 		_, a.Taproot, err = c.Taproot().Derive(caip2, keys[i].Key, pub, path)
 	}
 	return a, err
@@ -270,7 +287,7 @@ func (c *Client) CheckAddresses(ctx context.Context, a *Account) error {
 	}
 	pin := c.Pin().with(cl)
 	for _, named := range a.Addresses {
-		own, err := pin.Derive(a.ID, named.Chain, named.Purpose)
+		own, err := pin.derive(a.ID, named.Chain, named.Purpose, true)
 		if err != nil {
 			return quotingError{err}
 		}

@@ -46,7 +46,9 @@ func TestTaprootBesides(t *testing.T) {
 		}
 		return a
 	}
-	before, own := derive(met), derive(met.with(&Cluster{}))
+	before := derive(met)
+	met.Taproot = true
+	own := derive(met)
 	if before.Taproot != "" || !strings.HasPrefix(own.Address, "bcrt1q") || !strings.HasPrefix(own.Taproot, "bcrt1p") || own.Pay() != own.Taproot || before.Pay() != own.Address {
 		t.Errorf("derived %+v, before it was there %+v", own, before)
 	}

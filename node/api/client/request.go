@@ -62,6 +62,9 @@ func (c *Client) AccountOf(ctx context.Context, signer address.CAIP10) (string, 
 // error that is address.ErrDestination the Action is complete all the same: the
 // ledger will refuse where it pays to.
 func (c *Client) Prepare(ctx context.Context, cmd address.Command) (Action, error) {
+	if err := cmp.Or(typed.CheckSigner(cmd.Signer), typed.CheckSigner(cmd.NewWallet)); err != nil {
+		return Action{}, err
+	}
 	g, err := c.Grammar(ctx)
 	if err != nil {
 		return Action{}, err
@@ -168,7 +171,7 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 		}
 		fee = quote.Suggested
 		if action == address.ActionClaim {
-			if fee, err = c.claimFee(ctx, account, signer, p.Pool, quote); err != nil {
+			if fee, err = c.claimFee(ctx, account, signer, to, p.Pool, quote); err != nil {
 				return Action{}, err
 			}
 		}
@@ -322,7 +325,7 @@ func (c *Client) prepareLoan(ctx context.Context, cmd address.Command, t LoanTer
 }
 
 // claimFee is the most to offer for a claim.
-func (c *Client) claimFee(ctx context.Context, account string, signer address.CAIP10, pool string, q FeeQuote) (string, error) {
+func (c *Client) claimFee(ctx context.Context, account string, signer, to address.CAIP10, pool string, q FeeQuote) (string, error) {
 	if account == "" {
 		var err error
 		if account, err = c.AccountOf(ctx, signer); err != nil {
@@ -335,7 +338,7 @@ func (c *Client) claimFee(ctx context.Context, account string, signer address.CA
 	}
 	for _, p := range a.Health.Positions {
 		if p.Pool == pool && p.Suspense != nil {
-			return q.OfClaim(p.Suspense.Amount), nil
+			return q.OfClaimTo(to, p.Suspense.Amount), nil
 		}
 	}
 	return q.Suggested, nil
@@ -343,14 +346,21 @@ func (c *Client) claimFee(ctx context.Context, account string, signer address.CA
 
 // OfClaim is the most to offer for claiming that many base units, which may be few: an
 // offer that could eat them up is refused before anything moves.
-func (q FeeQuote) OfClaim(units string) string {
+func (q FeeQuote) OfClaim(units string) string { return q.OfClaimTo(address.CAIP10{}, units) }
+
+// OfClaimTo is OfClaim for a payee. On a UTXO chain, it leaves the payee that chain's dust limit.
+func (q FeeQuote) OfClaimTo(to address.CAIP10, units string) string {
+	dust := uint64(address.BitcoinDust)
+	if chain := to.Family(); chain.UTXO != nil {
+		dust = chain.Least
+	}
 	suggested, ok1 := new(big.Int).SetString(q.Suggested, 10)
 	now, ok2 := new(big.Int).SetString(q.Fee, 10)
 	most, ok3 := new(big.Int).SetString(units, 10)
 	if !ok1 || !ok2 || !ok3 {
 		return q.Suggested
 	}
-	if most.Sub(most, big.NewInt(address.BitcoinDust)); most.Cmp(suggested) < 0 && most.Cmp(now) >= 0 {
+	if most.Sub(most, new(big.Int).SetUint64(dust)); most.Cmp(suggested) < 0 && most.Cmp(now) >= 0 {
 		return most.String()
 	}
 	return q.Suggested

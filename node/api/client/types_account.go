@@ -85,7 +85,7 @@ type Address struct {
 	Role    string `json:"role" doc:"The role in the derivation path." example:"minter"`
 	Address string `json:"address"`
 	ICRC1   string `json:"icrc1,omitempty" doc:"On the Internet Computer, the same account as a principal and subaccount. Tokens accept only this form."`
-	Taproot string `json:"taproot,omitempty" doc:"On Bitcoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently."`
+	Taproot string `json:"taproot,omitempty" doc:"On Bitcoin and Litecoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently."`
 	Key     string `json:"key" doc:"The ID of the master key."`
 	Path    string `json:"path" doc:"The derivation path as CBOR, in hex."`
 }
@@ -111,6 +111,7 @@ type Account struct {
 	Results     []Result    `json:"results" doc:"The results of the account's most recent requests."`
 
 	NetworkAddresses []Address `json:"networkAddresses,omitempty" doc:"The account's deposit addresses on the EVM networks other than Ethereum."`
+	ChainAddresses   []Address `json:"chainAddresses,omitempty" doc:"The account's deposit addresses on Litecoin, and on any chain that a later release adds. Ignore those on chains that you do not know."`
 }
 
 // PayoutList lists the addresses to which an account's payouts may go, including pending changes.

@@ -66,19 +66,19 @@ type Chain struct {
 	Height  uint64            `json:"height" doc:"The greatest block height that factQuorum members have attested."`
 	Reached *time.Time        `json:"reached,omitempty"`
 	Final   uint64            `json:"finality" doc:"The number of confirmations after which a block is final. 0 if the chain reports finality itself."`
-	Rate    uint64            `json:"feeRate" doc:"The fee rate in the chain's own unit: sat/kvB on Bitcoin, and the base fee in wei on Ethereum."`
+	Rate    uint64            `json:"feeRate" doc:"The fee rate in the chain's own unit: sat/kvB on Bitcoin, litoshi/kvB on Litecoin, and the base fee in wei on Ethereum."`
 	Tip     uint64            `json:"tip,omitempty" doc:"The priority fee. On Ethereum it is in wei."`
 	RateAge *uint64           `json:"feeRateAgeSeconds,omitempty"`
 	Vaults  []Address         `json:"vaults,omitempty" doc:"The cluster's vault addresses on this chain. Absent until the cluster has generated its keys."`
 	Floats  map[string]string `json:"gasFloats,omitempty" doc:"The float that the ledger records for each vault, in base units, by vault role."`
 	Needs   map[string]string `json:"needsFloat,omitempty" doc:"The amount of the native coin that the operators must still send to each vault, in base units, by vault role. Until it arrives, the vault's sweeps and payouts wait."`
-	Taproot bool              `json:"taproot,omitempty" doc:"On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses."`
+	Taproot bool              `json:"taproot,omitempty" doc:"True if accounts and vaults also have Taproot (P2TR) addresses. Litecoin reports it only if Bitcoin has them too, so rely on the field taproot of an address there."`
 	Local   *LocalChain       `json:"local,omitempty"`
 
 	FloatTargets map[string]string `json:"floatTargets,omitempty" doc:"The amount of the native coin that each float is configured to start with, in base units, by vault role."`
 
 	Title        string `json:"title,omitempty" doc:"The network's name for people, such as Bitcoin, Base or Arbitrum One. Nodes of earlier releases omit it."`
-	Kind         string `json:"kind,omitempty" doc:"The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks."`
+	Kind         string `json:"kind,omitempty" doc:"The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Litecoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks."`
 	Stalled      bool   `json:"stalled,omitempty" doc:"True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there."`
 	TokenReturns bool   `json:"tokenReturns,omitempty" doc:"True if unlisted tokens can be returned on this network."`
 }

@@ -35,11 +35,11 @@ type Proposal struct {
 	Body    uint64 `json:"body,omitempty" doc:"For leave-hold with the outcome paid, which of the batch's planned transactions made the payout."`
 	TxID    string `json:"txid,omitempty" doc:"For leave-hold, the transaction that made the payout, consumed its anchor, or invalidated the transaction that created the anchor. For debit, the transaction that made the payout."`
 	Fee     string `json:"fee,omitempty" doc:"For leave-hold on Ethereum, the fee that the cluster's sending address paid, in wei."`
-	Height  uint64 `json:"height,omitempty" doc:"For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction."`
+	Height  uint64 `json:"height,omitempty" doc:"For leave-hold with the outcome paid on Bitcoin or Litecoin, the block height of the planned transaction."`
 	Amount  string `json:"amount,omitempty" doc:"For top-up, gas-float, btc-float, book and debit, the amount, in base units."`
-	Coin    string `json:"coin,omitempty" doc:"For btc-float and book, the coin, as txid:vout."`
+	Coin    string `json:"coin,omitempty" doc:"For btc-float and book, the coin, as txid:vout. A coin on Litecoin is ltc:txid:vout."`
 	Address string `json:"address,omitempty" doc:"For gas-float and abandon, the vault's address."`
-	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin, the asset. It takes the place of coin. For debit, the asset that was paid."`
+	Asset   string `json:"asset,omitempty" doc:"For book on a chain other than Bitcoin and Litecoin, the asset. It takes the place of coin. For debit, the asset that was paid."`
 	Account string `json:"account,omitempty" doc:"For debit, the ID of the account."`
 
 	Seats *Seats `json:"seats,omitempty" doc:"For admit, replace, evict, refresh, abort, rollback and rekey, the committee change."`

@@ -70,7 +70,7 @@ func forTests(pin *Pin) error {
 	if pin == nil {
 		return errors.New("a wallet requires a pinned cluster")
 	}
-	if network, err := bitcoinNetwork(pin.Chains[address.ChainBTC]); err != nil || network == address.Mainnet {
+	if network, err := bitcoinNetwork(pin.bitcoinChain()); err != nil || network == address.Mainnet {
 		return errors.New("wallet files are for test networks only, and this cluster does not use a Bitcoin test network")
 	}
 	id, err := address.SplitCAIP10(pin.Chains[address.ChainETH] + ":0")
@@ -193,7 +193,7 @@ func (w *Wallet) SignerP2TR() Signer {
 }
 
 func (w *Wallet) bitcoinSigner(form func(network string, pub []byte) (string, error)) Signer {
-	chain := w.pin.Chains[address.ChainBTC]
+	chain := w.pin.bitcoinChain()
 	network, err := bitcoinNetwork(chain)
 	if err != nil {
 		panic(err) // forTests saw it

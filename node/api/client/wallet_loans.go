@@ -42,6 +42,9 @@ func (c *Client) ofWallet(ctx context.Context, wallet string, find func(context.
 		return nil, err
 	}
 	for _, signer := range typed.Addresses(wallet, slices.Concat(g.Chains, g.Wallets)...) {
+		if !signer.CanSign() {
+			continue
+		}
 		own, err := find(ctx, signer)
 		if err != nil {
 			return nil, err
