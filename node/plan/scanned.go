@@ -96,7 +96,7 @@ func FirstBlock(v *ledger.State, chain string) uint64 {
 	}
 	height := BelowOpenBatches(v, chain, v.Scanned(chain))
 	if ledger.IsUTXO(chain) {
-		return lowerBy(height, ledger.WantedBlocks)
+		return lowerBy(height, ledger.WantedBlocksOn(chain))
 	}
 	return lowerBy(height, searchedBlocks)
 }

@@ -95,7 +95,7 @@ func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
 		return w.Purpose == ledger.PurposeVault
 	}
 	tip, _ := v.Tips.Get(f.Chain)
-	return f.Height+ledger.WantedBlocks < tip.Height && !v.FloatWanted(w)
+	return f.Height+ledger.WantedBlocksOn(f.Chain) < tip.Height && !v.FloatWanted(w)
 }
 
 // retiredVaults returns the addresses of a chain's vaults under retired keys.
