@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -64,13 +65,13 @@ func newServedCluster(t *testing.T, change ...func(*ledger.Genesis)) *servedClus
 	etherPool := func(g *ledger.Genesis) {
 		pool := g.Pools[0]
 		pool.Asset = "eth"
-		g.Pools = []ledger.PoolParam{g.Pools[0], pool, g.Pools[1]}
+		g.Pools = slices.Insert(g.Pools, 1, pool)
 	}
 	c := &servedCluster{
 		Cluster: plantest.Running(t, append(change, etherPool)...), t: t,
 		chains: map[string]*chaintest.Fake{}, cursors: map[string]chains.Cursor{},
-		oracle: map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1},
-		market: map[string]uint64{"BTC": 50_000, "ETH": 2_500, "USDT": 1},
+		oracle: map[string]uint64{"btc": 50_000, "eth": 2_500, "ltc": 100, "usdt.eth": 1},
+		market: map[string]uint64{"BTC": 50_000, "ETH": 2_500, "LTC": 100, "USDT": 1},
 	}
 	var err error
 	c.archive, err = ledger.NewState(c.State.Genesis)

@@ -34,9 +34,9 @@ type bondedCluster struct {
 	claimants int
 }
 
-func newBondedCluster(t *testing.T, bond uint64) *bondedCluster {
+func newBondedCluster(t *testing.T, bond uint64, change ...func(*ledger.Genesis)) *bondedCluster {
 	t.Helper()
-	c := &bondedCluster{Cluster: apitest.NewWithKeys(t), t: t, chain: newScriptChain()}
+	c := &bondedCluster{Cluster: apitest.NewWithKeys(t, change...), t: t, chain: newScriptChain()}
 	server := httptest.NewServer(c.chain)
 	t.Cleanup(server.Close)
 	c.url = server.URL
