@@ -2,7 +2,6 @@ export { checksummed } from './address.js'
 export { toDecimal, toUnits } from './amount.js'
 export {
   type Answer,
-  type Ask,
   account,
   accountOf,
   accountsOf,
@@ -16,14 +15,9 @@ export {
   type Params,
   type Pin,
   type Pool,
-  type Prepared,
   pools,
-  prepare,
-  preview,
   read,
-  type Signed,
   statement,
-  submit,
   summary,
   type WalletAccounts,
   why,
@@ -32,5 +26,6 @@ export { type Code, CofferError, wordsOf } from './codes.js'
 export type { Asset } from './coins.js'
 export * from './health.js'
 export { resolveMax } from './most.js'
+export { type Ask, type Prepared, prepare, preview, type Signed, submit } from './requests.js'
 export * from './text.js'
 export * from './watch.js'

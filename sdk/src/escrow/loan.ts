@@ -1,8 +1,9 @@
 /** Reads escrow loans from the nodes, and ends them. Nothing here returns an address to send bitcoin to. */
 import { payee } from '../address.js'
-import { ask, type Coffer, derivable, listed, type Prepared, prepare, read } from '../client.js'
+import { ask, type Coffer, derivable, listed, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { masterKeyOf } from '../keys/rotation.js'
+import { type Prepared, prepare } from '../requests.js'
 import { signerOn } from '../signer.js'
 import { escrowId } from '../text.js'
 import { type Contract, contractOf } from './contract.js'

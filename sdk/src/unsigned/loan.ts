@@ -1,9 +1,10 @@
 /** Opens, finds and restores unsigned loans. They need protocol version 5. */
 import { bytesToHex, randomBytes } from '@noble/hashes/utils.js'
 import type { components } from '../api.js'
-import { ask, type Coffer, checkNames, completed, found, lifetime, payeeWarning, post, read } from '../client.js'
+import { ask, type Coffer, found, read } from '../client.js'
 import { CofferError } from '../codes.js'
 import { inCoins } from '../coins.js'
+import { checkNames, completed, lifetime, payeeWarning, post } from '../requests.js'
 import { makeReceipt, type Receipt, type UnsignedTerms, verifyReceipt } from './receipt.js'
 
 type Schemas = components['schemas']
