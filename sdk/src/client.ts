@@ -9,6 +9,7 @@ import { type Signed, signerOn } from './signer.js'
 import { accountId, escrowId, type Grammar, loanId } from './text.js'
 import { retryAfterSeconds, Traffic } from './traffic.js'
 import { Turns } from './turns.js'
+import { canSign } from './utxo.js'
 
 type Schemas = components['schemas']
 
@@ -169,13 +170,13 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   // Further EVM networks come last, so that a wallet keeps its account when one is listed. The genesis orders them, not the pin.
   const pinned = Object.entries(c.pin.chains)
   const walletChains = list(field(g, 10)).map(text)
-  c.link.known = [...Object.values(c.pin.chains), ...walletChains]
+  c.link.known = [...Object.values(c.pin.chains), ...walletChains].filter(canSign)
   const named = cluster.chains.map(({ name, caip2 }): [string, string] => [name, caip2])
   const fixed = (all: [string, string][]): string[] => all.flatMap(([name, caip2]) => (isFurtherNetwork(name) ? [] : [caip2]))
   const further = [...chains, ...pinned, ...named].map(([, caip2]) => caip2)
   return {
     assets,
-    signers: [...new Set([...fixed(pinned), ...walletChains, ...fixed(named), ...further])],
+    signers: [...new Set([...fixed(pinned), ...walletChains, ...fixed(named), ...further])].filter(canSign),
     grammar: {
       brand: text(field(g, 3)),
       pools: Object.fromEntries(spelled.map(a => [a.id, { symbol: a.symbol, decimals: a.decimals, chain: a.caip2 }])),

@@ -16,7 +16,7 @@ export async function maxFeeOnTop(action: Action, to: string, amount: bigint, qu
   const fixedFee = to.startsWith('icp:')
   if ((action === 'Open loan' || action === 'Open escrow') && !fixedFee) return BigInt(first.suggestedMaxFee) // The payout may be a day away.
   const fee = BigInt(first.fee)
-  // On Bitcoin, the larger amount may need another coin. Elsewhere, the ledger accepts no maximum below the usual fee.
+  // On a UTXO chain, the larger amount may need another coin. Elsewhere, the ledger accepts no maximum below the usual fee.
   const second = BigInt((await (to.startsWith('bip122:') ? quote(to, amount + withMargin(fee)) : quote())).fee)
   const higher = second > fee ? second : fee
   return fixedFee ? higher : withMargin(higher)

@@ -1,6 +1,7 @@
 import { toDecimal, toUnits } from './amount.js'
 import { CofferError } from './codes.js'
 import type { Asset } from './coins.js'
+import { isHrp, utxoChains, utxoOf } from './utxo.js'
 
 /** Why a payee who needs a memo cannot be paid. */
 const noMemo =
@@ -40,12 +41,11 @@ function unitsOf(text: string | undefined, decimals: number): bigint | undefined
 }
 
 /** BIP-21. Fields whose names start with "req-" must not be ignored. */
-function bitcoin(address: string, fields: URLSearchParams): Asked {
+function bip21(address: string, fields: URLSearchParams): Asked {
   if (!address) refuse(`contains no on-chain address: ${plainly}`)
   allow(fields, /^(?!req-)/i)
   for (const [key, other] of fields)
-    if (/^(bc|tb|bcrt)$/i.test(key) && other.toLowerCase() !== address.toLowerCase())
-      refuse('contains two addresses: enter only the one that you mean')
+    if (isHrp(key) && other.toLowerCase() !== address.toLowerCase()) refuse('contains two addresses: enter only the one that you mean')
   return { address, units: unitsOf(single(fields, 'amount'), 8) }
 }
 
@@ -72,15 +72,22 @@ function solana(address: string, fields: URLSearchParams, asset: Asset): Asked {
   return { address, mint, units: unitsOf(single(fields, 'amount'), mint ? asset.decimals : 9) }
 }
 
-const schemes = {
-  bitcoin: { network: 'Bitcoin', namespace: 'bip122:', coin: 'BTC', read: bitcoin },
+interface Scheme {
+  network: string
+  namespace: string
+  coin: string
+  read(target: string, fields: URLSearchParams, asset: Asset): Asked
+}
+
+const schemes: Record<string, Scheme> = {
+  ...Object.fromEntries(utxoChains.map(c => [c.linkScheme, { network: c.title, namespace: 'bip122:', coin: c.symbol, read: bip21 }])),
   ethereum: { network: 'Ethereum', namespace: 'eip155:', coin: 'ETH', read: ethereum },
   solana: { network: 'Solana', namespace: 'solana:', coin: 'SOL', read: solana },
 }
 
 /**
- * The address in a bitcoin:, ethereum: or solana: payment link, after checking that the link asks for this asset and amount. `amount`
- * is in whole coins or "max", and undefined where the request names none. Any other text is returned unchanged.
+ * The address in a bitcoin:, litecoin:, ethereum: or solana: payment link, after checking that the link asks for this asset and amount.
+ * `amount` is in whole coins or "max", and undefined where the request names none. Any other text is returned unchanged.
  */
 export function linkedAddress(typed: string, asset: Asset | undefined, amount?: string): string {
   return readLink(typed, asset, amount).address
@@ -98,12 +105,14 @@ export const noFixedAmount =
 
 /** Like `linkedAddress`, and says whether the link names an amount. Its recipient expects all of that, so the fee must be added. */
 export function readLink(typed: string, asset: Asset | undefined, amount?: string): { address: string; namesAmount: boolean } {
-  const [, scheme, target = '', query = ''] =
-    /^(bitcoin|ethereum|solana):(?:\/\/)?([^?:]*|https?:[^?]*)(?:\?([^#]*).*)?$/is.exec(typed.trim()) ?? []
-  if (scheme === undefined) return { address: typed, namesAmount: false }
-  const { network, namespace, coin, read } = schemes[scheme.toLowerCase() as keyof typeof schemes]
+  const [, prefix = '', target = '', query = ''] = /^([a-z]+):(?:\/\/)?([^?:]*|https?:[^?]*)(?:\?([^#]*).*)?$/is.exec(typed.trim()) ?? []
+  const scheme = prefix.toLowerCase()
+  if (!Object.hasOwn(schemes, scheme)) return { address: typed, namesAmount: false }
+  const { network, namespace, coin, read } = schemes[scheme]!
   if (!asset) return refuse(`does not specify a network: use a CAIP-10 ID such as ${namespace}…:ADDRESS`)
-  if (!asset.caip2.startsWith(namespace)) refuse(`is for a payment on ${network}, but the address must be on ${asset.caip2}`)
+  const utxo = utxoOf(asset.caip2)
+  if (!asset.caip2.startsWith(namespace) || (utxo && utxo.linkScheme !== scheme))
+    refuse(`is for a payment on ${network}, but the address must be on ${utxo?.title ?? asset.caip2}`)
   const { address, units, mint } = read(target, new URLSearchParams(query), asset)
   if (units === undefined || amount === undefined) return { address, namesAmount: Boolean(units) }
   if (asset.token && !mint) refuse(`asks for ${coin}, not for ${asset.symbol}: use the plain address if you mean to send ${asset.symbol}`)

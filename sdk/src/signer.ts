@@ -1,6 +1,7 @@
-import { payee } from './address.js'
+import { checkCanSign, payee } from './address.js'
 import type { components } from './api.js'
 import { CofferError } from './codes.js'
+import { canSign } from './utxo.js'
 
 type Posted = components['schemas']['Signed']
 /** A signature with its scheme. */
@@ -33,9 +34,10 @@ function namespaceOf(address: string): string | undefined {
  */
 export function signerOn(chains: readonly string[], typed: string): string {
   const address = typed.trim()
+  checkCanSign(address)
   if (address.includes(':')) return payee(address)
   const namespace = namespaceOf(address)
-  const chain = namespace && chains.find(id => id.startsWith(`${namespace}:`))
+  const chain = namespace && chains.find(id => id.startsWith(`${namespace}:`) && canSign(id))
   if (chain) return payee(address, chain)
   // The input is not quoted, because it may be a private key that was passed by mistake.
   throw new CofferError('MALFORMED', `the wallet's address is not on any chain that this cluster accepts: ${chains.join(', ')}`)

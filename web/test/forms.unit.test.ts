@@ -4,7 +4,8 @@ import type { Asset } from 'coffer-sdk'
 import { misread, mistyped, typed } from '../src/lib/format.ts'
 import { readPayee } from '../src/lib/payee.ts'
 
-const btc: Asset = { id: 'btc', symbol: 'BTC', decimals: 8, chain: 'btc', caip2: 'bip122:test', token: '', stable: false, pool: true }
+const caip2 = 'bip122:000000000019d6689c085ae165831e93'
+const btc: Asset = { id: 'btc', symbol: 'BTC', decimals: 8, chain: 'btc', caip2, token: '', stable: false, pool: true }
 const eth: Asset = { ...btc, id: 'eth', symbol: 'ETH', decimals: 18, chain: 'eth', caip2: 'eip155:1' }
 const ckusdc: Asset = { ...btc, id: 'usdc.icp', symbol: 'USDC', decimals: 6, chain: 'icp', caip2: 'icp:test', token: 'ledger' }
 const hex = '0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed'

@@ -1,9 +1,11 @@
 /** The terms of an escrow loan, which its address commits to. The Go package ledger/escrow defines them. */
+
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { CofferError } from '../codes.js'
 import { head } from '../keys/cbor-head.js'
+import { isBitcoin } from '../utxo.js'
 import { scriptOf } from './bitcoin.js'
 import { exitDelay, maxBlocks, minBlocks } from './figures.js'
 
@@ -103,7 +105,7 @@ export function validTerms(untrusted: unknown): Terms {
   need(between(t.decimals, 0, 255), 'decimals')
   need(between(t.thresholdBps, 1, 10_000) && between(t.bonusBps, 10_000, 20_000) && between(t.rateLimitBps, 0, 100_000), 'risk parameters')
   need(between(t.feeRate, 1, maxFeeRate), 'fee rate')
-  need(matches(t.refundTo, /^bip122:[0-9a-f]{32}:\w+$/), 'refund address')
+  need(matches(t.refundTo, /^bip122:[0-9a-f]{32}:\w+$/) && isBitcoin(t.refundTo), 'refund address')
   scriptOf(networkOf(t), t.refundTo)
   const { cluster, generation, account, key, quorum, openedHeight, exitHeight, asset, amount, decimals, refundTo } = t
   const { thresholdBps, bonusBps, rateLimitBps, feeRate } = t

@@ -10,6 +10,7 @@ import { confirmAsset, confirmWatched } from '../client.js'
 import { isCode } from '../codes.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
 import { allAddresses, familyOf } from '../networks.js'
+import { utxoNamed, utxoOf } from '../utxo.js'
 import { head } from './cbor-head.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
@@ -33,7 +34,7 @@ export interface Derived {
   address: string
   /** The same account in the ICRC-1 form that wallets use. Exchanges need `address` to send ICP. */
   icrc1?: string
-  /** On Bitcoin, an equivalent address from which the cluster can spend more cheaply. Prefer it for display. */
+  /** On a UTXO chain, an equivalent address from which the cluster can spend more cheaply. Prefer it for display. */
   taproot?: string
   key: string
   /** CBOR in hex */
@@ -52,7 +53,8 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
   const scheme = numbered ? 'ed25519' : 'ecdsa'
   const master = (pin.rotated ?? pin).keys.find(key => key.scheme === scheme)
   if (!master) throw new CofferError('NO_KEYS')
-  const role = roles[chain]!
+  const utxo = utxoNamed(chain)
+  const role = utxo ? 'minter' : 'deposit'
   const subaccount = new Uint8Array(32)
   subaccount.set([purpose === 'supply' ? 1 : 2, 0, 16, ...hexToBytes(account)])
   const own = { chain, role, subaccount, counter: 0n }
@@ -61,7 +63,7 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
   const child = childOf(scheme, master.key, hexToBytes(master.masterPub), by)
   const path = bytesToHex(pathBytes({ ...own, counter: child.counter }))
   const out = { chain: of.chain, caip2, purpose, role, key: master.key, path }
-  if (chain === 'btc') {
+  if (utxo) {
     const shown = pin.taproot && childOf('bip340', master.key, hexToBytes(master.masterPub), by)
     return { ...out, address: p2wpkh(caip2, child.pub), ...(shown && { taproot: p2tr(caip2, shown.pub) }) }
   }
@@ -69,8 +71,6 @@ export function deriveAddress(pin: Pin, of: { account: string; chain: string; pu
   if (chain === 'sol') return { ...out, address: base58.encode(child.pub) }
   return { ...out, ...icpAccount(principalOf(concatBytes(hexToBytes('302a300506032b6570032100'), child.pub)), subaccount) }
 }
-
-const roles: Record<string, string> = { btc: 'minter', eth: 'deposit', sol: 'deposit', icp: 'deposit' }
 
 /**
  * Returns an account's deposit address. It is derived locally, and returned only if the node reports the same one. A
@@ -158,18 +158,10 @@ function edwards(master: Uint8Array, delta: bigint): Uint8Array | undefined {
   return sum.is0() ? undefined : sum.toBytes()
 }
 
-const hrps: Record<string, string> = {
-  '000000000019d6689c085ae165831e93': 'bc',
-  '0f9188f13cb7b2c71f2a335e3a4fc328': 'bcrt',
-  '00000000da84f2bafbbc53dee25a72ae': 'tb', // testnet4
-  '00000008819873e925422c1ff0f99f7c': 'tb', // signet
-  '000000000933ea01ad0ee984209779ba': 'tb', // testnet3
-}
-
-/** The prefix of SegWit addresses on a Bitcoin network. */
+/** The prefix of SegWit addresses on a network of a UTXO chain. */
 export function hrpOf(caip2: string): string {
-  const hrp = hrps[caip2.replace('bip122:', '')]
-  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported Bitcoin network`)
+  const hrp = utxoOf(caip2)?.hrp
+  if (!hrp) throw new CofferError('MALFORMED', `${caip2} is not a supported network of a UTXO chain`)
   return hrp
 }
 

@@ -1,4 +1,5 @@
 import type { Coffer } from '../index.js'
+import { canSign } from '../utxo.js'
 import type { Discovery } from './connector.js'
 import type { Found } from './wallet.js'
 
@@ -41,7 +42,7 @@ export function watchWallets(c: Coffer, listener: (found: Found[]) => void): () 
     listener([...found])
   }
   const started = Object.entries(families).map(async ([namespace, load], i) => {
-    const chain = c.signers.find(signer => signer.startsWith(`${namespace}:`))
+    const chain = c.signers.find(signer => signer.startsWith(`${namespace}:`) && canSign(signer))
     if (!chain) return
     const discover = await load(c, chain)
     if (state === 'stopped') return

@@ -1,6 +1,7 @@
 <script lang="ts">
-// A guardian's claim page. It connects a wallet, and needs no node of the cluster.
 import { signerOn } from 'coffer-sdk/signer.ts'
+// A guardian's claim page. It connects a wallet, and needs no node of the cluster.
+import { isBitcoin } from 'coffer-sdk/utxo.ts'
 import { type Found, paste, type Wallet, walletLinks } from 'coffer-sdk/wallets'
 import { bare } from '../lib/format.ts'
 import { wallet } from '../lib/wallet.svelte.ts'
@@ -98,7 +99,7 @@ function disconnect() {
   </section>
   {#if current}
     {#key current}
-      <WalletClaims signing={current} bitcoin={chains.find(chain => chain.startsWith('bip122:'))} />
+      <WalletClaims signing={current} bitcoin={chains.find(isBitcoin)} />
     {/key}
   {/if}
 </main>

@@ -1,6 +1,7 @@
 <script lang="ts">
-// Lets the borrower choose the wallet that holds the escrow's key, and passes it to `use`. It also exchanges PSBTs with an outside wallet.
 import { type EscrowSigner, keySigner, pastedKey, psbtSigner, type Signer } from 'coffer-sdk/escrow'
+// Lets the borrower choose the wallet that holds the escrow's key, and passes it to `use`. It also exchanges PSBTs with an outside wallet.
+import { isBitcoin } from 'coffer-sdk/utxo.ts'
 import { type Found, watchWallets } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { iconOf } from '../lib/connection.ts'
@@ -27,7 +28,7 @@ let asking = $state('')
 let outside = $state(false)
 let entered = $state('')
 let exchange = $state.raw<{ psbt: string; answer(signed: string | Uint8Array): void }>()
-$effect(() => net.client && watchWallets(net.client, all => (found = all.filter(f => f.chain.startsWith('bip122:')))))
+$effect(() => net.client && watchWallets(net.client, all => (found = all.filter(f => isBitcoin(f.chain)))))
 
 async function run(name: string, signer: () => Signer | Promise<Signer>) {
   asking = name

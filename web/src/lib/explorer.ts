@@ -6,6 +6,8 @@
 const explorers = new Map([
   ['bip122:000000000019d6689c085ae165831e93', 'https://mempool.space/tx/'],
   ['bip122:00000008819873e925422c1ff0f99f7c', 'https://mempool.space/signet/tx/'],
+  ['bip122:12a765e31ffd4059bada1e25190f6e98', 'https://litecoinspace.org/tx/'],
+  ['bip122:4966625a4b2851d9fdee139e56211a0d', 'https://litecoinspace.org/testnet/tx/'],
   ['eip155:1', 'https://etherscan.io/tx/'],
   ['eip155:11155111', 'https://sepolia.etherscan.io/tx/'],
   ['eip155:10', 'https://optimistic.etherscan.io/tx/'],

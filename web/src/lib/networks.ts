@@ -6,7 +6,9 @@ import { chainName, listing } from './words.ts'
 
 /** What becomes of other coins at an asset's deposit address. `returns` says whether the cluster returns unlisted tokens there. */
 export function mistakes(asset: Asset, all: Asset[], returns: boolean): string {
-  if (asset.caip2.startsWith('bip122:'))
+  if (asset.chain === 'ltc')
+    return 'Inscriptions and LTC-20 tokens are spent as plain litecoin and lost. Do not use Lightning or wrapped litecoin.'
+  if (asset.chain === 'btc')
     return 'Inscriptions, runes and BRC-20 tokens are spent as plain bitcoin and lost. Do not use Lightning or wrapped bitcoin.'
   if (!isEvm(asset.caip2)) return 'Unlisted tokens are not credited and cannot be returned. No memo is needed.'
   const others = [...new Set(all.filter(a => isEvm(a.caip2) && a.chain !== asset.chain).map(a => chainName(a.chain)))]

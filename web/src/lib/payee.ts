@@ -1,13 +1,15 @@
 /** Reads an address or payment link as people paste it. */
+
 import type { Asset } from 'coffer-sdk'
 import { payee } from 'coffer-sdk/address.ts'
 import { linkWarning, noFixedAmount, readLink } from 'coffer-sdk/link.ts'
+import { chainsOfAddress, isMweb } from 'coffer-sdk/utxo.ts'
 import { cleaned } from './format.ts'
 import { chainName, failure, sentence } from './words.ts'
 
 /** What addresses look like, by CAIP-2 namespace. Other text may be a secret, so it is neither repeated nor sent to a node. */
-const shapes: Record<string, RegExp> = {
-  bip122: /^((bc|tb|bcrt)1\w{8,87}|[123mn]\w{25,34})$/i,
+const shapes: Record<string, Pick<RegExp, 'test'>> = {
+  bip122: { test: text => isMweb(text) || chainsOfAddress(text).length > 0 },
   eip155: /^(0x)?[\da-f]{40}$/i,
   solana: /^[1-9A-HJ-NP-Za-km-z]{32,44}$/,
   icp: /^([\da-f]{64}|([a-z2-7]{5}-)+[a-z2-7]{1,5}(-[a-z2-7]{7}\.[\da-f]+)?)$/i,

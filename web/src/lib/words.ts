@@ -1,5 +1,7 @@
 /** The sentences that every page needs. Those about payouts and deposits are in states.ts, which is loaded later. */
+
 import { type Asset, CofferError, type Prepared, wordsOf } from 'coffer-sdk'
+import { utxoChains } from 'coffer-sdk/utxo.ts'
 import { type Coin, ticker } from './format.ts'
 
 /** The cluster's assets. They are set once the page has connected. */
@@ -10,7 +12,7 @@ export const listing = { assets: [] as Asset[] }
  * are never taken from a single node.
  */
 const titles = new Map([
-  ['btc', 'Bitcoin'],
+  ...utxoChains.map(({ name, title }) => [name, title] as const),
   ['eth', 'Ethereum'],
   ['sol', 'Solana'],
   ['icp', 'the Internet Computer'],

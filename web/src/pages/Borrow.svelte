@@ -299,6 +299,7 @@ function next() {
 
         <div class="part">
           {#await later then m}
+            <m.NoSigner chain={give.chain} />
             <m.Address
               label="Address that receives the {ticker(take)}"
               bind:value={() => to, text => (addresses[`to ${take.chain}`] = text)}

@@ -5,6 +5,7 @@ import type { Receipt } from 'coffer-sdk/unsigned/receipt.ts'
 import { untrack } from 'svelte'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { agreedTerms, hasTerms, type LoanTerms as Terms } from '../lib/confirm.ts'
+import { liveDepth } from '../lib/finality.svelte.ts'
 import { clock, coins, price, short, ticker, when } from '../lib/format.ts'
 import { deposits, title } from '../lib/journey.ts'
 import { loanPage } from '../lib/loan.ts'
@@ -55,6 +56,7 @@ const data = live([`account:${id}`, 'markets', 'sessions'], async c => {
 // Nodes of earlier releases have no summary, and the loan must stay manageable without it.
 const summaryReading = live([`account:${id}`], c => readSummary(c, id))
 const summary = $derived(summaryReading.failed ? undefined : summaryReading.value)
+const usualDepth = liveDepth()
 let confirmed: Terms | undefined
 const terms = live([], async c => (confirmed ??= receipt ? undefined : await agreedTerms(c, id)))
 // The page leaves a node that contradicts the terms, and takes its next reading from another.
@@ -167,9 +169,7 @@ const tab = $derived.by(() => {
               </header>
               {#if addresses}
                 <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} />
-                <p class="small">
-                  Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : view.give.chain === 'btc' ? 6 : 0)}.
-                </p>
+                <p class="small">Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : usualDepth(view.give.id))}.</p>
               {:else}
                 <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
               {/if}

@@ -1,5 +1,6 @@
 <script lang="ts">
 import { familyOf } from 'coffer-sdk/networks.ts'
+import { utxoChains } from 'coffer-sdk/utxo.ts'
 import { live, net } from '../lib/cluster.svelte.ts'
 import { bare, coins, span, thousands, when } from '../lib/format.ts'
 import { payout, title } from '../lib/journey.ts'
@@ -24,7 +25,7 @@ const stops = $derived(data?.value ? payout(data.value.o, data.value.w, data.val
 const ended = (o: Schemas['OutflowDetail']) => o.paid || o.state === 'REFUNDED'
 /** Why at most one attempt can pay, by chain. */
 const anchors: Record<string, string> = {
-  btc: 'spends the same coin',
+  ...Object.fromEntries(utxoChains.map(({ name }) => [name, 'spends the same coin'])),
   eth: 'uses the same nonce',
   sol: 'allocates the same marker account',
   icp: 'has the same timestamp and memo',

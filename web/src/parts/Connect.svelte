@@ -1,9 +1,11 @@
 <script lang="ts">
-// The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
 import { isFurtherNetwork } from 'coffer-sdk/networks.ts'
+import { utxoChains } from 'coffer-sdk/utxo.ts'
 import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { adopt, chainOf, disconnect, external, iconOf, named, type Role, restore } from '../lib/connection.ts'
+// The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
+import { draft } from '../lib/draft.svelte.ts'
 import { bare, short } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'
 import type { Wallet } from '../lib/types.ts'
@@ -58,6 +60,8 @@ const chains = $derived(
     (c, i, all) => networks[c.split(':')[0] ?? ''] && !(isFurtherNetwork(listedAs(c) ?? 'eth') && all.findIndex(id => isOn(c, id)) < i),
   ),
 )
+/** The listed coins whose holders have no wallet to connect. */
+const unsignable = $derived(utxoChains.filter(({ name, canSign }) => !canSign && net.client?.assets[name]?.chain === name))
 let chain = $derived(chains[0] ?? '')
 
 $effect(() => {
@@ -102,6 +106,13 @@ async function end(role: Role) {
   await disconnect(role).catch(() => {
     failed = 'This page has forgotten the wallet, but the wallet may still list it as connected. You can remove it there'
   })
+}
+
+function borrowAgainst(asset: string) {
+  const form = draft('borrow', { give: '', send: '', want: '' })
+  // The amounts in the form were meant for another asset.
+  if (form.give !== asset) Object.assign(form, { give: asset, send: '', want: '' })
+  wallet.asking = false
 }
 
 async function elsewhere(e: Event) {
@@ -158,6 +169,14 @@ async function elsewhere(e: Event) {
   {/if}
   {#if failed}
     <p class="says anywhere" role="alert">{failure(failed)}</p>
+  {/if}
+  {#if wallet.asking === true && !wallet.current}
+    {#each unsignable as { name, title, symbol } (name)}
+      <p class="small">
+        {title} wallets cannot sign requests. To supply {symbol}, connect a wallet of another chain. To borrow against it, you need none:
+        <a href="#/" onclick={() => borrowAgainst(name)}>open a loan that needs no signature</a>.
+      </p>
+    {/each}
   {/if}
   {#if links.length > 0}
     <fieldset>

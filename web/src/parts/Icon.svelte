@@ -5,6 +5,7 @@ const dollar = 'M15 8.5H9v3.5h6v3.5H9M12 5.5v3m0 7v3'
 /** The color and the strokes of each icon, on a grid of 24 by 24. */
 const icons = new Map([
   ['BTC', ['#a85400', 'M9 7.5h5v4H9h6.5v5H9zM12 5v2.5m0 9V19']],
+  ['LTC', ['#345d9d', 'M10.5 6.5v10h6M7.5 13l6-2.5']],
   ['ETH', ['#4b55a8', 'M7 7.5h10M9 12h6M7 16.5h10']],
   ['SOL', ['#7a3fa6', 'M9.5 9.5h5v5h-5zM12 4.5v3m0 9v3M4.5 12h3m9 0h3']],
   ['ICP', ['#a8326b', 'M6 7h7v7H6zM11 10h7v7h-7z']],

@@ -1,5 +1,4 @@
 <script lang="ts">
-// The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import { afterCut, health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { bps, coins, price, ticker, when } from '../lib/format.ts'
@@ -7,6 +6,8 @@ import { worse } from '../lib/health.ts'
 import { liquidationPrices } from '../lib/loan-risk.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
+// The figures of a loan that is being entered. They are estimates until a node has quoted it.
+import FinalityNotice from './FinalityNotice.svelte'
 import Health from './Health.svelte'
 import PriceChart from './PriceChart.svelte'
 import Term from './Term.svelte'
@@ -59,6 +60,7 @@ function received(deducted = '0'): string {
     <strong>{received(fee)}</strong><small>{maxFee ? `at least ${received(maxFee)}` : fee ? 'estimate' : 'less the network fee'}</small>
   </dd>
 </dl>
+<FinalityNotice asset={give.id} />
 <TheftCover />
 <details class="more">
   <summary>Fees and limits</summary>

@@ -36,7 +36,7 @@ function getBack() {
     <small>{view.auto ? 'No signature needed' : 'Needs your signature'}</small>
   </header>
   {#if view.auto?.state === 'CONFIRMING'}
-    <p>Your collateral will be sent to {@render address()} once your Bitcoin deposit is final.</p>
+    <p>Your collateral will be sent to {@render address()} once your deposit is final.</p>
   {:else if view.auto?.waits}
     <p class="says">{refusal(view.auto.waits)} Coffer retries automatically.</p>
   {:else if view.returning}

@@ -1,6 +1,7 @@
 <script lang="ts">
-// An account's controllers and payout list. Each change is a request that one of its wallets signs.
 import type { Ask } from 'coffer-sdk'
+// An account's controllers and payout list. Each change is a request that one of its wallets signs.
+import { chainsOfAddress, utxoOf } from 'coffer-sdk/utxo.ts'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
 import { bare, short, when } from '../lib/format.ts'
@@ -20,15 +21,18 @@ const form = $derived(draft(name, { chosen: '', to: '' }))
 /** The prefixes by which an address's chain can be recognized. */
 const begins: Record<string, RegExp> = {
   eth: /^(0x|ethereum:|eip155:)/i,
-  btc: /^((bc|tb|bcrt)1|bitcoin:|bip122:)/i,
   sol: /^solana:/i,
   icp: /^(icp:|\w{5}-)/i,
 }
 /** A CAIP-10 ID or a payment link can name one of several EVM networks. */
 const named = $derived(/^(?:eip155:|ethereum:[^@]*@)(\d+)/i.exec(form.to.trim())?.[1])
-const looks = $derived(
-  (chains.find(([caip2]) => caip2 === `eip155:${named}`) ?? chains.find(([, name]) => begins[name]?.test(form.to.trim())))?.[0],
-)
+function fits([caip2, name]: [string, string]): boolean {
+  const [text, utxo] = [form.to.trim(), utxoOf(caip2)]
+  if (!utxo) return begins[name]?.test(text) === true
+  const linked = [caip2, utxo.linkScheme].some(prefix => text.toLowerCase().startsWith(`${prefix}:`))
+  return linked || chainsOfAddress(text).some(chain => chain.name === name)
+}
+const looks = $derived((chains.find(([caip2]) => caip2 === `eip155:${named}`) ?? chains.find(fits))?.[0])
 const chain = $derived(form.chosen || looks || chains[0]?.[0] || '')
 const asset = $derived.by(() => {
   const onChain = Object.values(net.client?.assets ?? {}).filter(a => a.caip2 === chain)

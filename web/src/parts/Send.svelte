@@ -1,6 +1,7 @@
 <script lang="ts">
-// Pays a deposit address from a connected wallet. While a transfer is under way, it replaces every invitation to pay, `children` included.
 import { read } from 'coffer-sdk'
+// Pays a deposit address from a connected wallet. While a transfer is under way, it replaces every invitation to pay, `children` included.
+import { canSign } from 'coffer-sdk/utxo.ts'
 import { type Snippet, tick } from 'svelte'
 import { baseline, type Destination, hasArrived } from '../lib/arrival.ts'
 import { live, oldestReading } from '../lib/cluster.svelte.ts'
@@ -133,8 +134,8 @@ function dismiss() {
             : 'Checking for earlier deposits.'}
         onsend={send}
       />
-    {:else if !covered && to.asset.chain !== 'icp'}
-      <!-- Internet Identity, the only connector for the Internet Computer, cannot send. -->
+    {:else if !covered && to.asset.chain !== 'icp' && canSign(to.asset.caip2)}
+      <!-- Internet Identity, the only connector for the Internet Computer, cannot send. Litecoin has no connector. -->
       <p class="does offer">
         <button type="button" class={{ main: !wallet.current?.test }} onclick={() => (wallet.asking = { chain: to.asset.caip2 })}>
           Pay from a wallet

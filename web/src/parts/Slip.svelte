@@ -1,5 +1,4 @@
 <script lang="ts">
-// A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
 import { type Snippet, untrack } from 'svelte'
@@ -16,6 +15,8 @@ import { senderOn, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, failure, onNetwork, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
+// A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
+import FinalityNotice from './FinalityNotice.svelte'
 import MessageLengths from './MessageLengths.svelte'
 import PoolRoom from './PoolRoom.svelte'
 import Qr from './Qr.svelte'
@@ -154,6 +155,7 @@ async function faucet(address: string) {
           : 'You cannot withdraw it until the halt ends.'}
       </p>
     {/if}
+    <FinalityNotice asset={pool} repay={purpose === 'repay'} />
     {#if purpose === 'supply'}
       <PoolRoom id={pool} {amount} />
       <TheftCover />

@@ -1,10 +1,12 @@
 <script lang="ts">
-// What happens after the borrow form is submitted.
 import type { Pool } from 'coffer-sdk'
+// What happens after the borrow form is submitted.
+import { liveDepth } from '../lib/finality.svelte.ts'
 import { ticker } from '../lib/format.ts'
 import { usualWait } from '../lib/wait.ts'
 
 const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: boolean; unsigned: boolean } = $props()
+const depth = liveDepth()
 </script>
 
 <details class="more">
@@ -24,7 +26,7 @@ const { give, take, returning, unsigned }: { give: Pool; take: Pool; returning: 
     </li>
     <li class="next">
       <span></span>
-      <div>Your deposit is final after {usualWait(give.chain, give.chain === 'btc' ? 6 : 0)}</div>
+      <div>Your deposit is final after {usualWait(give.chain, depth(give.id))}</div>
     </li>
     <li class="next">
       <span></span>

@@ -1,5 +1,6 @@
 <script lang="ts">
 // How the collateral of an unsigned loan that has ended gets back to its return address.
+import { utxoNamed } from 'coffer-sdk/utxo.ts'
 import { coins, ticker, when } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { positionIn } from '../lib/position.ts'
@@ -22,7 +23,7 @@ const waits = $derived(auto?.waits)
   {#if auto?.retryAt}
     <p class="says">The last payout failed or was canceled, and the coins are still in this loan. Next attempt: {when(auto.retryAt)}.</p>
   {:else if auto?.state === 'CONFIRMING'}
-    <p>Your collateral will be sent to the return address once your Bitcoin deposit is final.</p>
+    <p>Your collateral will be sent to the return address once your deposit is final.</p>
   {:else if view.returning && waits}
     <p class="says">{refusal(waits)} Coffer retries automatically.</p>
   {:else if view.returning}
@@ -33,7 +34,7 @@ const waits = $derived(auto?.waits)
   {:else}
     <p>Do not send more. Any {ticker(give)} that still arrives goes to the return address if it covers the network fee.</p>
   {/if}
-  {#if (auto?.retryAt || waits) && Number(view.kept) > 0}
+  {#if (auto?.retryAt || waits) && Number(view.kept) > 0 && utxoNamed(give.chain)?.canSign !== false}
     <details>
       <summary>If the return address can sign, you can also withdraw to another address</summary>
       {#if account.controllers.includes(wallet.current?.signer ?? '')}

@@ -1,7 +1,8 @@
 <script lang="ts">
-// The fixed terms of an unsigned loan. Anybody can make such a loan and share its link, so they precede every deposit address.
 import type { Coffer } from 'coffer-sdk'
 import type { UnsignedAsk } from 'coffer-sdk/unsigned/loan.ts'
+// The fixed terms of an unsigned loan. Anybody can make such a loan and share its link, so they precede every deposit address.
+import { canSign, utxoOf } from 'coffer-sdk/utxo.ts'
 import { bare } from '../lib/format.ts'
 import { assetName } from '../lib/unsigned.ts'
 
@@ -22,7 +23,7 @@ const { c, terms, stage }: { c: Coffer; terms: UnsignedAsk; stage: 'unfunded' | 
     <dt>Overpayment address</dt>
     <dd>
       {#if !terms.overpaymentTo}
-        None. An overpayment stays in the loan unless the return address can sign.
+        None. An overpayment stays in the loan{canSign(terms.refundTo) ? ' unless the return address can sign' : ''}.
       {:else if terms.overpaymentTo === terms.to}
         The payout address
       {:else}
@@ -38,7 +39,11 @@ const { c, terms, stage }: { c: Coffer; terms: UnsignedAsk; stage: 'unfunded' | 
           <li>
             Do not use an exchange’s address as the return address. The exchange would control the loan, and may not credit the return.
           </li>
-          <li>A wallet that cannot sign messages cannot claim insurance.</li>
+          {#if canSign(terms.refundTo)}
+            <li>A wallet that cannot sign messages cannot claim insurance.</li>
+          {:else}
+            <li>{utxoOf(terms.refundTo)?.title} wallets cannot sign requests, so you cannot claim insurance for this loan.</li>
+          {/if}
           <li>
             {terms.overpaymentTo ? 'Only the two assets of this loan come' : 'Only the collateral comes'} back automatically. Send no other
             asset.

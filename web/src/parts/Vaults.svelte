@@ -36,8 +36,8 @@ const c = $derived(net.client)
         {/each}
       </dl>
       <p class="small">
-        Your browser derived these from the cluster’s keys. Reserves also include coins at deposit addresses, where bitcoin stays until it
-        is spent, and at the vaults of retired keys.
+        Your browser derived these from the cluster’s keys. Reserves also include coins at deposit addresses, where bitcoin and litecoin
+        stay until they are spent, and at the vaults of retired keys.
       </p>
     {:catch}
       <p role="alert">The addresses did not load. Close this list and open it again.</p>
