@@ -2,12 +2,14 @@ package bitcoin
 
 import (
 	"bytes"
+	"cmp"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +27,8 @@ type backend struct {
 	flags func(t *testing.T, path, dir, listen, miner string) []string
 	// mine is the call that makes n blocks paying miner.
 	mine func(n int, miner string) (method string, params []any)
+	// stop ends the daemon; nil: an interrupt.
+	stop os.Signal
 }
 
 var backends = []backend{
@@ -91,6 +95,13 @@ func eachBackend(t *testing.T, test func(*testing.T, *regtest)) {
 // start runs the daemon until the test ends, and returns its RPC address.
 func (b backend) start(t *testing.T, miner string) (url string) {
 	t.Helper()
+	url, _ = b.startIn(t, t.TempDir(), miner)
+	return url
+}
+
+// startIn is start with a given data directory and further flags. The test may stop the daemon early.
+func (b backend) startIn(t *testing.T, dir, miner string, flags ...string) (url string, stop func()) {
+	t.Helper()
 	path, missing := b.binary(t)
 	switch {
 	case testing.Short() && b.name != backends[0].name:
@@ -101,8 +112,9 @@ func (b backend) start(t *testing.T, miner string) (url string) {
 	default:
 		t.Skipf("no %s: %s", b.name, missing)
 	}
-	listen, dir := freePort(t), t.TempDir()
-	cmd := exec.Command(path, b.flags(t, path, dir, listen, miner)...)
+	listen := freePort(t)
+	cmd := exec.Command(path, append(b.flags(t, path, dir, listen, miner), flags...)...)
+	cmd.Env = append(os.Environ(), "HOME="+dir) // Debian's launcher of litecoind writes there.
 	var log bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &log, &log
 	if err := cmd.Start(); err != nil {
@@ -110,8 +122,8 @@ func (b backend) start(t *testing.T, miner string) (url string) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt)
+	stop = sync.OnceFunc(func() {
+		_ = cmd.Process.Signal(cmp.Or(b.stop, os.Interrupt))
 		select {
 		case <-done:
 		case <-time.After(10 * time.Second):
@@ -119,6 +131,7 @@ func (b backend) start(t *testing.T, miner string) (url string) {
 			<-done
 		}
 	})
+	t.Cleanup(stop)
 	url = "http://" + listen
 	rpc := clientOf(t, url, "u", "p")
 	tick := time.NewTicker(50 * time.Millisecond)
@@ -134,7 +147,7 @@ func (b backend) start(t *testing.T, miner string) (url string) {
 		case <-tick.C:
 			var hash string
 			if rpc.call(t.Context(), &hash, "getbestblockhash") == nil {
-				return url
+				return url, stop
 			}
 		}
 	}

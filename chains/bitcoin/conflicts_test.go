@@ -29,7 +29,7 @@ func (w *regtest) minedAnchor(t *testing.T, deposit wire.OutPoint) ledger.Revers
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ledger.ReversedAnchor{Batch: 7, Outpoint: outpointName(deposit), Height: height, Block: w.block(t, height).Hash().String()}
+	return ledger.ReversedAnchor{Batch: 7, Outpoint: w.chain(t).coinName(deposit), Height: height, Block: w.block(t, height).Hash().String()}
 }
 
 // conflictWatcher is a node that follows the chain and looks for a conflict with one anchor.

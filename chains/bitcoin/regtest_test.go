@@ -32,13 +32,14 @@ const (
 // regtest is a real node and a faucet, as a chaintest.World.
 type regtest struct {
 	backend
-	param  ledger.ChainParam
-	url    string
-	rpc    *client
-	key    *secp256k1.PrivateKey // the faucet's and the miner's
-	coins  []wire.OutPoint       // of faucetCoin each
-	rest   wire.OutPoint         // of the faucet
-	nextID uint64
+	network string
+	param   ledger.ChainParam
+	url     string
+	rpc     *client
+	key     *secp256k1.PrivateKey // the faucet's and the miner's
+	coins   []wire.OutPoint       // of faucetCoin each
+	rest    wire.OutPoint         // of the faucet
+	nextID  uint64
 }
 
 func startRegtest(t *testing.T, b backend) *regtest {
@@ -46,6 +47,7 @@ func startRegtest(t *testing.T, b backend) *regtest {
 	reference := "0f9188f13cb7b2c71f2a335e3a4fc328"
 	w := &regtest{
 		backend: b,
+		network: address.Regtest,
 		param:   ledger.ChainParam{Name: "btc", CAIP2: "bip122:" + reference, Final: 6, MinRate: 1500},
 		key:     secp256k1.PrivKeyFromBytes([]byte("the faucet of the adapter tests.")),
 	}
@@ -57,7 +59,7 @@ func startRegtest(t *testing.T, b backend) *regtest {
 
 func (w *regtest) address(t *testing.T, key *secp256k1.PrivateKey) string {
 	t.Helper()
-	a, err := address.P2WPKH(address.Regtest, key.PubKey().SerializeCompressed())
+	a, err := address.P2WPKH(w.network, key.PubKey().SerializeCompressed())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +68,7 @@ func (w *regtest) address(t *testing.T, key *secp256k1.PrivateKey) string {
 
 func (w *regtest) script(t *testing.T, addr string) []byte {
 	t.Helper()
-	s, err := address.ScriptOf(address.Regtest, addr)
+	s, err := address.ScriptOf(w.network, addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,12 +152,16 @@ func (w *regtest) Mine(t *testing.T, n int) {
 	}
 }
 
-func (w *regtest) Finalize(t *testing.T) { w.Mine(t, 6) }
+func (w *regtest) Finalize(t *testing.T) { w.Mine(t, int(w.param.Final)) }
 
 // Reorg mines empty blocks by hand: the node's own miner would take back what
 // the fork returned to its memory pool.
 func (w *regtest) Reorg(t *testing.T, depth int) {
 	t.Helper()
+	if w.network == address.LitecoinRegtest {
+		w.reorgByInvalidation(t, depth)
+		return
+	}
 	best, err := w.chain(t).Best(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -220,7 +226,8 @@ func (w *regtest) deposit(t *testing.T, addr string) ledger.InflowFact {
 	tx.AddTxOut(wire.NewTxOut(faucetCoin-faucetFee, w.script(t, addr)))
 	w.send(t, tx, w.key, faucetCoin)
 	return ledger.InflowFact{
-		Chain: "btc", ID: tx.TxHash().String() + ":0", Address: addr, Asset: "btc", Amount: fixed.New(faucetCoin - faucetFee),
+		Chain: w.param.Name, ID: address.OnNetwork(w.param.Name, tx.TxHash().String()+":0"), Address: addr, Asset: w.param.Name,
+		Amount: fixed.New(faucetCoin - faucetFee),
 	}
 }
 
@@ -253,14 +260,14 @@ func (w *regtest) Batch(t *testing.T) chaintest.Batch {
 		b.Anchor.Attempts = append(b.Anchor.Attempts, ledger.Attempt{K: k, Bitcoin: p})
 	}
 	for _, o := range b.Anchor.Attempts[0].Bitcoin.Outputs {
-		b.Pays = append(b.Pays, ledger.Payment{Asset: "btc", To: o.Address, Amount: fixed.New(o.Sats)})
+		b.Pays = append(b.Pays, ledger.Payment{Asset: w.param.Name, To: o.Address, Amount: fixed.New(o.Sats)})
 	}
 	return b
 }
 
 func (w *regtest) Foreign(t *testing.T, b chaintest.Batch) {
 	t.Helper()
-	op, err := parseOutpoint(b.Anchor.Name)
+	op, err := w.chain(t).parseCoin(b.Anchor.Name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -329,32 +329,33 @@ func TestSpentBondIsNotShownAgain(t *testing.T) {
 	}
 }
 
-func TestLateStart(t *testing.T) {
-	eachBackend(t, func(t *testing.T, w *regtest) {
-		old := w.Deposit(t)
-		w.Mine(t, 1)
-		chaintest.RunLateStart(t, w)
+func TestLateStart(t *testing.T) { eachBackend(t, testLateStart) }
 
-		c := w.chain(t)
-		best, err := c.Best(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		sats, _ := old.Amount.Uint64()
-		ours := func(name string) bool { return name == old.ID }
-		v := chains.View{Watched: chains.Watch(map[string]uint64{old.Address: 0}), First: best, Coin: ours}
-		v.Coins = func(yield func(ledger.Coin, bool) bool) {
-			yield(ledger.Coin{Outpoint: old.ID, Sats: sats, Address: old.Address, Height: 1}, true)
-		}
-		o, cur := caughtUp(t, c, v, nil)
-		h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: "btc", Height: best, Ours: ours})
-		if err != nil || h.Amount != old.Amount || len(o.Inflows) > 0 {
-			t.Errorf("holds %s, %v, after reading %+v; want %s from a lookup", h.Amount, err, o.Inflows, old.Amount)
-		}
-		if found, err := batch[*output](t.Context(), c.rpc, "gettxout", [][]any{{old.ID[:64], 0, false}, {old.ID[:64], 99, false}}); err != nil || found[0] == nil || found[1] != nil {
-			t.Errorf("a batch gives %v, %v", found, err)
-		}
-	})
+func testLateStart(t *testing.T, w *regtest) {
+	old := w.Deposit(t)
+	w.Mine(t, 1)
+	chaintest.RunLateStart(t, w)
+
+	c := w.chain(t)
+	best, err := c.Best(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	sats, _ := old.Amount.Uint64()
+	ours := func(name string) bool { return name == old.ID }
+	v := chains.View{Watched: chains.Watch(map[string]uint64{old.Address: 0}), First: best, Coin: ours}
+	v.Coins = func(yield func(ledger.Coin, bool) bool) {
+		yield(ledger.Coin{Outpoint: old.ID, Sats: sats, Address: old.Address, Height: 1}, true)
+	}
+	o, cur := caughtUp(t, c, v, nil)
+	h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: w.param.Name, Height: best, Ours: ours})
+	if err != nil || h.Amount != old.Amount || len(o.Inflows) > 0 {
+		t.Errorf("holds %s, %v, after reading %+v; want %s from a lookup", h.Amount, err, o.Inflows, old.Amount)
+	}
+	_, outpoint := address.CutOutpoint(old.ID)
+	if found, err := batch[*output](t.Context(), c.rpc, "gettxout", [][]any{{outpoint[:64], 0, false}, {outpoint[:64], 99, false}}); err != nil || found[0] == nil || found[1] != nil {
+		t.Errorf("a batch gives %v, %v", found, err)
+	}
 }
 
 func TestOldCoinThatIsSpentInTheBlockAfterItsAdmission(t *testing.T) {

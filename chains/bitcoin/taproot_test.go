@@ -22,7 +22,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	taproot, err := address.AddressOf(address.Regtest, script)
+	taproot, err := address.AddressOf(w.network, script)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 	}
 	held := func(cur chains.Cursor, height uint64) chains.Held {
 		t.Helper()
-		h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: "btc", Height: height, Ours: func(coin string) bool { return ours[coin] }})
+		h, err := c.Custody(t.Context(), v, cur, chains.Ask{Asset: w.param.Name, Height: height, Ours: func(coin string) bool { return ours[coin] }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func (w *regtest) testTaproot(t *testing.T) {
 	}
 	strangers := v
 	strangers.Coin = nil
-	if h, err := c.Custody(t.Context(), strangers, early, chains.Ask{Asset: "btc", Height: deposited, Ours: func(string) bool { return false }}); err != nil || h.Strangers != fixed.New(2*coin) {
+	if h, err := c.Custody(t.Context(), strangers, early, chains.Ask{Asset: w.param.Name, Height: deposited, Ours: func(string) bool { return false }}); err != nil || h.Strangers != fixed.New(2*coin) {
 		t.Errorf("strangers' coins at our addresses: %+v, %v", h, err)
 	}
 

@@ -19,8 +19,9 @@ import (
 // fakeWorld puts a Fake under the contract test.
 type fakeWorld struct {
 	*chaintest.Fake
-	accounts bool
-	n        uint64
+	accounts      bool
+	coin, network string // of a UTXO chain
+	n             uint64
 }
 
 const (
@@ -28,10 +29,12 @@ const (
 	gwei  = 1_000_000_000
 )
 
-func coinsWorld() *fakeWorld {
-	return &fakeWorld{Fake: chaintest.NewFake(chaintest.FakeConfig{
-		Chain:  ledger.ChainParam{Name: "btc", CAIP2: "bip122:fake", Final: 6, MinRate: 1500},
-		Assets: []ledger.AssetParam{{ID: "btc", Chain: "btc"}},
+func coinsWorld() *fakeWorld { return utxoWorld(ledger.Bitcoin, address.Regtest) }
+
+func utxoWorld(chain, network string) *fakeWorld {
+	return &fakeWorld{coin: chain, network: network, Fake: chaintest.NewFake(chaintest.FakeConfig{
+		Chain:  ledger.ChainParam{Name: chain, CAIP2: "bip122:fake", Final: 6, MinRate: 1500},
+		Assets: []ledger.AssetParam{{ID: chain, Chain: chain}},
 	})}
 }
 
@@ -43,7 +46,10 @@ func accountsWorld() *fakeWorld {
 	})}
 }
 
-func TestFakeCoins(t *testing.T)    { chaintest.Run(t, coinsWorld()) }
+func TestFakeCoins(t *testing.T) { chaintest.Run(t, coinsWorld()) }
+func TestFakeLitecoin(t *testing.T) {
+	chaintest.Run(t, utxoWorld(ledger.Litecoin, address.LitecoinRegtest))
+}
 func TestFakeAccounts(t *testing.T) { chaintest.Run(t, giver{accountsWorld()}) }
 
 // giver is a world with a coin of its own besides.
@@ -70,7 +76,7 @@ func (w *fakeWorld) party(t *testing.T) (*secp256k1.PrivateKey, string) {
 	binary.BigEndian.PutUint64(seed[20:], w.n)
 	key := secp256k1.PrivKeyFromBytes(seed[:])
 	if !w.accounts {
-		addr, err := address.P2WPKH(address.Regtest, key.PubKey().SerializeCompressed())
+		addr, err := address.P2WPKH(w.network, key.PubKey().SerializeCompressed())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +91,7 @@ func (w *fakeWorld) party(t *testing.T) (*secp256k1.PrivateKey, string) {
 
 func (w *fakeWorld) Deposit(t *testing.T) ledger.InflowFact {
 	_, addr := w.party(t)
-	f := ledger.InflowFact{Chain: "btc", Asset: "btc", Address: addr, Amount: fixed.New(100_000)}
+	f := ledger.InflowFact{Chain: w.coin, Asset: w.coin, Address: addr, Amount: fixed.New(100_000)}
 	if w.accounts {
 		f.Chain, f.Asset = "eth", "usdt.eth"
 	}
@@ -102,7 +108,7 @@ func (w *fakeWorld) Batch(t *testing.T) chaintest.Batch {
 		Anchor: chains.Anchor{Batch: w.n, Attempts: []ledger.Attempt{{K: 0}, {K: 1, Kind: ledger.AttemptBump}}},
 	}
 	if !w.accounts {
-		b.Anchor.Name = w.Fake.Deposit(from, "btc", fixed.New(10_000))
+		b.Anchor.Name = w.Fake.Deposit(from, w.coin, fixed.New(10_000))
 		for k := range b.Anchor.Attempts {
 			fee := uint64(200 * (k + 1))
 			b.Anchor.Attempts[k].Bitcoin = &ledger.BitcoinTx{
@@ -114,7 +120,7 @@ func (w *fakeWorld) Batch(t *testing.T) chaintest.Batch {
 			}
 		}
 		b.Pays = []ledger.Payment{
-			{Asset: "btc", To: to, Amount: fixed.New(6_000)}, {Asset: "btc", To: from, Amount: fixed.New(3_800)},
+			{Asset: w.coin, To: to, Amount: fixed.New(6_000)}, {Asset: w.coin, To: from, Amount: fixed.New(3_800)},
 		}
 		w.Fake.Mine(1)
 		return b

@@ -16,6 +16,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -497,7 +498,7 @@ func custody(t *testing.T, w World) {
 		}
 		for i, o := range a.Bitcoin.Outputs {
 			if _, back := b.Addresses[o.Address]; back {
-				ours[fmt.Sprintf("%s:%d", a.Bitcoin.TxID(), i)] = true
+				ours[address.OnNetwork(in.Chain, fmt.Sprintf("%s:%d", a.Bitcoin.TxID(), i))] = true
 			}
 		}
 	}
@@ -533,7 +534,7 @@ func custody(t *testing.T, w World) {
 	}
 	ask.Apart = e.view.Vaults[0]
 	apart := must[chains.Held](t, "apart")(e.chain.Custody(ctx, e.view, e.cursor, ask))
-	if ask.Apart = ""; ledger.IsEVM(in.Chain) && (apart.Apart.IsZero() || apart.Amount.Less(apart.Apart)) || in.Chain == ledger.Bitcoin && !apart.Apart.IsZero() || apart.Amount != alone.Amount || !alone.Apart.IsZero() {
+	if ask.Apart = ""; ledger.IsEVM(in.Chain) && (apart.Apart.IsZero() || apart.Amount.Less(apart.Apart)) || ledger.IsUTXO(in.Chain) && !apart.Apart.IsZero() || apart.Amount != alone.Amount || !alone.Apart.IsZero() {
 		t.Errorf("at one vault %+v, at all %+v", apart, alone)
 	}
 	if full.Waiting != want || !alone.Waiting.IsZero() {
@@ -572,7 +573,7 @@ func custody(t *testing.T, w World) {
 			t.Errorf("after a theft of %d: %+v of %s", tx.Inputs[i].Sats, got, full.Amount)
 		}
 	}
-	if in.Chain == ledger.Bitcoin { // elsewhere the question names deposit addresses, and an amount has no name
+	if ledger.IsUTXO(in.Chain) { // elsewhere the question names deposit addresses, and an amount has no name
 		stranger := w.Deposit(t)
 		e.watch(map[string]uint64{stranger.Address: 0})
 		was := holds("before a stranger's", o.Head.Height)
