@@ -38,6 +38,13 @@ need_bitcoind() {
 	echo "SKIPPED: the tests run on btcd alone"
 }
 
+# need_litecoind installs Debian's litecoind, which the tests find on the PATH. Only CI fails without it.
+need_litecoind() {
+	need litecoind litecoind && return
+	[ -z "${CI:-}" ] || return 1
+	echo "SKIPPED: the tests that need litecoind"
+}
+
 # long_tests prints the tests of the step long of .ci/run, as a regular expression. They are those that the quick suite
 # skips, except the networks of processes, and the series that guard every change of the ledger.
 long_tests() {
