@@ -100,8 +100,8 @@ type Config struct {
 	RaftMillis int      `toml:"raft_millis"` // heartbeat and election timeout; default 1000
 }
 
-// ChainConfig describes one chain endpoint. The user and password may be part of the URL instead. Bitcoin Core's
-// cookie file replaces both, and is read again for each call.
+// ChainConfig describes one chain endpoint. The user and password may be part of the URL instead. The cookie file of
+// Bitcoin Core or Litecoin Core replaces both, and is read again for each call.
 type ChainConfig struct {
 	Name     string `toml:"name"` // as in the genesis
 	URL      string `toml:"url"`

@@ -15,7 +15,7 @@ import (
 // heightsWithin allows for a few calls to each of several remote endpoints.
 const heightsWithin = 30 * time.Second
 
-// Heights returns the current heights of the Bitcoin and EVM networks in l, by name. Every endpoint must
+// Heights returns the current heights of the UTXO chains and EVM networks in l, by name. Every endpoint must
 // be in sync and on the right network. The lowest answer counts, because nodes never read the blocks before the
 // start height in a genesis.
 func (c Config) Heights(ctx context.Context, l ledger.Listing) (map[string]uint64, error) {

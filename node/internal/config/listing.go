@@ -127,10 +127,30 @@ func Ready(ctx context.Context, c Config, v *ledger.State, a ledger.Addition) er
 		}
 		return nil
 	}
-	if err := c.usable(ctx, *a.Chain); err != nil || a.Chain.Kind == "" {
+	switch err := c.usable(ctx, *a.Chain); {
+	case err != nil:
 		return err
+	case ledger.IsUTXO(a.Chain.Name):
+		return c.servesBlocks(ctx, *a.Chain)
+	case a.Chain.Kind != "":
+		return c.hasKind(ctx, *a.Chain)
 	}
-	return c.hasKind(ctx, *a.Chain)
+	return nil
+}
+
+// servesBlocks verifies that each endpoint of a UTXO chain has a safe version and serves readable blocks. A Litecoin
+// node with default settings is reachable but does not, and the doctor checks only chains that are listed.
+func (c Config) servesBlocks(ctx context.Context, p ledger.ChainParam) error {
+	ctx, cancel := context.WithTimeout(ctx, diagnoseWithin)
+	defer cancel()
+	for _, x := range c.endpointsOf(p.Name) {
+		for _, f := range c.diagnoseChain(ctx, x, ledger.Listing{Chains: []ledger.ChainParam{p}}) {
+			if f.Verdict == chains.Failed && slices.Contains([]string{"network", "version", "blocks"}, f.Check) {
+				return fmt.Errorf("endpoint %s of chain %s is not usable: %s. %s", secret.Host(x.URL), p.Name, f.Summary, f.Advice)
+			}
+		}
+	}
+	return nil
 }
 
 // diagnoseWithin leaves time to answer a client of the control socket, which waits for a minute.

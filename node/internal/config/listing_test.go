@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -8,10 +9,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/adapters"
 	"github.com/coffer-network/coffer/node/internal/datadir/datadirtest"
@@ -184,6 +187,40 @@ func TestNoVoteForACanisterThatDoesNotAnswer(t *testing.T) {
 	token.Token = "ss2fx-dyaaa-aaaar-qacoq-cai"
 	if err := c.usable(t.Context(), param, token); err == nil || !strings.Contains(err.Error(), token.Token) {
 		t.Errorf("a canister that does not exist: %v", err)
+	}
+}
+
+// A Litecoin node with default settings is reachable, but none of its blocks can be read.
+func TestNoVoteForLitecoinWithDefaultSerialization(t *testing.T) {
+	const genesis = `"530827f38f93b43ed12af0b3ad25a288dc02ed74d6d7857862df51fc56c416f9"`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct{ Method string }
+		if _, password, _ := r.BasicAuth(); password != "hunter2" || json.NewDecoder(r.Body).Decode(&call) != nil {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		result := map[string]string{
+			"getblockhash": genesis, "getbestblockhash": genesis, "getblockheader": `{"height":500}`,
+			"getblock": `"` + strings.Repeat("00", 80) + `01020000000008"`, // The transaction's flag announces MWEB.
+		}[call.Method]
+		fmt.Fprintf(w, `{"result":%s}`, cmp.Or(result, "null"))
+	}))
+	defer server.Close()
+	g, keys := plantest.Genesis(plantest.Start)
+	v, err := ledger.NewState(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := testConfig(datadirtest.Dir(t, keys[0], "p"))
+	cookie := filepath.Join(t.TempDir(), ".cookie")
+	if err := os.WriteFile(cookie, []byte("__cookie__:hunter2"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Chains = append(c.Chains, ChainConfig{Name: ledger.Litecoin, URL: server.URL, Cookie: cookie})
+	param, _ := ledgerdriver.Litecoin()
+	param.Start = 1
+	if err := Ready(t.Context(), c, v, ledger.Addition{Chain: &param}); err == nil || !strings.Contains(err.Error(), "-rpcserialversion=1") {
+		t.Error(err)
 	}
 }
 

@@ -45,6 +45,7 @@ func example() Config {
 		Chains: []ChainConfig{
 			{Name: ledger.Bitcoin, URL: "http://127.0.0.1:8332", User: "coffer", Password: "…", Cookie: "~/.bitcoin/.cookie"},
 			{Name: ledger.Ethereum, URL: "http://127.0.0.1:8545"},
+			{Name: ledger.Litecoin, URL: "http://127.0.0.1:9332", User: "coffer", Password: "…", Cookie: "~/.litecoin/.cookie"},
 		},
 		Venues: venues.Names(), Prices: []string{"https://prices.example.org/{asset}"},
 		Limits: []policy.Limit{{Asset: "btc", Single: "10000000", Hour: "20000000", Day: "50000000"}}, Screen: "https://screen.example.org/",
@@ -96,7 +97,7 @@ var settingWords = map[string]string{
 	"silence":            "The minimum time that a signing session waits for a connected member that sends nothing.",
 	"raft_millis":        "The Raft heartbeat and election timeout, in milliseconds.",
 
-	"chain":             "Chain endpoints. Every chain needs at least one. An endpoint can lie to you, so use your own\nchain node, or two endpoints from independent providers.",
+	"chain":             "Chain endpoints. Every chain needs at least one. An endpoint can lie to you, so use your own\nchain node, or two endpoints from independent providers. Litecoin Core needs -rpcserialversion=1.",
 	"chain.name":        "",
 	"chain.url":         "Bitcoin Core uses port 8332, or 48332 on testnet4, 38332 on signet",
 	"chain.user":        "user and password can also be part of the URL",
@@ -156,12 +157,13 @@ func SaveNewcomer(c Config, chains []ledger.ChainParam) error {
 	if len(c.Checkpoints) > 0 {
 		all.Checkpoints, enabled["checkpoints"] = c.Checkpoints, true
 	}
-	bitcoin := all.Chains[0] // It shows the keys for credentials.
-	bitcoin.URL, all.Chains = "", nil
+	examples := all
+	all.Chains = nil
 	for _, p := range chains {
 		entry := ChainConfig{Name: p.Name}
-		if p.Name == bitcoin.Name {
-			entry = bitcoin
+		if known := examples.endpointsOf(p.Name); len(known) > 0 { // It may show the keys for credentials.
+			entry = known[0]
+			entry.URL = ""
 		}
 		all.Chains = append(all.Chains, entry)
 	}
