@@ -170,6 +170,7 @@ func (w *regtest) testPegOutMinedAgain(t *testing.T) {
 	const reorganized, sats = 13, 200_000
 	key, to := w.party(t)
 	c, v := w.recent(t), chains.View{Watched: chains.Watch(map[string]uint64{to: 0})}
+	c.param.Start -= 2 // The follower also reads the activation of MWEB and a peg-in.
 	var cur chains.Cursor
 	final := map[string]bool{}
 	follow := func(blocks int) (o chains.Observations) {
