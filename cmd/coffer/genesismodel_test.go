@@ -161,6 +161,7 @@ func TestNetworksThatMakeNoCluster(t *testing.T) {
 func TestModelFloorsHaveSimilarValue(t *testing.T) {
 	const floorUSD = 60_000 // As the model's comment states, with its prices.
 	prices := map[string]float64{"BTC": 50_000, "ETH": 3_000, "SOL": 150, "ICP": 5, "USDT": 1, "USDC": 1}
+	prices["LTC"] = 2 * 100 // Its floors are half as high.
 	g, err := operation.MainNetworkModel()
 	if err != nil {
 		t.Fatal(err)

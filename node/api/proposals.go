@@ -65,6 +65,8 @@ func addition(v *ledger.State, kind ledger.ProposalKind, p client.Proposal) (*le
 		}
 	}
 	switch {
+	case out.Chain != nil && v.Version < address.ChainOf(out.Chain.Name).Rules:
+		return nil, view{v}.requires(address.NetworkTitle(out.Chain.Name, ""), address.ChainOf(out.Chain.Name).Rules)
 	case out.OfNetworks() && !v.Has(ledger.EVMNetworks): // Earlier releases cannot decode these keys.
 		return nil, view{v}.requires("a further EVM network, or an asset with PricedAs,", ledger.EVMNetworks.Since())
 	case kind == ledger.ProposeChain && (out.Chain == nil || out.Asset != nil || out.Pool != nil):

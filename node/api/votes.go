@@ -14,6 +14,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/danielgtaylor/huma/v2"
@@ -281,18 +282,19 @@ func (v view) actEffect(p ledger.Proposal) string {
 	if a.Asset != "" {
 		return fmt.Sprintf("%s: %s of unattributed balance in the vaults is credited to the treasury", a.Asset, v.coins(a.Asset, a.Amount))
 	}
-	native, _ := v.Native(address.ChainOfOutpoint(a.Coin))
-	return fmt.Sprintf("%s: coin %s of %s is credited to the treasury once a quorum has attested it", native.Chain, a.Coin, coinUnit(native).show(a.Amount.String()))
+	chain := address.ChainOfOutpoint(a.Coin)
+	native, _ := v.Native(chain)
+	return fmt.Sprintf("%s: coin %s of %s is credited to the treasury once a quorum has attested it", chain, a.Coin, coinUnit(native).show(a.Amount.String()))
 }
 
 // awaitedVault returns the ledger's spelling of a vault that members can abandon, or else why they cannot.
-func (v view) awaitedVault(typed string) (vault, why string) {
+func (v view) awaitedVault(text string) (vault, why string) {
 	if !v.Has(ledger.Rekey) {
 		return "", v.requires("abandoning a vault", ledger.Rekey.Since())
 	}
 	var awaited []string
 	for _, end := range append(v.AwaitedVaults(), v.BlockedVaults()...) {
-		if strings.EqualFold(end.Address, strings.TrimSpace(typed)) {
+		if strings.EqualFold(end.Address, strings.TrimSpace(text)) {
 			return end.Address, ""
 		}
 		awaited = append(awaited, end.Address)
@@ -389,6 +391,9 @@ func (c control) proposal(p client.Proposal) (ledger.Proposal, string) {
 	slices.SortFunc(out.Changes, func(a, b ledger.Change) int {
 		return slices.Compare([]string{a.Pool, a.Name}, []string{b.Pool, b.Name})
 	})
+	if p.Coin != "" {
+		p.Coin = typed.Names(p.Coin)[0]
+	}
 	if p.Amount != "" {
 		var err error
 		if p.Amount, err = (view{c.b.View()}).amountUnit(p).read(p.Amount); err != nil {

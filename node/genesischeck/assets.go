@@ -18,7 +18,7 @@ const (
 )
 
 // nativeDecimals holds the decimals of each chain's own coin, which is named like the chain.
-var nativeDecimals = map[string]uint8{ledger.Bitcoin: 8, ledger.Ethereum: 18, ledger.Solana: 9, ledger.ICP: 8}
+var nativeDecimals = map[string]uint8{ledger.Bitcoin: 8, ledger.Litecoin: 8, ledger.Ethereum: 18, ledger.Solana: 9, ledger.ICP: 8}
 
 // stablecoinDecimals are the same on every public network that Coffer supports.
 var stablecoinDecimals = map[string]uint8{"USDC": 6, "USDT": 6}
@@ -82,8 +82,8 @@ func checkICPFee(a ledger.AssetParam, c ledger.ChainParam) error {
 
 func checkToken(a ledger.AssetParam) error {
 	switch {
-	case a.Chain == ledger.Bitcoin:
-		return errors.New("there are no tokens on Bitcoin: remove Token")
+	case ledger.IsUTXO(a.Chain):
+		return fmt.Errorf("there are no tokens on %s: remove Token", address.UTXOOf(a.Chain).Title)
 	case nativeDecimals[a.ID] > 0:
 		return errors.New("this ID is reserved for a native coin, which has no Token")
 	case a.Decimals == 0:

@@ -23,6 +23,9 @@ const (
 // solanaID matches the first 32 characters of a genesis hash.
 var solanaID = regexp.MustCompile(`^solana:[1-9A-HJ-NP-Za-km-z]{32}$`)
 
+// leastLitecoinRate is the usual fee rate on Litecoin, in litoshis per 1,000 vbytes.
+const leastLitecoinRate = 10_000
+
 // leastMaxRate holds rates at which a public network confirms nothing. A MaxRate below them was
 // written in the wrong unit.
 var leastMaxRate = map[string]struct {
@@ -30,6 +33,7 @@ var leastMaxRate = map[string]struct {
 	unit string
 }{
 	ledger.Bitcoin:  {1_000, "satoshis per 1,000 vbytes"},
+	ledger.Litecoin: {leastLitecoinRate, "litoshis per 1,000 vbytes"},
 	ledger.Ethereum: {1_000_000, "wei per gas"},
 }
 
@@ -105,6 +109,8 @@ func checkChain(c ledger.ChainParam, listing ledger.Listing) error {
 		return fmt.Errorf("twice MinRate plus MinTip is %d, which exceeds MaxRate, so no payout could ever be planned", 2*c.MinRate+c.MinTip)
 	case public && c.MaxRate < least.rate:
 		return fmt.Errorf("MaxRate is %d, which is too low for any payout to confirm: its unit is %s", c.MaxRate, least.unit)
+	case public && c.Name == ledger.Litecoin && c.MinRate < leastLitecoinRate:
+		return fmt.Errorf("MinRate is %d, but must be at least %d litoshis per 1,000 vbytes: few Litecoin nodes relay a fee bump, so a cheaper payout could stay unconfirmed", c.MinRate, leastLitecoinRate)
 	case public && c.Start == 0 && c.Name != ledger.Solana: // The Solana adapter reads accounts instead of blocks.
 		return errors.New("the first block (Start) is missing or 0, so every node would read the chain's entire history: set it to the current height")
 	case hasAssets && !hasNative && address.FamilyOf(c.Name).Float:

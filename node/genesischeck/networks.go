@@ -74,12 +74,12 @@ func checkNetworkCoin(a ledger.AssetParam, c ledger.ChainParam) error {
 	return nil
 }
 
-// highBridgedCapUSD is the supply cap above which an asset with PricedAs gets a warning. It is half of the caps
-// that the model genesis gives to stablecoins on Ethereum.
+// highBridgedCapUSD is the supply cap above which an asset with PricedAs gets a warning, and so does LTC. It is half
+// of the caps that the model genesis gives to stablecoins on Ethereum.
 const highBridgedCapUSD = 100_000
 
 // roughPrices are in USD. They only have to show the order of magnitude of a cap.
-var roughPrices = map[string]int64{"BTC": 50_000, "ETH": 3_000, "SOL": 150, "ICP": 5}
+var roughPrices = map[string]int64{"BTC": 50_000, "ETH": 3_000, "SOL": 150, "ICP": 5, "LTC": 100}
 
 // Warnings returns the risks in the chains, assets and pools of g that are not certainly mistakes. g may hold only
 // the entries that a vote would add.
@@ -98,6 +98,9 @@ func Warnings(g ledger.Genesis) (warnings []string) {
 		if a, _ := g.Listing().Asset(p.Asset); a.PricedAs != "" && hasHighCap(a, p) {
 			warnings = append(warnings, fmt.Sprintf("asset %s keeps the price of %s even if its bridge or issuer fails, and worthless tokens could then be used to borrow real ones. "+
 				"Keep its SupplyCap below a value of 100,000 USD", a.ID, a.PricedAs))
+		} else if a.Chain == ledger.Litecoin && hasHighCap(a, p) {
+			warnings = append(warnings, "asset ltc: a bug in Litecoin's extension block (MWEB) has created coins before, and such coins could borrow from every pool. "+
+				"Start with a SupplyCap near a value of 50,000 USD")
 		}
 	}
 	return append(warnings, escrowWarnings(g)...)
@@ -106,7 +109,7 @@ func Warnings(g ledger.Genesis) (warnings []string) {
 // hasHighCap reports whether a pool's supply cap is missing or high. Without a rough price, a coin counts as 1 USD.
 func hasHighCap(a ledger.AssetParam, p ledger.PoolParam) bool {
 	value := new(big.Int).SetBytes(p.SupplyCap.Bytes())
-	value.Mul(value, big.NewInt(max(roughPrices[a.PricedAs], 1)))
+	value.Mul(value, big.NewInt(max(roughPrices[a.PriceSymbol()], 1)))
 	limit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(a.Decimals)), nil)
 	return p.SupplyCap.IsZero() || value.Cmp(limit.Mul(limit, big.NewInt(highBridgedCapUSD))) > 0
 }

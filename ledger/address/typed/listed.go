@@ -2,6 +2,7 @@ package typed
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,6 +60,9 @@ func ReadSigner(text string, chains ...Listed) (address.CAIP10, error) {
 	return p.CAIP10, cmp.Or(CheckSigner(id), cannotSign(linkedChain(scheme)), cannotSign(resembledChain(s)), err)
 }
 
+// ErrCannotSign is wrapped by the error of a signer on a chain whose wallets cannot sign.
+var ErrCannotSign = errors.New("wallets cannot sign requests")
+
 // CheckSigner returns an error that says what to do instead if wallets on a's chain cannot sign requests.
 func CheckSigner(a address.CAIP10) error { return cannotSign(a.Family()) }
 
@@ -66,5 +70,5 @@ func cannotSign(c address.Chain) error {
 	if !c.NoSigners {
 		return nil
 	}
-	return fmt.Errorf("%s wallets cannot sign requests: open an unsigned loan, which needs no signature, or sign with a wallet of another chain", address.NetworkTitle(c.Name, ""))
+	return fmt.Errorf("%s %w: open an unsigned loan, which needs no signature, or sign with a wallet of another chain", address.NetworkTitle(c.Name, ""), ErrCannotSign)
 }

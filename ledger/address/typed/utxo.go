@@ -33,7 +33,7 @@ func onUTXO(a address.CAIP10) (address.CAIP10, error) {
 	if network == "" {
 		return a, fmt.Errorf("%s is not a known Bitcoin network or Litecoin network", a.Chain())
 	}
-	wanted := networkTitle(chain, network)
+	wanted := UTXONetworkTitle(chain, network)
 	if digits := bareHex(typed); len(digits) == 40 && isHex(digits) {
 		return a, fmt.Errorf("%s is an Ethereum address, but the address must be on %s", Shown(typed), wanted)
 	}
@@ -53,9 +53,9 @@ func onUTXO(a address.CAIP10) (address.CAIP10, error) {
 	}
 	switch other, on := utxoNetworkOf(a.Address, chain); {
 	case other.Name == chain.Name:
-		return a, fmt.Errorf("%s is an address on %s, but the address must be on %s", Shown(typed), networkTitle(other, on), strings.TrimPrefix(wanted, chain.UTXO.Title+" "))
+		return a, fmt.Errorf("%s is an address on %s, but the address must be on %s", Shown(typed), UTXONetworkTitle(other, on), strings.TrimPrefix(wanted, chain.UTXO.Title+" "))
 	case other.Name != "":
-		return a, fmt.Errorf("%s is an address on %s, but the address must be on %s", Shown(typed), networkTitle(other, on), wanted)
+		return a, fmt.Errorf("%s is an address on %s, but the address must be on %s", Shown(typed), UTXONetworkTitle(other, on), wanted)
 	case begins(typed, mwebPrefixes):
 		return a, fmt.Errorf("%s is a Litecoin MWEB address, which Coffer cannot pay: use an ordinary address on %s", Shown(typed), wanted)
 	case strings.HasPrefix(lower, "ln"):
@@ -111,8 +111,8 @@ func begins(s string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })
 }
 
-// networkTitle names a network of a UTXO chain, as in "Bitcoin signet" or "Litecoin mainnet".
-func networkTitle(c address.Chain, network string) string {
+// UTXONetworkTitle names a network of a UTXO chain, as in "Bitcoin signet" or "Litecoin mainnet".
+func UTXONetworkTitle(c address.Chain, network string) string {
 	return c.UTXO.Title + " " + cmp.Or(strings.TrimPrefix(strings.TrimPrefix(network, c.UTXO.LinkScheme), "-"), address.Mainnet)
 }
 

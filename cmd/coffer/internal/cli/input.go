@@ -101,9 +101,9 @@ func PayTo(flag, to string, a client.Asset, amount string) (string, error) {
 	return p.String(), nil
 }
 
-// AddressOn reads an address on any chain on which the cluster pays. If wallets is set, it also accepts
-// the chains whose wallets can only sign. An address without a chain keeps the meaning that it had before
-// any further EVM network was listed. On such a network, it can be written as NAME:ADDRESS.
+// AddressOn reads an address on any chain on which the cluster pays. If wallets is set, it reads the address
+// of a wallet that signs instead. An address without a chain keeps the meaning that it had before Litecoin or
+// any further EVM network was listed. On an EVM network, it can be written as NAME:ADDRESS.
 func AddressOn(ctx context.Context, c *client.Client, text string, wallets bool) (address.CAIP10, error) {
 	cluster, err := c.Cluster(ctx)
 	if err != nil {
@@ -113,15 +113,24 @@ func AddressOn(ctx context.Context, c *client.Client, text string, wallets bool)
 	for _, x := range cluster.Chains {
 		chains = append(chains, typed.Listed{Name: x.Name, CAIP2: x.CAIP2})
 	}
+	var p typed.Payee
 	if wallets {
-		chains = append(chains, typed.WalletChains(cluster.Wallets)...)
+		p.CAIP10, err = typed.ReadSigner(text, append(chains, typed.WalletChains(cluster.Wallets)...)...)
+	} else {
+		p, err = typed.ReadListed(text, chains...)
 	}
-	p, err := typed.ReadListed(text, chains...)
-	a := p.CAIP10
 	if err != nil {
-		return a, UsageError(err)
+		return p.CAIP10, UsageError(WithSignerAdvice(err))
 	}
-	return a, nil
+	return p.CAIP10, nil
+}
+
+// WithSignerAdvice adds the command for an unsigned loan to typed.ErrCannotSign, and returns any other error as it is.
+func WithSignerAdvice(err error) error {
+	if errors.Is(err, typed.ErrCannotSign) {
+		return fmt.Errorf("%w\nTo open an unsigned loan, run coffer open-loan with --no-wallet", err)
+	}
+	return err
 }
 
 // EndpointArgument returns an address as it was typed, or the content of the file that @FILE names.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coffer-network/coffer/internal/bounded"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/display"
@@ -107,6 +108,9 @@ func (m market) figures(h client.Health) string {
 			now, _ = display.Price(price.High, display.Up)
 		}
 		text += fmt.Sprintf("\nThe loan can be liquidated when %s is %s %s (now %s).", m.symbol(p.Pool), cmp.Or(side, "beyond"), cmp.Or(limit, "$?"), cmp.Or(now, "$?"))
+		if utxo := address.UTXOOf(p.Pool); utxo != nil && utxo.CreditsAtFinal {
+			text += fmt.Sprintf(" A deposit of %s protects the loan only once it is final, which takes about an hour.", m.symbol(p.Pool))
+		}
 	}
 	return text
 }

@@ -33,10 +33,11 @@ this command does:
 
   --networks LIST         Print a TOML template for public networks. Choose at most one of each
                           chain, either from the main networks (bitcoin, ethereum, base, arbitrum,
-                          optimism, solana, icp) or from the test networks (signet, testnet4,
-                          sepolia, hoodi, base-sepolia, arbitrum-sepolia, optimism-sepolia,
-                          solana-devnet). Write any other EVM network as NAME:ID:KIND, such as
-                          mynet:eip155:12345:evm. KIND is evm, op or nitro.
+                          optimism, solana, icp, litecoin) or from the test networks (signet,
+                          testnet4, sepolia, hoodi, base-sepolia, arbitrum-sepolia,
+                          optimism-sepolia, solana-devnet, litecoin-testnet). Write any other EVM
+                          network as NAME:ID:KIND, such as mynet:eip155:12345:evm. KIND is evm, op
+                          or nitro.
   CODE... --dir DIR       With --networks, complete the template. The members come from their member
                           codes, and the start heights from the endpoints in DIR/node.toml.
   --guardians KEYS        With --networks, insure deposits against theft. The cluster then accepts
@@ -206,7 +207,9 @@ func describeEpoch(out io.Writer, g ledger.Genesis) {
 }
 
 // feeRateUnits are the units of a chain's fee rates, where it has an established one.
-var feeRateUnits = map[string]string{ledger.Bitcoin: " sat/kvB", ledger.Ethereum: " wei per gas", ledger.Solana: " micro-lamports per compute unit"}
+var feeRateUnits = map[string]string{
+	ledger.Bitcoin: " sat/kvB", ledger.Litecoin: " litoshi/kvB", ledger.Ethereum: " wei per gas", ledger.Solana: " micro-lamports per compute unit",
+}
 
 func networkOf(c ledger.ChainParam) string {
 	if c.Challenge != "" {

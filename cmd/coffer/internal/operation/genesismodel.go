@@ -28,7 +28,7 @@ const maxClusterName = 24 // bytes
 // networkAliases are other names under which people know the public networks.
 var networkAliases = map[string]string{
 	"devnet": "solana-devnet", "mainnet-beta": "solana", "solana-mainnet": "solana", "solana-mainnet-beta": "solana",
-	"ic": "icp", "internet-computer": "icp",
+	"ic": "icp", "internet-computer": "icp", "ltc": address.Litecoin, "litecoin-mainnet": address.Litecoin,
 }
 
 // modelValues are the operators' choices for a genesis template. Only the networks are required.
@@ -50,7 +50,7 @@ func (v modelValues) write(out io.Writer) error {
 	of := map[string]*address.Network{}
 	for i, n := range on {
 		names = append(names, n.Name)
-		of[strings.SplitN(n.CAIP2, ":", 2)[0]] = &on[i]
+		of[chainOfNetwork(n)] = &on[i]
 	}
 	for _, n := range further {
 		names = append(names, n.Name)
@@ -63,7 +63,7 @@ func (v modelValues) write(out io.Writer) error {
 	}
 	guardians := v.guardians
 	if guardians != nil {
-		if of[address.NamespaceBitcoin] == nil {
+		if of[ledger.Bitcoin] == nil {
 			return cli.Usagef("--guardians requires a Bitcoin network in --networks, because external bonds are locked on Bitcoin")
 		}
 		if guardians, err = guardianKeys(guardians); err != nil {
@@ -86,12 +86,18 @@ func (v modelValues) write(out io.Writer) error {
 	return template.Must(model.Parse(genesisModel)).Execute(out, map[string]any{
 		"Networks": strings.Join(names, ", "), "Name": name,
 		"Version": ledger.NewestRules, "Millis": time.Now().UnixMilli(), "Members": []int{1, 2, 3, 4}, "Real": !test, "Further": further,
-		"Bitcoin": of[address.NamespaceBitcoin], "Ethereum": of[address.NamespaceEthereum],
-		"Solana": of[address.NamespaceSolana], "ICP": of[address.NamespaceICP],
+		"Bitcoin": of[ledger.Bitcoin], "Ethereum": of[ledger.Ethereum], "Litecoin": of[ledger.Litecoin],
+		"Solana": of[ledger.Solana], "ICP": of[ledger.ICP],
 		"Guardians": guardians, "GuardianQuorum": len(guardians)/2 + 1,
 		"Founders": v.members, "F": byzantine, "M": recommendedThreshold(size, byzantine),
 		"Challenge": hex.EncodeToString(challenge), "USDT": usdt,
 	})
+}
+
+// chainOfNetwork returns the name of a public network's chain.
+func chainOfNetwork(n address.Network) string {
+	namespace, reference, _ := strings.Cut(n.CAIP2, ":")
+	return address.CAIP10{Namespace: namespace, Reference: reference}.Family().Name
 }
 
 // newTemplate returns an empty template with the functions that the models call.
@@ -131,7 +137,9 @@ func readNetworks(texts []string) (on []address.Network, further []address.Rollu
 	if len(names) == 0 {
 		return nil, nil, unknownNetwork("", all)
 	}
-	slices.SortFunc(on, func(a, b address.Network) int { return strings.Compare(a.CAIP2, b.CAIP2) })
+	slices.SortFunc(on, func(a, b address.Network) int {
+		return cmp.Or(strings.Compare(chainOfNetwork(a), chainOfNetwork(b)), strings.Compare(a.CAIP2, b.CAIP2))
+	})
 	slices.SortFunc(further, func(a, b address.Rollup) int { return strings.Compare(a.Chain, b.Chain) })
 	return on, further, checkCombination(on, further)
 }
@@ -140,7 +148,7 @@ func readNetworks(texts []string) (on []address.Network, further []address.Rollu
 func checkCombination(on []address.Network, further []address.Rollup) error {
 	const sameChain = "--networks: %s and %s belong to the same chain, and a cluster can use only one network of each chain"
 	for i := 1; i < len(on); i++ {
-		if a, b := on[i-1], on[i]; strings.SplitN(a.CAIP2, ":", 2)[0] == strings.SplitN(b.CAIP2, ":", 2)[0] {
+		if a, b := on[i-1], on[i]; chainOfNetwork(a) == chainOfNetwork(b) {
 			return cli.Usagef(sameChain, a.Name, b.Name)
 		}
 	}
@@ -175,7 +183,7 @@ func unknownNetwork(name string, all []address.Network) error {
 	if s := like.SuggestionsFor(strings.ToLower(name)); name != "" && len(s) > 0 {
 		hint = "; did you mean " + strings.Join(s, " or ") + "?"
 	} else if strings.Contains(strings.ToLower(name), "main") {
-		hint = "; the main networks are bitcoin, ethereum, solana and icp"
+		hint = "; the main networks are bitcoin, ethereum, solana, icp and litecoin"
 	}
 	return cli.Usagef("--networks %s: expected at most one network of each chain, from %s, or another EVM network as NAME:ID:KIND%s", typed.Shown(name), strings.Join(names, ", "), hint)
 }
@@ -186,7 +194,7 @@ var placeholderLine = regexp.MustCompile(`(?m)^\w+ = '<.*$`)
 // MainNetworkModel returns the model genesis for all main networks, with zero values in place of
 // its placeholders.
 func MainNetworkModel() (ledger.Genesis, error) {
-	return modelValues{networks: []string{"bitcoin", "ethereum", "solana", "icp"}}.decode()
+	return modelValues{networks: []string{"bitcoin", "ethereum", "solana", "icp", address.Litecoin}}.decode()
 }
 
 func (v modelValues) decode() (g ledger.Genesis, err error) {

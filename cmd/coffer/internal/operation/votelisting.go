@@ -1,12 +1,14 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
@@ -70,25 +72,35 @@ func newVoteChainCmd() *cobra.Command {
 	var returns, noReturns bool
 	cmd := listingCmd(&cobra.Command{
 		Use: "chain NETWORK|FILE", Short: "Propose to add a chain",
-		Long: `Proposes to add an EVM network, or the chain in FILE. The proposal takes effect two days after it
-passes. The cluster then has vaults on the chain, and new accounts get addresses on it. Existing
-accounts get theirs within minutes to hours. A chain cannot be removed again.
+		Long: `Proposes to add Litecoin, an EVM network, or the chain in FILE. The proposal takes effect two days
+after it passes. The cluster then has vaults on the chain, and new accounts get addresses on it.
+Existing accounts get theirs within minutes to hours. A chain cannot be removed again.
 
 NETWORK is base, arbitrum or optimism, or one of these followed by -sepolia. Write any other EVM
 network as NAME:ID:KIND, where KIND is evm, op (OP Stack) or nitro (Arbitrum). A network gets the
 fee limits and the float that "coffer node genesis --networks NETWORK" shows. It needs --start and
 protocol version 4.
 
+NETWORK can also be litecoin, which needs protocol version 5. If the cluster uses Bitcoin's regtest,
+it means Litecoin's regtest. For the public test network, write litecoin-testnet.
+
 Before voting, each operator must add an endpoint for the chain to node.toml and run
 "coffer node reload". A node without one rejects its operator's vote. Propose the chain's assets
 with "coffer vote asset", which you can do on the same day.` + listingForm,
 		Example: "  coffer vote chain base --start 41000000 --text 'USDC on Base' --dir ./n1\n" +
+			"  coffer vote chain litecoin --start 3200000 --text 'LTC as collateral' --dir ./n1\n" +
 			"  coffer vote chain mynet:eip155:12345:evm --start 80000000 --text 'demand' --dir ./n1\n" +
 			"  coffer vote chain icp.toml --text 'ICP as collateral' --dir ./n1",
 		Args: cli.Args(cobra.ExactArgs(1)),
-	}, func(_ context.Context, _ *client.Control, a []string) (ledger.Genesis, error) {
+	}, func(ctx context.Context, c *client.Control, a []string) (ledger.Genesis, error) {
 		if returns && noReturns {
 			return ledger.Genesis{}, cli.Usagef("--returns and --no-returns cannot be used together")
+		}
+		if network := litecoinNetwork(a[0]); network != "" && namesNoFile(a[0]) {
+			if returns || noReturns {
+				return ledger.Genesis{}, cli.Usagef("--returns and --no-returns apply only to EVM networks")
+			}
+			return litecoinChain(ctx, c, network, start)
 		}
 		if namesNoFile(a[0]) {
 			g, err := chainNamed(a[0], start)
@@ -119,7 +131,7 @@ func chainNamed(name, start string) (g ledger.Genesis, err error) {
 	case err != nil:
 		return g, cli.Usagef("network %s: %w", typed.Shown(name), err)
 	case !ok:
-		return g, cli.Usagef("%s is neither a file nor a known network: expected one of %s, or %s", typed.Shown(name), strings.Join(rollupNames(), ", "), networkForm)
+		return g, cli.Usagef("%s is neither a file nor a known network: expected one of %s, litecoin, litecoin-testnet, or %s", typed.Shown(name), strings.Join(rollupNames(), ", "), networkForm)
 	case start == "":
 		return g, cli.Usagef("--start is required: pass the current block height of %s, which eth_blockNumber or a block explorer reports", n.Title)
 	}
@@ -133,6 +145,46 @@ func chainNamed(name, start string) (g ledger.Genesis, err error) {
 	return ledger.Genesis{Chains: []ledger.ChainParam{c}}, nil
 }
 
+// litecoinNetwork returns the name of the Litecoin network that a user's text means, or "".
+func litecoinNetwork(text string) string {
+	name := strings.ToLower(typed.Clean(text))
+	if name = cmp.Or(networkAliases[name], name); slices.Contains(address.UTXOOf(ledger.Litecoin).Networks(), name) {
+		return name
+	}
+	return ""
+}
+
+// litecoinEntries returns the model's chain, asset and pool for Litecoin. They are the same on all of its networks.
+func litecoinEntries() (ledger.Genesis, error) {
+	return modelValues{networks: []string{address.Litecoin}}.decode()
+}
+
+// litecoinChain returns the model's entry for a Litecoin network. On a local cluster, the main network's name stands
+// for the regtest, which needs no start height.
+func litecoinChain(ctx context.Context, c *client.Control, network, start string) (ledger.Genesis, error) {
+	var listed client.Chains
+	if err := c.Get(ctx, "/v1/chains", nil, &listed); err != nil {
+		return ledger.Genesis{}, err
+	}
+	isRegtest := func(x client.Chain) bool { return address.NetworkName(x.CAIP2) == address.Regtest }
+	if network == address.Litecoin && slices.ContainsFunc(listed.Chains, isRegtest) {
+		network = address.LitecoinRegtest
+	}
+	if start == "" && network != address.LitecoinRegtest {
+		return ledger.Genesis{}, cli.Usagef("--start is required: pass the current block height of %s, which litecoin-cli getblockcount reports", network)
+	}
+	g, err := litecoinEntries()
+	if err != nil {
+		return g, err
+	}
+	chain := g.Chains[0]
+	if chain.Start, err = blockHeight("", cmp.Or(start, "1")); err != nil {
+		return g, cli.Usagef("--start %s: %w", typed.Shown(start), err)
+	}
+	chain.CAIP2, err = address.UTXOCAIP2(network)
+	return ledger.Genesis{Chains: []ledger.ChainParam{chain}}, err
+}
+
 func newVoteAssetCmd() *cobra.Command {
 	return listingCmd(&cobra.Command{
 		Use: "asset [FILE] [ASSET]", Short: "Propose to add an asset and its lending pool",
@@ -140,9 +192,10 @@ func newVoteAssetCmd() *cobra.Command {
 selects one. The proposal takes effect two days after it passes, but not before its chain has been
 added.
 
-Ether and Circle's USDC on Base, Arbitrum One, OP Mainnet and their test networks need no file:
-name the asset, such as eth.base or usdc.arbitrum. It gets the pool that "coffer node genesis
---networks NETWORK" shows. List a network's ether first, because it pays the fees of its tokens.
+LTC needs no file, and neither do ether and Circle's USDC on Base, Arbitrum One, OP Mainnet and
+their test networks: name the asset, such as ltc, eth.base or usdc.arbitrum. It gets the pool that
+"coffer node genesis --networks NETWORK" shows. List a network's ether first, because it pays the
+fees of its tokens.
 
 A node rejects its operator's vote unless enough of its price venues list the asset. An asset that
 takes another symbol's price, and a pool with floors for its outflow caps, require protocol
@@ -181,12 +234,21 @@ func assetIn(g ledger.Genesis, file, id string) (ledger.Genesis, error) {
 	return g, cli.Usagef("%s has no [[Pools]] entry for asset %s", file, id)
 }
 
-// assetNamed returns the model's entries for ether or USDC on a known rollup. The cluster's own listing decides
-// whether that is the main network or the test network.
+// assetNamed returns the model's entries for LTC, or for ether or USDC on a known rollup. The cluster's own listing
+// decides whether that is the main network or the test network.
 func assetNamed(ctx context.Context, c *client.Control, id string) (g ledger.Genesis, err error) {
+	if litecoinNetwork(id) != "" {
+		if _, err := listedOrProposed(ctx, c, ledger.Litecoin); err != nil {
+			return g, err
+		}
+		if g, err = litecoinEntries(); err != nil {
+			return g, err
+		}
+		return assetIn(g, "the model", ledger.Litecoin)
+	}
 	coin, chain, _ := strings.Cut(id, ".")
 	if coin != "eth" && coin != "usdc" || address.CheckNetworkName(chain) != nil {
-		return g, cli.Usagef("%s is neither a file nor a known asset: expected eth.NETWORK or usdc.NETWORK, such as usdc.base", typed.Shown(id))
+		return g, cli.Usagef("%s is neither a file nor a known asset: expected ltc, eth.NETWORK or usdc.NETWORK, such as usdc.base", typed.Shown(id))
 	}
 	caip2, err := listedOrProposed(ctx, c, chain)
 	if err != nil {

@@ -54,7 +54,7 @@ give 0 as the batch, with the outcome paid, --outflow and --txid. This needs pro
 	f.Uint64Var(&p.Outflow, "outflow", 0, "apply the outcome only to this payout of the batch; with batch 0, the queued payout")
 	f.StringVar(&p.TxID, "txid", "", "ID of the transaction that decides the outcome")
 	f.Uint64Var(&p.Body, "body", 0, "for paid, which of the batch's transactions paid: 0 is the first, and each replacement adds 1")
-	f.Uint64Var(&p.Height, "height", 0, "for paid on Bitcoin, the height of the block that contains the transaction")
+	f.Uint64Var(&p.Height, "height", 0, "for paid on Bitcoin or Litecoin, the height of the block that contains the transaction")
 	f.StringVar(&p.Fee, "fee", "", "on Ethereum, the fee in wei that the cluster's sending address paid")
 	return cmd
 }
@@ -129,7 +129,7 @@ func newVoteBookCmd() *cobra.Command {
 proposal twice, at least a day apart, and it takes effect a day after the second vote.
 
 On Bitcoin, name the coin and its amount in satoshis. A quorum of members must see it as final at
-a vault's address.
+a vault's address. On Litecoin, write the coin as ltc:TXID:VOUT, and its amount in litoshis.
 
 On an EVM network, name the asset of a pool and the amount in base units. It cannot exceed the
 unattributed balance that "coffer status" shows. For ETH in the gas vault, use "coffer vote float"

@@ -27,10 +27,12 @@ Write each value with its unit, as in ltv=74%, cap_day='5 BTC', price_max_age=90
 max_rate='500 gwei'. A bare number is in basis points, base units or seconds, so cap_day=5 means
 five satoshis. "coffer votes --settings" shows both forms. The values none, 0 and 0% remove a cap.
 
-A chain has these parameters, which require protocol version 4. Bitcoin has only the first two.
+A chain has these parameters, which require protocol version 4. Bitcoin and Litecoin have only the
+first two.
 
-  min_rate, max_rate  the lowest and highest fee rate: satoshis per 1,000 virtual bytes on Bitcoin,
-                      wei per gas on EVM networks, and micro-lamports per compute unit on Solana
+  min_rate, max_rate  the lowest and highest fee rate: base units per 1,000 virtual bytes on Bitcoin
+                      and Litecoin, wei per gas on EVM networks, and micro-lamports per compute unit
+                      on Solana
   min_tip             the lowest tip in wei per gas on EVM networks, or rent in lamports on Solana
   float               the size to which fees refill each gas float, in wei or lamports
   gas_window          the most gas that a vault on an EVM network has unmined (protocol version 5)

@@ -190,8 +190,8 @@ func newInflowCmd() *cobra.Command {
 	cmd := session.QueryCommand(&cobra.Command{
 		Use: "inflow ID", Short: "Show a deposit's state, confirmations and any shortfall",
 		Long: `ID is TRANSACTION:OUTPUT for bitcoin, TRANSACTION:POSITION for tokens, and ADDRESS@HEIGHT for ETH.
-On a further EVM network, it begins with the network's name, as in base:TRANSACTION:POSITION. The
-transaction alone is enough if it made only one deposit.
+On Litecoin and on a further EVM network, it begins with the chain's name, as in
+ltc:TRANSACTION:OUTPUT. The transaction alone is enough if it made only one deposit.
 
 With --account, the command also finds deposits that this node has seen but a quorum of members has
 not attested yet.`,

@@ -31,8 +31,8 @@ deposit is pending, --wait watches for a new one for ten seconds. To wait for a 
 take longer to appear, pass its transaction ID with --deposit. For an escrow loan, --wait waits
 until the loan is granted.
 
-If the deposit is still pending after --timeout, the exit code is 4. Bitcoin usually needs an hour,
-so pass --timeout 2h.`,
+If the deposit is still pending after --timeout, the exit code is 4. Bitcoin and Litecoin usually
+need an hour, so pass --timeout 2h.`,
 		Example: "  coffer position\n  coffer position --account 5f0c9a1e7b3d2c445f0c9a1e7b3d2c44 --json",
 		Args:    cli.Args(cobra.NoArgs),
 	}, true, w.NamingLoans("position", func(ctx context.Context, s *session.Session, _ []string) error {

@@ -3,10 +3,12 @@ package session
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
@@ -14,20 +16,21 @@ import (
 var depositChains = map[string]struct{ name, token, mistakes string }{
 	address.ChainBTC: {"Bitcoin", "", "Do not send inscriptions, runes or BRC-20 tokens: they are spent as plain bitcoin and lost.\n" +
 		"Do not use Lightning or wrapped bitcoin."},
+	address.ChainLTC: {"Litecoin", "", "Coins sent on Bitcoin or any other chain are not credited and cannot be returned.\n" +
+		"Any Litecoin wallet can pay it: you do not need MWEB."},
 	address.ChainETH: {"Ethereum", "contract", "Coins sent on any other network, and NFTs, are not credited and cannot be returned."},
 	address.ChainSOL: {"Solana", "mint", "Coins sent on another network, unlisted tokens and NFTs are not credited and cannot be returned.\nNo memo is needed."},
 	address.ChainICP: {"the Internet Computer", "ledger", "Unlisted tokens are not credited and cannot be returned. No memo is needed."},
 }
 
-// mainNetworks are the CAIP-2 ids that need no further name, other than Bitcoin's.
+// mainNetworks are the CAIP-2 ids that need no further name, other than those of UTXO chains.
 var mainNetworks = map[string]bool{"eip155:1": true, "solana:5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp": true}
 
 // networkName names the network of an asset, with the id that tells it from test networks.
 func networkName(a client.Asset) string {
 	name := cmp.Or(depositChains[a.Chain].name, address.NetworkTitle(a.Chain, a.CAIP2))
-	_, reference, _ := strings.Cut(a.CAIP2, ":")
-	if network, err := address.BitcoinNetwork(reference); err == nil {
-		return name + " " + network
+	if chain, network, err := address.UTXONetwork(a.CAIP2); err == nil {
+		return typed.UTXONetworkTitle(chain, network)
 	}
 	if mainNetworks[a.CAIP2] {
 		return name + " mainnet"
@@ -52,7 +55,19 @@ func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.As
 		}
 		chain.mistakes = evmMistakes(cluster, c.Pin(), a) + "\n" + chain.mistakes
 	}
+	if utxo := address.UTXOOf(a.Chain); utxo != nil && utxo.CreditsAtFinal {
+		chain.mistakes += "\n" + finalityWarning(ctx, c, a.Chain, utxo)
+	}
 	s.Warn("Send only %s%s on %s to the %s address.\n%s", cli.Name(a.Symbol), token, networkName(a), what, chain.mistakes)
+}
+
+// finalityWarning says how long a deposit takes on a chain that credits it only once it is final.
+func finalityWarning(ctx context.Context, c *client.Client, chain string, utxo *address.UTXO) string {
+	depth := utxo.MinFinalMain
+	if cluster, err := c.Cluster(ctx); err == nil {
+		depth = cmp.Or(cluster.Chain(chain).Final, depth)
+	}
+	return fmt.Sprintf("A deposit counts after %d confirmations, or about %d minutes. Until then, it does not protect a loan.", depth, depth*utxo.BlockSeconds/60)
 }
 
 // evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.

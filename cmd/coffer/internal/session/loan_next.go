@@ -142,7 +142,7 @@ func (s *Session) stepOfReturn(a *client.Account, what string, r client.Return, 
 	case r.State == client.ReturnSending:
 		return fmt.Sprintf("The %s is on its way to %s (payout %d):%s", what, to, r.Outflow, follow)
 	case r.State == client.ReturnConfirming:
-		return fmt.Sprintf("The %s will be sent to %s once your Bitcoin deposit is final:%s", what, to, follow)
+		return fmt.Sprintf("The %s will be sent to %s once your deposit is final:%s", what, to, follow)
 	case r.RetryAt != nil:
 		return fmt.Sprintf("A payout failed or was canceled. The %s will be sent to %s again after %s:%s", what, to, r.RetryAt.UTC().Format(time.RFC3339), follow)
 	case r.Waits == "DESTINATION_NOT_LISTED":

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -130,11 +131,14 @@ func readSigner(ctx context.Context, c *client.Client, text string) (address.CAI
 		chains = append(chains, typed.Listed{Name: name, CAIP2: pin.Chains[name]})
 		genesis.Wallets = slices.DeleteFunc(genesis.Wallets, func(id string) bool { return id == pin.Chains[name] })
 	}
-	p, err := typed.ReadListed(text, append(chains, typed.WalletChains(genesis.Wallets)...)...)
-	if err != nil {
-		return p.CAIP10, cli.Usagef("%w\nIf the wallet's chain was listed after you pinned the cluster, write the address in CAIP-10 form", err)
+	id, err := typed.ReadSigner(text, append(chains, typed.WalletChains(genesis.Wallets)...)...)
+	if errors.Is(err, typed.ErrCannotSign) {
+		return id, cli.UsageError(cli.WithSignerAdvice(err))
 	}
-	return p.CAIP10, nil
+	if err != nil {
+		return id, cli.Usagef("%w\nIf the wallet's chain was listed after you pinned the cluster, write the address in CAIP-10 form", err)
+	}
+	return id, nil
 }
 
 // WarnOfMessageLengths tells the user of an outside wallet, before a deposit, what it must be able to sign.

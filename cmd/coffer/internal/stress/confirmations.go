@@ -21,6 +21,7 @@ type delays struct {
 
 var chainDelays = map[string]delays{
 	ledger.Bitcoin:  {mined: 10 * minuteRounds, credited: 30 * minuteRounds, final: 60 * minuteRounds, deposit: 20 * minuteRounds},
+	ledger.Litecoin: {mined: 5 * minuteRounds / 2, credited: 30 * minuteRounds, final: 60 * minuteRounds, deposit: 60 * minuteRounds},
 	ledger.Ethereum: {mined: 1, credited: 5 * minuteRounds, final: 15 * minuteRounds, deposit: 3 * minuteRounds},
 	ledger.Solana:   {credited: minuteRounds, final: 2, deposit: 2},
 	ledger.ICP:      {credited: minuteRounds, final: 1, deposit: 1},
@@ -115,7 +116,7 @@ func exchangeAddress(chain ledger.ChainParam) (address.CAIP10, error) {
 	}
 	seed := seeds.Seed("exchange", 0)
 	switch address.FamilyOf(chain.Name).Name {
-	case ledger.Bitcoin:
+	case ledger.Bitcoin, ledger.Litecoin:
 		to.Address, err = address.P2WPKH(to.Network(), secp256k1.PrivKeyFromBytes(seed).PubKey().SerializeCompressed())
 	case ledger.Ethereum:
 		to.Address = address.EthereumAddress([20]byte(seed))

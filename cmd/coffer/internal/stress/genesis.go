@@ -30,7 +30,7 @@ const (
 
 // referencePrices are the prices in USD at which every run starts, by symbol. Price histories are
 // rebased to them, so that one book of loans fits the same caps in the crash of any year.
-var referencePrices = map[string]float64{"BTC": 100_000, "ETH": 4_000, "SOL": 200, "ICP": 5}
+var referencePrices = map[string]float64{"BTC": 100_000, "ETH": 4_000, "SOL": 200, "ICP": 5, "LTC": 100}
 
 // asset is an asset that has a pool.
 type asset struct {

@@ -121,6 +121,8 @@ func (w *world) height(chain string) uint64 {
 	switch address.FamilyOf(chain).Name {
 	case ledger.Bitcoin:
 		return first + w.extraBlocks + round/uint64(10*minuteRounds)
+	case ledger.Litecoin:
+		return first + 4*w.extraBlocks + round*4/uint64(10*minuteRounds)
 	case ledger.Ethereum:
 		return first + w.extraBlocks + round*15/12
 	}
@@ -159,6 +161,8 @@ func (w *world) attestFees() {
 		switch address.FamilyOf(chain.Name).Name {
 		case ledger.Bitcoin:
 			fee.Rate = min(bitcoinFeeRate, chain.MaxRate)
+		case ledger.Litecoin:
+			fee.Rate = chain.MinRate
 		case ledger.Ethereum:
 			fee.Rate, fee.Tip = w.baseFeeOn(chain.Name), min(w.baseFeeOn(chain.Name), 1e9)
 		case ledger.Solana:
@@ -227,6 +231,8 @@ func (w *world) deposit(u user, a *asset, coins float64) {
 			fact.Amount, _ = fixed.Add(sender.Received, units) // An overflow gives zero, which the ledger rejects.
 		} else if address.IsFurtherNetwork(a.Chain) {
 			fact.ID = address.OnNetwork(a.Chain, "0x"+fact.ID)
+		} else {
+			fact.ID = address.OnNetwork(a.Chain, fact.ID)
 		}
 		switch code := w.tryAttest(w.state.Epoch().Q(), ledger.KindInflow, fact); code {
 		case ledger.OK:

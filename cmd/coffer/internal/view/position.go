@@ -68,8 +68,19 @@ func PositionRows(p *cli.Printer, h client.Health, pools []client.Pool) {
 		if t := x.TopUp; t != nil {
 			result := fmt.Sprintf("for health factor %d.%02d", t.TargetHF/10_000, t.TargetHF%10_000/100)
 			QuoteRows(p, x.Pool+" top-up", result, &t.DepositQuote, x.Decimals, x.Symbol)
+			if delay := topUpDelay(x); delay != "" {
+				p.Remark(delay)
+			}
 		}
 	}
+}
+
+// topUpDelay returns a warning if deposits to a position's pool count only once they are final, or else "".
+func topUpDelay(x client.Position) string {
+	if utxo := address.UTXOOf(x.Pool); utxo == nil || !utxo.CreditsAtFinal {
+		return ""
+	}
+	return "A deposit of " + cli.Name(x.Symbol) + " protects the loan only once it is final, which takes about an hour."
 }
 
 // HealthRows shows an account's health factor, LTV, collateral and debt.
