@@ -141,7 +141,6 @@ func (s *State) derive(chain string, p address.Path) (all []Watch) {
 // the chain has Taproot.
 func (s *State) deriveUnder(generation uint64, chain string, p address.Path) []Watch {
 	param, _ := s.Chain(chain)
-	param.Name = chain // Callers may ask about a chain that is not listed.
 	c := address.FamilyOf(chain)
 	all := []Watch{s.deriveAs(generation, c, param, p)}
 	if param.Taproot {
@@ -212,7 +211,7 @@ func (s *State) AllAddressesOf(id core.AccountID, chain string, purpose core.Pur
 // AddressesUnder is AddressesOf for one key generation.
 func (s *State) AddressesUnder(generation uint64, id core.AccountID, chain string, purpose core.Purpose) (all []Watch) {
 	raw, err := core.HexBytes16(id)
-	if err != nil || generation == 0 || generation > s.KeyGeneration() {
+	if _, listed := s.Chain(chain); !listed || err != nil || generation == 0 || generation > s.KeyGeneration() {
 		return nil
 	}
 	for _, w := range s.deriveUnder(generation, chain, AccountPath(raw, chain, purpose)) {
