@@ -36,7 +36,7 @@ type auditor struct {
 	fees     map[string]fixed.Int // EVM networks: what each transaction cost
 	taken    map[string]fixed.Int // "address/asset" of a vault on an EVM network: what votes booked of what strangers sent there
 	swept    map[string]fixed.Int // by sweep on a numbered chain: what was credited of it
-	coinsIn  []coinIn             // on Bitcoin at a vault: floats, and what votes booked
+	coinsIn  []coinIn             // on a UTXO chain at a vault: floats, and what votes booked
 
 	loans      map[ledger.AccountID]*loan
 	writtenOff map[string]fixed.Int // by asset: bad debt
@@ -48,6 +48,7 @@ type auditor struct {
 }
 
 type coinIn struct {
+	asset  string
 	millis uint64 // ledger time
 	amount fixed.Int
 }
@@ -83,8 +84,11 @@ func (a *auditor) asked(k ask) { a.asks[k.to] = append(a.asks[k.to], k) }
 // fund derives every address of ours from the dealer's key, once there is one.
 func (a *auditor) fund() {
 	own := a.ownPath
-	own(address.Path{Chain: ledger.Bitcoin, Role: address.RoleMinter}, ledger.PurposeVault)
-	own(address.Path{Chain: ledger.Bitcoin, Role: address.RolePool}, ledger.PurposeVault)
+	for _, u := range a.s.utxos {
+		for _, role := range u.vaults {
+			own(address.Path{Chain: u.name, Role: role}, ledger.PurposeVault)
+		}
+	}
 	for _, chain := range a.s.networks() {
 		own(address.Path{Chain: chain, Role: address.RoleHot}, ledger.PurposeVault)
 		own(address.Path{Chain: chain, Role: address.RoleGas}, ledger.PurposeVault)
@@ -101,7 +105,7 @@ func (a *auditor) fund() {
 func (a *auditor) ownAccount(id [16]byte) {
 	for _, c := range a.s.listing.Chains {
 		role := address.RoleDeposit
-		if c.Name == ledger.Bitcoin {
+		if a.s.utxo(c.Name) != nil {
 			role = address.RoleMinter
 		}
 		a.ownPath(address.Path{Chain: c.Name, Role: role, Subaccount: address.DepositSubaccount(id)}, ledger.PurposeSupply)
@@ -121,13 +125,14 @@ func (a *auditor) ownPath(p address.Path, why ledger.Purpose) {
 		derived.Chain = ledger.Ethereum
 	}
 	c := must(address.Derive(address.KeyECDSA, k.ID, master, derived))
-	text := must(address.P2WPKH(network, c.Pub))
-	if ledger.IsEVM(p.Chain) {
-		text = address.EthereumAddress(must(address.EthereumOf(c.Pub)))
+	u := a.s.utxo(p.Chain)
+	if u == nil {
+		a.own[p.Chain+"/"+address.EthereumAddress(must(address.EthereumOf(c.Pub)))] = why
+		return
 	}
-	a.own[p.Chain+"/"+text] = why
+	a.own[p.Chain+"/"+must(address.P2WPKH(u.network, c.Pub))] = why
 	if chain, _ := a.s.listing.Chain(p.Chain); chain.Taproot {
-		a.own[p.Chain+"/"+must(address.P2TR(network, must(address.Derive(address.KeyBIP340, k.ID, master, p)).Pub))] = why
+		a.own[p.Chain+"/"+must(address.P2TR(u.network, must(address.Derive(address.KeyBIP340, k.ID, master, p)).Pub))] = why
 	}
 }
 
@@ -150,13 +155,19 @@ func (a *auditor) chains() error {
 		return err
 	}
 	for _, c := range a.s.listing.Chains {
+		u := a.s.utxo(c.Name)
 		for id, t := range a.txs[c.Name] {
 			if escrowed[id] {
 				continue
 			}
 			for _, p := range t.pays {
+				if u != nil {
+					if err := u.checkOutput(p.To, p.Amount); err != nil {
+						return fmt.Errorf("%s: %w", id, err)
+					}
+				}
 				if why, ours := a.own[c.Name+"/"+p.To]; ours {
-					if c.Name == ledger.Bitcoin && why != ledger.PurposeVault {
+					if u != nil && why != ledger.PurposeVault {
 						return fmt.Errorf("change of %s went to a client's address %s", id, p.To)
 					}
 					continue
@@ -202,7 +213,7 @@ func (a *auditor) read(chain string, pays []chaintest.Payment) {
 			txs[p.TxID] = t
 		}
 		t.pays = append(t.pays, p.Payment)
-		if chain == ledger.Bitcoin {
+		if a.s.utxo(chain) != nil {
 			t.fee = must(fixed.Sub(t.fee, p.Amount))
 		}
 	}
@@ -291,6 +302,9 @@ func (a *auditor) event(e ledger.Event) error {
 				a.s.rep.Repriced++
 			case ledger.AttemptCancel:
 				a.s.rep.Cancels++
+			}
+			if u := a.s.utxo(b.Chain); u != nil {
+				return u.checkPlan(b.Newest().Bitcoin)
 			}
 		}
 	case "proposal-" + ledger.DecidedDone:
@@ -419,7 +433,8 @@ func (a *auditor) credit(e ledger.Event) error {
 	id, reason, _ := strings.Cut(e.Note, " ")
 	in, _ := a.inflowRecord(id)
 	seen, ok := a.deposits[in.Chain][id]
-	if was, ever := a.ever[id]; !ok && ever && in.Chain == ledger.Bitcoin {
+	u := a.s.utxo(in.Chain)
+	if was, ever := a.ever[id]; !ok && ever && u != nil && u.early {
 		seen, ok = was, true // undone while the last word about it was on its way: taken back by the time of rest
 	}
 	switch {
@@ -427,11 +442,19 @@ func (a *auditor) credit(e ledger.Event) error {
 		return fmt.Errorf("inflow %s is credited twice", id)
 	case !ok:
 		return fmt.Errorf("inflow %s is credited and not on the chain", id)
+	case u != nil && !u.early && !u.isFinal(id):
+		return fmt.Errorf("inflow %s is credited before it is final", id)
 	case seen.To != in.Address || seen.Asset != e.Asset || seen.Amount != add(add(fixed.MustParse(e.Amount), a.left[id]), in.Fee):
 		return fmt.Errorf("inflow %s of %s %s is credited as %s %s", id, seen.Amount, seen.Asset, e.Amount, e.Asset)
 	}
 	a.credited[id] = true
 	a.in[e.Asset] = add(a.in[e.Asset], seen.Amount)
+	if in.Chain == litecoin.name {
+		a.s.rep.LitecoinCredited++
+	}
+	if _, outpoint := address.CutOutpoint(id); a.credited[outpoint] && a.credited[address.OnNetwork(litecoin.name, outpoint)] {
+		a.s.rep.SharedOutpoints++
+	}
 	a.s.rep.Credited++
 	if reason != "" {
 		a.s.rep.Suspended++
@@ -443,7 +466,7 @@ func (a *auditor) credit(e ledger.Event) error {
 // it.
 func (a *auditor) reverse(e ledger.Event) error {
 	id := e.Note
-	switch _, shown := a.deposits[ledger.Bitcoin][id]; {
+	switch _, shown := a.deposits[address.ChainOfOutpoint(id)][id]; {
 	case shown:
 		return fmt.Errorf("inflow %s is taken back and on the chain", id)
 	case !a.credited[id]:
@@ -472,9 +495,8 @@ func (a *auditor) paid(id uint64) error {
 		a.s.rep.Recoups++
 	}
 	if o.Account == "" {
-		if asset.Chain == ledger.Bitcoin { // between vaults of ours: the fee alone is gone
-			a.out["btc"] = add(a.out["btc"], t.fee)
-			a.lost["btc"] = add(a.lost["btc"], t.fee)
+		if a.s.utxo(asset.Chain) != nil { // between vaults of ours: the fee alone is gone
+			a.gone(o.Asset, t.fee)
 		}
 		return nil
 	}
@@ -482,11 +504,14 @@ func (a *auditor) paid(id uint64) error {
 		a.s.rep.Boosted++
 	}
 	a.out[o.Asset] = add(a.out[o.Asset], o.Net)
-	if o.Asset == "btc" {
+	if asset.Chain == litecoin.name {
+		a.s.rep.LitecoinPaid++
+	}
+	if a.s.utxo(asset.Chain) != nil {
 		fee := a.part(id, o.Batch, t.fee)
-		a.out["btc"] = add(a.out["btc"], fee)
+		a.out[o.Asset] = add(a.out[o.Asset], fee)
 		if o.Fee.Less(fee) {
-			a.lost["btc"] = add(a.lost["btc"], must(fixed.Sub(fee, o.Fee)))
+			a.lost[o.Asset] = add(a.lost[o.Asset], must(fixed.Sub(fee, o.Fee)))
 		}
 	}
 	if asset.IsNative() { // the gas is paid in the coin itself
@@ -505,7 +530,7 @@ func (a *auditor) paid(id uint64) error {
 }
 
 // unpaid: the ledger says so only while the chain shows a transaction that
-// consumed the anchor and does not pay. What it cost on Bitcoin is gone.
+// consumed the anchor and does not pay. What it cost on a UTXO chain is gone.
 func (a *auditor) unpaid(id, batch uint64) error {
 	o, _ := a.outflowRecord(id)
 	asset, _ := a.s.listing.Asset(o.Asset)
@@ -516,11 +541,11 @@ func (a *auditor) unpaid(id, batch uint64) error {
 	if ledger.Numbered(asset.Chain) {
 		return a.expired(o, batch)
 	}
-	if asset.Chain == ledger.Bitcoin {
+	if a.s.utxo(asset.Chain) != nil {
 		if !ok {
 			return fmt.Errorf("outflow %d is UNPAID_PROVEN by %s, which is not on the chain", id, o.TxID)
 		}
-		a.gone("btc", a.part(id, batch, t.fee))
+		a.gone(o.Asset, a.part(id, batch, t.fee))
 	}
 	if asset.IsNative() && o.Account != "" {
 		var users fixed.Int // The user pays for a revert, and for the cancel of a payout that has lost its collateral.
@@ -591,18 +616,21 @@ func (a *auditor) booked(e ledger.Event) error {
 		}
 		return nil
 	}
-	if e.Asset == "btc" {
-		a.coinsIn = append(a.coinsIn, coinIn{a.s.reference.Millis, amount})
-		if _, genesis := a.own[ledger.Bitcoin+"/"+e.Note]; genesis {
+	if u := a.s.utxo(e.Asset); u != nil {
+		if e.Name == "float" && !slices.Contains(u.vaults, address.RolePool) {
+			return fmt.Errorf("%s is booked as a float on %s, which has none", e.Note, u.name)
+		}
+		a.coinsIn = append(a.coinsIn, coinIn{e.Asset, a.s.reference.Millis, amount})
+		if _, genesis := a.own[u.name+"/"+e.Note]; genesis {
 			return nil
 		}
-		p, ok := a.deposits[ledger.Bitcoin][e.Note]
-		if why := a.own[ledger.Bitcoin+"/"+p.To]; !ok || why != ledger.PurposeVault || p.Amount != amount {
+		p, ok := a.deposits[u.name][e.Note]
+		if why := a.own[u.name+"/"+p.To]; !ok || why != ledger.PurposeVault || p.Amount != amount {
 			return fmt.Errorf("%s of coin %s is booked, which is %+v", amount, e.Note, p)
 		}
 		a.s.rep.Booked++
 		if e.Name == "coin-booked" {
-			a.in["btc"] = add(a.in["btc"], amount)
+			a.in[e.Asset] = add(a.in[e.Asset], amount)
 		}
 		return nil
 	}
@@ -638,19 +666,19 @@ func (a *auditor) gifts(asset string) (sum fixed.Int) {
 }
 
 // nobodys is what outsiders sent to the vaults and was not booked when the newest
-// balance was asked for; on Bitcoin a branch may have had it that is gone since.
+// balance was asked for; on a UTXO chain a branch may have had it that is gone since.
 func (a *auditor) nobodys(asset string) (sum fixed.Int) {
-	if asset != "btc" {
+	if a.s.utxo(asset) == nil {
 		return must(fixed.Sub(a.gifts(asset), a.allTaken(asset)))
 	}
 	for _, p := range a.ever {
-		if a.own[ledger.Bitcoin+"/"+p.To] == ledger.PurposeVault {
+		if a.own[asset+"/"+p.To] == ledger.PurposeVault {
 			sum = add(sum, p.Amount)
 		}
 	}
-	row, _ := a.s.reference.Solvency.Get("btc")
+	row, _ := a.s.reference.Solvency.Get(asset)
 	for _, c := range a.coinsIn {
-		if c.millis < row.Newest.Asked {
+		if c.asset == asset && c.millis < row.Newest.Asked {
 			sum = must(fixed.Sub(sum, c.amount))
 		}
 	}
@@ -734,7 +762,10 @@ func (a *auditor) atRest() error {
 			return fmt.Errorf("%s received %s, PAID %s", to, got, owed)
 		}
 	}
-	wrong := []error{a.custody(ledger.Bitcoin, "btc"), a.coins(), a.vaults(), a.returnsEnded(), a.escrowsAtRest()}
+	wrong := []error{a.vaults(), a.returnsEnded(), a.escrowsAtRest()}
+	for _, u := range a.s.utxos {
+		wrong = append(wrong, a.custody(u.name, u.name), a.coins(u))
+	}
 	for _, chain := range a.s.networks() {
 		wrong = append(wrong, a.custody(chain, tokenOf(chain)), a.floats(chain))
 	}
@@ -832,8 +863,10 @@ func (a *auditor) custody(chain, asset string) error {
 			return fmt.Errorf("inflow %s is credited and in no block", id)
 		}
 	}
-	if asset == "btc" {
-		want = add(want, fixed.New(a.s.reference.Two.Float))
+	if u := a.s.utxo(chain); u != nil {
+		if slices.Contains(u.vaults, address.RolePool) {
+			want = add(want, fixed.New(a.s.reference.Two.Float))
+		}
 		for id, p := range a.deposits[chain] {
 			if _, known := a.s.reference.VaultCoins.Get(id); a.own[chain+"/"+p.To] == ledger.PurposeVault && !known {
 				want = add(want, p.Amount)
@@ -892,22 +925,28 @@ func (a *auditor) floats(chain string) error {
 }
 
 // coins: the ledger's coins are the unspent outputs of ours, no more and no less.
-func (a *auditor) coins() error {
+func (a *auditor) coins(u *utxo) error {
 	sum := map[string]fixed.Int{}
 	for _, c := range a.s.reference.Coins.All() {
+		if c.Chain() != u.name {
+			continue
+		}
+		if !strings.HasPrefix(c.Address, u.prefix) {
+			return fmt.Errorf("coin %s is at %s, an address of another chain", c.Outpoint, c.Address)
+		}
 		sum[c.Address] = add(sum[c.Address], fixed.New(c.Sats))
 	}
-	for id, p := range a.deposits[ledger.Bitcoin] { // what is worth less than its spending is no coin
+	for id, p := range a.deposits[u.name] { // what is worth less than its spending is no coin
 		if in, ok := a.inflowRecord(id); ok && in.State == ledger.InflowSmall {
 			sum[in.Address] = add(sum[in.Address], p.Amount)
 		}
-		if _, known := a.s.reference.VaultCoins.Get(id); a.own[ledger.Bitcoin+"/"+p.To] == ledger.PurposeVault && !known {
+		if _, known := a.s.reference.VaultCoins.Get(id); a.own[u.name+"/"+p.To] == ledger.PurposeVault && !known {
 			sum[p.To] = add(sum[p.To], p.Amount) // nobody's
 		}
 	}
 	for at := range a.own {
-		if addr, ok := strings.CutPrefix(at, ledger.Bitcoin+"/"); ok && sum[addr] != a.s.btc.Balance(addr, "btc") {
-			return fmt.Errorf("%s holds %s, coins of %s", addr, a.s.btc.Balance(addr, "btc"), sum[addr])
+		if addr, ok := strings.CutPrefix(at, u.name+"/"); ok && sum[addr] != u.Balance(addr, u.name) {
+			return fmt.Errorf("%s holds %s, coins of %s", addr, u.Balance(addr, u.name), sum[addr])
 		}
 	}
 	return nil

@@ -54,16 +54,17 @@ func (s *sim) payee(c *client, pool string) address.CAIP10 {
 	}
 	pub := secp256k1.PrivKeyFromBytes(secret[:]).PubKey().SerializeCompressed()
 	a, _ := s.listing.Asset(pool)
+	chain, _ := s.listing.Chain(a.Chain)
+	if u := s.utxo(a.Chain); u != nil {
+		return caip10(chain.CAIP2, must(address.P2WPKH(u.network, pub)))
+	}
 	switch a.Chain {
-	case ledger.Bitcoin:
-		return caip10(bitcoinCAIP2, must(address.P2WPKH(network, pub)))
 	case ledger.Solana:
 		return caip10(solanaCAIP2, address.SolanaAddress(ed25519.NewKeyFromSeed(secret[:]).Public().(ed25519.PublicKey)))
 	case ledger.ICP:
 		owner := must(address.ICPPrincipalOf(ed25519.NewKeyFromSeed(secret[:]).Public().(ed25519.PublicKey)))
 		return caip10(icpCAIP2, address.ICPAccountOf(owner, [32]byte{}).ID)
 	}
-	chain, _ := s.listing.Chain(a.Chain)
 	return caip10(chain.CAIP2, address.EthereumAddress(must(address.EthereumOf(pub))))
 }
 
@@ -138,7 +139,7 @@ func (s *sim) runClients() {
 func (c *client) deposit(s *sim, v *ledger.State) {
 	pool := s.pools[s.rng.IntN(len(s.pools))]
 	if s.chance(80) {
-		pool = s.pools[c.i*len(s.pools)/6%len(s.pools)] // most have one kind
+		pool = s.pools[c.i*len(s.pools)/max(6, len(s.pools))%len(s.pools)] // most have one kind
 	}
 	amount := s.between(100_000, 100_000_000)
 	switch twin(pool) {
@@ -146,17 +147,17 @@ func (c *client) deposit(s *sim, v *ledger.State) {
 		amount = s.between(5_000, 80_000) * minUSDT
 	case "eth":
 		amount = s.between(ether/10, 2*ether)
-	case "icp", "sol", "usdc.sol":
+	case "icp", "ltc", "sol", "usdc.sol":
 		amount = int(unitsOf(pool, uint64(s.between(5_000, 80_000)*minUSDT)))
 	}
-	switch {
-	case s.chance(8) && pool == "btc":
-		amount = s.between(1, 545) // dust
-	case s.chance(12) && pool == "btc":
+	switch u := s.utxo(pool); {
+	case s.chance(8) && u != nil:
+		amount = s.between(1, int(u.dust)-1)
+	case s.chance(12) && u != nil:
 		amount = s.between(100_000, minSats-1) // suspense
 	case s.chance(12) && twin(pool) == "eth":
 		amount = s.between(1, minWei) // the same, or waits for more
-	case s.chance(12) && pool != "btc":
+	case s.chance(12) && u == nil:
 		amount = s.between(1, 20*minUSDT-1) // suspense, or too little to be swept
 	case s.chance(4) && (pool == "eth" || pool == "usdt.eth"):
 		if w, ok := v.AddressOf(c.account, ledger.Ethereum, ledger.PurposeSupply); ok {
@@ -200,6 +201,7 @@ func (c *client) depositAwkward(s *sim, v *ledger.State) {
 // chainEdges are the fees and minimums that the chains themselves impose, in base units.
 var chainEdges = map[string][]uint64{
 	"icp": {icpLedgerFee},
+	"ltc": {bitcoin.dust, litecoin.dust},
 	"sol": {signatureLamports, markerLamports, accountLamports},
 }
 
@@ -237,7 +239,7 @@ func microUSD(pool string, units uint64) uint64 {
 	case "icp":
 		return units / 20
 	}
-	return units
+	return units // a stablecoin, or LTC at $100
 }
 
 // unitsOf is the other way round.
@@ -327,6 +329,9 @@ func (c *client) withdraw(s *sim, v *ledger.State, acc ledger.Account) {
 		if s.chance(60) && amount > ledger.BoostLimit { // the pool's tier, and what lies just above it
 			amount = uint64(s.between(boostSats, ledger.BoostLimit+1_000))
 		}
+	}
+	if pool == litecoin.name && have > 0 && s.chance(50) {
+		amount = s.utxo(pool).nearDust(s, v, s.payee(c, pool).Address)
 	}
 	c.payout(s, v, acc, address.ActionWithdraw, pool, amount, owed == 0 && s.chance(15))
 }
@@ -424,10 +429,10 @@ func (c *client) text(s *sim, acc ledger.Account, cmd address.Command) string {
 // for another reason alone.
 func (c *client) bad(s *sim, v *ledger.State, acc ledger.Account) {
 	g := v.Grammar()
-	to := s.payee(c, "btc")
-	cmd := address.Command{Action: address.ActionWithdraw, Pool: "btc", To: to, Amount: g.Amount("btc", fmt.Sprint(minSats)), MaxFee: g.Amount("btc", "20000")}
+	pool := s.anyUTXO(v).name
+	cmd := address.Command{Action: address.ActionWithdraw, Pool: pool, To: s.payee(c, pool), Amount: g.Amount(pool, fmt.Sprint(minSats)), MaxFee: g.Amount(pool, "20000")}
 	key, spoil := c.key, func(text string) string { return text }
-	switch s.rng.IntN(9) {
+	switch s.rng.IntN(9 + 4*(len(s.utxos)-1)) {
 	case 0:
 		other := s.secret("thief", uint64(s.step))
 		key = secp256k1.PrivKeyFromBytes(other[:])
@@ -442,13 +447,18 @@ func (c *client) bad(s *sim, v *ledger.State, acc ledger.Account) {
 	case 5:
 		spoil = func(text string) string { return text + " " }
 	case 6:
-		if w, ok := v.Vault(ledger.Bitcoin, address.RoleMinter); ok {
+		if w, ok := v.Vault(pool, address.RoleMinter); ok {
 			cmd.To.Address = w.Address
 		}
 	case 7:
-		cmd.Amount = g.Amount("btc", "0")
+		cmd.Amount = g.Amount(pool, "0")
 	case 8:
-		cmd.Amount = g.Amount("btc", "900000000000000")
+		cmd.Amount = g.Amount(pool, "900000000000000")
+	default: // an address of the other UTXO chain, under either chain's ID
+		other := s.payee(c, map[string]string{bitcoin.name: litecoin.name, litecoin.name: bitcoin.name}[pool])
+		if cmd.To.Address = other.Address; s.chance(50) {
+			cmd.To = other
+		}
 	}
 	raw := c.command(spoil(c.text(s, acc, cmd)), key)
 	s.auditor.bad[hashOf(raw)] = true
@@ -458,8 +468,9 @@ func (c *client) bad(s *sim, v *ledger.State, acc ledger.Account) {
 // falseInflow is a deposit that nobody made, at an address of ours.
 func (s *sim) falseInflow(v *ledger.State, n uint64) ledger.InflowFact {
 	c := s.clients[int(n)%len(s.clients)]
-	f := ledger.InflowFact{Chain: ledger.Bitcoin, ID: "none:0", Asset: "btc", Amount: fixed.New(100_000_000), Height: 1, Block: "none"}
-	if w, ok := v.AddressOf(c.account, ledger.Bitcoin, ledger.PurposeSupply); ok {
+	chain := s.anyUTXO(v).name
+	f := ledger.InflowFact{Chain: chain, ID: address.OnNetwork(chain, "none:0"), Asset: chain, Amount: fixed.New(100_000_000), Height: 1, Block: "none"}
+	if w, ok := v.AddressOf(c.account, chain, ledger.PurposeSupply); ok {
 		f.Address = w.Address
 	}
 	return f

@@ -28,7 +28,7 @@ type scene struct {
 
 // assets are the scenes' chains of coins and accounts, and byNumber those of numbers.
 var (
-	assets   = []string{"btc", "usdt.eth"}
+	assets   = []string{"btc", "usdt.eth", "ltc"}
 	byNumber = []string{"sol", "icp"}
 
 	everywhere = slices.Concat(assets, byNumber)
@@ -40,16 +40,16 @@ func scenes(t *testing.T, on []string, test func(*scene)) {
 	if i := len(t.Name()) % len(on); series.Short() {
 		on = on[i : i+1]
 	}
-	for i, asset := range on {
+	for _, asset := range on {
 		t.Run(asset, func(t *testing.T) {
-			cfg := Config{Seed: 24, Chains: 2} // four members, no traitor
+			cfg := Config{Seed: 24, Chains: 2, litecoin: asset == ledger.Litecoin} // four members, no traitor
 			if slices.Contains(byNumber, asset) {
 				cfg.Chains = 4
 			}
 			s := newRun(cfg)
 			s.rest, s.plainPayees = true, true
 			sc := &scene{sim: s, t: t}
-			c := s.clients[i]
+			c := s.clients[slices.Index(everywhere, asset)]
 			sc.until("keys and floats", 4000, func() bool { return s.world.funded && s.reference.Epoch().Number == 1 })
 			acc, _ := s.reference.Accounts.Get(c.account)
 			c.request(s, acc, address.Command{Action: address.ActionOpenAccount}, nil)
@@ -505,13 +505,13 @@ func TestCrashC10_OldAsAWhole(t *testing.T) {
 				return
 			}
 			for name, k := range sc.reference.Coins.All() {
-				if k.State == ledger.CoinAvailable && k.Height > 0 {
-					sc.btc.Foreign(name)
+				if k.Chain() == o.Asset && k.State == ledger.CoinAvailable && k.Height > 0 {
+					sc.fake(o.Asset).Foreign(name)
 					break
 				}
 			}
-			sc.btc.Deposit(sc.to, o.Asset, o.Net)
-			sc.btc.Mine(1)
+			sc.fake(o.Asset).Deposit(sc.to, o.Asset, o.Net)
+			sc.fake(o.Asset).Mine(1)
 		})
 		sc.until("plan", 400, func() bool { return planted })
 		for range 3 * attemptMillis / stepMillis {

@@ -10,6 +10,7 @@ import (
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/chaintest"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 )
 
@@ -24,16 +25,16 @@ const (
 	loanWindowSeconds = 120
 
 	bitcoinCAIP2  = "bip122:0f9188f13cb7b2c71f2a335e3a4fc328" // regtest
+	litecoinCAIP2 = "bip122:530827f38f93b43ed12af0b3ad25a288" // regtest
 	ethereumCAIP2 = "eip155:1337"
 	solanaCAIP2   = "solana:EtWTRABZaYq6iMfeYKouRu166VU2xqa1"
 	icpCAIP2      = "icp:test"
 	token         = "0x5FbDB2315678afecb367f032d93F642f64180aa3"
 	solanaToken   = "4zMMC9srt5Ri5X14GAgXhaHii3GnPAEERYPJgZJDncDU"
 
-	bitcoinFinal = 6
 	// Reorganisations stay below finality, and often exceed the depth at which a
 	// deposit counts (spec: outflows §8.3).
-	maxBitcoinReorg  = 5
+	bitcoinFinal     = 6
 	blockSubsidy     = 320_000_000 // sats: most deposits count at two confirmations
 	ethereumLag      = 6           // blocks between head and finality
 	maxEthereumReorg = 3
@@ -132,6 +133,9 @@ func (s *sim) found() {
 	if cmp.Or(s.cfg.Chains, []int{4, 2}[s.cfg.Seed%2]) == 4 && s.genesis.Version >= 2 {
 		s.listNumbered(eth)
 	}
+	if (s.cfg.Chains != 2 || s.cfg.litecoin) && s.genesis.Version >= address.ChainOf(ledger.Litecoin).Rules {
+		s.listLitecoin(btc)
+	}
 	if s.cfg.Rollup != "" {
 		s.listRollup()
 	}
@@ -139,7 +143,7 @@ func (s *sim) found() {
 		s.pools = append(s.pools, p.Asset)
 	}
 	s.listing = s.genesis.Listing()
-	if s.cfg.Chains == 0 && s.cfg.Seed%6 == 2 || s.cfg.Rollup != "" && s.cfg.Seed%2 == 1 {
+	if s.cfg.Chains == 0 && s.cfg.Seed%3 == 2 || s.cfg.Rollup != "" && s.cfg.Seed%2 == 1 {
 		s.additions, s.genesis = additions(twoChains, s.genesis), twoChains
 	}
 	s.reference = must(ledger.NewState(s.genesis))
@@ -148,16 +152,18 @@ func (s *sim) found() {
 			s.numbered = append(s.numbered, newNumbered(s, c.Name))
 			continue
 		}
+		if ledger.IsUTXO(c.Name) {
+			s.startUTXO(c)
+			continue
+		}
 		f := chaintest.NewFake(chaintest.FakeConfig{Chain: c, Assets: s.listing.Assets, Lag: ethereumLag})
-		switch c.Name {
-		case ledger.Bitcoin:
-			s.btc = f
-		case ledger.Ethereum:
+		if c.Name == ledger.Ethereum {
 			s.eth = f
-		default:
+		} else {
 			s.rollup = newRollup(f, c.Kind)
 		}
 	}
+	s.btc = s.fake(ledger.Bitcoin)
 	s.dealer = newDealer(s)
 	s.world.found(s)
 	for _, m := range s.members {
@@ -212,10 +218,10 @@ func (s *sim) chain(name string) chain {
 
 // fake is a chain of coins or accounts.
 func (s *sim) fake(name string) *chaintest.Fake {
-	switch name {
-	case ledger.Bitcoin:
-		return s.btc
-	case rollupName:
+	if u := s.utxo(name); u != nil {
+		return u.Fake
+	}
+	if name == rollupName {
 		return s.rollup.Fake
 	}
 	return s.eth

@@ -199,7 +199,7 @@ func recoveryCases() (cases []recoveryCase) {
 	const points = int(pointSent) + 1
 	for i := range 18 * points {
 		c := recoveryCase{
-			seed: fourMembers, target: targets[i%len(targets)], point: point(i % points), disks: uint(15-i/points) % 16,
+			seed: fourMembers, target: targets[(i/points+i%points)%len(targets)], point: point(i % points), disks: uint(15-i/points) % 16,
 			lagging: i%5 < 2, hours: []uint64{0, 3, 0, 0, 30}[i/2%5], release: i / 5 % moments, twice: i%11 == 4,
 		}
 		if i >= 16*points {
@@ -222,8 +222,9 @@ func (c recoveryCase) run(t *testing.T) {
 // A complete recovery satisfies the auditor without votes, although f members supply old records and withhold signatures.
 func TestCompleteRecovery(t *testing.T) {
 	t.Parallel()
-	for p := range pointSent + 1 {
-		c := recoveryCases()[13*p] // This stride gives each crash point another target and other disks.
+	for p, target := range []string{"sweep", "collection", "permit", "ltc", "icp", "sol"} {
+		c := recoveryCases()[13*p] // This stride gives each target another crash point and other disks.
+		c.target = target
 		t.Run(c.target, c.run)
 	}
 }

@@ -27,7 +27,7 @@ type Config struct {
 	Churn bool // members change the committee as fast as they can
 
 	Rules  uint64 // version with which the cluster begins; 0: the newest
-	Chains int    // 2: Bitcoin and Ethereum; 4: Solana and the Internet Computer too; 0: an even seed has four, an odd one two
+	Chains int    // 2: Bitcoin and Ethereum; 4: Solana and the Internet Computer too; 0: an even seed has four, an odd one two. All but 2 add Litecoin.
 
 	// Rollup is the kind of a further EVM network, or empty for none. With an odd seed members list it by vote.
 	// Only the runs that have one return unlisted tokens, so the others keep their logs.
@@ -35,6 +35,7 @@ type Config struct {
 
 	Escrows bool // the genesis offers escrow loans, and clients take them
 
+	litecoin bool     // adds Litecoin although Chains is 2
 	votes    float64  // how often members vote, percent of steps; 0: now and then
 	patience int      // calm steps to come to rest in; 0: restSteps
 	lending  bool     // faults are rare, clients are busy, and Bitcoin crashes for the last 40 % of the steps
@@ -101,6 +102,8 @@ type Report struct {
 	NativeDeposits, NativePaid                 int
 	NumberedDeposits, NumberedPaid             int // on Solana and the Internet Computer
 	Expired, TooLate                           int // numbers that nothing used in time; attempts that landed after another had paid
+	LitecoinCredited, LitecoinPaid             int // deposits and clients' payouts
+	SharedOutpoints                            int // credited on both UTXO chains
 	Twice, Vanished                            int // payouts that the chains show more often than the ledger calls PAID, or less often
 	Lending
 	Networks
@@ -157,6 +160,7 @@ func (t *Totals) Add(r Report) {
 		{&t.Kills, r.Kills}, {&t.Reorgs, r.Reorgs}, {&t.Blocks, r.Blocks}, {&t.Bumps, r.Bumps}, {&t.Repriced, r.Repriced},
 		{&t.Cancels, r.Cancels}, {&t.Recoups, r.Recoups}, {&t.Votes, r.Votes}, {&t.Holds, r.Holds}, {&t.Gifts, r.Gifts}, {&t.Booked, r.Booked},
 		{&t.Variants, r.Variants}, {&t.Flips, r.Flips}, {&t.Wiped, r.Wiped}, {&t.Lies, r.Lies}, {&t.Twice, r.Twice}, {&t.Vanished, r.Vanished},
+		{&t.LitecoinCredited, r.LitecoinCredited}, {&t.LitecoinPaid, r.LitecoinPaid}, {&t.SharedOutpoints, r.SharedOutpoints},
 		{&t.Retries, r.Retries}, {&t.Restarts, r.Restarts}, {&t.Blamed, r.Blamed},
 		{&t.Liquidations, r.Liquidations}, {&t.WriteOffs, r.WriteOffs}, {&t.BondsLocked, r.BondsLocked}, {&t.Listed, r.Listed},
 		{&t.RollupCredited, r.RollupCredited}, {&t.RollupPaid, r.RollupPaid}, {&t.ExcessFees, r.ExcessFees}, {&t.Outages, r.Outages},
@@ -168,10 +172,10 @@ func (t *Totals) Add(r Report) {
 }
 
 func (t Totals) String() string {
-	return fmt.Sprintf("totals of %d runs: %d commands, %d outflows, %d payouts made (%d in ETH, %d by numbers), %d refunded, %d paid under another anchor, "+
+	return fmt.Sprintf("totals of %d runs: %d commands, %d outflows, %d payouts made (%d in ETH, %d in LTC, %d by numbers), %d refunded, %d paid under another anchor, "+
 		"%d deposits (%d of ETH, %d taken back, %d where numbers pay), %d numbers expired, %d attempts landed too late, %d kills, %d reorgs in %d blocks, %d bumps, %d repriced, %d cancels, %d recoups, "+
 		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d payloads signed twice, %d epochs, %d lies, %s, %d listings; %d paid twice, %d lost",
-		t.Runs, t.Commands, t.Outflows, t.Paid, t.NativePaid, t.NumberedPaid, t.Refunded, t.Requeued, t.Deposits, t.NativeDeposits, t.Reversed, t.NumberedDeposits, t.Expired, t.TooLate,
+		t.Runs, t.Commands, t.Outflows, t.Paid, t.NativePaid, t.LitecoinPaid, t.NumberedPaid, t.Refunded, t.Requeued, t.Deposits, t.NativeDeposits, t.Reversed, t.NumberedDeposits, t.Expired, t.TooLate,
 		t.Kills, t.Reorgs, t.Blocks, t.Bumps, t.Repriced, t.Cancels, t.Recoups, t.Votes, t.Holds, t.Gifts, t.Booked, t.Variants, t.Flips, t.Lies, t.summary(), t.Listed, t.Twice, t.Vanished)
 }
 
@@ -179,13 +183,13 @@ func (r Report) String() string {
 	return fmt.Sprintf("seed %d: %d members, %d+%d steps, %d commands (%d intents, %d refused), %d outflows (%d paid, %d refunded), "+
 		"%d deposits (%d credited, %d in suspense), %d kills, %d restarts (%d replayed from genesis, %d compared byte by byte), "+
 		"%d leader pauses, %d elections, %d submissions lost, %d late, %d doubled, %d lies, %d sessions spoilt (%d blamed, %d plans without the blamed first), %d reorgs in %d blocks, "+
-		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d native deposits, %d native payouts, %d deposits and %d payouts where numbers pay, %d numbers expired, %d attempts too late, "+
+		"%d votes took effect, %d times on HOLD, %d gifts (%d booked), %d native deposits, %d native payouts, %d deposits and %d payouts of LTC, %d deposits and %d payouts where numbers pay, %d numbers expired, %d attempts too late, "+
 		"%d boosted, %d recoups, %d deposits taken back, %d congestions, %d bumps, %d repriced, %d cancels, %d paid again, "+
 		"%d sessions (%d aborted), %d times fenced off, %d balances counted (%d good, %d short), %d times without one, %d signatures (%d variants), %d retries, %d broadcasts, %d epochs (%d rollbacks, %d dropped), %d shares wiped, %s, %d listings, head %.8s",
 		r.Seed, r.Members, r.Steps, r.RestSteps, r.Commands, r.Intents, r.Refused, r.Outflows, r.Paid, r.Refunded,
 		r.Deposits, r.Credited, r.Suspended, r.Kills, r.Restarts, r.Replayed, r.Compared,
 		r.Pauses, r.Elected, r.Lost, r.Late, r.Doubled, r.Lies, r.Spoilt, r.Blamed, r.PassedOver, r.Reorgs, r.Blocks,
-		r.Votes, r.Holds, r.Gifts, r.Booked, r.NativeDeposits, r.NativePaid, r.NumberedDeposits, r.NumberedPaid, r.Expired, r.TooLate,
+		r.Votes, r.Holds, r.Gifts, r.Booked, r.NativeDeposits, r.NativePaid, r.LitecoinCredited, r.LitecoinPaid, r.NumberedDeposits, r.NumberedPaid, r.Expired, r.TooLate,
 		r.Boosted, r.Recoups, r.Reversed, r.Congestions, r.Bumps, r.Repriced, r.Cancels, r.Requeued,
 		r.Sessions, r.Aborted, r.Fenced, r.Balances, r.Good, r.Short, r.Unproven, r.Signatures, r.Variants, r.Retries, r.Broadcasts, r.Flips, r.Rollbacks, r.Dropped, r.Wiped, r.summary(), r.Listed, r.Head)
 }
@@ -216,6 +220,7 @@ type sim struct {
 	sessions  map[sessionName]*session
 	open      []*session // in the order they began
 	btc, eth  *chaintest.Fake
+	utxos     []*utxo     // Bitcoin first
 	rollup    *rollup     // nil unless Config.Rollup is set
 	numbered  []*numbered // Solana and the Internet Computer, where the run has them
 	pools     []string    // in the order of the ledger's

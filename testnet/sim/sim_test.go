@@ -58,6 +58,7 @@ func TestSim(t *testing.T) {
 		counts := map[string]int{
 			"payout": all.Paid, "kill": all.Kills, "reorganisation": all.Reorgs, "retry": all.Retries, "restart": all.Restarts,
 			"blame": all.Blamed, "numbered payout": all.NumberedPaid,
+			"deposit of LTC": all.LitecoinCredited, "payout of LTC": all.LitecoinPaid, "outpoint on both UTXO chains": all.SharedOutpoints,
 		}
 		if len(configs) > 1 {
 			maps.Copy(counts, map[string]int{
@@ -160,20 +161,21 @@ func signed(m *member, b ledger.Batch, a ledger.Attempt) bool {
 	return ok
 }
 
-// otherInputs pays a Bitcoin batch from coins that it does not hold: the retry
+// otherInputs pays a UTXO batch from coins that it does not hold: the retry
 // that "releases and pays again" (spec: outflows §1.2, trap 1).
 func otherInputs(m *member, b ledger.Batch, a ledger.Attempt) (ledger.Attempt, bool) {
 	if a.Bitcoin == nil || !signed(m, b, a) {
 		return a, false
 	}
-	pay := a.Bitcoin.Outputs[0]
-	vault, _ := m.state.Vault(ledger.Bitcoin, "minter")
+	u := m.s.utxo(b.Chain)
+	pay, fee := a.Bitcoin.Outputs[0], u.rate/2
+	vault, _ := m.state.Vault(b.Chain, "minter")
 	for _, c := range m.state.Coins.All() {
-		if c.State == ledger.CoinAvailable && c.Height > 0 && c.Sats > pay.Sats+2_000 {
-			w, _ := m.state.Watched.Get(ledger.Bitcoin + "/" + c.Address)
+		if c.Chain() == b.Chain && c.State == ledger.CoinAvailable && c.Height > 0 && c.Sats > pay.Sats+fee+u.dust {
+			w, _ := m.state.Watched.Get(b.Chain + "/" + c.Address)
 			a.Bitcoin = &ledger.BitcoinTx{
-				Inputs: []ledger.BitcoinIn{{Outpoint: c.Outpoint, Sats: c.Sats, Pub: w.Pub, Path: w.Path, Taproot: strings.HasPrefix(c.Address, "bcrt1p")}}, Fee: 1_000,
-				Outputs: []ledger.BitcoinOut{pay, {Address: vault.Address, Sats: c.Sats - pay.Sats - 1_000}},
+				Inputs: []ledger.BitcoinIn{{Outpoint: c.Outpoint, Sats: c.Sats, Pub: w.Pub, Path: w.Path, Taproot: strings.HasPrefix(c.Address, u.prefix+"p")}}, Fee: fee,
+				Outputs: []ledger.BitcoinOut{pay, {Address: vault.Address, Sats: c.Sats - pay.Sats - fee}},
 			}
 			return a, true
 		}
@@ -216,7 +218,7 @@ func tooEarly(m *member) (facts []any) {
 	return facts
 }
 
-// otherPayee sends a Bitcoin batch where nobody asked for it.
+// otherPayee sends a UTXO batch to a Bitcoin address that nobody asked for.
 func otherPayee(m *member, _ ledger.Batch, a ledger.Attempt) (ledger.Attempt, bool) {
 	if a.Bitcoin == nil {
 		return a, false
@@ -224,6 +226,23 @@ func otherPayee(m *member, _ ledger.Batch, a ledger.Attempt) (ledger.Attempt, bo
 	tx := *a.Bitcoin
 	tx.Outputs = slices.Clone(tx.Outputs)
 	tx.Outputs[0].Address = m.s.clients[0].signer.Address
+	a.Bitcoin = &tx
+	return a, true
+}
+
+// dustChange adds an output just below the dust limit to a UTXO batch, and takes it from the change.
+func dustChange(m *member, b ledger.Batch, a ledger.Attempt) (ledger.Attempt, bool) {
+	if a.Bitcoin == nil {
+		return a, false
+	}
+	tx, dust := *a.Bitcoin, m.s.utxo(b.Chain).dust
+	tx.Outputs = slices.Clone(tx.Outputs)
+	change := &tx.Outputs[len(tx.Outputs)-1]
+	if m.s.auditor.own[b.Chain+"/"+change.Address] != ledger.PurposeVault || change.Sats < 2*dust {
+		return a, false
+	}
+	change.Sats -= dust - 1
+	tx.Outputs = append(tx.Outputs, ledger.BitcoinOut{Address: change.Address, Sats: dust - 1})
 	a.Bitcoin = &tx
 	return a, true
 }
@@ -322,23 +341,25 @@ func TestVerifySpendIsWhatStopsThem(t *testing.T) {
 // Strangers and operators send to the vaults meanwhile, and members vote to book it,
 // sometimes more of it than there is; tokens succeed without paying, and the batch on
 // HOLD ends by a vote that traitors would have call it paid.
+// The first run lists Litecoin by vote, when accounts already exist.
 func TestVotesAboutPayouts(t *testing.T) {
 	t.Parallel()
-	var all Totals
-	defer func() { t.Log(all) }()
 	runs := max(series.Of(1, 4), *seeds)
 	if testing.Short() {
 		runs = 1
 	}
+	var configs []Config
 	for seed := range uint64(runs) {
-		r, err := Run(Config{Seed: *first + 100 + seed, Steps: long(*steps), votes: 20})
-		all.Add(r)
-		t.Log(r)
-		if err != nil {
-			t.Fatal(err)
+		configs = append(configs, Config{Seed: *first + 100 + seed, Steps: long(*steps), votes: 20})
+	}
+	cover(t, configs, func(all Totals) map[string]int {
+		counts := map[string]int{"vote": all.Votes}
+		if configs[0].Seed%3 == 2 {
+			maps.Copy(counts, map[string]int{"listing": all.Listed, "payout of LTC": all.LitecoinPaid})
 		}
-	}
-	if all.Votes == 0 || runs > 1 && (all.Cancels == 0 || all.Recoups == 0 || all.Holds == 0 || all.Booked == 0) {
-		t.Error("no vote did anything")
-	}
+		if runs > 1 {
+			maps.Copy(counts, map[string]int{"cancellation": all.Cancels, "recoup": all.Recoups, "HOLD": all.Holds, "booked gift": all.Booked})
+		}
+		return counts
+	})
 }

@@ -24,22 +24,22 @@ func TestTheftHaltsTheAsset(t *testing.T) {
 		sc.until("payment", 2000, func() bool { return sc.state() == ledger.Paid && sc.caughtUp() })
 		sc.turns(200) // what came in within the last blocks could explain a shortage for some minutes
 		sc.cfg.robbed = true
-		if asset == assets[0] {
+		if u := sc.utxo(asset); u != nil {
 			coins := []string{}
 			for name, k := range sc.reference.Coins.All() {
-				if k.State == ledger.CoinAvailable && k.Height > 0 {
+				if k.Chain() == asset && k.State == ledger.CoinAvailable && k.Height > 0 {
 					coins = append(coins, name)
 				}
 			}
 			slices.Sort(coins)
 			stolen, _ := sc.reference.Coins.Get(coins[0])
-			vault, _ := sc.reference.Vault(ledger.Bitcoin, address.RoleMinter)
-			sc.btc.Foreign(coins[0])
-			sc.btc.Deposit(vault.Address, "btc", fixed.New(stolen.Sats))
-			sc.btc.Mine(1)
+			vault, _ := sc.reference.Vault(asset, address.RoleMinter)
+			u.Foreign(coins[0])
+			u.Deposit(vault.Address, asset, fixed.New(stolen.Sats))
+			u.Mine(1)
 			// Blocks here take seconds, and a final spend that nobody planned halts all by
 			// itself: an operator asks for the balance as soon as the block is attested.
-			robbed, asked := sc.btc.Height(), false
+			robbed, asked := u.Height(), false
 			sc.cfg.mistakes.claim = func(m *member) []any {
 				if tip, _ := sc.reference.Tips.Get(asset); asked || tip.Height < robbed {
 					return nil
@@ -88,7 +88,7 @@ func TestNothingIsSignedWithoutABalance(t *testing.T) {
 			clear(m.weighed)
 		}
 		sc.until("that the last balance is too old", 2*ledger.SolvencySeconds+200, func() bool {
-			row, _ := sc.reference.Solvency.Get("btc")
+			row, _ := sc.reference.Solvency.Get(sc.asset())
 			return sc.reference.Millis > row.Good+ledger.SolvencySeconds*1000
 		})
 		if sc.state() == ledger.Paid { // before the balance was too old: another one waits

@@ -21,7 +21,7 @@ type world struct {
 	funded    bool
 	solFunded bool
 	floor     map[string]uint64   // chain → height that no reorganisation goes below
-	coins     []ledger.OutflowAct // on Bitcoin at a vault, sent by strangers and operators
+	coins     []ledger.OutflowAct // on a UTXO chain at a vault, sent by strangers and operators
 }
 
 type held struct {
@@ -31,13 +31,15 @@ type held struct {
 
 // base prices, at which a run begins and comes to rest.
 var base = map[string]uint64{
-	"btc": 50_000e8, "eth": 3_000e8, "icp": 5e8, "sol": 150e8, "usdc.sol": 1e8, "usdt.eth": 1e8, rollupCoin: 3_000e8, rollupToken: 1e8,
+	"btc": 50_000e8, "eth": 3_000e8, "icp": 5e8, "ltc": 100e8, "sol": 150e8, "usdc.sol": 1e8, "usdt.eth": 1e8, rollupCoin: 3_000e8, rollupToken: 1e8,
 }
 
 func (w *world) found(s *sim) {
 	w.prices, w.trends = maps.Clone(base), map[string]trend{}
 	w.variants, w.floor = map[inputKey]int{}, map[string]uint64{}
-	s.btc.Mine(3)
+	for _, u := range s.utxos {
+		u.Mine(3)
+	}
 	s.eth.Mine(3)
 }
 
@@ -52,7 +54,9 @@ func (w *world) turn(s *sim) {
 	w.fundSolana(s)
 	w.movePrices(s)
 	if s.trouble(3) {
-		s.btc.SetFees(uint64(s.between(satPerKVB, 2*satPerKVB)), 0)
+		for _, u := range s.utxos {
+			u.SetFees(uint64(s.between(int(u.rate), 2*int(u.rate))), 0)
+		}
 		s.eth.SetFees(uint64(s.between(gwei, 2*gwei)), uint64(s.between(gwei, 2*gwei)))
 	}
 	w.congest(s)
@@ -63,7 +67,10 @@ func (w *world) turn(s *sim) {
 		h := w.hoarded[s.rng.IntN(len(w.hoarded))]
 		_ = s.chain(h.chain).Broadcast(ctx, h.raw) // whatever the answer
 	}
-	moved := w.mine(s, ledger.Bitcoin, 14, maxBitcoinReorg)
+	moved := false
+	for _, u := range s.utxos {
+		moved = w.mine(s, u.name, u.blocks, int(u.final)-1) || moved
+	}
 	moved = w.mine(s, ledger.Ethereum, 28, maxEthereumReorg) || moved
 	if s.rollup != nil {
 		moved = s.rollup.turn(s) || moved
@@ -81,28 +88,34 @@ func (w *world) turn(s *sim) {
 	}
 }
 
-// congest fills the blocks of both chains for a while: what pays too little
+// congest fills the blocks of the chains for a while: what pays too little
 // waits, and members learn of the price before the congestion is over.
 func (w *world) congest(s *sim) {
 	switch {
 	case w.congested == 0 && !s.rest && s.trouble(1.5):
 		w.congested = s.step + s.between(40, 160)
 		times := uint64(s.between(2, 6))
-		s.btc.Congest(times * satPerKVB)
+		for _, u := range s.utxos {
+			u.Congest(times * u.rate)
+		}
 		s.eth.Congest(times * gwei)
 		for _, c := range s.numbered {
 			c.floor = times * microLamports
 		}
 		s.rep.Congestions++
 	case w.congested != 0 && s.step >= w.congested-30 && s.step < w.congested && s.trouble(30):
-		s.btc.SetFees(8*satPerKVB, 0)
+		for _, u := range s.utxos {
+			u.SetFees(8*u.rate, 0)
+		}
 		s.eth.SetFees(3*gwei, 2*gwei)
 		for _, c := range s.numbered {
 			c.price = 6 * microLamports
 		}
 	case w.congested != 0 && s.step >= w.congested:
 		w.congested = 0
-		s.btc.Congest(0)
+		for _, u := range s.utxos {
+			u.Congest(0)
+		}
 		s.eth.Congest(0)
 		for _, c := range s.numbered {
 			c.price, c.floor = microLamports, 0
@@ -175,10 +188,10 @@ func (w *world) give(s *sim) {
 	chain := s.anyNetwork()
 	switch s.rng.IntN(4) {
 	case 0:
-		role := []string{address.RoleMinter, address.RolePool}[s.rng.IntN(2)]
-		v, _ := s.reference.Vault(ledger.Bitcoin, role)
+		u := s.anyUTXO(s.reference)
+		v, _ := s.reference.Vault(u.name, u.vaults[s.rng.IntN(len(u.vaults))])
 		sats := fixed.New(uint64(s.between(600, 300_000)))
-		w.coins = append(w.coins, ledger.OutflowAct{Coin: s.btc.Deposit(v.Address, "btc", sats), Amount: sats})
+		w.coins = append(w.coins, ledger.OutflowAct{Coin: u.Deposit(v.Address, u.name, sats), Amount: sats})
 	case 1:
 		role := []string{address.RoleHot, address.RoleGas}[s.rng.IntN(2)]
 		v, _ := s.reference.Vault(chain, role)
@@ -273,9 +286,11 @@ func (w *world) calm(s *sim) {
 		w.prices[a] = p
 	}
 	w.crash, w.congested = 0, 0
-	s.btc.Congest(0)
+	for _, u := range s.utxos {
+		u.Congest(0)
+		u.SetFees(u.rate, 0)
+	}
 	s.eth.Congest(0)
-	s.btc.SetFees(satPerKVB, 0)
 	s.eth.SetFees(gwei, gwei)
 	if s.rollup != nil {
 		s.rollup.calm()
