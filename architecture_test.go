@@ -344,6 +344,10 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"weakening", "testnet/x_test.go", `func f() { tss.SetCurve(nil) }`, 1},
 		{"chain names", "ledger/x.go", `func f(chain string) bool { return chain == Solana }`, 1},
 		{"chain names", "node/plan/x.go", `func f(chain string) bool { return chain == ledger.ICP }`, 1},
+		{"chain names", "ledger/x.go", `func f(chain string) bool { return chain == Bitcoin || chain == "btc" || chain == Litecoin }`, 3},
+		{"chain names", "node/plan/x.go", `var m = map[string]int{ledger.Bitcoin: 1, address.ChainBTC: 2}`, 2},
+		{"chain names", "node/plan/x.go", `func f(a ledger.Attempt) any { return ledger.Attempt{Bitcoin: a.Bitcoin} }`, 0},
+		{"chain names", "node/plan/escrow_x.go", `func f(chain string) bool { return chain == ledger.Bitcoin }`, 0},
 		{"chain names", "ledger/x_test.go", `func f(chain string) bool { return chain == Solana }`, 0},
 		{"chain names", "node/internal/config/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
 		{"chain names", "ledger/internal/payouts/x.go", `func f(chain string) bool { return chain == core.Solana }`, 1},
@@ -634,10 +638,60 @@ func namedVersions(files []source) []violation {
 // numbered are words for chains that are told apart by what they are like, and registers the
 // files that may name them.
 var (
-	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP"}
+	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP", "Litecoin", "ChainLTC"}
 	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/adapters", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
 	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go"}
 )
+
+// bitcoinNames are the constants that stand for Bitcoin alone. Beside the registers, only the files about bonds and
+// escrows may name them, and those in bitcoinOnly.
+var (
+	bitcoinNames = []string{"Bitcoin", "ChainBTC", "NamespaceBitcoin", "BitcoinDust", "BtcAsset", `"btc"`, `"ltc"`}
+	bitcoinOnly  = map[string]string{
+		"ledger/certified_state.go":               "guardians pay claims from their bonds",
+		"ledger/settlement.go":                    "guardians pay claims from their bonds",
+		"ledger/listing.go":                       "only Bitcoin can gain Taproot addresses later",
+		"ledger/internal/accounts/pack.go":        "the stored format abbreviates its name",
+		"ledger/internal/custody/watches.go":      "the stored format abbreviates its addresses",
+		"ledger/internal/core/by_chain.go":        "the stored format has fields for its values",
+		"ledger/internal/core/utxo.go":            "its outpoints have no prefix",
+		"ledger/internal/batches/txid.go":         "its outpoints have no prefix",
+		"ledger/internal/payouts/bitcoin_pool.go": "only Bitcoin has a pool vault",
+		"node/internal/config/model.go":           "it is an example",
+	}
+)
+
+func mayNameBitcoin(f source) bool {
+	return bitcoinOnly[f.path] != "" || strings.Contains(f.path, "bond") || strings.Contains(f.path, "escrow")
+}
+
+// bitcoinConstants returns where a file names Bitcoin. Fields of that name hold the data of any UTXO chain.
+func bitcoinConstants(f source) (found []ast.Node) {
+	fields := map[ast.Node]bool{}
+	ast.Inspect(f.ast, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			pkg, ok := n.X.(*ast.Ident)
+			fields[n.Sel] = !ok || !slices.Contains([]string{"ledger", "core", "address"}, pkg.Name)
+		case *ast.KeyValueExpr:
+			_, fields[n.Key] = n.Key.(*ast.Ident)
+		case *ast.Field:
+			for _, name := range n.Names {
+				fields[name] = true
+			}
+		case *ast.Ident:
+			if !fields[n] && slices.Contains(bitcoinNames, n.Name) {
+				found = append(found, n)
+			}
+		case *ast.BasicLit:
+			if slices.Contains(bitcoinNames, n.Value) {
+				found = append(found, n)
+			}
+		}
+		return true
+	})
+	return found
+}
 
 // noChainNames: the ledger and the node ask what a chain is like, not which one it is.
 func noChainNames(files []source) []violation {
@@ -652,6 +706,12 @@ func noChainNames(files []source) []violation {
 			}
 			return true
 		})
+		if mayNameBitcoin(f) {
+			continue
+		}
+		for _, n := range bitcoinConstants(f) {
+			vs = append(vs, violation{"chain names", f.at(n), "names a UTXO chain", "the others would be left out: ask IsUTXO, or address.Chain what it is like"})
+		}
 	}
 	return vs
 }

@@ -222,7 +222,7 @@ func TestVoteBringsTaproot(t *testing.T) {
 	for _, role := range []string{address.RoleMinter, address.RolePool} {
 		a, _ := c.State.Vault(Bitcoin, role)
 		b, _ := restored.Vault(Bitcoin, role)
-		if a.Address != b.Address || !slices.Equal(PayoutsOf(c.State).SpareCoins(a.Address), PayoutsOf(restored).SpareCoins(b.Address)) {
+		if a.Address != b.Address || !slices.Equal(PayoutsOf(c.State).SpareCoins(a), PayoutsOf(restored).SpareCoins(b)) {
 			t.Errorf("a replica that began with a snapshot has other coins of %s", role)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -159,8 +158,8 @@ func (l *failingLoans) open() {
 	l.careful, l.losses = true, true
 	pools := LendingOf(l.s).Pools.Keys()
 	l.rng.Shuffle(len(pools), func(i, j int) { pools[i], pools[j] = pools[j], pools[i] })
-	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, core.BtcAsset) {
-		l.assets[2] = core.BtcAsset
+	if l.assets = pools[:pickOne(l.wholeWorld, 3, 3, 4)]; l.oneIn(2) && !slices.Contains(l.assets, Bitcoin) {
+		l.assets[2] = Bitcoin
 	}
 	debt, collateral := l.assets[0], l.assets[1]
 	lender, borrower := l.lendAgainst(debt, collateral)

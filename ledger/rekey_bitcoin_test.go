@@ -35,7 +35,7 @@ func TestBitcoinMovesBothVaultsDuringHaltAndPause(t *testing.T) {
 	}
 	w.evacuated()
 	pool, _ := w.State.Vault(Bitcoin, address.RolePool)
-	if coins := PayoutsOf(w.State).SpareCoins(pool.Address); len(coins) != 1 || coins[0].Sats != PoolFloat-poolFee {
+	if coins := PayoutsOf(w.State).SpareCoins(pool); len(coins) != 1 || coins[0].Sats != PoolFloat-poolFee {
 		t.Errorf("the pool has %+v", coins)
 	}
 	if booked := At(&w.State.Pools, "btc").FeeLosses; booked != fixed.New(fees) {

@@ -19,7 +19,7 @@ const (
 
 // age lets everything that has finished become old enough for the archive.
 func (w *wholeWorld) age() {
-	w.heights[Bitcoin] += core.ReversalWindow
+	w.mineUTXOChains(core.ReversalWindow)
 	w.progress(15_000)
 	w.progress(core.DayMillis + core.HourMillis)
 }

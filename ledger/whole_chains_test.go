@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -92,7 +91,7 @@ func (w *wholeWorld) block(chain string) string { return fmt.Sprint(chain, "-", 
 
 func (w *wholeWorld) reportFees() {
 	usual := map[string]FeeReport{
-		Bitcoin: {Rate: 2_000}, Ethereum: {Rate: Gwei, Tip: Gwei}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: MarkerFor},
+		Bitcoin: {Rate: 2_000}, Litecoin: {Rate: 10_000}, Ethereum: {Rate: Gwei, Tip: Gwei}, ICP: {Rate: 1}, Solana: {Rate: 1_000, Tip: MarkerFor},
 		furtherNetwork: {Rate: Gwei, Tip: Gwei, Data: w.network.dataFee()},
 	}
 	var reports []FeeReport
@@ -139,7 +138,7 @@ func (w *wholeWorld) progress(ms uint64) {
 		w.confirm(b, true)
 	}
 	w.serveEscrows()
-	w.heights[Bitcoin] += 6
+	w.mineUTXOChains(6)
 	w.reportBlocks()
 }
 
@@ -157,7 +156,7 @@ func (w *wholeWorld) bringFloats() {
 			switch v, ok := w.s.Vault(c.Name, role); {
 			case !ok || w.outages[c.Name]:
 			case w.s.FloatWanted(v):
-				w.transfer(v, core.BtcAsset, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
+				w.transfer(v, Bitcoin, Must(fixed.MulDivCeil(c.Float, fixed.New(1), fixed.New(2))))
 			default:
 				w.bookFloat(c, v)
 			}
@@ -189,6 +188,8 @@ func (w *wholeWorld) transfer(to Watch, asset string, amount fixed.Int) {
 	id := w.txID() + ":0"
 	if address.IsFurtherNetwork(to.Chain) {
 		id = address.OnNetwork(to.Chain, "0x"+id)
+	} else {
+		id = address.OnNetwork(to.Chain, id)
 	}
 	w.transferAs(id, to, asset, amount)
 }
@@ -372,7 +373,7 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 	w.checkCountedAddresses(a, *row.Open)
 	books, _, _ := w.s.BooksAt(a, *row.Open)
 	f := BalanceFact{Asset: asset, Asked: row.Open.Asked, Height: row.Open.Height, Block: w.block(a.Chain), Amount: books, Waiting: row.Open.Owed}
-	if a.Chain == Bitcoin {
+	if IsUTXO(a.Chain) {
 		f.Strangers = surplus
 	} else {
 		f.Amount = Must(fixed.Add(f.Amount, Must(fixed.Add(row.Unattributed, surplus))))
@@ -514,13 +515,13 @@ func (w *wholeWorld) unmine(b Batch) {
 
 // leaveUnmined lets the chain advance without a payment, so that the ledger replaces it.
 func (w *wholeWorld) leaveUnmined(b Batch) {
-	if b.Chain == Bitcoin {
+	if IsUTXO(b.Chain) {
 		w.attest(KindDescendants, Descendants{Batch: b.ID, Sats: pickOne[uint64](w, 0, 1, 50_000, payouts.MaxDescendantSats)})
 	}
 	if IsEVM(b.Chain) && w.s.Has(core.GasWindow) {
 		w.feeScale[b.Chain], w.losses = w.feeScale[b.Chain]+1, true
 	}
-	w.heights[Bitcoin] += payouts.FirstBumpBlocks
+	w.mineUTXOChains(payouts.FirstBumpBlocks)
 	w.pass(w.s.Params.AttemptMillis + 1)
 }
 
@@ -545,7 +546,7 @@ func (w *wholeWorld) spendUnplanned() {
 	hot, _ := w.s.Vault(chain, address.RoleHot)
 	f := ForeignFact{Chain: chain, Resource: NonceAnchor(chain, hot.Address, CustodyOf(w.s).Senders.At(hot.Address).Next), TxID: w.txID()}
 	if coin := pickOne(w, slices.Concat(Keys(&w.s.Coins), Keys(&w.s.External))...); coin != "" && !w.oneIn(4) {
-		f.Chain, f.Resource = Bitcoin, coin
+		f.Chain, f.Resource = address.ChainOfOutpoint(coin), coin
 	}
 	f.Height, f.Block, w.losses = w.heights[f.Chain], w.block(f.Chain), true
 	held := Has(&w.s.Coins, f.Resource)
@@ -554,9 +555,9 @@ func (w *wholeWorld) spendUnplanned() {
 	}
 }
 
-// reorganise takes a Bitcoin deposit out of the chain, and may mine it again.
+// reorganise takes a deposit out of a UTXO chain, and may mine it again.
 func (w *wholeWorld) reorganise() {
-	r := pickOne(w, w.s.RecentInflows(Bitcoin)...)
+	r := pickOne(w, w.s.RecentInflows(w.utxoChain())...)
 	if r.ID == "" {
 		return
 	}
@@ -568,7 +569,7 @@ func (w *wholeWorld) reorganise() {
 	w.losses = true
 	w.attest(KindReversed, ReversedFact{ID: r.ID, Block: r.Block})
 	if w.oneIn(3) {
-		w.transferAs(r.ID, At(&w.s.Watched, Bitcoin+"/"+in.Address), in.Asset, in.Amount)
+		w.transferAs(r.ID, At(&w.s.Watched, in.Chain+"/"+in.Address), in.Asset, in.Amount)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -104,12 +103,12 @@ func scaled(r *big.Rat, times, over uint64) *big.Rat {
 
 // attestEscrowCoin attests a fact about an escrow's coin. No such fact changes custody, and only a theft halts payouts.
 func (w *wholeWorld) attestEscrowCoin(kind Kind, body any, theft bool) {
-	halts := func() string { return w.s.OutflowsHalt + w.s.HaltCause(core.BtcAsset) }
-	books, coins, halted := w.s.Books(core.BtcAsset), w.s.Coins.Len(), halts()
+	halts := func() string { return w.s.OutflowsHalt + w.s.HaltCause(Bitcoin) }
+	books, coins, halted := w.s.Books(Bitcoin), w.s.Coins.Len(), halts()
 	w.attest(kind, body)
 	switch {
-	case w.s.Books(core.BtcAsset) != books || w.s.Coins.Len() != coins:
-		w.fail("an escrow's coin changes custody", "%s, was %s", w.s.Books(core.BtcAsset), books)
+	case w.s.Books(Bitcoin) != books || w.s.Coins.Len() != coins:
+		w.fail("an escrow's coin changes custody", "%s, was %s", w.s.Books(Bitcoin), books)
 	case theft && w.s.OutflowsHalt == "":
 		w.fail("the theft of an escrow's coin halts nothing", "%+v", body)
 	case !theft && halts() != halted:
@@ -147,7 +146,7 @@ func (w *wholeWorld) checkSeizure(l *escrowLife, u wholeUser, request address.Co
 	}
 
 	asset, _ := w.s.Asset(pool)
-	satsPerUnit := new(big.Rat).Quo(scaled(exact(At(&w.s.Prices, pool).High), 1e8, 1), exact(Must(fixed.Mul(At(&w.s.Prices, core.BtcAsset).Low, Must(fixed.Pow10(asset.Decimals))))))
+	satsPerUnit := new(big.Rat).Quo(scaled(exact(At(&w.s.Prices, pool).High), 1e8, 1), exact(Must(fixed.Mul(At(&w.s.Prices, Bitcoin).Low, Must(fixed.Pow10(asset.Decimals))))))
 	inSats := func(units *big.Rat) *big.Rat { // with one unit more, for the rounding of amounts
 		return new(big.Rat).Mul(new(big.Rat).Add(units, big.NewRat(1, 1)), satsPerUnit)
 	}

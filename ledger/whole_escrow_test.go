@@ -82,7 +82,7 @@ func (w *wholeWorld) addEscrows(g *Genesis) {
 // preferEscrowAssets has users deal in bitcoin and a stablecoin.
 func (w *wholeWorld) preferEscrowAssets() {
 	stable, _ := pickWhere(w, LendingOf(w.s).Pools.Keys(), w.isStable)
-	for _, asset := range []string{core.BtcAsset, stable} {
+	for _, asset := range []string{Bitcoin, stable} {
 		if !slices.Contains(w.assets, asset) {
 			w.assets = append(w.assets, asset)
 		}
@@ -155,7 +155,7 @@ func (w *wholeWorld) changeFixedRate() {
 // escrowTerms completes the request for a payout to one that opens an escrow loan.
 func (w *wholeWorld) escrowTerms(c address.Command, sats fixed.Int) address.Command {
 	c.Action, c.Nonce, c.Blocks = address.ActionOpenEscrow, w.next(), escrow.MinBlocks
-	c.Collateral, c.RefundTo = w.units(core.BtcAsset, sats), BitcoinPayee(7)
+	c.Collateral, c.RefundTo = w.units(Bitcoin, sats), BitcoinPayee(7)
 	c.Key = [32]byte(Must(hex.DecodeString(XOnly(BTCWallet(0).Key))))
 	return c
 }
@@ -190,15 +190,15 @@ func (w *wholeWorld) openEscrow() {
 		return
 	}
 	owner, pool, usd := w.user(), pickMostly(w, w.assets, w.isStable), pickOne[uint64](w, 100, 1_000, 2_000)
-	amount, sats := w.payable(pool, w.worth(pool, usd)), w.worth(core.BtcAsset, usd*pickOne[uint64](w, 180, 200, 400)/100)
+	amount, sats := w.payable(pool, w.worth(pool, usd)), w.worth(Bitcoin, usd*pickOne[uint64](w, 180, 200, 400)/100)
 	if w.awkward(4) {
 		amount = w.upTo(pool, amount)
 	} else if w.awkward(4) {
-		sats = w.around(pickOne(w, fixed.New(escrow.MinCoin), w.worth(core.BtcAsset, usd*100/60)))
+		sats = w.around(pickOne(w, fixed.New(escrow.MinCoin), w.worth(Bitcoin, usd*100/60)))
 	}
 	c := w.escrowTerms(w.payout(owner, address.ActionBorrow, pool, amount), sats)
 	if w.awkward(4) {
-		c.Blocks, c.RefundTo = pickOne[uint64](w, escrow.MinBlocks-1, escrow.MinBlocks+100, escrow.MaxBlocks), w.payee(owner, core.BtcAsset)
+		c.Blocks, c.RefundTo = pickOne[uint64](w, escrow.MinBlocks-1, escrow.MinBlocks+100, escrow.MaxBlocks), w.payee(owner, Bitcoin)
 	}
 	if l, code := w.openEscrowAs(owner.wallet, c); code == OK && w.awkward(4) {
 		l.stall = stallGuardians
@@ -333,7 +333,7 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 	if l == nil {
 		return
 	}
-	pool, usual := l.request.Pool, w.prices[core.BtcAsset]
+	pool, usual := l.request.Pool, w.prices[Bitcoin]
 	liquidator, _ := w.openAs(ETHWallet(50).ID)
 	if w.oneIn(3) {
 		liquidator = w.latecomer(pool)
@@ -347,8 +347,8 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 	w.losses = true
 	if at := w.s.EscrowLiquidationPrice(l.id); at != nil && !w.oneIn(3) {
 		price, _ := at.Min(fixed.New(usual)).Uint64()
-		w.prices[core.BtcAsset] = max(price/1_000*pickOne[uint64](w, 1_001, 999, 900, 900, 600, 100), usual/50)
-		w.note("   the price of btc becomes %d", w.prices[core.BtcAsset])
+		w.prices[Bitcoin] = max(price/1_000*pickOne[uint64](w, 1_001, 999, 900, 900, 600, 100), usual/50)
+		w.note("   the price of btc becomes %d", w.prices[Bitcoin])
 	} else {
 		w.heights[Bitcoin] = max(w.heights[Bitcoin], l.due()+pickOne[uint64](w, 0, 1, 200, escrow.ExitDelay-20)-1)
 		w.pass(pickOne[uint64](w, 1_000, 1_000, 30*core.DayMillis)) // Interest can exceed the ceiling.
@@ -360,7 +360,7 @@ func (w *wholeWorld) liquidateAndStall(stall int) {
 		w.seizeEscrow(u, l)
 	}
 	if !w.oneIn(4) {
-		w.prices[core.BtcAsset] = usual
+		w.prices[Bitcoin] = usual
 	}
 	if w.oneIn(8) {
 		w.carry(StopProposal("", FlagHalt))
@@ -377,7 +377,7 @@ func (w *wholeWorld) seizeEscrow(u wholeUser, l *escrowLife) Code {
 	pool := l.request.Pool
 	c := address.Command{
 		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(l.id)), Pool: pool, Amount: w.s.Grammar().MaxAmount(pool),
-		CollateralPool: core.BtcAsset, AutoWithdrawTo: w.payee(u, core.BtcAsset), MaxFee: w.units(core.BtcAsset, fixed.Int{}),
+		CollateralPool: Bitcoin, AutoWithdrawTo: w.payee(u, Bitcoin), MaxFee: w.units(Bitcoin, fixed.Int{}),
 	}
 	if w.awkward(8) {
 		c.Amount = w.units(pool, w.amount(pool))
@@ -451,13 +451,13 @@ func (w *wholeWorld) relayEscrowSignatures() {
 // Bitcoin.
 
 func (w *wholeWorld) sendToEscrow(l *escrowLife, sats fixed.Int) {
-	w.transfer(At(&w.s.Watched, Bitcoin+"/"+l.was.Address), core.BtcAsset, sats.Max(fixed.New(1)))
+	w.transfer(At(&w.s.Watched, Bitcoin+"/"+l.was.Address), Bitcoin, sats.Max(fixed.New(1)))
 }
 
 // escrowCoinArrives mines a new coin at an escrow's address.
 func (w *wholeWorld) escrowCoinArrives(id, at string, sats fixed.Int) {
 	l := w.escrows.loans[slices.IndexFunc(w.escrows.loans, func(l *escrowLife) bool { return l.was.Address == at })]
-	f := InflowFact{Chain: Bitcoin, ID: id, Address: at, Asset: core.BtcAsset, Amount: sats, Height: w.heights[Bitcoin], Block: w.block(Bitcoin)}
+	f := InflowFact{Chain: Bitcoin, ID: id, Address: at, Asset: Bitcoin, Amount: sats, Height: w.heights[Bitcoin], Block: w.block(Bitcoin)}
 	w.escrows.coins = append(w.escrows.coins, &escrowCoin{loan: l, fact: f})
 	w.attestEscrowCoin(KindInflow, f, false)
 }
@@ -598,7 +598,7 @@ func (w *wholeWorld) serveHonestEscrow() {
 		l.stall = stallNothing
 	}
 	pool, _ := pickWhere(w, LendingOf(w.s).Pools.Keys(), w.isStable)
-	sats := AddCapped(w.worth(core.BtcAsset, 5_000), fixed.New(1e8))
+	sats := AddCapped(w.worth(Bitcoin, 5_000), fixed.New(1e8))
 	w.within("change of keys", func() string {
 		if r, rotated := CommitteeOf(w.s).Rotation(); rotated && !r.Proven {
 			return "the new keys are not proven"

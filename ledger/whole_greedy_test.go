@@ -13,7 +13,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -180,14 +179,14 @@ func (g *greedyWorld) open(version uint64) {
 	w.catalog.Params.OutageGraceSeconds = 1                        // Skipped time looks like an outage of the prices, but stands for none.
 	WithEscrows(&w.catalog)
 	w.create(w.catalog)
-	w.assets, g.favorite = []string{core.BtcAsset, "sol", "usdc.sol", USDTPool}, pickOne(w, "usdc.sol", USDTPool)
+	w.assets, g.favorite = []string{Bitcoin, "sol", "usdc.sol", USDTPool}, pickOne(w, "usdc.sol", USDTPool)
 	w.note("model genesis: rules %d, constant prices: %v", version, g.calm)
 	w.catchUp(w.s.Millis + 1_000)
 	w.finishEpoch()
 	w.progress(15_000)
 
 	g.lender = g.funded("the passive lender", pickOne[uint64](w, 1_000, 10_000), w.assets...)
-	g.borrower = g.funded("the passive borrower", 2_000, core.BtcAsset)
+	g.borrower = g.funded("the passive borrower", 2_000, Bitcoin)
 	g.liquidator = g.funded("the honest liquidator", 100, "sol")
 	for _, pool := range append([]string{g.favorite}, w.assets...) {
 		g.accounts = append(g.accounts, g.funded("the greedy user", pickOne[uint64](w, 5_000, 20_000, 50_000), pool))
@@ -304,7 +303,7 @@ func (g *greedyWorld) borrowOnEscrow() {
 	w, pool := g.wholeWorld, pickOne(g.wholeWorld, g.favorite, g.favorite, "usdc.sol", USDTPool)
 	amount := g.much(pool, At(&w.s.Pools, pool).Cash.Min(w.worth(pool, w.s.Params.EscrowMaxLoan)))
 	usd, _ := w.usd(pool, amount).Uint64()
-	sats := w.worth(core.BtcAsset, 100+usd/1e8*pickOne[uint64](w, 170, 200, 400)/100)
+	sats := w.worth(Bitcoin, 100+usd/1e8*pickOne[uint64](w, 170, 200, 400)/100)
 	c := w.escrowTerms(w.plainPayout(address.ActionBorrow, pool, amount, payeePlain), sats)
 	c.Blocks = pickOne[uint64](w, escrow.MinBlocks, 60*144, 90*144)
 	if l, code := w.openEscrowAs(g.accounts[0].wallet, c); code == OK {
@@ -358,7 +357,7 @@ func (g *greedyWorld) planPayouts() {
 // crash lowers the price of a collateral faster than anybody can liquidate, or ends such a crash. The greedy user is the
 // first to react, and has often just borrowed against that collateral with a new account.
 func (g *greedyWorld) crash() {
-	asset := pickOne(g.wholeWorld, core.BtcAsset, "sol")
+	asset := pickOne(g.wholeWorld, Bitcoin, "sol")
 	if g.oneIn(2) {
 		u := g.funded("the greedy user", 3_000, asset)
 		g.users = append(g.users, u)

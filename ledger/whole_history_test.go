@@ -21,7 +21,7 @@ import (
 func TestHistoryAddsUp(t *testing.T) {
 	const mostRuns = 1_000
 	leastRuns := series.Of[uint64](1, 12)
-	missing := strings.Fields(`btc eth icp sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
+	missing := strings.Fields(`btc eth icp ltc sol usdc.icp usdc.sol usdt.eth credited outflow-state liquidated liquidates reversed
 		repaid-from-supply debt-written-off bond-locked interest accrued-interest pending-payout collateral-seized liquidation-payment
 		refund-adjustment socialised-loss claim-settled loss-recovered payout-debited`)
 	if !series.Long() {

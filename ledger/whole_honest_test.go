@@ -37,7 +37,7 @@ func (w *wholeWorld) repair() {
 	for range repairRounds {
 		w.pass(w.s.Params.LowerSeconds * 1000)
 		for _, b := range w.payments() {
-			if b.Chain == Bitcoin { // its fee may leave a deficit that members have to see
+			if IsUTXO(b.Chain) { // its fee may leave a deficit that members have to see
 				w.confirm(b, true)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -117,17 +116,21 @@ func (w *wholeWorld) checkState() {
 
 // The operations below try to have a payout paid twice.
 
-// reverseAnchor removes the deposit under a new Bitcoin payout, and may have members vote on it.
+// reverseAnchor removes the deposit under a new payout on a UTXO chain, and may have members vote on it.
 func (w *wholeWorld) reverseAnchor() {
+	chain := w.utxoChain()
+	if !Has(&w.s.Pools, chain) {
+		return
+	}
 	recent := func() (RecentInflow, bool) {
-		return pickWhere(w, w.s.RecentInflows(Bitcoin), func(r RecentInflow) bool {
+		return pickWhere(w, w.s.RecentInflows(chain), func(r RecentInflow) bool {
 			return At(&w.s.Batches, At(&w.s.Coins, r.ID).Batch).Anchor == r.ID
 		})
 	}
 	if _, ok := recent(); !ok {
 		u, sats := w.user(), fixed.New(2*BoostLimit+w.rng.Uint64N(1_000_000_000))
-		w.supply(u.id, core.BtcAsset, sats)
-		w.ask(u, w.plainPayout(address.ActionWithdraw, core.BtcAsset, w.payable(core.BtcAsset, LessOrZero(sats, fixed.New(10_000))), payeePlain))
+		w.supply(u.id, chain, sats)
+		w.ask(u, w.plainPayout(address.ActionWithdraw, chain, w.payable(chain, LessOrZero(sats, fixed.New(10_000))), payeePlain))
 		w.pass(1_000)
 	}
 	if r, ok := recent(); ok {
@@ -148,12 +151,13 @@ func (w *wholeWorld) resolveReversal() {
 	if r.Batch == 0 {
 		return
 	}
+	chain := address.ChainOfOutpoint(r.Outpoint)
 	// A key rotation may have moved another input of the batch, whose transaction then cannot confirm.
-	if b, height := At(&w.s.Batches, r.Batch), w.heights[Bitcoin]; w.oneIn(3) && PayoutsOf(w.s).HoldsAll(b, b.Newest()) {
+	if b, height := At(&w.s.Batches, r.Batch), w.heights[chain]; w.oneIn(3) && PayoutsOf(w.s).HoldsAll(b, b.Newest()) {
 		txid := b.Newest().Bitcoin.TxID()
-		w.attest(KindForeign, ForeignFact{Chain: Bitcoin, Resource: r.Outpoint, TxID: txid, Height: height, Block: w.block(Bitcoin)})
+		w.attest(KindForeign, ForeignFact{Chain: chain, Resource: r.Outpoint, TxID: txid, Height: height, Block: w.block(chain)})
 	} else {
-		w.attest(KindConflict, ConflictFact{Batch: r.Batch, TxID: w.txID(), Height: height, Block: w.block(Bitcoin)})
+		w.attest(KindConflict, ConflictFact{Batch: r.Batch, TxID: w.txID(), Height: height, Block: w.block(chain)})
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
@@ -214,7 +213,7 @@ func (w *wholeWorld) checkNothingLeftToBook(id AccountID, lost []BadDebt, before
 // A borrower's deposit that is not final covers debt, and loses value when the rest of that debt is shared.
 func TestLossOfABorrowersOwnSupplyIsBookedNext(t *testing.T) {
 	NeedsRules(t, 4)
-	playFailingLoan(t, core.BtcAsset, "eth", func(l failingLoan) {
+	playFailingLoan(t, Bitcoin, "eth", func(l failingLoan) {
 		l.fallTo(10)
 		l.send(l.debt, 50_000)
 		l.accepted("liquidation", l.seize(l.collateral))
@@ -395,7 +394,7 @@ func (w *wholeWorld) lockAllExternalBonds() {
 		}
 	}
 	for _, at := range Keys(&w.s.Vouchers) {
-		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), core.BtcAsset, w.worth(core.BtcAsset, 300_000))
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), Bitcoin, w.worth(Bitcoin, 300_000))
 	}
 }
 
@@ -409,7 +408,7 @@ func (w *wholeWorld) limitCover() {
 // fillCoverRoom sends about as much as the cover limit admits, or far more, to either of a user's addresses.
 func (w *wholeWorld) fillCoverRoom() {
 	w.prepare(func() bool { return w.s.Params.TheftCoverBps > 0 }, w.limitCover)
-	id, asset := w.user().id, core.BtcAsset
+	id, asset := w.user().id, Bitcoin
 	room, limited := w.s.CoverRoomIn(asset)
 	to, ok := w.s.AddressOf(id, Bitcoin, pickOne(w, PurposeSupply, PurposeRepay))
 	if !ok || !limited {
@@ -431,9 +430,9 @@ func (w *wholeWorld) settleOrder() {
 	w.prepare(func() bool { return w.s.Vouchers.Len() > 0 }, w.lockAllExternalBonds)
 	w.prepare(func() bool { return w.s.OutflowsHalt != "" }, func() { w.carry(StopProposal("", FlagHalt)) })
 	order := Settlement{TxID: pickOne(w, w.txID(), pickOne(w, Keys(&w.s.Settled)...), w.txID())}
-	price := fixed.New(w.prices[core.BtcAsset] * pickOne[uint64](w, 50, 100, 100, 200) / 100)
+	price := fixed.New(w.prices[Bitcoin] * pickOne[uint64](w, 50, 100, 100, 200) / 100)
 	if !w.oneIn(4) {
-		order.Prices = []ClosingPrice{{Asset: core.BtcAsset, Price: price}}
+		order.Prices = []ClosingPrice{{Asset: Bitcoin, Price: price}}
 	}
 	var accounts []AccountID
 	for range 3 {
@@ -443,7 +442,7 @@ func (w *wholeWorld) settleOrder() {
 	for _, id := range slices.Compact(accounts) {
 		stake, _ := w.s.Stake(id)
 		claim, _ := fixed.MulDivFloor(stake, fixed.New(1e8), price)
-		sats, _ := pickOne(w, w.around(claim), w.amount(core.BtcAsset)).Uint64()
+		sats, _ := pickOne(w, w.around(claim), w.amount(Bitcoin)).Uint64()
 		order.Payments = append(order.Payments, Compensation{Account: id, Sats: max(sats, 1)})
 	}
 	w.decide(Proposal{Kind: ProposeSettle, Settle: &order})

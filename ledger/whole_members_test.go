@@ -12,7 +12,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -260,10 +259,10 @@ func (w *wholeWorld) cancelPayment(b Batch) {
 
 func (w *wholeWorld) topUp() {
 	w.losses = true
-	if At(&w.s.Pools, core.BtcAsset).Cash.IsZero() {
-		w.supply(w.user().id, core.BtcAsset, fixed.New(10*BoostLimit))
+	if At(&w.s.Pools, Bitcoin).Cash.IsZero() {
+		w.supply(w.user().id, Bitcoin, fixed.New(10*BoostLimit))
 	}
-	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), At(&w.s.Pools, core.BtcAsset).Cash))})
+	w.decideAct(ProposeTopUp, OutflowAct{Amount: w.around(pickOne(w, fixed.New(BoostLimit), fixed.New(2*BoostLimit), At(&w.s.Pools, Bitcoin).Cash))})
 }
 
 // refillFloat sends the native coin to a vault and votes to book it as float.
@@ -280,16 +279,16 @@ func (w *wholeWorld) refillFloat() {
 
 // bookCoins sends coins to a vault and votes to book them for the treasury, or as Bitcoin's float.
 func (w *wholeWorld) bookCoins() {
-	asset := pickOne(w, core.BtcAsset, w.asset())
+	asset := pickOne(w, Bitcoin, w.asset())
 	amount := pickOne(w, w.amount(asset), w.worth(asset, 100))
-	if asset != core.BtcAsset {
+	if !IsUTXO(asset) {
 		w.reportBalance(asset, address.RoleHot, amount, fixed.Int{})
 		w.decideAct(ProposeBook, OutflowAct{Asset: asset, Amount: w.around(amount)})
 		return
 	}
-	coin := w.txID() + ":0"
+	coin := address.OnNetwork(asset, w.txID()+":0")
 	w.decideAct(pickOne(w, ProposeBook, ProposeBTCFloat), OutflowAct{Coin: coin, Amount: amount})
-	if vault, _ := w.s.Vault(Bitcoin, pickOne(w, address.RolePool, address.RoleMinter)); w.s.Wants(coin) {
+	if vault, _ := w.s.Vault(asset, pickOne(w, address.ChainOf(asset).Vaults...)); w.s.Wants(coin) {
 		w.transferAs(coin, vault, asset, amount)
 	}
 }
@@ -453,7 +452,7 @@ func (w *wholeWorld) waive() {
 func (w *wholeWorld) lockExternalBond() {
 	w.say(w.member(), KindBondKey, BondKey{Key: pickOne(w, bondKeys[3:]...)})
 	if at := pickOne(w, Keys(&w.s.Vouchers)...); at != "" {
-		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), core.BtcAsset, w.around(fixed.New(MinBondSats)))
+		w.transfer(At(&w.s.Watched, Bitcoin+"/"+at), Bitcoin, w.around(fixed.New(MinBondSats)))
 	}
 }
 

@@ -75,6 +75,8 @@ func usualPrice(asset string) uint64 {
 		asset = "eth"
 	case furtherToken:
 		asset = "usdt.eth"
+	case Litecoin:
+		return 100e8
 	}
 	return WholePrices[asset]
 }

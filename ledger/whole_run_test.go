@@ -148,7 +148,7 @@ func (r wholeRun) play(reached wholeCoverage) (trace []string, failure wholeFail
 	if r.frozenRules != 0 {
 		version, check = r.frozenRules, (*wholeWorld).checkDefects
 	}
-	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))], r.hasEscrows())
+	w := newWholeWorldWith(rng, version, reached, wholeNetworkKinds[r.seed%uint64(len(wholeNetworkKinds))], r.hasEscrows(), r.hasLitecoin())
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -202,6 +202,9 @@ func (w *wholeWorld) drawOperations() []wholeOperation {
 	operations := slices.Clone(wholeTopics[0])
 	if w.network.kind != "" {
 		operations = append(operations, wholeNetworkTopic...)
+	}
+	if _, ok := w.catalog.Listing().Chain(Litecoin); ok {
+		operations = append(operations, wholeLitecoinTopic...)
 	}
 	if w.escrows.enabled {
 		operations = append(operations, wholeEscrowTopic...)

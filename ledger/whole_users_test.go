@@ -10,7 +10,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -49,7 +48,7 @@ func (w *wholeWorld) amount(asset string) fixed.Int {
 		p.Param.MinSupply, p.Param.MinWithdraw, p.Param.SupplyCap, p.Cash, p.Deficit, fee, swept, swept, hour,
 		Must(fixed.Add(fee, fixed.New(address.ChainOf(p.Chain).Least))),
 	}
-	if asset == core.BtcAsset {
+	if asset == Bitcoin {
 		limits = append(limits, fixed.New(BoostLimit))
 	}
 	limit, _ := pickWhere(w, limits, func(v fixed.Int) bool { return !v.IsZero() })
@@ -114,12 +113,14 @@ func (w *wholeWorld) newPayee(asset string, behaviour wholePayee) address.CAIP10
 	switch a.Chain {
 	case Bitcoin:
 		at = PayeeBTC(w.rng.IntN(4))
+	case Litecoin:
+		at = PayeeLTC(w.rng.IntN(4))
 	case Ethereum, furtherNetwork:
 		at = address.EthereumAddress([20]byte(pub))
 	default:
 		at = Must(address.ChainOf(a.Chain).Signer(c.CAIP2, pub))
 	}
-	if a.Chain != Bitcoin && behaviour != payeePlain {
+	if !IsUTXO(a.Chain) && behaviour != payeePlain {
 		w.payees[at] = behaviour
 		w.note("   payee %.12s has behaviour %d", at, behaviour)
 	}
@@ -440,7 +441,7 @@ func (w *wholeWorld) removePayee() {
 }
 
 func (w *wholeWorld) redeem() {
-	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(core.BtcAsset, payeePlain)})
+	w.ask(w.user(), address.Command{Action: address.ActionRedeem, To: w.newPayee(Bitcoin, payeePlain)})
 }
 
 func (w *wholeWorld) requirePayoutList() {

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"maps"
@@ -91,12 +92,12 @@ var wholeSigner = Cluster{ECDSA: secp256k1.PrivKeyFromBytes(SeedOf("ecdsa", 0)),
 
 // newWholeWorld draws a genesis under the given rules.
 func newWholeWorld(rng *rand.Rand, version uint64, reached wholeCoverage) *wholeWorld {
-	return newWholeWorldWith(rng, version, reached, "", false)
+	return newWholeWorldWith(rng, version, reached, "", false, false)
 }
 
 // newWholeWorldWith is newWholeWorld with a further EVM network in the catalog, unless its kind is empty, and
-// perhaps with escrow loans.
-func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string, escrows bool) *wholeWorld {
+// perhaps with escrow loans and Litecoin.
+func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, kind string, escrows, litecoin bool) *wholeWorld {
 	version = InitialRules(version)
 	w := emptyWholeWorld(rng, reached)
 	w.catalog, w.tokenFee = w.drawCatalog(), version >= 2 && w.oneIn(4)
@@ -104,13 +105,17 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 	if kind != "" {
 		w.addNetwork(kind)
 	}
+	if litecoin {
+		w.addLitecoin()
+	}
 	g := w.catalog
 	g.Version = version
 	if escrows {
 		w.addEscrows(&g)
 	}
 	g.Chains = slices.DeleteFunc(slices.Clone(g.Chains), func(c ChainParam) bool {
-		return Numbered(c.Name) && (version < 2 || w.oneIn(3)) || c.Kind != "" && (version < EVMNetworks.Since() || w.oneIn(4))
+		return Numbered(c.Name) && (version < 2 || w.oneIn(3)) || c.Kind != "" && (version < EVMNetworks.Since() || w.oneIn(4)) ||
+			c.Name == Litecoin && (version < address.ChainOf(Litecoin).Rules || w.oneIn(4))
 	})
 	unlisted := func(asset string) bool {
 		a, _ := w.catalog.Listing().Asset(asset)
@@ -129,6 +134,9 @@ func newWholeWorldWith(rng *rand.Rand, version uint64, reached wholeCoverage, ki
 		w.assets = append(w.assets, g.Assets[i].ID)
 	}
 	w.preferNetworks()
+	if Has(&w.s.Pools, Litecoin) && !slices.Contains(w.assets, Litecoin) {
+		w.assets[len(w.assets)-1] = Litecoin
+	}
 	if escrows {
 		w.preferEscrowAssets()
 	}
@@ -149,7 +157,7 @@ func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
 func (w *wholeWorld) create(g Genesis) {
 	w.s = Must(NewState(g))
 	for _, c := range w.catalog.Chains {
-		w.heights[c.Name], w.feeScale[c.Name] = 1_000, 1
+		w.heights[c.Name], w.feeScale[c.Name] = cmp.Or(w.heights[c.Name], 1_000), 1
 	}
 	for _, a := range w.catalog.Assets {
 		w.prices[a.ID] = usualPrice(a.ID)
@@ -253,6 +261,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 	w.followTokenReturns(r) // checkArchiving verifies the invariants, which depend on this.
 	w.checkArchiving(complete, raw, r)
 	w.checkPlans(r)
+	w.checkCoinPlans(r)
 	w.checkHaltedChains(halted, r)
 	checkEscrows(r)
 	if books {
@@ -314,12 +323,13 @@ func (w *wholeWorld) agree(kind Kind, body any) Code {
 	if w.oneIn(8) {
 		count = e.N()
 	}
-	checkOthers := w.watchOtherNetworks(w.chainOfFact(body))
+	checkOthers, checkCoins := w.watchOtherNetworks(w.chainOfFact(body)), w.watchOtherCoins(w.chainOfFact(body))
 	code := w.say(members[first], kind, body)
 	for i := 1; i < count && code == OK; i++ {
 		w.say(members[(first+i)%e.N()], kind, body)
 	}
 	checkOthers()
+	checkCoins()
 	return code
 }
 

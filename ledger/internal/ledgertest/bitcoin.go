@@ -72,7 +72,7 @@ func (c *Cluster) Backed() {
 	c.T.Helper()
 	var coins uint64
 	for _, k := range c.State.Coins.All() {
-		if k.State != ledger.CoinSpent {
+		if k.State != ledger.CoinSpent && k.Chain() == ledger.Bitcoin {
 			coins += k.Sats
 		}
 	}
@@ -94,7 +94,7 @@ func Reads(c *Cluster, b ledger.Batch) (spends []string, pays []ledger.Payment) 
 			spends = append(spends, in.Outpoint)
 		}
 		for _, out := range tx.Outputs {
-			pays = append(pays, ledger.Payment{Asset: "btc", To: out.Address, Amount: fixed.New(out.Sats)})
+			pays = append(pays, ledger.Payment{Asset: b.Chain, To: out.Address, Amount: fixed.New(out.Sats)})
 		}
 		return spends, pays
 	}

@@ -344,7 +344,10 @@ func (c *Cluster) Open(w Wallet) ledger.AccountID {
 func (c *Cluster) Payout(action, pool, units, to, maxFee string) address.Command {
 	g := c.State.Grammar()
 	chain, addr := BitcoinCAIP2, to
-	if pool != "btc" {
+	switch {
+	case pool == ledger.Litecoin:
+		chain = ledgerdriver.LitecoinCAIP2
+	case pool != "btc":
 		chain = EthereumCAIP2
 	}
 	return address.Command{
@@ -359,6 +362,11 @@ func (c *Cluster) BorrowUSDT(units string) address.Command {
 // PayeeBTC returns a Bitcoin address that belongs to no account.
 func PayeeBTC(i int) string { return BTCWallet(1000 + i).ID.Address }
 
+// PayeeLTC is PayeeBTC on Litecoin.
+func PayeeLTC(i int) string {
+	return Must(address.P2WPKH(address.LitecoinRegtest, BTCWallet(1000+i).Key.PubKey().SerializeCompressed()))
+}
+
 // InflowTo returns the fact of a deposit. Deposits at different log heights are different transactions.
 func (c *Cluster) InflowTo(account ledger.AccountID, asset string, purpose ledger.Purpose, units string) ledger.InflowFact {
 	c.T.Helper()
@@ -368,6 +376,9 @@ func (c *Cluster) InflowTo(account ledger.AccountID, asset string, purpose ledge
 	}
 	id := sha256.Sum256(fmt.Append(nil, account, asset, purpose, units, c.State.Height))
 	f.ID, f.Block = hex.EncodeToString(id[:])+":0", "block-1"
+	if ledger.IsUTXO(f.Chain) {
+		f.ID = address.OnNetwork(f.Chain, f.ID)
+	}
 	return f
 }
 

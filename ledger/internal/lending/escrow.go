@@ -46,6 +46,9 @@ func (s *State) payFromSuspense(id core.AccountID, pool string, fee fixed.Int) c
 // escrowPool is the pool whose price values the coins of an escrow.
 const escrowPool = "btc"
 
+// escrowHeight returns the height of the chain by whose blocks escrow loans accrue.
+func (s *State) escrowHeight() uint64 { return s.Tips.At(core.Bitcoin).Height }
+
 // withEscrow appends the leg of an account's escrow, if it has one.
 func (s *State) withEscrow(id core.AccountID, legs []Leg, how pricing) []Leg {
 	e := s.Host.Escrowed(id)

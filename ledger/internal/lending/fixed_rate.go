@@ -97,7 +97,7 @@ func (s *State) FixRate(id core.AccountID, pool string, bps uint64, principal, a
 	a, p, _ := s.Book(id, pool)
 	at := a.Position(pool)
 	if p.Fixed.Height == 0 {
-		p.Fixed.Height = s.Tips.At(core.Bitcoin).Height
+		p.Fixed.Height = s.escrowHeight()
 	}
 	var c fixed.Calc
 	r, owed := NewFixedRate(bps, p.Fixed.Height), c.AddMul(fixed.Product(at.Debt, p.BorrowIndex), advanced, fixed.Ray)
@@ -109,7 +109,7 @@ func (s *State) FixRate(id core.AccountID, pool string, bps uint64, principal, a
 
 // behindTip reports whether a pool's fixed-rate loans have blocks to accrue.
 func (s *State) behindTip(p *Pool) bool {
-	return p.Fixed.Height != 0 && p.Fixed.Height < s.Tips.At(core.Bitcoin).Height
+	return p.Fixed.Height != 0 && p.Fixed.Height < s.escrowHeight()
 }
 
 // accrueBlocks returns the pool with the interest of its fixed-rate loans up to a later height. Lenders are credited

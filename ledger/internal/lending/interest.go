@@ -86,7 +86,7 @@ func (s *State) Sync() {
 		if p := s.Pools.At(id); p.LastSync < now || s.behindTip(&p) {
 			accrued := p.accrue(now)
 			if s.behindTip(&p) {
-				accrued = accrued.accrueBlocks(s.Tips.At(core.Bitcoin).Height)
+				accrued = accrued.accrueBlocks(s.escrowHeight())
 			}
 			s.recordShares(&accrued.Treasury.Interest, excessOver(accrued.TreasuryShares, p.TreasuryShares), &accrued)
 			s.Pools.Put(id, accrued)

@@ -9,7 +9,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -372,18 +371,18 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 	for _, otherCoin := range []bool{false, true} {
 		for _, change := range []uint64{0, 1, 3, core.DustSats - 1, core.DustSats, core.DustSats + 100} {
 			c, user := Running(t), BTCWallet(1)
-			c.Deposit(c.Open(user), core.BtcAsset, PurposeSupply, Decimal(coin))
+			c.Deposit(c.Open(user), Bitcoin, PurposeSupply, Decimal(coin))
 			if otherCoin {
-				c.Deposit(c.Open(BTCWallet(2)), core.BtcAsset, PurposeSupply, "10000")
+				c.Deposit(c.Open(BTCWallet(2)), Bitcoin, PurposeSupply, "10000")
 			}
 			amount := fixed.New(coin - change)
-			quoted, maxFee, _ := c.State.Quote(core.BtcAsset, PayeeBTC(1), amount)
-			c.Accepts(user, c.Payout(address.ActionWithdraw, core.BtcAsset, amount.String(), PayeeBTC(1), maxFee.String()))
+			quoted, maxFee, _ := c.State.Quote(Bitcoin, PayeeBTC(1), amount)
+			c.Accepts(user, c.Payout(address.ActionWithdraw, Bitcoin, amount.String(), PayeeBTC(1), maxFee.String()))
 			c.Tick(1_000)
 			b := c.Payment()
 			c.Pay(b)
 
-			if p := At(&c.State.Pools, core.BtcAsset); !p.FeeLosses.IsZero() || p.Frozen {
+			if p := At(&c.State.Pools, Bitcoin); !p.FeeLosses.IsZero() || p.Frozen {
 				t.Errorf("change %d, other coin %v: the pool lost %s sat; frozen: %v", change, otherCoin, p.FeeLosses, p.Frozen)
 			}
 			if fee := At(&c.State.Outflows, b.Outflows[0]).Fee; fee != quoted {
@@ -395,7 +394,7 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 					t.Errorf("change %d, other coin %v: an output of %d sat is not relayed", change, otherCoin, k.Sats)
 				}
 			}
-			if books := c.State.Books(core.BtcAsset); books != fixed.New(held) {
+			if books := c.State.Books(Bitcoin); books != fixed.New(held) {
 				t.Errorf("change %d, other coin %v: custody holds %d sat, the books say %s", change, otherCoin, held, books)
 			}
 		}
@@ -406,16 +405,16 @@ func TestSmallChangeCostsThePoolNothing(t *testing.T) {
 func TestDustCoinsDoNotRaiseTheFeeOfAnotherPayout(t *testing.T) {
 	c, _, w := Lent(t, func(g *Genesis) { g.Chains[0].MaxRate = 200_000 })
 	c.FeeRate(Bitcoin, 70_000, 0)
-	_, maxFee, _ := c.State.Quote(core.BtcAsset, PayeeBTC(1), Num("1000000"))
+	_, maxFee, _ := c.State.Quote(Bitcoin, PayeeBTC(1), Num("1000000"))
 	stranger := c.Open(BTCWallet(9))
-	c.Deposit(stranger, core.BtcAsset, PurposeSupply, "1000001")
+	c.Deposit(stranger, Bitcoin, PurposeSupply, "1000001")
 	for range 20 {
-		c.Deposit(stranger, core.BtcAsset, PurposeSupply, "546")
+		c.Deposit(stranger, Bitcoin, PurposeSupply, "546")
 	}
 	c.FeeRate(Bitcoin, 70_000, 0)
 
 	out := c.State.NextOutflow
-	c.Accepts(w, c.Payout(address.ActionWithdraw, core.BtcAsset, "1000000", PayeeBTC(1), maxFee.String()))
+	c.Accepts(w, c.Payout(address.ActionWithdraw, Bitcoin, "1000000", PayeeBTC(1), maxFee.String()))
 	c.Tick(1_000)
 	if o := At(&c.State.Outflows, out); o.State != Planned {
 		t.Errorf("the payout is %s with stall %d", o.State, o.Stall)

@@ -279,7 +279,7 @@ func TestFault01_TwelveHourCleanup(t *testing.T) {
 	c.State.Raw = c.State.Millis
 	c.State.LastTick = c.State.Time() / lending.AccrualSeconds
 	c.FeeRate(Bitcoin, 2_000, 0)
-	ExecutionOf(c.State).ReuseCoins()
+	ExecutionOf(c.State).ReuseCoins(Bitcoin)
 	LendingOf(c.State).Accounts.Fold()
 	if err := c.State.Check(); err != nil {
 		t.Fatal(err)
@@ -492,7 +492,7 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	c.State.Millis += 13 * 3_600_000
 	c.State.Raw, c.State.LastTick = c.State.Millis, c.State.Time()/lending.AccrualSeconds
 	c.FeeRate(Bitcoin, 2_000, 0)
-	ExecutionOf(c.State).ReuseCoins()
+	ExecutionOf(c.State).ReuseCoins(Bitcoin)
 	LendingOf(c.State).Accounts.Fold()
 	if now, a := c.Newest(b); a.Body != 0 || len(now.Attempts) != 1 {
 		t.Errorf("while its pool is paused, attempt %+v is planned", a)
@@ -501,7 +501,7 @@ func TestCleanupAsksTheGates(t *testing.T) {
 	LendingOf(c.State).Pools.Put("btc", pool)
 	c.State.Millis += 13 * 3_600_000
 	c.FeeRate(Bitcoin, 2_000, 0)
-	ExecutionOf(c.State).ReuseCoins()
+	ExecutionOf(c.State).ReuseCoins(Bitcoin)
 	LendingOf(c.State).Accounts.Fold()
 	if _, a := c.Newest(b); a.Kind != AttemptBump {
 		t.Errorf("with the gates open, attempt %+v", a)
@@ -513,12 +513,12 @@ func TestCleanupAsksTheGates(t *testing.T) {
 func TestMergeAnchorAndCancel(t *testing.T) {
 	c, _ := Tiers(t, 4)
 	minter, _ := c.State.Vault(Bitcoin, address.RoleMinter)
-	coins := PayoutsOf(c.State).SpareCoins(minter.Address)
+	coins := PayoutsOf(c.State).SpareCoins(minter)
 	lent := coins[0]
 	lent.State = CoinReusable
 	CustodyOf(c.State).Coins.Put(lent.Outpoint, lent)
 	if code := ExecutionOf(c.State).Host.Try(func() Code {
-		return ExecutionOf(c.State).PlanMerge(minter, PayoutsOf(c.State).SpareCoins(minter.Address))
+		return ExecutionOf(c.State).PlanMerge(minter, PayoutsOf(c.State).SpareCoins(minter))
 	}); code != OK {
 		t.Fatal(code)
 	}

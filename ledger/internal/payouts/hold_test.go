@@ -6,7 +6,6 @@ import (
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -213,7 +212,7 @@ func TestSecondHoldKeepsTheAnchorsHeight(t *testing.T) {
 // transaction that was never planned. Before rules version 3, no vote could end that hold.
 func TestForkHoldEndsAfterUnplannedSpend(t *testing.T) {
 	c, _, user := Lent(t, Soon)
-	c.Accepts(user, c.Payout(address.ActionWithdraw, core.BtcAsset, "1000000", PayeeBTC(1), "10000"))
+	c.Accepts(user, c.Payout(address.ActionWithdraw, Bitcoin, "1000000", PayeeBTC(1), "10000"))
 	c.Tick(1_000)
 	b := c.Payment()
 	c.All(KindSpent, c.SpentFact(b))
