@@ -429,6 +429,9 @@ func whoImports(files []source) []violation {
 				continue
 			}
 			r := rooms[i]
+			if ours == "internal/ledgerdriver" && f.test() { // No program contains a test.
+				continue
+			}
 			if r.from != nil && f.dir() != "." && !slices.ContainsFunc(r.from, func(m string) bool { return covers(m+"/...", f.dir()) }) {
 				vs = append(vs, violation{"who imports", f.at(imp), f.dir() + " imports " + ours, r.why})
 			}
@@ -640,7 +643,7 @@ func namedVersions(files []source) []violation {
 var (
 	numbered     = []string{"Solana", "ICP", "ChainSOL", "ChainICP", "NamespaceSolana", "NamespaceICP", "Litecoin", "ChainLTC"}
 	chainNeutral = []string{"ledger", "node", "node/plan", "node/api", "internal/signrules", "node/internal/adapters", "node/internal/config", "node/internal/keeping", "node/internal/metrics", "node/internal/observing", "node/internal/policy", "node/internal/signing", "node/internal/worker"}
-	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go"}
+	registers    = []string{"ledger/internal/core/genesis_check.go", "ledger/exports.go", "node/internal/adapters/adapters.go", "node/internal/config/chains.go", "node/internal/config/model.go"}
 )
 
 // bitcoinNames are the constants that stand for Bitcoin alone. Beside the registers, only the files about bonds and
@@ -657,7 +660,6 @@ var (
 		"ledger/internal/core/utxo.go":            "its outpoints have no prefix",
 		"ledger/internal/batches/txid.go":         "its outpoints have no prefix",
 		"ledger/internal/payouts/bitcoin_pool.go": "only Bitcoin has a pool vault",
-		"node/internal/config/model.go":           "it is an example",
 	}
 )
 

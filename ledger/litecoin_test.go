@@ -375,7 +375,7 @@ func TestDisasterRecoveryCoversBothChains(t *testing.T) {
 	c.Some(3, KindInflow, InflowFact{
 		Chain: Litecoin, ID: "ltc:" + strings.Repeat("cd", 32) + ":1", Address: vault.Address, Asset: Litecoin, Amount: fixed.New(4e8), Height: height, Block: "b",
 	})
-	c.Agreed(ProposeDebit, OutflowAct{Account: c.account, Asset: Litecoin, Amount: fixed.New(1e8), TxID: "hidden"})
+	debited(c.Cluster, OutflowAct{Account: c.account, Asset: Litecoin, Amount: fixed.New(1e8), TxID: "hidden"})
 	want := OpenLoss{Spent: fixed.New(5e8), Uncovered: fixed.New(5e8), Regained: fixed.New(5e8)}
 	if h := c.State.LostHistory; h.Losses.Get(Litecoin, h.Loss) != want || h.Loss != (OpenLoss{}) {
 		t.Errorf("the open losses are %+v on Bitcoin and %+v on Litecoin", h.Loss, h.Losses.Get(Litecoin, h.Loss))

@@ -15,7 +15,7 @@ import (
 
 var bitcoin = utxoChain(Chain{
 	Name: ChainBTC, Vaults: []string{RoleMinter, RolePool}, Least: BitcoinDust,
-	UTXO: &UTXO{Title: "Bitcoin", LinkScheme: "bitcoin", MaxSupply: 21_000_000e8, BlockSeconds: 600, networks: bitcoinNetworks[:]},
+	UTXO: &UTXO{Title: "Bitcoin", LinkScheme: "bitcoin", MaxSupply: 21_000_000 * 100_000_000, BlockSeconds: 600, networks: bitcoinNetworks[:]},
 
 	FeeBounds: FeeBounds{MinRate: [2]uint64{1_000, 20_000}, MaxRate: [2]uint64{20_000, 2_000_000}},
 })

@@ -18,7 +18,7 @@ const litecoinDust = 5_460
 var litecoin = utxoChain(Chain{
 	Name: ChainLTC, Rules: 5, Vaults: []string{RoleMinter}, Least: litecoinDust, NoSigners: true,
 	UTXO: &UTXO{
-		Title: "Litecoin", LinkScheme: "litecoin", MaxSupply: 84_000_000e8, BlockSeconds: 150,
+		Title: "Litecoin", LinkScheme: "litecoin", MaxSupply: 84_000_000 * 100_000_000, BlockSeconds: 150,
 		CreditsAtFinal: true, MinFinal: 6, MinFinalMain: 24, networks: litecoinNetworks[:],
 	},
 
