@@ -108,6 +108,17 @@ start_testnet --chains btc,eth,base --dir "$tmp/rollup"
 await_testnet $((SECONDS + 240))
 (cd web && ONLY=networks COFFER_APP=$link COFFER_TESTNET=$tmp/rollup npm run -s browser)
 
+if command -v litecoind >/dev/null; then
+	step "test the app against a testnet with Litecoin"
+	kill "$net"
+	wait "$net" || true
+	start_testnet --chains btc,eth,ltc --dir "$tmp/litecoin"
+	await_testnet $((SECONDS + 240))
+	(cd web && ONLY=litecoin COFFER_APP=$link npm run -s browser)
+else
+	step "skip the tests with Litecoin, because litecoind is missing"
+fi
+
 step "test the app against a testnet with escrow loans"
 kill "$net"
 wait "$net" || true

@@ -13,6 +13,8 @@ if (process.env.ONLY === 'journey') input['journey.browser'] = here('journey.ts'
 if (process.env.ONLY === 'manual') input['manual.browser'] = here('manual.ts')
 // This suite needs a testnet with the chains btc,eth,base.
 if (process.env.ONLY === 'networks') input['networks.browser'] = here('networks.ts')
+// This suite needs a testnet with the chains btc,eth,ltc.
+if (process.env.ONLY === 'litecoin') input['litecoin.browser'] = here('litecoin.ts')
 // This suite changes prices and halts the cluster, so it needs a testnet of its own.
 if (process.env.ONLY === 'endings') input['endings.browser'] = here('endings.ts')
 // These two need a testnet with escrow loans.
