@@ -1082,6 +1082,8 @@ export interface components {
              * @description The log index of the state that this response shows.
              */
             asOf: number;
+            /** @description The account's deposit addresses on Litecoin, and on any chain that a later release adds. Ignore those on chains that you do not know. */
+            chainAddresses?: components["schemas"]["Address"][];
             /** @description The wallets that can sign for the account, as CAIP-10 addresses. */
             controllers: string[];
             /** @description Present if the account is an escrow loan. Such an account cannot borrow again and has no supply address: its collateral goes to the escrow's address. */
@@ -1165,7 +1167,7 @@ export interface components {
              * @example outflow:17
              */
             id: string;
-            /** @description The deposit ID, such as txid:vout on Bitcoin. */
+            /** @description The deposit ID, such as txid:vout on Bitcoin and ltc:txid:vout on Litecoin. */
             inflow?: string;
             /**
              * @description The type of the operation. liquidated means that this account was liquidated, and liquidates that it was the liquidator. A Refill float request has two entries: float-refilled for the coins paid, and tokens-bought for the tokens received. escrow is an escrow loan, and the kinds that begin with escrow- are the events of the same name. payout-loss is an open payout's share of a loss of its pool.
@@ -1265,7 +1267,7 @@ export interface components {
              * @example minter
              */
             role: string;
-            /** @description On Bitcoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently. */
+            /** @description On Bitcoin and Litecoin, a Taproot (P2TR) address for the same purpose, from which the cluster can spend more cheaply. Both addresses remain valid permanently. */
             taproot?: string;
         };
         Asset: {
@@ -1674,7 +1676,7 @@ export interface components {
             caip2: string;
             /**
              * Format: int64
-             * @description The fee rate in the chain's own unit: sat/kvB on Bitcoin, and the base fee in wei on Ethereum.
+             * @description The fee rate in the chain's own unit: sat/kvB on Bitcoin, litoshi/kvB on Litecoin, and the base fee in wei on Ethereum.
              */
             feeRate: number;
             /**
@@ -1700,7 +1702,7 @@ export interface components {
              * @description The greatest block height that factQuorum members have attested.
              */
             height: number;
-            /** @description The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks. */
+            /** @description The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Litecoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks. */
             kind?: string;
             local?: components["schemas"]["LocalChain"];
             /** @description The display name. */
@@ -1716,7 +1718,7 @@ export interface components {
             reached?: string;
             /** @description True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there. */
             stalled?: boolean;
-            /** @description On Bitcoin, true if accounts and vaults also have Taproot (P2TR) addresses. */
+            /** @description True if accounts and vaults also have Taproot (P2TR) addresses. Litecoin reports it only if Bitcoin has them too, so rely on the field taproot of an address there. */
             taproot?: boolean;
             /**
              * Format: int64
@@ -2604,7 +2606,7 @@ export interface components {
             fee?: string;
             /** @description The amount debited from the account, in base units. */
             gross?: string;
-            /** @description The deposit ID, such as txid:vout on Bitcoin. */
+            /** @description The deposit ID, such as txid:vout on Bitcoin and ltc:txid:vout on Litecoin. */
             inflow?: string;
             /** @description The kind of the payout, or the purpose of the deposit. */
             kind?: string;
@@ -3059,7 +3061,7 @@ export interface components {
             final: boolean;
             /** @description The value that was compared with limit, in the same unit. */
             found?: string;
-            /** @description The deposit ID, such as txid:vout on Bitcoin. */
+            /** @description The deposit ID, such as txid:vout on Bitcoin and ltc:txid:vout on Litecoin. */
             inflow?: string;
             /** @description The type of the row: opened, supply, repay, suspense, deposit-seen, borrow, withdraw, claim, request, interest, accrued-interest, pending-payout, collateral-seized, opening-balance, missing-history, or the name of another event. */
             kind: string;
@@ -3265,7 +3267,7 @@ export interface components {
             confirmations: number;
             /** @description What happened to the deposit and what to do. */
             detail: string;
-            /** @description The deposit ID, such as txid:vout on Bitcoin. */
+            /** @description The deposit ID, such as txid:vout on Bitcoin and ltc:txid:vout on Litecoin. */
             inflow: string;
             /**
              * Format: int64
@@ -4783,7 +4785,7 @@ export interface components {
             address?: string;
             /** @description For top-up, gas-float, btc-float, book and debit, the amount, in base units. */
             amount?: string;
-            /** @description For book on a chain other than Bitcoin, the asset. It takes the place of coin. For debit, the asset that was paid. */
+            /** @description For book on a chain other than Bitcoin and Litecoin, the asset. It takes the place of coin. For debit, the asset that was paid. */
             asset?: string;
             /**
              * Format: int64
@@ -4797,7 +4799,7 @@ export interface components {
             body?: number;
             /** @description For set, the parameters to change. */
             changes?: components["schemas"]["Setting"][];
-            /** @description For btc-float and book, the coin, as txid:vout. */
+            /** @description For btc-float and book, the coin, as txid:vout. A coin on Litecoin is ltc:txid:vout. */
             coin?: string;
             /** @description For leave-hold on Ethereum, the fee that the cluster's sending address paid, in wei. */
             fee?: string;
@@ -4809,7 +4811,7 @@ export interface components {
             halt?: string;
             /**
              * Format: int64
-             * @description For leave-hold with the outcome paid on Bitcoin, the block height of the planned transaction.
+             * @description For leave-hold with the outcome paid on Bitcoin or Litecoin, the block height of the planned transaction.
              */
             height?: number;
             /**
@@ -8671,7 +8673,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
+                /** @description The deposit ID: the outpoint on Bitcoin and Litecoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On Litecoin and on a further EVM network it begins with the chain's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;
@@ -8758,7 +8760,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The deposit ID: the outpoint on Bitcoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On a further EVM network it begins with the network's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
+                /** @description The deposit ID: the outpoint on Bitcoin and Litecoin, address@height for ether, and otherwise the transaction ID with the transfer's position. On Litecoin and on a further EVM network it begins with the chain's name and a colon. The transaction ID alone is enough if the transaction contains only one deposit. */
                 id: string;
             };
             cookie?: never;

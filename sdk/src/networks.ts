@@ -20,8 +20,9 @@ export function familyOf(name: string, caip2: string): string | undefined {
   return caip2.startsWith(`${namespaces.get(family)}:`) ? family : undefined
 }
 
-/** An account's addresses on every chain. The API lists those on further networks apart. */
-export const allAddresses = <T>(account: { addresses?: T[] | null; networkAddresses?: T[] | null }): T[] => [
+/** An account's addresses on every chain. The API lists those on further networks and on Litecoin apart. */
+export const allAddresses = <T>(account: { [list in 'addresses' | 'networkAddresses' | 'chainAddresses']?: T[] | null }): T[] => [
   ...(account.addresses ?? []),
   ...(account.networkAddresses ?? []),
+  ...(account.chainAddresses ?? []),
 ]

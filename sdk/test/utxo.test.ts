@@ -92,7 +92,7 @@ async function connected(t: TestContext, lie?: Lie) {
     if (path.startsWith('/v1/cluster')) Object.assign(answer, { ledgerVersion: 5 }).chains.unshift({ name: 'ltc', caip2: rltc.caip2 })
     if (path.startsWith('/v1/assets'))
       answer.assets.push({ id: 'ltc', symbol: 'LTC', decimals: 8, chain: 'ltc', caip2: rltc.caip2, pool: true })
-    if (answer?.addresses) answer.networkAddresses = [{ ...own }]
+    if (answer?.addresses) answer.chainAddresses = [{ ...own }]
     return lie?.(path, answer, out)
   })
   return connect({ nodes: [node.url], pin: withLtc })
@@ -102,7 +102,7 @@ test('a deposit address on Litecoin is verified against the pin', async t => {
   const deposit = { account: id, asset: 'ltc', purpose: 'supply' } as const
   assert.deepEqual(await depositAddress(await connected(t), deposit), own)
   for (const change of [{ address: rltc.supply[0] }, { taproot: rltc.supply[1] }]) {
-    const c = await connected(t, (_, answer) => void Object.assign(answer?.networkAddresses?.[0] ?? {}, change))
+    const c = await connected(t, (_, answer) => void Object.assign(answer?.chainAddresses?.[0] ?? {}, change))
     await assert.rejects(depositAddress(c, deposit), { code: 'ADDRESS_MISMATCH' })
   }
 })
