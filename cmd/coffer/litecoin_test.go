@@ -35,6 +35,9 @@ func TestLitecoinAtTheCommandLine(t *testing.T) {
 	c.prints("withdraw Ł0.5 ltc --to litecoin:"+ltcPayee+"?amount=0.5", "To: "+apitest.LitecoinCAIP2+":"+ltcPayee)
 	c.Settle()
 	c.prints("outflow 3", "LTC", ltcPayee)
+	c.FoldRoot()
+	proof, _ := c.succeeds("proof")
+	c.prints("verify-proof "+tempFile(t, "proof.json", proof)+" --genesis "+c.View().Cluster.String(), "ltc")
 	c.prints("payout-list add "+ltcPayee, "To: "+apitest.LitecoinCAIP2+":")
 
 	borrower := c.accountOf("account open --with eth")
@@ -64,6 +67,7 @@ func TestAnUnsignedLoanAgainstLitecoin(t *testing.T) {
 	c := newCLIOnLitecoin(t)
 	t.Chdir(t.TempDir()) // for the receipt
 	loan := c.accountOf("open-loan 300 usdt.eth --no-wallet --collateral 10 --collateral-asset ltc --to " + ethPayee + " --return-to " + ltcPayee)
+	c.prints("receipt "+loan, "nobody can change this loan's addresses")
 	c.Deposit(loan, "ltc", ledger.PurposeSupply, 10e8)
 	c.Wait(10 * time.Second)
 	c.Settle()

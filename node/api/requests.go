@@ -430,7 +430,7 @@ func (s *server) renderRequest(ctx context.Context, in *renderInput) (*reply[cli
 	}
 	out := client.Text{Text: text, ID: q.ID.String(), PayeeWarnings: v.payeeWarnings(c, b)}
 	if out.Notice = v.signingNotice(c); c.Unsigned {
-		out.Notice = client.UnsignedLoanNotice
+		out.Notice = client.UnsignedLoanNoticeFor(c.RefundTo)
 	}
 	if b.Scheme = typed.Scheme(b.Scheme); b.Scheme != "" {
 		if !v.TakesScheme(b.Scheme, signer.Namespace) {

@@ -228,9 +228,6 @@ func (p *Pin) derive(account, chain, purpose string, taproot bool) (Address, err
 	if c.Name == "" || !known {
 		return Address{}, fmt.Errorf("no deposit addresses on chain %q", chain)
 	}
-	if on, _, err := address.UTXONetwork(caip2); err == nil && on.Name != c.Name {
-		return Address{}, fmt.Errorf("chain %q is listed with the ID of a %s network", chain, on.UTXO.Title)
-	}
 	path := address.Path{Chain: c.Name, Role: c.Deposit}
 	switch purpose {
 	case Supply:

@@ -19,6 +19,17 @@ import (
 const UnsignedLoanNotice = "Use a return address of your own wallet, never that of an exchange: the holder of its key controls the loan. " +
 	"A wallet that cannot sign messages cannot claim insurance. Send only the two assets of the loan, because no other is returned automatically"
 
+// UnsignedLoanNoticeFor is UnsignedLoanNotice for a loan with this return address. If its wallet cannot sign, nobody
+// controls the loan.
+func UnsignedLoanNoticeFor(returnTo address.CAIP10) string {
+	chain := returnTo.Family()
+	if !chain.NoSigners {
+		return UnsignedLoanNotice
+	}
+	return "Use a return address of your own wallet, never that of an exchange. " + address.NetworkTitle(chain.Name, "") +
+		" wallets cannot sign, so nobody can change this loan's addresses or claim insurance for it. Send only the two assets of the loan, because any other is lost"
+}
+
 var (
 	// ErrNoUnsignedLoans is the error of an unsigned loan under an older protocol version.
 	ErrNoUnsignedLoans = errors.New("a loan without a signature requires protocol version 5, which this cluster has not adopted yet")

@@ -158,10 +158,13 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 		p.Row("collateral", exact(t.Collateral)+onCollateral)
 		p.Row("loan is paid to", t.To.Address)
 		p.Row("collateral returns to", t.RefundTo.Address)
-		if t.OverpaymentTo.Address != "" {
+		switch {
+		case t.OverpaymentTo.Address != "":
 			p.Row("overpayment returns to", t.OverpaymentTo.Address)
-		} else {
+		case t.RefundTo.CanSign():
 			p.Row("overpayment", "is not returned unless the return address signs a withdrawal")
+		default:
+			p.Row("overpayment", "is lost, because the return address cannot sign a withdrawal")
 		}
 		if takesCoins {
 			p.Row("send or add collateral at", out.Supply.Pay()+onCollateral)
@@ -180,7 +183,7 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 		}
 	}
 	if !cli.IsZero(account.Loan.Missing) {
-		_, _ = fmt.Fprintln(s.Cmd.ErrOrStderr(), strings.ReplaceAll(client.UnsignedLoanNotice, ". ", ".\n")+".") // Scripts get this warning too.
+		_, _ = fmt.Fprintln(s.Cmd.ErrOrStderr(), strings.ReplaceAll(client.UnsignedLoanNoticeFor(t.RefundTo), ". ", ".\n")+".") // Scripts get this warning too.
 	}
 	err = s.Show(out, func(p *cli.Printer) {
 		rows(p)
