@@ -74,6 +74,11 @@ func TestATheftOfLitecoinIsFoundAndKept(t *testing.T) {
 		if r.Theft == nil || r.Theft.Chain != ledger.Litecoin || r.Theft.Coin != stolen || r.Claims != 110_000_000 {
 			t.Fatalf("the coin is in the snapshot: %t, and the report is %+v", inSnapshot, r)
 		}
+		record, err := g.lastLook()
+		c.ok(err)
+		if !record.suspectedCoins(g.books, g.books, nil)[stolen] {
+			t.Error("the next look would forget the coin if the members lifted their halt")
+		}
 		c.ok(g.Accept(t.Context(), r.NewestRoot))
 		for range 2 {
 			c.minute()
