@@ -32,6 +32,8 @@ func TestNetworks(t *testing.T) {
 		{"base", networksDemo("base")},
 		{"arbitrum", networksDemo("arbitrum")},
 		{"rollup", rollupByVote},
+		{"litecoin-loan", litecoinLoan},
+		{"litecoin-vote", litecoinByVote},
 		{"journal", journalOutages},
 		{"tutorial", tutorial},
 		{"rehearsal", rehearsal},
