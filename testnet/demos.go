@@ -61,6 +61,9 @@ func (n *Network) DemoRecovery(ctx context.Context, say io.Writer) (Recovered, e
 func MakeGuardians(dir string) (keys []string, err error) { return demo.MakeGuardians(dir) }
 
 func runDemo[R any](ctx context.Context, n *Network, run func(context.Context, *demo.Network, io.Writer) (R, error), say io.Writer) (result R, _ error) {
+	if n.Litecoin != nil {
+		n.Progress.Say("This network lists Litecoin, but the demo does not use LTC.")
+	}
 	err := n.whileProgressing(ctx, func(ctx context.Context) (err error) {
 		result, err = run(ctx, n.forDemo(), say)
 		return err
@@ -92,7 +95,7 @@ func (n *Network) forDemo() *demo.Network {
 	return d
 }
 
-// chainURLs returns the addresses of the running chain nodes other than Bitcoin's, by chain.
+// chainURLs returns the addresses of the running chain nodes other than Bitcoin's and Litecoin's, by chain.
 func (n *Network) chainURLs() map[string]string {
 	urls := map[string]string{ledger.Ethereum: n.Ethereum.URL()}
 	if n.Solana != nil {

@@ -123,6 +123,9 @@ func (n *Network) configureGuardian(dir string) error {
 			*map[string]*string{ledger.Ethereum: &s.Ethereum, ledger.Solana: &s.Solana, ledger.ICP: &s.ICP}[chain] = url
 		}
 	}
+	if n.Litecoin != nil { // Both nodes have the same credentials.
+		s.Litecoin, s.LitecoinCookie = n.Litecoin.RPC().URL, s.Cookie
+	}
 	for _, np := range n.Nodes {
 		s.Nodes = append(s.Nodes, np.API)
 	}

@@ -34,7 +34,7 @@ type Network struct {
 	Ethereum   Ethereum
 	Rollup     Ethereum // the first rollup, or nil
 	RollupName string
-	ChainURLs  map[string]string // of the running chain nodes other than Bitcoin's, by chain
+	ChainURLs  map[string]string // of the running chain nodes other than Bitcoin's and Litecoin's, by chain
 	SolanaUSDC string            // the mint
 	ICPBalance func(account string) (uint64, error)
 

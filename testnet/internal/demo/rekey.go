@@ -139,7 +139,7 @@ func (d *rotation) exposed(ctx context.Context) (usd map[string]float64, err err
 		var held fixed.Int
 		if a.Chain == ledger.Bitcoin {
 			held, err = d.unspentCoins(ctx)
-		} else {
+		} else if !ledger.IsUTXO(a.Chain) { // The demo supplies no LTC.
 			held, err = d.thieves.Holds(ctx, d.before, d.ChainURLs[a.Chain], a.ID)
 		}
 		if err != nil {
@@ -154,6 +154,9 @@ func (d *rotation) exposed(ctx context.Context) (usd map[string]float64, err err
 func (d *rotation) unspentCoins(ctx context.Context) (fixed.Int, error) {
 	sats := uint64(0)
 	for outpoint, coin := range d.before.Coins.All() {
+		if address.ChainOfOutpoint(outpoint) != ledger.Bitcoin {
+			continue
+		}
 		txid, index, _ := strings.Cut(outpoint, ":")
 		vout, _ := strconv.Atoi(index)
 		var unspent *struct{}

@@ -1,6 +1,6 @@
 // Package thief simulates a theft by m colluding operators, for tests on test networks. [Conspire]
 // reconstructs the cluster's keys from their key shares, and [Thieves] spend the funds in custody
-// with them.
+// with them, except on Litecoin.
 //
 // The package needs only the operators' data directories and passphrase. The node therefore needs
 // no test mode in which it signs unplanned transactions.
@@ -153,7 +153,7 @@ func (t *Thieves) Key(s *ledger.State, w ledger.Watch) (*btcec.PrivateKey, error
 // controls reports whether an address is under the thieves' keys.
 func (t *Thieves) controls(w ledger.Watch) bool { return ledger.KeyGenerationOf(w.Key) == t.generation }
 
-// TakeBitcoin spends every coin of the ledger that is under the thieves' key to an address of theirs.
+// TakeBitcoin spends every Bitcoin coin of the ledger that is under the thieves' key to an address of theirs.
 // It returns ErrNothing if there is none.
 func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 	p, _ := s.Chain(ledger.Bitcoin)
@@ -166,7 +166,7 @@ func (t *Thieves) TakeBitcoin(s *ledger.State, to string) (*wire.MsgTx, error) {
 	total := int64(0)
 	for id, c := range s.Coins.All() {
 		w, _ := s.Watched.Get(ledger.Bitcoin + "/" + c.Address)
-		if !s.Unspent(id) || c.Height == 0 || !t.controls(w) {
+		if address.ChainOfOutpoint(id) != ledger.Bitcoin || !s.Unspent(id) || c.Height == 0 || !t.controls(w) {
 			continue
 		}
 		op, err := wire.NewOutPointFromString(id)

@@ -29,7 +29,8 @@ func newChaosCmd() *cobra.Command {
 		Long: `Runs four nodes against real chain nodes, under a load of signed requests that includes borrows
 and withdrawals. It injects faults into one node at a time: SIGKILL, SIGSTOP, a restart, a
 leadership transfer, a network partition, a full disk and false attestations. Without root
-privileges, faults that need them are skipped and the reason is reported.
+privileges, faults that need them are skipped and the reason is reported. It does not
+run Litecoin or rollups.
 
 One member also sends hostile Raft and signing messages, unless the run is shorter than 64
 seconds. Runs of at least ten minutes add clock steps, slow disks, slow and lossy links, and

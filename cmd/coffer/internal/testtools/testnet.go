@@ -57,12 +57,13 @@ moves all funds to new keys while a loan is running. With --demo=networks, it le
 rollup, credits a deposit that was sent over the other network, and returns a stray token. With
 --demo=escrow, escrow loans are repaid, liquidated, attacked with all key shares, and recovered
 without the cluster. With --demo=recovery, the data directories of all nodes are deleted while
-payouts are in flight, and the cluster recovers from backups and journals.`,
+payouts are in flight, and the cluster recovers from backups and journals. No demo uses LTC.`,
 		Example: `  coffer testnet
   coffer testnet --settings model
   coffer testnet --escrow
   coffer testnet --demo --json
   coffer testnet --chains btc,eth,base
+  coffer testnet --chains btc,eth,ltc
   coffer testnet --dir ./net --nodes 4 --threshold 3 --traitors 1`,
 		Args: cli.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {

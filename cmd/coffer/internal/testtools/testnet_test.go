@@ -10,6 +10,7 @@ import (
 // The faucet and the price feed take what the other commands take.
 func TestTestnetAsTyped(t *testing.T) {
 	const eth, btc = "0x71C7656EC7ab88b098defB751B7401B5f6d8976F", "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
+	const ltc = "rltc1q5u7u3csjh3utxyzchd6rx908kau7zkqk30ue32"
 	for _, tc := range []struct{ asset, to, amount, want string }{
 		{"btc", " " + strings.ToUpper(btc), "0,1", "BTC " + btc + " 0.1"},
 		{"BTC", "bitcoin:" + btc, "100 000 sat", "BTC " + btc + " 0.001"},
@@ -17,6 +18,9 @@ func TestTestnetAsTyped(t *testing.T) {
 		{"eth", "ethereum:" + eth, "1", "ETH " + eth + " 1"},
 		{"USDC.Base", eth, "5 USDC", "usdc.base " + eth + " 5"},
 		{"eth.arbitrum", "eip155:1339:" + eth, "1", "eth.arbitrum " + eth + " 1"},
+		{"ltc", "litecoin:" + ltc, "2.5 LTC", "LTC " + ltc + " 2.5"},
+		{"ltc", btc, "1", "is an address on Bitcoin regtest"},
+		{"btc", ltc, "1", "is an address on Litecoin regtest"},
 		{"eth.bsae", eth, "1", "rollups are base and arbitrum"},
 		{"usdt", btc, "1", "is a Bitcoin address"},
 		{"btc", btc, "1,000", "could mean 1000 or 1.000"},
