@@ -487,6 +487,7 @@ func TestFault46_LeadersClockADayAhead(t *testing.T) {
 func TestCrashC10_OldAsAWhole(t *testing.T) {
 	scenes(t, everywhere, func(sc *scene) {
 		sc.cfg.mistakes.unweighed = true
+		sc.cfg.robbed = sc.asset() == ledger.Litecoin // Reconciliation may miss the coin before its spend is final.
 		planted := false
 		sc.at(func(p point, m *member) {
 			if p != pointPlanned || planted {
