@@ -1,10 +1,15 @@
 package testtools
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/testnet"
 )
 
 // The faucet and the price feed take what the other commands take.
@@ -79,6 +84,30 @@ func TestWrongTestnetSettings(t *testing.T) {
 		cmd.SetArgs(flags)
 		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%v: got %v, want %q", flags, err, cause)
+		}
+	}
+}
+
+func TestModelTestnetListsLitecoinOnlyOnRequest(t *testing.T) {
+	settings := settingsFlag(testnet.SettingsModel)
+	model, err := settings.model(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var members []ledger.Member
+	for i := range 4 {
+		name := testnet.NodeName(i)
+		members = append(members, ledger.Member{ID: ledger.MemberID{byte(i + 1)}, Name: name, Operator: name, Addr: fmt.Sprint("/ip4/127.0.0.1/tcp/", 7101+i)})
+	}
+	for _, height := range []uint64{0, 432} {
+		on := testnet.LocalChains{BitcoinHeight: 110, EthereumHeight: 2, LitecoinHeight: height, USDT: "0x71C7656EC7ab88b098defB751B7401B5f6d8976F"}
+		g, err := testnet.NewGenesis(testnet.Options{M: 3, F: 1, Model: model}, members, on, time.Now())
+		if err == nil {
+			err = g.Validate()
+		}
+		c, listed := g.Listing().Chain(ledger.Litecoin)
+		if err != nil || listed != (height > 0) || listed && (c.CAIP2 != testnet.LitecoinCAIP2 || c.Final != 24) {
+			t.Errorf("at height %d: %+v, %v", height, c, err)
 		}
 	}
 }
