@@ -143,7 +143,7 @@ func TestGenesisCheckSaysHowFastMoneyLeaves(t *testing.T) {
 func TestNetworksThatMakeNoCluster(t *testing.T) {
 	for networks, cause := range map[string]string{
 		"singet,sepolia":  "did you mean signet?",
-		"mainnet":         "bitcoin, ethereum, solana and icp",
+		"mainnet":         "bitcoin, ethereum, solana, icp and litecoin",
 		"holesky":         "sepolia, hoodi",
 		"":                "expected at most one network",
 		"signet,testnet4": "only one network of each chain",

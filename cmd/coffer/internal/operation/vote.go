@@ -186,7 +186,7 @@ func newPauseCmd() *cobra.Command {
 		Use: "pause", Short: "Pause all payouts immediately, without a vote",
 		Long: `Stops the cluster from planning and signing payouts. One operator can do this alone, for at most
 an hour at a time and twice in 24 hours. Transactions that were already sent are still tracked.
-Sweeps stop too, so deposits and repayments of assets other than BTC, LTC and ETH wait until the end.
+Sweeps stop too, so deposits and repayments in assets other than BTC, LTC and ETH are delayed.
 
 To stop payouts for longer, use "coffer vote halt".`,
 		Example: "  coffer pause --for 30m --dir ./n1",
