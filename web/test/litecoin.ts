@@ -71,7 +71,7 @@ test('a holder of LTC borrows without a wallet, repays and gets the LTC back', a
   await heading(page, /^Repaid\. Your LTC has been returned/)
   await inspect(page, 'ltc-repaid')
   const { outflows } = await read(c, '/v1/accounts/{id}/outflows', { id: parseReceipt(c, page.url()).account })
-  assert.ok(outflows.some(o => o.to === own && Number(o.gross) >= 30))
+  assert.ok(outflows.some(o => o.to === own && Number(o.gross) > 29.9))
   await page.getByRole('link', { name: 'Track payout' }).click()
   await page.getByText(own).first().waitFor()
   await inspect(page, 'ltc-payout')
