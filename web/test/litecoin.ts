@@ -1,5 +1,6 @@
 /** Litecoin as collateral, as supply and as a loan. ONLY=litecoin runs it against a testnet with the chains btc,eth,ltc. */
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { before } from 'node:test'
 import { bech32 } from '@scure/base'
 import { type Coffer, read } from 'coffer-sdk'
@@ -9,7 +10,7 @@ import { assertAccessible, button, cluster, command, heading, origin, picture, t
 import { provideLiquidity } from './liquidity.ts'
 import { ethereumKey } from './wallets.ts'
 
-const segwit = (hrp: string) => bech32.encode(hrp, [0, ...bech32.toWords(new Uint8Array(20).fill(7))])
+const segwit = (hrp: string) => bech32.encode(hrp, [0, ...bech32.toWords(randomBytes(20))])
 const own = segwit('rltc')
 
 let c: Coffer

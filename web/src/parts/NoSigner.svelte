@@ -18,3 +18,9 @@ const utxo = $derived(utxoNamed(chain))
     {/if}
   </p>
 {/if}
+
+<style>
+p {
+  margin-bottom: var(--s3);
+}
+</style>

@@ -243,6 +243,9 @@ async function faucet(address: string) {
 {/if}
 
 <style>
+.slip {
+  margin-top: var(--s2);
+}
 .network {
   font-size: var(--t3);
   font-weight: 400;

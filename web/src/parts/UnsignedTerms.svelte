@@ -37,7 +37,8 @@ const { c, terms, stage }: { c: Coffer; terms: UnsignedAsk; stage: 'unfunded' | 
       {#if stage === 'unfunded'}
         <ul>
           <li>
-            Do not use an exchange’s address as the return address. The exchange would control the loan, and may not credit the return.
+            Do not use an exchange’s address as the return address. The exchange
+            {canSign(terms.refundTo) ? 'would control the loan, and' : ''} may not credit the return.
           </li>
           {#if canSign(terms.refundTo)}
             <li>A wallet that cannot sign messages cannot claim insurance.</li>
