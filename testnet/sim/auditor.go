@@ -548,8 +548,8 @@ func (a *auditor) unpaid(id, batch uint64) error {
 		a.gone(o.Asset, a.part(id, batch, t.fee))
 	}
 	if asset.IsNative() && o.Account != "" {
-		var users fixed.Int // The user pays for a revert, and for the cancel of a payout that has lost its collateral.
-		if b, _ := a.s.reference.Batches.Get(batch); !a.signed[o.TxID].Cancels() || b.Cancel == "" && o.State == ledger.Refunded {
+		var users fixed.Int // The user pays for a revert. Before protocol version 5, they also pay for the cancel of a payout that has lost its collateral.
+		if b, _ := a.s.reference.Batches.Get(batch); !a.signed[o.TxID].Cancels() || a.s.reference.Version < 5 && b.Cancel == "" && o.State == ledger.Refunded {
 			users = o.MaxFee
 		}
 		a.goneAsGas(o, users)
