@@ -221,6 +221,7 @@ func alertCases() []alertCase {
 		{"LateSigningFailures", `coffer_abandoned_sessions`, "65"},
 		{"TallyOld", `coffer_tally_age_seconds{kind="inflow"}`, "601"},
 		{"BitcoinStale", `coffer_chain_height_age_seconds{chain="btc"}`, "3601"},
+		{"LitecoinStale", `coffer_chain_height_age_seconds{chain="ltc"}`, "1801"},
 		{"EthereumStale", `coffer_chain_height_age_seconds{chain="eth"}`, "1201"},
 		{"NetworkStale", `coffer_chain_height_age_seconds{chain="base"}`, "1801"},
 		{"NetworkStalled", `coffer_chain_height_age_seconds{chain="base"}`, "3601"},
@@ -256,7 +257,7 @@ func alertCases() []alertCase {
 	}
 	for _, chain := range alertedChains() {
 		cases = append(cases, alertCase{"ChainUnread", `coffer_chain_read_age_seconds{chain="` + chain + `"}`, "61"})
-		if chain != address.ChainBTC && chain != address.ChainETH {
+		if !address.IsUTXO(chain) && chain != address.ChainETH {
 			cases = append(cases, alertCase{"ChainStale", `coffer_chain_height_age_seconds{chain="` + chain + `"}`, "601"})
 		}
 	}

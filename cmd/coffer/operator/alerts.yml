@@ -250,7 +250,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#chainunread
       # This rule covers every chain, including future ones, except those with a rule of their own.
       - alert: ChainStale
-        expr: coffer_chain_height_age_seconds{chain!~"btc|eth"} > 600 unless coffer_chain_outage_seconds
+        expr: coffer_chain_height_age_seconds{chain!~"btc|eth|ltc"} > 600 unless coffer_chain_outage_seconds
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -263,6 +263,13 @@ groups:
         annotations:
           summary: "The cluster has seen no new Bitcoin block for an hour."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#bitcoinstale
+      - alert: LitecoinStale
+        expr: coffer_chain_height_age_seconds{chain="ltc"} > 1800
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster has seen no new Litecoin block for half an hour."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#litecoinstale
       - alert: EthereumStale
         expr: coffer_chain_height_age_seconds{chain="eth"} > 1200
         for: 1m
