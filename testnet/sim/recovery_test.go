@@ -64,9 +64,16 @@ func newRecoveryScene(t *testing.T, c recoveryCase) *recoveryScene {
 	for i, asset := range everywhere {
 		sc.until("supply", 2000, func() bool { n, _ := balances(s.reference, s.clients[i].account, asset); return n > 0 })
 	}
-	s.clients[len(everywhere)].openEscrow(s, s.reference)
-	sc.loan = s.escrows.loans[0]
-	sc.until("escrow", 10, func() bool { return sc.loan.at != "" })
+	sc.until("escrow", 10, func() bool { // The client chooses its terms at random, and the ledger may reject them.
+		s.clients[len(everywhere)].openEscrow(s, s.reference)
+		sc.loan = s.escrows.loans[len(s.escrows.loans)-1]
+		for range 10 {
+			if sc.loan.at == "" {
+				sc.turns(1)
+			}
+		}
+		return sc.loan.at != ""
+	})
 	sats, _ := fixed.MustParse(sc.loan.request.Collateral.Units).Uint64()
 	s.send(sc.loan.at, "btc", sats+sats/20)
 	sc.until("escrow loan", 2000, func() bool { return sc.loan.granted && sc.atRest() })
