@@ -76,6 +76,14 @@ func (u *UTXO) IsMain(caip2 string) bool {
 	return caip2 == NamespaceBitcoin+":"+u.networks[0].reference
 }
 
+// LeastFinal returns the lowest finality depth with which a network of the chain can be listed.
+func (u *UTXO) LeastFinal(caip2 string) uint64 {
+	if u.IsMain(caip2) {
+		return u.MinFinalMain
+	}
+	return u.MinFinal
+}
+
 // UTXONetwork returns the UTXO chain with a CAIP-2 ID, and the name of its network as ScriptOf takes it.
 func UTXONetwork(caip2 string) (Chain, string, error) {
 	namespace, reference, _ := strings.Cut(caip2, ":")

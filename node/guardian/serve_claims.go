@@ -97,14 +97,14 @@ func (g *Guardian) listClaims(wallet string, skip int) (list claimList, err erro
 	if list.Chains = slices.Concat(list.Chains, g.books.Wallets, further); wallet == "" {
 		return list, nil
 	}
-	by, err := typed.ReadListed(wallet, chains...)
+	by, err := typed.ReadSigner(wallet, chains...)
 	if err != nil {
 		return list, fmt.Errorf("wallet: %w", err)
 	}
 	x, err := g.desk.index()
-	rest := x.Of(by.CAIP10)
+	rest := x.Of(by)
 	rest = rest[min(max(skip, 0), len(rest)):]
 	n := min(len(rest), claimsPerPage)
-	list.wallet, list.Claims, list.More = by.CAIP10, rest[:n], len(rest)-n
+	list.wallet, list.Claims, list.More = by, rest[:n], len(rest)-n
 	return list, err
 }

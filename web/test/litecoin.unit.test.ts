@@ -30,6 +30,7 @@ test('a field names the cause if an address cannot be paid, and repeats no priva
 
 test("amounts, waits, halts and explorers are Litecoin's own", () => {
   assert.equal(typed('1.5 ltc', ltc), '1.5')
+  for (const text of ['Ł0.5', '50000000 litoshis']) assert.equal(Number(typed(text, ltc)), 0.5)
   for (const text of ['₿1', '100 sats']) assert.match(mistyped(text, ltc), /Enter the amount in LTC/)
   assert.deepEqual(
     [6, 24, 30].map(blocks => usualWait('ltc', blocks)),

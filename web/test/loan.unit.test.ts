@@ -168,8 +168,12 @@ test('an unsigned loan promises the return of exactly those coins that Coffer wi
   assert.equal(returning(activity({ state: 'SEEN' })), true)
 
   const refunded = activity({ id: 'outflow:7', kind: 'withdraw', pool: usdt.id, state: 'REFUNDED' })
+  const rows = (owner: string, leg?: object) =>
+    leftovers({ ...account(unsigned(leg), {}, { supplied: '50' }), controllers: [owner] }, [refunded], pools)
+  const [unclaimable] = rows('bip122:12a765e31ffd4059bada1e25190f6e98:ltc1q')
+  assert.deepEqual([unclaimable?.advice, unclaimable?.action], ['It is not returned automatically, and nobody can sign for it.', undefined])
   const advice = (leg?: object) =>
-    leftovers(account(unsigned(leg), {}, { supplied: '50' }), [refunded], pools)
+    rows('eip155:1:0x', leg)
       .map(row => row.advice)
       .join()
   assert.match(advice(), /^It is not returned automatically/)

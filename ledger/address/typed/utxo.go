@@ -37,7 +37,7 @@ func onUTXO(a address.CAIP10) (address.CAIP10, error) {
 	if digits := bareHex(typed); len(digits) == 40 && isHex(digits) {
 		return a, fmt.Errorf("%s is an Ethereum address, but the address must be on %s", Shown(typed), wanted)
 	}
-	if segwit(typed) {
+	if segwit(typed) && a.Check() != nil { // A Base58 address can begin with LTC1.
 		if typed != lower && typed != strings.ToUpper(typed) {
 			return a, fmt.Errorf("%s mixes uppercase and lowercase letters, which this type of address never does: copy it again", Shown(typed))
 		}

@@ -125,3 +125,16 @@ func TestLitecoinAmountsAndIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestABase58AddressMayBeginWithLTC1(t *testing.T) {
+	const chain = "bip122:12a765e31ffd4059bada1e25190f6e98"
+	for _, prefix := range []string{"LTC1", "LTc1"} {
+		a := base58.CheckEncode(base58.Decode(prefix + strings.Repeat("m", 30))[1:21], 48)
+		if _, err := address.ScriptOf(address.Litecoin, a); err != nil || !strings.HasPrefix(a, prefix) {
+			t.Fatalf("%s: %v", a, err)
+		}
+		if _, err := typed.ReadPayee(a, chain); err != nil {
+			t.Errorf("the ledger pays %s, but: %v", a, err)
+		}
+	}
+}

@@ -89,10 +89,7 @@ func (c ChainParam) validateUTXO() error {
 	if !hasStrictRules(c.Name) {
 		return nil
 	}
-	least := utxo.MinFinal
-	if utxo.IsMain(c.CAIP2) {
-		least = utxo.MinFinalMain
-	}
+	least := utxo.LeastFinal(c.CAIP2)
 	switch on, _, _ := address.UTXONetwork(c.CAIP2); {
 	case on.Name != c.Name:
 		return fmt.Errorf("%.60q is not the CAIP-2 id of a %s network", c.CAIP2, utxo.Title)

@@ -128,6 +128,7 @@ const grouped = /^([1-9]\d{0,2}([.,\s'’_])(?:(?:\d{3}\2)*|(?:\d{2}\2)+)\d{3})(
 /** Units below one coin, with the number of decimal places by which they are smaller. */
 const subunits: [symbol: string, name: RegExp, places: number][] = [
   ['BTC', /^sat(oshi)?s?$/, 8],
+  ['LTC', /^litoshis?$/, 8],
   ['ETH', /^gwei$/, 9],
   ['ETH', /^wei$/, 18],
 ]
@@ -136,7 +137,7 @@ const subunits: [symbol: string, name: RegExp, places: number][] = [
 function parsed(input: string, of: Coin | number): { value?: string; problem?: string } {
   const coin = typeof of === 'number' ? undefined : of
   const decimals = coin?.decimals ?? Number(of)
-  const text = cleaned(input).replace('₿', 'BTC')
+  const text = cleaned(input).replace('₿', 'BTC').replace('Ł', 'LTC')
   if (text === '') return {}
   const noNumber = { problem: 'Enter a number such as 10000.50, with a period as the decimal point.' }
   const [, before = '', number = '', after = ''] = /^([a-z$€£¥]*)\s*([\d.,](?:[\d.,\s'’_]*[\d.,])?)\s*([a-z$€£¥]*)$/i.exec(text) ?? []

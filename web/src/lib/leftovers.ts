@@ -1,5 +1,6 @@
 /** The coins of a simple loan's account that its owner could overlook, each with what to do about it. */
 import type { Pool } from 'coffer-sdk'
+import { canSign } from 'coffer-sdk/utxo.ts'
 import { coins, when } from './format.ts'
 import { positionIn } from './position.ts'
 import type { Schemas } from './types.ts'
@@ -26,6 +27,7 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
   const { loan } = account
   if (!loan) return []
   const rows: Leftover[] = []
+  const signable = !loan.receipt || account.controllers.some(canSign)
   for (const pool of pools) {
     const position = positionIn(account, pool.id)
     if (!position) continue
@@ -36,7 +38,7 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
     const unsigned =
       leg && leg.state !== 'COMPLETE'
         ? 'It is returned automatically once the loan has ended.'
-        : 'It is not returned automatically, and stays here unless the return address can sign.'
+        : `It is not returned automatically, and ${signable ? 'stays here unless the return address can sign' : 'nobody can sign for it'}.`
 
     const returned = !isCollateral && leg?.state !== 'FAILED' && activities.find(a => a.id === `outflow:${leg?.outflow}`)
     if (leg?.outflow && returned && returned.state !== 'REFUNDED') {
@@ -69,5 +71,5 @@ export function leftovers(account: Schemas['Account'], activities: Schemas['Acti
       else rows.push({ ...row, advice: loan.receipt ? `${why} ${unsigned}` : why, action: 'Claim' })
     }
   }
-  return rows
+  return signable ? rows : rows.map(({ action: _, ...row }) => row)
 }

@@ -2,6 +2,7 @@
 // Repays an account's debt in one pool with a transfer, in full or in part.
 import { type Coffer, type Pool, toUnits } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
+import { canSign } from 'coffer-sdk/utxo.ts'
 import { draft } from '../lib/draft.svelte.ts'
 import { coins, exact, ticker, when } from '../lib/format.ts'
 import { pendingAmount } from '../lib/pending-amount.ts'
@@ -48,7 +49,7 @@ const note = $derived.by(() => {
   const excess = returned
     ? 'Any overpayment goes to the loan’s overpayment address if it covers the network fee.'
     : account.loan?.receipt
-      ? 'An overpayment stays in the loan unless the return address can sign.'
+      ? `An overpayment stays in the loan${account.controllers.some(canSign) ? ' unless the return address can sign' : ''}.`
       : `You can ${escrow ? 'claim' : 'withdraw'} any overpayment.`
   const asset = c.assets[pool.id]
   const gas = asset?.token && isEvm(asset.caip2) && Object.values(c.assets).find(a => a.chain === asset.chain && !a.token)

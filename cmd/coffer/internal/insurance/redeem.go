@@ -86,11 +86,11 @@ func (r *redemption) signer(s *session.Session, books *ledger.State) (client.Sig
 		for _, c := range books.Chains {
 			chains = append(chains, typed.Listed{Name: c.Name, CAIP2: c.CAIP2})
 		}
-		id, err := typed.ReadListed(outside, append(chains, typed.WalletChains(books.Wallets)...)...)
+		id, err := typed.ReadSigner(outside, append(chains, typed.WalletChains(books.Wallets)...)...)
 		if err != nil {
 			return nil, cli.Usagef("--signer: %w", err)
 		}
-		return s.SelectedSigner(id.CAIP10), nil
+		return s.SelectedSigner(id), nil
 	}
 	_, w, err := s.LoadWallet()
 	if err != nil {

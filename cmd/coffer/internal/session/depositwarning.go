@@ -48,36 +48,41 @@ func (s *Session) WarnDeposit(ctx context.Context, c *client.Client, a client.As
 	if a.Token != "" {
 		token = " (" + cmp.Or(chain.token, "token") + " " + a.Token + ")"
 	}
+	pin := c.Pin()
 	if address.IsEVM(a.Chain) {
 		cluster, err := c.Cluster(ctx)
 		if err != nil {
 			cluster = &client.Cluster{} // The warning then promises nothing.
 		}
-		chain.mistakes = evmMistakes(cluster, c.Pin(), a) + "\n" + chain.mistakes
+		chain.mistakes = evmMistakes(cluster, pin, a.Chain) + "\n" + chain.mistakes
 	}
 	if utxo := address.UTXOOf(a.Chain); utxo != nil && utxo.CreditsAtFinal {
-		chain.mistakes += "\n" + finalityWarning(ctx, c, a.Chain, utxo)
+		chain.mistakes += "\n" + finalityWarning(ctx, c, a, utxo)
+	}
+	// A node could invent the network, and nobody would watch the address. An escrow's address depends on no pin.
+	if a.ID != "" && (pin == nil || pin.Chains[a.Chain] == "") {
+		chain.mistakes = "This network is not in your wallet's pin. Unless you have done so, confirm it with another\n" +
+			"operator's node: coffer deposit-address " + a.ID + " --also URL\n" + chain.mistakes
 	}
 	s.Warn("Send only %s%s on %s to the %s address.\n%s", cli.Name(a.Symbol), token, networkName(a), what, chain.mistakes)
 }
 
 // finalityWarning says how long a deposit takes on a chain that credits it only once it is final.
-func finalityWarning(ctx context.Context, c *client.Client, chain string, utxo *address.UTXO) string {
+func finalityWarning(ctx context.Context, c *client.Client, a client.Asset, utxo *address.UTXO) string {
 	depth := utxo.MinFinalMain
 	if cluster, err := c.Cluster(ctx); err == nil {
-		depth = cmp.Or(cluster.Chain(chain).Final, depth)
+		depth = max(cluster.Chain(a.Chain).Final, utxo.LeastFinal(a.CAIP2))
 	}
 	return fmt.Sprintf("A deposit counts after %d confirmations, or about %d minutes. Until then, it does not protect a loan.", depth, depth*utxo.BlockSeconds/60)
 }
 
 // evmMistakes says what happens to unlisted tokens, and to assets that are sent on another listed EVM network.
 // It vouches only for pinned networks, because a node could invent one on which coins would be lost.
-func evmMistakes(cluster *client.Cluster, pin *client.Pin, a client.Asset) string {
-	chain := a.Chain
+func evmMistakes(cluster *client.Cluster, pin *client.Pin, chain string) string {
 	pinned := func(name string) bool { return pin != nil && pin.Chains[name] != "" }
 	text := "Unlisted tokens are not credited and cannot be returned."
 	if cluster.Chain(chain).TokenReturns {
-		text = "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back."
+		text = "Unlisted ERC-20 tokens are not credited. For a fee, coffer return-token sends them back if a wallet can sign for the account."
 	}
 	var others []string
 	for _, x := range cluster.Chains {
@@ -88,10 +93,6 @@ func evmMistakes(cluster *client.Cluster, pin *client.Pin, a client.Asset) strin
 	if others != nil {
 		text += "\nThe address is also yours on " + strings.Join(others, " and ") + ".\n" +
 			"An asset that is listed there counts for its own pool, and not for this one."
-	}
-	if !pinned(chain) {
-		text = "This network is not in your wallet's pin. Unless you have done so, confirm it with another\n" +
-			"operator's node: coffer deposit-address " + a.ID + " --also URL\n" + text
 	}
 	if cluster.Chain(chain).Stalled {
 		text = "This network has an outage, and no deposit is credited until it ends.\n" + text
