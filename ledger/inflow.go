@@ -31,6 +31,9 @@ func (x *execution) inflow(m MemberID, f InflowFact) Code {
 	if !strings.HasPrefix(f.ID, address.OnNetwork(f.Chain, "")) {
 		return Malformed
 	}
+	if IsUTXO(f.Chain) && address.ChainOfOutpoint(f.ID) != f.Chain && s.Has(core.OutpointPrefixes) {
+		return Malformed
+	}
 	w, ok := s.Watched.get(f.Chain + "/" + f.Address)
 	if ok && IsUTXO(f.Chain) && w.Purpose == PurposeVault && s.Wants(f.ID) {
 		return x.payouts().WantedCoin(m, w, f)

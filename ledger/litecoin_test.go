@@ -42,7 +42,9 @@ func newUTXOCluster(t *testing.T, change ...func(*Genesis)) utxoCluster {
 func (c utxoCluster) report() {
 	c.Refresh()
 	c.All(KindFee, []FeeReport{{Chain: Bitcoin, Rate: 2_000}, {Chain: Ethereum, Rate: Gwei, Tip: Gwei}, {Chain: Litecoin, Rate: litecoinRate}})
-	c.All(KindPrice, []PriceReport{{Asset: Litecoin, Round: c.State.Time() / 15, Price: fixed.New(100e8), Observed: c.State.Millis}})
+	if Has(&c.State.Pools, Litecoin) {
+		c.All(KindPrice, []PriceReport{{Asset: Litecoin, Round: c.State.Time() / 15, Price: fixed.New(100e8), Observed: c.State.Millis}})
+	}
 }
 
 // supply makes a final deposit, and returns its outpoint.
@@ -84,9 +86,12 @@ func (c utxoCluster) drain(done func() bool) {
 		}
 		c.report()
 		for _, b := range c.Payments() {
-			if IsUTXO(b.Chain) {
+			switch {
+			case IsUTXO(b.Chain):
 				c.confirm(b, b.Newest())
-			} else {
+			case b.Newest().Cancels():
+				c.All(KindFinal, c.FinalFact(b, OutcomeSelf))
+			default:
 				c.Pay(b)
 			}
 		}
@@ -142,6 +147,9 @@ func TestLitecoinDepositsCountOnlyWhenFinalAndAboveDust(t *testing.T) {
 		if depth := c.State.InflowDepth(Litecoin, total); depth != litecoinFinal {
 			t.Errorf("deposits of %d count at depth %d", total, depth)
 		}
+	}
+	if least, _ := c.State.SweepLeast("", Litecoin); least != fixed.New(litecoinDust) {
+		t.Errorf("the smallest deposit is said to be %s", least)
 	}
 	for units, want := range map[uint64]InflowState{litecoinDust - 1: InflowSmall, litecoinDust: InflowCredited} {
 		if got := At(&c.State.Inflows, c.supply(Litecoin, units)).State; got != want {

@@ -19,7 +19,7 @@ var litecoin = utxoChain(Chain{
 	Name: ChainLTC, Rules: 5, Vaults: []string{RoleMinter}, Least: litecoinDust, NoSigners: true,
 	UTXO: &UTXO{
 		Title: "Litecoin", LinkScheme: "litecoin", MaxSupply: 84_000_000 * 100_000_000, BlockSeconds: 150,
-		CreditsAtFinal: true, MinFinal: 6, MinFinalMain: 24, networks: litecoinNetworks[:],
+		CreditsAtFinal: true, NoReplacement: true, MinFinal: 6, MinFinalMain: 24, networks: litecoinNetworks[:],
 	},
 
 	FeeBounds: FeeBounds{MinRate: [2]uint64{10_000, 200_000}, MaxRate: [2]uint64{200_000, 8_000_000}},

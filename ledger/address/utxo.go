@@ -16,6 +16,8 @@ type UTXO struct {
 
 	// CreditsAtFinal means that every deposit waits until its block is final. Otherwise the wait depends on its value.
 	CreditsAtFinal bool
+	// NoReplacement means that most nodes refuse a transaction that conflicts with one in their mempool, whatever it pays.
+	NoReplacement bool
 	// MinFinal and MinFinalMain are the lowest finality depths with which a test network and the main network can be listed.
 	MinFinal, MinFinalMain uint64
 

@@ -125,6 +125,8 @@ const (
 	GuardianHeartbeats Feature = 5
 	// LastingCover keeps the theft cover through renewals, changes of guardians and members, and key rotations under escrow loans.
 	LastingCover Feature = 5
+	// OutpointPrefixes reserves the prefix of Litecoin's outpoints for that chain, which can be listed from this version on.
+	OutpointPrefixes Feature = 5
 )
 
 // Since returns the first protocol version that has the feature.

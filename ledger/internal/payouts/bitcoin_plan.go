@@ -122,7 +122,11 @@ func (s *State) bitcoinPlan(vault custody.Watch, heir string, pays []recipient, 
 	if change >= leastChange {
 		parts = changeParts(vault, change, len(firstCoins(s.largest(wallet), len(picked)+plentyCoins))-len(picked))
 		if waiting > 0 {
-			parts = max(parts, contendedParts(change, firstCoins(only(s.largest(wallet), unpicked), waiting), waiting))
+			left := firstCoins(only(s.largest(wallet), unpicked), waiting)
+			if !core.HasPoolVault(c.Name) { // Payouts have no least size there, so this one stands for those that wait.
+				left = slices.DeleteFunc(left, func(k custody.Coin) bool { return k.Sats < gross })
+			}
+			parts = max(parts, contendedParts(change, left, waiting))
 		}
 	}
 	var topUp uint64 // Without a further coin, the payees pay what the change lacks to be relayed.

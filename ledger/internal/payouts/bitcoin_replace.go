@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/committee"
@@ -228,7 +229,7 @@ func (x *Execution) ReuseCoins(chain string) {
 		if b.Done || b.Spent != nil {
 			continue // The batch is on hold or about to be settled.
 		}
-		if p == b.Anchor {
+		if p == b.Anchor || address.UTXOOf(chain).NoReplacement { // Nodes would refuse the other batch's transaction.
 			k.Frozen = x.State.Millis
 		} else {
 			k.State, k.Batch, k.Frozen = custody.CoinReusable, 0, 0

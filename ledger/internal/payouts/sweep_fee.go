@@ -192,7 +192,7 @@ func (s *State) SweepLeast(address, asset string) (fixed.Int, core.Code) {
 	a, _ := s.Asset(asset)
 	p, swept := plannerOf(a.Chain).(sweeper)
 	if !swept {
-		return fixed.New(s.Params.MinCoin), core.OK
+		return fixed.New(s.Params.MinCoinOn(a.Chain)), core.OK
 	}
 	if s.Version >= 3 {
 		cost, code := s.ExpectedSweepCost(a, address)
