@@ -135,3 +135,33 @@ func TestLitecoinIsListedDuringRotationsAndRecoveries(t *testing.T) {
 		}
 	}
 }
+
+// The broadcast transaction spends only a coin of 1 LTC. A bump, which nodes would refuse, must not add another.
+func TestLitecoinBumpLocksNoFurtherCoin(t *testing.T) {
+	c := newUTXOCluster(t)
+	c.supply(Litecoin, 1e8)
+	large := c.supply(Litecoin, 100e8)
+	c.report()
+	id := c.withdraw(Litecoin, 1e8)
+	if in := c.BatchOf(id).Newest().Bitcoin.Inputs; len(in) != 1 || in[0].Sats != 1e8 {
+		t.Fatal(in)
+	}
+	pass := func(hours int) {
+		for range hours {
+			c.Pass(3_600)
+			c.Mine(Litecoin, 24)
+			c.report()
+			c.Tick(1_000)
+			c.Tick(1_000)
+		}
+	}
+	pass(72)
+	if k := At(&c.State.Coins, large); k.Batch != 0 {
+		t.Errorf("after three days, the coin of 100 LTC is still held by batch %d", k.Batch)
+	}
+	next := c.withdraw(Litecoin, 5e8)
+	pass(1)
+	if o := At(&c.State.Outflows, next); o.Batch == 0 {
+		t.Errorf("a withdrawal of 5 LTC is not planned: %v", o.State)
+	}
+}

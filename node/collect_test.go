@@ -107,6 +107,7 @@ func TestMetricsOfAChainThatWasNeverRead(t *testing.T) {
 func withEveryChain(g *ledger.Genesis) {
 	g.Wallets = nil // A listed chain may not also be named as a chain of wallets only.
 	apitest.WithSolanaAndICP(g)
+	apitest.WithLitecoin(g)
 }
 
 // The series that exist only in a cluster with keys and payouts are valid too.

@@ -82,3 +82,25 @@ func TestRedeemSaysThatLitecoinCannotSign(t *testing.T) {
 	c.FoldRoot()
 	c.fails("redeem --yes --sign-command false --to "+btcPayee+" --signer "+ltcPayee+" --guardian "+os.Getenv("COFFER_API"), "Litecoin wallets cannot sign")
 }
+
+func TestANodeCannotSwapBitcoinAndLitecoinBySymbol(t *testing.T) {
+	c := newCLIOnLitecoin(t)
+	c.editAnswers(func(path string, answer jsonObject) {
+		if path != "/v1/assets" {
+			return
+		}
+		for _, a := range answer["assets"].([]any) {
+			switch a := a.(jsonObject); a["id"] {
+			case "btc":
+				a["id"], a["chain"], a["caip2"] = "xbt", "ltc", apitest.LitecoinCAIP2
+			case "ltc":
+				a["id"], a["chain"], a["caip2"] = "xlt", "btc", apitest.BitcoinCAIP2
+			}
+		}
+	})
+	for _, asset := range []string{"btc", "ltc"} {
+		if stdout, stderr, err := c.run("deposit-address " + asset); err == nil {
+			t.Errorf("%s: printed the other chain's address:\n%s%s", asset, stderr, stdout)
+		}
+	}
+}

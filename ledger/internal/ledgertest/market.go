@@ -41,13 +41,14 @@ var marketDelays = map[string]struct{ mined, final int }{
 }
 
 // modelSettings reads the numbers of the chains, the pools and Params from the model genesis, as it
-// is written for main networks and without guardians.
+// is written for main networks, and without guardians and Litecoin.
 func modelSettings(g *ledger.Genesis) {
 	FourChains(g)
 	g.Assets = slices.DeleteFunc(g.Assets, func(a ledger.AssetParam) bool { return a.ID == "usdc.icp" })
 	g.Pools, g.Params = nil, ledger.Params{}
 	model, _, _ := strings.Cut(string(Must(os.ReadFile(modelFile()))), "{{- if .Guardians}}")
 	model = regexp.MustCompile(`\{\{if \.Test\}\}[^{]*\{\{else\}\}([^{]*)\{\{end\}\}`).ReplaceAllString(model, "$1")
+	model = regexp.MustCompile(`(?s)\{\{- \w+ \.Litecoin\}\}.*?\n\{\{(- )?end\}\}`).ReplaceAllString(model, "")
 	setting := regexp.MustCompile(`^(\w+) = '?([\w.%]+)'?( |$)`)
 	var section string
 	var into reflect.Value

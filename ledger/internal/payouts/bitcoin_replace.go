@@ -108,7 +108,7 @@ func (x *Execution) replaceBitcoin(b batches.Batch, kind batches.AttemptKind) (*
 		if deposit, _ := s.inputCoin(b.Anchor); !s.depositWorthMoving(deposit, rate) {
 			return nil, core.NoLiquidity // The earlier transaction confirms when fees have fallen.
 		}
-	} else {
+	} else if kind == batches.AttemptCancel || !s.Holds(b) || !address.UTXOOf(b.Chain).NoReplacement { // A refused bump would only lock a coin.
 		wallet := custody.Wallet{Chain: b.Chain, Pool: s.Custody.OfPool(vault.Address), Generation: committee.KeyGenerationOf(b.Key)}
 		spare = firstCoins(only(s.largest(wallet), func(k custody.Coin) bool {
 			return !retired || !slices.ContainsFunc(tx.Inputs, func(in batches.BitcoinIn) bool { return in.Outpoint == k.Outpoint })

@@ -217,8 +217,10 @@ func (c *Client) rules(ctx context.Context) (*address.Grammar, map[string]Asset,
 		if listed := cl.Chain(a.Chain); listed.Name == "" || listed.CAIP2 != a.CAIP2 { // Cluster has compared the chains with the pin.
 			return nil, nil, fmt.Errorf("node %s places asset %q on %q (%q), which is not among the cluster's chains: try again, or use another node", c.name, AbbreviateAddresses(a.ID), a.Chain, AbbreviateAddresses(a.CAIP2))
 		}
-		if address.IsUTXO(a.ID) && address.IsUTXO(a.Chain) && a.ID != a.Chain {
-			return nil, nil, fmt.Errorf("node %s places asset %s on chain %s: do not use this node", c.name, a.ID, a.Chain)
+		for _, name := range []string{strings.ToLower(a.ID), strings.ToLower(a.Symbol)} { // Users name an asset by either.
+			if address.IsUTXO(name) && address.IsUTXO(a.Chain) && name != a.Chain {
+				return nil, nil, fmt.Errorf("node %s places asset %s on chain %s: do not use this node", c.name, name, a.Chain)
+			}
 		}
 		if !optionalToken.MatchString(a.Token) || a.Token != "" && address.IsUTXO(a.Chain) {
 			return nil, nil, fmt.Errorf("node %s lists a token whose address is invalid: do not use this node", c.name)
