@@ -732,13 +732,13 @@ func (a *auditor) books() error {
 // held is what the ledger says it holds of an asset.
 func (a *auditor) held(pool string) fixed.Int {
 	p, _ := a.s.reference.Pools.Get(pool)
-	sum := must(fixed.Sub(add(p.Cash, p.Reserved), p.Missing))
+	sum := add(p.Cash, p.Reserved)
 	for key, e := range a.s.reference.Suspense.All() {
 		if strings.HasSuffix(key, "/"+pool) {
 			sum = add(sum, e.Amount)
 		}
 	}
-	return sum
+	return must(fixed.Sub(sum, p.Missing)) // It can exceed the cash if suspended coins paid a fee.
 }
 
 // atRest says what is not at rest, or not right at rest.
