@@ -63,6 +63,14 @@ func (c *cluster) certificate(m *member, height uint64) ledger.Certificate {
 	return cert
 }
 
+// promised waits until m holds a certificate of the height and has persisted its own approval. The
+// others' approvals can form the certificate first.
+func (c *cluster) promised(m *member, height uint64) {
+	c.t.Helper()
+	c.certificate(m, height)
+	c.eventually("a promise", func() bool { return m.Promise().Height >= height })
+}
+
 func TestCertificates(t *testing.T) {
 	virtual(t, 4, Settings{}, func(t *testing.T, c *cluster) {
 		c.start(c.members...)

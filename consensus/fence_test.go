@@ -134,7 +134,7 @@ func TestCrashC10_FenceAtThePromise(t *testing.T) {
 			c.submit(c.leader(), fmt.Sprint("x ", i))
 		}
 		f := c.follower()
-		c.certificate(f, 5)
+		c.promised(f, 5)
 		index := f.Promise().Index
 		c.stopAll()
 		c.start(f) // alone: nothing is committed, so nothing is applied

@@ -106,7 +106,7 @@ func newSiege(t *testing.T, c *cluster) *siege {
 	c.start(c.members...)
 	s := &siege{cluster: c, before: c.submit(c.leader(), "plan before")}
 	for _, m := range c.members {
-		c.certificate(m, s.before.Height)
+		c.promised(m, s.before.Height)
 	}
 	var clocks sync.WaitGroup
 	t.Cleanup(clocks.Wait)

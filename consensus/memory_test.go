@@ -25,7 +25,7 @@ func TestUncorroboratedSnapshotIsNotDecoded(t *testing.T) {
 				l := c.leader()
 				height := c.submit(l, "plan x").Height
 				for _, m := range c.members {
-					c.certificate(m, height)
+					c.promised(m, height)
 				}
 				faulty, m := c.others(l)[0], c.others(l)[1]
 				if role == "leader" {
@@ -64,7 +64,7 @@ func TestOnlyAStalledNodeDecodesAnUncorroboratedSnapshot(t *testing.T) {
 		for _, command := range []string{"plan x", "plan y"} {
 			height := c.submit(l, command).Height
 			for _, m := range c.members {
-				c.certificate(m, height)
+				c.promised(m, height)
 			}
 			q := question{At: position{Index: 100_000}}
 			if err := l.snaps.corroborateEarly(q, l.now().Epoch); !errors.Is(err, errUncorroborated) {
