@@ -19,9 +19,12 @@ done
 # The long tests run too, except those that -short leaves out.
 export COFFER_LONG=1
 # testnet/sim is one goroutine, and so is node/released.
-others=$(go list ./node/... ./consensus/... ./chains/... | grep -v -e '/consensus$' -e '/released$')
+others=$(go list ./node/... ./chains/... | grep -v -e /node/internal/ -e '/released$')
 
-bash .ci/race-bubbles.sh ./consensus
+# These packages run many goroutines in virtual time. The timers of a synctest bubble share one context of the detector,
+# which crashes if two threads fire timers that are already due (see golang/go#78156). One thread avoids that, and the
+# detector still reports accesses that nothing orders.
+go test -race -short -cpu 1 -timeout 60m -exec "$plain" ./consensus/... ./node/internal/...
 go test -race -short -timeout 30m -exec "$plain" ./tss/... # alone: its sessions have deadlines
 go test -race -short -timeout 60m -exec "$plain" $others
 # Readers share a view of the ledger. And in the only build with cgo libsecp256k1 agrees with what is without.
