@@ -738,7 +738,7 @@ func (a *auditor) held(pool string) fixed.Int {
 			sum = add(sum, e.Amount)
 		}
 	}
-	return must(fixed.Sub(sum, p.Missing)) // It can exceed the cash if suspended coins paid a fee.
+	return must(fixed.Sub(sum, p.Missing)) // Missing can exceed the cash if suspended coins paid a fee.
 }
 
 // atRest says what is not at rest, or not right at rest.
