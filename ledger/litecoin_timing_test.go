@@ -165,3 +165,24 @@ func TestLitecoinBumpLocksNoFurtherCoin(t *testing.T) {
 		t.Errorf("a withdrawal of 5 LTC is not planned: %v", o.State)
 	}
 }
+
+// A payout without change keeps its fee when rates rise. If no mempool holds it, a vote cancels it at the current rate.
+func TestAVoteCancelsAnUnderpricedLitecoinPayout(t *testing.T) {
+	c := newUTXOCluster(t)
+	c.supply(Litecoin, 1e8)
+	c.supply(Litecoin, 100e8)
+	c.report()
+	id := c.withdraw(Litecoin, 1e8)
+	b := c.BatchOf(id)
+	const rate = 10 * litecoinRate
+	c.FeeRate(Litecoin, rate, 0)
+	c.All(KindFeeAbsurd, FeeAbsurd{Batch: b.ID, Body: b.Newest().Body})
+	c.Tick(1_000)
+	if n := c.BatchOf(id).Bodies(); n != 1 {
+		t.Fatalf("the payout has %d transactions, so a replacement has locked the coin of 100 LTC", n)
+	}
+	c.Agreed(ProposeCancel, OutflowAct{Batch: b.ID, Outcome: VoteRequeue})
+	if a := c.BatchOf(id).Newest(); !a.Cancels() || a.FeeRate() < rate {
+		t.Errorf("after the vote, the newest transaction is of kind %d and pays %d, want a cancellation that pays %d", a.Kind, a.FeeRate(), rate)
+	}
+}
