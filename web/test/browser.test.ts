@@ -374,6 +374,13 @@ async function liar(page: Page, path: string, lie: (route: Route) => Promise<voi
 const refuse = (route: Route, code: string, more: object = {}) =>
   route.fulfill({ status: 422, json: { code, detail: 'no', retryable: false, ...more }, headers: { 'Access-Control-Allow-Origin': '*' } })
 
+test('the payout list asks for an address while its field holds only a space', async () => {
+  const { page, done } = await visit('#/account')
+  await page.getByLabel('Add an address to the payout list').fill(' ', { timeout: 30_000 })
+  await page.getByText('Enter an address to add it.').waitFor()
+  await done()
+})
+
 test('a text that a node does not read as it was written is not signed', async () => {
   const { page, done } = await visit('#/account')
   await page.route('**/v1/requests/preview', route => refuse(route, 'MALFORMED'))

@@ -87,6 +87,21 @@ test('a slow preview is shown, and a high fee must be accepted before signing', 
   await done()
 })
 
+test('a click counts although the form moves while the mouse button is down', options, async () => {
+  const { page, done } = await visit()
+  // The test must not depend on the pool's liquidity. It submits nothing.
+  await page.route('**/v1/requests/preview', async route => {
+    const answer = await route.fetch()
+    await route.fulfill({ response: answer, json: { ...(await answer.json()), code: 'OK' } })
+  })
+  await amount(page).fill('2000', { timeout: 60_000 })
+  const review = button(page, 'Review loan')
+  await review.evaluate(e => e.addEventListener('pointerdown', () => e.style.setProperty('translate', '0 200px')))
+  await review.click({ delay: 80 })
+  await page.waitForURL(/#\/sign$/, { timeout: 10_000 })
+  await done()
+})
+
 test('a small amount can be withdrawn to the connected wallet, and Max signs max', options, async () => {
   const { page, done } = await visit('#/earn', {}, wallets.find(([name]) => name === 'MetaMask')?.[1])
   await page.locator('header .seek').first().click()

@@ -1,6 +1,6 @@
 <script lang="ts">
-import { signerOn } from 'coffer-sdk/signer.ts'
 // A guardian's claim page. It connects a wallet, and needs no node of the cluster.
+import { signerOn } from 'coffer-sdk/signer.ts'
 import { isBitcoin } from 'coffer-sdk/utxo.ts'
 import { type Found, paste, type Wallet, walletLinks } from 'coffer-sdk/wallets'
 import { bare } from '../lib/format.ts'

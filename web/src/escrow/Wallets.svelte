@@ -1,6 +1,6 @@
 <script lang="ts">
-import { type EscrowSigner, keySigner, pastedKey, psbtSigner, type Signer } from 'coffer-sdk/escrow'
 // Lets the borrower choose the wallet that holds the escrow's key, and passes it to `use`. It also exchanges PSBTs with an outside wallet.
+import { type EscrowSigner, keySigner, pastedKey, psbtSigner, type Signer } from 'coffer-sdk/escrow'
 import { isBitcoin } from 'coffer-sdk/utxo.ts'
 import { type Found, watchWallets } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'

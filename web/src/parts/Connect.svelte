@@ -1,10 +1,10 @@
 <script lang="ts">
+// The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
 import { isFurtherNetwork } from 'coffer-sdk/networks.ts'
 import { utxoChains } from 'coffer-sdk/utxo.ts'
 import type { Found } from 'coffer-sdk/wallets'
 import { net } from '../lib/cluster.svelte.ts'
 import { adopt, chainOf, disconnect, external, iconOf, named, type Role, restore } from '../lib/connection.ts'
-// The wallet dialog: it connects the wallet that signs, a wallet that only sends, or one that a page asked for.
 import { draft } from '../lib/draft.svelte.ts'
 import { bare, short } from '../lib/format.ts'
 import { route } from '../lib/route.svelte.ts'

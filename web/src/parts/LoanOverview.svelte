@@ -1,4 +1,5 @@
 <script lang="ts">
+// The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import { afterCut, health, type Pool, type soldBelow, toDecimal, toUnits } from 'coffer-sdk'
 import { net } from '../lib/cluster.svelte.ts'
 import { bps, coins, price, ticker, when } from '../lib/format.ts'
@@ -6,7 +7,6 @@ import { worse } from '../lib/health.ts'
 import { liquidationPrices } from '../lib/loan-risk.ts'
 import type { LiveQuote } from '../lib/quote.svelte.ts'
 import { failure } from '../lib/words.ts'
-// The figures of a loan that is being entered. They are estimates until a node has quoted it.
 import FinalityNotice from './FinalityNotice.svelte'
 import Health from './Health.svelte'
 import PriceChart from './PriceChart.svelte'

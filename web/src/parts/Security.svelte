@@ -1,6 +1,6 @@
 <script lang="ts">
-import type { Ask } from 'coffer-sdk'
 // An account's controllers and payout list. Each change is a request that one of its wallets signs.
+import type { Ask } from 'coffer-sdk'
 import { chainsOfAddress, utxoOf } from 'coffer-sdk/utxo.ts'
 import { net } from '../lib/cluster.svelte.ts'
 import { discard, draft } from '../lib/draft.svelte.ts'
@@ -141,7 +141,12 @@ function add(e: Event) {
 {/if}
 {#if own}
   <form onsubmit={add}>
-    <Address label="Add an address to the payout list" bind:value={form.to} {payee} note={form.to ? '' : 'Enter an address to add it.'} />
+    <Address
+      label="Add an address to the payout list"
+      bind:value={form.to}
+      {payee}
+      note={payee.address ? '' : 'Enter an address to add it.'}
+    />
     <div class="field">
       <label for="payee-chain">Network</label>
       <select id="payee-chain" bind:value={() => chain, c => (form.chosen = c)}>

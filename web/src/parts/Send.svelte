@@ -1,6 +1,6 @@
 <script lang="ts">
-import { read } from 'coffer-sdk'
 // Pays a deposit address from a connected wallet. While a transfer is under way, it replaces every invitation to pay, `children` included.
+import { read } from 'coffer-sdk'
 import { canSign } from 'coffer-sdk/utxo.ts'
 import { type Snippet, tick } from 'svelte'
 import { baseline, type Destination, hasArrived } from '../lib/arrival.ts'

@@ -1,4 +1,5 @@
 <script lang="ts">
+// A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import { type Coffer, CofferError, read } from 'coffer-sdk'
 import { isEvm } from 'coffer-sdk/networks.ts'
 import { type Snippet, untrack } from 'svelte'
@@ -15,7 +16,6 @@ import { senderOn, wallet } from '../lib/wallet.svelte.ts'
 import { chainName, failure, onNetwork, refusal } from '../lib/words.ts'
 import Copy from './Copy.svelte'
 import DepositWarning from './DepositWarning.svelte'
-// A deposit address. It is derived from the pinned keys, and is not shown if a node reports another one.
 import FinalityNotice from './FinalityNotice.svelte'
 import MessageLengths from './MessageLengths.svelte'
 import PoolRoom from './PoolRoom.svelte'

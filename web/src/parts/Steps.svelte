@@ -1,6 +1,6 @@
 <script lang="ts">
-import type { Pool } from 'coffer-sdk'
 // What happens after the borrow form is submitted.
+import type { Pool } from 'coffer-sdk'
 import { liveDepth } from '../lib/finality.svelte.ts'
 import { ticker } from '../lib/format.ts'
 import { usualWait } from '../lib/wait.ts'

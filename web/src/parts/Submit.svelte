@@ -6,10 +6,13 @@ import { wallet } from '../lib/wallet.svelte.ts'
 const { label, why, large = false, unsigned }: { label: string; why: string; large?: boolean; unsigned?: boolean } = $props()
 
 const id = $props.id()
+
+/** A quote that arrives moves the button, which must not lose a click that has begun. The click only opens a review. */
+const keepPointer = (e: PointerEvent & { currentTarget: Element }) => e.currentTarget.setPointerCapture(e.pointerId)
 </script>
 
 {#if wallet.current || unsigned}
-  <button type="submit" class={['main', { large }]} disabled={why !== ''} aria-describedby={id}>{label}</button>
+  <button type="submit" class={['main', { large }]} disabled={why !== ''} aria-describedby={id} onpointerdown={keepPointer}>{label}</button>
   <p {id} class="under small">{why}</p>
 {/if}
 {#if !wallet.current}

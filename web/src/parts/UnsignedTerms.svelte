@@ -1,7 +1,7 @@
 <script lang="ts">
+// The fixed terms of an unsigned loan. Anybody can make such a loan and share its link, so they precede every deposit address.
 import type { Coffer } from 'coffer-sdk'
 import type { UnsignedAsk } from 'coffer-sdk/unsigned/loan.ts'
-// The fixed terms of an unsigned loan. Anybody can make such a loan and share its link, so they precede every deposit address.
 import { canSign, utxoOf } from 'coffer-sdk/utxo.ts'
 import { bare } from '../lib/format.ts'
 import { assetName } from '../lib/unsigned.ts'
