@@ -15,6 +15,8 @@ import (
 var releasedPaths = []string{
 	"committee.md", "escrow.md", "glossary.md", "guardians.md", "networks.md", "operate.md", "protocol/consensus.md",
 	"recovery.md", "runbook.md", "security.md", "testnet.md", "tutorial.md", "upgrade.md", "use.md",
+	"operate/backups.md", "operate/committee.md", "operate/guardians.md", "operate/install.md", "operate/networks.md",
+	"operate/node.md", "operate/recovery.md", "reference/testnet.md", "use/escrow.md", "use/networks.md", "use/tutorial.md",
 }
 
 func pageText(t *testing.T, page string) string {

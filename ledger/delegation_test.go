@@ -49,7 +49,7 @@ func TestDelegationNeedsVersionAndRootKey(t *testing.T) {
 }
 
 func TestDelegationEnds(t *testing.T) {
-	c := Running(t, withRootKey(4, ICPCAIP2, iccerttest.Root.Hex()))
+	c := Running(t, withRootKey(NewestRules, ICPCAIP2, iccerttest.Root.Hex()))
 	session := iccerttest.NewSession(c.State.Time() + 3600)
 	if code := c.Run(Command{Intent: delegatedIntent(c, ICPCAIP2, session, address.Command{Action: address.ActionOpenAccount})}); code != OK {
 		t.Fatal(code)
@@ -74,7 +74,7 @@ func TestDelegationEnds(t *testing.T) {
 
 // Guardians render a Redeem request that expires in ten years, which no session outlasts.
 func TestSessionRedeemsWithTheGuardiansMessage(t *testing.T) {
-	c := Running(t, withRootKey(4, ICPCAIP2, iccerttest.Root.Hex()))
+	c := Running(t, withRootKey(NewestRules, ICPCAIP2, iccerttest.Root.Hex()))
 	session := iccerttest.NewSession(c.State.Time() + 3600)
 	in := delegatedIntent(c, ICPCAIP2, session, address.Command{Action: address.ActionOpenAccount})
 	if code := c.Run(Command{Intent: in}); code != OK {

@@ -117,6 +117,7 @@ type known struct {
 	kinds     []ledger.Kind
 	proposals []ledger.ProposalKind
 	attempts  []string
+	retired   []string // attempts of earlier versions that are not planned from this one on
 	upgrades  []uint64 // versions from which a cluster votes for this one
 }
 
@@ -182,25 +183,17 @@ var versions = map[uint64]known{
 		attempts:  []string{"btc move", "eth move", "sol move", "icp move", "eth return", "escrow permit", "escrow collection"},
 		upgrades:  []uint64{1, 2, 3},
 	},
-	// Version 5 is open. Add what it introduces here; its logs are recorded when it is released.
-	// AssetSequences changes the bytes of every ICP attempt that version 2 lists.
-	// CompleteRecovery is not an entry of a Raft log. The differential test must learn to replay it at the release.
+	// A complete recovery is not an entry of a Raft log. The differential test covers it.
 	5: {
 		codes:    []ledger.Code{ledger.BelowMinCollateral},
-		actions:  []string{address.ActionOpenLoan},  // UnsignedLoans: one must be granted, and one restored.
-		attempts: []string{"eth retry", "eth bump"}, // GasWindow: the bump needs a rise in fees.
+		kinds:    []ledger.Kind{ledger.KindHeartbeat},
+		attempts: []string{"ltc first", "ltc retry", "ltc bump", "ltc reprice", "ltc cancel", "ltc taproot", "ltc borrow", "ltc withdraw", "ltc move"},
+		retired:  []string{"eth reprice"},
 		upgrades: []uint64{1, 2, 3, 4},
-		kinds: []ledger.Kind{
-			ledger.KindDeepFork,  // ChainHalts: another chain must pay during the halt.
-			ledger.KindHeartbeat, // GuardianHeartbeats
-			ledger.KindBondKey,   // LastingCover: an admitted node must bond, a guardian change, and a bond be renewed.
-		},
-
-		proposals: []ledger.ProposalKind{
-			ledger.ProposeReplace, ledger.ProposeEvict, // JointChanges: two members must be offline.
-			ledger.ProposeStop, // MergedVotes: the reasons must differ.
-			ledger.ProposeSet,  // RevocableVotes: one cut must be cancelled, and one superseded.
-		},
+	},
+	// Version 6 is open. Add what it introduces here; its logs are recorded when it is released.
+	6: {
+		upgrades: []uint64{1, 2, 3, 4, 5},
 	},
 }
 
@@ -221,7 +214,7 @@ func TestEveryCodeHasAVersion(t *testing.T) {
 
 // gaps lists what the logs of a version lack.
 func (c *coverage) gaps(version uint64) []string {
-	var gaps []string
+	var gaps, attempts []string
 	for _, v := range slices.Sorted(maps.Keys(versions)) {
 		if v > version {
 			break
@@ -232,8 +225,9 @@ func (c *coverage) gaps(version uint64) []string {
 		gaps = append(gaps, missing("request is accepted under", k.schemes, c.schemes)...)
 		gaps = append(gaps, missing("attestation is accepted of kind", k.kinds, c.kinds)...)
 		gaps = append(gaps, missing("proposal is carried out of kind", k.proposals, c.proposals)...)
-		gaps = append(gaps, missing("payment is planned:", k.attempts, c.attempts)...)
+		attempts = slices.DeleteFunc(append(attempts, k.attempts...), func(a string) bool { return slices.Contains(k.retired, a) })
 	}
+	gaps = append(gaps, missing("payment is planned:", attempts, c.attempts)...)
 	return append(gaps, missing("cluster upgrades from version", versions[version].upgrades, c.upgrades)...)
 }
 

@@ -21,10 +21,10 @@ import (
 )
 
 // released is the newest protocol version that a release contains. Its logs never change.
-const released = 4
+const released = 5
 
 // lastRelease is the commit of that release.
-const lastRelease = "691cf33ec9e1a396c2b923dd29f3e3b677d48c26"
+const lastRelease = "a5c0c91c85966244bf7f7f3f04f73b859c9e869e"
 
 // stateEvery is the number of log entries between recorded states.
 const stateEvery = 100

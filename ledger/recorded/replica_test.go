@@ -40,6 +40,8 @@ func (r *replica) adapter(name string) (chains.Chain, error) {
 	c, _ := r.s.Chain(name)
 	if ledger.IsEVM(name) {
 		name = ledger.Ethereum
+	} else if ledger.IsUTXO(name) {
+		name = ledger.Bitcoin
 	}
 	switch name {
 	case ledger.Bitcoin:

@@ -34,6 +34,7 @@ var (
 		{"aa717f2b13b50d6326b94f45524d058ea6bb2f0c", 2, fmt.Sprint("needs a program that knows rules version ", ledger.NewestRules)},
 		{"67cac61eba96a08eda3dbcd46ff8b7b396b35081", 3, fmt.Sprintf("protocol version %d is required", ledger.NewestRules)},
 		{"691cf33ec9e1a396c2b923dd29f3e3b677d48c26", 4, fmt.Sprintf("protocol version %d is required", ledger.NewestRules)},
+		{"a5c0c91c85966244bf7f7f3f04f73b859c9e869e", 5, fmt.Sprintf("protocol version %d is required", ledger.NewestRules)},
 	}
 
 	firstRelease = releases[0]

@@ -6,6 +6,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -90,5 +91,38 @@ func TestTokenIsReturnedOnEthereum(t *testing.T) {
 	}
 	if o := At(&c.State.Outflows, results[len(results)-1].Outflow); o.Return.Result != ReturnSent {
 		t.Errorf("the return is %s: %+v", o.State, o.Return)
+	}
+}
+
+func TestDebtorMustKeepTheMinimumCollateral(t *testing.T) {
+	NeedsRules(t, 5)
+	c, _, borrower := Lent(t, func(g *Genesis) { g.Pools[1].MinBorrow = Num("1000000000") })
+	c.Accepts(borrower, c.BorrowUSDT("1000000000"))
+	c.Settle()
+	c.Deposit(AccountOf(c, borrower), USDTPool, PurposeRepay, "990000000")
+	c.RefreshFees()
+	if code := c.Ask(borrower, c.Payout(address.ActionWithdraw, "btc", "99000000", PayeeBTC(1), "10000")); code != BelowMinCollateral {
+		t.Errorf("a withdrawal that leaves $500: %s", code)
+	}
+	c.WithdrawBTC(borrower, "97000000")
+}
+
+func TestSuspendedDepositPaysForALiquidation(t *testing.T) {
+	NeedsRules(t, 5)
+	c, _, borrower := Lent(t, func(g *Genesis) { g.Params.DeviationBps, g.Pools[1].SupplyCap = 10_000, Num("100000000000") })
+	c.Accepts(borrower, c.BorrowUSDT("30000000000"))
+	c.Settle()
+	liquidator := ETHWallet(9)
+	id := c.Open(liquidator)
+	c.Deposit(id, USDTPool, PurposeSupply, "20000000000")
+	before := At(&c.State.Suspense, id+"/"+USDTPool)
+	c.Prices("3400000000000", "250000000000", "100000000")
+	g := c.State.Grammar()
+	c.Accepts(liquidator, address.Command{
+		Action: address.ActionLiquidate, Borrower: Must(core.HexBytes16(AccountOf(c, borrower))), Pool: USDTPool, CollateralPool: "btc",
+		Amount: g.Amount(USDTPool, "5000000000"), MaxFee: g.Amount("btc", "0"),
+	})
+	if after := At(&c.State.Suspense, id+"/"+USDTPool); before.Reason != string(SupplyCap) || !after.Amount.Less(before.Amount) {
+		t.Errorf("the suspended balance went from %+v to %+v", before, after)
 	}
 }
