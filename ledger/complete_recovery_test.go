@@ -36,7 +36,7 @@ func recoverCompletely(c *Cluster, gone ...MemberID) {
 	c.T.Helper()
 	needsCompleteRecovery(c)
 	p := completeProof(c, gone...)
-	if r, err := c.State.Recover(p); err != nil || r.Header.Command != sha256.Sum256(p.Command()) {
+	if r, err := recoverWithProof(c.State, p); err != nil || r.Header.Command != sha256.Sum256(p.Command()) {
 		c.T.Fatalf("header %+v: %v", r.Header, err)
 	}
 	c.State, c.Seq = Restored(c.T, c.State), c.Seq+SkippedAttestations

@@ -13,7 +13,7 @@ import (
 func TestRecoveryProofIsMalformedUnderOlderRules(t *testing.T) {
 	c := Running(t, UnderRules(CompleteRecovery.Since()-1))
 	proof := completeProof(c)
-	r := Transcribed(c.State, transcript.Entry{Command: proof.Command()}, func() Result {
+	r := Transcribed(c.State, transcript.Entry{Command: proof.Command(), Complete: true}, func() Result {
 		if r, err := c.State.Recover(proof); err == nil {
 			return r
 		}

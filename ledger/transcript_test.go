@@ -26,6 +26,15 @@ func recoverWith(s *State, cert Certificate, gone []MemberID) (err error) {
 	return err
 }
 
+// recoverWithProof applies a complete recovery.
+func recoverWithProof(s *State, p RecoveryProof) (r Result, err error) {
+	Transcribed(s, transcript.Entry{Command: p.Command(), Complete: true}, func() Result {
+		r, err = s.Recover(p)
+		return r
+	})
+	return r, err
+}
+
 // TestTranscribeWholeLedger makes one run of the whole-ledger generator under -rules. Every other run
 // votes for later rules, and one in three has disaster recoveries.
 func TestTranscribeWholeLedger(t *testing.T) {

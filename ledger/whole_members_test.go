@@ -526,7 +526,7 @@ func (w *wholeWorld) recoverCompletely() {
 		}
 	}
 	enough, before := w.s.CheckWitnesses(p.Witnesses) == nil, Marshal(w.payments())
-	r, err := w.s.Recover(p)
+	r, err := recoverWithProof(w.s, p)
 	w.note("   the operators make a complete recovery: %v", err)
 	if enough != (err == nil) || !slices.Equal(before, Marshal(w.payments())) {
 		w.fail("a complete recovery ignores its witnesses, or changes a payment", "%v", err)

@@ -70,6 +70,9 @@ func TestSameResultsAsRelease(t *testing.T) {
 		if v >= ledger.QuenchRules {
 			least[fmt.Sprint("recoveries completed under version ", v)] = 2
 		}
+		if v >= ledger.CompleteRecovery.Since() {
+			least[fmt.Sprint("complete recoveries under version ", v)] = 5
+		}
 		for from := ledger.FirstRules; from < v; from++ {
 			least[fmt.Sprintf("upgrades from version %d to %d", from, v)] = 2
 		}

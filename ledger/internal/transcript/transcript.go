@@ -17,6 +17,9 @@ type Entry struct {
 	// whose seats it gives up.
 	Recovery bool
 	Gone     [][32]byte
+	// Complete marks a complete recovery, whose proof is in Command. If the ledger refuses the proof, it is executed
+	// like any other entry, as it is when a node finds it in a history.
+	Complete bool
 	// Unsigned marks an entry whose signatures all count as valid, except the text Forged.
 	Unsigned bool
 

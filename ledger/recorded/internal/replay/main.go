@@ -69,6 +69,8 @@ func replay(file string, counts map[string]int) error {
 		switch {
 		case e.Recovery:
 			counts[fmt.Sprint("recoveries under version ", before.Version)]++
+		case len(after.Recovered) > len(before.Recovered):
+			counts[fmt.Sprint("complete recoveries under version ", before.Version)]++
 		case after.Version != before.Version:
 			counts[fmt.Sprintf("upgrades from version %d to %d", before.Version, after.Version)]++
 		case before.Quenched != nil && before.Quenched.Over == 0 && after.Quenched != nil && after.Quenched.Over != 0:
@@ -100,8 +102,12 @@ func apply(before *ledger.State, e transcript.Entry) (*ledger.State, error) {
 	return s, nil
 }
 
-// execute applies an entry. The test of the version checks extends it with what the last release lacks.
-var execute = func(s *ledger.State, e transcript.Entry) (ledger.Result, error) {
+func execute(s *ledger.State, e transcript.Entry) (ledger.Result, error) {
+	if proof, ok := ledger.ParseRecoveryProof(e.Command); ok && e.Complete {
+		if r, err := s.Recover(proof); err == nil {
+			return r, nil
+		}
+	}
 	if e.Recovery {
 		var certificate ledger.Certificate
 		if err := ledger.Unmarshal(e.Command, &certificate); err != nil {
