@@ -5,7 +5,8 @@
 //
 // Each package with such an interface has a test named TestReleased that compares the current
 // interface with the records. The test reports everything that was removed or changed, and it
-// allows additions. Only tests import this package.
+// allows additions. A new Go name outside the packages for clients needs its reason in additions.txt,
+// because the next release would promise it forever. Only tests import this package.
 //
 // Before you tag a release, write its record:
 //

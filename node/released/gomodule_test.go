@@ -16,7 +16,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// TestReleasedGo compares every package that another module can import with every release.
+// TestReleasedGo compares every package that another module can import with every release. It rejects
+// removed and changed names, and new ones that have no reason.
 // It reads the compiler's export data, which "go test ./..." has already built.
 func TestReleasedGo(t *testing.T) {
 	var pkgs []*types.Package
@@ -34,6 +35,7 @@ func TestReleasedGo(t *testing.T) {
 		f, err := parse(old)
 		return now.compare(f), err
 	})
+	checkAdditions(t, now)
 }
 
 // goAPI describes the exported Go names of the module. It has one subject for each importable
@@ -50,10 +52,12 @@ type goAPI struct {
 	labels  map[*types.TypeName]string
 	current map[string]string // from every label that a type may have in a record to today's
 	pending []*types.Named    // labelled types whose members are not described yet
+
+	ofClients map[string]bool // by subject and name: the types and members that clientPackages declare
 }
 
 func describeGo(pkgs []*types.Package) *goAPI {
-	api := &goAPI{facts: Facts{}, labels: map[*types.TypeName]string{}, current: map[string]string{}}
+	api := &goAPI{facts: Facts{}, labels: map[*types.TypeName]string{}, current: map[string]string{}, ofClients: map[string]bool{}}
 	slices.SortFunc(pkgs, func(a, b *types.Package) int { return strings.Compare(a.Path(), b.Path()) })
 	var objects []types.Object
 	for _, p := range pkgs {
@@ -169,6 +173,7 @@ func (api *goAPI) members(named *types.Named) {
 		for _, name := range fieldNames(u, map[*types.Struct]bool{}) {
 			ob, index, _ := types.LookupFieldOrMethod(named, true, nil, name)
 			if field, ok := ob.(*types.Var); ok {
+				api.noteOrigin(subject, name, field)
 				api.facts.Add(subject, name, "field "+api.text(field.Type()))
 				if len(index) == 1 { // Only such a field can be set in a composite literal.
 					api.facts.Add(subject, name, "direct")
@@ -186,6 +191,7 @@ func (api *goAPI) members(named *types.Named) {
 	default:
 		kind += api.text(u)
 	}
+	api.noteOrigin(subject, "(type)", named.Obj())
 	api.facts.Add(subject, "(type)", kind)
 	if types.Comparable(named) {
 		api.facts.Add(subject, "(type)", "comparable")
@@ -193,6 +199,7 @@ func (api *goAPI) members(named *types.Named) {
 	ofValue := types.NewMethodSet(named)
 	for m := range types.NewMethodSet(receiver).Methods() {
 		if name := m.Obj().Name(); m.Obj().Exported() {
+			api.noteOrigin(subject, name, m.Obj())
 			api.facts.Add(subject, name, api.text(m.Type()))
 			api.facts.Add(subject, name, duty...)
 			if receiver != named && ofValue.Lookup(nil, name) != nil {
@@ -293,28 +300,30 @@ func bracketed(parts []string) string {
 
 var labelPattern = regexp.MustCompile(`<[\w/][\w/.-]*>`)
 
+// translate replaces the labels in a text of a record with today's.
+func (api *goAPI) translate(text string) string {
+	return labelPattern.ReplaceAllStringFunc(text, func(label string) string {
+		// A label that is still in use stays, even if an aliased type has the same hidden name.
+		if now, ok := api.current[label]; ok && api.facts[label] == nil {
+			return now
+		}
+		return label
+	})
+}
+
 // compare lists what a record has and today's module lacks.
 func (api *goAPI) compare(record Facts) []Break {
-	translate := func(text string) string {
-		return labelPattern.ReplaceAllStringFunc(text, func(label string) string {
-			// A label that is still in use stays, even if an aliased type has the same hidden name.
-			if now, ok := api.current[label]; ok && api.facts[label] == nil {
-				return now
-			}
-			return label
-		})
-	}
 	old, now := Facts{}, maps.Clone(api.facts)
 	for subject, names := range record {
 		if api.replacedGeneric(record, subject) {
 			continue // Its members are compared for each field that was an instance of it.
 		}
-		if members, ok := api.facts[translate(subject)]; ok {
+		if members, ok := api.facts[api.translate(subject)]; ok {
 			now[subject] = members
 		}
 		for name, words := range names {
 			for _, word := range words {
-				word = translate(word)
+				word = api.translate(word)
 				instance := instancePattern.FindStringSubmatch(word)
 				if instance == nil || !api.replacedGeneric(record, instance[1]) {
 					old.Add(subject, name, word)
@@ -335,7 +344,7 @@ func (api *goAPI) compare(record Facts) []Break {
 				arguments := strings.NewReplacer("T0", instance[2], "T1", instance[3], "[cmp.Ordered, interface{}]", "")
 				for member, words := range record[instance[1]] {
 					for _, word := range words {
-						old.Add(members, member, arguments.Replace(translate(word)))
+						old.Add(members, member, arguments.Replace(api.translate(word)))
 					}
 				}
 			}
@@ -353,25 +362,30 @@ func (api *goAPI) replacedGeneric(record Facts, label string) bool {
 		slices.ContainsFunc(record[label]["(type)"], func(kind string) bool { return strings.HasPrefix(kind, "[") })
 }
 
+// compile type-checks a package of the module. It imports its dependencies by their paths within the module.
+func compile(t *testing.T, path, source string, dependencies ...*types.Package) *types.Package {
+	t.Helper()
+	fset := token.NewFileSet()
+	file, err := parser.ParseFile(fset, "p.go", source, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conf := types.Config{Importer: importer(func(path string) (*types.Package, error) {
+		return dependencies[slices.IndexFunc(dependencies, func(p *types.Package) bool { return relative(p) == path })], nil
+	})}
+	p, err := conf.Check(module+path, fset, []*ast.File{file}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
 // TestGoBreaks shows which changes the comparison reports, for a package whose type T has
 // moved behind an alias.
 func TestGoBreaks(t *testing.T) {
 	const moved = `type Moved struct{ A int }; func (Moved) M(n int) {}; `
 	const kept = `type I interface{ M(int) }; func F(t *T) {}; `
-	compile := func(path, source string, dependency *types.Package) *types.Package {
-		fset := token.NewFileSet()
-		file, err := parser.ParseFile(fset, "p.go", source, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		conf := types.Config{Importer: importer(func(string) (*types.Package, error) { return dependency, nil })}
-		p, err := conf.Check(module+path, fset, []*ast.File{file}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	release := compile("p", "package p; "+strings.ReplaceAll(moved, "Moved", "T")+kept, nil)
+	release := compile(t, "p", "package p; "+strings.ReplaceAll(moved, "Moved", "T")+kept)
 	record, err := parse(describeGo([]*types.Package{release}).facts.String())
 	if err != nil {
 		t.Fatal(err)
@@ -391,8 +405,8 @@ func TestGoBreaks(t *testing.T) {
 	} {
 		change := strings.NewReplacer(tc.from, tc.to).Replace
 		for _, path := range []string{"internal/q", "q"} {
-			q := compile(path, "package q; "+change(moved), nil)
-			p := compile("p", `package p; import "q"; type T = q.Moved; `+change(kept), q)
+			q := compile(t, path, "package q; "+change(moved))
+			p := compile(t, "p", `package p; import "`+path+`"; type T = q.Moved; `+change(kept), q)
 			var got []string
 			for _, b := range describeGo([]*types.Package{p, q}).compare(record) {
 				got = append(got, b.What)
