@@ -21,120 +21,124 @@ import (
 
 const module = "github.com/coffer-network/coffer/"
 
-// rooms is the table behind docs/contribute/architecture.md: what of ours each package's own code may
-// import. An entry speaks for the folders below it that have none themselves;
-// "x/..." means x and everything below.
-var rooms = []struct {
-	dir  string
-	may  []string
-	why  string
-	from []string // who alone may import it; nil: whose own row says so
-}{
-	{"ledger/fixed", nil, "checked arithmetic is the floor of everything", nil},
-	{"ledger/address", []string{"internal/iccert"}, "addresses and signatures are pure functions of bytes", nil},
-	{"ledger/address/typed", []string{"ledger/address"}, "what people type is made canonical before the ledger sees it: the ledger asks nobody what was meant", nil},
-	{"internal/iccert", nil, "the ledger and the chain adapter verify certificates alike, so it knows neither", nil},
-	{"internal/iccert/iccerttest", []string{"internal/iccert"}, "what issues test signatures must not share the ledger's reading of them", nil},
-	{"internal/alloctest", nil, "it measures the decoders of any package", nil},
-	{"internal/bounded", nil, "what guards a decoder knows nothing of what is decoded", nil},
-	{"internal/cborshape", nil, "its result depends only on bytes and a type", nil},
-	{"internal/memlimit", nil, "what watches the heap knows nothing of snapshots", nil},
-	{"internal/atomicfile", nil, "what replaces files knows nothing of their contents", nil},
-	{"internal/background", nil, "it awaits the goroutines of tests in any package", nil},
-	{"internal/mishap", nil, "what injects faults into a node knows nothing of it", []string{"consensus/raftlog", "node", "testnet/chaos", "cmd"}},
-	{"internal/redact", nil, "what removes secrets from a text knows nothing of what they open", nil},
-	{"internal/userfile", []string{"internal/bounded", "ledger/address/typed"}, "what reads people's files knows nothing of what they configure", nil},
-	{"internal/signrules", []string{"chains", "ledger", "tss"}, "the node and the simulator share these rules, so they depend on neither", []string{"node", "testnet/sim"}},
-	{"internal/signtime", nil, "real and modeled sessions share these timeouts", []string{"tss", "node"}},
-	{"internal/series", nil, "it tells tests how long to run", nil},
-	{"internal/testsig", []string{"ledger"}, "only test fixtures may skip the verification of a signature", nil},
-	{"internal/ledgerdriver", []string{"ledger", "ledger/address", "ledger/escrow", "ledger/fixed"}, "its keys are public and it can skip signatures, so only simulated clusters may use it", []string{fixture, "node/api/apitest", "node/plan/plantest", "cmd/coffer/internal/stress"}},
-	{"internal/tablegen", nil, "it writes source text", nil},
-	{"ledger/internal/storage", []string{"internal/cborshape"}, "tables store values without knowing what they mean", nil},
-	{"ledger/internal/core", append(below(), "ledger/escrow"), "what all subjects share cannot depend on one of them", nil},
-	{"ledger/internal/accounts", below("core"), "proofs and lending share the account record", nil},
-	{"ledger/internal/proofs", below("core", "accounts"), "a proof is verified without a state", nil},
-	{"ledger/internal/batches", below("core"), "key ceremonies and payouts share the batch record", nil},
-	{"ledger/internal/committee", below("core", "batches"), "who signs does not depend on anyone's balance", nil},
-	{"ledger/internal/custody", below("core", "batches", "committee"), "what the cluster holds does not depend on whom it is owed to", nil},
-	{"ledger/internal/lending", below("core", "accounts", "proofs"), "lending must not touch a batch, a coin or a key", nil},
-	{"ledger/internal/payouts", below("core", "accounts", "batches", "committee", "custody", "lending"), "rules that also concern loans or votes belong to package ledger", nil},
-	{"ledger/internal/escrows", append(below("core", "accounts", "batches", "committee", "custody", "lending", "payouts"), "ledger/escrow"), "escrow loans build on lending and payouts, which know only their collateral", nil},
-	{"ledger/escrow", below(), "clients and guardians compute an escrow without a state", nil},
-	{"ledger/internal/testhook", below("core", "lending", "payouts"), "package ledger sets it, so it cannot import that package", nil},
-	{"ledger/aging", []string{"ledger", "ledger/fixed", "ledger/address", "ledger/internal/..."}, "it writes states that no log leads to", []string{"testnet/internal/bench"}},
-	{"ledger/internal/transcript", nil, "it is copied into the source tree of a release", nil},
-	{"ledger/recorded/internal/replay", []string{"ledger", "ledger/internal/transcript"}, "it is built against the ledger of a release", nil},
-	{"ledger", []string{"internal/cborshape", "ledger/fixed", "ledger/address", "ledger/escrow", "ledger/internal/..."}, "a replica that asked another room would decide by something that is not in the log", nil},
-	{"consensus/raftlog", []string{"internal/mishap"}, "a log store stores bytes and must not know what they mean", nil},
-	{"consensus/raftbench", []string{"consensus/raftlog"}, "raft alone is measured without what is built on it", []string{"testnet"}},
-	{"consensus/malice", nil, "a leader that lies rewrites raft's requests and knows nothing above them", []string{"consensus", "node", "testnet/traitor"}},
-	{"consensus", []string{"internal/memlimit", "ledger/...", "consensus/..."}, "ordering must not know chains, KeyShares or transports, so that raft can be replaced", nil},
-	{"tss/keystore", nil, "what holds KeyShares stays small enough to be read whole", nil},
-	{"tss/child", nil, "what starts and kills processes knows nothing of keys or sessions", []string{"tss"}},
-	{"tss", []string{"tss/...", "internal/signtime"}, "a session is given everything in its request: whoever reads tss need not read the ledger", nil},
-	{"chains/internal", []string{"chains", "chains/internal/...", "internal/redact", "ledger/..."}, "what adapters share knows no adapter", nil},
-	{"chains/bitcoin", []string{"internal/bounded", "chains", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
-	{"chains/ethereum", []string{"internal/bounded", "chains", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
-	{"chains/solana", []string{"internal/bounded", "chains", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
-	{"chains/icp", []string{"chains", "chains/icp/...", "chains/internal/...", "ledger/..."}, "an adapter that imported another could not be added or dropped alone", nil},
-	{"chains/icp/wire", []string{"internal/cborshape", "internal/iccert"}, "what encodes and verifies knows neither ledgers nor payments", nil},
-	{"chains/chaintest", []string{"chains", "chains/internal/...", "ledger/..."}, "the contract must not favour one adapter", nil},
-	{"chains", []string{"ledger/..."}, "the interface belongs to no adapter, session or node", nil},
-	{"node/p2p", nil, "transport carries bytes: it must not be able to act on them", nil},
-	{"node/venues", []string{"internal/redact", "ledger/fixed", "node/secret"}, "a market is asked for a price: what is done with it is none of its business", nil},
-	{"node/genesischeck", []string{"ledger/...", "node/p2p"}, "a genesis and a vote are checked alike, without a node or a network", nil},
-	{"node/loopback", nil, "what is this machine depends on nothing of ours", nil},
-	{"node/internal/localsocket", nil, "what opens a socket knows nothing of what is said over it", nil},
-	{"node/secret", []string{"internal/userfile"}, "what reads secrets knows nothing of what they open", nil},
-	{"node/internal/admission", nil, "what limits callers knows nothing of what they ask for", nil},
-	{"node/internal/logarchive", []string{"ledger", "node/internal/admission", "node/secret"}, "guardians share it with nodes, so it depends on neither", nil},
-	{"node/internal/journal", []string{"internal/memlimit", "ledger", "node/internal/archive", "node/internal/datadir", "node/internal/logarchive", "node/internal/objectstore", "tss/keystore"}, "a journal is read without a node or its Raft log", nil},
-	{"node/internal/datadir", []string{"ledger", "tss/keystore"}, "the running node and the offline tools share it, so it depends on neither", nil},
-	{"node/internal/datadir/datadirtest", []string{"ledger", "node/internal/datadir", "node/plan/plantest", "tss/..."}, "the tests of package node use it, so it cannot import that package", nil},
-	{"node/internal/keybackup", []string{"ledger", "node/internal/datadir", "node/internal/tomlfile", "node/p2p", "tss", "tss/keystore"}, "a backup is verified, restored and drilled without a node or a log", nil},
-	{"node/internal/polling", []string{"chains", "ledger/..."}, "a schedule is tested with a virtual clock, so it knows no node and no adapter", nil},
-	{"node/internal/recovery", []string{"consensus", "consensus/raftlog", "ledger", "node/history", "node/internal/datadir", "node/internal/journal", "node/internal/logarchive", "node/internal/meeting", "node/p2p", "tss/keystore"}, "recovery works on a stopped node, without its workers", nil},
-	{"node/internal/meeting", []string{"ledger", "node/p2p"}, "it carries the messages of operators' commands without knowing their meaning", nil},
-	{"node/internal/peerstatus", []string{"chains", "ledger", "node/api/client", "node/internal/config", "node/p2p"}, "what peers claim is only displayed, so it cannot reach consensus or the workers", nil},
-	{"node/internal/metrics", []string{"chains", "consensus", "tss"}, "workers count their events here, so it knows no worker", nil},
-	{"node/internal/worker", []string{"chains", "ledger", "node/internal/metrics", "node/p2p"}, "all workers share it, so it knows none of them", nil},
-	{"node/internal/worker/workertest", []string{"chains", "ledger", "node/internal/adapters", "node/internal/metrics", "node/internal/worker", "node/p2p", "node/plan/plantest", "tss/keystore"}, "the tests of all workers use it, so it knows none of them", nil},
-	{"node/internal/policy", []string{"ledger/...", "node/secret"}, "an operator's own rules can delay a payment, but have no means to make one", nil},
-	{"node/internal/signing", []string{"chains", "consensus", "internal/mishap", "internal/signrules", "ledger/...", "node/api", "node/api/client", "node/internal/failedsets", "node/internal/policy", "node/internal/worker", "node/p2p", "node/plan", "tss", "tss/keystore"}, "the code that releases money sees neither the configuration nor the other workers", nil},
-	{"node/internal/observing", []string{"chains", "consensus", "ledger/...", "node/api", "node/api/client", "node/internal/adapters", "node/internal/config", "node/internal/metrics", "node/internal/policy", "node/internal/polling", "node/internal/worker", "node/p2p", "node/plan", "node/venues", "tss/keystore"}, "what reports the outside world cannot start a signing session", nil},
-	{"node/internal/tomlfile", []string{"internal/userfile", "ledger/address/typed"}, "what decodes a file knows nothing of what it configures", nil},
-	{"node/internal/archive", []string{"internal/atomicfile", "ledger"}, "what keeps finished records cannot change the ledger, and is handed its peers", nil},
-	{"node/history", []string{"ledger", "node/internal/admission"}, "what remembers results can neither make nor ask for any", nil},
-	{"node/internal/webhook", nil, "what signs a webhook knows nothing of its contents", nil},
-	{"node/internal/objectstore", []string{"internal/atomicfile", "internal/redact", "ledger/address/typed", "node/loopback", "node/secret"}, "a store knows nothing of what its objects contain", nil},
-	{"node/alert", []string{"ledger/...", "node/history", "node/internal/webhook", "node/loopback", "node/secret"}, "what posts to addresses outside must not be able to reach KeyShares, peers or the log", nil},
-	{"node/internal/adapters", []string{"chains/...", "ledger"}, "nodes and guardians open a chain with the same code, so it depends on neither", nil},
-	{"node/guardian", []string{"internal/bounded", "internal/memlimit", "chains", "chains/bitcoin", "internal/userfile", "ledger/...", "node/guardian/internal/compensation", "node/guardian/internal/cosign", "node/internal/adapters", "node/internal/admission", "node/internal/logarchive", "node/plan", "node/secret", "node/venues", "web"}, "whoever judges the members has nothing of theirs but their books", []string{"cmd", "testnet"}},
-	{"node/guardian/internal/compensation", []string{"internal/bounded", "ledger/..."}, "what guardians pay is decided without I/O", nil},
-	{"node/guardian/internal/cosign", []string{"ledger/..."}, "what an escrow guardian signs is decided without I/O", nil},
-	{"node/plan", []string{"chains", "ledger/..."}, "a plan asks nobody: whoever plans alike, a simulated member too, needs no node", []string{"node", "testnet", "consensus/internal/accidents", "internal/signrules"}},
-	{"node/api", []string{"internal/bounded", "internal/userfile", "ledger/...", "node/api/...", "node/history", "node/internal/admission", "node/internal/archive", "node/internal/localsocket", "node/internal/logarchive", "node/internal/webhook", "node/loopback", "node/secret", "sdk"}, "the API declares the small interfaces it needs, so that it can be tested without a cluster", nil},
-	{"sdk", nil, "what builders read is one text, wherever they find it", []string{"node"}},
-	{"web", nil, "what a page may load and reach is decided in one place, which knows no node", []string{"node", "testnet", "cmd"}},
-	{"node", []string{"node/...", "consensus/...", "tss/...", "chains/...", "internal/mishap", "internal/redact", "internal/signrules", "ledger/...", "web"}, "composition: every room meets here and nowhere else", []string{"node", "cmd", "testnet"}},
-	{"testnet", []string{"testnet/...", "node/...", "consensus/...", "tss/...", "chains/...", "internal/mishap", "internal/signrules", "ledger/...", "web"}, "tools for trying things must never be under what runs in earnest", []string{"cmd", "testnet", "ledger/recorded"}},
-	{"testnet/ethnode", nil, "it is built from its one file and our go.mod, where nothing else of ours is", nil},
-	{"testnet/icpnode", []string{"chains/icp/wire", "ledger/address"}, "a network that knew its clients would prove them right", []string{"testnet", "cmd", "chains", "node"}},
-	{"testnet/solana", []string{"testnet/internal/chainrpc"}, "a chain's node serves the tests of its adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
-	{"testnet/unit", nil, "what confines a process serves the tests of whoever runs processes, and knows none", []string{"testnet", "cmd", "node", "tss"}},
-	{"testnet/rpcproxy", nil, "a node that misbehaves serves the tests of every adapter, and knows none", []string{"testnet", "cmd", "chains", "node"}},
-	{"testnet/rollup", nil, "a network that knew its adapter would prove it right", []string{"testnet", "cmd", "chains", "node"}},
-	{"cmd", []string{"internal/bounded", "cmd/...", "internal/mishap", "internal/userfile", "testnet/...", "node/...", "tss/...", "ledger/...", "web"}, "flags, config and exit codes, no logic", []string{"cmd"}},
+// prohibition forbids some of our packages to import others. Everything that no prohibition forbids is allowed,
+// and tests may import any of our packages.
+//
+// In both lists, "x/..." means x and every package below it, "..." means all packages, and "*test" means those whose
+// name ends in "test". A pattern that begins with "-" is an exception. The last pattern that matches decides.
+type prohibition struct {
+	from, to string
+	indirect bool   // Reaching a package through other packages is forbidden too.
+	example  string // This import breaks the prohibition. TestEachProhibitionFires plants it.
+	why      string
 }
 
-// below lists what a subject of the ledger may import: the leaves, and the named subjects.
-func below(subjects ...string) []string {
-	may := []string{"ledger/fixed", "ledger/address", "ledger/internal/storage"}
-	for _, s := range subjects {
-		may = append(may, "ledger/internal/"+s)
-	}
-	return may
+var prohibitions = []prohibition{
+	// The ledger.
+	{
+		from: strings.Join(pure, " "), to: "... -internal/cborshape -" + strings.Join(pure, " -"), indirect: true,
+		example: "internal/cborshape imports internal/atomicfile",
+		why:     "every replica must compute the same result, so the ledger uses only packages whose purity is checked",
+	},
+	{
+		from: "ledger/internal/lending", to: "ledger/internal/batches ledger/internal/committee ledger/internal/custody", indirect: true,
+		example: "ledger/internal/lending imports ledger/internal/custody",
+		why:     "the lending rules must not change a batch, a coin or a key",
+	},
+	{
+		from: "ledger/internal/batches ledger/internal/committee ledger/internal/custody", to: "ledger/internal/accounts", indirect: true,
+		example: "ledger/internal/custody imports ledger/internal/lending",
+		why:     "who signs and what the cluster holds must not depend on anybody's balance",
+	},
+
+	// Keys and signatures.
+	{
+		from: "tss/keystore", to: "... -internal/atomicfile", indirect: true,
+		example: "tss/keystore imports internal/redact",
+		why:     "the code that stores key shares must stay small enough to be read in full",
+	},
+	{
+		from: "... -tss/... -internal/signrules -node -node/internal/... -*test -cmd/... -testnet/... " +
+			"node/internal/objectstore node/internal/policy cmd/coffer/internal/notify",
+		to: "tss/...", indirect: true,
+		example: "node/internal/webhook imports tss/keystore",
+		why:     "only a member's own node and tools may reach key shares, and code that talks to outsiders must not",
+	},
+	{
+		from: "node/... -node -node/internal/signing -node/internal/keeping -node/internal/keybackup -node/internal/metrics -*test",
+		to:   "tss tss/child tss/frost node/internal/signing", example: "node/internal/observing imports tss",
+		why: "only the workers that sign and that manage key shares may start a session",
+	},
+	{
+		from: "node/internal/signing", to: "node/internal/config node/internal/observing", indirect: true,
+		example: "node/internal/signing imports node/internal/config",
+		why:     "the code that releases money gets its inputs from package node, and reads neither the configuration nor the observers",
+	},
+	{
+		from: "node/plan node/internal/policy node/guardian/internal/...", to: "... -ledger/... -chains -internal/... -node/secret", indirect: true,
+		example: "node/plan imports chains/bitcoin",
+		why:     "plans, local limits and guardians' decisions follow from their arguments, and have no means to make a payment",
+	},
+	{
+		from: "node/api/... node/alert node/history node/venues node/guardian/...", to: "consensus/... node/p2p", indirect: true,
+		example: "node/api imports consensus",
+		why:     "code that talks to outsiders must not be able to write to the log or to address a peer by itself",
+	},
+	{
+		from: "node/guardian/...", to: "node/api/...", indirect: true,
+		example: "node/guardian imports node/api/client",
+		why:     "guardians judge the members, so they verify the ledger themselves instead of believing a node's API",
+	},
+
+	// Test equipment.
+	{
+		from: "cmd/...", to: "internal/testsig " + fixture, indirect: true,
+		example: "testnet imports node/api/apitest",
+		why:     "the program must not contain the fixtures that skip the verification of signatures",
+	},
+	{
+		from: "... -*test -testnet/... -cmd/coffer/internal/stress", to: "*test internal/testsig internal/ledgerdriver ledger/aging",
+		example: "node/api imports internal/ledgerdriver",
+		why:     "fixtures have public keys, skip signatures or invent balances, so only tests and simulations may use them",
+	},
+	{
+		from: "... -consensus/raftlog -node -node/internal/config -node/internal/signing -testnet/... -cmd/coffer/internal/testtools",
+		to:   "internal/mishap consensus/malice", example: "chains/bitcoin imports internal/mishap",
+		why: "each place that can inject a fault into a node must be reviewed, so that real clusters cannot trigger it",
+	},
+	{
+		from: "testnet/ethnode testnet/icpnode testnet/rollup testnet/rpcproxy testnet/solana internal/iccert/iccerttest",
+		to:   "chains/... -chains/icp/wire ledger", indirect: true,
+		example: "testnet/rollup imports chains/ethereum",
+		why:     "a test double that shared code with an adapter or the ledger would also share its mistakes",
+	},
+
+	// The layers, as docs/contribute/architecture.md draws them.
+	{
+		from: "... -cmd/...", to: "cmd/...", example: "testnet imports cmd/coffer/internal/cli",
+		why: "the command line is the top layer",
+	},
+	{
+		from: "... -cmd/... -testnet/...", to: "testnet/... consensus/raftbench", example: "node imports testnet/solana",
+		why: "a real node must not depend on test tools",
+	},
+	{
+		from: "... -cmd/... -testnet/... -node/...", to: "node/... web sdk", example: "consensus imports node/p2p",
+		why: "package node connects the lower layers, which know it only through their own interfaces",
+	},
+	{
+		from: "consensus/...", to: "chains/...", indirect: true, example: "consensus imports chains",
+		why: "consensus orders log entries without knowing a chain",
+	},
+	{
+		from: "chains/...", to: "consensus/...", indirect: true, example: "chains/bitcoin imports consensus",
+		why: "an adapter reports what it sees, and cannot write to the log",
+	},
+	{
+		from: "tss/... consensus/raftlog node/p2p", to: "ledger/... chains/... consensus", indirect: true,
+		example: "tss/preparams imports ledger/fixed",
+		why:     "signing sessions, the log store and the transport handle bytes, and must not act on their meaning",
+	},
 }
 
 // libraries of others that only some packages may import. Tests count too,
@@ -215,8 +219,8 @@ func (v violation) String() string {
 
 // The rules, one function each over all files.
 var rules = map[string]func([]source) []violation{
-	"own imports":  ownImports,
-	"who imports":  whoImports,
+	"prohibitions": prohibitedImports,
+	"adapters":     independentAdapters,
 	"libraries":    libraryImports,
 	"pure imports": pureImports,
 	"math/big":     bigOnlyForCurves,
@@ -279,35 +283,31 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"versions", "ledger/x.go", `var s struct{ Version int }; var _ = s.Version >= 4`, 1},
 		{"versions", "node/x.go", `var s struct{ Version int }; var _ = s.Version > 3`, 1},
 		{"versions", "ledger/x.go", `var s struct{ Version int }; var _ = s.Version < 3`, 0},
-		{"own imports", "ledger/x.go", `import "~/chains"`, 1},
-		{"own imports", "ledger/x.go", `import "~/ledger/fixed"`, 0},
-		{"own imports", "ledger/x.go", `import "~/ledger/address/typed"`, 1},
-		{"own imports", "ledger/fixed/x.go", `import "~/ledger"`, 1},
-		{"own imports", "ledger/address/x.go", `import "~/ledger/fixed"`, 1},
-		{"own imports", "consensus/x.go", `import "~/tss"`, 1},
-		{"own imports", "consensus/x.go", `import "~/consensus/raftlog"`, 0},
-		{"own imports", "consensus/raftlog/x.go", `import "~/ledger"`, 1},
-		{"own imports", "tss/x.go", `import "~/ledger"`, 1},
-		{"own imports", "tss/preparams/x.go", `import "~/ledger/fixed"`, 1},
-		{"own imports", "tss/keystore/x.go", `import "~/tss"`, 1},
-		{"own imports", "chains/bitcoin/x.go", `import "~/chains/ethereum"`, 1},
-		{"own imports", "chains/bitcoin/x.go", `import "~/chains/internal/follow"`, 0},
-		{"own imports", "chains/internal/follow/x.go", `import "~/chains/bitcoin"`, 1},
-		{"own imports", "chains/x.go", `import "~/node"`, 1},
-		{"own imports", "node/p2p/x.go", `import "~/ledger"`, 1},
-		{"own imports", "node/api/client/x.go", `import "~/consensus"`, 1},
-		{"own imports", "node/x.go", `import "~/testnet"`, 1},
-		{"own imports", "elsewhere/x.go", `import "fmt"`, 1},
-		{"who imports", "consensus/x_test.go", `import "~/node"`, 1},
-		{"who imports", "consensus/x_test.go", `import "~/node/p2p"`, 0},
-		{"who imports", "node/api/x.go", `import "~/internal/ledgerdriver"`, 1},
-		{"who imports", "node/x_test.go", `import "~/testnet"`, 1},
-		{"who imports", "chains/bitcoin/x_test.go", `import "~/chains/ethereum"`, 1},
-		{"who imports", "chains/bitcoin/x_test.go", `import "~/testnet"`, 1},
-		{"who imports", "chains/bitcoin/x_test.go", `import "~/testnet/rpcproxy"`, 0},
-		{"own imports", "chains/bitcoin/x.go", `import "~/testnet/rpcproxy"`, 1},
-		{"own imports", "testnet/rpcproxy/x.go", `import "~/chains"`, 1},
-		{"who imports", "testnet/sim/x.go", `import ("~/node"; "~/testnet")`, 0},
+		{"prohibitions", "ledger/x.go", `import "~/chains"`, 1},
+		{"prohibitions", "ledger/x.go", `import "~/ledger/fixed"`, 0},
+		{"prohibitions", "ledger/x.go", `import "~/ledger/address/typed"`, 1},
+		{"prohibitions", "ledger/x.go", `import "~/internal/new"`, 1},
+		{"prohibitions", "ledger/x.go", `import "~/ledger/internal/ledgertest"`, 1},
+		{"prohibitions", "ledger/x_test.go", `import "~/ledger/internal/ledgertest"`, 0},
+		{"prohibitions", "consensus/x.go", `import "~/tss"`, 1},
+		{"prohibitions", "consensus/x.go", `import "~/consensus/raftlog"`, 0},
+		{"prohibitions", "consensus/raftlog/x.go", `import "~/ledger"`, 1},
+		{"prohibitions", "tss/x.go", `import "~/ledger"`, 1},
+		{"prohibitions", "tss/keystore/x.go", `import "~/tss"`, 1},
+		{"prohibitions", "chains/x.go", `import "~/node"`, 1},
+		{"prohibitions", "chains/bitcoin/x.go", `import "~/testnet/rpcproxy"`, 1},
+		{"prohibitions", "chains/bitcoin/x_test.go", `import "~/testnet/rpcproxy"`, 0},
+		{"prohibitions", "node/p2p/x.go", `import "~/ledger"`, 1},
+		{"prohibitions", "node/api/client/x.go", `import "~/consensus"`, 1},
+		{"prohibitions", "node/x.go", `import "~/testnet"`, 1},
+		{"prohibitions", "node/new/x.go", `import "~/tss/keystore"`, 1},
+		{"prohibitions", "node/internal/new/x.go", `import ("~/ledger"; "~/internal/new")`, 0},
+		{"prohibitions", "testnet/rpcproxy/x.go", `import "~/chains"`, 1},
+		{"prohibitions", "testnet/sim/x.go", `import ("~/node"; "~/testnet")`, 0},
+		{"adapters", "chains/bitcoin/x.go", `import "~/chains/ethereum"`, 1},
+		{"adapters", "chains/bitcoin/x_test.go", `import "~/chains/ethereum"`, 1},
+		{"adapters", "chains/internal/follow/x.go", `import "~/chains/bitcoin"`, 1},
+		{"adapters", "chains/icp/x.go", `import ("~/chains/icp/wire"; "~/chains/internal/follow")`, 0},
 		{"libraries", "node/x.go", `import "github.com/hashicorp/raft"`, 1},
 		{"libraries", "node/x_test.go", `import "github.com/hashicorp/raft"`, 1},
 		{"libraries", "consensus/x.go", `import "github.com/hashicorp/raft"`, 0},
@@ -351,8 +351,8 @@ func TestArchitectureRulesFire(t *testing.T) {
 		{"chain names", "ledger/x_test.go", `func f(chain string) bool { return chain == Solana }`, 0},
 		{"chain names", "node/internal/config/chains.go", `func f(chain string) bool { return chain == ledger.Solana }`, 0},
 		{"chain names", "ledger/internal/payouts/x.go", `func f(chain string) bool { return chain == core.Solana }`, 1},
-		{"own imports", "ledger/internal/lending/x.go", `import ("~/ledger/internal/payouts"; "~/ledger/internal/batches"; "~/ledger")`, 3},
-		{"own imports", "ledger/internal/payouts/x.go", `import "~/ledger/internal/lending"`, 0},
+		{"prohibitions", "ledger/internal/lending/x.go", `import "~/ledger/internal/batches"`, 1},
+		{"prohibitions", "ledger/internal/payouts/x.go", `import "~/ledger/internal/lending"`, 0},
 		{"pure imports", "ledger/internal/lending/x.go", `import "time"`, 1},
 		{"map order", "ledger/internal/payouts/x.go", `func f(m map[string]int) { for range m {} }`, 1},
 		{"workers", "node/x.go", `type worker struct{ n *Node }`, 1},
@@ -377,66 +377,93 @@ func TestArchitectureRulesFire(t *testing.T) {
 	}
 }
 
-// ownImports: a package's own code imports of ours only what its row allows.
-func ownImports(files []source) []violation {
+// Each prohibition must report its example in today's repository, and each of its patterns must name a package.
+// Otherwise, renaming a package would disable a prohibition unnoticed.
+func TestEachProhibitionFires(t *testing.T) {
+	files := repository(t)
+	for _, p := range prohibitions {
+		from, to, _ := strings.Cut(p.example, " imports ")
+		planted := parse(t, token.NewFileSet(), from+"/x.go", fmt.Sprintf("package x; import %q", module+to))
+		if len(p.violations(files)) == 0 && len(p.violations(append(slices.Clip(files), planted))) == 0 {
+			t.Errorf("nothing is reported when %s, although %s", p.example, p.why)
+		}
+		for pattern := range strings.FieldsSeq(p.from + " " + p.to) {
+			pattern = strings.TrimPrefix(pattern, "-")
+			if !slices.ContainsFunc(files, func(f source) bool { return selects(pattern, f.dir()) }) {
+				t.Errorf("%s names no package, in the prohibition whose example is %q", pattern, p.example)
+			}
+		}
+	}
+}
+
+// prohibitedImports reports each import once, with the first prohibition that it breaks.
+func prohibitedImports(files []source) []violation {
 	var vs []violation
-	for _, f := range files {
-		if f.test() {
-			continue
-		}
-		i := roomOf(f.dir())
-		if i < 0 {
-			if f.dir() != "." {
-				vs = append(vs, violation{"own imports", f.path, "is in no room of the table", "what has no row has no rules"})
-			}
-			continue
-		}
-		r := rooms[i]
-		for _, imp := range f.ast.Imports {
-			ours, ok := strings.CutPrefix(importPath(imp), module)
-			if ours == "internal/atomicfile" && !covers("ledger/...", f.dir()) { // Every package that may write files uses it.
-				continue
-			}
-			if ours == "internal/testsig" && (f.dir() == "node/api/apitest" || f.dir() == "node/plan/plantest") { // These are test fixtures.
-				continue
-			}
-			if ours == "internal/ledgerdriver" { // Its own row lists its importers, which whoImports checks.
-				continue
-			}
-			if ours == fixture {
-				vs = append(vs, violation{"own imports", f.at(imp), r.dir + " imports " + ours, "only tests may import the ledger's fixture"})
-			}
-			if ok && ours != f.dir() && !slices.ContainsFunc(r.may, func(m string) bool { return covers(m, ours) }) {
-				vs = append(vs, violation{"own imports", f.at(imp), r.dir + " imports " + ours, r.why})
+	reported := map[string]bool{}
+	for _, p := range prohibitions {
+		for _, v := range p.violations(files) {
+			if !reported[v.where+v.what] {
+				reported[v.where+v.what] = true
+				vs = append(vs, v)
 			}
 		}
 	}
 	return vs
 }
 
-// whoImports: some rooms are imported by few, tests included, and no adapter
-// by another.
-func whoImports(files []source) []violation {
+// violations follows the imports of the packages in p.from, and reports those that arrive in p.to.
+func (p prohibition) violations(files []source) []violation {
+	sources := map[string][]source{}
+	var paths [][]string // Each leads from a package in p.from to one that has not been examined.
+	for _, f := range files {
+		if f.test() {
+			continue
+		}
+		if sources[f.dir()] == nil && selects(p.from, f.dir()) {
+			paths = append(paths, []string{f.dir()})
+		}
+		sources[f.dir()] = append(sources[f.dir()], f)
+	}
+	var vs []violation
+	followed := map[string]bool{}
+	for ; len(paths) > 0; paths = paths[1:] {
+		for _, f := range sources[paths[0][len(paths[0])-1]] {
+			for _, imp := range f.ast.Imports {
+				ours, ok := strings.CutPrefix(importPath(imp), module)
+				switch path := append(slices.Clip(paths[0]), ours); {
+				case !ok:
+				case selects(p.to, ours):
+					vs = append(vs, violation{"prohibitions", f.at(imp), strings.Join(path, " imports "), p.why})
+				case p.indirect && !followed[ours] && !selects(p.from, ours):
+					followed[ours], paths = true, append(paths, path)
+				}
+			}
+		}
+	}
+	return vs
+}
+
+// selects reports whether a list of patterns, as in a prohibition, includes a package.
+func selects(patterns, dir string) (selected bool) {
+	for pattern := range strings.FieldsSeq(patterns) {
+		pattern, exception := strings.CutPrefix(pattern, "-")
+		if suffix, ok := strings.CutPrefix(pattern, "*"); ok && strings.HasSuffix(dir, suffix) || pattern == "..." || covers(pattern, dir) {
+			selected = !exception
+		}
+	}
+	return selected
+}
+
+// independentAdapters rejects an import of an adapter by another one, also in tests, or by the code that adapters share.
+func independentAdapters(files []source) []violation {
 	var vs []violation
 	for _, f := range files {
+		if !covers("chains/...", f.dir()) || f.test() && adapter(f.dir()) == "" {
+			continue
+		}
 		for _, imp := range f.ast.Imports {
-			ours, ok := strings.CutPrefix(importPath(imp), module)
-			if !ok {
-				continue
-			}
-			i := roomOf(ours)
-			if i < 0 || ours == f.dir() {
-				continue
-			}
-			r := rooms[i]
-			if ours == "internal/ledgerdriver" && f.test() { // No program contains a test.
-				continue
-			}
-			if r.from != nil && f.dir() != "." && !slices.ContainsFunc(r.from, func(m string) bool { return covers(m+"/...", f.dir()) }) {
-				vs = append(vs, violation{"who imports", f.at(imp), f.dir() + " imports " + ours, r.why})
-			}
-			if adapter(ours) != "" && adapter(f.dir()) != "" && adapter(ours) != adapter(f.dir()) {
-				vs = append(vs, violation{"who imports", f.at(imp), f.dir() + " imports " + ours, r.why})
+			if ours, ok := strings.CutPrefix(importPath(imp), module); ok && adapter(ours) != "" && adapter(ours) != adapter(f.dir()) {
+				vs = append(vs, violation{"adapters", f.at(imp), f.dir() + " imports " + ours, "it must be possible to add or remove each adapter alone"})
 			}
 		}
 	}
@@ -802,17 +829,6 @@ func repository(t *testing.T) []source {
 func importPath(s *ast.ImportSpec) string {
 	p, _ := strconv.Unquote(s.Path.Value)
 	return p
-}
-
-// roomOf is the row that speaks for a folder: the longest that it is or is below.
-func roomOf(dir string) int {
-	best := -1
-	for i, r := range rooms {
-		if covers(r.dir+"/...", dir) && (best < 0 || len(rooms[best].dir) < len(r.dir)) {
-			best = i
-		}
-	}
-	return best
 }
 
 func covers(pattern, dir string) bool {
