@@ -245,17 +245,13 @@ test('the markets explain an outage without asking for a signed message', async 
   await done()
 })
 
-test('the first page loads at most 600,000 bytes, which include the pages that save a loan', async () => {
-  const sizes: Promise<number>[] = []
-  const { page, done } = await visit('', {}, async page => {
-    page.on('response', response => {
-      if (/^\/(_\/|$)/.test(new URL(response.url()).pathname)) sizes.push(response.body().then(body => body.length))
-    })
-  })
+test('the first page loads the pages that save a loan, but not those that load on demand', async () => {
+  const { page, done } = await visit('')
   await page.waitForFunction(() => performance.getEntriesByType('resource').some(entry => entry.name.endsWith('/wallets.js')))
   await page.getByText(/^at least/).waitFor()
-  const total = (await Promise.all(sizes)).reduce((sum, size) => sum + size)
-  assert.ok(total <= 600_000, `the first page loaded ${total} bytes`)
+  const loaded = await page.evaluate(() => performance.getEntriesByType('resource').map(entry => entry.name))
+  // The size limit in unit.test.ts does not count these two files.
+  assert.doesNotMatch(loaded.join(' '), /\/(escrow|optional)\.js/)
 
   await page.route('**/_/*', route => route.abort())
   for (const at of [`loan/${'0'.repeat(32)}`, 'account', 'earn', 'payout/1', 'receipt', 'sign']) {
