@@ -43,7 +43,7 @@ func sendHeartbeats(c *Cluster, guardians []string, change ...func(*Heartbeat)) 
 }
 
 func TestInsuranceNeedsWatchingGuardians(t *testing.T) {
-	c, _ := bondedCluster(t, GuardianHeartbeats.Since(), WithEscrows)
+	c, _ := bondedCluster(t, NewestRules, WithEscrows)
 	want := func(when string, insured, escrows bool) {
 		t.Helper()
 		if s := c.State; s.Insured() != insured || s.GuardiansWatching() != insured || s.EscrowGuardiansWatching() != escrows {
@@ -72,7 +72,7 @@ func TestInsuranceNeedsWatchingGuardians(t *testing.T) {
 }
 
 func TestWatchingGuardiansMustBeAbleToSlash(t *testing.T) {
-	c, bonds := bondedCluster(t, GuardianHeartbeats.Since())
+	c, bonds := bondedCluster(t, NewestRules)
 	sendHeartbeats(c.Cluster, bondKeys[2:3])
 	c.Voted(appointGuardians(bondKeys[0], bondKeys[1], spareKey(0)))
 	sendHeartbeats(c.Cluster, []string{bondKeys[0], spareKey(0)})
@@ -90,7 +90,7 @@ func TestWatchingGuardiansMustBeAbleToSlash(t *testing.T) {
 }
 
 func TestRejectedHeartbeats(t *testing.T) {
-	c, _ := bondedCluster(t, GuardianHeartbeats.Since())
+	c, _ := bondedCluster(t, NewestRules)
 	s := c.State
 	first := heartbeatOf(s, bondKeys[0])
 	c.Some(1, KindHeartbeat, first)

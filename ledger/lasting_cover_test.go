@@ -82,7 +82,7 @@ func wantDepositCredited(c *Cluster) {
 }
 
 func TestGuardiansChangeOftenWithoutLosingCover(t *testing.T) {
-	c, _ := bondedCluster(t, LastingCover.Since())
+	c, _ := bondedCluster(t, NewestRules)
 	guardians := bondKeys[:3]
 	for i := range byte(9) {
 		guardians = []string{guardians[1], guardians[2], spareKey(i)}
@@ -104,7 +104,7 @@ func TestGuardiansChangeOftenWithoutLosingCover(t *testing.T) {
 }
 
 func TestSpentBondCountsOnlyUntilItsRenewalIsDue(t *testing.T) {
-	c, bonds := bondedCluster(t, LastingCover.Since())
+	c, bonds := bondedCluster(t, NewestRules)
 	for _, b := range bonds[:2] {
 		spend, coin := renewalOf(c.State, b.ID)
 		c.All(KindInflow, coin)
@@ -120,7 +120,7 @@ func TestSpentBondCountsOnlyUntilItsRenewalIsDue(t *testing.T) {
 }
 
 func TestCoverForecasts(t *testing.T) {
-	c, _ := bondedCluster(t, LastingCover.Since())
+	c, _ := bondedCluster(t, NewestRules)
 	in, out, row := newcomer(7), c.members()[3], c.State.Epoch().Row()
 	for _, tc := range []struct {
 		name    string
@@ -153,7 +153,7 @@ func TestCoverForecasts(t *testing.T) {
 
 // The operators follow the manual: bond, renew, replace, rotate. An escrow loan stays open under the retired keys.
 func TestReplacingAMemberKeepsTheCover(t *testing.T) {
-	c, _ := bondedCluster(t, LastingCover.Since(), WithEscrows)
+	c, _ := bondedCluster(t, NewestRules, WithEscrows)
 	c.RefreshFees()
 	l := &escrowLoan{Cluster: c.Cluster, id: EscrowOf(c.Cluster, BTCWallet(2), 0), borrower: BTCWallet(2)}
 	l.wantCode(l.open(0, func(cmd *address.Command) { cmd.Blocks = 48_240 }), OK)
@@ -200,7 +200,7 @@ func TestReplacingAMemberKeepsTheCover(t *testing.T) {
 }
 
 func TestOnlyRoutineChangesWaitForABond(t *testing.T) {
-	base, _ := bondedCluster(t, LastingCover.Since())
+	base, _ := bondedCluster(t, NewestRules)
 	in, out, row := newcomer(7), base.members()[3], base.State.Epoch().Row()
 	base.decide(seatProposal(ProposeReplace, Seats{In: &in, Out: out, Row: row}), base.members())
 	if base.wait(70_000); base.State.Next != nil || !strings.Contains(CommitteeOf(base.State).WhyWaits(base.State.Changes[0]), "external bond") {
@@ -249,14 +249,14 @@ func TestCoverUnderVersion4AndAtItsUpgrade(t *testing.T) {
 	c.Some(1, KindBondKey, BondKey{Key: bondKeys[4]}) // It is the second member's key.
 	c.Voted(appointGuardians(bondKeys[0], bondKeys[1], spareKey(1)))
 
-	c.VoteRules(LastingCover.Since())
+	c.VoteRules(LatestRules())
 	wantTheftCover(c.Cluster, 15_000)
 	renewAllBonds(c.Cluster)
 }
 
 // The cover is 150%, and the limit 100%.
 func TestANewcomerBondsEvenIfTheLimitWouldHold(t *testing.T) {
-	c, _ := bondedCluster(t, LastingCover.Since(), func(g *Genesis) { g.Params.TheftCoverBps = 10_000 })
+	c, _ := bondedCluster(t, NewestRules, func(g *Genesis) { g.Params.TheftCoverBps = 10_000 })
 	wantDepositCredited(c.Cluster)
 	in := newcomer(7)
 	c.decide(seatProposal(ProposeAdmit, Seats{In: &in, Row: rowFor(5)}), c.members())
@@ -267,7 +267,7 @@ func TestANewcomerBondsEvenIfTheLimitWouldHold(t *testing.T) {
 
 // One rotation follows two replacements, and the first former member's bond has stopped counting.
 func TestASecondNewcomerBondsFirst(t *testing.T) {
-	c, _ := bondedCluster(t, LastingCover.Since())
+	c, _ := bondedCluster(t, NewestRules)
 	first, second, founders, row := newcomer(7), newcomer(8), c.members(), c.State.Epoch().Row()
 	c.decide(seatProposal(ProposeReplace, Seats{In: &first, Out: founders[3], Row: row}), c.members())
 	c.by(first.ID, KindBondKey, BondKey{Key: spareKey(0)})

@@ -84,7 +84,7 @@ func TestSuspendedFundsPayForLiquidationsAfterTheVote(t *testing.T) {
 			if a, b := m.liquidatePooled(), m.Request(m.liquidator, m.LiquidateEscrow(m.escrow)); a != ledger.InsufficientBalance || b != a {
 				t.Fatalf("under version 4, the results are %s and %s", a, b)
 			}
-			m.VoteRules(5)
+			m.VoteRules(LatestRules())
 			m.Run(MarketMinute)
 			before := m.pool()
 			m.Ok(m.liquidatePooled())
@@ -148,7 +148,7 @@ func TestSuspendedFundsSpareTheCollateralOfAnIndebtedLiquidator(t *testing.T) {
 }
 
 func TestSuspendedFundsMustBeFinalAndSurviveDust(t *testing.T) {
-	m := NewMarket(t, UnderRules(5))
+	m := NewMarket(t, UnderRules(ledger.NewestRules))
 	u, small := m.User("btc", 3), m.User("btc", 0.00005)
 	want := func(u MarketUser, btc float64) {
 		t.Helper()
@@ -165,7 +165,7 @@ func TestSuspendedFundsMustBeFinalAndSurviveDust(t *testing.T) {
 }
 
 func TestMinCollateralKeepsDustLoansFromBeingFree(t *testing.T) {
-	for _, versions := range [][2]uint64{{4, 4}, {4, 5}, {5, 5}} {
+	for _, versions := range [][2]uint64{{4, 4}, {4, LatestRules()}, {LatestRules(), LatestRules()}} {
 		t.Run(fmt.Sprint(versions), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(versions[0]))
 			m.Funded("usdc.sol", 20_000)

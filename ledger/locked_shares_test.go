@@ -62,7 +62,7 @@ func (m *comingLoss) wantEnd(payout uint64, want ledger.OutflowState) {
 }
 
 func TestCanceledWithdrawalBearsTheLoss(t *testing.T) {
-	for version, want := range map[uint64][2]int{4: {89_990, 10}, 5: {81_000, 9_000}} {
+	for version, want := range map[uint64][2]int{4: {89_990, 10}, ledger.NewestRules: {81_000, 9_000}} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := newComingLoss(t, version)
 			first, second := m.withdraw(m.large, 45_000), m.withdraw(m.large, 44_990)
@@ -197,7 +197,7 @@ func TestPlannedWithdrawalThatFailsBearsTheLoss(t *testing.T) {
 func TestWithdrawalOfVersion4FinishesUnderIt(t *testing.T) {
 	m := newComingLoss(t, 4)
 	payout := m.withdraw(m.large, 50_000) // It waits for the daily cap.
-	m.VoteRules(5)
+	m.VoteRules(LatestRules())
 	m.Run(2 * MarketMinute)
 	m.book()
 	m.cancel(m.large, payout)
@@ -245,7 +245,7 @@ func (m *comingLoss) chargeDeficit() {
 }
 
 func TestFailedWithdrawalBearsADeficitOnce(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := newComingLoss(t, version)
 			loseCustody(m.Cluster, lossPool, "12000000000")
@@ -304,7 +304,7 @@ func borrowBesideSupply(m *Market, u MarketUser, coins float64) uint64 {
 }
 
 func TestNettingBesideOlderDebtKeepsTheBooks(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version))
 			m.Funded(lossPool, 2_000)
@@ -345,7 +345,7 @@ func TestCanceledWithdrawalFreezesNoPool(t *testing.T) {
 }
 
 func TestAutomaticReturnSurvivesALoss(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := newComingLoss(t, version)
 			id := m.loanAgainstUSDC().ID

@@ -23,7 +23,7 @@ func (m *comingLoss) deficitLimit(u MarketUser) float64 {
 }
 
 func TestRefundedOlderWithdrawalCanBeRequestedAgain(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		t.Run(Decimal(version), func(t *testing.T) {
 			m := newLossBesideDeficit(t, version)
 			payout := m.withdraw(m.small, 9_990)
@@ -65,7 +65,7 @@ func TestLiquidationDoesNotRepayAQueuedBorrow(t *testing.T) {
 	for _, payouts := range []string{"running", "paused"} {
 		t.Run(payouts, func(t *testing.T) {
 			kept := func(cancelFirst bool) (owner, passive float64) {
-				m := &comingLoss{Market: NewMarket(t, UnderRules(5), ShortDelays, Soon), t: t}
+				m := &comingLoss{Market: NewMarket(t, UnderRules(ledger.NewestRules), ShortDelays, Soon), t: t}
 				m.large, m.small, m.liquidator = m.Funded(lossPool, 50_000), m.Funded(lossPool, 50_000), m.Funded(lossPool, 20_001)
 				m.borrower = m.Funded("sol", 300)
 				second := m.Funded("sol", 550)

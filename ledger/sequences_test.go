@@ -28,7 +28,7 @@ func TestSequencesBeginWithTheVote(t *testing.T) {
 		return b
 	}
 	open := pays("usdc.icp", 2)
-	c.VoteRules(5)
+	c.VoteRules(LatestRules())
 	c.Time(250_000)
 	if a := At(&c.State.Batches, open.ID).Newest(); a.K == 0 || a.NumberedAnchor() != open.Anchor {
 		t.Errorf("attempt %d of %s uses %s", a.K, open.Anchor, a.NumberedAnchor())
@@ -74,7 +74,7 @@ func TestSequencesAfterAListingAndARotation(t *testing.T) {
 // The lost history may have upgraded the protocol and listed further tokens.
 func TestDisasterRecoverySkipsNumbersOfAllSequences(t *testing.T) {
 	NeedsRules(t, 5)
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		c := OnFourChains(t, UnderRules(version))
 		c.Supplied(ETHWallet(7), "icp", "1000000000", ICPFee)
 		before := c.State.View()

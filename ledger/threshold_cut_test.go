@@ -80,7 +80,7 @@ func TestThresholdCutsIgnoreOtherBallots(t *testing.T) {
 }
 
 func TestThresholdCutsAllowForCorrections(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		for _, correction := range []string{"6500", "7500", "7950", "8100"} {
 			c := votingCluster(t, version)
 			c.Carried(SetProposal("btc", "lt", "7000"))

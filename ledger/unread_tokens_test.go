@@ -23,7 +23,7 @@ func TestUnreadTokensAreValidated(t *testing.T) {
 	NeedsRules(t, 5)
 	for version, reports := range map[uint64][]FeeReport{
 		4: {{Chain: ICP, Unread: "usdc.icp"}},
-		5: {
+		NewestRules: {
 			{Chain: ICP, Unread: "icp"}, {Chain: ICP, Unread: "usdc.sol"}, {Chain: ICP, Unread: " "},
 			{Chain: ICP, Unread: "usdc.icp usdc.icp"}, {Chain: Solana, Unread: "usdc.sol"},
 		},

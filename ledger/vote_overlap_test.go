@@ -41,7 +41,7 @@ func voteAgainst(c *Cluster, p Proposal, members ...int) {
 func bitcoinParams(c *Cluster) PoolParam { return At(&c.State.Pools, "btc").Param }
 
 func TestHaltVotesWithDifferentReasonsAddUp(t *testing.T) {
-	for version, want := range map[uint64]string{4: "", 5: "vote: reason 0"} {
+	for version, want := range map[uint64]string{4: "", NewestRules: "vote: reason 0"} {
 		c := votingCluster(t, version)
 		for i, member := range []int{0, 0, 1, 2} {
 			if c.State.HaltCause("") != "" {
@@ -118,7 +118,7 @@ func TestQuorumCancelsAPassedProposal(t *testing.T) {
 func TestCancellingKeepsCompletedSteps(t *testing.T) {
 	c, cut := votingCluster(t, 4), SetProposal("btc", "lt", "4500")
 	c.Carried(cut)
-	c.VoteRules(5)
+	c.VoteRules(LatestRules())
 	c.Tick(6 * voteDay)
 	voteAgainst(c, cut, 0, 1)
 	c.Restart()
@@ -155,7 +155,7 @@ func TestLaterProposalEndsEarlierSteps(t *testing.T) {
 }
 
 func TestLaterProposalLeavesTheStepsOfOtherParameters(t *testing.T) {
-	for version, wantLT := range map[uint64]uint64{4: 7500, 5: 8100} {
+	for version, wantLT := range map[uint64]uint64{4: 7500, NewestRules: 8100} {
 		c, cut := votingCluster(t, version), SetProposal("btc", "lt", "7500")
 		cut.Changes = append(cut.Changes, Change{Pool: "btc", Name: "ltv", Value: "3000"})
 		c.Carried(cut)

@@ -66,7 +66,7 @@ func TestUndoneLiquidationIsReportedAfterAReplay(t *testing.T) {
 }
 
 func TestDebtAboveTheCeilingIsReported(t *testing.T) {
-	for version, want := range map[uint64]float64{4: 1, 5: 0} {
+	for version, want := range map[uint64]float64{4: 1, ledger.NewestRules: 0} {
 		l := plantest.ActiveEscrowWith(t, func(g *ledger.Genesis) { g.Version, g.Params.EscrowRateBps = version, 1 })
 		wantEscrowGauges(t, "granted", l.State, 0, map[string]float64{"above_ceiling": 0})
 		l.Tick(600_000)

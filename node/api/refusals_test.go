@@ -245,7 +245,7 @@ func TestEveryRefusal(t *testing.T) {
 }
 
 func refusedToLeaveDust(t *testing.T, reached map[ledger.Code]bool) {
-	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 }))
+	s := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = ledger.NewestRules }))
 	btc := s.wallet.SignerBTC()
 	id := s.account(btc, "btc", 100_000_000)
 	s.account(s.wallet.SignerETH(), "usdt.eth", 100_000_000_000)

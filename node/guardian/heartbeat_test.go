@@ -88,7 +88,7 @@ func TestHeartbeatsNeedOnlyTheWatcherKey(t *testing.T) {
 }
 
 func TestHeartbeatsOfARestoredKeyBeginWithVersion5(t *testing.T) {
-	for version, want := range map[uint64]int{4: 0, 5: 1} {
+	for version, want := range map[uint64]int{4: 0, ledger.NewestRules: 1} {
 		c, g, keyDir := offlineGuardian(t, version)
 		relay := c.acceptHeartbeats(g)
 		_, err := MakeKey(g.dir)

@@ -80,7 +80,7 @@ func (m capMarket) refills(when string, want float64) {
 }
 
 func TestRoundTripsDoNotExhaustTheCaps(t *testing.T) {
-	for _, c := range []struct{ genesis, voted uint64 }{{4, 4}, {4, 5}, {5, 5}} {
+	for _, c := range []struct{ genesis, voted uint64 }{{4, 4}, {4, LatestRules()}, {LatestRules(), LatestRules()}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			NeedsRules(t, c.voted)
 			m := newCapMarket(t, c.genesis, solanaUSDC)
@@ -98,7 +98,7 @@ func TestRoundTripsDoNotExhaustTheCaps(t *testing.T) {
 			}
 			loan := m.Take(borrower, address.ActionBorrow, solanaUSDC, 30_000)
 			expected := m.State.ExpectedAfterCaps(At(&m.State.Outflows, loan))
-			if paid := m.PaidWithin(2*MarketMinute, loan); paid != (c.voted == 5) || paid != (expected == 0) {
+			if paid := m.PaidWithin(2*MarketMinute, loan); paid != (c.voted > 4) || paid != (expected == 0) {
 				t.Errorf("the loan is %s, and was expected to wait until %d", m.StateOf(loan), expected)
 			}
 		})
@@ -211,7 +211,7 @@ func TestDepositBeforeTheVoteDoesNotRefillTheCaps(t *testing.T) {
 	NeedsRules(t, 5)
 	m, u := drainedMarket(t, 4, "btc", 0.125)
 	m.Send(u, "btc", 0.125)
-	m.VoteRules(5)
+	m.VoteRules(LatestRules())
 	m.Run(MarketHour)
 	if m.reconcile(); At(&m.State.Solvency, "btc").Inflow != (custody.NetInflow{}) {
 		t.Errorf("the inflow is %+v", At(&m.State.Solvency, "btc").Inflow)
@@ -219,7 +219,7 @@ func TestDepositBeforeTheVoteDoesNotRefillTheCaps(t *testing.T) {
 }
 
 func TestRevertedPayoutRefillsTheCaps(t *testing.T) {
-	for version, want := range map[uint64]float64{4: 0, 5: 2} {
+	for version, want := range map[uint64]float64{4: 0, NewestRules: 2} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m, u := drainedMarket(t, version, "eth", 2)
 			m.Mined[m.State.NextBatch] = true // The market must not confirm it.

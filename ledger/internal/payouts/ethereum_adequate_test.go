@@ -8,7 +8,7 @@ import (
 )
 
 func TestRetriesDoNotPostponeTheCancellationOfANonceGap(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		c, _, _, b := Borrowed(t, UnderRules(version))
 		waitAtFee(c, 38, Gwei, Gwei)
 		minutes := 0
@@ -24,7 +24,7 @@ func TestRetriesDoNotPostponeTheCancellationOfANonceGap(t *testing.T) {
 }
 
 func TestAnAdequateFeeIsNotStuck(t *testing.T) {
-	c, _, _, b := Borrowed(t, UnderRules(5))
+	c, _, _, b := Borrowed(t, UnderRules(NewestRules))
 	for range 40 {
 		_, a := c.Newest(b)
 		waitAtFee(c, 3, Gwei, a.Ethereum.Tip+1)

@@ -22,10 +22,10 @@ func waitAtFee(c *Cluster, minutes int, rate, tip uint64) {
 func TestOnlyAnInadequateFeeIsBumped(t *testing.T) {
 	for name, tc := range map[string]struct{ version, rate, tip, bodies uint64 }{
 		"version 4":       {4, Gwei, Gwei, 3},
-		"the same fee":    {5, Gwei, Gwei, 1},
-		"a lower fee":     {5, Gwei / 2, Gwei / 2, 1},
-		"higher base fee": {5, Gwei + 1, Gwei, 2},
-		"higher tip":      {5, Gwei / 2, Gwei + 1, 2},
+		"the same fee":    {NewestRules, Gwei, Gwei, 1},
+		"a lower fee":     {NewestRules, Gwei / 2, Gwei / 2, 1},
+		"higher base fee": {NewestRules, Gwei + 1, Gwei, 2},
+		"higher tip":      {NewestRules, Gwei / 2, Gwei + 1, 2},
 	} {
 		c, _, _, b := Borrowed(t, UnderRules(tc.version))
 		waitAtFee(c, 7, tc.rate, tc.tip)
@@ -96,7 +96,7 @@ func TestARefusedPayoutIsCanceledAfterAnHour(t *testing.T) {
 }
 
 func TestNothingIsCanceledWhileAChainStandsStill(t *testing.T) {
-	c, _, _, b := Borrowed(t, UnderRules(5))
+	c, _, _, b := Borrowed(t, UnderRules(NewestRules))
 	waitAtFee(c, 70, Gwei, Gwei)
 	if b, _ = c.Newest(b); b.Bodies() != 1 {
 		t.Errorf("%d transactions", b.Bodies())
@@ -104,7 +104,7 @@ func TestNothingIsCanceledWhileAChainStandsStill(t *testing.T) {
 }
 
 func TestOnlyTheLowestNonceIsBumped(t *testing.T) {
-	c, w, _, first := Borrowed(t, UnderRules(5))
+	c, w, _, first := Borrowed(t, UnderRules(NewestRules))
 	c.Accepts(w, c.BorrowUSDT("100000000"))
 	c.Tick(1000)
 	waitAtFee(c, 3, 2*Gwei, Gwei)
@@ -119,7 +119,7 @@ func TestOnlyTheLowestNonceIsBumped(t *testing.T) {
 
 func TestMembersVoteOnTheGasWindow(t *testing.T) {
 	for window, want := range map[string]int{"": 3, "21000": 1, "500000": 5} {
-		c, _, w := Lent(t, UnderRules(5))
+		c, _, w := Lent(t, UnderRules(NewestRules))
 		if window != "" {
 			c.Carried(SetProposal(Ethereum, core.SettingGasWindow, window))
 			waitAtFee(c, 2, Gwei, Gwei)
@@ -133,7 +133,7 @@ func TestMembersVoteOnTheGasWindow(t *testing.T) {
 			t.Errorf("the window %q holds %d payouts of 100,000 gas, want %d", window, len(c.Payments()), want)
 		}
 	}
-	for version, change := range map[uint64]Change{4: {Pool: Ethereum, Value: "500000"}, 5: {Pool: Ethereum, Value: "0"}} {
+	for version, change := range map[uint64]Change{4: {Pool: Ethereum, Value: "500000"}, NewestRules: {Pool: Ethereum, Value: "0"}} {
 		if change.Name = core.SettingGasWindow; Running(t, UnderRules(version)).State.MaySetFeeLimits([]Change{change}) == nil {
 			t.Errorf("version %d accepts %+v", version, change)
 		}

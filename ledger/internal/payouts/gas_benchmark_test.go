@@ -10,10 +10,10 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// BenchmarkGasRules compares the gas rules of protocol versions 4 and 5. Its metrics are deterministic
+// BenchmarkGasRules compares the gas rules of protocol version 4 and the newest one. Its metrics are deterministic
 // and use ledger time, so -benchtime 1x is enough.
 func BenchmarkGasRules(b *testing.B) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		for _, gwei := range []float64{1, 55} {
 			b.Run(fmt.Sprintf("version=%d/spike/gwei=%g", version, gwei), func(b *testing.B) {
 				for b.Loop() {

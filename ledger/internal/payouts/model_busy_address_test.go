@@ -11,7 +11,7 @@ import (
 
 // A stranger sends 20 cents of ether to a borrower's address every ten minutes.
 func TestGiftsOfEtherDoNotStarveATokenTopUp(t *testing.T) {
-	m := NewMarket(t, UnderRules(5))
+	m := NewMarket(t, UnderRules(NewestRules))
 	m.Gwei = 0.1
 	liquidator, borrower := m.Funded(solanaUSDC, 50_000), m.Funded("eth", 10)
 	if id := m.Take(borrower, address.ActionBorrow, solanaUSDC, 25_000); !m.PaidWithin(MarketDay, id) {
@@ -36,7 +36,7 @@ func TestGiftsOfEtherDoNotStarveATokenTopUp(t *testing.T) {
 
 // A token's sweep cannot proceed. Its owner deposits ether at the same address, and withdraws it from the hot vault.
 func TestStuckTokenSweepDoesNotLockLendersEther(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		for _, cause := range []string{"halted", "refused"} {
 			t.Run(fmt.Sprint(version, cause), func(t *testing.T) {
 				m := NewMarket(t, UnderRules(version), withoutPoolCaps)
@@ -83,7 +83,7 @@ func TestGasOfAnEndedReturnDoesNotHoldUpEther(t *testing.T) {
 
 // The hot vault's float is empty, and gas rises from 1 to 5 gwei. A token's sweep needs only the gas vault.
 func TestEtherSweepWithoutAFloatDoesNotHoldUpTokens(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version))
 			u := m.User("eth", 1)
@@ -103,7 +103,7 @@ func TestEtherSweepWithoutAFloatDoesNotHoldUpTokens(t *testing.T) {
 
 // Ether prepays its sweep at 1 gwei, and waits behind an earlier one. Gas then jumps for half an hour.
 func TestEtherSweepsDoNotStartDuringASpikeAtTheFloatsCost(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version), withoutPoolCaps)
 			had := floatsOf(m, Ethereum)

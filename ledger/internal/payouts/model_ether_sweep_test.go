@@ -11,7 +11,7 @@ import (
 
 // The account has slightly more swept ether than it has behind its stuck sweep, and withdraws both at once.
 func TestLargeWithdrawalTakesNoEtherBehindAStuckSweep(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version), withoutPoolCaps)
 			lender, u := m.Funded("eth", 5), m.Funded("eth", 5)
@@ -32,7 +32,7 @@ func TestLargeWithdrawalTakesNoEtherBehindAStuckSweep(t *testing.T) {
 
 // Ether waits at 48 addresses when gas jumps for half an hour. One sweep would cover the only payout.
 func TestSmallPayoutDoesNotFundEverySweepInASpike(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version), withoutPoolCaps)
 			had := floatsOf(m, Ethereum)

@@ -35,7 +35,7 @@ func TestTokenTopUpProtectsAfterAnOutage(t *testing.T) {
 	for _, c := range []struct {
 		version uint64
 		caught  string
-	}{{4, "gas"}, {4, "sweep"}, {5, "gas"}, {5, "sweep"}} {
+	}{{4, "gas"}, {4, "sweep"}, {NewestRules, "gas"}, {NewestRules, "sweep"}} {
 		t.Run(fmt.Sprint(c.version, c.caught), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(c.version))
 			liquidator, borrower := m.Funded(solanaUSDC, 50_000), m.Funded("eth", 10)
@@ -120,7 +120,7 @@ func TestSpikeOverEtherSweepsCostsAboutOneWindow(t *testing.T) {
 
 // A deposit above the pool's minimum of 0.005 ETH becomes final while gas for a token's sweep is under way.
 func TestEtherCountedInPartsIsSuppliedInFull(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version))
 			m.Gwei = 10
@@ -137,7 +137,7 @@ func TestEtherCountedInPartsIsSuppliedInFull(t *testing.T) {
 
 // Gas rises between the two parts of a deposit, and then returns to its level.
 func TestRemainderOfEtherIsCredited(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version))
 			m.Gwei = 50
@@ -157,7 +157,7 @@ func TestRemainderOfEtherIsCredited(t *testing.T) {
 
 // A payout of ether needs no float. Members cannot sign it for an hour, and the float cannot pay for a cancel.
 func TestPayoutThatCannotBeCanceledIsStillRetried(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, NewestRules} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			m := NewMarket(t, UnderRules(version))
 			u := m.Funded("eth", 10)

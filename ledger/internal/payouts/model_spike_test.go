@@ -337,7 +337,7 @@ func TestVotedCancelsInASpikeDoNotFreezeTheEtherPool(t *testing.T) {
 
 // Nobody signs for three hours at 0.02 gwei, which must not use up the batch's transactions. Then gas rises.
 func TestLongUnsignedPayoutHoldsUpNobody(t *testing.T) {
-	m := NewMarket(t, UnderRules(5))
+	m := NewMarket(t, UnderRules(NewestRules))
 	m.Gwei, m.Tip = 0.02, 0.001
 	first, second := m.Funded(USDTPool, 5_000), m.Funded(USDTPool, 5_000)
 	id := m.Take(first, address.ActionWithdraw, USDTPool, 1_000)

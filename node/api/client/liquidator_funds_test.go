@@ -15,10 +15,10 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-func underVersion5(g *ledger.Genesis) { g.Version = 5 }
+func underNewestRules(g *ledger.Genesis) { g.Version = ledger.NewestRules }
 
 func TestLiquidatorSpendsASuspendedDeposit(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t, underVersion5, func(g *ledger.Genesis) {
+	h := newHunt(t, apitest.NewWithKeys(t, underNewestRules, func(g *ledger.Genesis) {
 		g.Pools[slices.IndexFunc(g.Pools, func(p ledger.PoolParam) bool { return p.Asset == "usdt.eth" })].SupplyCap = fixed.New(61_000e6)
 	}))
 	h.lend(60_000)
@@ -78,7 +78,7 @@ func TestScanReturnsToTheLargestDebtAndMissesNoLoan(t *testing.T) {
 }
 
 func TestMinCollateralSaysHowToClearTheDebt(t *testing.T) {
-	h := newHunt(t, apitest.NewWithKeys(t, underVersion5, func(g *ledger.Genesis) {
+	h := newHunt(t, apitest.NewWithKeys(t, underNewestRules, func(g *ledger.Genesis) {
 		g.Pools[slices.IndexFunc(g.Pools, func(p ledger.PoolParam) bool { return p.Asset == "usdt.eth" })].MinBorrow = fixed.New(500e6)
 	}))
 	h.lend(60_000)

@@ -18,7 +18,7 @@ func TestUnreadableTokenGetsAGracePeriod(t *testing.T) {
 		version uint64
 		outage  time.Duration
 		grace   bool
-	}{{5, time.Hour, true}, {5, 2 * time.Minute, false}, {4, time.Hour, false}} {
+	}{{ledger.NewestRules, time.Hour, true}, {ledger.NewestRules, 2 * time.Minute, false}, {4, time.Hour, false}} {
 		c := plantest.Running(t, func(g *ledger.Genesis) {
 			pool := g.Pools[0]
 			pool.Asset = token

@@ -178,10 +178,10 @@ func TestSharedNumbersWaitForAFailingToken(t *testing.T) {
 
 // The node has restarted from old data, and the forgotten history made the same payout under another number.
 func TestFenceFindsAForgottenPayoutInEitherSequence(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		for _, sequence := range []uint64{0, ledger.TokenSequence("")} {
 			m := newICPMember(t, version)
-			m.tokenFails.Store(version == 5)
+			m.tokenFails.Store(version > 4)
 			b := m.withdrawal()
 			forgotten := *b.Newest().Numbered
 			forgotten.Number = sequence + 3
@@ -195,7 +195,7 @@ func TestFenceFindsAForgottenPayoutInEitherSequence(t *testing.T) {
 
 // The outdated ledger has given the forgotten payout's number to a sweep, which pays from another account.
 func TestFenceFindsAForgottenPayoutUnderASweepsNumber(t *testing.T) {
-	for _, version := range []uint64{4, 5} {
+	for _, version := range []uint64{4, ledger.NewestRules} {
 		m := newICPMember(t, version)
 		b := m.withdrawal()
 		o, _ := m.State.Outflows.Get(b.Outflows[0])
