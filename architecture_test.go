@@ -38,7 +38,7 @@ var prohibitions = []prohibition{
 	{
 		from: strings.Join(pure, " "), to: "... -internal/cborshape -" + strings.Join(pure, " -"), indirect: true,
 		example: "internal/cborshape imports internal/atomicfile",
-		why:     "every replica must compute the same result, so the ledger uses only packages whose purity is checked",
+		why:     "every replica must compute the same result, so the ledger uses only the pure packages and the check of encodings",
 	},
 	{
 		from: "ledger/internal/lending", to: "ledger/internal/batches ledger/internal/committee ledger/internal/custody", indirect: true,
@@ -65,9 +65,10 @@ var prohibitions = []prohibition{
 		why:     "only a member's own node and tools may reach key shares, and code that talks to outsiders must not",
 	},
 	{
-		from: "node/... -node -node/internal/signing -node/internal/keeping -node/internal/keybackup -node/internal/metrics -*test",
-		to:   "tss tss/child tss/frost node/internal/signing", example: "node/internal/observing imports tss",
-		why: "only the workers that sign and that manage key shares may start a session",
+		from:    "node/... -node -node/internal/signing -node/internal/keeping -node/internal/keybackup -node/internal/metrics -*test",
+		to:      "tss tss/child tss/frost node/internal/signing node/internal/keeping node/internal/keybackup",
+		example: "node/internal/observing imports tss",
+		why:     "only the workers that sign and that manage key shares may start a session",
 	},
 	{
 		from: "node/internal/signing", to: "node/internal/config node/internal/observing", indirect: true,
@@ -80,21 +81,31 @@ var prohibitions = []prohibition{
 		why:     "plans, local limits and guardians' decisions follow from their arguments, and have no means to make a payment",
 	},
 	{
-		from: "node/api/... node/alert node/history node/venues node/guardian/...", to: "consensus/... node/p2p", indirect: true,
-		example: "node/api imports consensus",
-		why:     "code that talks to outsiders must not be able to write to the log or to address a peer by itself",
+		from: "node/internal/peerstatus node/internal/meeting", to: "tss/... consensus/... node/internal/datadir",
+		example: "node/internal/peerstatus imports consensus",
+		why:     "what peers claim here is only displayed or passed on, and must touch neither key shares nor the log",
 	},
 	{
-		from: "node/guardian/...", to: "node/api/...", indirect: true,
+		from: "node/api/... node/alert node/history node/venues node/internal/objectstore",
+		to:   "consensus/... chains/... node/p2p node/internal/objectstore", indirect: true,
+		example: "node/api imports consensus",
+		why:     "code that talks to outsiders must not be able to use the log, a peer, a chain node or the journal's bucket by itself",
+	},
+	{
+		from: "node/guardian/...", to: "consensus/... node/p2p node/api/...", indirect: true,
 		example: "node/guardian imports node/api/client",
-		why:     "guardians judge the members, so they verify the ledger themselves instead of believing a node's API",
+		why:     "guardians judge the members, so they verify the ledger themselves, and neither join the cluster nor believe its API",
+	},
+	{
+		from: "node/... -node/guardian/...", to: "node/guardian/...", example: "node imports node/guardian",
+		why: "a guardian's key must never be in the process of a member whom it judges",
 	},
 
 	// Test equipment.
 	{
 		from: "cmd/...", to: "internal/testsig " + fixture, indirect: true,
 		example: "testnet imports node/api/apitest",
-		why:     "the program must not contain the fixtures that skip the verification of signatures",
+		why:     "these fixtures accept unverified signatures or change the ledger directly, so only tests may link them",
 	},
 	{
 		from: "... -*test -testnet/... -cmd/coffer/internal/stress", to: "*test internal/testsig internal/ledgerdriver ledger/aging",
@@ -103,8 +114,12 @@ var prohibitions = []prohibition{
 	},
 	{
 		from: "... -consensus/raftlog -node -node/internal/config -node/internal/signing -testnet/... -cmd/coffer/internal/testtools",
-		to:   "internal/mishap consensus/malice", example: "chains/bitcoin imports internal/mishap",
+		to:   "internal/mishap", example: "chains/bitcoin imports internal/mishap",
 		why: "each place that can inject a fault into a node must be reviewed, so that real clusters cannot trigger it",
+	},
+	{
+		from: "... -node -testnet/...", to: "consensus/malice", example: "node/internal/signing imports consensus/malice",
+		why: "a node may lie to its peers only as a test network's dishonest member",
 	},
 	{
 		from: "testnet/ethnode testnet/icpnode testnet/rollup testnet/rpcproxy testnet/solana internal/iccert/iccerttest",
@@ -127,12 +142,14 @@ var prohibitions = []prohibition{
 		why: "package node connects the lower layers, which know it only through their own interfaces",
 	},
 	{
-		from: "consensus/...", to: "chains/...", indirect: true, example: "consensus imports chains",
-		why: "consensus orders log entries without knowing a chain",
+		from: "consensus/... ledger/... internal/... -internal/signrules", to: "chains/...", indirect: true,
+		example: "consensus imports chains",
+		why:     "a chain's facts reach the log and the ledger only as attestations",
 	},
 	{
-		from: "chains/...", to: "consensus/...", indirect: true, example: "chains/bitcoin imports consensus",
-		why: "an adapter reports what it sees, and cannot write to the log",
+		from: "chains/... tss/... ledger/... internal/...", to: "consensus/...", indirect: true,
+		example: "chains/bitcoin imports consensus",
+		why:     "adapters, signing sessions and the ledger cannot write to the log",
 	},
 	{
 		from: "tss/... consensus/raftlog node/p2p", to: "ledger/... chains/... consensus", indirect: true,
