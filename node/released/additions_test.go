@@ -2,6 +2,9 @@ package released
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"maps"
 	"os"
@@ -90,6 +93,48 @@ func (api *goAPI) noteOrigin(subject, name string, declared types.Object) {
 	}
 }
 
+// namesOfOtherSystems returns the exported declarations of a file that build constraints exclude from p, if p lacks them.
+// The records describe only one system. The source is read from the file if it is nil.
+func namesOfOtherSystems(t *testing.T, p *types.Package, file string, source any) (names []string) {
+	t.Helper()
+	if !importable(p) || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
+		return nil
+	}
+	f, err := parser.ParseFile(token.NewFileSet(), file, source, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ast.Inspect(f, func(n ast.Node) bool {
+		var declared []*ast.Ident
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			if n.Recv == nil {
+				declared = []*ast.Ident{n.Name}
+				break
+			}
+			receiver, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(n.Recv.List[0].Type), "*"), "[")
+			if ob := p.Scope().Lookup(receiver); ob != nil && ob.Exported() && n.Name.IsExported() {
+				if method, _, _ := types.LookupFieldOrMethod(ob.Type(), true, p, n.Name.Name); method == nil {
+					names = append(names, receiver+"."+n.Name.Name)
+				}
+			}
+		case *ast.TypeSpec:
+			declared = []*ast.Ident{n.Name}
+		case *ast.ValueSpec:
+			declared = n.Names
+		default:
+			return true
+		}
+		for _, id := range declared {
+			if id.IsExported() && p.Scope().Lookup(id.Name) == nil {
+				names = append(names, id.Name)
+			}
+		}
+		return false
+	})
+	return names
+}
+
 // unexplained compares the added names with a list in the format of additions.txt.
 func unexplained(added []string, list string) (problems []string) {
 	listed := map[string]bool{}
@@ -173,5 +218,13 @@ func TestAdditionsNeedAReason(t *testing.T) {
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q: got %q, want %q", list, got, want)
 		}
+	}
+}
+
+func TestNamesOfOtherSystemsAreFound(t *testing.T) {
+	p := compile(t, "p", `package p; type T struct{}; func (T) M() {}; func F() {}`)
+	const other = `package p; func F() { var Local int }; func G() {}; func g() {}; type U int; var V, v int; func (T) M() {}; func (*T) N() {}`
+	if got, want := strings.Join(namesOfOtherSystems(t, p, "p_other.go", other), " "), "G U V T.N"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -23,12 +23,17 @@ func TestReleasedGo(t *testing.T) {
 	var pkgs []*types.Package
 	for _, p := range load(t, exported|packages.NeedFiles, module+"...") {
 		// The go command reuses a test result until a file that the test looked at changes.
-		for _, file := range append(p.GoFiles, p.Dir) {
+		for _, file := range slices.Concat(p.GoFiles, p.IgnoredFiles, []string{p.Dir}) {
 			if _, err := os.Stat(file); err != nil {
 				t.Fatal(err)
 			}
 		}
 		pkgs = append(pkgs, p.Types)
+		for _, file := range p.IgnoredFiles {
+			for _, name := range namesOfOtherSystems(t, p.Types, file, nil) {
+				t.Errorf("%s exports %s only on some systems, where no record can protect it: unexport it", file, name)
+			}
+		}
 	}
 	now := describeGo(pkgs)
 	check(t, "go", now.facts.String(), func(old string) ([]Break, error) {
