@@ -94,7 +94,8 @@ func (api *goAPI) noteOrigin(subject, name string, declared types.Object) {
 }
 
 // namesOfOtherSystems returns the exported declarations of a file that build constraints exclude from p, if p lacks them.
-// The records describe only one system. The source is read from the file if it is nil.
+// The records describe only one system. It does not compare the fields or interface methods of a type that both systems
+// declare. The source is read from the file if it is nil.
 func namesOfOtherSystems(t *testing.T, p *types.Package, file string, source any) (names []string) {
 	t.Helper()
 	if !importable(p) || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
