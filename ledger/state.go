@@ -21,6 +21,8 @@ type State struct {
 	RootHeight uint64 `cbor:"6,keyasint"` // last height that folded a root
 	Root       Hash   `cbor:"7,keyasint"`
 
+	Rooting rootSchedule `cbor:"250,keyasint,omitzero"` // when the next extra root is due (root_schedule.go)
+
 	Millis uint64         `cbor:"8,keyasint"` // ledger time, Unix milliseconds
 	Raw    uint64         `cbor:"9,keyasint"` // where ledger time is heading (spec: consensus §7)
 	Seats  seatByName     `cbor:"10,keyasint"`

@@ -130,6 +130,12 @@ const (
 	OutpointPrefixes Feature = 5
 )
 
+// The features of protocol version 6.
+const (
+	// ExtraRoots computes a state root within two seconds of a request, so that its result can be proven soon.
+	ExtraRoots Feature = 6
+)
+
 // Since returns the first protocol version that has the feature.
 func (f Feature) Since() uint64 { return uint64(f) }
 

@@ -191,11 +191,16 @@ func (p AccountProof) Verify(genesis core.Hash) (Proven, error) {
 
 // Controllers verifies the proof as Verify does, and returns the wallets in the account's row at the certified root.
 func (p AccountProof) Controllers(genesis core.Hash) ([]string, error) {
-	if _, err := p.Verify(genesis); err != nil || len(p.Packed) == 0 {
-		return nil, err
-	}
-	a, err := accounts.Unpack(string(p.Packed))
+	a, err := p.Row(genesis)
 	return a.Wallets, err
+}
+
+// Row verifies the proof as Verify does, and returns the account at the certified root.
+func (p AccountProof) Row(genesis core.Hash) (accounts.Account, error) {
+	if _, err := p.Verify(genesis); err != nil || len(p.Packed) == 0 {
+		return accounts.Account{}, err
+	}
+	return accounts.Unpack(string(p.Packed))
 }
 
 // leaf is computed from the account itself, so that its sums are the account's.

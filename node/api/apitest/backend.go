@@ -1,8 +1,10 @@
 package apitest
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
@@ -148,9 +150,13 @@ func (c *Cluster) EstimateGas(_ context.Context, ask ledger.GasAsk) (uint64, err
 	return 21_000, nil
 }
 
-// Certificate certifies the applied head.
+// Certificate certifies the applied head. Time stands still in this cluster, so if a request is waiting for an extra
+// state root, the call then advances it by two seconds. The caller's next call gets that root.
 func (c *Cluster) Certificate(min uint64) (ledger.Certificate, []ledger.Header, bool) {
 	v := c.View()
+	if v.Rooting.Wanted {
+		defer cmp.Or(c.leader, c).Tick(2 * time.Second)
+	}
 	if min > v.Height {
 		return ledger.Certificate{}, nil, false
 	}
