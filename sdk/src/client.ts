@@ -29,6 +29,8 @@ export interface Pin {
   rotated?: { generation: number; keys: Pin['keys'] }
   /** The escrow guardians that the user has pinned with `coffer web --guardian`. `connect` never takes them from a node. */
   guardians?: { name: string; key: string }[]
+  /** A protocol version that the cluster has reached, so that no node can claim an older one. `connect` sets it from version 6 on. */
+  protocol?: number
 }
 
 /** A connection to a cluster. It is the first argument of every function that calls a node. */
@@ -63,6 +65,10 @@ interface Link {
   unconfirmed: Set<string>
   /** The account to which a proof has linked each wallet. Another proof would add nothing, because a node can repeat an old one. */
   proven: Map<string, string>
+  /** The highest protocol version that the genesis, the pin or any node has shown. It never falls. */
+  version: number
+  /** The highest verified epoch, and how many dishonest members it tolerates. It is the genesis's until a proof is verified. */
+  epoch: { number: number; f: number; proven: boolean }
   onNewKeys?: ConnectOptions['onNewKeys']
 }
 
@@ -91,11 +97,16 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
     traffic: new Traffic(),
     unconfirmed: new Set(),
     proven: new Map(),
+    version: 0,
+    epoch: { number: 0, f: 0, proven: false },
     onNewKeys: options.onNewKeys,
   }
+  noteVersion(link, options.pin?.protocol)
   let pin = options.pin
   if (!pin || pin.keys.length === 0) {
-    const met = await Promise.all(nodes.map(node => fetchOnce<Schemas['Cluster']>(link, node, '/v1/cluster', { signal }).then(pinOf)))
+    const clusters = await Promise.all(nodes.map(node => fetchOnce<Schemas['Cluster']>(link, node, '/v1/cluster', { signal })))
+    for (const cluster of clusters) noteVersion(link, cluster.ledgerVersion)
+    const met = clusters.map(pinOf)
     met.forEach((other, i) => {
       compare(pin ?? met[0]!, other, nodes[i]!)
       compare(other, met[0]!, nodes[0]!)
@@ -104,6 +115,13 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
   }
   const c = { nodes, pin: { ...pin }, grammar: { brand: '', pools: {} }, assets: {}, signers: [], link }
   return { ...c, ...(await genesis(c, signal)) }
+}
+
+/** From this protocol version on, a state root follows a request within about two seconds. Before, it takes up to a minute. */
+export const promptRootsVersion = 6
+
+function noteVersion(link: Link, version: number | undefined): void {
+  if (version && Number.isSafeInteger(version) && version > link.version) link.version = version
 }
 
 function pinOf(cluster: Schemas['Cluster']): Pin {
@@ -150,6 +168,11 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   if (hash !== c.pin.genesis || c.pin.cluster !== `${text(field(g, 2))}/${hash.slice(0, 32)}`) {
     throw new CofferError('PIN_MISMATCH', 'a node returned a genesis that differs from the pinned one: do not use it')
   }
+  const firstVersion = Number(number(field(g, 1)))
+  for (const version of [firstVersion, cluster.ledgerVersion]) noteVersion(c.link, version)
+  if (c.link.version >= promptRootsVersion && c.link.version > firstVersion) c.pin.protocol = c.link.version
+  const epoch = field(g, 5)
+  c.link.epoch = { number: Number(number(field(epoch, 1))), f: Number(number(field(epoch, 3))), proven: false }
   const assets: Record<string, Asset> = {}
   const pools = new Set(list(field(g, 8)).map(pool => text(field(pool, 1))))
   const chains = new Map(list(field(g, 6)).map(chain => [text(field(chain, 1)), text(field(chain, 2))]))
@@ -293,6 +316,7 @@ export function vouch(c: Coffer, node: string): Promise<void> {
   if (before) return before
   const now = fetchOnce<Schemas['Cluster']>(c.link, node, '/v1/cluster', {}).then(cluster => {
     compare(c.pin, pinOf(cluster), node)
+    noteVersion(c.link, cluster.ledgerVersion)
     if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has just started and is still catching up`, { node })
   })
   c.link.vouched.set(node, now)

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { inspect } from 'node:util'
 import { account, accountId, accountsOf, connect, escrowId, findAccount, loanId, prepare, read } from '../src/index.js'
 import { depositAddress } from '../src/keys/index.js'
-import { provenWallets } from '../src/keys/proof.js'
+import { provenRow } from '../src/keys/proof.js'
 import { certify, genesis, genesisHash } from './certified.js'
 import { Cluster, type Lie, pin, proven } from './mock.js'
 
@@ -42,7 +42,7 @@ test("the wallets are read from a proof of the ledger's own making", async t => 
   const c = await connect({ nodes: [(await new Cluster().add(t)).url], pin })
   const { proof } = await read(c, '/v1/accounts/{id}/proof', { id: proven })
   assert.deepEqual(
-    provenWallets(pin.genesis, proven, proof).map(wallet => accountId(pin.cluster, wallet)),
+    provenRow(pin.genesis, proven, proof).wallets.map(wallet => accountId(pin.cluster, wallet)),
     [proven],
   )
 })
@@ -77,7 +77,7 @@ const [loan, escrow] = [loanId(identity.cluster, signer, 3n), escrowId(identity.
 for (const [lie, id, proof, code] of [
   ["a stranger's account", linked, certify(linked, [stranger]), 'LINK_UNPROVEN'],
   ['an account without a proof', linked, undefined, 'LINK_UNPROVEN'],
-  ['an account with a forged proof', linked, certify(linked, [stranger, signer], new Uint8Array(32)), 'PROOF_INVALID'],
+  ['an account with a forged proof', linked, certify(linked, [stranger, signer], { forged: true }), 'PROOF_INVALID'],
   ["an account with another one's proof", 'cd'.repeat(16), genuine(), 'PROOF_INVALID'],
   ['a simple loan', loan, certify(loan, [signer]), 'PROOF_INVALID'],
   ['an escrow loan', escrow, certify(escrow, [signer]), 'PROOF_INVALID'],

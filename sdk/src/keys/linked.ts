@@ -2,7 +2,7 @@
 import { CofferError } from '../codes.js'
 import { signerOn } from '../signer.js'
 import { accountId } from '../text.js'
-import { provenWallets } from './proof.js'
+import { provenRow } from './proof.js'
 
 /** A link that a node has reported. */
 interface Claim {
@@ -70,7 +70,7 @@ async function isCertified({ nodes, pin }: Connection, { wallet, account, isOwnL
     let wallets: string[] = []
     try {
       const { proof } = await calls.get<{ proof: string }>(node, `/v1/accounts/${account}/proof`)
-      wallets = provenWallets(pin.genesis, account, proof)
+      wallets = provenRow(pin.genesis, account, proof).wallets
     } catch (e) {
       if (!(e instanceof CofferError)) throw e
       if (e.code === 'PROOF_INVALID') invalid++

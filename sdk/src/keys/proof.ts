@@ -24,6 +24,30 @@ export interface Proven {
  * and the sums. It does not prove that no other account is hidden, or that the coins are in custody.
  */
 export function verifyProof(genesis: string, hex: string): Proven {
+  return verifyHex(genesis, hex).proven
+}
+
+/** An account's record in a certified state. */
+export interface Row {
+  wallets: string[]
+  /** The next nonce. */
+  nonce: bigint
+  /** The results of the latest requests. `id` is the SHA-256 of the message, in hex. */
+  results: { nonce: bigint; id: string; code: string; logIndex: number; outflow: number }[]
+  /** The log index of the state. */
+  rootHeight: number
+  /** The epoch whose members certified the state, and the number of dishonest members that it tolerates. */
+  epoch: number
+  f: number
+}
+
+/** Verifies the proof of an account, and returns its record. A proof has no date, so a node can replay an old one. */
+export function provenRow(genesis: string, account: string, hex: string): Row {
+  const { proven, row } = verifyHex(genesis, hex)
+  return proven.account === account ? row : refuse('it is for a different account')
+}
+
+function verifyHex(genesis: string, hex: string): { proven: Proven; row: Row } {
   try {
     return verify(genesis, decode(hexToBytes(hex)))
   } catch (e) {
@@ -32,18 +56,11 @@ export function verifyProof(genesis: string, hex: string): Proven {
   }
 }
 
-/** Verifies the proof of an account, and returns the wallets in its record. */
-export function provenWallets(genesis: string, account: string, hex: string): string[] {
-  if (verifyProof(genesis, hex).account !== account) refuse('it is for a different account')
-  const row = octets(field(decode(hexToBytes(hex)), 6))
-  return row.length > 0 ? readRow(row).wallets : []
-}
-
 const refuse = (why: string): never => {
   throw new CofferError('PROOF_INVALID', `the proof is invalid: ${why}`)
 }
 
-function verify(genesis: string, p: Cbor): Proven {
+function verify(genesis: string, p: Cbor): { proven: Proven; row: Row } {
   const start = field(p, 1)
   if (bytesToHex(sha256(raw(start))) !== genesis) refuse('it starts from a different genesis')
   let epoch = field(start, 5)
@@ -58,7 +75,9 @@ function verify(genesis: string, p: Cbor): Proven {
   const a = certified(genesis, certificate, epoch)
 
   const account = text(field(p, 5))
-  const mine = leaf(account, octets(field(p, 6)), owed(field(p, 7)))
+  const packed = octets(field(p, 6))
+  const { positions, ...record } = readRow(packed)
+  const mine = leaf(account, packed, positions, owed(field(p, 7)))
   const path = list(field(p, 8))
   if (path.length > 48) refuse('its Merkle path is too long')
   const top = path.reduce<Sum>((node, step) => {
@@ -70,7 +89,7 @@ function verify(genesis: string, p: Cbor): Proven {
   const root = sha256(concatBytes(utf8ToBytes('coffer/root/2'), all, sha256(raw(totals)), rest))
   if (!same(root, octets(field(a, 6)))) refuse('its leaf, path and sums do not match the certified root')
 
-  return {
+  const proven: Proven = {
     account,
     height: Number(number(field(a, 3))),
     rootHeight: Number(number(field(a, 5))),
@@ -93,6 +112,7 @@ function verify(genesis: string, p: Cbor): Proven {
       }
     }),
   }
+  return { proven, row: { ...record, rootHeight: proven.rootHeight, epoch: proven.epoch, f: Number(number(field(epoch, 3))) } }
 }
 
 /** Returns a certificate's approval, and throws unless a quorum of the epoch's members signed it. */
@@ -142,9 +162,9 @@ function owed(v: Cbor | undefined): Owed[] {
 }
 
 /** Computes the leaf from the account's own row, which ties its sums to the account. */
-function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
+function leaf(account: string, packed: Uint8Array, positions: Owed[], waiting: Owed[]): Sum {
   if (!/^[0-9a-f]{32}$/.test(account)) refuse('its account ID is malformed')
-  const held = packed.length > 0 ? readRow(packed).positions.filter(o => o.shares > 0n) : []
+  const held = positions.filter(o => o.shares > 0n)
   const sums = add(held, waiting)
   const key = concatBytes(Uint8Array.of(0), hexToBytes(account))
   const row = concatBytes(Uint8Array.of(0, key.length), key, uvarint(packed.length), packed)
@@ -154,20 +174,21 @@ function leaf(account: string, packed: Uint8Array, waiting: Owed[]): Sum {
 /** The pools that rows encode as one byte, by position. The ledger's list is fixed. */
 const names = ['btc', 'eth', 'icp', 'sol', 'usdc.eth', 'usdt.eth', 'usdc.sol']
 
-/** Reads the start of a row: each pool with its supply and debt in shares, the deposits that are not final, and the wallets. */
-function readRow(row: Uint8Array): { positions: Owed[]; wallets: string[] } {
+/** Reads the start of a row: the positions, the deposits that are not final, the wallets, the nonce and the results. */
+function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' | 'nonce' | 'results'> {
+  if (row.length === 0) return { positions: [], wallets: [], nonce: 0n, results: [] }
   let at = 0
-  const next = (): number => {
-    let n = 0
-    for (let shift = 0; shift < 70; shift += 7) {
+  const varint = (): bigint => {
+    let n = 0n
+    for (let shift = 0n; shift < 70n; shift += 7n) {
       const b = row[at++] ?? refuse('the account record is truncated')
-      n += (b & 127) * 2 ** shift
+      n += BigInt(b & 127) << shift
       if (b < 128) return n
     }
     return refuse('the account record contains a malformed number')
   }
-  const piece = (): Uint8Array => {
-    const n = next()
+  const next = (): number => Number(varint())
+  const piece = (n = next()): Uint8Array => {
     at += n
     return at > row.length ? refuse('the account record is truncated') : row.subarray(at - n, at)
   }
@@ -186,7 +207,8 @@ function readRow(row: Uint8Array): { positions: Owed[]; wallets: string[] } {
     return { pool, shares, suspended: 0n }
   }, 256)
   each(() => void [name(), piece(), name(), next()]) // pool, shares, chain and height
-  return { positions, wallets: each(string) }
+  const result = () => ({ nonce: varint(), id: bytesToHex(piece(32)), code: string(), logIndex: next(), outflow: next() })
+  return { positions, wallets: each(string), nonce: varint(), results: each(result) }
 }
 
 function pair(l: Sum, r: Sum): Sum {

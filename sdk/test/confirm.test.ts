@@ -1,0 +1,120 @@
+// Clusters of four members (f = 1) and seven (f = 2), some of whose nodes lie, collude or stay silent.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { certifiedRow, confirmed, linearizable } from '../src/confirm.js'
+import { type Coffer, connect, read } from '../src/index.js'
+import { provenRow } from '../src/keys/proof.js'
+import { certify, genesisOf } from './certified.js'
+import { Cluster, type Lie, pin, proven } from './mock.js'
+
+const id = 'ab'.repeat(16)
+
+async function start(t: TestContext, members: number, ...nodes: Lie[]): Promise<Coffer> {
+  const { hex, identity } = genesisOf(members)
+  const cluster = new Cluster()
+  cluster.nonces.set(id, 1n)
+  for (const lie of nodes)
+    await cluster.add(t, (path, answer, to) => {
+      if (path.startsWith('/v1/cluster')) Object.assign(answer, identity)
+      if (path.startsWith('/v1/genesis')) answer.genesis = hex
+      return lie(path, answer, to)
+    })
+  return connect({ nodes: cluster.nodes.map(n => n.url), pin: { ...pin, ...identity } })
+}
+
+const silent: Lie = () => true
+/** A node that sends these bodies for the paths that contain their keys. A body with a code is an error. */
+const serves =
+  (bodies: Record<string, object>, delayMillis = 0): Lie =>
+  async (path, _, to) => {
+    const body = Object.entries(bodies).find(([part]) => path.includes(part))?.[1]
+    if (!body) return false
+    await new Promise(done => setTimeout(done, delayMillis))
+    return to.writeHead('code' in body ? 503 : 200).end(JSON.stringify(body))
+  }
+const liar = serves({ '/fact': { fact: 'false' } })
+/** Honest nodes answer after the dishonest ones. */
+const honest = serves({ '/fact': { fact: 'true' } }, 50)
+const down = serves({ '/v1/': { code: 'NO_ANSWER', retryable: true } })
+const fact = (c: Coffer, options = {}) =>
+  confirmed(c, 'a fact', async (node, end) => (await linearizable<{ fact: string }>(c, node, '/v1/fact?minIndex=9', end)).fact, options)
+
+test('f + 1 equal answers confirm a fact, without waiting for a silent node', { timeout: 5000 }, async t => {
+  assert.deepEqual(await fact(await start(t, 4, liar, silent, honest, honest)), { value: 'true', verified: true })
+  assert.deepEqual(await fact(await start(t, 7, liar, liar, honest, honest, honest)), { value: 'true', verified: true })
+})
+
+test('f nodes confirm nothing', async t => {
+  await assert.rejects(fact(await start(t, 1, liar, down)), { code: 'NO_ANSWER' })
+  await assert.rejects(fact(await start(t, 4, liar, honest, down)), { code: 'NODES_DISAGREE' })
+  await assert.rejects(fact(await start(t, 7, liar, liar, down, down, down)), { code: 'NO_ANSWER' })
+  await assert.rejects(fact(await start(t, 7, liar, liar, honest, honest, down)), { code: 'NODES_DISAGREE' })
+})
+
+test('fewer than f + 1 configured nodes must all agree, and the answer is not verified', async t => {
+  assert.deepEqual(await fact(await start(t, 4, liar)), { value: 'false', verified: false })
+  assert.deepEqual(await fact(await start(t, 7, honest, honest)), { value: 'true', verified: false })
+  await assert.rejects(fact(await start(t, 7, liar, honest)), { code: 'NODES_DISAGREE' })
+})
+
+test('a node of another cluster does not count', async t => {
+  const foreign: Lie = (path, answer, to) => {
+    if (path.startsWith('/v1/cluster')) answer.genesis = '00'
+    return liar(path, answer, to)
+  }
+  await assert.rejects(fact(await start(t, 4, liar, foreign)), { code: 'NO_ANSWER' })
+})
+
+test('f follows the committee, although two nodes replay a proof of the smaller one', async t => {
+  const old = serves({ '/proof': { proof: certify(id, [], { members: [4], rootHeight: 5 }) }, '/fact': { fact: 'false' } })
+  const current = serves({ '/proof': { proof: certify(id, [], { members: [4, 7], rootHeight: 9 }) }, '/fact': { fact: 'true' } }, 50)
+  const c = await start(t, 4, old, old, current, current, current)
+  assert.deepEqual(await fact(c, { account: id }), { value: 'true', verified: true })
+  await certifiedRow({ ...c, nodes: c.nodes.slice(0, 1) }, id)
+  assert.equal((await fact(c)).value, 'true', 'an older epoch does not lower f')
+})
+
+test('a silent node does not block a fact about an account that has no proof', { timeout: 5000 }, async t => {
+  assert.equal((await fact(await start(t, 4, honest, honest, silent), { account: id })).value, 'true')
+})
+
+test('reads are linearizable, and carry no log index that a node may have invented', async t => {
+  const strict: Lie = (path, ...rest) => path.includes('consistency=linearizable') && !path.includes('minIndex') && honest(path, ...rest)
+  const c = await start(t, 4, strict, strict)
+  c.link.seen = 1e12
+  assert.equal((await fact(c)).value, 'true')
+})
+
+test('the newest valid proof gives the row, and a silent node delays it by a second', { timeout: 5000 }, async t => {
+  const results = Array.from({ length: 16 }, (_, i) => ({ nonce: BigInt(i), id: 'cd'.repeat(32), code: 'OK', logIndex: 300, outflow: i }))
+  const row = { nonce: 2n ** 60n + 1n, results, rootHeight: 9 }
+  const proves = (options: object, delay = 0) => serves({ '/proof': { proof: certify(id, ['w'], { members: [4], ...options }) } }, delay)
+  const c = await start(
+    t,
+    4,
+    proves({ rootHeight: 5 }),
+    proves({ rootHeight: 99, forged: true }),
+    proves(row, 100),
+    proves({}, 200),
+    silent,
+  )
+  assert.deepEqual(await certifiedRow(c, id), { ...row, wallets: ['w'], epoch: 1, f: 1 })
+  await assert.rejects(certifiedRow(c, id, AbortSignal.timeout(20)), { name: 'TimeoutError' })
+  assert.equal(await certifiedRow(await start(t, 4, proves({ forged: true }), down), id), undefined)
+})
+
+test("the nonce and the results are read from a proof of the ledger's own making", async t => {
+  const c = await connect({ nodes: [(await new Cluster().add(t)).url], pin })
+  const { nonce, results } = provenRow(pin.genesis, proven, (await read(c, '/v1/accounts/{id}/proof', { id: proven })).proof)
+  assert.deepEqual([results.at(-1)?.nonce, results.at(-1)?.code], [nonce - 1n, 'OK'])
+})
+
+test('a stored pin keeps a node from claiming a protocol version before 6', async t => {
+  let ledgerVersion = 5
+  const c = await start(t, 4, (path, answer) => void (path.startsWith('/v1/cluster') && Object.assign(answer, { ledgerVersion })))
+  assert.deepEqual([c.link.version, c.pin.protocol], [5, undefined])
+  ledgerVersion = 6
+  const stored = (await connect(c)).pin
+  ledgerVersion = 5
+  assert.equal((await connect({ nodes: c.nodes, pin: stored })).link.version, 6)
+})
