@@ -2,75 +2,23 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import type { components, paths } from './api.js'
 import { decode, field, list, number, text } from './cbor.js'
-import { type Code, CofferError, wordsOf } from './codes.js'
+import { CofferError } from './codes.js'
 import { type Asset, hasValidNames, inCoins, namedPools } from './coins.js'
+import type { Coffer, Link, Pin } from './connection.js'
+import { accountOf, derivable, listed } from './lookup.js'
 import { isFurtherNetwork } from './networks.js'
-import { type Signed, signerOn } from './signer.js'
-import { accountId, escrowId, type Grammar, loanId } from './text.js'
-import { retryAfterSeconds, Traffic } from './traffic.js'
+import { signerOn } from './signer.js'
+import { escrowId } from './text.js'
+import { Traffic } from './traffic.js'
+import { ask, compare, fetchOnce, found, noteVersion, pinOf, promptRootsVersion, vouch } from './transport.js'
 import { Turns } from './turns.js'
 import { canSign } from './utxo.js'
 
+export type { Coffer, Pin } from './connection.js'
+export * from './lookup.js'
+export * from './transport.js'
+
 type Schemas = components['schemas']
-
-/** A cluster's identity, also stored by `coffer wallet`. Ship it with your program, or save it after first use. */
-export interface Pin {
-  /** The cluster's name in request messages. */
-  cluster: string
-  /** SHA-256 of the genesis, in hex. */
-  genesis: string
-  /** Master public keys. If the cluster had none yet, the list is empty and the next `connect` fetches them. */
-  keys: { key: string; scheme: string; masterPub: string }[]
-  /** CAIP-2 IDs, by the chain names that derivation paths use. */
-  chains: Record<string, string>
-  /** Whether accounts also had P2TR addresses when the pin was made. */
-  taproot?: boolean
-  /** The newest keys that the pin has accepted after a key rotation. They replace `keys` in the derivation of addresses. */
-  rotated?: { generation: number; keys: Pin['keys'] }
-  /** The escrow guardians that the user has pinned with `coffer web --guardian`. `connect` never takes them from a node. */
-  guardians?: { name: string; key: string }[]
-  /** A protocol version that the cluster has reached, so that no node can claim an older one. `connect` sets it from version 6 on. */
-  protocol?: number
-}
-
-/** A connection to a cluster. It is the first argument of every function that calls a node. */
-export interface Coffer {
-  readonly nodes: readonly string[]
-  readonly pin: Pin
-  readonly grammar: Grammar
-  /** By asset ID. */
-  readonly assets: Readonly<Record<string, Asset>>
-  /** CAIP-2 IDs of the chains whose wallets may sign requests. */
-  readonly signers: readonly string[]
-  /** What the SDK keeps between calls. */
-  readonly link: Link
-}
-
-interface Link {
-  /** The chains of wallets according to the pin and the genesis, which no node can add to. */
-  known?: string[]
-  /** The check that each node belongs to the pinned cluster, completed or in progress. */
-  vouched: Map<string, Promise<void>>
-  /** The index of the node to try first, which is the last one that responded. */
-  at: number
-  /** The log index of the newest write, which later reads must include. */
-  seen: number
-  /** Signed messages that may still be executed, by ID. */
-  open: Map<string, { text: string; signed: Signed }>
-  /** The nonce that follows this program's last executed request, by account. */
-  nonces: Map<string, bigint>
-  turns: Turns
-  traffic: Traffic
-  /** IDs of the assets that votes listed, while their description comes from a single node. */
-  unconfirmed: Set<string>
-  /** The account to which a proof has linked each wallet. Another proof would add nothing, because a node can repeat an old one. */
-  proven: Map<string, string>
-  /** The highest protocol version that the genesis, the pin or any node has shown. It never falls. */
-  version: number
-  /** The highest verified epoch, and how many dishonest members it tolerates. It is the genesis's until a proof is verified. */
-  epoch: { number: number; f: number; proven: boolean }
-  onNewKeys?: ConnectOptions['onNewKeys']
-}
 
 export interface ConnectOptions {
   /** Node URLs. Give several, so that the SDK can check them against each other and fail over. */
@@ -117,44 +65,6 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
   return { ...c, ...(await genesis(c, signal)) }
 }
 
-/** From this protocol version on, a state root follows a request within about two seconds. Before, it takes up to a minute. */
-export const promptRootsVersion = 6
-
-function noteVersion(link: Link, version: number | undefined): void {
-  if (version && Number.isSafeInteger(version) && version > link.version) link.version = version
-}
-
-function pinOf(cluster: Schemas['Cluster']): Pin {
-  if (!Array.isArray(cluster.keys) || !Array.isArray(cluster.chains))
-    throw new CofferError('NO_ANSWER', 'a node did not identify its cluster')
-  return {
-    cluster: cluster.cluster,
-    genesis: cluster.genesis,
-    keys: cluster.keys.map(({ key, scheme, masterPub }) => ({ key, scheme, masterPub })),
-    chains: Object.fromEntries(cluster.chains.map(chain => [chain.name, chain.caip2])),
-    ...(cluster.chains.some(chain => chain.taproot) && { taproot: true }),
-  }
-}
-
-/** Throws if a node reports another cluster than the pinned one. */
-function compare(pin: Pin, named: Pin, node: string): void {
-  const differ = (what: string): never => {
-    throw new CofferError('PIN_MISMATCH', `${node} does not belong to the pinned cluster (its ${what} differs): do not use it`, { node })
-  }
-  if (named.cluster !== pin.cluster) differ('cluster ID')
-  if (named.genesis !== pin.genesis) differ('genesis')
-  if (named.keys.length === 0 && pin.keys.length > 0) {
-    throw new CofferError('NO_ANSWER', `${node} has just started and does not have the cluster's keys yet`, { node })
-  }
-  for (const key of pin.keys) {
-    const same = named.keys.find(other => other.key === key.key)
-    if (same?.masterPub !== key.masterPub || same.scheme !== key.scheme) differ(`master key ${key.key}`)
-  }
-  for (const [name, caip2] of Object.entries(pin.chains)) {
-    if (named.chains[name] !== caip2) differ(`ID for chain ${name}`)
-  }
-}
-
 /** Reads the brand, chains and assets from the genesis, which is verified against the pinned hash. */
 async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'grammar' | 'assets' | 'signers'>> {
   const [answer, listed, cluster] = await Promise.all([
@@ -186,7 +96,7 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
   // from the pinned keys. Transfers need more: see `confirmAsset`.
   for (const { id, symbol, decimals, chain, caip2, token = '', pool, stable } of listed.assets.filter(hasValidNames)) {
     if (!assets[id]) c.link.unconfirmed.add(id)
-    assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool } // 0.1.0 omits `stable`.
+    assets[id] ??= { id, symbol, decimals, chain, caip2, token, stable: stable === true, pool }
   }
   const spelled = Object.values(assets).filter(a => a.pool)
   // A wallet is placed on the first chain of its format, which decides its account. No node may put another before a pinned one.
@@ -205,161 +115,6 @@ async function genesis(c: Coffer, signal?: AbortSignal): Promise<Pick<Coffer, 'g
       pools: Object.fromEntries(spelled.map(a => [a.id, { symbol: a.symbol, decimals: a.decimals, chain: a.caip2 }])),
     },
   }
-}
-
-interface Call {
-  /** The `id` that the response must have. */
-  id?: string | undefined
-  body?: unknown
-  signal?: AbortSignal | undefined
-  /** The timeout for one node, in milliseconds. */
-  patience?: number
-  /** A successful response is a CSV file, which is returned as text. */
-  csv?: boolean
-  /** The CSV file must be limited to a period, which nodes of 0.3.0 ignore. */
-  period?: boolean
-  /** Converts the response. If it throws INVALID_ANSWER, the next node is asked. */
-  convert?: (answer: unknown) => unknown
-}
-
-/** The size limit of a response. */
-const maxAnswer = 16 << 20
-
-/** Waits until the node's rate limit allows another call. */
-export async function admitted(link: Link, node: string, post: boolean, signal?: AbortSignal): Promise<void> {
-  for (let wait = link.traffic.admit(node, post); wait > 0; wait = link.traffic.admit(node, post)) await pause(wait, signal)
-}
-
-export async function fetchOnce<T>(link: Link, node: string, path: string, call: Call): Promise<T> {
-  const { body, signal, patience = 10_000, csv, period } = call
-  await admitted(link, node, body !== undefined, signal)
-  const late = AbortSignal.timeout(patience)
-  const end = signal ? AbortSignal.any([signal, late]) : late
-  const init: RequestInit = { signal: end, redirect: 'error', credentials: 'omit' }
-  if (body !== undefined)
-    Object.assign(init, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
-  let answer: Response
-  let out: unknown
-  let file: string | undefined
-  try {
-    answer = await fetch(node + path, init)
-    link.traffic.observe(node, body !== undefined, answer)
-    const whole = await bounded(answer, end)
-    if (csv && answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) file = whole
-    else out = answer.status === 429 ? rateLimited(answer, whole) : JSON.parse(whole)
-  } catch (cause) {
-    signal?.throwIfAborted()
-    throw new CofferError('NO_ANSWER', `${node} did not respond`, { node, cause })
-  }
-  if (file !== undefined) {
-    if (!period || answer.headers.has('X-Period')) return file as T
-    throw new CofferError('UNAVAILABLE', `${node} runs a release that cannot limit a statement to a period`, { node, retryable: true })
-  }
-  if (answer.ok && !csv && typeof out === 'object' && out !== null) return out as T
-  throw errorOf(node, answer.status, out)
-}
-
-/** Converts the body of a node's unsuccessful response. */
-export function errorOf(node: string, status: number, body: unknown): CofferError {
-  const problem = body as Partial<Schemas['Problem']> | null
-  // Nodes always send `retryable`. An error without it comes from a proxy, which may have forwarded the call.
-  if (typeof problem?.code !== 'string' || typeof problem.retryable !== 'boolean')
-    return new CofferError('NO_ANSWER', `${node} did not respond like a Coffer node (HTTP status ${status})`, { node })
-  // A node can fail after it has forwarded a request, so an internal error counts as a lost response and not as a rejection.
-  if (problem.code === 'INTERNAL') problem.retryable = true
-  return new CofferError(problem.code as Code, problem.detail || wordsOf(problem.code), { ...problem, node })
-}
-
-/** The problem in a response with status 429. A proxy in front of the node may send one in any format. */
-function rateLimited(answer: Response, body: string): Partial<Schemas['Problem']> {
-  const problem = { code: 'OVERLOADED', retryable: true, retryAfter: retryAfterSeconds(answer.headers) } as const
-  try {
-    return { ...JSON.parse(body), ...problem }
-  } catch {
-    return problem
-  }
-}
-
-async function bounded(answer: Response, end: AbortSignal): Promise<string> {
-  let out = ''
-  for await (const part of pieces(answer, end)) {
-    out += part
-    if (out.length > maxAnswer) throw new Error('the response is too large')
-  }
-  return out
-}
-
-/**
- * Yields a response's text as it arrives, until the signal aborts. Not every browser can iterate over a body, and
- * Node.js 20 loses the signal passed to `fetch` after a garbage collection.
- */
-export async function* pieces(answer: Response, signal: AbortSignal): AsyncGenerator<string> {
-  const reader = answer.body?.getReader()
-  const words = new TextDecoder()
-  const stop = (): void => void reader?.cancel().catch(() => undefined)
-  if (signal.aborted) stop()
-  else signal.addEventListener('abort', stop, { once: true })
-  try {
-    for (let next = await reader?.read(); next && !next.done; next = await reader?.read()) yield words.decode(next.value, { stream: true })
-  } finally {
-    signal.removeEventListener('abort', stop)
-    await reader?.cancel().catch(() => undefined)
-  }
-}
-
-/** A node with more log entries than this left to apply has just started, and shows outdated balances. */
-const maxLag = 1000
-
-/** Resolves once a node is known to belong to the pinned cluster and to have caught up. */
-export function vouch(c: Coffer, node: string): Promise<void> {
-  const before = c.link.vouched.get(node)
-  if (before) return before
-  const now = fetchOnce<Schemas['Cluster']>(c.link, node, '/v1/cluster', {}).then(cluster => {
-    compare(c.pin, pinOf(cluster), node)
-    noteVersion(c.link, cluster.ledgerVersion)
-    if ((cluster.lag ?? 0) > maxLag) throw new CofferError('NO_ANSWER', `${node} has just started and is still catching up`, { node })
-  })
-  c.link.vouched.set(node, now)
-  now.catch(e => {
-    if (e?.code !== 'PIN_MISMATCH') c.link.vouched.delete(node)
-  })
-  return now
-}
-
-/** A call that an overloaded node rejected is retried once, if the requested wait is no longer than this. */
-const maxRetrySeconds = 5
-
-/** Calls the nodes, and retries once after the wait that an overloaded node requests. */
-export async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<T> {
-  try {
-    return await askInTurn(c, path, call)
-  } catch (e) {
-    if (!(e instanceof CofferError && e.code === 'OVERLOADED' && e.retryAfter && e.retryAfter <= maxRetrySeconds)) throw e
-    await pause(1000 * e.retryAfter, call.signal)
-    return askInTurn(c, path, call)
-  }
-}
-
-/** Calls the nodes in turn until one responds or returns an error that is not retryable. */
-async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
-  const from = c.link.at
-  let last: unknown
-  for (let i = 0; i < c.nodes.length; i++) {
-    const at = (from + i) % c.nodes.length
-    try {
-      await vouch(c, c.nodes[at]!)
-      const out = await fetchOnce<T>(c.link, c.nodes[at]!, path, call)
-      if (call.id !== undefined && (out as { id?: unknown }).id !== call.id)
-        throw new CofferError('NO_ANSWER', `${c.nodes[at]} returned a different account than the one requested`, { node: c.nodes[at]! })
-      const converted = call.convert ? (call.convert(out) as T) : out
-      c.link.at = at
-      return converted
-    } catch (e) {
-      if (!(e instanceof CofferError && e.retryable)) throw e
-      last = e
-    }
-  }
-  throw last
 }
 
 type Gets = {
@@ -413,126 +168,40 @@ export async function pools(c: Coffer): Promise<Pool[]> {
   return namedPools(c.assets, (await read(c, '/v1/pools')).pools)
 }
 
-/** Computes the ID of a wallet's own account, even if it is not open. The signer is a plain address or CAIP-10. */
-export function accountOf(c: Coffer, signer: string): string {
-  return accountId(c.pin.cluster, signerOn(c.signers, signer))
-}
-
 /** Returns positions, health and the next nonce. Its `addresses` are unverified, so use `depositAddress` to pay. */
 export function account(c: Coffer, id: string): Promise<Answer<'/v1/accounts/{id}'>> {
   return read(c, '/v1/accounts/{id}', { id })
-}
-
-/**
- * Fails unless the nodes agree on an asset that is not in the genesis. A wallet builds its transfer from the asset's token and decimals,
- * so one node could otherwise have it send another token or amount. All nodes that respond must agree, and at least two of several.
- */
-export async function confirmAsset(c: Coffer, asset: Asset): Promise<void> {
-  if (c.nodes.length === 1 || !c.link.unconfirmed.has(asset.id)) return
-  const lists = await askAll(c, (node, signal) => fetchOnce<Schemas['Assets']>(c.link, node, '/v1/assets', { signal }))
-  const fields = ['id', 'symbol', 'decimals', 'chain', 'caip2', 'token'] as const
-  if (!lists.every(list => list.assets?.some(other => fields.every(name => (other[name] ?? '') === asset[name]))))
-    throw new CofferError('NODES_DISAGREE', `the nodes describe the asset ${asset.id} differently`)
-  if (lists.length < 2) throw new CofferError('NO_ANSWER', `no second node confirmed the description of the asset ${asset.id}`)
-  c.link.unconfirmed.delete(asset.id)
-}
-
-/**
- * Fails if a node denies that an account has an address, unless two nodes confirm it. An address can be derived correctly and still be
- * unwatched: the account may never have been opened, or the cluster may not use Taproot. Nodes that are down do not delay a repayment.
- */
-export async function confirmWatched(c: Coffer, id: string, hasAddress: (account: Schemas['Account']) => boolean): Promise<void> {
-  if (c.nodes.length === 1) return
-  for (let tries = 0; ; tries++) {
-    let [confirming, denying] = [0, 0]
-    const answers = c.nodes.map(async node => {
-      await vouch(c, node)
-      // Without minIndex, because a node that reported a false log index could silence the others with it.
-      const known = await found(fetchOnce<Schemas['Account']>(c.link, node, `/v1/accounts/${id}`, {}))
-      if (known && hasAddress(known)) confirming++
-      else denying++
-      if (confirming < 2) throw new Error('not confirmed yet')
-    })
-    await Promise.any(answers).catch(() => undefined)
-    if (confirming >= 2 || denying === 0) return
-    if (tries === 4) throw new CofferError('NO_ANSWER', 'no second node confirmed the deposit address: try again in a moment')
-    await pause(500) // A node may be a moment behind.
-  }
-}
-
-/** What one node lists for a wallet. Nodes up to release 0.3.0 list no loans. */
-interface Listed {
-  accounts: string[]
-  loans?: string[]
-  escrows?: string[]
-}
-
-const accountIds = (ids: unknown): string[] =>
-  Array.isArray(ids) ? [...new Set(ids.filter(id => typeof id === 'string' && /^[0-9a-f]{32}$/.test(id)))] : []
-
-/** Asks for a wallet's accounts through `get`, which reads one path. Older nodes have only the search. */
-export async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
-  const [wallet, since] = [encodeURIComponent(signer), `minIndex=${c.link.seen}`]
-  const list = (await found(get(`/v1/wallets/${wallet}?${since}`), 'UNKNOWN_PATH')) as Listed | undefined
-  if (list) return { accounts: accountIds(list.accounts), loans: accountIds(list.loans), escrows: accountIds(list.escrows) }
-  const search = (await found(get(`/v1/search?q=${wallet}&${since}`), 'UNKNOWN_PATH')) as Schemas['Finds'] | undefined
-  return { accounts: accountIds(search?.finds.filter(f => f.kind === 'wallet' && f.id === signer).map(f => f.account)) }
 }
 
 /** The accounts of one wallet, by ID. */
 export interface WalletAccounts {
   /** The account that the wallet opened, followed by the one that it is linked to. It may have either, both or none. */
   accounts: string[]
-  /** Its simple loans, in the order of their nonces. Undefined if the node is too old to list them: use `loansOf` then. */
+  /** Its simple loans, in the order of their nonces. Undefined if the node is older than release 0.4.0. */
   loans: string[] | undefined
   /** Its escrow loans, in the order of their nonces. It is absent if there are none. */
   escrows?: string[]
 }
 
-/** The most nonces among which a node looks for a wallet's loans. */
-export const maxLoanNonce = 8192
-
 /**
  * Looks up a wallet's accounts. The IDs of its own account and loans are checked by deriving them. A link needs a certified proof,
- * for which a new link waits about a minute. All nodes that respond must also confirm it, and at least two of several.
+ * for which a new link waits a few seconds, or a minute before protocol version 6. If several nodes are configured, f + 1 of them
+ * must also confirm that the link is current.
  */
 export async function accountsOf(c: Coffer, signer: string, signal?: AbortSignal): Promise<WalletAccounts> {
   const wallet = signerOn(c.signers, signer)
-  const own = accountOf(c, wallet)
   const { accounts, loans, escrows = [] } = await listed(c, wallet, path => ask(c, path, { signal }))
-  const linked = accounts.find(id => id !== own)
-  if (linked) await confirmLink(c, wallet, linked, accounts.includes(own), signal)
   return {
-    accounts: [...accounts.filter(id => id === own), ...(linked ? [linked] : [])],
+    accounts: await verifiedAccounts(c, wallet, accounts, signal),
     loans: loans && derivable(c, wallet, loans),
     ...(escrows.length > 0 && { escrows: derivable(c, wallet, escrows, escrowId) }),
   }
 }
 
-/** Returns the IDs that belong to the wallet's loans, in the order of their nonces. */
-export function derivable(c: Coffer, wallet: string, ids: string[], idOf = loanId): string[] {
-  const unchecked = new Set(ids)
-  const derived: string[] = []
-  for (let nonce = 0; nonce < maxLoanNonce && unchecked.size > 0; nonce++) {
-    const id = idOf(c.pin.cluster, wallet, BigInt(nonce))
-    if (unchecked.delete(id)) derived.push(id)
-  }
-  return derived
-}
-
-/** Fails unless the wallet is linked to the account. That check needs elliptic curves, so it is loaded only for a linked wallet. */
-async function confirmLink(c: Coffer, wallet: string, account: string, hasOwn: boolean, signal?: AbortSignal): Promise<void> {
-  const { verifyLink } = await import('./keys/linked.js')
-  const isOwnLoan = (): boolean => [loanId, escrowId].some(idOf => derivable(c, wallet, [account], idOf).length > 0)
-  await verifyLink(
-    c,
-    { wallet, account, hasOwn, isOwnLoan },
-    {
-      lists: () => askAll(c, (node, end) => listed(c, wallet, path => fetchOnce(c.link, node, path, { signal: end })), signal),
-      get: (node, path) => fetchOnce(c.link, node, path, { signal }),
-      pause: millis => pause(millis, signal),
-    },
-  )
+/** Verifies the accounts that one node has listed. That needs much code, which is loaded only for a linked wallet. */
+async function verifiedAccounts(c: Coffer, wallet: string, accounts: string[], signal?: AbortSignal): Promise<string[]> {
+  if (accounts.every(id => id === accountOf(c, wallet))) return accounts
+  return (await import('./keys/linked.js')).verifyLink(c, wallet, accounts, signal)
 }
 
 /** The account for which a wallet signs: the one that it opened, else the one that it is linked to, else the one that it would open. */
@@ -540,10 +209,7 @@ export async function findAccount(c: Coffer, signer: string, signal?: AbortSigna
   const wallet = signerOn(c.signers, signer)
   const own = accountOf(c, wallet)
   const { accounts } = await listed(c, wallet, path => ask(c, path, { signal }))
-  const [linked] = accounts
-  if (!linked || accounts.includes(own)) return own
-  await confirmLink(c, wallet, linked, false, signal)
-  return linked
+  return accounts.includes(own) ? own : ((await verifiedAccounts(c, wallet, accounts, signal))[0] ?? own)
 }
 
 /** How many accounts are read at once. */
@@ -553,23 +219,12 @@ const readsAtOnce = 20
 export async function loansOf(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
   const wallet = signerOn(c.signers, signer)
   const list = await listed(c, wallet, path => ask(c, path))
-  if (!list.loans) return probeLoans(c, signer)
+  if (!list.loans) throw new CofferError('UNKNOWN_PATH', 'the node is too old to list the loans of a wallet: use another node')
   const ids = derivable(c, wallet, list.loans)
   const loans = []
   for (let i = 0; i < ids.length; i += readsAtOnce)
     loans.push(...(await Promise.all(ids.slice(i, i + readsAtOnce).map(id => found(account(c, id))))))
   return loans.filter(a => a !== undefined)
-}
-
-/** Finds loans on a node that cannot list them, by trying the IDs that follow from ascending nonces. */
-async function probeLoans(c: Coffer, signer: string): Promise<Answer<'/v1/accounts/{id}'>[]> {
-  const loans = []
-  for (let from = 0; ; from += 20) {
-    const ids = Array.from({ length: 20 }, (_, i) => loanId(c.pin.cluster, signerOn(c.signers, signer), BigInt(from + i)))
-    const known = (await Promise.all(ids.map(id => found(account(c, id))))).filter(a => a !== undefined)
-    if (known.length === 0) return loans
-    loans.push(...known)
-  }
 }
 
 /** Returns what became of an account's collateral and debt: interest, liquidations, sales and write-offs. It needs a node of 0.5.0. */
@@ -613,16 +268,6 @@ export function why(c: Coffer, of: { outflow: number } | { request: string }): P
   return 'outflow' in of ? read(c, '/v1/outflows/{id}/why', { id: of.outflow }) : read(c, '/v1/requests/{id}/why', { id: of.request })
 }
 
-/** Resolves to undefined if the node reports the `unknown` code. */
-export async function found<T>(answer: Promise<T>, unknown: Code = 'UNKNOWN_ACCOUNT'): Promise<T | undefined> {
-  try {
-    return await answer
-  } catch (e) {
-    if (e instanceof CofferError && e.code === unknown) return undefined
-    throw e
-  }
-}
-
 /** How long the other nodes may take once one has responded. */
 const stragglerMillis = 3000
 
@@ -647,19 +292,4 @@ export async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal
   const refused = answers.flatMap(a => (a.status === 'rejected' ? [a.reason] : []))
   if (values.length === 0) throw refused.find(e => e instanceof CofferError && !e.retryable) ?? refused[0]
   return values
-}
-
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => {
-      clearTimeout(timer)
-      reject(signal?.reason)
-    }
-    const timer = setTimeout(() => {
-      signal?.removeEventListener('abort', stop)
-      resolve()
-    }, ms)
-    if (signal?.aborted) stop()
-    else signal?.addEventListener('abort', stop, { once: true })
-  })
 }

@@ -1,7 +1,9 @@
 /** Decides whether a fact that a payer relies on is confirmed: by a certified proof, or by more nodes than may be dishonest. */
-import { type Coffer, fetchOnce, pause, vouch } from './client.js'
+
 import { CofferError } from './codes.js'
+import type { Coffer } from './connection.js'
 import type { Row } from './keys/proof.js'
+import { fetchOnce, pause, vouch } from './transport.js'
 
 /**
  * Calls all nodes of the pinned cluster at once, and ignores their errors. It returns when all calls have ended, or when one of
@@ -60,7 +62,8 @@ export const nodesNeeded = (c: Coffer): number => Math.max(c.link.epoch.f, 1) + 
 
 /** Limits the wait for the current epoch, because a silent node would prolong it when the account has no proof yet. */
 const epochMillis = 2000
-const retryMillis = 500
+/** The pause before the nodes are asked again, because one may be a moment behind. */
+export const retryMillis = 500
 
 interface Options {
   /** An account whose proof shows the current epoch, whose f may differ from that of the genesis. */
@@ -126,4 +129,38 @@ function readNode<T>(c: Coffer, node: string, path: string, signal: AbortSignal,
 /** Reads a path from one node, with every write that was acknowledged before the call. Without a leader, it fails in two seconds. */
 export function linearizable<T>(c: Coffer, node: string, path: string, end: AbortSignal): Promise<T> {
   return readNode(c, node, path, end, { consistency: 'linearizable', wait: '2s' })
+}
+
+/**
+ * Confirms a fact that a borrower needs even while the cluster has no leader. `read` reads paths from one node through `get`.
+ * If too few nodes can read linearizably, their local state counts, unless a linearizable answer contradicts it.
+ */
+export async function confirmedRead<T>(
+  c: Coffer,
+  what: string,
+  read: (get: <A>(path: string) => Promise<A>, node: string) => Promise<T | undefined>,
+  options: Options = {},
+): Promise<Confirmed<T>> {
+  let current: T | undefined
+  let leaderless = false
+  const readCurrent = async (node: string, end: AbortSignal): Promise<T | undefined> => {
+    try {
+      const value = await read(path => linearizable(c, node, path, end), node)
+      if (value !== undefined) current = value
+      return value
+    } catch (e) {
+      leaderless ||= e instanceof CofferError && e.retryable && e.code !== 'NO_ANSWER'
+      throw e
+    }
+  }
+  try {
+    return await confirmed(c, what, readCurrent, options)
+  } catch (e) {
+    if (!(leaderless && e instanceof CofferError && e.code === 'NO_ANSWER')) throw e
+  }
+  const { value } = await confirmed(c, what, (node, end) => read(path => readNode(c, node, path, end, {}), node), {
+    signal: options.signal,
+  })
+  if (current !== undefined && keyOf(current) !== keyOf(value)) throw disagreement(what)
+  return { value, verified: false }
 }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { certifiedRow, confirmed, linearizable } from '../src/confirm.js'
-import { type Coffer, connect, read } from '../src/index.js'
+import { accountOf, type Coffer, connect, findAccount, read } from '../src/index.js'
+import { depositAddress } from '../src/keys/index.js'
 import { provenRow } from '../src/keys/proof.js'
 import { certify, genesisOf } from './certified.js'
 import { Cluster, type Lie, pin, proven } from './mock.js'
@@ -117,4 +118,75 @@ test('a stored pin keeps a node from claiming a protocol version before 6', asyn
   const stored = (await connect(c)).pin
   ledgerVersion = 5
   assert.equal((await connect({ nodes: c.nodes, pin: stored })).link.version, 6)
+})
+
+const signer = 'eip155:1337:0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
+const proof = (...members: number[]) => ({ '/proof': { proof: certify(id, [signer], { members, rootHeight: members.length }) } })
+const [linked, unlinked] = [{ '/wallets/': { accounts: [id] } }, { '/wallets/': { accounts: [] } }]
+const noLeader = { linearizable: { code: 'TIMEOUT', retryable: true } }
+const unknown = { [id]: { code: 'UNKNOWN_ACCOUNT', retryable: false } }
+const truthful = serves({})
+const address = (c: Coffer, purpose: 'supply' | 'repay') => depositAddress(c, { account: id, asset: 'btc', purpose })
+/** The genesis of these clusters has no assets. */
+const withBitcoin = async (...args: Parameters<typeof start>): Promise<Coffer> => ({
+  ...(await start(...args)),
+  assets: { btc: { id: 'btc', symbol: 'BTC', decimals: 8, chain: 'btc', caip2: pin.chains.btc, token: '', stable: false, pool: true } },
+})
+
+test('two of five nodes can neither restore a removed link nor block the wallet where f is 2', async t => {
+  const [replays, denies] = [serves({ ...linked, ...proof(7) }), serves(unlinked, 50)]
+  const c = await start(t, 7, replays, replays, denies, denies, denies)
+  assert.equal(await findAccount(c, signer), accountOf(c, signer))
+})
+
+test("a link is confirmed again if its account's proof shows a larger committee", async t => {
+  // The first list names an account without a proof, so that the client keeps the f of the genesis.
+  const replays: Lie = (path, ...rest) =>
+    serves(path.includes('linearizable') ? linked : { '/wallets/': { accounts: ['cd'.repeat(16)] }, ...proof(4) })(path, ...rest)
+  const denies = serves({ ...unlinked, ...proof(4, 7) }, 50)
+  const c = await start(t, 4, replays, replays, denies, denies, denies)
+  assert.equal(await findAccount(c, signer), accountOf(c, signer))
+})
+
+test('a link is found without a leader, unless a linearizable answer contradicts it', async t => {
+  const stale = serves({ ...noLeader, ...linked, ...proof(4) })
+  assert.equal(await findAccount(await start(t, 4, stale, stale, down), signer), id)
+  await assert.rejects(findAccount(await start(t, 4, stale, stale, serves(unlinked, 50)), signer), { code: 'NODES_DISAGREE' })
+})
+
+test('two of five nodes cannot pretend that an account is open where f is 2, even without a leader', async t => {
+  const denies = serves({ ...noLeader, ...unknown })
+  await assert.rejects(address(await withBitcoin(t, 7, truthful, truthful, denies, denies, denies), 'supply'), { code: 'NO_ANSWER' })
+})
+
+test('a proof overrules the denial of a repayment address only in place of nodes that are down', async t => {
+  const [proves, denies] = [serves(proof(4)), serves(unknown)]
+  await address(await withBitcoin(t, 4, proves, denies, down), 'repay')
+  const refused = async (purpose: 'supply' | 'repay', ...nodes: Lie[]) =>
+    assert.rejects(address(await withBitcoin(t, 4, ...nodes), purpose), { code: 'NO_ANSWER' })
+  await Promise.all([
+    refused('repay', truthful, denies, down),
+    refused('repay', proves, denies),
+    refused('repay', proves, denies, denies, down),
+    refused('supply', proves, denies, down),
+  ])
+})
+
+test('from protocol version 6 on, the only node must prove an account before it receives a deposit', async t => {
+  let now = Date.now()
+  t.mock.method(Date, 'now', () => now)
+  let proofs = [{}, proof(4)]
+  const c = await withBitcoin(t, 4, (path, ...rest) => {
+    if (!path.endsWith('/proof')) return false
+    now += 6000
+    return serves(proofs.shift() ?? {})(path, ...rest)
+  })
+  await address(c, 'supply')
+  assert.equal(proofs.length, 2, 'an older cluster would take a minute')
+  c.link.version = 6
+  await address(c, 'supply')
+  assert.equal(proofs.length, 0)
+  proofs = []
+  await assert.rejects(address(c, 'supply'), /no proof/)
+  await address(c, 'repay')
 })

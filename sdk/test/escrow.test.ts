@@ -112,7 +112,7 @@ test('escrow 05: a node with another address, invalid terms or an escrow that th
     await assert.rejects(fund(t, [{ ...honest, terms: { ...terms, ...lie } }]), /terms of the escrow are invalid/)
   await assert.rejects(fund(t, [{ ...honest, phase: 'CLOSED' }]), /has ended/)
   const shifted = { ...terms, openedHeight: 501, exitHeight: 9141 }
-  await assert.rejects(fund(t, [{ ...honest, terms: shifted, address: addressOf(shifted) }, honest]), /no second node confirmed/)
+  await assert.rejects(fund(t, [{ ...honest, terms: shifted, address: addressOf(shifted) }, honest]), /too few nodes confirmed/)
 })
 
 test('escrow 05: a wallet that tweaks its key gets no address shown', async t => {

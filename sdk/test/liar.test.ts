@@ -11,7 +11,6 @@ import {
   connect,
   findAccount,
   loanId,
-  loansOf,
   prepare,
   read,
   submit,
@@ -223,15 +222,8 @@ test('a proof', async t => {
   await assert.rejects(proof(c, proven), is('PROOF_INVALID'), 'a digit')
 })
 
-test("a wallet's loans are found from nothing, and reads come in whole coins", async t => {
-  const { cluster, c } = await between(t)
-  assert.deepEqual(await loansOf(c, wallet.signer), [])
-  const ids = [0n, 3n, 21n, 41n].map(n => loanId(pin.cluster, wallet.signer, n)) // The others were pruned.
-  for (const loan of ids) cluster.nonces.set(loan, 1n)
-  assert.deepEqual(
-    (await loansOf(c, wallet.signer)).map(a => a.id),
-    ids,
-  )
+test('reads come in whole coins', async t => {
+  const { c } = await between(t)
   const first = await activities(c, id)
   const rest = await activities(c, id, { cursor: first.next! })
   assert.deepEqual(

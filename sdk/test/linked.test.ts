@@ -27,11 +27,11 @@ async function start(t: TestContext, ...lies: Lie[]) {
   return connect({ nodes: cluster.nodes.map(n => n.url), pin: { ...pin, ...identity } })
 }
 
-/** A node that has only the search, as in release 0.3.0, and names this account for the signer. */
+/** A node that names this account for the signer. */
 const names =
   (id: string, proof: () => string | undefined): Lie =>
   (path, _, to) => {
-    if (path.startsWith('/v1/search')) return to.end(JSON.stringify({ finds: [{ kind: 'wallet', id: signer, account: id }] }))
+    if (path.startsWith('/v1/wallets/')) return to.end(JSON.stringify({ accounts: [id] }))
     if (path.startsWith(`/v1/accounts/${address}`)) return to.end(JSON.stringify({ id }))
     if (!path.endsWith('/proof')) return false
     const hex = proof()
@@ -58,8 +58,9 @@ test('a linked wallet signs for its account, although one node withholds or forg
   )
   const { command } = await prepare(c, { action: 'Cancel', signer })
   assert.deepEqual([command.account, command.nonce], [linked, 7n])
+  const proofs = honest.mock.callCount()
   assert.deepEqual((await accountsOf(c, signer)).accounts, [linked])
-  assert.equal(honest.mock.callCount(), 1)
+  assert.equal(honest.mock.callCount(), proofs)
 })
 
 test('a new link is used once it is certified', async t => {

@@ -21,7 +21,9 @@ async function rotated(t: TestContext, pin: Pin = vectors.pin) {
     if (path.startsWith('/v1/accounts')) answer.addresses = [said.address]
   })
   const stored: Pin[] = []
-  return { said, stored, c: await connect({ nodes: [node.url], pin, onNewKeys: next => stored.push(structuredClone(next)) }) }
+  const c = await connect({ nodes: [node.url], pin, onNewKeys: next => stored.push(structuredClone(next)) })
+  c.link.version = 5 // The vectors have no account proof, which a deposit needs from protocol version 6 on.
+  return { said, stored, c }
 }
 
 test('a deposit address follows the signed keys, and the pin is handed over once', async t => {

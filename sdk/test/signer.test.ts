@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { accountOf, CofferError, connect, loansOf, prepare, submit } from '../src/index.js'
+import { accountOf, CofferError, connect, prepare, submit } from '../src/index.js'
 import { signerOn, withScheme } from '../src/signer.js'
 import { Cluster } from './mock.js'
 import { testWallet } from './wallet.js'
@@ -40,7 +40,6 @@ test('requests take a plain address and a string signature', async t => {
   const c = await connect({ nodes: [(await cluster.add(t)).url] })
   const [wallet, other] = [testWallet(), testWallet()]
   assert.equal(accountOf(c, wallet.address), accountOf(c, wallet.signer))
-  assert.deepEqual(await loansOf(c, wallet.address), [])
 
   const opening = await prepare(c, { action: 'Open account', signer: wallet.address })
   const signed = await wallet.sign(opening.text)

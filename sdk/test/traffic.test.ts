@@ -40,7 +40,7 @@ test('loans are found without probing, and a node cannot add the loan of somebod
   const { cluster, c, paths } = await start(t, lists([], [linked, ...ids]))
   for (const id of [linked, ...ids]) cluster.nonces.set(id, 1n)
   assert.deepEqual(
-    (await loansOf(c, signer)).map(a => a.id),
+    (await loansOf(c, address)).map(a => a.id),
     ids,
   )
   assert.equal(paths.length, 1 + ids.length)

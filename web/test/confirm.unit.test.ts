@@ -17,13 +17,17 @@ function client(t: TestContext, ...answers: (object | undefined)[]): Coffer {
     return Response.json(answer)
   })
   const vouched = new Map(nodes.map(node => [node, Promise.resolve()]))
-  return { nodes, assets: {}, link: { at: 0, seen: 0, vouched, traffic: new Traffic() } } as unknown as Coffer
+  return {
+    nodes,
+    assets: {},
+    link: { epoch: { number: 1, f: 1, proven: true }, at: 0, seen: 0, vouched, traffic: new Traffic() },
+  } as unknown as Coffer
 }
 
 test('one node cannot lead a search to the account of a stranger', async t => {
   const finds = (id: string) => ({ finds: [{ kind: 'account', id, account: id }] })
   assert.equal(await search(client(t, finds(stranger), finds(own), finds(own)), own), `#/account/${own}`)
-  await assert.rejects(search(client(t, finds(stranger), undefined), own), unconfirmed)
+  await assert.rejects(search(client(t, finds(stranger), undefined), own), { code: 'NO_ANSWER' })
   assert.equal(await search(client(t, finds(own), undefined, finds(stranger), finds(own)), own), `#/account/${own}`)
   assert.equal(await search(client(t, finds(own)), own), `#/account/${own}`)
 })
@@ -50,6 +54,13 @@ test('one node can neither replace nor hide the terms of a loan', async t => {
   }
   assert.deepEqual(await agreedTerms(client(t, { id: own }, loan(signed), loan(signed)), own), signed)
   assert.deepEqual(await agreedTerms(client(t, loan(signed)), own), signed)
+})
+
+test('two nodes cannot replace the terms of a loan where f is 2', async t => {
+  const [lie, truth] = [loan({ ...signed, to: 'thief' }), loan(signed)]
+  const c = client(t, lie, lie, truth, truth, truth)
+  c.link.epoch.f = 2
+  assert.deepEqual(await agreedTerms(c, own), signed)
 })
 
 test('a false log index does not keep honest nodes from confirming the terms', async t => {

@@ -67,7 +67,7 @@ test('the borrowed amount has the decimals of the terms', () => {
 })
 
 test('the amount that a borrower reviews on another device is the one that the address commits to', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, assets: { 'usdt.eth': usdt } } as unknown as Coffer
+  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': usdt } } as unknown as Coffer
   const view = viewWith({ usdt: { pool: 'x' }, listed: { symbol: 'USDT', decimals: 8 } })
   const agreement = reviewed(c, loan)
   assert.ok((await resume(c, loan, { ...agreement, height: 500, guardians: vector.terms.guardians })).verified)

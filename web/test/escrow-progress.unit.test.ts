@@ -18,7 +18,7 @@ const loanWith = (fields: object) =>
   }) as unknown as EscrowLoan
 
 test('after an address was shown, other terms for the same loan are refused', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
+  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
   const loan = loanWith({ phase: 'ACTIVE' })
   const confirmed = { ...reviewed(c, loan), height: 500, guardians: vector.terms.guardians }
   const { verified } = await resume(c, loan, confirmed)

@@ -33,7 +33,7 @@ const shown = (fields: object) => {
 }
 
 test('escrow 05: after a reload, the address needs the same terms, a valid proof and a saved kit', async () => {
-  const c = { nodes: ['http://127.0.0.1'], pin: {}, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
+  const c = { nodes: ['http://127.0.0.1'], pin: {}, link: { version: 5 }, assets: { 'usdt.eth': { decimals: 6 } } } as unknown as Coffer
   const loan = loanWith({ phase: 'WAITING' })
   const confirmed = { ...reviewed(c, loan), height: 500, guardians: vector.terms.guardians }
   const reached = async (progress: object, of = loan) => Object.keys(await resume(c, of, progress)).at(-1)

@@ -234,7 +234,7 @@ async function lieAboutReturnAddress(c: Coffer, give: Pool, take: Pool) {
 
   silent = true
   await page.reload()
-  await page.getByText('The deposit address appears once two nodes confirm').waitFor()
+  await page.getByText('The deposit address appears once enough nodes confirm').waitFor()
   await page.waitForResponse(response => response.url().startsWith(`${liar}/v1/accounts/${id}?`) || response.url().endsWith(id))
   assert.deepEqual([await showsThief(), (await recorded(page)).requests], [false, []])
   silent = false

@@ -1,8 +1,9 @@
 /** The only way to an escrow's address: verify its terms, prove that the wallet can sign, and save the recovery kit. */
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { toUnits } from '../amount.js'
-import { type Coffer, confirmWatched } from '../client.js'
+import type { Coffer } from '../client.js'
 import { CofferError } from '../codes.js'
+import { confirmWatched } from '../keys/payable.js'
 import { pinnedGeneration } from '../keys/rotation.js'
 import type { Fields } from '../text.js'
 import type { Contract } from './contract.js'

@@ -6,12 +6,12 @@ import { keccak_256 } from '@noble/hashes/sha3.js'
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { base58, bech32, bech32m } from '@scure/base'
 import { checksummed, icpAccount, principalOf } from '../address.js'
-import { confirmAsset, confirmWatched } from '../client.js'
 import { isCode } from '../codes.js'
 import { type Coffer, CofferError, type Pin, read } from '../index.js'
 import { allAddresses, familyOf } from '../networks.js'
 import { utxoNamed, utxoOf } from '../utxo.js'
 import { head } from './cbor-head.js'
+import { confirmAsset, confirmWatched } from './payable.js'
 import { followKeys, pinnedGeneration } from './rotation.js'
 
 /** Coins sent to a supply address are supplied and earn interest. Coins sent to a repay address repay debt. */
@@ -95,7 +95,7 @@ async function confirmedAddress(c: Coffer, of: { account: string; asset: string;
   const asset = Object.hasOwn(c.assets, of.asset) ? c.assets[of.asset] : undefined
   if (!asset)
     throw new CofferError('UNKNOWN_POOL', `unknown asset ${JSON.stringify(of.asset)}: the assets are ${Object.keys(c.assets).join(', ')}`)
-  await confirmAsset(c, asset)
+  await confirmAsset(c, asset, of.account)
   // A wallet sends on the asset's network, which must be the one that the chain's name stands for.
   if (Object.entries(c.pin.chains).some(([name, caip2]) => (name === asset.chain) !== (caip2 === asset.caip2)))
     throw new CofferError('PIN_MISMATCH', `a node places the asset ${asset.id} on another network than the pinned one: do not use it`)
@@ -113,7 +113,10 @@ async function confirmedAddress(c: Coffer, of: { account: string; asset: string;
   )
   const isOwn = (a: typeof named): boolean => Object.entries(own).every(([field, value]) => a[field as keyof typeof a] === value)
   if (!isOwn(named)) throw new CofferError('ADDRESS_MISMATCH')
-  await confirmWatched(c, of.account, known => allAddresses(known).some(isOwn))
+  await confirmWatched(c, of.account, known => allAddresses(known).some(isOwn), {
+    repayment: of.purpose === 'repay',
+    pinned: !own.taproot || c.pin.taproot === true,
+  })
   // Tokens on the Internet Computer do not support 64-digit account identifiers.
   return asset.token && own.icrc1 ? { ...own, address: own.icrc1 } : own
 }

@@ -1,5 +1,5 @@
 /** The connected wallet's account, which may not be open yet, and all pools. */
-import { account, accountOf, accountsOf, activities, type Coffer, CofferError, loansOf, pools, read } from 'coffer-sdk'
+import { account, accountOf, accountsOf, activities, type Coffer, CofferError, pools, read } from 'coffer-sdk'
 import type { Live } from './cluster.svelte.ts'
 import type { Holding } from './portfolio.ts'
 import type { Schemas } from './types.ts'
@@ -29,8 +29,6 @@ function cached<T>(maxAgeMillis: number, lookUp: (c: Coffer, signer: string) => 
 }
 
 const walletAccounts = cached(10_000, accountsOf)
-/** Nodes of earlier releases cannot list a wallet's loans, and probing for them takes 20 calls or more. */
-const probedLoans = cached(300_000, async (c, signer) => (await loansOf(c, signer)).map(a => a.id))
 
 /** The account that the wallet opened, if it exists. It has no controller if it received coins after the ledger had pruned it. */
 const openedAccount = cached(60_000, async (c, signer) => {
@@ -75,8 +73,8 @@ async function readHoldings(c: Coffer, ids: string[], withActivities: boolean): 
 }
 
 async function loanIds(c: Coffer, signer: string): Promise<string[]> {
-  const { loans, escrows = [] } = await walletAccounts(c, signer)
-  return [...(loans ?? (await probedLoans(c, signer))), ...escrows]
+  const { loans = [], escrows = [] } = await walletAccounts(c, signer)
+  return [...loans, ...escrows]
 }
 
 /** A wallet's simple loans and escrow loans, without their activities. */

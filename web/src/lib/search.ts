@@ -1,6 +1,7 @@
 import { type Coffer, read } from 'coffer-sdk'
+import { confirmedRead } from 'coffer-sdk/confirm.ts'
 import { parseReceipt } from 'coffer-sdk/unsigned/receipt.ts'
-import { agreed } from './confirm.ts'
+import type { Schemas } from './types.ts'
 import { receiptPage, verifiedPage } from './unsigned.ts'
 
 /** The page that shows the first result for a query, if there is one. */
@@ -14,13 +15,15 @@ export async function search(c: Coffer, q: string): Promise<string | undefined> 
 }
 
 async function confirmedPage(c: Coffer, q: string): Promise<string | undefined> {
-  const page = await firstPage(c, q)
+  const page = firstPage(await read(c, '/v1/search', { q }))
   // An account's page leads to its deposit addresses, so one node must not be able to choose the account.
-  return page?.startsWith('#/account/') && c.nodes.length > 1 ? agreed(c, 'this search result', node => firstPage(node, q)) : page
+  if (!page?.startsWith('#/account/') || c.nodes.length === 1) return page
+  const path = `/v1/search?${new URLSearchParams({ q })}`
+  const account = /^#\/account\/([0-9a-f]{32})$/.exec(page)?.[1]
+  return (await confirmedRead(c, 'this search result', get => get<Schemas['Finds']>(path).then(firstPage), { account })).value
 }
 
-async function firstPage(c: Coffer, q: string): Promise<string | undefined> {
-  const { finds } = await read(c, '/v1/search', { q })
+function firstPage({ finds }: Pick<Schemas['Finds'], 'finds'>): string | undefined {
   const [first] = finds
   if (first?.kind === 'outflow') return `#/payout/${first.id}`
   // An exchange pays many customers in one transaction, so the first result may be a stranger's.

@@ -171,7 +171,7 @@ const tab = $derived.by(() => {
                 <Slip c={v.c} account={id} pool={view.give.id} purpose="supply" amount={view.missing} {quote} />
                 <p class="small">Confirmation takes {usualWait(view.give.chain, earlier ? depth(earlier) : usualDepth(view.give.id))}.</p>
               {:else}
-                <p class="says" role="status">The deposit address appears once two nodes confirm the terms of this loan.</p>
+                <p class="says" role="status">The deposit address appears once enough nodes confirm the terms of this loan.</p>
               {/if}
             </section>
           {:else if receipt && !view.runs}

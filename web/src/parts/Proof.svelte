@@ -12,7 +12,7 @@ let waits = $state(false)
 let gone = false
 onDestroy(() => (gone = true))
 
-/** Members sign the list of accounts once a minute, so a newer account is retried until the list includes it. */
+/** A new account has no proof until the members sign the next state root, so it is retried. */
 async function check() {
   const { proof } = await import('../lib/keys.ts')
   for (;;) {
@@ -21,7 +21,7 @@ async function check() {
     } catch (error) {
       if (gone || !(error instanceof CofferError) || error.code !== 'UNKNOWN_PROOF') throw error
       waits = true
-      await new Promise(done => setTimeout(done, 5000))
+      await new Promise(done => setTimeout(done, 2000))
     }
   }
 }
@@ -34,7 +34,7 @@ const coin = (pool: string) => c.assets[pool] ?? { symbol: pool, decimals: 8 }
 {#if asked}
   {#await asked}
     <p class="small" role="status">
-      {waits ? 'Waiting for the next proof. The members sign a summary of all balances once a minute.' : 'Verifying the proof'}
+      {waits ? 'Waiting for the members to sign the next summary of all balances. This can take up to a minute.' : 'Verifying the proof'}
     </p>
   {:then p}
     <div class="says" role="status">
