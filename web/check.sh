@@ -72,6 +72,9 @@ else
 	bash sdk/test/readme.sh install "$tmp/readme"
 fi
 
+step "run the SDK through hostile histories"
+COFFER_SDK=1 go test -count=1 -run '^TestPaymentsOfTheSDKInHostileHistories$' ./node/api/client
+
 step "file claims with a guardian in a browser"
 COFFER_BROWSER=1 go test -count=1 -run '^TestClaimPageInABrowser$' ./node/guardian
 

@@ -93,13 +93,14 @@ func TestFeeOnTopIsPaidOnceAfterALostAnswer(t *testing.T) {
 
 // Earlier releases did not add the fee to a payment link's amount. They saved the same request as for a plain address.
 func TestPaymentLinkIsPaidOnceAfterAnUpgrade(t *testing.T) {
-	b := newBorrower(t)
-	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
-	for amount, want := range map[string]string{"0.01": "That request deducted the fee", "0.02": "Run this command again if you still want it"} {
-		b.interrupt("withdraw", "0.01", "btc", "--to", btcPayee)
-		if out, _ := runCoffer(t.Context(), "withdraw", amount, "btc", "--to", "bitcoin:"+btcPayee+"?amount="+amount); !strings.Contains(out, want) {
-			t.Errorf("a link for %s BTC: want %q in:\n%s", amount, want, out)
-		}
+	c, lose := newLendingCLI(t)
+	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
+	lose.Store(true)
+	c.fails("withdraw 0.01 btc --to "+btcPayee, "The outcome is not known")
+	first := newestPayout(c.Cluster)
+	c.fails("withdraw 0.01 btc --to bitcoin:"+btcPayee+"?amount=0.01", "your earlier Withdraw request")
+	if second := newestPayout(c.Cluster); second.ID != first.ID {
+		t.Errorf("payouts %d and %d were made", first.ID, second.ID)
 	}
 }
 
@@ -117,15 +118,15 @@ func TestFeeOnTopIsNotSatisfiedByARequestWithoutIt(t *testing.T) {
 	}
 }
 
-// A script repeats the payment of a link, and finds a pending request that deducts the fee. It must learn
-// that the invoice is not paid in full.
-func TestScriptLearnsThatALinkWasPaidShort(t *testing.T) {
+// A script repeats the payment of a link, and finds a pending request that deducts the fee. It must not succeed
+// unless the invoice is paid in full.
+func TestScriptDoesNotPayALinkShort(t *testing.T) {
 	b := newBorrower(t)
 	b.Deposit(b.openAccount(), "btc", ledger.PurposeSupply, 100_000_000)
 	b.interrupt("withdraw", "0.01", "btc", "--to", btcPayee)
 	out, code := runCoffer(t.Context(), "withdraw", "0.01", "btc", "--to", "bitcoin:"+btcPayee+"?amount=0.01", "--json")
 	b.Settle()
-	if o := newestPayout(b.Cluster); code == 0 && o.Net.Less(fixed.New(1_000_000)) && !strings.Contains(out, "deducted the fee") {
-		t.Errorf("exit code 0 and no warning, but the payee receives %s of 1000000 satoshis:\n%s", o.Net, out)
+	if o := newestPayout(b.Cluster); code == 0 && o.Net.Less(fixed.New(1_000_000)) {
+		t.Errorf("exit code 0, but the payee receives %s of 1000000 satoshis:\n%s", o.Net, out)
 	}
 }

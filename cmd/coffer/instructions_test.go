@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
@@ -131,12 +130,12 @@ func TestMaxCountsOnceAfterALostAnswer(t *testing.T) {
 			line := "borrow max usdt.eth --to " + ethPayee
 			lose.Store(true)
 			c.fails(line, "Run the same command again")
-			before, _ := c.View().FullRepay(c.account, "usdt.eth", 0)
+			before := newestPayout(c.Cluster)
 			if stdout, _ := c.succeeds(line); !strings.Contains(stdout, "was executed once") {
 				t.Errorf("the same command again:\n%s", stdout)
 			}
-			if after, _ := c.View().FullRepay(c.account, "usdt.eth", 0); after != before || after == (fixed.Int{}) {
-				t.Errorf("the debt went from %s to %s", before, after)
+			if after := newestPayout(c.Cluster); after.ID != before.ID || after.Kind != ledger.OutflowBorrow {
+				t.Errorf("the payouts are %+v and %+v", before, after)
 			}
 		})
 	}

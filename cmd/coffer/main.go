@@ -98,8 +98,8 @@ Exit codes:
   1    The request was rejected, or the command failed.
   2    The command was used incorrectly.
   3    The passphrase of the node's keystore is wrong.
-  4    The outcome is not known yet. Run the command again only if the error tells you to. It then
-       resends the same signed request, which is executed at most once.
+  4    The outcome is not known yet. Run the command again only if the error tells you to. The
+       request is then executed at most once.
   130  The command was interrupted.
 
 Environment:

@@ -7,10 +7,11 @@ import { type Asset, hasValidNames, inCoins, namedPools } from './coins.js'
 import type { Coffer, Link, Pin } from './connection.js'
 import { accountOf, derivable, listed } from './lookup.js'
 import { isFurtherNetwork } from './networks.js'
+import { type PaymentStore, Payments } from './payment-record.js'
 import { signerOn } from './signer.js'
 import { escrowId } from './text.js'
 import { Traffic } from './traffic.js'
-import { ask, compare, fetchOnce, found, noteVersion, pinOf, promptRootsVersion, vouch } from './transport.js'
+import { ask, compare, fetchOnce, found, noteVersion, pinOf, promptRootsVersion } from './transport.js'
 import { Turns } from './turns.js'
 import { canSign } from './utxo.js'
 
@@ -27,6 +28,8 @@ export interface ConnectOptions {
   pin?: Pin
   /** Called when the pin has advanced after a key rotation. Store it, so that no node can lead you back to the old keys. */
   onNewKeys?: (pin: Pin) => void
+  /** Keeps the record of payments, without which a restart can repeat one. By default, it is in memory. */
+  payments?: PaymentStore
   signal?: AbortSignal
 }
 
@@ -39,8 +42,7 @@ export async function connect(options: ConnectOptions): Promise<Coffer> {
     vouched: new Map(),
     at: 0,
     seen: 0,
-    open: new Map(),
-    nonces: new Map(),
+    payments: new Payments(options.payments),
     turns: new Turns(),
     traffic: new Traffic(),
     unconfirmed: new Set(),
@@ -266,30 +268,4 @@ export function why(c: Coffer, of: { outflow: number }): Promise<Answer<'/v1/out
 export function why(c: Coffer, of: { request: string }): Promise<Answer<'/v1/requests/{id}/why'>>
 export function why(c: Coffer, of: { outflow: number } | { request: string }): Promise<unknown> {
   return 'outflow' in of ? read(c, '/v1/outflows/{id}/why', { id: of.outflow }) : read(c, '/v1/requests/{id}/why', { id: of.request })
-}
-
-/** How long the other nodes may take once one has responded. */
-const stragglerMillis = 3000
-
-/** Calls all nodes at once, and returns the responses. If there is none, it throws the most informative error. */
-export async function askAll<T>(c: Coffer, call: (node: string, end: AbortSignal) => Promise<T>, signal?: AbortSignal): Promise<T[]> {
-  const late = new AbortController()
-  let timer: ReturnType<typeof setTimeout> | undefined
-  // The nodes are identified first, so that this time does not count against any of them.
-  const identified = c.nodes.map(node => vouch(c, node))
-  await Promise.allSettled(identified)
-  const answers = await Promise.allSettled(
-    c.nodes.map(async (node, i) => {
-      await identified[i]
-      const answer = await call(node, signal ? AbortSignal.any([signal, late.signal]) : late.signal)
-      timer ??= setTimeout(() => late.abort(), stragglerMillis)
-      return answer
-    }),
-  )
-  clearTimeout(timer)
-  signal?.throwIfAborted()
-  const values = answers.flatMap(a => (a.status === 'fulfilled' ? [a.value] : []))
-  const refused = answers.flatMap(a => (a.status === 'rejected' ? [a.reason] : []))
-  if (values.length === 0) throw refused.find(e => e instanceof CofferError && !e.retryable) ?? refused[0]
-  return values
 }

@@ -11,8 +11,9 @@ const own = {
   PIN_MISMATCH: 'a node does not belong to the pinned cluster: do not use it',
   ADDRESS_MISMATCH: 'a node reported a deposit address that does not match the pinned keys: do not use this node or the address',
   KEYS_UNCONFIRMED: 'too few founding members have signed the new keys: try again in a minute, or enter their published fingerprint',
-  NODES_DISAGREE: 'two nodes reported different results for the same request: check your account before you sign again',
-  ALREADY_DONE: 'an earlier request from this signer was executed although its response was lost: check your account before you sign again',
+  NODES_DISAGREE: 'the nodes give different answers: try again in a moment',
+  UNCERTIFIED: "no node proves yet what became of the account's earlier requests, so nothing was signed: try again in a moment",
+  ALREADY_DONE: 'an earlier request was executed although its response was lost or wrong: check your account before you sign again',
   NOT_SIGNED: 'the wallet did not sign the message, so nothing was submitted',
   NOT_CONNECTED: 'the wallet did not connect',
   WRONG_NETWORK: 'the wallet is on a different network: switch its network and try again',
@@ -38,7 +39,7 @@ export function wordsOf(code: string): string {
 }
 
 /** The fields of an error besides its code and message. */
-type Details = Partial<Omit<Problem, 'code'>> & { node?: string; reason?: CofferError['reason']; cause?: unknown }
+type Details = Partial<Omit<Problem, 'code'> & Pick<CofferError, 'node' | 'reason' | 'result' | 'cause'>>
 
 /** The error for every rejection and failure. Programs should compare `code`, because `message` is for display. */
 export class CofferError extends Error {
@@ -60,12 +61,25 @@ export class CofferError extends Error {
   readonly retryAfter?: number
   /** Why a wallet's `connect` failed. Its `code` is less precise, because programs written for earlier releases compare it. */
   readonly reason?: 'DECLINED' | 'NO_ADDRESS' | 'WRONG_NETWORK' | 'WALLET_ERROR'
+  /** With ALREADY_DONE, the result of the earlier request, if that had the same terms or the same idempotency key. */
+  readonly result?: Pick<components['schemas']['Request'], 'id' | 'account' | 'nonce' | 'code' | 'logIndex' | 'outflow'>
 
   constructor(code: Code, message?: string, more: Details = {}) {
     super(message ?? wordsOf(code), more.cause === undefined ? undefined : { cause: more.cause })
     this.code = code
     this.retryable = more.retryable ?? (code === 'NO_ANSWER' || code === 'INVALID_ANSWER')
-    for (const field of ['limit', 'found', 'accepted', 'pool', 'requestId', 'logIndex', 'node', 'retryAfter', 'reason'] as const) {
+    for (const field of [
+      'limit',
+      'found',
+      'accepted',
+      'pool',
+      'requestId',
+      'logIndex',
+      'node',
+      'retryAfter',
+      'reason',
+      'result',
+    ] as const) {
       const value = more[field]
       if (value !== undefined) Object.assign(this, { [field]: value })
     }

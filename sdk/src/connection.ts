@@ -1,5 +1,5 @@
 import type { Asset } from './coins.js'
-import type { Signed } from './signer.js'
+import type { Payments } from './payment-record.js'
 import type { Grammar } from './text.js'
 import type { Traffic } from './traffic.js'
 import type { Turns } from './turns.js'
@@ -46,10 +46,8 @@ export interface Link {
   at: number
   /** The log index of the newest write, which later reads must include. */
   seen: number
-  /** Signed messages that may still be executed, by ID. */
-  open: Map<string, { text: string; signed: Signed }>
-  /** The nonce that follows this program's last executed request, by account. */
-  nonces: Map<string, bigint>
+  /** It is absent from a connection whose messages nobody signs. */
+  payments: Payments | undefined
   turns: Turns
   traffic: Traffic
   /** IDs of the assets that votes listed, while their description comes from a single node. */

@@ -2,7 +2,6 @@
 import type { Coffer } from './connection.js'
 import { signerOn } from './signer.js'
 import { accountId, loanId } from './text.js'
-import { found } from './transport.js'
 
 /** Computes the ID of a wallet's own account, even if it is not open. The signer is a plain address or CAIP-10. */
 export function accountOf(c: Coffer, signer: string): string {
@@ -21,8 +20,8 @@ const accountIds = (ids: unknown): string[] =>
 
 /** Asks for a wallet's accounts through `get`, which reads one path. */
 export async function listed(c: Coffer, signer: string, get: (path: string) => Promise<unknown>): Promise<Listed> {
-  const list = (await found(get(`/v1/wallets/${encodeURIComponent(signer)}?minIndex=${c.link.seen}`), 'UNKNOWN_PATH')) as Listed | undefined
-  return list ? { accounts: accountIds(list.accounts), loans: accountIds(list.loans), escrows: accountIds(list.escrows) } : { accounts: [] }
+  const list = (await get(`/v1/wallets/${encodeURIComponent(signer)}?minIndex=${c.link.seen}`)) as Listed
+  return { accounts: accountIds(list.accounts), loans: accountIds(list.loans), escrows: accountIds(list.escrows) }
 }
 
 /** The most nonces among which a node looks for a wallet's loans. */

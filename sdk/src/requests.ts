@@ -1,7 +1,7 @@
 import { payee } from './address.js'
 import { toDecimal, toUnits } from './amount.js'
 import type { components } from './api.js'
-import { accountOf, ask, askAll, type Coffer, fetchOnce, findAccount, found, listed, maxLoanNonce, pause, read, vouch } from './client.js'
+import { accountOf, ask, type Coffer, fetchOnce, findAccount, found, listed, maxLoanNonce, pause, read, vouch } from './client.js'
 import { type Code, CofferError, wordsOf } from './codes.js'
 import { inCoins } from './coins.js'
 import { expiryOf } from './expiry.js'
@@ -10,8 +10,11 @@ import { propertiesOf } from './lines.js'
 import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm } from './networks.js'
+import { attemptOf, type Intent, isTracked, opensLoan } from './payment-record.js'
+import { dueNonce, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
+import { noteVersion } from './transport.js'
 import type { Turn } from './turns.js'
 
 type Schemas = components['schemas']
@@ -52,24 +55,49 @@ export interface Prepared {
   preview: Schemas['Preview']
   /** The SDK's own warning about a recipient. Show it before the user signs. */
   warning?: string
+  /** What `submit` records with the message, so that a repetition is recognized. */
+  intent?: Intent
 }
 
 export type { Signed }
+
+interface PrepareOptions {
+  signal?: AbortSignal
+  /**
+   * Names the request. Requests of one account with the same key are executed at most once, even if a node falsely reports
+   * success. The key never leaves the client, which remembers the last 4,096.
+   */
+  idempotencyKey?: string
+}
+
+/** Allows for the regular state root, which a node that has just started must wait for. */
+const proofWaitMillis = 90_000
 
 /**
  * Builds a request's message and gets a preview from a node. Requests prepared before the first is submitted get
  * consecutive nonces, and are executed in that order. A message that is never signed delays later ones for some
  * seconds. To free its nonce at once, abort the signal that you prepared it with. A rejected preview frees it too.
+ *
+ * After `submit` has failed for a payment, the account's next payment takes the same nonce until a certified proof shows that it
+ * was used. If the earlier one was executed, this throws ALREADY_DONE, with a `result` if it had the same terms or key.
  */
-export async function prepare(c: Coffer, asked: Ask, options: { signal?: AbortSignal } = {}): Promise<Prepared> {
+export async function prepare(c: Coffer, asked: Ask, options: PrepareOptions = {}): Promise<Prepared> {
   if (!asked.signer) await checkNames(asked) // Otherwise `compose` checks, so that requests keep their order.
   const signer = signerOn(c.signers, asked.signer)
-  const { turn, ...made } = await c.link.turns.inLine(signer, () => compose(c, asked, signer, options.signal))
-  try {
-    return await preview(c, made, options)
-  } catch (e) {
-    c.link.turns.end(turn)
-    throw e
+  const until = Date.now() + proofWaitMillis
+  for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
+    // A payment that waits for a proof leaves the line, so that it delays no other request.
+    const composed = await c.link.turns.inLine(signer, () => compose(c, asked, signer, options), options.signal)
+    if (composed) {
+      const { turn, ...made } = composed
+      return preview(c, made, options).catch(e => {
+        c.link.turns.end(turn)
+        throw e
+      })
+    }
+    if (Date.now() > until) throw new CofferError('UNCERTIFIED', undefined, { retryable: true })
+    moveOn(c, c.link.at + 1)
+    await pause(wait, options.signal)
   }
 }
 
@@ -78,38 +106,52 @@ export async function checkNames(asked: { action: Action }): Promise<void> {
   if (Object.keys(asked).some(name => !propertiesOf(asked.action).includes(name))) (await import('./spelling.js')).checkSpelling(asked)
 }
 
-/** Whether an action opens a loan with an account of its own. */
-const opensLoan = (action: Action): boolean => action === 'Open loan' || action === 'Open escrow'
-
-async function compose(c: Coffer, asked: Ask, signer: string, signal?: AbortSignal): Promise<Omit<Prepared, 'preview'> & { turn: Turn }> {
+/** Renders a message and reserves its nonce. The result is undefined while the message must wait for a proof. */
+async function compose(
+  c: Coffer,
+  asked: Ask,
+  signer: string,
+  { signal, idempotencyKey }: PrepareOptions,
+): Promise<(Omit<Prepared, 'preview'> & { turn: Turn }) | undefined> {
   const { after, account: named, externalSigner, ...rest } = asked
+  const { payments, turns } = c.link
   await checkNames(asked)
-  await settle(c, signer, asked.action, signal)
   const opens = asked.action === 'Open account' || opensLoan(asked.action)
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
   const { seen } = c.link
+  const intent: Intent = { key: idempotencyKey || undefined }
   const [fields, cluster, wallet] = await Promise.all([
-    completed(c, rest as unknown as Record<string, unknown>, owner, signal),
+    completed(c, rest as unknown as Record<string, unknown>, owner, signal, intent),
     ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
     opensLoan(asked.action) ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
   ])
-  const now = Date.parse(cluster.ledgerTime)
+  noteVersion(c.link, cluster.ledgerVersion)
   const expires = expiryOf(cluster, signer, externalSigner)
+  const commandAt = ({ account, nonce }: Pick<Turn, 'account' | 'nonce'>): Command =>
+    ({ ...fields, signer, cluster: c.pin.cluster, expires, account, nonce }) as Command
+  const before = turns.following.get(owner)
+  const due = { account: opens ? accountOf(c, signer) : owner, nonce: opens ? 0n : await dueNonce(c, owner, signal) }
+  const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
+  const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
+  if (held === 'wait') return undefined
   // A request that was applied meanwhile may have opened another.
   const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
-  const hold = { until: Date.now() + Number(expires) - now, ...(signal && { signal }) }
-  const turn = await turnOf(c, asked.action, signer, { id: owner, loans }, after, hold)
-  try {
-    const { account, nonce } = turn
-    const command = { ...fields, signer, cluster: c.pin.cluster, expires, account, nonce } as Command
-    const text = render(c.grammar, command)
-    turn.text = textId(text)
-    const warning = payeeWarning(c, rest)
-    return { text, id: turn.text, command, turn, ...(warning && { warning }) }
-  } catch (e) {
-    c.link.turns.end(turn)
-    throw e
+  const hold = { until: Date.now() + Number(expires) - Date.parse(cluster.ledgerTime), ...(signal && { signal }) }
+  const recorded = (await payments?.update()) ?? []
+  const meanwhile = turns.following.get(owner) // A concurrent request may have been executed since the nonce was read.
+  if (!opens && meanwhile && meanwhile !== before && meanwhile.nonce > due.nonce) due.nonce = meanwhile.nonce
+  const turn = held === 'free' ? await turnOf(c, asked.action, signer, { ...due, loans }, after, hold) : turns.share(held, hold)
+  const command = commandAt(turn)
+  let text = render(c.grammar, command)
+  // Two payments with the same message would be executed as one.
+  while (recorded.some(a => a.text === text && a.key !== intent.key)) {
+    expires.setTime(Number(expires) + 1000)
+    text = render(c.grammar, command)
   }
+  turn.text = textId(text)
+  turn.intent = intent
+  const warning = payeeWarning(c, rest)
+  return { text, id: turn.text, command, turn, ...((intent.key || intent.amount) && { intent }), ...(warning && { warning }) }
 }
 
 /** Gets a new preview of the same message. */
@@ -153,12 +195,16 @@ export const payeeWarning = (c: Coffer, asked: Record<string, unknown>): string 
     .map(([field, pool]) => linkWarning(String(asked[field]), c.assets[String(pool)]))
     .find(Boolean)
 
-/** Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. */
+/**
+ * Completes a request's fields: it normalizes addresses, and adds a maximum fee if none was given. If it replaces the amount, it
+ * notes the original in `intent`.
+ */
 export async function completed(
   c: Coffer,
   asked: Record<string, unknown>,
   owner: string,
   signal?: AbortSignal,
+  intent: Intent = {},
 ): Promise<Record<string, unknown>> {
   const { feeOnTop, ...out } = asked
   const action = asked.action as Action
@@ -181,6 +227,7 @@ export async function completed(
   const to = (action === 'Liquidate' ? out.autoWithdrawTo : out.to) as string | undefined
   if (asked.amount === 'max' && ['Borrow', 'Withdraw', 'Repay from supply'].includes(action)) {
     const known = await found(read(c, '/v1/accounts/{id}', { id: owner }, signal))
+    intent.amount = 'max'
     if (known) out.amount = resolveMax(known.health, action, pool)
   }
   const payout = hasAmount || ['Claim', 'Liquidate'].includes(action)
@@ -190,6 +237,7 @@ export async function completed(
     const { decimals } = poolOf(c, pool)
     const net = toUnits(String(out.amount), decimals)
     let most = toUnits(String(out.maxFee), decimals)
+    intent.amount = toDecimal(net, decimals)
     if (feeOnTop !== true && asked.maxFee !== undefined) {
       // Only a link has put the fee on top, so the caller's maximum is a ceiling and not a gift to the recipient.
       const usual = await maxFeeOnTop(action, String(to), net, feeQuotes(c, pool, signal))
@@ -263,12 +311,12 @@ async function turnOf(
   c: Coffer,
   action: Action,
   signer: string,
-  { id, loans }: { id: string; loans: string[] | undefined },
+  { account, nonce: due, loans }: { account: string; nonce: bigint; loans: string[] | undefined },
   after: Prepared | undefined,
   hold: Pick<Turn, 'until' | 'signal'>,
 ): Promise<Turn> {
   const { turns } = c.link
-  if (action === 'Open account') return { ...hold, account: accountOf(c, signer), nonce: 0n, behind: false, text: '', sent: false }
+  if (action === 'Open account') return { ...hold, account, nonce: 0n, behind: false, text: '', sent: false }
   if (opensLoan(action)) {
     // A loan's account ID is derived from the nonce, so each loan has its own and none waits for another.
     for (let nonce = after?.command.action === action ? after.command.nonce + 1n : 0n; ; nonce++) {
@@ -278,75 +326,46 @@ async function turnOf(
       if (!known && !turns.holds(loan)) return turns.take(loan, nonce, nonce, hold)
     }
   }
-  const due = await nextNonce(c, id, hold.signal)
-  return turns.take(id, due, after?.command.account === id ? after.command.nonce + 1n : due, hold)
-}
-
-/**
- * Returns the next nonce, on which all responding nodes must agree. A single node could report a future nonce and keep
- * the signed message, which is rejected now but could later be executed in addition to its replacement.
- */
-async function nextNonce(c: Coffer, id: string, signal?: AbortSignal): Promise<bigint> {
-  for (let tries = 0; ; tries++) {
-    const since = (index: number): Promise<Schemas['Account'][]> =>
-      askAll(c, (node, end) => fetchOnce(c.link, node, `/v1/accounts/${id}?minIndex=${index}`, { signal: end }), signal)
-    const answers = await since(c.link.seen)
-    // A node that reported a false log index would be the only one that answers for it, so an unexpected nonce needs the others.
-    const unconfirmed = answers.length === 1 && BigInt(answers[0]!.nextNonce) !== c.link.nonces.get(id)
-    if (unconfirmed && c.nodes.length > 1 && c.link.seen > 0) answers.push(...(await since(0)))
-    const nonces = answers.map(a => BigInt(a.nextNonce))
-    if (nonces.every(n => n === nonces[0])) return nonces[0]!
-    if (tries === 4)
-      throw new CofferError('NODES_DISAGREE', `the nodes keep reporting different nonces for account ${id}: do not sign until they agree`)
-    await pause(300, signal) // A node may be a moment behind.
-  }
+  return turns.take(account, due, after?.command.account === account ? after.command.nonce + 1n : due, hold)
 }
 
 /**
  * Submits a signed message until its outcome is known. It is executed at most once, however often and to whichever node
  * it is sent. After an error with `retryable`, or after a reload, call this again with the same message and signature.
- * A rejection throws a CofferError. If the signature names no scheme, it is inferred.
+ * A rejection throws a CofferError. It may be a lie, so `prepare` does not rely on it. If the signature names no scheme, it is inferred.
  *
  * If the preview has a `payeeDoubt`, show it to the user, and pass `allowDoubtfulPayee` only if they consent. Without
  * it, nodes reject the request with DESTINATION_DOUBTFUL.
  */
 export async function submit(
   c: Coffer,
-  prepared: Pick<Prepared, 'text'>,
+  prepared: Pick<Prepared, 'text' | 'intent'>,
   signature: Signed | Omit<Signed, 'scheme'> | string,
-  options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
+  options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean; idempotencyKey?: string } = {},
 ): Promise<Schemas['Request']> {
   const { text } = prepared
   const declared =
     typeof signature === 'string' || 'scheme' in signature
       ? withScheme(signature)
       : (await import('./scheme.js')).inferScheme(/\nSigner: (.*)/.exec(text)?.[1] ?? '', text, signature)
-  const signed = { ...declared, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) } // kept for a later retry too
-  const id = textId(text)
-  const turn = c.link.turns.of(id)
+  const signed = { ...declared, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) }
+  const { payments, turns } = c.link
+  const turn = turns.of(textId(text))
+  const intent = prepared.intent ?? turn?.intent
+  const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key ?? (options.idempotencyKey || undefined) })
   if (turn) await reached(c, turn, options)
   try {
-    const done = await post(c, text, signed, options)
-    c.link.turns.end(turn)
-    c.link.open.delete(id)
-    noteNonce(c, text)
+    const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
+    const done = await (payments?.sending(attempt, send) ?? send())
+    turns.used(attempt)
     return done
   } catch (e) {
-    const refused = e instanceof CofferError && !e.retryable && !waits(e)
-    if (refused) {
-      c.link.open.delete(id)
-      if (turn && e.code === 'BAD_SIGNATURE')
-        turn.sent = false // The same message may be signed again.
-      else c.link.turns.end(turn) // The nonce is consumed, or free for the next request.
-    } else c.link.open.set(id, { text, signed })
-    if (refused && e.logIndex) c.link.seen = Math.max(c.link.seen, e.logIndex)
+    if (!(e instanceof CofferError) || e.retryable) Object.assign(turn ?? {}, { failed: true })
+    else if (turn && e.code === 'BAD_SIGNATURE')
+      turn.sent = false // The same message may be signed again.
+    else turns.end(turn) // The nonce is consumed, or free for the next request.
     throw e
   }
-}
-
-function noteNonce(c: Coffer, text: string): void {
-  const [account, nonce] = [/\nAccount: (\w+)\n/, /\nNonce: (\d+)\n/].map(field => field.exec(text)?.[1])
-  if (account && nonce) c.link.nonces.set(account, BigInt(nonce) + 1n)
 }
 
 /** How long a signed message waits for an earlier prepared one that has not been submitted. */
@@ -358,6 +377,7 @@ const unsentWait = 10_000
  */
 async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number }): Promise<void> {
   turn.sent = true
+  turn.failed = false
   if (!turn.behind) return
   const { turns } = c.link
   const since = Date.now()
@@ -365,7 +385,7 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
   let before = turns.before(turn)
   try {
     for (; before.length > 0 && !late(); before = turns.before(turn)) await pause(50, signal)
-    const due = await nextNonce(c, turn.account, signal)
+    const due = await dueNonce(c, turn.account, signal)
     if (due >= turn.nonce) return
     if (before.some(t => t.sent))
       throw new CofferError('NO_ANSWER', 'this request has not been submitted yet, because an earlier one is still pending')
@@ -378,18 +398,16 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
   }
 }
 
-/** Whether a message was rejected for a future nonce, so that it may still be executed later. */
-function waits(e: CofferError): boolean {
-  return e.code === 'BAD_NONCE' && BigInt(e.found ?? 0) > BigInt(e.limit ?? 0)
+/** Makes the first node from an index on the preferred one, as soon as it is known to belong to the cluster. */
+function moveOn(c: Coffer, from: number, left = c.nodes.length - 1): void {
+  const at = from % c.nodes.length
+  if (left === 0) return
+  void vouch(c, c.nodes[at]!).then(
+    () => Object.assign(c.link, { at }),
+    () => moveOn(c, at + 1, left - 1),
+  )
 }
 
-/**
- * How long to wait for unresponsive nodes to confirm a rejection. The wait must fit into the caller's patience, so that
- * `settle`, which reports no rejection to the user, never believes a single node.
- */
-const othersWait = 20_000
-
-/** Nodes of 0.1.0 and 0.2.0 refuse the field `allowDoubtfulPayee`, and ask for no consent, so they get the request without it. */
 async function postOnce(
   c: Coffer,
   node: string,
@@ -400,16 +418,12 @@ async function postOnce(
   await vouch(c, node).catch(e => {
     throw e instanceof CofferError && e.retryable ? e : new CofferError('NO_ANSWER', e.message, { node, cause: e })
   })
-  try {
-    return await fetchOnce(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
-  } catch (e) {
-    const { allowDoubtfulPayee, ...rest } = body
-    if (allowDoubtfulPayee && e instanceof CofferError && e.code === 'MALFORMED') return postOnce(c, node, rest, signal)
-    throw e
-  }
+  const answer = await fetchOnce<Schemas['Request']>(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
+  if (answer.phase === 'applied') return answer
+  throw new CofferError('NO_ANSWER', 'no node has reported the result of the request yet: submit the same signed message again', { node })
 }
 
-/** Posts a message to the nodes in turn until its outcome is known. An unsigned loan has no signature. */
+/** Posts a message to the nodes in turn until one reports its result. An unsigned loan has no signature. */
 export async function post(
   c: Coffer,
   text: string,
@@ -417,73 +431,21 @@ export async function post(
   { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number },
 ): Promise<Schemas['Request']> {
   const until = Date.now() + patience
-  const first = c.link.at // Concurrent calls change it, and no node may get two turns in a row.
-  let refusal: CofferError | undefined
-  let refusedAt = 0
-  let heard = false // Another node is up, and may still execute the request.
-  for (let i = 0, wait = 50; ; i++, wait = Math.min(2 * wait, 2000)) {
-    const node = c.nodes[(first + i) % c.nodes.length]!
-    let done: Schemas['Request'] | undefined
-    let last = new CofferError('NO_ANSWER', 'no node has reported the result of the request yet: submit the same signed message again', {
-      node,
-    })
+  // Concurrent calls change `c.link.at`, and no node may get two turns in a row.
+  for (let at = c.link.at, wait = 50; ; wait = Math.min(2 * wait, 2000)) {
+    const node = c.nodes[at % c.nodes.length]!
+    at = (at + 1) % c.nodes.length
     try {
-      done = await postOnce(c, node, { text, ...signed }, signal)
-    } catch (e) {
-      if (!(e instanceof CofferError)) throw e
-      last = e
-    }
-    if (done?.phase === 'applied') {
-      if (refusal?.logIndex)
-        throw new CofferError(
-          'NODES_DISAGREE',
-          `${refusal.node} reports that the request was rejected, but ${node} reports that it was executed`,
-        )
+      const done = await postOnce(c, node, { text, ...signed }, signal)
       c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
       return done
-    }
-    if (!last.retryable && !waits(last)) {
-      // Signing again is safe only after a second node has rejected the same message.
-      if (c.nodes.length === 1 || (refusal && refusal.node !== node)) throw refusal ?? last
-      if (!refusal) refusedAt = Date.now()
-      refusal ??= last
-    } else if (refusal && refusal.node !== node && (done || !['NO_ANSWER', 'INTERNAL'].includes(last.code))) heard = true
-    if (refusal && !heard && refusedAt + othersWait < Math.min(Date.now(), until)) throw refusal
-    if (Date.now() > until)
-      throw last.retryable
-        ? last
-        : new CofferError(
-            'NO_ANSWER',
-            'one node rejected the request, and no other node has confirmed that yet: submit the same signed message again',
-          )
-    await pause(Math.max(wait, last.code === 'OVERLOADED' ? 1000 * Math.min(last.retryAfter ?? 1, 60) : 0), signal)
-  }
-}
-
-/** Resolves the signer's earlier requests with unknown outcomes, before anything new is signed. */
-async function settle(c: Coffer, signer: string, action: Action, signal?: AbortSignal): Promise<void> {
-  for (const [id, { text, signed }] of c.link.open) {
-    if (!text.includes(`\nSigner: ${signer}\n`)) continue
-    let logIndex: number | undefined
-    let dispute: string | undefined
-    try {
-      logIndex = (await submit(c, { text }, signed, { patience: 5000, ...(signal && { signal }) })).logIndex
     } catch (e) {
       if (!(e instanceof CofferError)) throw e
-      if (waits(e)) {
-        if (action === 'Cancel') continue // It consumes the missing nonce, and cannot repeat a payment.
-        const until = /\nExpires: .*T(.*)Z$/.exec(text)?.[1]
-        const way = 'submit a Cancel request to use the missing nonce and let it execute, or wait until it expires'
-        throw new CofferError(
-          'BAD_NONCE',
-          `an earlier signed request is waiting for an unused nonce and can still be executed until ${until} UTC: ${way}`,
-        )
+      if (!e.retryable || Date.now() > until) {
+        moveOn(c, at) // The next attempt goes to another node, so that one node cannot reject them all.
+        throw e
       }
-      if (c.link.open.has(id)) throw e
-      // If one node reports that the request was executed, the user must be warned although another denies it.
-      if (e.code !== 'NODES_DISAGREE') continue
-      dispute = e.message
+      await pause(Math.max(wait, e.code === 'OVERLOADED' ? 1000 * Math.min(e.retryAfter ?? 1, 60) : 0), signal)
     }
-    throw new CofferError('ALREADY_DONE', dispute, { requestId: id, ...(logIndex && { logIndex }) })
   }
 }

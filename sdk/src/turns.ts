@@ -1,3 +1,5 @@
+import type { Intent } from './payment-record.js'
+
 /** A nonce reserved for a prepared message until its outcome is known or it can no longer be signed. */
 export interface Turn {
   account: string
@@ -8,6 +10,9 @@ export interface Turn {
   text: string
   /** Whether it was submitted. */
   sent: boolean
+  /** Whether its submission ended without a result. Later requests still wait for it, but new ones may take its nonce. */
+  failed?: boolean
+  intent?: Intent
   /** When the message expires, by the local clock. */
   until: number
   /** If it aborts before the message is submitted, the nonce is released. */
@@ -17,13 +22,22 @@ export interface Turn {
 /** Assigns nonces. An account's requests are executed in the order of their nonces, without gaps. */
 export class Turns {
   #held: Turn[] = []
+  /** The nonce that follows each account's last executed request. Each success stores a new object. */
+  readonly following = new Map<string, { nonce: bigint }>()
   #lines = new Map<string, Promise<unknown>>()
 
-  /** Runs the functions for each signer one at a time, in the order of the calls. */
-  inLine<T>(signer: string, run: () => Promise<T>): Promise<T> {
-    const next = (this.#lines.get(signer) ?? Promise.resolve()).then(run, run)
-    this.#lines.set(signer, next)
-    return next
+  /** Runs the functions for each signer one at a time, in the order of the calls. An abort ends the wait for the earlier ones. */
+  inLine<T>(signer: string, run: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const stop = (): void => reject(signal?.reason)
+      const start = async (): Promise<T> => {
+        signal?.removeEventListener('abort', stop)
+        signal?.throwIfAborted()
+        return run()
+      }
+      signal?.addEventListener('abort', stop, { once: true })
+      this.#lines.set(signer, (this.#lines.get(signer) ?? Promise.resolve()).then(start).then(resolve, reject))
+    })
   }
 
   #live(): Turn[] {
@@ -33,10 +47,17 @@ export class Turns {
 
   /** Reserves the account's first free nonce at or after `from`. `due` is the nonce that the ledger expects next. */
   take(account: string, due: bigint, from: bigint, hold: Pick<Turn, 'until' | 'signal'>): Turn {
-    const taken = new Set(this.#live().flatMap(t => (t.account === account ? [t.nonce] : [])))
+    const taken = new Set(this.#live().flatMap(t => (t.account === account && !t.failed ? [t.nonce] : [])))
     let nonce = from
     while (taken.has(nonce)) nonce++
     const turn = { ...hold, account, nonce, behind: nonce > due, text: '', sent: false }
+    this.#held.push(turn)
+    return turn
+  }
+
+  /** Reserves the nonce of an earlier attempt, whoever else has it. */
+  share({ account, nonce }: Pick<Turn, 'account' | 'nonce'>, hold: Pick<Turn, 'until' | 'signal'>): Turn {
+    const turn = { ...hold, account, nonce, behind: false, text: '', sent: false }
     this.#held.push(turn)
     return turn
   }
@@ -52,6 +73,12 @@ export class Turns {
   /** Returns the turns that must finish before this one. */
   before(turn: Turn): Turn[] {
     return this.#live().filter(t => t.account === turn.account && t.nonce < turn.nonce)
+  }
+
+  /** Ends all turns with a nonce that a request has used. */
+  used({ account, nonce }: Pick<Turn, 'account' | 'nonce'>): void {
+    this.#held = this.#held.filter(t => t.account !== account || t.nonce !== nonce)
+    this.following.set(account, { nonce: nonce + 1n })
   }
 
   end(turn: Turn | undefined): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
-import { account, accountOf, connect, prepare, submit, watch } from '../src/index.js'
+import { account, accountOf, CofferError, connect, prepare, submit, watch } from '../src/index.js'
 import { Cluster, type Lie, pin } from './mock.js'
 import { testWallet } from './wallet.js'
 
@@ -41,12 +41,16 @@ async function signed(t: TestContext, ...behaviors: Lie[]) {
   return { c, cluster, id, become, send, lose }
 }
 
-// The tests run together, because some include the 20 seconds that the SDK waits for a second node.
+/** The node denies every execution. */
+const denies: Lie = (...call) =>
+  rejects(...call) || (!call[0].includes('preview') && answers('/v1/requests/', 200, { phase: 'applied', code: 'BORROW_CAP' })(...call))
+const soon = () => ({ signal: AbortSignal.timeout(1500) })
+
+// The cluster has a protocol version before 6, and no proofs. node/api/client/histories_test.go tests the SDK with proofs.
 describe('a signed request', { concurrency: true }, () => {
   for (const [name, fault, later] of [
     ['once reported INTERNAL for /v1/cluster', fails('/v1/cluster'), healthy],
     ['keeps reporting INTERNAL', fails(posts), fails(posts)],
-    ['belongs to another cluster', foreign, foreign],
   ] as const)
     test(`is reported as rejected if the other node ${name}`, async t => {
       const { c, cluster, become, send } = await signed(t, healthy, fault)
@@ -56,9 +60,24 @@ describe('a signed request', { concurrency: true }, () => {
       assert.equal((await prepare(c, borrow)).command.nonce, 5n)
     })
 
-  test('is not rejected on the word of one node and a node of another cluster', async t => {
-    const { send } = await signed(t, rejects, foreign, healthy)
-    assert.equal((await send()).phase, 'applied')
+  test('is released by the only node, unless the pin has protocol version 6', async t => {
+    const { c, cluster, send } = await signed(t, healthy)
+    cluster.refuses = () => 'BORROW_CAP'
+    await assert.rejects(send(), { code: 'BORROW_CAP' })
+    assert.equal((await prepare(c, borrow)).command.nonce, 5n)
+
+    const newer = await connect({ nodes: c.nodes, pin: { ...pin, protocol: 6 } })
+    const p = await prepare(newer, borrow)
+    await assert.rejects(submit(newer, p, await wallet.sign(p.text)), { code: 'BORROW_CAP' })
+    const waiting = assert.rejects(prepare(newer, borrow, soon()), { name: 'TimeoutError' })
+    assert.equal((await prepare(newer, { action: 'Cancel', signer: wallet.signer })).command.nonce, 6n, 'other requests do not wait')
+    await waiting
+  })
+
+  test('is not released on the word of one node and a node of another cluster', async t => {
+    const { c, send } = await signed(t, denies, foreign)
+    await assert.rejects(send(), { code: 'BORROW_CAP' })
+    await assert.rejects(prepare(c, borrow, soon()), { name: 'TimeoutError' })
   })
 
   for (const status of [403, 504])
@@ -72,30 +91,18 @@ describe('a signed request', { concurrency: true }, () => {
 
   test('is remembered while only a node of another cluster responds', async t => {
     const { c, become, send } = await signed(t, silent, foreign)
-    await assert.rejects(send(25_000), { code: 'NO_ANSWER' })
+    await assert.rejects(send(1000), { code: 'NO_ANSWER' })
     become(healthy)
     await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
   })
 
-  test('is remembered if one node rejects it falsely and the other does not respond', async t => {
-    const { c, become, lose } = await signed(t, healthy, silent)
+  test('is reported once as executed, although one node denies it', async t => {
+    const { c, become, lose } = await signed(t, healthy, healthy)
     await lose()
-    become(rejects)
-    await assert.rejects(prepare(c, borrow), { code: 'NO_ANSWER' })
-    become(rejects, healthy)
-    await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
-  })
-
-  test('is remembered if one node rejects it falsely and then delays the call beyond the wait for a second node', async t => {
-    const { c, become, lose } = await signed(t, healthy, silent)
-    await lose()
-    become((...call) => {
-      if (call[0].startsWith(posts)) become(answers(posts, 503, { code: 'OVERLOADED', retryable: true, retryAfter: 21 }))
-      return rejects(...call)
-    })
-    await assert.rejects(prepare(c, borrow), { retryable: true })
-    become(healthy, healthy)
-    await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE' })
+    c.link.at = 0
+    become(denies, healthy)
+    await assert.rejects(prepare(c, borrow), e => e instanceof CofferError && e.code === 'ALREADY_DONE' && e.result?.nonce === 4)
+    assert.equal((await prepare(c, borrow)).command.nonce, 5n)
   })
 
   test('is resolved with the help of a node that once refused to identify itself', async t => {
@@ -106,18 +113,6 @@ describe('a signed request', { concurrency: true }, () => {
     assert.equal((await prepare(c, borrow)).command.nonce, 5n)
   })
 
-  for (const [name, lie, message] of [
-    ['claims a logged rejection', answers(posts, 422, { code: 'BORROW_CAP', retryable: false, logIndex: 9 }), /was rejected, but/],
-    ['responds with one of the error codes of the SDK', answers(posts, 503, { code: 'NODES_DISAGREE', retryable: true }), /was lost/],
-  ] as const)
-    test(`is reported once as executed if one node ${name}`, async t => {
-      const { c, become, lose } = await signed(t, healthy, healthy)
-      await lose()
-      become(lie)
-      await assert.rejects(prepare(c, borrow), { code: 'ALREADY_DONE', message })
-      assert.equal((await prepare(c, borrow)).command.nonce, 5n)
-    })
-
   test('goes to the second node next, although a concurrent read changes the preferred node', async t => {
     const { c, id, become, send } = await signed(t, healthy, healthy)
     let turns = 0
@@ -125,7 +120,7 @@ describe('a signed request', { concurrency: true }, () => {
       if (!path.startsWith(posts)) return to.destroy()
       turns++
       await account(c, id)
-      return rejects(path, answer, to)
+      return silent(path, answer, to)
     })
     assert.equal((await send()).phase, 'applied')
     assert.equal(turns, 1)

@@ -176,9 +176,12 @@ test("a wallet's own account: one node cannot hide it, which would divert deposi
 })
 
 test('a nonce, with which a text that is refused today would count tomorrow', async t => {
-  const { cluster, c } = await between(t)
-  cluster.nodes[0]!.lie = on(`/v1/accounts/${id}`, a => Object.assign(a, { nextNonce: a.nextNonce + 3 }))
-  await assert.rejects(prepare(c, { action: 'Cancel', signer: wallet.signer }), is('NODES_DISAGREE'))
+  const { cluster, liar, honest } = await between(
+    t,
+    on(`/v1/accounts/${id}`, a => Object.assign(a, { nextNonce: a.nextNonce + 3 })),
+  )
+  const c = await connect({ nodes: [liar, honest, (await cluster.add(t)).url], pin })
+  assert.equal((await prepare(c, { action: 'Cancel', signer: wallet.signer })).command.nonce, 4n)
 })
 
 test('a refusal of what is carried out: nobody signs a second text for it', async t => {
@@ -187,10 +190,10 @@ test('a refusal of what is carried out: nobody signs a second text for it', asyn
       if (path.startsWith('/v1/requests?'))
         to.writeHead(422).end(JSON.stringify({ code: 'HEALTH_FACTOR', detail: 'no', retryable: false, logIndex }))
     })
-    const p = await prepare(c, { action: 'Cancel', signer: wallet.signer })
-    const done = submit(c, p, await wallet.sign(p.text))
-    if (logIndex) await assert.rejects(done, is('NODES_DISAGREE'))
-    else assert.equal((await done).id, p.id) // The other node received the same request.
+    const repay = { action: 'Repay from supply', signer: wallet.signer, pool: 'btc', amount: '1' } as const
+    const p = await prepare(c, repay)
+    await assert.rejects(submit(c, p, await wallet.sign(p.text)), is('HEALTH_FACTOR'))
+    await assert.rejects(prepare(c, repay), is('ALREADY_DONE'))
     assert.equal(cluster.nonces.get(id), 5n)
   }
 })

@@ -93,5 +93,5 @@ test('after a rejection, one node cannot skip the nonce that the rejected reques
   const c = await connect({ nodes: cluster.nodes.map(n => n.url), pin })
   const asked = { action: 'Withdraw', signer, pool: 'usdt.eth', amount: '100', to: signer, maxFee: '2' } as const
   await assert.rejects(submit(c, await prepare(c, asked), { scheme: 'eip191', signature: '00' }), { code: 'HEALTH_FACTOR' })
-  await assert.rejects(prepare(c, asked), { code: 'NODES_DISAGREE' })
+  assert.equal((await prepare(c, asked)).command.nonce, 1n)
 })

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { decode, field, raw } from '../src/cbor.js'
-import { textId } from '../src/index.js'
+import { loanId, textId } from '../src/index.js'
 import { deriveAddress } from '../src/keys/index.js'
 
 // biome-ignore lint/suspicious/noExplicitAny: whatever a node answers
@@ -101,6 +101,11 @@ export class Cluster {
     if (at === '/v1/assets') return ok({ assets: [] })
     if (at === '/v1/requests/preview') return ok({ code: 'OK' })
     if (at === '/v1/requests') return this.#apply(body.text, body.signature)
+    if (kind === 'wallets') return ok({ accounts: [], loans: this.#loansOf(decodeURIComponent(id)) })
+    if (kind === 'requests' && !part) {
+      const known = this.#results.get(id)
+      return known ? ok({ phase: 'applied', ...known.body }) : no(404, 'UNKNOWN_REQUEST')
+    }
     if (kind === 'pools') return ok({ id, payoutFee: { fee: '1000000', suggestedMaxFee: '2000000' } })
     if (part === 'why') return ok({ id, waitingFor: [{ what: 'signing' }], amount: '1500000', asset: 'usdt.eth' })
     if (kind !== 'accounts') return undefined
@@ -117,6 +122,10 @@ export class Cluster {
       (['supply', 'repay'] as const).map(purpose => deriveAddress(pin, { account: id, chain, purpose })),
     )
     return ok({ id, nextNonce: Number(nonce), addresses, health: { positions: [] } })
+  }
+
+  #loansOf(wallet: string): string[] {
+    return Array.from({ length: 64 }, (_, nonce) => loanId(pin.cluster, wallet, BigInt(nonce))).filter(id => this.nonces.has(id))
   }
 
   /** As in the ledger, a message is executed once, and a rejected one consumes its nonce if that was the next one. */

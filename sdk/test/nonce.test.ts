@@ -114,3 +114,34 @@ test('a request is not signed twice after the nodes executed it and reported INT
   await assert.rejects(prepare(c, { ...borrow, amount: '10' }), { code: 'ALREADY_DONE' })
   assert.equal(due(), 5n)
 })
+
+test('concurrent requests with one idempotency key are executed once', async t => {
+  const { c, due, send } = await opened(t)
+  const keyed = () => prepare(c, { ...borrow, amount: '10' }, { idempotencyKey: 'invoice' })
+  const results = await Promise.allSettled((await Promise.all([keyed(), keyed()])).map(send))
+  assert.deepEqual(
+    results.map(r => r.status),
+    ['fulfilled', 'rejected'],
+  )
+  await assert.rejects(keyed(), e => e instanceof CofferError && e.result?.nonce === 4)
+  assert.equal(due(), 5n)
+})
+
+test('nothing is submitted if the record of payments cannot be stored', async t => {
+  const { cluster, c } = await opened(t)
+  const update = (change: (stored: string) => string): void => assert.equal(change(''), '', 'the disk is full')
+  const durable = await connect({ nodes: c.nodes, pin, payments: { update } })
+  const p = await prepare(durable, { ...borrow, amount: '10' })
+  await assert.rejects(submit(durable, p, await wallet.sign(p.text)), /the disk is full/)
+  assert.deepEqual(cluster.posted, [])
+})
+
+test('a prepare that waits behind another follows its abort signal', { timeout: 5000 }, async t => {
+  const { cluster, c } = await opened(t)
+  for (const node of cluster.nodes) node.lie = path => path.startsWith('/v1/cluster?') // They never answer.
+  const first = new AbortController()
+  const blocked = assert.rejects(prepare(c, { ...borrow, amount: '10' }, first), { name: 'AbortError' })
+  await assert.rejects(prepare(c, { ...borrow, amount: '20' }, { signal: AbortSignal.timeout(100) }), { name: 'TimeoutError' })
+  first.abort()
+  await blocked
+})

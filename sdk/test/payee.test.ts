@@ -45,17 +45,3 @@ test('consent to a doubtful payee is sent only when it is given', async t => {
     assert.equal(posted.allowDoubtfulPayee, allowDoubtfulPayee || undefined)
   }
 })
-
-test('consent does not stop a request at a node of an earlier release', async t => {
-  const cluster = new Cluster()
-  const c = await connect({ nodes: [(await cluster.add(t)).url], pin })
-  const real = globalThis.fetch
-  t.mock.method(globalThis, 'fetch', async (url: string, init: RequestInit) =>
-    String(init.body).includes('allowDoubtfulPayee')
-      ? Response.json({ code: 'MALFORMED', detail: 'unexpected property (body.allowDoubtfulPayee)', retryable: false }, { status: 400 })
-      : real(url, init),
-  )
-  const text = 'Action: Withdraw\nAccount: a\nNonce: 0\n'
-  const done = await submit(c, { text }, { scheme: 'solana', signature: 'good' }, { allowDoubtfulPayee: true })
-  assert.equal(done.code, 'OK')
-})

@@ -390,27 +390,33 @@ test('a text that a node does not read as it was written is not signed', async (
   await done()
 })
 
-test('a refusal of what was carried out does not make anybody sign twice', async () => {
+test('a withdrawal that a node falsely rejects is not made again, even after a reload', async () => {
   const { page, done } = await visit('#/account')
-  await liar(page, '**/v1/requests?*', async route => {
-    await route.fetch()
+  const review = async () => {
+    await page.goto(`${origin}/#/account`)
+    await page.getByRole('row', { name: 'USDT on Ethereum' }).getByRole('button', { name: 'Withdraw' }).click({ timeout: 60_000 })
+    await page.getByLabel('Amount to withdraw').fill('77')
+    await button(page, 'Review withdrawal').click()
+  }
+  let payout = 0
+  await page.route('**/v1/requests?*', async route => {
+    payout = (await (await route.fetch()).json()).outflow
     await refuse(route, 'HEALTH_FACTOR', { logIndex: 7 })
   })
-  const { page: other, done: end } = await visit('#/account')
-  const remove = button(other, /^Remove .* on Bitcoin$/)
-  await page.getByLabel('Add an address').fill('bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', { timeout: 30_000 })
-  await page.getByLabel('Network', { exact: true }).selectOption({ label: 'Bitcoin' })
-  await button(page, 'Add').click()
-  await button(page, 'Sign').click({ timeout: 20_000 })
-  const doubt = page.getByText(/reports that the request was rejected, but .* that it was executed/)
-  await doubt.waitFor({ timeout: 30_000 })
-  await remove.click({ timeout: 30_000 })
-  await button(other, 'Sign').click({ timeout: 20_000 })
-  await heading(other, /^You have/)
-  await page.waitForTimeout(9000) // By now the page would have prepared a new message.
-  assert.ok(await doubt.isVisible(), 'the doubt was forgotten')
+  await review()
+  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await page.route('**/proof', route => refuse(route, 'UNKNOWN_PROOF'))
+  await button(page, 'Sign').click()
+  await page.getByRole('alert').waitFor({ timeout: 30_000 })
+  assert.ok(await button(page, 'Sign').isDisabled(), 'it may be signed again without a proof')
+
+  await page.reload()
+  await page.unrouteAll()
+  await review()
+  const link = page.getByRole('link', { name: 'its payout' })
+  assert.equal(await link.getAttribute('href', { timeout: 30_000 }), `#/payout/${payout}`)
   assert.ok(await button(page, 'Sign').isDisabled(), 'it may be signed again')
-  await end()
+  await picture(page, 'executed-once')
   await done()
 })
 

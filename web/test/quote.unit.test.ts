@@ -1,26 +1,28 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Coffer, textId } from 'coffer-sdk'
+import type { Coffer } from 'coffer-sdk'
+import { attemptOf, Payments } from 'coffer-sdk/payment-record.ts'
 import { Traffic } from 'coffer-sdk/traffic.ts'
 import { Turns } from 'coffer-sdk/turns.ts'
+import { payments } from '../src/lib/payments.ts'
 import { quote } from '../src/lib/quote.ts'
 
 const node = 'http://127.0.0.1:7001'
 const signer = 'eip155:1337:0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
+const [account, cluster] = ['ab'.repeat(16), `coffer-test/${'cd'.repeat(16)}`]
 
-test('a quote reports that an unanswered request was executed, even if the pools cannot be read', async t => {
-  const text = `Action: Withdraw\nSigner: ${signer}\n`
-  const open = new Map([[textId(text), { text, signed: { scheme: 'eip191', signature: '0x' } }]])
-  const link = { at: 0, seen: 0, open, vouched: new Map([[node, Promise.resolve()]]), traffic: new Traffic(), turns: new Turns() }
-  const c = { nodes: [node], assets: {}, signers: [], link } as unknown as Coffer
-  // The connection returns in time for the second attempt to submit the request.
-  let posts = 0
+test('a quote reports that an unanswered request was executed, even if neither the pools nor the storage can be used', async t => {
+  const text = `\nAction: Withdraw\nAccount: ${account}\nSigner: ${signer}\nCluster: ${cluster}\nNonce: 1\n`
+  await assert.rejects(new Payments(payments).sending(attemptOf({ text }), () => Promise.reject(new Error('the response is lost'))))
+
+  const vouched = new Map([[node, Promise.resolve()]])
+  const link = { at: 0, seen: 0, version: 5, vouched, traffic: new Traffic(), turns: new Turns(), payments: new Payments(payments) }
+  const grammar = { brand: 'coffer.test', pools: { eth: { symbol: 'ETH', decimals: 18, chain: 'eip155:1337' } } }
+  const c = { nodes: [node], pin: { cluster }, grammar, assets: {}, signers: [], link } as unknown as Coffer
   t.mock.method(globalThis, 'fetch', async (url: string) => {
-    if (!url.includes('/v1/requests') || ++posts < 2) throw new Error('the network is down')
-    return Response.json({ phase: 'applied', code: 'OK', logIndex: 7 })
+    if (/pools|proof/.test(url)) throw new Error('the network is down')
+    return Response.json({ ledgerTime: new Date(), nextNonce: 2, phase: 'applied', code: 'OK', logIndex: 7 })
   })
-  const ask = { action: 'Withdraw', signer, pool: 'eth', amount: '1', to: signer } as const
-  const error = await quote(c, ask, new AbortController().signal).catch(e => e)
-  await link.turns.inLine(signer, async () => assert.equal(open.size, 0, 'the SDK does not warn again'))
-  assert.equal(error.code, 'ALREADY_DONE')
+  const ask = { action: 'Withdraw', account, signer, pool: 'eth', amount: '1', maxFee: '0.01', to: signer } as const
+  await assert.rejects(quote(c, ask, new AbortController().signal), { code: 'ALREADY_DONE' })
 })

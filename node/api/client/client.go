@@ -58,6 +58,9 @@ type Client struct {
 	grammar *address.Grammar
 	assets  map[string]Asset
 
+	payments *Payments
+	others   []*Client // see ConfirmWith
+
 	allowedPayees sync.Map // of address.CAIP10: see AllowDoubtfulPayee
 
 	filtersText atomic.Bool // see FilterText
@@ -77,6 +80,8 @@ func New(base string, pin *Pin) (*Client, error) {
 		base: strings.TrimRight(base, "/"),
 		name: u.Scheme + "://" + u.Host,
 		http: &http.Client{Timeout: time.Minute, Transport: transport},
+
+		payments: NewPayments(nil),
 	}
 	c.pin.Store(pin)
 	return c, nil
@@ -101,11 +106,14 @@ func (c *Client) SawWrite(logIndex uint64) {
 
 // Get reads path into out, at least as fresh as the client's own writes.
 func (c *Client) Get(ctx context.Context, path string, query url.Values, out any) error {
-	if seen := c.Seen(); seen > 0 {
-		q := url.Values{"minIndex": {strconv.FormatUint(seen, 10)}, "wait": {readWait.String()}}
-		maps.Copy(q, query)
-		query = q
+	q := url.Values{}
+	if ctx.Value(linearizable{}) != nil { // It needs no log index, with which a node could silence the others.
+		q.Set("consistency", "linearizable")
+	} else if seen := c.Seen(); seen > 0 {
+		q = url.Values{"minIndex": {strconv.FormatUint(seen, 10)}, "wait": {readWait.String()}}
 	}
+	maps.Copy(q, query)
+	query = q
 	if len(query) > 0 {
 		path += "?" + query.Encode()
 	}
@@ -173,6 +181,7 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 		if err := pin.Check(c.name, cl); err != nil {
 			return nil, err
 		}
+		c.noteVersion(cl.Version)
 	}
 	return cl, nil
 }
@@ -430,6 +439,9 @@ func (c *Client) Request(ctx context.Context, id, account string, wait time.Dura
 		path += "?" + q.Encode()
 	}
 	_, err := c.do(ctx, http.MethodGet, path, nil, &r)
+	if err == nil && r.succeeded() {
+		c.payments.answer(ctx, id, nil)
+	}
 	return &r, err
 }
 

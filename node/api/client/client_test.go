@@ -26,12 +26,13 @@ import (
 // node serves a cluster; alter, when set, changes what its answers say.
 type node struct {
 	*httptest.Server
-	alter atomic.Pointer[func(path string, body []byte) []byte]
+	honest http.Handler
+	alter  atomic.Pointer[func(path string, body []byte) []byte]
 }
 
 func serve(t *testing.T, b api.Backend) *node {
-	n := &node{}
 	h := api.New(b, api.Config{})
+	n := &node{honest: h}
 	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rec := httptest.NewRecorder()
 		h.ServeHTTP(rec, r)
@@ -136,11 +137,7 @@ func TestAnAlteredDepositAddressIsRefusedAndNotShown(t *testing.T) {
 
 // serveAgain serves the same cluster without lies.
 func serveAgain(t *testing.T, n *node) *httptest.Server {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		f := n.alter.Swap(nil)
-		n.Config.Handler.ServeHTTP(w, r)
-		n.alter.Store(f)
-	}))
+	s := httptest.NewServer(n.honest)
 	t.Cleanup(s.Close)
 	return s
 }

@@ -4,7 +4,8 @@
 //
 // The client resubmits a signed message until its result is known. This is safe because the
 // cluster executes each message at most once. A rejection is returned as a [*Problem] with the
-// ledger's code.
+// ledger's code. It may be a lie, so the client keeps a record of [Payments]: after any error, the
+// account's next payment takes the same nonce until a certified proof shows that it was used.
 //
 // The package also defines the API's JSON types, which the server shares.
 //

@@ -120,7 +120,7 @@ func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels L
 	if len(nodes) == 0 {
 		return errors.New("watch: no node was specified")
 	}
-	pause := 100 * time.Millisecond
+	pause, refusals := 100*time.Millisecond, 0
 	for i := 0; ; i++ {
 		n := nodes[i%len(nodes)]
 		reached, progressed, err := n.stream(ctx, topics, levels, &after, f)
@@ -134,8 +134,12 @@ func WatchLevels(ctx context.Context, nodes []*Client, topics []string, levels L
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.As(err, &p) && !p.Retryable:
-			return p
+			if refusals++; refusals == len(nodes) { // One node's refusal may be its own fault.
+				return p
+			}
+			continue
 		}
+		refusals = 0
 		if progressed {
 			pause = 100 * time.Millisecond
 		}

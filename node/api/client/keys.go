@@ -114,7 +114,14 @@ type founders struct {
 	Members []struct {
 		ID [32]byte `cbor:"1,keyasint"`
 	} `cbor:"2,keyasint"`
+	F int `cbor:"3,keyasint"`
 	M int `cbor:"4,keyasint"`
+}
+
+// pinnedGenesis holds the fields of the genesis that a client needs.
+type pinnedGenesis struct {
+	Version uint64   `cbor:"1,keyasint"`
+	Epoch   founders `cbor:"5,keyasint"`
 }
 
 // confirmed reports whether more than m genesis members, or all of them, have signed a notice. A thief who
@@ -195,12 +202,12 @@ func (c *Client) followKeys(ctx context.Context, node *Client) error {
 	if !slices.ContainsFunc(notices, isNewer) {
 		return nil
 	}
-	genesis, err := node.genesisEpoch(ctx, c.Pin())
+	genesis, err := node.genesis(ctx, c.Pin())
 	if err != nil {
 		return err
 	}
 	for _, named := range slices.Backward(notices) {
-		if n, ok := c.Pin().parse(named); ok && isNewer(named) && confirmed(n, named.Signatures, genesis) {
+		if n, ok := c.Pin().parse(named); ok && isNewer(named) && confirmed(n, named.Signatures, genesis.Epoch) {
 			if err := c.advance(n); err != nil {
 				return err
 			}
@@ -212,24 +219,21 @@ func (c *Client) followKeys(ctx context.Context, node *Client) error {
 	return nil
 }
 
-// genesisEpoch returns the members and the threshold of the pinned genesis.
-func (c *Client) genesisEpoch(ctx context.Context, pin *Pin) (founders, error) {
+// genesis reads the genesis, and verifies it against a pin unless that is nil.
+func (c *Client) genesis(ctx context.Context, pin *Pin) (g pinnedGenesis, err error) {
 	var file GenesisFile
-	if err := c.Get(ctx, "/v1/genesis", nil, &file); err != nil {
-		return founders{}, err
+	if _, err := c.do(ctx, http.MethodGet, "/v1/genesis", nil, &file); err != nil {
+		return g, err
 	}
 	raw, err := hex.DecodeString(file.Genesis)
 	sum := sha256.Sum256(raw)
-	if hash := hex.EncodeToString(sum[:]); err != nil || hash != pin.Genesis {
-		return founders{}, &PinError{c.name, "genesis hash", pin.Genesis, hash}
-	}
-	var g struct {
-		Epoch founders `cbor:"5,keyasint"`
+	if hash := hex.EncodeToString(sum[:]); pin != nil && (err != nil || hash != pin.Genesis) {
+		return g, &PinError{c.name, "genesis hash", pin.Genesis, hash}
 	}
 	if err := cbor.Unmarshal(raw, &g); err != nil {
-		return founders{}, fmt.Errorf("decode the genesis: %w", err)
+		return g, fmt.Errorf("decode the genesis: %w", err)
 	}
-	return g.Epoch, nil
+	return g, nil
 }
 
 // Repin advances the pin to the keys with a fingerprint, regardless of who has signed them. The

@@ -2,13 +2,11 @@ package client
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 )
@@ -18,7 +16,7 @@ var (
 	// name the account, which may be a stranger's.
 	ErrLinkUnverified = errors.New("the account that the node reports for this wallet cannot be verified")
 	// ErrLinkPending accompanies ErrLinkUnverified if the link may be newer than the last certified state.
-	ErrLinkPending = errors.New("the cluster has not certified the link, which usually takes up to a minute")
+	ErrLinkPending = errors.New("the cluster has not certified the link, which takes a few seconds, or up to a minute before protocol version 6")
 )
 
 // accountsPerWallet is the number of accounts that a wallet can control: the one it opened and one it was linked to.
@@ -51,8 +49,8 @@ func (c *Client) AccountsOfAddress(ctx context.Context, wallet string, others ..
 // that the wallet opens, or a certified account proof must list the wallet as its controller. A client without a pin
 // takes the cluster's identity from the node. Every error wraps ErrLinkUnverified.
 //
-// A proof has no date, so a node can replay one for a link that has been removed. To detect that, pass other nodes,
-// which must all list the wallet as a current controller.
+// A proof has no date, so a node can replay one for a link that has been removed. To detect that, pass other nodes.
+// That the wallet is a current controller must then be Confirmed.
 func (c *Client) VerifyLink(ctx context.Context, query string, found Find, others ...*Client) error {
 	if err := c.verifyLink(ctx, query, found, others); err != nil {
 		return fmt.Errorf("%w: %w", ErrLinkUnverified, err)
@@ -77,23 +75,30 @@ func (c *Client) verifyLink(ctx context.Context, query string, found Find, other
 	if pin.isLoanOf(wallet, found.Account) {
 		return errors.New("it is one of the wallet's loans")
 	}
-	for _, node := range append([]*Client{c}, others...) {
+	_, _, err = Confirmed(ctx, append([]*Client{c}, others...), found.Account, func(ctx context.Context, node *Client) (bool, error) {
 		if _, err := node.Cluster(ctx); err != nil { // A node of another cluster would never certify the link.
-			return err
+			return false, err
 		}
 		a, err := node.Account(ctx, found.Account)
 		if err != nil {
-			return withoutDetail(err)
+			return false, withoutDetail(err)
 		}
 		if !slices.Contains(a.Controllers, found.ID) {
-			return fmt.Errorf("node %s does not list the wallet among its controllers", node.name)
+			return false, fmt.Errorf("node %s does not list the wallet among its controllers", node.name)
 		}
+		return true, nil
+	})
+	if err != nil {
+		return err
 	}
-	controllers, err := c.certifiedControllers(ctx, pin, found.Account)
-	if err == nil && !slices.Contains(controllers, found.ID) {
+	switch proof, err := c.verifiedProof(ctx, pin, found.Account); {
+	case IsCode(err, "UNKNOWN_PROOF"), IsCode(err, "UNKNOWN_CERTIFICATE"), err == nil && !slices.Contains(proof.row.Wallets, found.ID):
 		return ErrLinkPending
+	case err == nil, errors.Is(err, errInvalidProof):
+		return err
+	default:
+		return withoutDetail(err)
 	}
-	return err
 }
 
 // verifyAccountOf checks an account that a node returned for a wallet's address in place of an ID.
@@ -133,29 +138,6 @@ func (p *Pin) isLoanOf(wallet address.CAIP10, account string) bool {
 		}
 	}
 	return false
-}
-
-// certifiedControllers returns the controllers of an account in a state that the pinned cluster has certified.
-func (c *Client) certifiedControllers(ctx context.Context, pin *Pin, account string) ([]string, error) {
-	answer, err := c.Proof(ctx, account)
-	if IsCode(err, "UNKNOWN_PROOF") || IsCode(err, "UNKNOWN_CERTIFICATE") {
-		return nil, ErrLinkPending
-	}
-	if err != nil {
-		return nil, withoutDetail(err)
-	}
-	invalid := fmt.Errorf("node %s returned an invalid proof", c.name) // The cause could quote the node's text.
-	var proof ledger.AccountProof
-	var genesis ledger.Hash
-	raw, err := hex.DecodeString(answer.Proof)
-	if err != nil || ledger.Unmarshal(raw, &proof) != nil || proof.Account != account || !fillHex(genesis[:], pin.Genesis) {
-		return nil, invalid
-	}
-	controllers, err := proof.Controllers(genesis)
-	if err != nil {
-		return nil, invalid
-	}
-	return controllers, nil
 }
 
 // withoutDetail replaces an error that could name the unverified account.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"math/big"
@@ -42,14 +43,7 @@ type backlog struct {
 	expected *big.Int // the supply at the last reading, with the liquidator's own changes since then
 	payouts  []uint64 // withdrawals that are neither paid nor refunded
 
-	pending *signedWithdrawal // its result is not known yet
-}
-
-// signedWithdrawal is kept until its result is known, because only the same text is safe to send again.
-type signedWithdrawal struct {
-	Submission
-	amount *big.Int
-	maxFee string
+	key string // the idempotency key of the next withdrawal, which stays until that is executed
 }
 
 // add records a change of the supply that the liquidator caused. It may be negative.
@@ -128,8 +122,10 @@ func (r *round) withdrawBacklog(ctx context.Context, pool string, b *backlog) (w
 	if r.OnWithdraw == nil || r.WithdrawTo[pool] == "" {
 		return why, nil
 	}
-	if b.pending != nil {
-		return why, r.submitWithdrawal(ctx, pool, b)
+	if b.key == "" {
+		b.key = rand.Text()
+	} else if err := r.recognizeWithdrawal(ctx, pool, b); err != nil {
+		return why, err
 	}
 	own, err := r.reconcile(ctx, pool, b)
 	if err != nil {
@@ -147,16 +143,15 @@ func (r *round) withdrawBacklog(ctx context.Context, pool string, b *backlog) (w
 	if p := positionIn(own.Positions, pool); number(p.MaxWithdraw).Sign() > 0 {
 		amount = lesser(amount, number(own.withMargin(p.MaxWithdraw, p.MaxWithdrawLimit)))
 	}
-	a, why, err := r.prepareWithdrawal(ctx, pool, amount)
+	a, why, err := r.prepareWithdrawal(WithIdempotencyKey(ctx, b.key), pool, amount)
 	if err != nil || why.Code != "" {
 		return why, err
 	}
-	signed, err := r.Client.Sign(r.Signer, nil, a)
-	if err != nil {
-		return why, err
+	q, err := r.Client.Submit(ctx, r.Signer, a)
+	if err == nil {
+		r.recordWithdrawal(pool, b, &a.Command, q)
 	}
-	b.pending = &signedWithdrawal{signed, amount, a.Command.MaxFee.Units}
-	return why, r.submitWithdrawal(ctx, pool, b)
+	return why, err
 }
 
 // reconcile brings a backlog up to date with the account, and returns the account's balances.
@@ -202,7 +197,9 @@ func (r *round) prepareWithdrawal(ctx context.Context, pool string, amount *big.
 	if code := r.pool(pool).PayoutFee.Unknown; code != "" {
 		return a, Skipped{Code: code}, nil
 	}
-	a, err = r.Client.PreparePayout(ctx, address.ActionWithdraw, r.Signer.ID(), r.Account, Payout{Pool: pool, Amount: amount.String(), To: r.WithdrawTo[pool]})
+	a, err = r.Client.fillingGaps(ctx, r.Signer, r.Account, func() (Action, error) {
+		return r.Client.PreparePayout(ctx, address.ActionWithdraw, r.Signer.ID(), r.Account, Payout{Pool: pool, Amount: amount.String(), To: r.WithdrawTo[pool]})
+	})
 	if errors.Is(err, address.ErrDestination) {
 		return a, Skipped{Code: "DESTINATION_REFUSED"}, nil
 	}
@@ -219,23 +216,32 @@ func (r *round) prepareWithdrawal(ctx context.Context, pool string, amount *big.
 	return a, why, nil
 }
 
-// submitWithdrawal sends the backlog's pending withdrawal, and records its result if there is one.
-func (r *round) submitWithdrawal(ctx context.Context, pool string, b *backlog) error {
-	w := b.pending
-	q, err := r.Client.SubmitText(ctx, w.Submission, r.Account)
-	if _, unsettled := errors.AsType[*Unsettled](err); !unsettled {
-		b.pending = nil
-	}
-	if err != nil {
+// recognizeWithdrawal records a withdrawal that was executed although its submission failed. Otherwise new capital
+// could hide the decrease of the supply. An unknown result counts as executed, which leaves too much supplied.
+func (r *round) recognizeWithdrawal(ctx context.Context, pool string, b *backlog) error {
+	done, err := r.Client.executedUnder(ctx, r.Account, b.key)
+	if done == nil {
 		return err
 	}
-	b.add(new(big.Int).Neg(w.amount))
+	cmd, err := r.grammar.Parse(done.Text)
+	if err == nil {
+		r.recordWithdrawal(pool, b, cmd, done.Outcome)
+	}
+	return err
+}
+
+// recordWithdrawal records an executed withdrawal.
+func (r *round) recordWithdrawal(pool string, b *backlog, cmd *address.Command, q *Request) {
+	b.key = rand.Text()
+	b.add(new(big.Int).Neg(number(cmd.Amount.Units)))
+	if !q.succeeded() {
+		return
+	}
 	b.payouts = append(b.payouts, q.Outflow)
 	key := Skipped{Withdrawal: pool}.key()
 	delete(r.now, key)
 	delete(r.said, key)
 	r.OnWithdraw(Withdrawn{
-		Pool: pool, Amount: w.amount.String(), MaxFee: w.maxFee, Remaining: b.seized.String(), Outflow: q.Outflow, Request: q.ID, LogIndex: q.LogIndex,
+		Pool: pool, Amount: cmd.Amount.Units, MaxFee: cmd.MaxFee.Units, Remaining: b.seized.String(), Outflow: q.Outflow, Request: q.ID, LogIndex: q.LogIndex,
 	})
-	return nil
 }

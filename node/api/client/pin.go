@@ -32,6 +32,8 @@ type Pin struct {
 	Rotated *RotatedKeys `json:"rotated,omitempty"`
 	// Guardians are the escrow guardians that the user has pinned. They are never taken from a node.
 	Guardians []PinnedGuardian `json:"guardians,omitempty"`
+	// Protocol is a protocol version that the cluster is known to have reached. It is 0 before version 6.
+	Protocol uint64 `json:"protocol,omitempty"`
 }
 
 // PinnedKey is one master public key.
@@ -47,6 +49,9 @@ func NewPin(cl *Cluster) (*Pin, error) {
 		return nil, errors.New("the cluster has no keys yet: try again when coffer status shows that key generation has finished")
 	}
 	p := &Pin{Cluster: cl.Cluster, Genesis: cl.Genesis, Chains: map[string]string{}}
+	if cl.Version >= quickRootsVersion {
+		p.Protocol = quickRootsVersion
+	}
 	for _, k := range cl.Keys {
 		p.Keys = append(p.Keys, PinnedKey{Key: k.Key, Scheme: k.Scheme, MasterPub: k.MasterPub})
 	}
@@ -125,56 +130,57 @@ var errNoPin = errors.New("addresses can be verified only against pinned keys: l
 // ErrNoAddress: the account has no such address yet.
 var ErrNoAddress = errors.New("the address does not exist yet")
 
-// DepositAddress derives an account's address for an asset from the pinned
-// keys, and returns it only if this node and every other one asked name the
-// same (spec: requests §6.1). It follows a key rotation as FollowKeys does.
+// DepositAddress derives an account's address for an asset from the pinned keys, and returns it only if this node
+// names the same. With other nodes, it must be Confirmed. It follows a key rotation as FollowKeys does.
 func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset, purpose string, others ...*Client) (Address, error) {
 	if c.Pin() == nil {
 		return Address{}, errNoPin
 	}
-	nodes := append([]*Client{c}, others...)
-	clusters, accounts := make([]*Cluster, len(nodes)), make([]*Account, len(nodes))
-	for i, n := range nodes {
-		var err error
-		if clusters[i], err = n.Cluster(ctx); err != nil {
-			return Address{}, err
-		}
-		if accounts[i], err = n.Account(ctx, account); err != nil {
-			return Address{}, err
-		}
-		if err := c.followAddresses(ctx, n, accounts[i].Addresses); err != nil {
-			return Address{}, err
+	for taproot := true; ; taproot = false { // After a vote for Taproot, one node may have that address before another.
+		at, _, err := Confirmed(ctx, append([]*Client{c}, others...), account, func(ctx context.Context, node *Client) (Address, error) {
+			at, err := c.addressAt(ctx, node, account, asset, purpose)
+			if !taproot {
+				at.Taproot = ""
+			}
+			return at, err
+		})
+		if !taproot || !errors.Is(err, ErrNodesDisagree) {
+			return at, err
 		}
 	}
-	pin := c.Pin()
-	for _, cl := range clusters {
-		pin = pin.with(cl)
-	}
-	own, err := pin.derive(account, asset.Chain, purpose, true)
+}
+
+// addressAt is DepositAddress for one node.
+func (c *Client) addressAt(ctx context.Context, node *Client, account string, asset Asset, purpose string) (Address, error) {
+	cl, err := node.Cluster(ctx)
 	if err != nil {
 		return Address{}, err
 	}
-	if asset.CAIP2 != "" && asset.CAIP2 != own.CAIP2 { // Every node must name own.CAIP2 with the address.
+	a, err := node.Account(ctx, account)
+	if err != nil {
+		return Address{}, err
+	}
+	if err := c.followAddresses(ctx, node, a.Addresses); err != nil {
+		return Address{}, err
+	}
+	own, err := c.Pin().with(cl).derive(account, asset.Chain, purpose, true)
+	if err != nil {
+		return Address{}, err
+	}
+	if asset.CAIP2 != "" && asset.CAIP2 != own.CAIP2 {
 		return Address{}, &PinError{c.name, "network of " + asset.ID, own.CAIP2, asset.CAIP2}
 	}
-	agreed := own
-	for at, n := range nodes {
-		a := accounts[at]
-		i := slices.IndexFunc(a.Addresses, func(x Address) bool { return x.Chain == asset.Chain && x.Purpose == purpose })
-		if i < 0 {
-			return Address{}, fmt.Errorf("%s address on %s for account %s at node %s: %w", purpose, asset.Chain, account, n.base, ErrNoAddress)
-		}
-		if a.ID != account || !own.namedAs(a.Addresses[i]) {
-			return Address{}, &MismatchError{n.base, account, asset.Chain, purpose}
-		}
-		if a.Addresses[i].Taproot == "" {
-			agreed.Taproot = ""
-		}
+	i := slices.IndexFunc(a.Addresses, func(x Address) bool { return x.Chain == asset.Chain && x.Purpose == purpose })
+	if i < 0 {
+		return Address{}, fmt.Errorf("%s address on %s for account %s at node %s: %w", purpose, asset.Chain, account, node.base, ErrNoAddress)
 	}
-	if asset.Token != "" && agreed.ICRC1 != "" {
-		agreed.Address, agreed.ICRC1 = agreed.ICRC1, "" // the other form is none to a token
+	if a.ID != account || !own.namedAs(a.Addresses[i]) {
+		return Address{}, &MismatchError{node.base, account, asset.Chain, purpose}
 	}
-	return agreed, nil
+	if own.Taproot = a.Addresses[i].Taproot; asset.Token != "" && own.ICRC1 != "" {
+		own.Address, own.ICRC1 = own.ICRC1, "" // Tokens accept only this form.
+	}
+	return own, nil
 }
 
 // namedAs reports whether a node names what was derived: all of it, or no Taproot address, which

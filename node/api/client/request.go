@@ -34,6 +34,8 @@ type Action struct {
 
 	grammar *address.Grammar // that rendered it
 	longest bool             // it is a result of WithLongestExpiry
+	intent  intent
+	earlier *record // see Repeats
 }
 
 // Payout is what Borrow, Withdraw and Claim ask for. Amounts are base units.
@@ -57,21 +59,33 @@ func (c *Client) AccountOf(ctx context.Context, signer address.CAIP10) (string, 
 	return (&Pin{Cluster: cl.Cluster}).AccountOf(signer), nil
 }
 
-// Prepare completes cmd with account, cluster, nonce and expiry, and renders
-// it. The nonce is the account's next as of this client's last write. With an
-// error that is address.ErrDestination the Action is complete all the same: the
-// ledger will refuse where it pays to.
+// Prepare completes cmd with the account, cluster, nonce and expiry, and renders it. With an error that is
+// address.ErrDestination the Action is complete all the same, but the ledger will reject its destination.
+//
+// The nonce is the account's next one, unless an earlier payment has ended with an error. A payment then keeps that
+// nonce until a certified proof shows that it was used, so Prepare may wait for a few seconds. If the earlier payment
+// was executed, the same terms yield its message again (see Action.Repeats), and other terms an *AlreadyDone.
 func (c *Client) Prepare(ctx context.Context, cmd address.Command) (Action, error) {
+	return c.prepare(ctx, cmd, intent{})
+}
+
+// PrepareAgain is Prepare for the Command of an earlier action, whose idempotency key and requested amount it keeps.
+func (c *Client) PrepareAgain(ctx context.Context, a Action) (Action, error) {
+	return c.prepare(ctx, a.Command, a.intent)
+}
+
+// compose renders cmd with the nonce that the node reports.
+func (c *Client) compose(ctx context.Context, cmd address.Command) (Action, *Cluster, error) {
 	if err := cmp.Or(typed.CheckSigner(cmd.Signer), typed.CheckSigner(cmd.NewWallet)); err != nil {
-		return Action{}, err
+		return Action{}, nil, err
 	}
 	g, err := c.Grammar(ctx)
 	if err != nil {
-		return Action{}, err
+		return Action{}, nil, err
 	}
 	cl, err := c.Cluster(ctx)
 	if err != nil {
-		return Action{}, err
+		return Action{}, nil, err
 	}
 	cmd.Expires = 0 // one of before is over
 	now := cl.composing(cmd.Signer, func(account [16]byte) (uint64, bool, error) {
@@ -85,11 +99,7 @@ func (c *Client) Prepare(ctx context.Context, cmd address.Command) (Action, erro
 		return a.NextNonce, true, nil
 	})
 	text, err := g.Compose(&cmd, now)
-	if err != nil {
-		return Action{}, err
-	}
-	_, err = g.Parse(text)
-	return Action{Command: cmd, Text: text, ID: TextID(text), grammar: g}, err
+	return Action{Command: cmd, Text: text, ID: TextID(text), grammar: g}, cl, err
 }
 
 // maxLifetimeSeconds bounds the life that a node can have a request given, because the node could hold the signed
@@ -155,7 +165,9 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 	if to == (address.CAIP10{}) {
 		return Action{}, refused
 	}
+	asked := intent{TypedMax: p.Amount == typed.Max}
 	if p.FeeOnTop || typed.NamesAmount(p.To, to.Chain()) {
+		asked.PayeeAmount = p.Amount
 		if p.Amount, p.MaxFee, err = c.addFee(ctx, action, p.Pool, to, p.Amount, p.MaxFee, p.FeeOnTop); err != nil {
 			return Action{}, err
 		}
@@ -185,7 +197,7 @@ func (c *Client) PreparePayout(ctx context.Context, action string, signer addres
 			return Action{}, err
 		}
 	}
-	return c.prepareRefused(ctx, cmd, refused, p.To)
+	return c.prepareRefused(ctx, cmd, asked, refused, p.To)
 }
 
 // destination reads an address on the pool's chain, in any of its spellings. units
@@ -219,8 +231,8 @@ func (c *Client) destination(ctx context.Context, to, pool, units string) (addre
 }
 
 // prepareRefused is Prepare with what is known against where the request pays to.
-func (c *Client) prepareRefused(ctx context.Context, cmd address.Command, refused error, destinations ...string) (Action, error) {
-	a, err := c.Prepare(ctx, cmd)
+func (c *Client) prepareRefused(ctx context.Context, cmd address.Command, asked intent, refused error, destinations ...string) (Action, error) {
+	a, err := c.prepare(ctx, cmd, asked)
 	a.Warning = c.LinkWarning(&cmd, destinations...)
 	if refused != nil && (err == nil || errors.Is(err, address.ErrDestination)) {
 		err = refused // it says more
@@ -300,7 +312,9 @@ func (c *Client) prepareLoan(ctx context.Context, cmd address.Command, t LoanTer
 	if to == (address.CAIP10{}) {
 		return Action{}, refused
 	}
+	var asked intent
 	if t.FeeOnTop || typed.NamesAmount(t.To, to.Chain()) {
+		asked.PayeeAmount = t.Amount
 		if t.Amount, t.MaxFee, err = c.addFee(ctx, cmd.Action, t.Pool, to, t.Amount, t.MaxFee, t.FeeOnTop); err != nil {
 			return Action{}, err
 		}
@@ -321,7 +335,7 @@ func (c *Client) prepareLoan(ctx context.Context, cmd address.Command, t LoanTer
 	if err := c.askAutoReturn(ctx, &cmd, t); err != nil {
 		return Action{}, err
 	}
-	return c.prepareRefused(ctx, cmd, errors.Join(refused, back), t.To, t.RefundTo, t.OverpaymentTo)
+	return c.prepareRefused(ctx, cmd, asked, errors.Join(refused, back), t.To, t.RefundTo, t.OverpaymentTo)
 }
 
 // claimFee is the most to offer for a claim.
@@ -399,12 +413,18 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
 // known: only the same text counts once.
 func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
+	from := &origin{payments: c.payments, intent: a.intent}
+	if a.earlier != nil {
+		out := a.earlier.Submission
+		out.origin, from.result = from, a.earlier.Outcome
+		return out, nil
+	}
 	consent, err := c.consent(&a.Command)
 	if err != nil {
 		return Submission{}, err
 	}
 	signed, err := sign(s, a)
-	out := Submission{Text: a.Text, Signed: signed, AllowDoubtfulPayee: consent}
+	out := Submission{Text: a.Text, Signed: signed, AllowDoubtfulPayee: consent, origin: from}
 	if err != nil || co == nil {
 		return out, err
 	}
@@ -413,14 +433,40 @@ func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
 	return out, err
 }
 
-// Unsettled is the error of a request whose result is not known. Post its Submission
-// again, with SubmitText: a new text would count beside it.
+// origin is what Sign knows of a submission, for whichever client sends it.
+type origin struct {
+	payments *Payments
+	intent   intent
+	result   *Request // set if the message is known to be executed
+}
+
+// recorded calls send once the message is on record, and then records the answer.
+func (c *Client) recorded(ctx context.Context, s Submission, send func(context.Context, Submission) (*Request, error)) (r *Request, err error) {
+	from := cmp.Or(s.origin, &origin{payments: c.payments})
+	s.origin = nil
+	end, err := from.payments.begin(ctx, newRecord(s, from.intent.in(ctx)))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { end(err) }()
+	if s.origin = from; from.result == nil {
+		return send(ctx, s)
+	}
+	r = new(*from.result)
+	c.SawWrite(r.LogIndex)
+	if known, _, _ := c.lookUp(ctx, []record{newRecord(s, intent{})}); known != nil {
+		r.Status, r.Paid = known.Outcome.Status, known.Outcome.Paid
+	}
+	return r, nil
+}
+
+// Unsettled is the error of a request whose result is not known. Post its Submission again, with SubmitText.
 type Unsettled struct {
 	Submission Submission
 	Account    string
 	err        error
 
-	preparedByCall bool // Repeating a call such as Borrow would sign a second text.
+	preparedByCall bool // Repeating a call such as Borrow is safe only with the same Payments.
 }
 
 func (u *Unsettled) Error() string { return u.err.Error() }
@@ -468,6 +514,10 @@ var ErrPending = errors.New("the request has not been applied yet")
 // Post posts a signed text once. After any error that Retryable names, the same text may be posted again, here or
 // elsewhere: it counts once.
 func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
+	return c.recorded(ctx, s, c.postOnce)
+}
+
+func (c *Client) postOnce(ctx context.Context, s Submission) (*Request, error) {
 	var r Request
 	status, err := c.post(ctx, "/v1/requests?wait="+askWait.String(), s, &r)
 	switch {
@@ -476,10 +526,6 @@ func (c *Client) Post(ctx context.Context, s Submission) (*Request, error) {
 		return &r, nil
 	case err == nil:
 		return nil, ErrPending
-	}
-	if s.AllowDoubtfulPayee && IsCode(err, "MALFORMED") { // Nodes of 0.1.0 and 0.2.0 refuse the field, and ask for no consent.
-		s.AllowDoubtfulPayee = false
-		return c.Post(ctx, s)
 	}
 	if p, ok := errors.AsType[*Problem](err); ok && !p.Retryable {
 		c.SawWrite(p.LogIndex)
@@ -493,21 +539,25 @@ func Retryable(err error) bool {
 	if u, ok := errors.AsType[*Unsettled](err); ok && u.preparedByCall {
 		return false
 	}
-	return errors.Is(err, ErrPending) || retryable(err)
+	return errors.Is(err, ErrPending) || errors.Is(err, ErrUncertified) || retryable(err)
 }
 
 // SubmitText posts a signed text until it is known to be applied or refused, or
 // the context ends, then with an *Unsettled. Posting it again is safe: a text counts once.
 // An unreadable answer or an internal error of the node yields an *Unsettled immediately.
 func (c *Client) SubmitText(ctx context.Context, s Submission, account string) (*Request, error) {
+	return c.recorded(ctx, s, func(ctx context.Context, s Submission) (*Request, error) { return c.postUntilAnswered(ctx, s, account) })
+}
+
+func (c *Client) postUntilAnswered(ctx context.Context, s Submission, account string) (*Request, error) {
 	id := TextID(s.Text)
 	pause := 50 * time.Millisecond // an election takes about a second
 	for {
-		r, err := c.Post(ctx, s)
+		r, err := c.postOnce(ctx, s)
 		if signed, malformed := AccountID(account); err == nil && malformed == nil {
 			r.Account = signed // Callers derive deposit addresses from it, so it must not come from the node.
 		}
-		if p, answered := errors.AsType[*Problem](err); err == nil || answered && !p.Retryable && p.Code != "INTERNAL" {
+		if err == nil || isRejection(err) {
 			return r, err
 		}
 		if !Retryable(err) { // The node may have the request, although the call was interrupted or failed.
@@ -551,7 +601,8 @@ func (c *Client) Open(ctx context.Context, s Signer) (*Account, error) {
 	return c.Account(ctx, id)
 }
 
-// Borrow, Withdraw and Claim render, sign, post and wait.
+// Borrow, Withdraw and Claim prepare, sign and submit a request. Concurrent calls for one account take turns, and so get
+// consecutive nonces. After an error, repeating Borrow or Withdraw on this client pays at most once.
 
 func (c *Client) Borrow(ctx context.Context, s Signer, account string, p Payout) (*Request, error) {
 	return c.payout(ctx, address.ActionBorrow, s, account, p)
@@ -566,7 +617,19 @@ func (c *Client) Claim(ctx context.Context, s Signer, account string, p Payout) 
 }
 
 func (c *Client) payout(ctx context.Context, action string, s Signer, account string, p Payout) (*Request, error) {
-	a, err := c.PreparePayout(ctx, action, s.ID(), account, p)
+	id, err := AccountID(account)
+	if account == "" {
+		id, err = c.AccountOf(ctx, s.ID())
+	}
+	if err != nil {
+		return nil, err
+	}
+	release, err := c.payments.queue(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	a, err := c.fillingGaps(ctx, s, id, func() (Action, error) { return c.PreparePayout(ctx, action, s.ID(), id, p) })
 	if err != nil {
 		return nil, err
 	}
@@ -586,6 +649,9 @@ func (c *Client) Preview(ctx context.Context, a Action) (*Preview, error) {
 
 // IsCode reports whether err is a refusal with this code.
 func IsCode(err error, code string) bool {
+	if _, done := errors.AsType[*AlreadyDone](err); done {
+		return code == "ALREADY_DONE"
+	}
 	var p *Problem
 	return errors.As(err, &p) && p.Code == code
 }

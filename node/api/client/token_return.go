@@ -178,7 +178,7 @@ func (c *Client) PrepareTokenReturn(ctx context.Context, signer address.CAIP10, 
 		}
 	}
 	cmd.MaxFee = g.Amount(pool.ID, t.MaxFee)
-	return c.prepareRefused(ctx, cmd, refused, t.To)
+	return c.prepareRefused(ctx, cmd, intent{}, refused, t.To)
 }
 
 func (c *Client) suggestedReturnFee(ctx context.Context, account, pool string, h TokenHolding) (string, error) {

@@ -9,6 +9,8 @@ type Submission struct {
 	CoSignature *Signed `json:"coSignature,omitempty" doc:"For Link wallet, the new wallet's signature of the same message. It can use a different scheme."`
 
 	AllowDoubtfulPayee bool `json:"allowDoubtfulPayee,omitempty" doc:"Set this once the user has read the preview's payeeDoubt and confirmed the destination."`
+
+	origin *origin // set by Sign
 }
 
 // Signed is one wallet's signature.
@@ -33,6 +35,8 @@ type Request struct {
 	Status   string `json:"status,omitempty" doc:"The status of the request's payout."`
 	Paid     bool   `json:"paid" doc:"True once the request's payout has reached its destination and is final."`
 }
+
+func (r *Request) succeeded() bool { return r.Phase == "applied" && r.Code == "OK" }
 
 // RenderRequest asks a node to render a request's message. Check the message before you sign it.
 type RenderRequest struct {

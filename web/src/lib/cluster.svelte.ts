@@ -5,6 +5,7 @@
 import { type Coffer, CofferError, connect, type Pin, read, pools as readPools, watch } from 'coffer-sdk'
 import { onDestroy } from 'svelte'
 import { alone } from './alone.ts'
+import { payments } from './payments.ts'
 import { storeKeys, withNewestKeys } from './rotated.ts'
 import { Rounds } from './rounds.ts'
 import { listing, nodeName } from './words.ts'
@@ -69,6 +70,7 @@ export async function start() {
       const c = await connect({
         nodes: nodes.length > 0 ? nodes : [location.origin],
         onNewKeys: storeKeys,
+        payments,
         ...(remembered && { pin: remembered }),
       })
       listing.assets = Object.values(c.assets)

@@ -8,10 +8,10 @@ import type { Quote } from './quote.ts'
 import { rejection } from './words.ts'
 
 /**
- * A client for texts that nobody signs. They reserve no nonce, and they leave unanswered requests to the signing page: the SDK warns
- * only once that such a request was executed, and that warning must reach the user.
+ * A client for texts that nobody signs. They reserve no nonce, and they leave the record of payments to the signing page: the SDK warns
+ * only once that an earlier request was executed, and that warning must reach the user.
  */
-const detached = (c: Coffer): Coffer => ({ ...c, link: { ...c.link, open: new Map(), turns: new Turns() } })
+const detached = (c: Coffer): Coffer => ({ ...c, link: { ...c.link, payments: undefined, turns: new Turns() } })
 
 /** Identifies the user's input. An offer's expiry follows the clock, so it is left out. */
 const inputOf = (ask: Ask | undefined) => ask && JSON.stringify({ ...ask, after: undefined, offerExpires: undefined })

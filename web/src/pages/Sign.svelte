@@ -1,6 +1,6 @@
 <script lang="ts">
 // The signing page: the whole message, its preview, and the button that signs it.
-import { type Ask, type Coffer, CofferError, type Prepared, pools, preview, submit } from 'coffer-sdk'
+import { type Ask, type Coffer, CofferError, type Prepared, pools, preview, type Signed, submit } from 'coffer-sdk'
 import { untrack } from 'svelte'
 import { net } from '../lib/cluster.svelte.ts'
 import { bare, coins, short, span, when } from '../lib/format.ts'
@@ -21,8 +21,10 @@ let checked = $state(0)
 let failed = $state.raw<unknown>()
 /** The error for the signed message. It is shown until the next one is signed. */
 let refused = $state.raw<unknown>()
-/** The request was or may have been executed, so signing another message could repeat it. */
-let over = $state(false)
+/** The warning that an earlier request was or may have been executed. The SDK gives it only once. */
+let over = $state.raw<CofferError>()
+/** A signed message whose result is not known. Sending it again spares the user a second signature. */
+let unanswered = $state.raw<{ p: Prepared; signed: Signed }>()
 const signer = $derived(asked && walletOf(asked.ask.signer))
 const external = $derived(Boolean(signer?.external || asked?.also?.external))
 let since = $state(0)
@@ -50,6 +52,7 @@ const freshMillis = 20_000
 /** Why the message cannot be signed now. */
 const why = $derived.by(() => {
   if (over) return 'Signing again could execute the request twice.'
+  if (unanswered) return ''
   if (failed) return 'The request could not be checked. Trying again shortly.'
   if (code && code !== 'OK') return 'The request would be rejected now. It is checked again every few seconds.'
   if (!code || net.now - checked > freshMillis) return 'Checking the request with a node…'
@@ -64,7 +67,7 @@ const enough = 2 * 60_000
 /** Aborting it frees the nonce of the displayed message when that is replaced or the page is left. */
 let shown = new AbortController()
 
-const says = (error: unknown, ...codes: string[]) => error instanceof CofferError && codes.includes(error.code)
+const says = (error: unknown, code: string): error is CofferError => error instanceof CofferError && error.code === code
 
 function renew(c: Coffer, ask: Ask): Promise<Quote> {
   checked = 0 // The old message gives up its nonce, so it must not be signed any more.
@@ -76,24 +79,26 @@ function renew(c: Coffer, ask: Ask): Promise<Quote> {
 // Only a message that would be accepted now may be signed. It is previewed repeatedly, and kept while that holds.
 let checking = false
 let left = false
+let rejected = false
 async function check() {
-  if (!asked || !net.client || step || over || checking) return
+  if (!asked || !net.client || step || over || unanswered || checking) return
   const before = since
   checking = true
   try {
     let now =
-      quoted && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
+      quoted && !rejected && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
         ? { ...quoted, prepared: await preview(net.client, quoted.prepared), pools: await pools(net.client) }
         : undefined
     if (left || since !== before) return
     if (now?.prepared.preview.code !== 'OK') now = await renew(net.client, asked.ask)
     quoted = now
+    rejected = false
     checked = Date.now()
     failed = undefined
   } catch (error) {
     if ((error as Error).name === 'AbortError') return
     failed = error
-    over ||= says(error, 'ALREADY_DONE')
+    if (says(error, 'ALREADY_DONE')) over = error
   } finally {
     checking = false
   }
@@ -109,16 +114,27 @@ $effect(() => {
   }
 })
 
+async function send(c: Coffer, p: Prepared, signed: Signed) {
+  step = 'sending'
+  refused = undefined
+  unanswered = undefined
+  try {
+    return await submit(c, p, signed, { allowDoubtfulPayee: consents })
+  } catch (error) {
+    if (error instanceof CofferError && error.retryable && error.code !== 'BAD_NONCE') unanswered = { p, signed }
+    else rejected = true
+    throw error
+  }
+}
+
 /** After a bad signature, an external signer is asked again for the same message. */
 async function signAndSubmit(c: Coffer, p: Prepared, w: Wallet) {
   for (;;) {
     step = 'wallet'
     const signed = await w.sign(p.text)
     if (asked?.also) Object.assign(signed, { coSignature: await asked.also.sign(p.text) })
-    step = 'sending'
-    refused = undefined
     try {
-      return await submit(c, p, signed, { allowDoubtfulPayee: consents })
+      return await send(c, p, signed)
     } catch (error) {
       if (!external || left || !says(error, 'BAD_SIGNATURE')) throw error
       refused = error
@@ -133,22 +149,22 @@ async function go() {
   try {
     since = Date.now()
     // The time for signing starts now, however long the review took.
-    if (external) {
+    if (external && !unanswered) {
       step = 'renewing'
       quoted = await renew(c, asked.ask)
       checked = Date.now()
       step = ''
       if (why || left) return
     }
-    const p = quoted.prepared
-    const done = await signAndSubmit(c, p, w)
+    const p = unanswered?.p ?? quoted.prepared
+    const done = await (unanswered ? send(c, p, unanswered.signed) : signAndSubmit(c, p, w))
     signing.asked = undefined
     location.replace(asked.next(p, done.outflow))
   } catch (error) {
     refused = error
-    over = says(error, 'ALREADY_DONE', 'NODES_DISAGREE')
+    if (says(error, 'ALREADY_DONE')) over = error
     step = ''
-    if (error instanceof CofferError && error.logIndex) await check()
+    if (rejected) await check()
   }
 }
 </script>
@@ -242,12 +258,16 @@ async function go() {
           <button type="button" class="main large" onclick={() => (wallet.asking = true)}>Connect {short(bare(asked.ask.signer))}</button>
         {:else}
           <button type="button" class="main large" disabled={step !== '' || why !== ''} aria-describedby="why" onclick={go}>
-            {step === 'wallet' ? 'Confirm in your wallet' : step === 'sending' ? 'Submitting' : 'Sign'}
+            {step === 'wallet' ? 'Confirm in your wallet' : step === 'sending' ? 'Submitting' : unanswered ? 'Submit again' : 'Sign'}
           </button>
           <p id="why" class="under small">{step ? '' : why}</p>
         {/if}
       </div>
-      {#if over}
+      {#if over?.result?.outflow}
+        <p>This request was executed once. Follow <a href="#/payout/{over.result.outflow}">its payout</a>.</p>
+      {:else if over?.result}
+        <p>This request was executed once. Go to <a href="#/account/{over.result.account}">its account</a>.</p>
+      {:else if over}
         <p>This request may have been executed. Check <a href="#/account">your account</a> before you sign it again.</p>
       {/if}
       <p class="small">

@@ -14,6 +14,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/api/client/escrowwallet"
@@ -46,9 +47,8 @@ func (o *opener) finish(ctx context.Context, account string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.s.ForgetSent(ctx, saved.Request); err != nil {
-		return err
-	}
+	// A report of success closes the record of an opening whose response was lost. Otherwise the next opening does.
+	_, _ = o.node.Request(ctx, client.TextID(saved.Request), account, 0)
 	saved.Address, saved.Also, saved.KitCopy = kit.Contract.Address(), nil, cmp.Or(o.kitCopy, saved.KitCopy)
 	if err := o.store.saveOpening(account, saved); err != nil {
 		return err
@@ -137,22 +137,27 @@ func (o *opener) verify(ctx context.Context, account string, saved opening) (kit
 	return kit, o.compareNodes(ctx, e.EscrowDetail, saved.Also)
 }
 
-// compareNodes fails unless the nodes of --also report the same terms.
+// compareNodes fails unless the nodes of --also confirm the terms.
 func (o *opener) compareNodes(ctx context.Context, e *client.EscrowDetail, urls []string) error {
-	for _, url := range urls {
-		other, err := client.New(cli.NodeURL(url), o.node.Pin())
+	others, err := session.AlsoClients(o.node.Pin(), urls)
+	if err != nil {
+		return err
+	}
+	terms, _, err := client.Confirmed(ctx, append([]*client.Client{o.node}, others...), e.Account, func(ctx context.Context, node *client.Client) (ledger.Hash, error) {
+		if node == o.node {
+			return e.Terms.Hash(), nil
+		}
+		theirs, err := node.Escrow(ctx, e.Account)
 		if err != nil {
-			return cli.UsageError(err)
+			return ledger.Hash{}, err
 		}
-		other.FilterText()
-		other.SawWrite(e.AsOf) // It then waits until it has applied the opening.
-		theirs, err := other.Escrow(ctx, e.Account)
-		if err != nil {
-			return fmt.Errorf("a node of --also: %w\nEvery later run asks it again. If its URL is wrong, remove it from %s", err, o.store.openingFile(e.Account))
-		}
-		if theirs.Terms.Hash() != e.Terms.Hash() {
-			return errors.New("a node of --also reports other terms, so one of the nodes is dishonest: send no coins")
-		}
+		return theirs.Terms.Hash(), nil
+	})
+	if errors.Is(err, client.ErrNodesDisagree) || err == nil && terms != e.Terms.Hash() {
+		return errors.New("a node of --also reports other terms, so one of the nodes is dishonest: send no coins")
+	}
+	if err != nil {
+		return fmt.Errorf("a node of --also: %w\nEvery later run asks it again. If its URL is wrong, remove it from %s", err, o.store.openingFile(e.Account))
 	}
 	return nil
 }

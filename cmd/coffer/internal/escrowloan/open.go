@@ -13,6 +13,7 @@ import (
 	"github.com/coffer-network/coffer/cmd/coffer/internal/cli"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/session"
 	"github.com/coffer-network/coffer/cmd/coffer/internal/view"
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -75,7 +76,7 @@ func newOpenCmd() *cobra.Command {
 	f.StringVar(&o.height, "height", "", "Bitcoin's current block height, from your own node or a block explorer")
 	f.StringArrayVar(&o.guardians, "guardian", nil, "public key that a guardian has published; repeat for each, or separate them with commas")
 	f.StringVar(&o.conditions, "conditions", "", "file with the worst conditions that you accept, as coffer escrow show --conditions --json prints them")
-	f.StringSliceVar(&o.also, "also", nil, "URLs of additional nodes that must report the same terms; later runs remember them")
+	f.StringSliceVar(&o.also, "also", nil, "URLs of other operators' nodes that confirm the terms; later runs remember them")
 	f.StringVar(&o.kitCopy, "kit", "", "new file for a second copy of the recovery kit")
 	f.StringVar(&o.key, "key", "", "untweaked public key of an outside wallet, as 66 hex digits (default: your wallet file's Bitcoin key)")
 	f.StringVar(&o.psbt, "psbt", "", "new file for the test transaction of an outside wallet (default: a file next to your wallet file)")
@@ -98,11 +99,6 @@ func (o *opener) run(ctx context.Context, s *session.Session, args []string) (er
 	}
 	if o.store, err = storeOf(s); err != nil {
 		return err
-	}
-	for _, url := range o.also { // They are saved, so a malformed one would fail every later run.
-		if _, err := client.New(cli.NodeURL(url), nil); err != nil {
-			return cli.Usagef("--also: %w", err)
-		}
 	}
 	if o.kitCopy != "" {
 		if o.kitCopy, err = filepath.Abs(o.kitCopy); err != nil {
@@ -151,6 +147,10 @@ func (o *opener) request(ctx context.Context, amount, assetName string) (string,
 	}
 	if account, err := o.unfinished(ctx, action); account != "" || err != nil {
 		return account, err
+	}
+	if _, executed := action.Repeats(); executed {
+		_, err := s.Send(ctx, o.node, signer, nil, action, nil, o.yes)
+		return accountOf(action), err
 	}
 	if err := o.checkBeforeSigning(ctx, action, asset); err != nil {
 		return "", err
@@ -286,7 +286,7 @@ func (o *opener) unfinished(ctx context.Context, next client.Action) (string, er
 		if err != nil {
 			return "", err
 		}
-		if old, err := g.Parse(saved.Request); err != nil || saved.finished() || !session.AsksSame(*old, next.Command) {
+		if old, err := g.Parse(saved.Request); err != nil || saved.finished() || !asksSame(*old, next.Command) {
 			continue
 		}
 		switch e, err := o.node.Escrow(ctx, account); {
@@ -299,6 +299,12 @@ func (o *opener) unfinished(ctx context.Context, next client.Action) (string, er
 		}
 	}
 	return "", nil
+}
+
+// asksSame compares two openings, apart from the fields that are renewed for each.
+func asksSame(a, b address.Command) bool {
+	a.Account, a.Nonce, a.Expires, a.MaxFee = b.Account, b.Nonce, b.Expires, b.MaxFee
+	return a == b
 }
 
 // checkBeforeSigning finds the mistakes that would otherwise show only after the prompts, or after the signature.
@@ -322,9 +328,11 @@ func (o *opener) checkBeforeSigning(ctx context.Context, action client.Action, a
 // withUnusedAccount renews the action's expiry, and skips accounts whose kit is in the store. The ledger forgets an
 // escrow after its exit height and would reuse its account, although the kit may still be needed.
 func (o *opener) withUnusedAccount(ctx context.Context, action client.Action) (client.Action, error) {
-	for cmd := action.Command; ; cmd.Nonce = action.Command.Nonce + 1 {
+	for ; ; action.Command.Nonce++ {
+		least := action.Command.Nonce
 		var err error
-		if action, err = o.node.Prepare(ctx, cmd); err != nil || !exists(o.store.kitFile(accountOf(action))) {
+		// An earlier opening whose outcome is not known keeps its account.
+		if action, err = o.node.PrepareAgain(ctx, action); err != nil || action.Command.Nonce < least || !exists(o.store.kitFile(accountOf(action))) {
 			return action, err
 		}
 	}

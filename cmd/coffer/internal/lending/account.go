@@ -169,12 +169,9 @@ also the ICRC-1 form of the same account for wallets.`,
 		if acc.Escrow != nil && purpose == client.Supply {
 			return fmt.Errorf("this account is an escrow loan, whose collateral counts only at the escrow's own address: run %s", s.EscrowCommand(id, "show"))
 		}
-		others := make([]*client.Client, len(also))
-		for i, url := range also {
-			if others[i], err = client.New(cli.NodeURL(url), c.Pin()); err != nil {
-				return cli.UsageError(err)
-			}
-			others[i].FilterText()
+		others, err := session.AlsoClients(c.Pin(), also)
+		if err != nil {
+			return err
 		}
 		at, err := c.DepositAddress(ctx, id, asset, purpose, others...)
 		if errors.Is(err, client.ErrNoAddress) {
@@ -195,7 +192,7 @@ also the ICRC-1 form of the same account for wallets.`,
 	})
 	w.Flags(cmd)
 	cmd.Flags().StringVar(&purpose, "purpose", client.Supply, "purpose of the deposit: supply or repay")
-	cmd.Flags().StringSliceVar(&also, "also", nil, "URLs of additional nodes that must report the same address")
+	cmd.Flags().StringSliceVar(&also, "also", nil, "URLs of other operators' nodes that confirm the address")
 	return cmd
 }
 

@@ -161,6 +161,7 @@ func newLiquidatorCmd() *cobra.Command {
 		if b.Liquidator.Client, b.Signer, b.Account, err = w.Signer(ctx, s); err != nil {
 			return err
 		}
+		b.Liquidator.Client.KeepPayments(client.NewPayments(nil)) // It forgets its withdrawals at a restart, and must not wait for a disk.
 		if fund {
 			if err := b.learn(ctx); err != nil {
 				return err

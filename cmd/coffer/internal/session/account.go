@@ -29,6 +29,7 @@ func (w *Who) Flags(cmd *cobra.Command) {
 func (w *Who) SigningFlags(cmd *cobra.Command) {
 	w.KeyFlags(cmd)
 	SignerFlags(cmd, true)
+	cmd.Flags().StringSlice("also", nil, "URLs of other operators' nodes that confirm what became of an earlier request")
 }
 
 // KeyFlags adds only --with and --account, for a command that needs a wallet file.

@@ -46,19 +46,33 @@ func (s *Session) theirs(ctx context.Context, c *client.Client, wallet *client.W
 	return id, nil
 }
 
-// awaitLink calls verify, with the nodes in --also, until a new link is certified or the command times out.
-func (s *Session) awaitLink(ctx context.Context, c *client.Client, verify func(others []*client.Client) error) error {
-	urls, _ := s.Cmd.Flags().GetStringSlice("also") // Most commands lack the flag.
+// also returns the URLs in --also. Most queries lack the flag.
+func (s *Session) also() []string {
+	urls, _ := s.Cmd.Flags().GetStringSlice("also")
+	return urls
+}
+
+// AlsoClients returns the clients of further nodes, which confirm what the selected node says.
+func AlsoClients(pin *client.Pin, urls []string) ([]*client.Client, error) {
 	var others []*client.Client
 	for _, url := range urls {
-		other, err := client.New(cli.NodeURL(url), c.Pin())
+		other, err := client.New(cli.NodeURL(url), pin)
 		if err != nil {
-			return cli.UsageError(err)
+			return nil, cli.Usagef("--also: %w", err)
 		}
 		other.FilterText()
 		others = append(others, other)
 	}
-	err := verify(others)
+	return others, nil
+}
+
+// awaitLink calls verify, with the nodes in --also, until a new link is certified or the command times out.
+func (s *Session) awaitLink(ctx context.Context, c *client.Client, verify func(others []*client.Client) error) error {
+	others, err := AlsoClients(c.Pin(), s.also())
+	if err != nil {
+		return err
+	}
+	err = verify(others)
 	if errors.Is(err, client.ErrLinkPending) {
 		s.Warn("Waiting for the cluster to certify this wallet's link.")
 	}

@@ -83,7 +83,7 @@ func (s *Session) NoteFeeOnTop(flag bool, to string, payee *string, units string
 	if units == typed.Max {
 		return cli.Usagef("--fee-on-top: %w", client.ErrFeeOnTop)
 	}
-	s.payeeAmount, s.impliedByLink = units, !flag
+	s.payeeAmount = units
 	return nil
 }
 

@@ -79,8 +79,8 @@ func (o *Payout) Run(ctx context.Context, s *Session, amount, assetName string) 
 		return err
 	}
 	if p.Amount == "max" {
-		if p.Amount, err = s.Most(ctx, c, o.Action, account, asset); errors.Is(err, errCannotBorrow) {
-			return o.settleOnly(ctx, s, c, signer, account, p, err)
+		if _, err = s.Most(ctx, c, o.Action, account, asset); errors.Is(err, errCannotBorrow) {
+			return o.repeatOnly(ctx, s, c, signer, account, p, err)
 		} else if err != nil {
 			return err
 		}
@@ -97,19 +97,18 @@ func (o *Payout) Run(ctx context.Context, s *Session, amount, assetName string) 
 	return o.Ask(ctx, s, c, signer, action, asset, asset)
 }
 
-// settleOnly handles a borrow max for which nothing is left. The cause may be the same command, whose
+// repeatOnly handles a borrow max for which nothing is left. The cause may be the same command, whose
 // answer was lost: then its result is shown. Otherwise the error is returned.
-func (o *Payout) settleOnly(ctx context.Context, s *Session, c *client.Client, signer client.Signer, account string, p client.Payout, cause error) error {
-	p.Amount, p.MaxFee = "1", "0" // Neither is compared, and nothing is signed.
+func (o *Payout) repeatOnly(ctx context.Context, s *Session, c *client.Client, signer client.Signer, account string, p client.Payout, cause error) error {
+	p.MaxFee = "0" // It is not compared, and nothing is signed.
 	action, err := c.PreparePayout(ctx, o.Action, signer.ID(), account, p)
-	if err != nil {
+	if client.IsCode(err, "ALREADY_DONE") || errors.Is(err, client.ErrUncertified) {
+		return err
+	}
+	if _, executed := action.Repeats(); !executed {
 		return cause
 	}
-	r, _, err := s.settleSent(ctx, c, action.Command)
-	if r == nil {
-		return cli.Pending(cmp.Or(err, cause))
-	}
-	return o.result(ctx, s, c, r)
+	return o.AskAfter(ctx, s, c, signer, action, nil, client.Asset{}, client.Asset{})
 }
 
 // Ask shows a prepared request, and signs and submits it once the user agrees. paid is the asset that is
@@ -304,7 +303,6 @@ func (s *Session) Most(ctx context.Context, c *client.Client, action, account st
 	if err != nil {
 		return "", err
 	}
-	s.typedMax = true
 	most := a.Health.ResolveMax(action, asset.ID)
 	switch {
 	case action == address.ActionBorrow && (most == "0" || most == typed.Max):

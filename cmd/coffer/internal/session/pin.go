@@ -109,19 +109,32 @@ func (s *Session) pinFirstUse(ctx context.Context, file string) error {
 	return nil
 }
 
-// followingClient returns a pinned client that stores rotated keys in a wallet file or a pin file.
+// followingClient returns a pinned client that stores rotated keys in a wallet file or a pin file, and its record of
+// payments beside the wallet file.
 func (s *Session) followingClient(pin *client.Pin, file string, inWallet bool) (*client.Client, error) {
 	c, err := s.Client(pin)
 	if err != nil {
 		return nil, err
 	}
-	c.OnNewKeys(func(pin *client.Pin) (err error) {
+	others, err := AlsoClients(pin, s.also())
+	if err != nil {
+		return nil, err
+	}
+	c.ConfirmWith(others...)
+	c.KeepPayments(client.NewPayments(sentFile{s}))
+	update := func(pin *client.Pin) error {
 		if inWallet {
-			err = client.UpdateWallet(file, pin)
-		} else {
-			err = pin.Update(file)
+			return client.UpdateWallet(file, pin)
 		}
-		if err == nil {
+		return pin.Update(file)
+	}
+	s.storeProtocol = func(c *client.Client) {
+		if c.Pin().Protocol > pin.Protocol {
+			_ = update(c.Pin()) // The request has succeeded, and the next one tries this again.
+		}
+	}
+	c.OnNewKeys(func(pin *client.Pin) (err error) {
+		if err = update(pin); err == nil {
 			s.Warn("The cluster has rotated its keys, and your deposit addresses have changed. Do not use addresses that you saved earlier.")
 		}
 		return err

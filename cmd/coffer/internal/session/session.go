@@ -28,9 +28,10 @@ type Session struct {
 	JSON    bool          // --json
 	Timeout time.Duration // --timeout
 
-	typedMax      bool   // the user typed max, and the request may name a number for it
-	payeeAmount   string // with the fee on top, the base units that the payee must receive
-	impliedByLink bool   // only a payment link puts the fee on top, not the flag
+	payeeAmount string // with the fee on top, the base units that the payee must receive
+	locked      bool   // this command holds the wallet's lock
+
+	storeProtocol func(*client.Client) // stores the pin if its protocol version has risen
 
 	input *bufio.Scanner // reads pasted signatures; two signers share its buffer
 

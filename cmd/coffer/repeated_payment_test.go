@@ -1,0 +1,79 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+// fundedCLI returns the command line of an account with 1 BTC.
+func fundedCLI(t *testing.T) (*borrower, payeeCLI) {
+	t.Helper()
+	b := newBorrower(t)
+	c := payeeCLI{Cluster: b.Cluster, t: t, account: b.openAccount()}
+	c.Deposit(c.account, "btc", ledger.PurposeSupply, 100_000_000)
+	return b, c
+}
+
+func TestWithdrawalIsPaidOnceAfterAFalseRejection(t *testing.T) {
+	b, c := fundedCLI(t)
+	lie := func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v1/requests" {
+			return false
+		}
+		api.New(b.Cluster, api.Config{History: b.History()}).ServeHTTP(httptest.NewRecorder(), r)
+		w.WriteHeader(http.StatusConflict)
+		_, _ = io.WriteString(w, `{"status":409,"code":"BAD_NONCE","retryable":false}`)
+		return true
+	}
+	b.intercept.Store(&lie)
+	line := "withdraw 0.1 btc --yes --to " + btcPayee
+	c.fails(line, "Run the same command again")
+	first := newestPayout(c.Cluster)
+	c.prints(line, "was executed once") // The node still lies, but its proof cannot.
+
+	c.fails(line, "BAD_NONCE")
+	c.fails(strings.Replace(line, "0.1", "0.2", 1), "was executed, so nothing new was signed")
+	if last := newestPayout(c.Cluster); last.ID != first.ID+1 {
+		t.Errorf("two withdrawals made the payouts %d to %d", first.ID, last.ID)
+	}
+}
+
+// Releases up to 0.5.0 saved a bare list of submissions.
+func TestSentFileOfAnEarlierReleaseIsHonored(t *testing.T) {
+	_, c := fundedCLI(t)
+	file := os.Getenv("COFFER_WALLET")
+	wallet := must(client.LoadWallet(file))
+	node, signer := must(client.New(os.Getenv("COFFER_API"), wallet.Pin())), wallet.SignerBTC()
+	action := must(node.PreparePayout(t.Context(), address.ActionWithdraw, signer.ID(), "", client.Payout{Pool: "btc", Amount: "10000000", To: btcPayee}))
+	signed := must(node.Sign(signer, nil, action))
+	writeFile(t, file+".sent", string(must(json.Marshal([]client.Submission{signed}))))
+	first := must(node.SubmitText(t.Context(), signed, c.account))
+
+	c.prints("withdraw 0.1 btc --yes --to "+btcPayee, "was executed once")
+	if last := newestPayout(c.Cluster); last.ID != first.Outflow || fileExists(file+".sent") {
+		t.Errorf("the payouts are %d and %d, or the record is still open", first.Outflow, last.ID)
+	}
+}
+
+func TestPaymentStoresTheProtocolVersionInAnOlderWallet(t *testing.T) {
+	_, c := fundedCLI(t)
+	file := os.Getenv("COFFER_WALLET")
+	writeFile(t, file, strings.Replace(readFile(t, file), `"protocol": 6`, `"protocol": 0`, 1))
+	if pinned := must(client.LoadWallet(file)).Pin().Protocol; pinned != 0 {
+		t.Fatalf("the wallet still has version %d", pinned)
+	}
+	c.succeeds("withdraw 0.1 btc --yes --to " + btcPayee)
+	if pinned := must(client.LoadWallet(file)).Pin().Protocol; pinned != 6 {
+		t.Errorf("the wallet has version %d", pinned)
+	}
+}

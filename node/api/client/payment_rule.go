@@ -1,0 +1,428 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+)
+
+// The rule of this file: a payment keeps its nonce until a node reports success, or a certified row shows that the
+// nonce was used. No timer and no rejection can therefore make two attempts at one payment executable.
+// sdk/src/payments.ts has the same rule, and docs/protocol/requests.md specifies it.
+
+const (
+	// storedResults is the number of results in an account's row.
+	storedResults = 16
+	// proofWait allows for the regular state root, which a node that has just started must wait for.
+	proofWait = 90 * time.Second
+	// briefProofWait allows for an extra state root and its certificate.
+	briefProofWait = 3 * time.Second
+	// resendSeconds is the least life that makes a recorded message worth resending.
+	resendSeconds = 30
+)
+
+var (
+	// ErrUncertified means that a payment cannot be prepared yet, because no node proves which of the account's nonces
+	// are used. Nothing was signed, and the call can be repeated.
+	ErrUncertified = errors.New("no node proves yet what became of the account's earlier requests, so nothing was signed: try again, or use another node")
+	// ErrNonceGap means that an earlier attempt at a payment has a nonce that the account has not reached. Submit Cancel
+	// requests until it has. Borrow and Withdraw do so themselves.
+	ErrNonceGap = errors.New("an earlier signed request is waiting for an unused nonce, so nothing was signed: submit a Cancel request (coffer cancel), and try again")
+)
+
+// AlreadyDone is the error of a payment that was not prepared, because an earlier one was or may have been executed
+// although its caller got an error. Check the account before you pay again. IsCode knows it as ALREADY_DONE.
+type AlreadyDone struct {
+	Text   string   // the earlier message
+	Result *Request // nil if the result is no longer known, and may have been a rejection
+}
+
+func (e *AlreadyDone) Error() string {
+	r := newRecord(Submission{Text: e.Text}, intent{})
+	if e.Result == nil {
+		return fmt.Sprintf("your earlier %s request (%s) may have been executed, so nothing new was signed. Check the account's payouts, and try again if you still want this one", r.action, r.id)
+	}
+	return fmt.Sprintf("your earlier %s request (%s) was executed, so nothing new was signed. Try again if you still want this one as well", r.action, r.id)
+}
+
+// Repeats reports whether the action is an earlier message for the same payment, which Sign and Submit use without
+// a new signature. If executed is true, submitting it only returns its result, and a preview is meaningless.
+func (a Action) Repeats() (repeats, executed bool) {
+	return a.earlier != nil, a.earlier != nil && a.earlier.Outcome != nil
+}
+
+// errAgain asks untilCertified to start over at once, because the record has changed.
+var errAgain = errors.New("the record of payments has changed")
+
+// untilCertified repeats try while it lacks a proof, up to a limit.
+func untilCertified(ctx context.Context, limit time.Duration, try func() error) error {
+	until := time.Now().Add(limit)
+	for pause := 100 * time.Millisecond; ; {
+		switch err := try(); {
+		case errors.Is(err, errAgain):
+			continue
+		case !errors.Is(err, ErrUncertified) || time.Now().After(until):
+			return err
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return fmt.Errorf("%w (%w)", ErrUncertified, err)
+		}
+		pause = min(2*pause, time.Second)
+	}
+}
+
+// prepare composes a message, and gives it the nonce that the rule demands.
+func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent) (a Action, err error) {
+	err = untilCertified(ctx, proofWait, func() error {
+		var cl *Cluster
+		if a, cl, err = c.compose(ctx, cmd); err != nil {
+			return err
+		}
+		a.intent = asked.in(ctx)
+		return c.place(ctx, cl, &a)
+	})
+	if err != nil {
+		return Action{}, err
+	}
+	_, err = a.grammar.Parse(a.Text)
+	return a, err
+}
+
+// place changes a composed action, which has the nonce that the node reports, according to the record.
+func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
+	next := newRecord(Submission{Text: a.Text}, a.intent)
+	if !next.tracked() {
+		return nil
+	}
+	attempts, err := c.attemptsBefore(ctx, &next)
+	if err != nil {
+		return err
+	}
+	if len(attempts) == 0 {
+		return cmp.Or(c.checkFreshNonce(ctx, cl, &next), c.renderApart(ctx, a))
+	}
+	held := attempts[0]
+	due, done, err := c.outcomeOf(ctx, cl, attempts, &next)
+	switch {
+	case err != nil:
+		return err
+	case done != nil:
+		return c.conclude(ctx, a, done, &next)
+	case !opensLoan(held.action) && due < held.nonce && next.isPayment():
+		return ErrNonceGap
+	case !opensLoan(held.action) && due < held.nonce:
+		return nil
+	}
+	for _, r := range slices.Backward(attempts) {
+		if old, err := a.grammar.Parse(r.Text); err == nil && r.repeats(&next) && r.asksSame(&next) && !r.Rejected && old.Expires > cl.LedgerTime.Unix()+resendSeconds {
+			return a.become(&r)
+		}
+	}
+	a.Command.Nonce = held.nonce
+	if a.Command.Account, err = ParseAccount(held.account); err != nil {
+		return err
+	}
+	return c.renderApart(ctx, a)
+}
+
+// renderApart renders the action with an expiry that makes its message differ from those of other keys. Two payments
+// with the same message would be executed as one.
+func (c *Client) renderApart(ctx context.Context, a *Action) error {
+	return c.payments.update(ctx, func(list []record) []record {
+		for ; ; a.Command.Expires++ {
+			a.Text = a.grammar.Render(&a.Command)
+			if a.ID = TextID(a.Text); !slices.ContainsFunc(list, func(r record) bool { return r.id == a.ID && r.Key != a.intent.Key }) {
+				return list
+			}
+		}
+	})
+}
+
+// become makes the action a recorded message.
+func (a *Action) become(r *record) error {
+	cmd, err := a.grammar.Parse(r.Text)
+	if cmd == nil {
+		return fmt.Errorf("read the earlier request %s: %w", r.id, err)
+	}
+	a.Command, a.Text, a.ID, a.earlier, a.longest = *cmd, r.Text, r.id, r, true
+	return nil
+}
+
+// attemptsBefore returns the recorded messages that hold the nonce which next must take. That is the nonce of an
+// earlier attempt at the same payment. Without one, next may be any open payment with changed terms, so it gets the
+// highest open nonce, once the lower ones are settled.
+func (c *Client) attemptsBefore(ctx context.Context, next *record) (attempts []record, err error) {
+	var aging bool
+	read := func(list []record) []record {
+		var own, open []record
+		for _, r := range list {
+			if r.series != next.series {
+				continue
+			}
+			aging = aging || r.isPayment() && r.Outcome == nil && !opensLoan(r.action) && r.nonce+storedResults/2 <= next.nonce
+			concurrent := c.payments.isPosting(r.id)
+			if r.repeats(next) && (!concurrent || r.Key != "") {
+				own = append(own, r)
+			} else if next.isPayment() && r.isPayment() && !r.Reported && !concurrent && (r.Key == "" || next.Key == "") {
+				open = append(open, r)
+			}
+		}
+		byNonce := func(x, y record) int { return cmp.Compare(x.nonce, y.nonce) }
+		var held record
+		switch settled := slices.IndexFunc(open, func(r record) bool { return r.Outcome != nil }); {
+		case len(own) > 0:
+			held = slices.MinFunc(own, byNonce)
+		case settled >= 0:
+			held = open[settled]
+		case len(open) == 0:
+		case opensLoan(next.action) || slices.MinFunc(open, byNonce).nonce < next.nonce:
+			held = slices.MinFunc(open, byNonce)
+		default:
+			held = slices.MaxFunc(open, byNonce)
+		}
+		attempts = slices.DeleteFunc(append(own, open...), func(r record) bool { return !r.competes(&held) })
+		return list
+	}
+	if err := c.payments.update(ctx, read); err != nil || !aging {
+		return attempts, err
+	}
+	// A result is about to leave the row, so this may be the last chance to prove it.
+	brief, cancel := context.WithTimeout(ctx, stragglerWait)
+	defer cancel()
+	_, _ = c.settle(brief, next.account) // Without a proof, the records stay as they are.
+	return attempts, c.payments.update(ctx, read)
+}
+
+// outcomeOf finds out what became of the messages with one nonce. It returns the one that was or may have been
+// executed, or else the nonce that the node reports as due if that is not above theirs.
+func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, next *record) (due uint64, done *record, err error) {
+	held := attempts[0]
+	for i, r := range attempts {
+		if r.Outcome != nil && (done == nil || r.Outcome.Code != "") {
+			done = &attempts[i]
+		}
+	}
+	if done != nil && done.Outcome.Code != "" {
+		return 0, done, nil
+	}
+	if done != nil { // The result has left the row, but the node's history may have it.
+		if quick, err := c.hasQuickRoots(ctx, cl); err == nil && !quick {
+			return c.believeNodes(ctx, attempts, held.nonce+storedResults+1, true)
+		}
+		found, _, _ := c.lookUp(ctx, attempts)
+		return 0, cmp.Or(found, done), nil
+	}
+	if due = next.nonce; opensLoan(held.action) {
+		due, err = c.dueNonce(ctx, held.account)
+	}
+	if err != nil || due <= held.nonce {
+		return due, nil, err
+	}
+	if next.isPayment() {
+		row, err := c.settle(ctx, held.account)
+		if err != nil {
+			return 0, nil, err
+		}
+		if row.Nonce > held.nonce {
+			return 0, nil, errAgain
+		}
+		if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick {
+			return 0, nil, cmp.Or(err, ErrUncertified)
+		}
+	}
+	return c.believeNodes(ctx, attempts, due, next.isPayment())
+}
+
+// believeNodes is outcomeOf without a proof. It serves requests that are not payments, and payments before protocol
+// version 6, whose proof can take a minute. The rejection of a payment must be confirmed.
+func (c *Client) believeNodes(ctx context.Context, attempts []record, due uint64, payment bool) (uint64, *record, error) {
+	held := attempts[0]
+	done, rejected, err := c.lookUp(ctx, attempts)
+	if done != nil || err != nil {
+		return 0, done, err
+	}
+	if payment && !rejected && due-held.nonce > storedResults && slices.ContainsFunc(attempts, func(r record) bool { return !r.Rejected }) {
+		held.Outcome = &Request{}
+		return 0, &held, nil
+	}
+	if payment && len(c.others) > 0 {
+		_, _, err := Confirmed(ctx, c.nodes(), held.account, func(ctx context.Context, node *Client) (bool, error) {
+			due, err := node.dueNonce(ctx, held.account)
+			done, _, unknown := node.lookUp(ctx, attempts)
+			if err = errors.Join(err, unknown); err == nil && (due <= held.nonce || done != nil) {
+				err = ErrUncertified
+			}
+			return true, err
+		})
+		if err != nil {
+			return 0, nil, ErrUncertified
+		}
+	}
+	return 0, nil, cmp.Or(c.payments.update(ctx, func(list []record) []record {
+		return slices.DeleteFunc(list, func(r record) bool {
+			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
+		})
+	}), errAgain)
+}
+
+// lookUp asks the node which of the messages was executed, or whether the ledger has rejected one.
+func (c *Client) lookUp(ctx context.Context, attempts []record) (done *record, rejected bool, err error) {
+	for _, r := range slices.Backward(attempts) {
+		var found Request
+		switch err := c.Get(ctx, "/v1/requests/"+r.id, url.Values{"account": {r.account}, "wait": {"0s"}}, &found); {
+		case IsCode(err, "UNKNOWN_REQUEST"):
+		case err != nil:
+			return nil, false, err
+		case found.succeeded():
+			found.ID, found.Account, r.Outcome = r.id, r.account, &found
+			return &r, false, nil
+		case found.Phase == "applied" && found.Code != "BAD_NONCE":
+			rejected = true
+		}
+	}
+	return nil, rejected, nil
+}
+
+// dueNonce returns the account's next nonce according to the node. It is 0 if the account does not exist.
+func (c *Client) dueNonce(ctx context.Context, account string) (uint64, error) {
+	a, err := c.Account(ctx, account)
+	if IsCode(err, "UNKNOWN_ACCOUNT") {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return a.NextNonce, nil
+}
+
+// settle reads an account's certified row, and applies it to the records whose nonce it shows as used. The row is
+// empty if no node has a valid proof.
+func (c *Client) settle(ctx context.Context, account string) (ledger.Account, error) {
+	row := c.certifiedRow(ctx, account)
+	if row.Nonce == 0 {
+		return row, nil
+	}
+	return row, c.payments.update(ctx, func(list []record) []record {
+		var kept []record
+		for _, r := range list {
+			if r.account != account || r.Outcome != nil || r.nonce >= row.Nonce {
+				kept = append(kept, r)
+			} else if r.Outcome = r.outcomeIn(row); r.Outcome != nil {
+				r.Submission = Submission{Text: r.Text}
+				kept = append(kept, r)
+			}
+		}
+		return kept
+	})
+}
+
+// outcomeIn reads the message's result from a row whose nonce is higher. It is nil if the message can never have been
+// executed, and has no code if the row cannot tell.
+func (r *record) outcomeIn(row ledger.Account) *Request {
+	i := slices.IndexFunc(row.Results, func(s ledger.Stored) bool { return s.Nonce == r.nonce })
+	switch {
+	case i < 0 && len(row.Results) < storedResults: // The account was pruned in between, so it never had funds.
+		return nil
+	case i < 0:
+		return &Request{}
+	case row.Results[i].Code != ledger.OK:
+		return nil
+	case hex.EncodeToString(row.Results[i].Text[:]) == r.id:
+		s := row.Results[i]
+		return &Request{ID: r.id, Account: r.account, Nonce: r.nonce, Phase: "applied", Code: string(s.Code), LogIndex: s.Height, Outflow: s.Outflow}
+	case r.Crowded:
+		return &Request{}
+	}
+	return nil
+}
+
+// conclude ends the preparation of next after an earlier message was or may have been executed. The same payment
+// becomes that message, whose submission returns the result. Any other fails, which also tells its caller.
+func (c *Client) conclude(ctx context.Context, a *Action, done, next *record) error {
+	failure := &AlreadyDone{Text: done.Text}
+	if done.Outcome.Code != "" {
+		if done.repeats(next) && done.asksSame(next) && (!done.Reported || done.Key != "") {
+			return a.become(done)
+		}
+		failure.Result = done.Outcome
+		c.SawWrite(done.Outcome.LogIndex)
+	}
+	if err := c.payments.update(ctx, func(list []record) []record { return reported(list, done, next) }); err != nil {
+		return err
+	}
+	return failure
+}
+
+// executedUnder returns the account's message with a key that was or may have been executed, or nil. It waits only
+// briefly for a proof.
+func (c *Client) executedUnder(ctx context.Context, account, key string) (done *record, err error) {
+	err = untilCertified(ctx, briefProofWait, func() error {
+		var attempts []record
+		err := c.payments.update(ctx, func(list []record) []record {
+			attempts = slices.DeleteFunc(slices.Clone(list), func(r record) bool { return r.Key != key })
+			return list
+		})
+		if err != nil || len(attempts) == 0 {
+			return err
+		}
+		next := attempts[0]
+		cl, err := c.Cluster(ctx)
+		if err == nil {
+			next.nonce, err = c.dueNonce(ctx, account)
+		}
+		if err == nil {
+			_, done, err = c.outcomeOf(ctx, cl, attempts, &next)
+		}
+		return err
+	})
+	if done != nil {
+		c.payments.answer(ctx, done.id, nil)
+	}
+	return done, err
+}
+
+// checkFreshNonce bounds the gap that a node can open by reporting a future nonce, because a payment cannot move down.
+func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) error {
+	c.payments.mu.Lock()
+	last := c.payments.last[next.account]
+	c.payments.mu.Unlock()
+	if !next.isPayment() || opensLoan(next.action) || next.nonce <= last+storedResults {
+		return nil
+	}
+	if quick, err := c.hasQuickRoots(ctx, cl); err != nil || !quick {
+		return err
+	}
+	if c.certifiedRow(ctx, next.account).Nonce+storedResults < next.nonce {
+		return ErrUncertified
+	}
+	return nil
+}
+
+// fillingGaps prepares a payment, after it has used up any lower nonces with Cancel requests.
+func (c *Client) fillingGaps(ctx context.Context, s Signer, account string, prepare func() (Action, error)) (Action, error) {
+	for range 2 * storedResults {
+		if a, err := prepare(); !errors.Is(err, ErrNonceGap) {
+			return a, err
+		}
+		id, err := ParseAccount(account)
+		if err != nil {
+			return Action{}, err
+		}
+		cancel, err := c.Prepare(ctx, address.Command{Action: address.ActionCancel, Signer: s.ID(), Account: id})
+		if err == nil {
+			_, err = c.Submit(ctx, s, cancel)
+		}
+		if err != nil && !IsCode(err, "BAD_NONCE") { // Its type must not suggest that the payment was sent or rejected.
+			return Action{}, fmt.Errorf("%w\nThe Cancel request failed: %s", ErrNonceGap, err.Error())
+		}
+	}
+	return Action{}, ErrNonceGap
+}
