@@ -104,8 +104,13 @@ func (s *State) root() Hash {
 		}
 	}
 	c := lendingOf(s).Commit(sha256.Sum256(rest))
-	c.State = s.Frozen()
+	snapshot := s.Frozen()
+	snapshot.Accounts.rw.ForgetRecentRoots()
+	c.State = snapshot
 	s.Accounts.rw.Keep(c)
+	if s.Has(core.ExtraRoots) {
+		s.Accounts.rw.KeepRecent(c, s.Rooting.Regular == s.Height)
+	}
 	return c.Root
 }
 

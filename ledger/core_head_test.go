@@ -42,7 +42,7 @@ func TestHeadBeginsAtGenesis(t *testing.T) {
 // Every command folds, refused ones too, and with another code or effect the
 // head is another.
 func TestHeadChain(t *testing.T) {
-	c, _, borrower := Lent(t)
+	c, borrower := atMinuteRoot(t) // No root follows within two seconds.
 	clock := Marshal(Command{Attestation: NewAttestation(c.Keys[0], c.State.Cluster, c.Seq+1, KindClock, Clock{Millis: c.State.Millis + 100})})
 	events := 0
 	for i, cmd := range [][]byte{

@@ -14,6 +14,10 @@ const extraRootMillis = 2000
 type rootSchedule struct {
 	Millis uint64 `cbor:"1,keyasint,omitempty"` // the ledger time of the last root
 	Wanted bool   `cbor:"2,keyasint,omitempty"` // a request has followed that root
+
+	// Regular is the height of the last root that was not an extra one, or 0 before the first under this schedule.
+	// Guardians take their snapshots at regular roots, so that they have roots in common.
+	Regular uint64 `cbor:"3,keyasint,omitempty"`
 }
 
 // scheduleRoot reports whether the current log entry ends with a state root. It does if a regular one is due.
@@ -26,6 +30,9 @@ func (s *State) scheduleRoot(regular, requested bool) bool {
 	if !regular && (!r.Wanted || s.Millis < r.Millis+extraRootMillis) {
 		return false
 	}
-	*r = rootSchedule{Millis: s.Millis}
+	r.Millis, r.Wanted = s.Millis, false
+	if regular {
+		r.Regular = s.Height
+	}
 	return true
 }

@@ -79,31 +79,33 @@ func (s *server) account(ctx context.Context, _ view, in *accountInput) (*client
 	return out, nil
 }
 
-// proof is under the last root, about a minute old at most. An account opened since has none yet.
+// proof proves an account under the newest certified state root. If that fails while a newer root awaits its
+// certificate, it waits for up to two seconds.
 func (s *server) proof(ctx context.Context, v view, in *accountInput) (*client.Proof, error) {
 	if _, err := s.find(v, in.ID); err != nil {
 		return nil, err
 	}
-	c, _, ok := s.b.Certificate(v.RootHeight)
-	for range 20 { // members approve a root within moments
-		if ok || ctx.Err() != nil {
-			break
+	for waits := 20; ; waits-- {
+		c, _, ok := s.b.Certificate(v.RootHeight)
+		if !ok {
+			c, _, ok = s.b.Certificate(0) // It is the second choice because it reads more headers.
+		}
+		// The certificate may name a root that is newer than v.
+		p, err := s.b.View().Prove(in.ID, c)
+		switch {
+		case ok && err == nil:
+			return &client.Proof{
+				Account: in.ID, RootHeight: c.Approval.RootHeight, Height: c.Approval.Height, Head: c.Approval.Head.String(), Proof: hexOf(ledger.Marshal(p)),
+			}, nil
+		case ok && c.Approval.Height >= v.RootHeight:
+			return nil, s.problem(unknownProof, fmt.Sprintf("root %d: %s", c.Approval.RootHeight, err))
+		case waits == 0 || ctx.Err() != nil:
+			return nil, s.problem(unknownCertificate, strconv.FormatUint(v.RootHeight, 10))
 		}
 		resume := admission.Idle(ctx)
 		time.Sleep(100 * time.Millisecond)
 		resume()
-		c, _, ok = s.b.Certificate(v.RootHeight)
 	}
-	if !ok {
-		return nil, s.problem(unknownCertificate, strconv.FormatUint(v.RootHeight, 10))
-	}
-	p, err := v.Prove(in.ID, c)
-	if err != nil {
-		return nil, s.problem(unknownProof, fmt.Sprintf("root %d: %s", c.Approval.RootHeight, err))
-	}
-	return &client.Proof{
-		Account: in.ID, RootHeight: c.Approval.RootHeight, Height: c.Approval.Height, Head: c.Approval.Head.String(), Proof: hexOf(ledger.Marshal(p)),
-	}, nil
 }
 
 // payoutList is where an account's coins may go, nil where it never said.

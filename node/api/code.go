@@ -185,7 +185,7 @@ var advice = map[ledger.Code]string{
 	unknownInflow:      "this node has no record of an attested deposit with this ID: specify the account to include deposits that are not attested yet",
 	unknownLiquidation: "this node has no record of a liquidation at this log index: another node may have a longer history",
 	unknownCertificate: "there is no certificate at or above this log index yet",
-	unknownProof:       "no proof is available yet: try again in a minute. The ledger totals all balances once a minute, and a node that has just restarted must wait for the next total",
+	unknownProof:       "no proof is available yet: try again in a few seconds. A proof needs a certified state root that contains the account. That can take a minute before protocol version 6, or after the node has restarted",
 	unknownLogEntry:    "this node has not archived the log entry: another node or a guardian may have it",
 	unknownPath:        "the path does not exist: /openapi.json lists all paths",
 }

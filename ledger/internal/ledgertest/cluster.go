@@ -463,7 +463,7 @@ func Lent(t testing.TB, change ...func(*ledger.Genesis)) (c *Cluster, lender, bo
 func Frame(s *ledger.State, also ...func(*ledger.State)) string {
 	v := s.View()
 	v.Height, v.Head, v.RootHeight, v.Root = 0, ledger.Hash{}, 0, ledger.Hash{}
-	v.Rooting.Millis, v.Rooting.Wanted = 0, false
+	v.Rooting = ledger.State{}.Rooting
 	for _, k := range Keys(&v.Seats) {
 		seat := At(&v.Seats, k)
 		seat.Seq = 0

@@ -28,6 +28,8 @@ type Accounts struct {
 	busy   bool      // a log entry is being applied and there is no other reader, so Get may write to recent
 	n      int
 
+	roots *recentRoots // nil before the feature ExtraRoots
+
 	Written *write // by the current log entry; nil between entries
 }
 
@@ -480,10 +482,10 @@ func (s *State) Commit(rest core.Hash) *proofs.Commitment {
 // Keep stores the result of Commit for proofs, in place of the previous one.
 func (t *Accounts) Keep(r *proofs.Commitment) { t.book.rooted = r }
 
-// Under returns what was kept for a state root, or nil if that root is not the newest.
+// Under returns what was kept for a state root, or nil if that root is neither the newest nor a recent one.
 func (t *Accounts) Under(root core.Hash) *proofs.Commitment {
 	if t.book == nil || t.book.rooted == nil || t.book.rooted.Root != root {
-		return nil
+		return t.roots.find(root)
 	}
 	return t.book.rooted
 }
