@@ -36,13 +36,14 @@ func busy(v *ledger.State) bool {
 	return false
 }
 
-// hurried reports whether a member with the given clock attests it at the busy interval.
+// hurried reports whether a member with the given clock attests it at the busy interval. An extra state root
+// needs ledger time to advance.
 func hurried(v *ledger.State, clock uint64) bool {
 	lag := uint64(clockLagMillis)
 	if v.Has(ledger.Bundles) {
 		lag = idleLagMillis
 	}
-	return busy(v) || v.Next != nil || v.Epoch().Number == 0 || clock > v.Millis+lag
+	return busy(v) || v.Rooting.Wanted || v.Next != nil || v.Epoch().Number == 0 || clock > v.Millis+lag
 }
 
 // clockDue reports whether a member attests its clock, given the one that the ledger has recorded from it.

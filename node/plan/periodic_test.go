@@ -149,3 +149,27 @@ func TestMemberThreeSecondsAheadApprovesAtRest(t *testing.T) {
 		t.Run(name, func(t *testing.T) { running(t, change).rest(3, []uint64{3_000, 0, 0}) })
 	}
 }
+
+func TestMembersAdvanceTimeForAnExtraRoot(t *testing.T) {
+	c := running(t)
+	c.Tick(60_000 - c.State.Millis%60_000)
+	start, regular := c.State.Millis, c.State.RootHeight
+	c.Open(plantest.WalletOf(t, plantest.HolderSeed))
+	attest := func(from, to uint64) (entries int) {
+		for now := start + from; now <= start+to; now += 100 {
+			for i, key := range c.Keys {
+				for _, s := range c.plan(World{Self: plantest.IDOf(key), Clock: now}) {
+					c.Say(i, s.Kind, s.Body)
+					entries++
+				}
+			}
+		}
+		return entries
+	}
+	if attest(0, 2_000); c.State.RootHeight == regular {
+		t.Fatal("no root followed the request within two seconds")
+	}
+	if entries := attest(2_100, ClockIdleMillis-1); entries != 0 {
+		t.Errorf("%d log entries followed the root in an idle cluster", entries)
+	}
+}
