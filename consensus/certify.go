@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ const (
 	// maxHeld approvals of one member are remembered, by the order they came:
 	// enough for a member that is some seconds ahead of this one.
 	maxHeld = 64
+	// maxCertifiedRoots is how many state roots keep a certificate. A minute has at most 30 extra roots.
+	maxCertifiedRoots = 64
 )
 
 var (
@@ -56,8 +59,9 @@ type pool struct {
 	heads     turns // how often they tell
 
 	best, flip  *ledger.Certificate
-	strong      *ledger.Certificate // newest with the words of more members than can sign together
-	changed     chan struct{}       // closed and replaced when Certificate may say something else
+	strong      *ledger.Certificate  // newest with the words of more members than can sign together
+	roots       []ledger.Certificate // one for each recent state root, ascending
+	changed     chan struct{}        // closed and replaced when Certificate may say something else
 	equivocated uint64
 	forked      uint64 // newest height at which f+1 members hold what is not this node's; 0: none
 }
@@ -261,6 +265,7 @@ func (p *pool) count(a ledger.Approval, at applied, c *Consensus) {
 	slices.SortFunc(cert.Signatures, func(x, y ledger.MemberSig) int {
 		return slices.Compare(x.Member[:], y.Member[:])
 	})
+	p.noteRoot(cert)
 	if flip {
 		p.flip = &cert
 	}
@@ -271,6 +276,35 @@ func (p *pool) count(a ledger.Approval, at applied, c *Consensus) {
 		p.best = &cert
 		p.signal()
 	}
+}
+
+// noteRoot keeps, for each recent state root, the newest of its certificates with the most signatures. A
+// certificate of a later epoch replaces none, because the state under the root does not know that epoch.
+func (p *pool) noteRoot(c ledger.Certificate) {
+	switch i, found := p.findRoot(c.Approval.RootHeight); {
+	case !found:
+		p.roots = slices.Insert(p.roots, i, c)
+		p.roots = p.roots[max(0, len(p.roots)-maxCertifiedRoots):]
+	case c.Approval.Epoch == p.roots[i].Approval.Epoch && len(c.Signatures) >= len(p.roots[i].Signatures):
+		p.roots[i] = c
+	}
+}
+
+func (p *pool) findRoot(height uint64) (int, bool) {
+	return slices.BinarySearchFunc(p.roots, height, func(c ledger.Certificate, height uint64) int {
+		return cmp.Compare(c.Approval.RootHeight, height)
+	})
+}
+
+// RootCertificate returns a certificate that names the recent state root at a height. It prefers a strong one.
+func (c *Consensus) RootCertificate(height uint64) (ledger.Certificate, bool) {
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	i, found := c.pool.findRoot(height)
+	if !found || height == 0 || c.unprovenState() != 0 {
+		return ledger.Certificate{}, false
+	}
+	return c.pool.roots[i], true
 }
 
 // Certificate returns the newest certificate, if it is of minHeight or above.

@@ -362,8 +362,21 @@ func (n *backend) Certificate(min uint64) (ledger.Certificate, []ledger.Header, 
 	return c, headersTo(c.Approval.Height, min, n.cons.Header), true
 }
 
-// StrongCertificate is the newest that thieves cannot make.
-func (n *backend) StrongCertificate() (ledger.Certificate, bool) { return n.cons.StrongCertificate() }
+// StrongCertificate is one that thieves cannot make.
+func (n *backend) StrongCertificate() (ledger.Certificate, bool) {
+	return snapshotCertificate(n.cons, n.View())
+}
+
+// snapshotCertificate returns a strong certificate of the last regular state root, which guardians can compare
+// with the roots that they have replayed. If the node lacks that snapshot, it returns the newest strong certificate.
+func snapshotCertificate(certs certificates, v *ledger.State) (ledger.Certificate, bool) {
+	if c, ok := certs.RootCertificate(v.Rooting.Regular); ok {
+		if s, err := v.BooksUnder(c); err == nil && c.Approval.Epoch == s.Epoch().Number && c.Strong(s.Epoch()) {
+			return c, true
+		}
+	}
+	return certs.StrongCertificate()
+}
 
 const maxHeaders = 4096
 

@@ -38,6 +38,7 @@ type logArchive struct {
 type certificates interface {
 	Certificate(minHeight uint64) (ledger.Certificate, bool)
 	StrongCertificate() (ledger.Certificate, bool)
+	RootCertificate(height uint64) (ledger.Certificate, bool)
 }
 
 // guarded reports whether guardians may be following s. Former guardians still can slash the bonds
@@ -95,9 +96,24 @@ func (a *logArchive) step(ctx context.Context, certs certificates, disk *room) (
 			c = strong
 		}
 		a.awaitJournal(ctx, c.Approval.Height)
-		err = a.recorder.Flush(store, c, a.view())
+		err = a.flush(store, certs, c)
 	}
 	return errors.Join(err, store.Prune(budget))
+}
+
+// flush stores the entries that c covers. Guardians need a certificate of the last regular state root, and an extra
+// root may have followed it since the previous step, so a page ends with that certificate first.
+func (a *logArchive) flush(store *logarchive.Store, certs certificates, c ledger.Certificate) error {
+	v := a.view()
+	if regular, ok := certs.RootCertificate(v.Rooting.Regular); ok && v.Rooting.Regular <= c.Approval.RootHeight {
+		store.EndPagesAtRoot(v.Rooting.Regular)
+		if v.Rooting.Regular < c.Approval.RootHeight {
+			if err := a.recorder.Flush(store, regular, v); err != nil {
+				return err
+			}
+		}
+	}
+	return a.recorder.Flush(store, c, v)
 }
 
 // awaitJournal keeps guardians from reading entries that a recovery from the journal would drop, after which they would

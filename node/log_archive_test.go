@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/apitest"
@@ -20,7 +21,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-type fixedCertificates struct{ newest, strong ledger.Certificate }
+type fixedCertificates struct{ newest, strong, regular ledger.Certificate }
+
+func (c fixedCertificates) RootCertificate(height uint64) (ledger.Certificate, bool) {
+	return c.regular, height > 0 && c.regular.Approval.RootHeight == height
+}
 
 func (c fixedCertificates) Certificate(uint64) (ledger.Certificate, bool) {
 	return c.newest, c.newest.Approval.Height > 0
@@ -187,5 +192,58 @@ func TestLogIsArchivedForEscrowGuardians(t *testing.T) {
 	replaced.Params.EscrowGuardians = nil
 	if !guarded(replaced) {
 		t.Error("the log is not archived for the former guardians of an open escrow")
+	}
+}
+
+// certify returns a certificate of the node's head by that many members.
+func (n *archivingNode) certify(signers int) ledger.Certificate {
+	return ledgerdriver.CertifyHead(n.state, n.cluster.keys[:signers])
+}
+
+// regularThenExtraRoot applies a minute's root and an extra one, and returns their certificates.
+func (n *archivingNode) regularThenExtraRoot() (certs fixedCertificates) {
+	n.t.Helper()
+	follow := func() ledger.Certificate {
+		if _, err := n.Apply(n.cluster.Log); err != nil {
+			n.t.Fatal(err)
+		}
+		n.cluster.Log = nil
+		return n.certify(4)
+	}
+	n.cluster.Log = nil
+	n.cluster.Tick(60_000 - n.state.Millis%60_000)
+	certs.regular = follow()
+	n.cluster.Open(walletOf(n.t, 1))
+	n.cluster.Tick(2_000)
+	certs.newest = follow()
+	if certs.strong = certs.newest; certs.newest.Approval.RootHeight == certs.regular.Approval.RootHeight {
+		n.t.Fatal("no extra root followed")
+	}
+	return certs
+}
+
+func TestLogArchiveServesTheCertificateOfTheRegularRoot(t *testing.T) {
+	n := newArchivingNode(t)
+	n.state.Params.Guardians = []string{"guardian"}
+	from := n.state.Height + 1
+	certs := n.regularThenExtraRoot()
+	for _, want := range []ledger.Certificate{certs.regular, certs.newest} {
+		page, err := n.fetch(certs, from)
+		if err != nil || page.Certificate.Approval != want.Approval {
+			t.Fatalf("the page from height %d ends at %d, want %d: %v", from, page.Certificate.Approval.Height, want.Approval.Height, err)
+		}
+		from = page.Last() + 1
+	}
+}
+
+func TestSnapshotDownloadPrefersTheRegularRoot(t *testing.T) {
+	n := newArchivingNode(t)
+	certs := n.regularThenExtraRoot()
+	if c, ok := snapshotCertificate(certs, n.state); !ok || c.Approval != certs.regular.Approval {
+		t.Errorf("the snapshot has height %d, want the regular root's", c.Approval.RootHeight)
+	}
+	certs.regular.Signatures = certs.regular.Signatures[:3]
+	if c, ok := snapshotCertificate(certs, n.state); !ok || c.Approval != certs.strong.Approval {
+		t.Errorf("the snapshot has height %d, whose certificate is not strong", c.Approval.RootHeight)
 	}
 }

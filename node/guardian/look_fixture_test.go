@@ -50,6 +50,9 @@ type servedCluster struct {
 	archive *ledger.State        // the state after the last archived entry
 	pending []logarchive.Entry
 
+	regularSigners []ed25519.PrivateKey // if set, who certifies the pages that name a regular state root
+	mergesAllPages bool                 // pages do not end at the last regular state root
+
 	mu       sync.Mutex // guards the remaining fields, which the server reads
 	log      *logarchive.Store
 	snapshot snapshot
@@ -177,6 +180,9 @@ func (c *servedCluster) collect() {
 func (c *servedCluster) nextPage() logarchive.Page {
 	c.collect()
 	p := logarchive.Page{Entries: c.pending, Certificate: signedBy(c.signers, approvalOf(c.archive))}
+	if c.regularSigners != nil && c.archive.RootHeight == c.archive.Rooting.Regular {
+		p.Certificate = signedBy(c.regularSigners, p.Certificate.Approval)
+	}
 	for i, flip := range c.archive.Flips {
 		p.Activations = append(p.Activations, logarchive.Activation{Epoch: c.archive.Epochs[i+1], Certificate: flip})
 	}
@@ -189,6 +195,9 @@ func (c *servedCluster) publish() {
 	c.t.Helper()
 	p := c.nextPage()
 	c.ok(c.log.Append(p))
+	if !c.mergesAllPages {
+		c.log.EndPagesAtRoot(c.archive.Rooting.Regular)
+	}
 	under, err := c.archive.BooksUnder(p.Certificate)
 	c.ok(err)
 	c.set(func() {

@@ -16,6 +16,10 @@ import (
 // maxCandidates bounds the states that wait in memory for their checks.
 const maxCandidates = 16
 
+// extraRootAfter is how old the newest usable root must be before the guardian takes an extra one. Regular
+// roots are a minute apart, so at least one is then missing.
+const extraRootAfter = 2 * time.Minute
+
 // replica is the guardian's own copy of the ledger, which it computes from the cluster's log.
 type replica struct {
 	// replayed is the frozen state after the newest certified log entry. It keeps advancing when the guardian's
@@ -174,13 +178,32 @@ func (g *Guardian) commit(s step) {
 	g.useCertificate(s.page.Certificate)
 }
 
-// useCertificate makes the newest root of the replayed state a candidate, if the certificate names it.
+// useCertificate makes a recent root of the replayed state a candidate, if the certificate names it.
 func (g *Guardian) useCertificate(cert ledger.Certificate) {
 	// After an activation, the certificate is from an epoch that the state under the root lacks.
 	if under, err := g.replayed.BooksUnder(cert); err == nil && under.Height == cert.Approval.RootHeight &&
-		cert.Verify(g.Genesis, under.Epoch()) == nil {
+		cert.Verify(g.Genesis, under.Epoch()) == nil && g.wantsRoot(snapshot{under, cert}) {
 		g.addCandidate(snapshot{under, cert})
+		if under.Rooting.Regular == under.Height { // Guardians who read this one's log need the certificate too.
+			g.log.Load().EndPagesAtRoot(under.Height)
+		}
 	}
+}
+
+// wantsRoot reports whether a certified root should become a candidate. Regular roots do, because every guardian
+// gets them. An extra root depends on the moment of the look, so it only stands in for missing regular ones.
+func (g *Guardian) wantsRoot(s snapshot) bool {
+	if newest := g.newestRoot().state; newest != nil && s.state.Height < newest.Height {
+		return false
+	}
+	if regular := s.state.Rooting.Regular; regular == 0 || regular == s.state.Height {
+		return true
+	}
+	signedEnough := func(s snapshot) bool { return !g.skipsChecks(s.state) || s.cert.Strong(s.state.Epoch()) }
+	recent := func(old snapshot) bool {
+		return old.state != nil && signedEnough(old) && ledgerTime(s.state).Sub(ledgerTime(old.state)) < extraRootAfter
+	}
+	return signedEnough(s) && !recent(snapshot{g.books, g.cert}) && !slices.ContainsFunc(g.candidates, recent)
 }
 
 // addCandidate remembers a root, or a certificate with more signatures for the newest one.

@@ -40,6 +40,11 @@ func (g *Guardian) advance() (waiting string, err error) {
 	return waiting, err
 }
 
+// skipsChecks reports whether the guardian lacks prices or a chain node, and so needs strong certificates.
+func (g *Guardian) skipsChecks(s *ledger.State) bool {
+	return len(g.Venues) == 0 || len(g.unwatched(s)) > 0
+}
+
 // unsound returns the reason why a root cannot become the guardian's snapshot now, or "".
 func (g *Guardian) unsound(c snapshot) string {
 	s, a := c.state, &g.audit
@@ -61,7 +66,7 @@ func (g *Guardian) unsound(c snapshot) string {
 			return fmt.Sprintf("this guardian's prices do not confirm the liquidation at height %d", l.Height)
 		}
 	}
-	if (len(g.Venues) == 0 || len(g.unwatched(s)) > 0) && !c.cert.Strong(s.Epoch()) {
+	if g.skipsChecks(s) && !c.cert.Strong(s.Epoch()) {
 		return fmt.Sprintf("only %d members have approved the state root, which is too few for a guardian that skips checks", len(c.cert.Signatures))
 	}
 	// Releases up to 0.3.0 reject other snapshots, both in the guardian's directory and in coffer redeem.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -51,6 +52,8 @@ type Store struct {
 
 	dir string
 	now func() time.Time
+
+	root atomic.Uint64 // see EndPagesAtRoot
 
 	writing sync.Mutex // serializes Append and Prune, which may then read the fields below
 	tidy    bool       // the directory exists and holds nothing beyond the end of the store
@@ -228,6 +231,10 @@ func (s *Store) removeExcess() error {
 	return nil
 }
 
+// EndPagesAtRoot makes Read end a page with the last certificate that names the state root at a height. A merged
+// page has only its last certificate, so readers would otherwise not get that one. It replaces the previous height.
+func (s *Store) EndPagesAtRoot(height uint64) { s.root.Store(height) }
+
 // Read returns the longest page that begins at the given height. The error is ErrNothingNew, a
 // *PrunedError or a failure of the disk.
 func (s *Store) Read(from uint64) (Page, error) { return s.read(max(from, 1), true) }
@@ -241,7 +248,7 @@ func (s *Store) read(from uint64, merge bool) (Page, error) {
 		return Page{}, ErrNothingNew
 	}
 	later := sort.Search(len(segments), func(i int) bool { return segments[i].first > from })
-	r := pageReader{from: from, merge: merge, resume: last + 1}
+	r := pageReader{from: from, merge: merge, resume: last + 1, root: s.root.Load()}
 	if later < len(segments) {
 		r.resume = segments[later].first
 	}
@@ -264,7 +271,13 @@ type pageReader struct {
 	page        Page
 	from        uint64 // the next height to read
 	resume      uint64 // where the archive continues if the page stays empty
+	root        uint64 // the height of the state root at which the page ends, or 0
 	merge, done bool
+}
+
+// endsBefore reports whether the page would lose its certificate of r.root by continuing with next.
+func (r *pageReader) endsBefore(next Page) bool {
+	return r.root != 0 && r.page.Certificate.Approval.RootHeight == r.root && next.Certificate.Approval.RootHeight != r.root
 }
 
 func (r *pageReader) scan(path string, seg segment) error {
@@ -285,7 +298,7 @@ func (r *pageReader) scan(path string, seg segment) error {
 			return nil //nolint:nilerr // See above.
 		}
 		next.Entries = next.Entries[r.from-rec.first:]
-		if r.done = !r.page.extend(next) || !r.merge; r.done {
+		if r.done = r.endsBefore(next) || !r.page.extend(next) || !r.merge; r.done {
 			return nil
 		}
 		r.from = rec.last + 1
