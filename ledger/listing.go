@@ -94,7 +94,22 @@ func (s *State) mayAddChain(c ChainParam) error {
 	if err != nil || hex.EncodeToString(root) != c.RootKey || len(root) > 1000 || c.RootKey != "" && !known.Root {
 		return fmt.Errorf("chain %s: invalid root key %.40q: only the Internet Computer has one, and it must be in lowercase hex", c.Name, c.RootKey)
 	}
+	if first := s.firstWalletChain(id.Namespace); s.Has(core.FirstWalletChain) && first != "" && first != c.CAIP2 && id.CanSign() && !address.IsFurtherNetwork(c.Name) {
+		return fmt.Errorf("chain %s: listing %s would give each plain wallet address another account, because clients place it on %s, the first such chain in the genesis's Wallets", c.Name, c.CAIP2, first)
+	}
 	return s.MayAddChain(c)
+}
+
+// firstWalletChain returns the first chain of a namespace in the genesis's Wallets, or "". Clients place a plain
+// wallet address there until their pin lists a chain of that namespace. Further EVM networks and chains whose
+// wallets cannot sign never take its place.
+func (s *State) firstWalletChain(namespace string) string {
+	for _, id := range s.Genesis.Wallets {
+		if strings.HasPrefix(id, namespace+":") {
+			return id
+		}
+	}
+	return ""
 }
 
 // carryOutAddition lists a chain or an asset. If the asset's chain is not listed yet, it returns

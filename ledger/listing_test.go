@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/btcsuite/btcd/btcutil/base58"
+	"github.com/coffer-network/coffer/internal/ledgerdriver"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -309,5 +310,55 @@ func TestAdditionsUnderFirstRules(t *testing.T) {
 	}
 	if !slices.ContainsFunc(Keys(&c.State.Ballots), func(k string) bool { return k == addChain().Hash().String() }) {
 		t.Error("no ballot")
+	}
+}
+
+// Clients place a plain wallet address on the pinned chain of its format, or else on the genesis's first wallet chain.
+func TestListingMustNotMoveWalletsToAnotherChain(t *testing.T) {
+	const later = "icp:zzz"
+	listing := func(caip2 string) Proposal {
+		p := addChain()
+		p.Add.Chain.CAIP2 = caip2
+		return p
+	}
+	cluster := func(version uint64) *Cluster {
+		return Running(t, func(g *Genesis) {
+			g.Version, g.Wallets, g.Params.SetSeconds = version, []string{ICPCAIP2, later, SolanaCAIP2}, 60
+		})
+	}
+	since := core.FirstWalletChain.Since()
+	c := cluster(since)
+	for _, caip2 := range []string{later, "icp:other"} {
+		p := listing(caip2)
+		if code := c.Say(0, KindVote, Vote{Hash: p.Hash(), Proposal: &p, Yes: true}); code != BadParam || !strings.Contains(c.State.WhyNot(p), ICPCAIP2) {
+			t.Errorf("listing %s: %s, %q", caip2, code, c.State.WhyNot(p))
+		}
+	}
+	if err := c.State.MayAdd(*listing(ICPCAIP2).Add); err != nil {
+		t.Errorf("listing the first wallet chain: %v", err)
+	}
+
+	for _, version := range []uint64{since - 1, since} {
+		c, p := cluster(since-1), listing(later)
+		if version == since { // The upgrade takes effect during the vote's delay.
+			c.Decide(c.RulesChange(since, false))
+			c.Tick(c.State.NewRules.Due - c.State.Millis - 30_000)
+		}
+		c.Some(3, KindVote, Vote{Hash: p.Hash(), Proposal: &p, Yes: true})
+		c.Tick(61_000)
+		if _, listed := c.State.Chain(ICP); listed == (version == since) {
+			t.Errorf("a passed vote under version %d: listed is %t", version, listed)
+		}
+	}
+}
+
+func TestChainsThatMoveNoWalletsCanBeListed(t *testing.T) {
+	c := Running(t, func(g *Genesis) { g.Wallets = []string{"bip122:000000000019d6689c085ae165831e93", "eip155:10"} })
+	litecoin, _ := ledgerdriver.Litecoin()
+	network := ChainParam{Name: "base", Kind: address.KindOP, CAIP2: "eip155:8453", Sweep: 1, MinRate: 1, MaxRate: 1_000, MinTip: 1, Float: fixed.New(1)}
+	for _, chain := range []ChainParam{litecoin, network} {
+		if err := c.State.MayAdd(Addition{Chain: &chain}); err != nil {
+			t.Error(err)
+		}
 	}
 }

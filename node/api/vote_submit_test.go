@@ -94,3 +94,17 @@ func TestEveryNumericSettingHasAUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeRefusesAListingThatMovesWalletsUnderEveryVersion(t *testing.T) {
+	for version := uint64(2); version <= ledger.NewestRules; version++ {
+		c := apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version, g.Wallets = version, []string{"icp:first", "icp:second"} })
+		for id, refused := range map[string]bool{"icp:first": false, "icp:second": true} {
+			add := &client.Addition{Chain: map[string]any{"Name": "icp", "CAIP2": id, "MinRate": 1, "MaxRate": 1}}
+			vote := client.Vote{Yes: true, Proposal: &client.Proposal{Kind: "chain", Text: "test", Add: add}}
+			_, problem := postControl[client.Said](t, api.NewControl(c.Member(0), api.Config{}), "/vote", vote)
+			if refused && !strings.Contains(problem, "another account") || !refused && problem != "" {
+				t.Errorf("version %d, %s: %q", version, id, problem)
+			}
+		}
+	}
+}

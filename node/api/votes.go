@@ -448,6 +448,12 @@ func (v view) mayPropose(p ledger.Proposal) error {
 	if p.Kind == ledger.ProposeTreasury {
 		return v.MayPayFromTreasury(p.Pool, p.Grants)
 	}
+	if p.Kind == ledger.ProposeChain && p.WellFormed() && v.MayAdd(*p.Add) == nil {
+		// Older protocol versions accept listings that give wallets other accounts.
+		newest := v.View()
+		newest.Version = ledger.NewestRules
+		return newest.MayAdd(*p.Add)
+	}
 	for _, c := range p.Changes {
 		if v.Version < c.Since() {
 			return errors.New(v.requires("changing "+c.Name, c.Since()))

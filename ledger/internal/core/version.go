@@ -134,6 +134,8 @@ const (
 const (
 	// ExtraRoots computes a state root within two seconds of a request, so that its result can be proven soon.
 	ExtraRoots Feature = 6
+	// FirstWalletChain rejects the listing of a chain that would give a plain wallet address another account.
+	FirstWalletChain Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.
