@@ -21,6 +21,7 @@ type posted struct {
 type waiting struct {
 	account ledger.AccountID
 	nonce   uint64
+	after   uint64 // the log index at which the text was last posted
 }
 
 func newPosted() *posted {

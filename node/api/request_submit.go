@@ -58,7 +58,7 @@ func (s *server) postRequest(ctx context.Context, in *postInput) (*postReply, er
 	if p := s.limitOpens(ctx, r.Action); p != nil {
 		return nil, s.withID(p, id)
 	}
-	s.posted.add(id, waiting{account: account, nonce: r.Nonce})
+	s.posted.add(id, waiting{account: account, nonce: r.Nonce, after: v.Height})
 	f, err := s.fly(ctx, id, intent)
 	if err != nil {
 		return nil, s.answer(err)

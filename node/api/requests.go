@@ -17,6 +17,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address/typed"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/history"
 	"github.com/coffer-network/coffer/node/internal/admission"
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -262,6 +263,13 @@ func (s *server) getRequest(ctx context.Context, in *getInput) (*reply[client.Re
 func (s *server) lookUp(v view, id ledger.Hash, account string) (client.Request, bool) {
 	old, applied := s.history.Request(id)
 	w, known := s.posted.find(id)
+	if applied && old.Height <= w.after {
+		// The text was posted again, as a receipt is to restore its loan. Only a later result answers that post.
+		newest, _ := s.history.Find(history.ByRequest(id), 0, 1) // Without a readable result, it is pending.
+		if applied = len(newest) > 0 && newest[0].Height > w.after; applied {
+			old = newest[0]
+		}
+	}
 	switch {
 	case applied:
 		account = old.Account

@@ -43,3 +43,30 @@ func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
 		t.Errorf("after the clock has caught up: %d %v; the loan exists: %t", status, r, exists())
 	}
 }
+
+func TestPollingReportsTheRestorationAndNotTheFirstOpening(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t))
+	w.borrower()
+	terms, _ := returningTerms(w.wallet)
+	receipt := check(w.client.PrepareUnsignedLoan(w.ctx, terms))(t)
+	loan := check(w.client.SubmitUnsigned(w.ctx, receipt))(t)
+	w.Wait(10 * 24 * time.Hour)
+	w.Deposit(loan.ID, "btc", ledger.PurposeSupply, 10_000_000)
+
+	release := w.Stall()
+	defer release()
+	status, header, r := w.post("/v1/requests?wait=1ms", map[string]string{"text": receipt.Text})
+	if status != http.StatusAccepted {
+		t.Fatalf("got %d %v, want a pending request", status, r)
+	}
+	poll := header.Get("Location")
+	if _, _, r := w.get(poll); r["phase"] != "pending" {
+		t.Errorf("while the restoration is pending: %v", r)
+	}
+
+	w.Say(ledger.KindClock, ledger.Clock{Millis: w.View().Millis + 600_000})
+	release()
+	if _, _, r := w.get(poll + "&wait=30s"); r["code"] != string(ledger.CatchingUp) {
+		t.Errorf("after its rejection: %v", r)
+	}
+}
