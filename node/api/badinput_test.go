@@ -20,7 +20,7 @@ import (
 func hashApartFrom(v *ledger.State, account string) string {
 	w := *v // read only: the tables stay shared
 	w.Height, w.Head, w.RootHeight, w.Root = 0, ledger.Hash{}, 0, ledger.Hash{}
-	w.Accounts = ledger.State{}.Accounts
+	w.Accounts, w.Rooting = ledger.State{}.Accounts, ledger.State{}.Rooting
 	h := sha256.New()
 	h.Write(ledger.Marshal(&w))
 	for id, a := range v.Accounts.All() {

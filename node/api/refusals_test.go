@@ -619,7 +619,9 @@ func refusedByTheNode(t *testing.T, reached map[ledger.Code]bool) {
 	get("UNKNOWN_LIQUIDATION", "/v1/liquidations/1")
 	get("UNKNOWN_CERTIFICATE", "/v1/certificates/999999")
 	get("UNKNOWN_LOG_ENTRY", "/v1/log?from=1")
-	get("UNKNOWN_PROOF", "/v1/accounts/"+id+"/proof") // opened after the last root
+	older := newScene(t, reached, apitest.NewWithKeys(t, func(g *ledger.Genesis) { g.Version = 5 }))                          // It has no extra roots.
+	status, h, p := older.world.get("/v1/accounts/" + older.account(older.wallet.SignerBTC(), "btc", 100_000_000) + "/proof") // opened after the last root
+	want("UNKNOWN_PROOF", status, h, p)
 
 	dir := filepath.Join(t.TempDir(), "history")
 	if err := os.WriteFile(dir, nil, 0o600); err != nil { // no directory can be made there
@@ -630,7 +632,7 @@ func refusedByTheNode(t *testing.T, reached map[ledger.Code]bool) {
 	srv := httptest.NewServer(api.New(s.Cluster, api.Config{History: broken}))
 	t.Cleanup(srv.Close)
 	r, err := http.Get(srv.URL + "/v1/accounts/" + id + "/history")
-	status, h, p := s.answer(r, err)
+	status, h, p = s.answer(r, err)
 	want("UNAVAILABLE", status, h, p)
 	if hashApartFrom(s.View(), "") != before {
 		t.Error("what the node refused changed the state")
