@@ -46,6 +46,7 @@
 //	check.go              invariants
 //	containment.go        what halts after a panic
 //	strike.go             log entries that operators skip
+//	root_schedule.go      when an extra state root is due
 //	rules.go              protocol versions
 //	conversion.go         converting the state to a newer version; rules3.go has the steps to version 3
 //	snapshot.go           snapshots

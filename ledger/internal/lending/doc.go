@@ -1,6 +1,6 @@
 // Package lending implements pools, balances, interest and liquidation:
 //
-//   - State and tables: state.go, pool.go, pool_table.go and account_table.go.
+//   - State and tables: state.go, pool.go, pool_table.go, account_table.go and recent_roots.go.
 //   - Operations: supply, borrow, repay and withdraw (operations.go), the shares of queued payouts
 //     (locked.go), refunds (refund.go), and interest (interest.go, fixed_rate.go).
 //   - Health: health.go, the risk index (risk.go), prices (oracle.go, twap.go, stale_prices.go),

@@ -260,3 +260,17 @@ func TestConfirmedNeedsFPlusOneEqualAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestASupplyAddressNeedsTheProofOfItsAccount(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	btc := orPanic(a.AssetNamed(t.Context(), "btc"))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	a.nodes.behave(conduct{Proof: withheld}, cancel)
+	orPanic(a.DepositAddress(ctx, a.id, btc, client.Repay))
+	if at, err := a.DepositAddress(ctx, a.id, btc, client.Supply); err == nil || at.Address != "" {
+		t.Errorf("without a proof, the address is %q: %v", at.Address, err)
+	}
+	a.nodes.behave(conduct{}, nil)
+	orPanic(a.DepositAddress(t.Context(), a.id, btc, client.Supply))
+}

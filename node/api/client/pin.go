@@ -132,6 +132,9 @@ var ErrNoAddress = errors.New("the address does not exist yet")
 
 // DepositAddress derives an account's address for an asset from the pinned keys, and returns it only if this node
 // names the same. With other nodes, it must be Confirmed. It follows a key rotation as FollowKeys does.
+//
+// From protocol version 6 on, a supply address from a single node also needs the account's proof, for which a new
+// account waits about two seconds. A repayment never waits.
 func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset, purpose string, others ...*Client) (Address, error) {
 	if c.Pin() == nil {
 		return Address{}, errNoPin
@@ -144,10 +147,33 @@ func (c *Client) DepositAddress(ctx context.Context, account string, asset Asset
 			}
 			return at, err
 		})
+		if err == nil && len(others) == 0 && purpose == Supply {
+			err = c.proveExistence(ctx, account)
+		}
+		if err == nil {
+			return at, nil
+		}
 		if !taproot || !errors.Is(err, ErrNodesDisagree) {
-			return at, err
+			return Address{}, err
 		}
 	}
+}
+
+// proveExistence keeps a node from pretending to have opened an account, whose addresses nobody would watch.
+func (c *Client) proveExistence(ctx context.Context, account string) error {
+	if quick, err := c.hasQuickRoots(ctx, new(Cluster)); err != nil || !quick { // The pin has the node's version.
+		return err
+	}
+	err := untilCertified(ctx, readWait, func() error {
+		if newestProof(ctx, c.nodes(), account) == nil {
+			return ErrUncertified
+		}
+		return nil
+	})
+	if err != nil {
+		return errors.Join(fmt.Errorf("node %s has not proven that account %s exists, so its address is not shown: try again in a minute, or use another node", c.name, account), ctx.Err())
+	}
+	return nil
 }
 
 // addressAt is DepositAddress for one node.

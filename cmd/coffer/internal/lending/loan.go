@@ -204,6 +204,7 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 	f.StringVar(&who.receipt, "receipt", "", "with --no-wallet, new file for the loan's receipt (default: loan-ID.txt in the current directory)")
 	f.StringVar(&who.with, "with", "btc", session.WithUsage)
 	session.SignerFlags(cmd, true)
+	session.AlsoFlag(cmd)
 	f.StringVar(&against, "collateral", "", "minimum amount of collateral that you will send")
 	f.StringVar(&collateralAsset, "collateral-asset", "btc", "asset to use as collateral")
 	f.StringVar(&to, "to", "", "address that receives the loan")

@@ -29,6 +29,11 @@ func (w *Who) Flags(cmd *cobra.Command) {
 func (w *Who) SigningFlags(cmd *cobra.Command) {
 	w.KeyFlags(cmd)
 	SignerFlags(cmd, true)
+	AlsoFlag(cmd)
+}
+
+// AlsoFlag adds the flag that names further nodes to a command that signs a request.
+func AlsoFlag(cmd *cobra.Command) {
 	cmd.Flags().StringSlice("also", nil, "URLs of other operators' nodes that confirm what became of an earlier request")
 }
 
