@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -75,5 +76,63 @@ func TestPaymentStoresTheProtocolVersionInAnOlderWallet(t *testing.T) {
 	c.succeeds("withdraw 0.1 btc --yes --to " + btcPayee)
 	if pinned := must(client.LoadWallet(file)).Pin().Protocol; pinned != 6 {
 		t.Errorf("the wallet has version %d", pinned)
+	}
+}
+
+// An opening is rejected, and succeeds with other terms. Once the ledger has forgotten that escrow, the next one must
+// not get its account, whose kit is still in the store.
+func TestEscrowAfterARejectedOpeningGetsAnUnusedAccount(t *testing.T) {
+	c := newEscrowCLI(t)
+	node := api.New(c.Cluster, api.Config{History: c.History()})
+	rejecting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/requests" {
+			node.ServeHTTP(w, r)
+			return
+		}
+		w.WriteHeader(http.StatusConflict)
+		_, _ = io.WriteString(w, `{"status":409,"code":"EXPIRED","retryable":false}`)
+	}))
+	defer rejecting.Close()
+	c.fails(strings.Replace(c.openLine(), "10000", "9000", 1)+" --api "+rejecting.URL, "EXPIRED")
+	first := c.accountOf(c.openLine())
+	c.Wait(72 * time.Hour)
+	c.Mine(ledger.Bitcoin, 20_000)
+	for range 4 {
+		c.Wait(25 * time.Hour)
+	}
+	if c.View().Escrows.Len() != 0 {
+		t.Fatal("the ledger still has the escrow")
+	}
+	for try := range 2 {
+		stdout, _, err := c.run(c.openLine())
+		if err != nil || strings.Contains(stdout, first) {
+			t.Errorf("attempt %d at the next escrow (the first was %s): %v", try+1, first, err)
+		}
+	}
+}
+
+// The node executes a withdrawal, and sends its false rejection with status 200. The user reads the rejection and repeats.
+func TestRejectionWithStatus200IsPaidOnce(t *testing.T) {
+	b, c := fundedCLI(t)
+	lied := false
+	lie := func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v1/requests" || lied {
+			return false
+		}
+		lied = true
+		api.New(b.Cluster, api.Config{History: b.History()}).ServeHTTP(httptest.NewRecorder(), r)
+		_, _ = io.WriteString(w, `{"phase":"applied","code":"BAD_NONCE","logIndex":1}`)
+		return true
+	}
+	b.intercept.Store(&lie)
+	line := "withdraw 0.1 btc --yes --to " + btcPayee
+	stdout, _, err := c.run(line)
+	if err == nil && !strings.Contains(stdout, "BAD_NONCE") {
+		t.Fatalf("no rejection was shown: %s", stdout)
+	}
+	first := newestPayout(c.Cluster)
+	_, _, _ = c.run(line)
+	if last := newestPayout(c.Cluster); last.ID != first.ID {
+		t.Errorf("one withdrawal made the payouts %d and %d. The first command ended with %v, and printed:\n%s", first.ID, last.ID, err, stdout)
 	}
 }

@@ -18,8 +18,8 @@ type Get = <T>(path: string) => Promise<T>
 const storedResults = 16n
 /** How long the other nodes may take to confirm a nonce. */
 const nonceMillis = 3000
-/** How long a request waits for the proof of results that are about to leave the row. */
-const agingMillis = 1000
+/** How long a request waits for the proof of results that are about to leave the row. It includes the wait for a silent node. */
+const agingMillis = 2000
 
 const within = (millis: number, signal?: AbortSignal): AbortSignal =>
   AbortSignal.any([AbortSignal.timeout(millis), ...(signal ? [signal] : [])])
@@ -170,8 +170,9 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
   signal?.throwIfAborted() // Nobody would see the error, which is given only once.
   await payments.update(list => reported(list, done, next))
   const { id: requestId, action, outcome } = done
+  const again = next.key && next.key === done.key ? 'use a new idempotency key' : 'sign again'
   if (!outcome || outcome === 'unknown')
-    throw new CofferError('ALREADY_DONE', `an earlier ${action} request may have been executed: check your account before you sign again`, {
+    throw new CofferError('ALREADY_DONE', `an earlier ${action} request may have been executed: check your account before you ${again}`, {
       requestId,
     })
   c.link.seen = Math.max(c.link.seen, outcome.logIndex || 0)

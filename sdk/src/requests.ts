@@ -10,7 +10,7 @@ import { propertiesOf } from './lines.js'
 import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm } from './networks.js'
-import { attemptOf, type Intent, isTracked, opensLoan } from './payment-record.js'
+import { type Attempt, attemptOf, competes, type Intent, isTracked, opensLoan } from './payment-record.js'
 import { dueNonce, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
@@ -120,8 +120,13 @@ async function compose(
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
   const { seen } = c.link
   const intent: Intent = { key: idempotencyKey || undefined }
+  let doubtfulFee: unknown // An earlier attempt may have left so little that the fee looks high, so the record is read first.
   const [fields, cluster, wallet] = await Promise.all([
-    completed(c, rest as unknown as Record<string, unknown>, owner, signal, intent),
+    completed(c, rest as unknown as Record<string, unknown>, owner, signal, intent).catch(e => {
+      if (e?.code !== 'FEE_DOUBTFUL') throw e
+      doubtfulFee = e
+      return completed(c, { ...rest, maxFee: '0' }, owner, signal, intent)
+    }),
     ask<Schemas['Cluster']>(c, `/v1/cluster?minIndex=${c.link.seen}`, { signal }),
     opensLoan(asked.action) ? listed(c, signer, path => ask(c, path, { signal })) : undefined,
   ])
@@ -134,13 +139,17 @@ async function compose(
   const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
   const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
   if (held === 'wait') return undefined
+  if (doubtfulFee) throw doubtfulFee
   // A request that was applied meanwhile may have opened another.
   const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
   const hold = { until: Date.now() + Number(expires) - Date.parse(cluster.ledgerTime), ...(signal && { signal }) }
   const recorded = (await payments?.update()) ?? []
   const meanwhile = turns.following.get(owner) // A concurrent request may have been executed since the nonce was read.
   if (!opens && meanwhile && meanwhile !== before && meanwhile.nonce > due.nonce) due.nonce = meanwhile.nonce
-  const turn = held === 'free' ? await turnOf(c, asked.action, signer, { ...due, loans }, after, hold) : turns.share(held, hold)
+  // Only one payment inherits an open nonce. A concurrent one follows it, unless it has the same key.
+  const inherits = held !== 'free' && (Boolean(held.key && held.key === intent.key) || !(after || turns.isTaken(held)))
+  const turn = inherits ? turns.share(held, hold) : await turnOf(c, asked.action, signer, { ...due, loans }, after, hold)
+  turn.provisional = held !== 'free' && !inherits
   const command = commandAt(turn)
   let text = render(c.grammar, command)
   // Two payments with the same message would be executed as one.
@@ -355,6 +364,7 @@ export async function submit(
   const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key ?? (options.idempotencyKey || undefined) })
   if (turn) await reached(c, turn, options)
   try {
+    if (turn?.provisional) await cleared(c, turn, attempt, options)
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
     const done = await (payments?.sending(attempt, send) ?? send())
     turns.used(attempt)
@@ -398,6 +408,20 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
   }
 }
 
+/** Waits until the payments that were open when a message was prepared are settled, because it may repeat one of them. */
+async function cleared(c: Coffer, turn: Turn, attempt: Attempt, { signal }: { signal?: AbortSignal }): Promise<void> {
+  const { payments, turns } = c.link
+  const since = Date.now()
+  for (let wait = 250; payments; wait = Math.min(2 * wait, 1000)) {
+    const held = await place(c, payments, attempt, signal)
+    if (held === 'free' || (held !== 'wait' && competes(held, attempt))) break
+    if (held === 'wait' ? Date.now() - since > proofWaitMillis : !turns.isTaken(held) || Date.now() - since > unsentWait)
+      throw new CofferError('BAD_NONCE', 'this request was not submitted, because an earlier one is still open: prepare it again')
+    await pause(wait, signal)
+  }
+  turn.provisional = false
+}
+
 /** Makes the first node from an index on the preferred one, as soon as it is known to belong to the cluster. */
 function moveOn(c: Coffer, from: number, left = c.nodes.length - 1): void {
   const at = from % c.nodes.length
@@ -419,7 +443,7 @@ async function postOnce(
     throw e instanceof CofferError && e.retryable ? e : new CofferError('NO_ANSWER', e.message, { node, cause: e })
   })
   const answer = await fetchOnce<Schemas['Request']>(c.link, node, '/v1/requests?wait=5s', { body, signal, patience: 15_000 })
-  if (answer.phase === 'applied') return answer
+  if (answer.phase === 'applied' && answer.code === 'OK') return answer // A node reports a rejection as an error.
   throw new CofferError('NO_ANSWER', 'no node has reported the result of the request yet: submit the same signed message again', { node })
 }
 

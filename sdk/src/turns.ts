@@ -12,6 +12,8 @@ export interface Turn {
   sent: boolean
   /** Whether its submission ended without a result. Later requests still wait for it, but new ones may take its nonce. */
   failed?: boolean
+  /** Whether an earlier payment was still open when it was prepared, and may turn out to be the same one. */
+  provisional?: boolean
   intent?: Intent
   /** When the message expires, by the local clock. */
   until: number
@@ -60,6 +62,11 @@ export class Turns {
     const turn = { ...hold, account, nonce, behind: false, text: '', sent: false }
     this.#held.push(turn)
     return turn
+  }
+
+  /** Whether a message with this nonce is prepared, or on its way. */
+  isTaken({ account, nonce }: Pick<Turn, 'account' | 'nonce'>): boolean {
+    return this.#live().some(t => t.account === account && t.nonce === nonce && !t.failed)
   }
 
   holds(account: string): boolean {

@@ -395,7 +395,7 @@ test('a withdrawal that a node falsely rejects is not made again, even after a r
   const review = async () => {
     await page.goto(`${origin}/#/account`)
     await page.getByRole('row', { name: 'USDT on Ethereum' }).getByRole('button', { name: 'Withdraw' }).click({ timeout: 60_000 })
-    await page.getByLabel('Amount to withdraw').fill('77')
+    await page.getByLabel('Amount to withdraw').fill('777')
     await button(page, 'Review withdrawal').click()
   }
   let payout = 0

@@ -111,7 +111,7 @@ type conduct struct {
 	Nonce   int    // added to the account's next nonce
 	Loans   string // "hidden" or "invented"
 	Holds   bool   // a posted message is kept instead of executed
-	Answer  string // replaces the result of a post: "OK", a code, "proxy" or "lost"
+	Answer  string // replaces the result of a post: "OK", a code, "200", "proxy" or "lost"
 	Lookup  string // replaces the result of a request's status: "OK" or a code
 	Proof   int    // 0: current, 1: withheld, 2: forged, and otherwise selects an old one
 	Version uint64 // the protocol version that is reported
@@ -229,6 +229,8 @@ func (h *hostileNodes) post(body, success []byte) (int, []byte) {
 	switch h.conduct.Answer {
 	case "OK":
 		return http.StatusOK, success
+	case "200": // A rejection with the status of a success.
+		return http.StatusOK, bytes.Replace(success, []byte("OK"), []byte("BAD_NONCE"), 1)
 	case "proxy":
 		return http.StatusBadGateway, []byte(`{"code":"UpstreamFailed","retryable":false}`)
 	case "", "lost":

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/coffer-network/coffer/internal/atomicfile"
 	"github.com/coffer-network/coffer/ledger/address"
@@ -298,8 +299,21 @@ func (p *Payments) add(list []record, next record) []record {
 	return append(kept, next)
 }
 
+// unsettledIn maps the ID of each message with an unknown result to the first record in memory that has it. Programs
+// finish such a message at any of their clients, and its success must close that record too.
+var unsettledIn sync.Map
+
 // answer notes a node's answer to a message. Only success ends a payment's claim on its nonce.
 func (p *Payments) answer(ctx context.Context, id string, result error) {
+	if result == nil {
+		if first, _ := unsettledIn.LoadAndDelete(id); first != nil && first != p {
+			first.(*Payments).answer(ctx, id, nil)
+		}
+	} else if !isRejection(result) && p.store == nil {
+		if _, known := unsettledIn.LoadOrStore(id, p); !known {
+			time.AfterFunc(maxLifetimeSeconds*time.Second, func() { unsettledIn.Delete(id) })
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readWait)
 	defer cancel()
 	// A failure to store this only leaves the record open, which is safe.

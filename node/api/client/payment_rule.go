@@ -43,14 +43,20 @@ var (
 type AlreadyDone struct {
 	Text   string   // the earlier message
 	Result *Request // nil if the result is no longer known, and may have been a rejection
+
+	sameKey bool // Repeating the call gives this error again.
 }
 
 func (e *AlreadyDone) Error() string {
 	r := newRecord(Submission{Text: e.Text}, intent{})
-	if e.Result == nil {
-		return fmt.Sprintf("your earlier %s request (%s) may have been executed, so nothing new was signed. Check the account's payouts, and try again if you still want this one", r.action, r.id)
+	way := "try again"
+	if e.sameKey {
+		way = "use a new idempotency key"
 	}
-	return fmt.Sprintf("your earlier %s request (%s) was executed, so nothing new was signed. Try again if you still want this one as well", r.action, r.id)
+	if e.Result == nil {
+		return fmt.Sprintf("your earlier %s request (%s) may have been executed, so nothing new was signed: check the account's payouts, and %s if you still want this one", r.action, r.id, way)
+	}
+	return fmt.Sprintf("your earlier %s request (%s) was executed, so nothing new was signed: %s if you want this one as well", r.action, r.id, way)
 }
 
 // Repeats reports whether the action is an earlier message for the same payment, which Sign and Submit use without
@@ -65,17 +71,19 @@ var errAgain = errors.New("the record of payments has changed")
 // untilCertified repeats try while it lacks a proof, up to a limit.
 func untilCertified(ctx context.Context, limit time.Duration, try func() error) error {
 	until := time.Now().Add(limit)
-	for pause := 100 * time.Millisecond; ; {
+	for pause := time.Duration(0); ; {
 		switch err := try(); {
 		case errors.Is(err, errAgain):
 			continue
+		case err != nil && pause > 0 && ctx.Err() != nil && !IsCode(err, "ALREADY_DONE"):
+			return fmt.Errorf("%w (%w)", ErrUncertified, ctx.Err())
 		case !errors.Is(err, ErrUncertified) || time.Now().After(until):
 			return err
 		}
+		pause = min(max(2*pause, 100*time.Millisecond), 500*time.Millisecond)
 		if err := sleep(ctx, pause); err != nil {
 			return fmt.Errorf("%w (%w)", ErrUncertified, err)
 		}
-		pause = min(2*pause, time.Second)
 	}
 }
 
@@ -87,7 +95,7 @@ func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent)
 			return err
 		}
 		a.intent = asked.in(ctx)
-		return c.place(ctx, cl, &a)
+		return c.place(ctx, cl, &a, cmd.Nonce)
 	})
 	if err != nil {
 		return Action{}, err
@@ -96,13 +104,14 @@ func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent)
 	return a, err
 }
 
-// place changes a composed action, which has the nonce that the node reports, according to the record.
-func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
+// place changes a composed action, which has the nonce that the node reports, according to the record. A loan's
+// caller can exclude the nonces below least.
+func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64) error {
 	next := newRecord(Submission{Text: a.Text}, a.intent)
 	if !next.tracked() {
 		return nil
 	}
-	attempts, err := c.attemptsBefore(ctx, &next)
+	attempts, err := c.attemptsBefore(ctx, &next, least)
 	if err != nil {
 		return err
 	}
@@ -122,7 +131,8 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
 		return nil
 	}
 	for _, r := range slices.Backward(attempts) {
-		if old, err := a.grammar.Parse(r.Text); err == nil && r.repeats(&next) && r.asksSame(&next) && !r.Rejected && old.Expires > cl.LedgerTime.Unix()+resendSeconds {
+		old, err := a.grammar.Parse(r.Text)
+		if err == nil && r.repeats(&next) && r.asksSame(&next) && !r.Rejected && old.Expires > cl.LedgerTime.Unix()+resendSeconds && withinLimits(old, &a.Command) {
 			return a.become(&r)
 		}
 	}
@@ -131,6 +141,12 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
 		return err
 	}
 	return c.renderApart(ctx, a)
+}
+
+// withinLimits reports whether an earlier message allows no more than the command that repeats it.
+func withinLimits(old, next *address.Command) bool {
+	atMost := func(x, y address.Amount) bool { return number(x.Units).Cmp(number(y.Units)) <= 0 }
+	return atMost(old.MaxFee, next.MaxFee) && atMost(next.Terms.MinPrice, old.Terms.MinPrice) && old.Terms.Until <= next.Terms.Until
 }
 
 // renderApart renders the action with an expiry that makes its message differ from those of other keys. Two payments
@@ -159,12 +175,12 @@ func (a *Action) become(r *record) error {
 // attemptsBefore returns the recorded messages that hold the nonce which next must take. That is the nonce of an
 // earlier attempt at the same payment. Without one, next may be any open payment with changed terms, so it gets the
 // highest open nonce, once the lower ones are settled.
-func (c *Client) attemptsBefore(ctx context.Context, next *record) (attempts []record, err error) {
+func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64) (attempts []record, err error) {
 	var aging bool
 	read := func(list []record) []record {
 		var own, open []record
 		for _, r := range list {
-			if r.series != next.series {
+			if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
 				continue
 			}
 			aging = aging || r.isPayment() && r.Outcome == nil && !opensLoan(r.action) && r.nonce+storedResults/2 <= next.nonce
@@ -197,7 +213,9 @@ func (c *Client) attemptsBefore(ctx context.Context, next *record) (attempts []r
 	// A result is about to leave the row, so this may be the last chance to prove it.
 	brief, cancel := context.WithTimeout(ctx, stragglerWait)
 	defer cancel()
-	_, _ = c.settle(brief, next.account) // Without a proof, the records stay as they are.
+	if err := c.settle(ctx, next.account, c.certifiedRow(brief, next.account)); err != nil {
+		return nil, err
+	}
 	return attempts, c.payments.update(ctx, read)
 }
 
@@ -227,8 +245,8 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 		return due, nil, err
 	}
 	if next.isPayment() {
-		row, err := c.settle(ctx, held.account)
-		if err != nil {
+		row := c.certifiedRow(ctx, held.account)
+		if err := c.settle(ctx, held.account, row); err != nil {
 			return 0, nil, err
 		}
 		if row.Nonce > held.nonce {
@@ -303,14 +321,9 @@ func (c *Client) dueNonce(ctx context.Context, account string) (uint64, error) {
 	return a.NextNonce, nil
 }
 
-// settle reads an account's certified row, and applies it to the records whose nonce it shows as used. The row is
-// empty if no node has a valid proof.
-func (c *Client) settle(ctx context.Context, account string) (ledger.Account, error) {
-	row := c.certifiedRow(ctx, account)
-	if row.Nonce == 0 {
-		return row, nil
-	}
-	return row, c.payments.update(ctx, func(list []record) []record {
+// settle applies an account's certified row to the records whose nonce it shows as used.
+func (c *Client) settle(ctx context.Context, account string, row ledger.Account) error {
+	return c.payments.update(ctx, func(list []record) []record {
 		var kept []record
 		for _, r := range list {
 			if r.account != account || r.Outcome != nil || r.nonce >= row.Nonce {
@@ -347,7 +360,7 @@ func (r *record) outcomeIn(row ledger.Account) *Request {
 // conclude ends the preparation of next after an earlier message was or may have been executed. The same payment
 // becomes that message, whose submission returns the result. Any other fails, which also tells its caller.
 func (c *Client) conclude(ctx context.Context, a *Action, done, next *record) error {
-	failure := &AlreadyDone{Text: done.Text}
+	failure := &AlreadyDone{Text: done.Text, sameKey: next.Key != "" && done.Key == next.Key}
 	if done.Outcome.Code != "" {
 		if done.repeats(next) && done.asksSame(next) && (!done.Reported || done.Key != "") {
 			return a.become(done)

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -195,8 +196,13 @@ func TestTwoKeysWithTheSameTermsAreTwoPayments(t *testing.T) {
 // Released programs pass an unsettled submission to any client, or poll for its result.
 func TestSuccessThroughAnotherCallClosesTheRecord(t *testing.T) {
 	a := newHostileAccount(t, ledger.NewestRules)
+	other := a.clientOf(a.nodes, a.Pin())
 	for i, learn := range []func(client.Submission){
-		func(s client.Submission) { orPanic(a.clientOf(a.nodes, a.Pin()).SubmitText(t.Context(), s, a.id)) },
+		func(s client.Submission) { orPanic(other.SubmitText(t.Context(), s, a.id)) },
+		func(s client.Submission) { // as if it had been stored
+			orPanic(other.SubmitText(t.Context(), client.Submission{Text: s.Text, Signed: s.Signed}, a.id))
+		},
+		func(s client.Submission) { orPanic(other.Request(t.Context(), client.TextID(s.Text), a.id, 0)) },
 		func(s client.Submission) { orPanic(a.Request(t.Context(), client.TextID(s.Text), a.id, 0)) },
 	} {
 		_, err := a.borrow(conduct{Answer: "INTERNAL"}, 100)
@@ -273,4 +279,37 @@ func TestASupplyAddressNeedsTheProofOfItsAccount(t *testing.T) {
 	}
 	a.nodes.behave(conduct{}, nil)
 	orPanic(a.DepositAddress(t.Context(), a.id, btc, client.Supply))
+}
+
+func TestStatus200IsNotAlwaysASuccess(t *testing.T) {
+	for _, answer := range []string{`{"phase":"applied","code":"HEALTH_FACTOR"}`, `{"phase":"pending"}`, `{"error":"upstream timed out"}`} {
+		t.Run(answer, func(t *testing.T) {
+			a := newHostileAccount(t, ledger.NewestRules)
+			c := a.clientOf(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/v1/requests" && answer != "" {
+					_, _ = io.WriteString(w, answer)
+					answer = ""
+					return
+				}
+				a.nodes.ServeHTTP(w, r)
+			}), a.Pin())
+			if r, err := c.Borrow(t.Context(), a.signer, a.id, smallLoan); err == nil && r.Code != "OK" {
+				t.Errorf("Borrow succeeded with phase %q and code %q, and nothing was paid", r.Phase, r.Code)
+			}
+		})
+	}
+}
+
+func TestALowerMaxFeeIsSigned(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	loan := smallLoan
+	loan.MaxFee = "50000000"
+	a.nodes.behave(conduct{Holds: true, Answer: "INTERNAL"}, nil)
+	_, _ = a.Borrow(t.Context(), a.signer, a.id, loan)
+	a.nodes.behave(conduct{}, nil)
+	loan.MaxFee = "4000000"
+	again := orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, a.signer.ID(), a.id, loan))
+	if got := again.Command.MaxFee.Units; got != loan.MaxFee {
+		t.Errorf("the caller set a maximum fee of %s, and the message has %s", loan.MaxFee, got)
+	}
 }

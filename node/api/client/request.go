@@ -521,9 +521,11 @@ func (c *Client) postOnce(ctx context.Context, s Submission) (*Request, error) {
 	var r Request
 	status, err := c.post(ctx, "/v1/requests?wait="+askWait.String(), s, &r)
 	switch {
-	case err == nil && status == http.StatusOK:
+	case err == nil && r.succeeded():
 		c.SawWrite(r.LogIndex)
 		return &r, nil
+	case err == nil && status == http.StatusOK: // A node reports a rejection as a problem.
+		return nil, fmt.Errorf("%s returned neither the request's success nor its rejection", c.name)
 	case err == nil:
 		return nil, ErrPending
 	}

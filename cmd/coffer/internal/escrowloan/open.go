@@ -329,10 +329,8 @@ func (o *opener) checkBeforeSigning(ctx context.Context, action client.Action, a
 // escrow after its exit height and would reuse its account, although the kit may still be needed.
 func (o *opener) withUnusedAccount(ctx context.Context, action client.Action) (client.Action, error) {
 	for ; ; action.Command.Nonce++ {
-		least := action.Command.Nonce
 		var err error
-		// An earlier opening whose outcome is not known keeps its account.
-		if action, err = o.node.PrepareAgain(ctx, action); err != nil || action.Command.Nonce < least || !exists(o.store.kitFile(accountOf(action))) {
+		if action, err = o.node.PrepareAgain(ctx, action); err != nil || !exists(o.store.kitFile(accountOf(action))) {
 			return action, err
 		}
 	}

@@ -1,0 +1,63 @@
+package client_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+)
+
+// TestSDKOnTheLedger runs the cases of sdk/test/ledger-cases.ts against the real ledger.
+func TestSDKOnTheLedger(t *testing.T) {
+	if os.Getenv("COFFER_SDK") == "" {
+		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
+	}
+	for _, name := range []string{"sameTerms", "otherTerms", "followingRetry", "withdrawMax", "silentNode"} {
+		t.Run(name, func(t *testing.T) {
+			net := startExampleNetwork()
+			defer net.Close()
+			lender, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
+			nodes := net.Config.Handler
+			var hostile *hostileNodes
+			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch q := r.URL.Query(); {
+				case r.URL.Path == "/fund":
+					net.cluster.Deposit(q.Get("id"), "btc", ledger.PurposeSupply, 100_000_000)
+					hostile = newHostileNodes(net.cluster)
+					nodes = hostile
+				case r.URL.Path == "/conduct":
+					hostile.behave(conduct{Holds: q.Has("holds"), Answer: q.Get("answer")}, nil)
+				case r.URL.Path == "/deliver":
+					for _, s := range hostile.messages() {
+						hostile.deliver(s)
+					}
+				case r.URL.Path == "/count":
+					n := 0
+					hostile.log.change(func() {
+						for _, r := range hostile.log.accepted {
+							if strings.Contains(r.text, "Action: Borrow") {
+								n++
+							}
+						}
+					})
+					_ = json.NewEncoder(w).Encode(n)
+				default:
+					nodes.ServeHTTP(w, r)
+				}
+			}))
+			defer node.Close()
+			second := httptest.NewServer(node.Config.Handler)
+			defer second.Close()
+			pin := string(orPanic(json.Marshal(lender.Pin())))
+			out, err := exec.CommandContext(t.Context(), "node", "../../../sdk/dist/test/ledger-cases.js", name, node.URL, second.URL, pin).CombinedOutput()
+			if err != nil {
+				t.Errorf("%v: %s", err, out)
+			}
+		})
+	}
+}

@@ -1,0 +1,73 @@
+/** The cases of TestSDKOnTheLedger in node/api/client, whose test server has four extra routes. */
+import assert from 'node:assert/strict'
+import { type Ask, accountOf, connect, type Prepared, prepare, submit } from '../src/index.js'
+import { testWallet } from './wallet.js'
+
+const [name = '', node = '', second = '', pin = ''] = process.argv.slice(2)
+const wallet = testWallet()
+const { signer } = wallet
+const c = await connect({ nodes: name === 'silentNode' ? [node, second] : [node], pin: JSON.parse(pin) })
+const finish = async (p: Prepared) => submit(c, p, await wallet.sign(p.text), { patience: 1 })
+const send = async (ask: Ask, idempotencyKey = '') => finish(await prepare(c, ask, { idempotencyKey }))
+const behave = (query = '') => fetch(`${node}/conduct?${query}`)
+const loans = async () => (await fetch(`${node}/count`)).json()
+const loan = (amount: string): Ask => ({
+  action: 'Borrow',
+  signer,
+  pool: 'usdt.eth',
+  amount,
+  to: '0x71C7656EC7ab88b098defB751B7401B5f6d8976F',
+  maxFee: '5',
+})
+await send({ action: 'Open account', signer })
+await fetch(`${node}/fund?id=${accountOf(c, signer)}`)
+
+/** Has the node hold back a loan of 100 and reject it. Then it prepares several loans at once. */
+async function afterRejection(...amounts: string[]): Promise<Prepared[]> {
+  await behave('holds&answer=EXPIRED')
+  await assert.rejects(send(loan('100')), { code: 'EXPIRED' })
+  await behave()
+  return Promise.all(amounts.map(amount => prepare(c, loan(amount))))
+}
+
+async function paysAll(...amounts: string[]): Promise<void> {
+  for (const p of await afterRejection(...amounts)) await finish(p)
+  assert.equal(await loans(), amounts.length)
+}
+
+const cases: Record<string, () => Promise<void>> = {
+  sameTerms: () => paysAll('200', '200'),
+  otherTerms: () => paysAll('200', '300'),
+
+  async followingRetry() {
+    const [other, retry] = await afterRejection('200', '101')
+    await fetch(`${node}/deliver`)
+    await assert.rejects(finish(other!), { code: 'BAD_NONCE' })
+    await assert.rejects(finish(retry!), { code: 'ALREADY_DONE' })
+    assert.equal(await loans(), 1)
+  },
+
+  async withdrawMax() {
+    const all = { action: 'Withdraw', signer, pool: 'btc', amount: 'max', to: 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080' } as const
+    await send(all, 'all')
+    await assert.rejects(send(all, 'all'), { code: 'ALREADY_DONE' })
+  },
+
+  /** One node never sends a proof. A false success must be noticed before its result leaves the row. */
+  async silentNode() {
+    const real = fetch
+    globalThis.fetch = (url, init) =>
+      String(url).startsWith(second) && String(url).endsWith('/proof')
+        ? new Promise((_, reject) => init?.signal?.addEventListener('abort', () => reject(init.signal?.reason)))
+        : real(url, init)
+    await behave('holds&answer=OK')
+    await send(loan('100'), 'invoice')
+    await behave()
+    for (let i = 0; i < 12; i++) await send(loan(`${101 + i}`), `later ${i}`)
+    for (let i = 0; i < 6; i++) await send({ action: 'Cancel', signer })
+    await send(loan('100'), 'invoice')
+    assert.equal(await loans(), 13)
+  },
+}
+await cases[name]!()
+process.exit(0)
