@@ -22,8 +22,6 @@ export type Outcome = NonNullable<CofferError['result']>
 
 interface Stored extends Intent {
   text: string
-  /** A node's last answer was a rejection. */
-  rejected?: boolean
   /** The caller knows of its execution. It then concerns only a repetition of this payment. */
   reported?: boolean
   /** Older messages with this nonce were dropped because of `maxAttempts`. */
@@ -103,7 +101,7 @@ function parse(stored: string): Attempt[] {
   }
 }
 
-const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'rejected', 'reported', 'crowded', 'outcome']
+const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'reported', 'crowded', 'outcome']
 
 export class Payments {
   /** The IDs of the messages whose first submission has not ended yet. */
@@ -134,18 +132,11 @@ export class Payments {
     return result
   }
 
-  /** Records a message, calls `send`, and records the answer. Only success ends a payment's claim on its nonce. */
+  /** Records a message, and calls `send`. Only success ends a payment's claim on its nonce. */
   async sending<T>(next: Attempt, send: () => Promise<T>): Promise<T> {
     if (!isTracked(next)) return send()
     let conflict = false
     let concurrent = false // A message that was open before is no concurrent payment.
-    const answer = (failed: boolean, rejected: boolean): Promise<unknown> =>
-      this.update(list => {
-        const own = list.find(a => a.id === next.id)
-        if (!own) return list
-        const noted = list.map(a => (a === own ? { ...a, rejected } : a))
-        return failed ? noted : reported(noted, own, own)
-      }).catch(() => undefined) // The record then stays open, which is safe.
     try {
       await this.update(list => {
         const same = list.find(a => a.id === next.id)
@@ -158,11 +149,11 @@ export class Payments {
       })
       if (conflict)
         throw new CofferError('BAD_NONCE', 'this request was not submitted, because another one has its idempotency key: prepare it again')
-      const result = await send().catch(async e => {
-        await answer(true, e instanceof CofferError && !e.retryable)
-        throw e
-      })
-      await answer(false, false)
+      const result = await send()
+      await this.update(list => {
+        const own = list.find(a => a.id === next.id)
+        return own ? reported(list, own, own) : list
+      }).catch(() => undefined) // The record then stays open, which is safe.
       return result
     } finally {
       if (concurrent) this.posting.delete(next.id)

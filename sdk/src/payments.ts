@@ -54,7 +54,7 @@ export async function place(c: Coffer, payments: Payments, next: Attempt, signal
   for (;;) {
     const attempts = attemptsBefore(await payments.update(), payments.posting, next)
     const [held] = attempts
-    if (!held) return (await isPlausible(c, payments, next, signal)) ? 'free' : 'wait'
+    if (!held) return 'free'
     const verdict = await outcomeOf(c, payments, attempts, next, signal)
     if (verdict === 'closed') continue
     if (verdict === 'wait') return verdict
@@ -91,9 +91,12 @@ async function outcomeOf(c: Coffer, payments: Payments, attempts: Attempt[], nex
   const prompt = c.link.version >= promptRootsVersion
   const done = attempts.find(a => a.outcome && a.outcome !== 'unknown') ?? attempts.find(a => a.outcome)
   if (done && done.outcome !== 'unknown') return done
-  if (done && !prompt) return believeNodes(c, payments, attempts, held.nonce + storedResults + 1n, signal)
-  // The result has left the row, but a node's history may have it.
-  if (done) return (await lookUp(fromAny(c, signal), attempts).catch(() => undefined))?.done ?? done
+  if (done) {
+    // The result has left the row, but a node's history may have it.
+    if (prompt) return (await lookUp(fromAny(c, signal), attempts).catch(() => undefined))?.done ?? done
+    const verdict = await believeNodes(c, payments, attempts, held.nonce + storedResults + 1n, signal)
+    return verdict === 'wait' ? done : verdict
+  }
   const due = opensLoan(held.action) ? ((await found(dueNonce(c, held.account, signal))) ?? 0n) : next.nonce
   if (due <= held.nonce) return 'unused'
   if (isPayment(next) && (await settle(c, payments, held.account, signal)) > held.nonce) return 'closed'
@@ -106,13 +109,15 @@ async function outcomeOf(c: Coffer, payments: Payments, attempts: Attempt[], nex
  */
 async function believeNodes(c: Coffer, payments: Payments, attempts: Attempt[], due: bigint, signal?: AbortSignal): Promise<Verdict> {
   const held = attempts[0]!
-  const { done, rejected } = await lookUp(fromAny(c, signal), attempts)
-  if (done) return done
-  if (isPayment(held) && !rejected && due - held.nonce > storedResults && attempts.some(a => !a.rejected))
-    return { ...held, outcome: 'unknown' }
+  // A node that knows none of the messages has rejected them only if the nonce's result is still in the row.
+  const denies = (due: bigint, { done, rejected }: Known): boolean =>
+    !done && due > held.nonce && (rejected || due - held.nonce <= storedResults)
+  const known = await lookUp(fromAny(c, signal), attempts)
+  if (known.done) return known.done
+  if (isPayment(held) && !denies(due, known)) return { ...held, outcome: 'unknown' }
   const rejects = async (node: string, end: AbortSignal): Promise<true | undefined> => {
     const get: Get = path => linearizable(c, node, path, end)
-    return ((await nonceAt(get, held.account)) > held.nonce && !(await lookUp(get, attempts)).done) || undefined
+    return denies(await nonceAt(get, held.account), await lookUp(get, attempts)) || undefined
   }
   if (isPayment(held) && c.nodes.length > 1)
     if (!(await confirmed(c, 'the rejection', rejects, { account: held.account, signal }).catch(() => false))) return 'wait'
@@ -120,8 +125,13 @@ async function believeNodes(c: Coffer, payments: Payments, attempts: Attempt[], 
   return 'closed'
 }
 
+interface Known {
+  done?: Attempt
+  rejected: boolean
+}
+
 /** Asks a node which of the messages was executed, or whether the ledger has rejected one. */
-async function lookUp(get: Get, attempts: Attempt[]): Promise<{ done?: Attempt; rejected: boolean }> {
+async function lookUp(get: Get, attempts: Attempt[]): Promise<Known> {
   let rejected = false
   for (const a of [...attempts].reverse()) {
     const known = await found(get<Schemas['Request']>(`/v1/requests/${a.id}?account=${a.account}&wait=0s`), 'UNKNOWN_REQUEST')
@@ -184,7 +194,7 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
 }
 
 /** Bounds the gap that a node can open by reporting a future nonce, because a payment cannot move down. */
-async function isPlausible(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<boolean> {
+export async function isPlausible(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<boolean> {
   if (!isPayment(next) || opensLoan(next.action) || c.link.version < promptRootsVersion) return true
   const near = (nonce = 0n): boolean => next.nonce <= nonce + storedResults
   return near(payments.last.get(next.account)) || near((await certifiedRow(c, next.account, signal))?.nonce)

@@ -10,8 +10,8 @@ import { propertiesOf } from './lines.js'
 import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm } from './networks.js'
-import { type Attempt, attemptOf, competes, type Intent, isTracked, opensLoan } from './payment-record.js'
-import { dueNonce, place } from './payments.js'
+import { type Attempt, attemptOf, competes, type Intent, isPayment, isTracked, opensLoan, type Payments } from './payment-record.js'
+import { dueNonce, isPlausible, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { noteVersion } from './transport.js'
@@ -138,7 +138,7 @@ async function compose(
   const due = { account: opens ? accountOf(c, signer) : owner, nonce: opens ? 0n : await dueNonce(c, owner, signal) }
   const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
   const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
-  if (held === 'wait') return undefined
+  if (held === 'wait' || (held === 'free' && payments && !(await isPlausible(c, payments, next, signal)))) return undefined
   if (doubtfulFee) throw doubtfulFee
   // A request that was applied meanwhile may have opened another.
   const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
@@ -149,7 +149,6 @@ async function compose(
   // Only one payment inherits an open nonce. A concurrent one follows it, unless it has the same key.
   const inherits = held !== 'free' && (Boolean(held.key && held.key === intent.key) || !(after || turns.isTaken(held)))
   const turn = inherits ? turns.share(held, hold) : await turnOf(c, asked.action, signer, { ...due, loans }, after, hold)
-  turn.provisional = held !== 'free' && !inherits
   const command = commandAt(turn)
   let text = render(c.grammar, command)
   // Two payments with the same message would be executed as one.
@@ -364,7 +363,7 @@ export async function submit(
   const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key ?? (options.idempotencyKey || undefined) })
   if (turn) await reached(c, turn, options)
   try {
-    if (turn?.provisional) await cleared(c, turn, attempt, options)
+    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, options)
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
     const done = await (payments?.sending(attempt, send) ?? send())
     turns.used(attempt)
@@ -372,7 +371,7 @@ export async function submit(
   } catch (e) {
     if (!(e instanceof CofferError) || e.retryable) Object.assign(turn ?? {}, { failed: true })
     else if (turn && e.code === 'BAD_SIGNATURE')
-      turn.sent = false // The same message may be signed again.
+      Object.assign(turn, { sent: false, failed: true }) // The same message may be signed again.
     else turns.end(turn) // The nonce is consumed, or free for the next request.
     throw e
   }
@@ -408,18 +407,20 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
   }
 }
 
-/** Waits until the payments that were open when a message was prepared are settled, because it may repeat one of them. */
-async function cleared(c: Coffer, turn: Turn, attempt: Attempt, { signal }: { signal?: AbortSignal }): Promise<void> {
-  const { payments, turns } = c.link
+/**
+ * Applies the rule to a payment once more before it is first sent, however it was prepared. While an earlier payment with another
+ * nonce is open, this one may be its repetition.
+ */
+async function cleared(c: Coffer, payments: Payments, attempt: Attempt, { signal }: { signal?: AbortSignal }): Promise<void> {
+  if ((await payments.update()).some(a => a.id === attempt.id)) return
   const since = Date.now()
-  for (let wait = 250; payments; wait = Math.min(2 * wait, 1000)) {
+  for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
     const held = await place(c, payments, attempt, signal)
-    if (held === 'free' || (held !== 'wait' && competes(held, attempt))) break
-    if (held === 'wait' ? Date.now() - since > proofWaitMillis : !turns.isTaken(held) || Date.now() - since > unsentWait)
+    if (held === 'free' || (held !== 'wait' && competes(held, attempt))) return
+    if (held === 'wait' ? Date.now() - since > proofWaitMillis : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
       throw new CofferError('BAD_NONCE', 'this request was not submitted, because an earlier one is still open: prepare it again')
     await pause(wait, signal)
   }
-  turn.provisional = false
 }
 
 /** Makes the first node from an index on the preferred one, as soon as it is known to belong to the cluster. */

@@ -10,10 +10,8 @@ export interface Turn {
   text: string
   /** Whether it was submitted. */
   sent: boolean
-  /** Whether its submission ended without a result. Later requests still wait for it, but new ones may take its nonce. */
+  /** Whether its submission has failed, but may be repeated. Later requests still wait for it, but new ones may take its nonce. */
   failed?: boolean
-  /** Whether an earlier payment was still open when it was prepared, and may turn out to be the same one. */
-  provisional?: boolean
   intent?: Intent
   /** When the message expires, by the local clock. */
   until: number

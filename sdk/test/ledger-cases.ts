@@ -47,6 +47,26 @@ const cases: Record<string, () => Promise<void>> = {
     assert.equal(await loans(), 1)
   },
 
+  /** The signal of `prepare` frees the nonce while the wallet signs, as a restart or a rejected preview would. */
+  async retryWithoutItsTurn() {
+    await afterRejection('200')
+    const deadline = new AbortController()
+    const retry = await prepare(c, loan('100'), deadline)
+    deadline.abort()
+    await fetch(`${node}/deliver`)
+    await assert.rejects(finish(retry), { code: 'ALREADY_DONE' })
+    assert.equal(await loans(), 1)
+  },
+
+  async badSignature() {
+    await behave('holds&answer=BAD_SIGNATURE')
+    await assert.rejects(send(loan('100')), { code: 'BAD_SIGNATURE' })
+    await behave()
+    assert.equal((await send(loan('100'))).nonce, 1)
+    await fetch(`${node}/deliver`)
+    assert.equal(await loans(), 1)
+  },
+
   async withdrawMax() {
     const all = { action: 'Withdraw', signer, pool: 'btc', amount: 'max', to: 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080' } as const
     await send(all, 'all')

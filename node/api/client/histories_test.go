@@ -72,7 +72,7 @@ func script(r *rand.Rand) (steps []step) {
 		}
 		s.conduct = conduct{
 			Nonce: oneOf(r, 0, 0, 0, 0, 1, 1, 2, -1, 1000), Loans: oneOf(r, "", "", "hidden", "invented"), Holds: r.IntN(2) == 0,
-			Answer: oneOf(r, "", "", "", "OK", "BAD_NONCE", "BAD_NONCE", "EXPIRED", "HEALTH_FACTOR", "INTERNAL", "200", "proxy", "lost"),
+			Answer: oneOf(r, "", "", "", "OK", "BAD_NONCE", "BAD_NONCE", "EXPIRED", "BAD_SIGNATURE", "HEALTH_FACTOR", "INTERNAL", "200", "proxy", "lost"),
 			Lookup: oneOf(r, "", "", "OK", "HEALTH_FACTOR"), Proof: oneOf(r, 0, 0, 0, 1, 2, 3+r.IntN(9)), Version: oneOf[uint64](r, 0, 5),
 		}
 		steps = append(steps, s)

@@ -103,7 +103,7 @@ func (i intent) in(ctx context.Context) intent {
 type record struct {
 	Submission
 	intent
-	// Rejected is true if a node's last answer was a rejection, so that the same message is not worth resending.
+	// Rejected is true if a node's last answer was a rejection, so that nobody resends the message. It may be a lie.
 	Rejected bool `json:"rejected,omitempty"`
 	// Reported is true once the caller knows of its execution. It then concerns only a repetition of this payment.
 	Reported bool `json:"reported,omitempty"`

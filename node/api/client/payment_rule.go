@@ -38,7 +38,7 @@ var (
 	ErrNonceGap = errors.New("an earlier signed request is waiting for an unused nonce, so nothing was signed: submit a Cancel request (coffer cancel), and try again")
 )
 
-// AlreadyDone is the error of a payment that was not prepared, because an earlier one was or may have been executed
+// AlreadyDone is the error of a payment that was not made, because an earlier one was or may have been executed
 // although its caller got an error. Check the account before you pay again. IsCode knows it as ALREADY_DONE.
 type AlreadyDone struct {
 	Text   string   // the earlier message
@@ -60,7 +60,10 @@ func (e *AlreadyDone) Error() string {
 }
 
 // Repeats reports whether the action is an earlier message for the same payment, which Sign and Submit use without
-// a new signature. If executed is true, submitting it only returns its result, and a preview is meaningless.
+// a new signature. If executed is true, submitting it only finds its result, and a preview is meaningless.
+//
+// Without an idempotency key, the caller of an *Unsettled message may still resend it and count its success. Submitting
+// a repetition of that message therefore returns its result in an *AlreadyDone.
 func (a Action) Repeats() (repeats, executed bool) {
 	return a.earlier != nil, a.earlier != nil && a.earlier.Outcome != nil
 }
@@ -233,7 +236,9 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 	}
 	if done != nil { // The result has left the row, but the node's history may have it.
 		if quick, err := c.hasQuickRoots(ctx, cl); err == nil && !quick {
-			return c.believeNodes(ctx, attempts, held.nonce+storedResults+1, true)
+			if _, found, err := c.believeNodes(ctx, attempts, held.nonce+storedResults+1, true); !errors.Is(err, ErrUncertified) {
+				return 0, found, err
+			}
 		}
 		found, _, _ := c.lookUp(ctx, attempts)
 		return 0, cmp.Or(found, done), nil
@@ -267,15 +272,19 @@ func (c *Client) believeNodes(ctx context.Context, attempts []record, due uint64
 	if done != nil || err != nil {
 		return 0, done, err
 	}
-	if payment && !rejected && due-held.nonce > storedResults && slices.ContainsFunc(attempts, func(r record) bool { return !r.Rejected }) {
+	// A node that knows none of the messages has rejected them only if the nonce's result is still in the row.
+	denies := func(due uint64, rejected bool) bool {
+		return due > held.nonce && (rejected || due-held.nonce <= storedResults)
+	}
+	if payment && !denies(due, rejected) {
 		held.Outcome = &Request{}
 		return 0, &held, nil
 	}
 	if payment && len(c.others) > 0 {
 		_, _, err := Confirmed(ctx, c.nodes(), held.account, func(ctx context.Context, node *Client) (bool, error) {
 			due, err := node.dueNonce(ctx, held.account)
-			done, _, unknown := node.lookUp(ctx, attempts)
-			if err = errors.Join(err, unknown); err == nil && (due <= held.nonce || done != nil) {
+			done, rejected, unknown := node.lookUp(ctx, attempts)
+			if err = errors.Join(err, unknown); err == nil && (done != nil || !denies(due, rejected)) {
 				err = ErrUncertified
 			}
 			return true, err

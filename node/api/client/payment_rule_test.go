@@ -313,3 +313,39 @@ func TestALowerMaxFeeIsSigned(t *testing.T) {
 		t.Errorf("the caller set a maximum fee of %s, and the message has %s", loan.MaxFee, got)
 	}
 }
+
+// A program of 0.5.0 finishes an unsettled payment after a pause, and meanwhile makes another with the same terms.
+func TestTwoSuccessesAreTwoPayments(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	_, err := a.borrow(conduct{Answer: "INTERNAL"}, 100)
+	u, ok := errors.AsType[*client.Unsettled](err)
+	if !ok {
+		t.Fatal(err)
+	}
+	if _, err := a.borrow(conduct{}, 100); !client.IsCode(err, "ALREADY_DONE") {
+		t.Fatalf("the second payment: %v", err)
+	}
+	orPanic(a.SubmitText(t.Context(), u.Submission, u.Account))
+	orPanic(a.borrow(conduct{}, 100))
+	a.expectLoans(2)
+}
+
+// All nodes are honest, and none has ever reported a rejection. The error is a proxy's.
+func TestBeforeVersion6AnEvictedResultIsNoRejection(t *testing.T) {
+	a := newHostileAccount(t, 5)
+	a.ConfirmWith(a.clientOf(a.nodes, a.Pin()), a.clientOf(a.nodes, a.Pin()))
+	keyed := client.WithIdempotencyKey(t.Context(), "invoice")
+	a.nodes.behave(conduct{Answer: "proxy"}, nil)
+	if _, err := a.Borrow(keyed, a.signer, a.id, smallLoan); err == nil {
+		t.Fatal("the proxy did not fail")
+	}
+	a.nodes.behave(conduct{}, nil)
+	other := a.clientOf(a.nodes, a.Pin())
+	for range 16 {
+		orPanic(other.Submit(t.Context(), a.signer, orPanic(other.Prepare(t.Context(), address.Command{Action: address.ActionCancel, Signer: a.signer.ID()}))))
+	}
+	if _, err := a.Borrow(keyed, a.signer, a.id, smallLoan); !client.IsCode(err, "ALREADY_DONE") {
+		t.Errorf("the repetition: %v", err)
+	}
+	a.expectLoans(1)
+}

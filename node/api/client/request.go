@@ -413,10 +413,10 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
 // known: only the same text counts once.
 func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
-	from := &origin{payments: c.payments, intent: a.intent}
+	from := &origin{payments: c.payments, intent: a.intent, earlier: a.earlier}
 	if a.earlier != nil {
 		out := a.earlier.Submission
-		out.origin, from.result = from, a.earlier.Outcome
+		out.origin = from
 		return out, nil
 	}
 	consent, err := c.consent(&a.Command)
@@ -437,7 +437,7 @@ func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
 type origin struct {
 	payments *Payments
 	intent   intent
-	result   *Request // set if the message is known to be executed
+	earlier  *record // see Action.Repeats
 }
 
 // recorded calls send once the message is on record, and then records the answer.
@@ -448,16 +448,20 @@ func (c *Client) recorded(ctx context.Context, s Submission, send func(context.C
 	if err != nil {
 		return nil, err
 	}
-	defer func() { end(err) }()
-	if s.origin = from; from.result == nil {
-		return send(ctx, s)
+	s.origin = from
+	if from.earlier == nil || from.earlier.Outcome == nil {
+		r, err = send(ctx, s)
+	} else {
+		r = new(*from.earlier.Outcome)
+		c.SawWrite(r.LogIndex)
+		if known, _, _ := c.lookUp(ctx, []record{*from.earlier}); known != nil {
+			r.Status, r.Paid = known.Outcome.Status, known.Outcome.Paid
+		}
 	}
-	r = new(*from.result)
-	c.SawWrite(r.LogIndex)
-	if known, _, _ := c.lookUp(ctx, []record{newRecord(s, intent{})}); known != nil {
-		r.Status, r.Paid = known.Outcome.Status, known.Outcome.Paid
+	if end(err); err == nil && from.earlier != nil && from.earlier.Key == "" && !from.earlier.Rejected {
+		return nil, &AlreadyDone{Text: s.Text, Result: r}
 	}
-	return r, nil
+	return r, err
 }
 
 // Unsettled is the error of a request whose result is not known. Post its Submission again, with SubmitText.

@@ -17,7 +17,7 @@ func TestSDKOnTheLedger(t *testing.T) {
 	if os.Getenv("COFFER_SDK") == "" {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
-	for _, name := range []string{"sameTerms", "otherTerms", "followingRetry", "withdrawMax", "silentNode"} {
+	for _, name := range []string{"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode"} {
 		t.Run(name, func(t *testing.T) {
 			net := startExampleNetwork()
 			defer net.Close()

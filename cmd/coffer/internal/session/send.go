@@ -39,6 +39,9 @@ func (s *Session) Send(ctx context.Context, c *client.Client, signer, co client.
 	}
 	defer done()
 	r, err := c.SubmitText(ctx, x, hex.EncodeToString(a.Command.Account[:]))
+	if done, ok := errors.AsType[*client.AlreadyDone](err); ok { // Here, the same command is a repetition.
+		r, err = done.Result, nil
+	}
 	_, unsettled := errors.AsType[*client.Unsettled](err)
 	_, rejected := errors.AsType[*client.Problem](err)
 	switch {
