@@ -76,7 +76,7 @@ func (x *execution) close(raw []byte, code Code, opened, due bool) Result {
 	res.Write(Marshal([]any{code, x.events}))
 	h := Header{Height: s.Height, Prev: s.Head, Command: sha256.Sum256(raw)}
 	res.Sum(h.Result[:0])
-	if s.scheduleRoot(s.Height%RootInterval == 0 || due || opened || renewed, x.authorized) {
+	if s.scheduleRoot(due || opened || renewed, x.authorized) {
 		if opened {
 			s.Opening.Height = s.Height
 		}

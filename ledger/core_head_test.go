@@ -114,7 +114,7 @@ func TestRoots(t *testing.T) {
 	// height before, since the head covers the root.
 	v := c.State.View()
 	v.Height++
-	v.Rooting.Millis, v.Rooting.Regular = v.Millis, v.Height
+	v.Rooting.Millis = v.Millis
 	want := rootOf(t, v)
 	prev := c.State.Head
 	if code := c.Raw([]byte("noise")); code != Malformed {

@@ -22,12 +22,13 @@ type rootSchedule struct {
 
 // scheduleRoot reports whether the current log entry ends with a state root. It does if a regular one is due.
 func (s *State) scheduleRoot(regular, requested bool) bool {
+	due := regular || s.Height%RootInterval == 0 // The latter counts as extra, because strangers can time it.
 	if !s.Has(core.ExtraRoots) {
-		return regular
+		return due
 	}
 	r := &s.Rooting
 	r.Wanted = r.Wanted || requested
-	if !regular && (!r.Wanted || s.Millis < r.Millis+extraRootMillis) {
+	if !due && (!r.Wanted || s.Millis < r.Millis+extraRootMillis) {
 		return false
 	}
 	r.Millis, r.Wanted = s.Millis, false

@@ -63,9 +63,7 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 		servers = nil
 		applied := false
 		for _, a := range answers {
-			if a.err == nil && applied { // The longest page may have a certificate for a root beyond its end.
-				g.useCertificate(a.page.Certificate)
-			} else if a.err == nil {
+			if a.err == nil && !applied {
 				var s step
 				if s, a.err = g.replay(a.page); a.err == nil {
 					if err := g.storeLinks(s.archived); err != nil {
@@ -74,7 +72,7 @@ func (g *Guardian) readLog(ctx context.Context) (p progress, err error) {
 					if err := g.log.Load().Append(s.page); err != nil {
 						return p, err
 					}
-					g.commit(s)
+					g.commit(s, answers...)
 					applied, p.advanced = true, true
 				}
 			}

@@ -1,6 +1,7 @@
 package guardian
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -171,11 +172,21 @@ func (g *Guardian) replay(p logarchive.Page) (step, error) {
 	return step{page: p, state: s.Frozen(), notes: found, archived: archived}, nil
 }
 
-// commit makes a step's state the newest one.
-func (g *Guardian) commit(s step) {
+// commit makes a step's state the newest one. It uses the certificates of all servers' pages, oldest root first,
+// because the longest page may lack that of the regular root, or name a root beyond its own end.
+func (g *Guardian) commit(s step, others ...pageAnswer) {
 	g.replayed, g.replayedRoot = s.state, ledger.Hash{}
 	g.record(s.state, s.notes)
-	g.useCertificate(s.page.Certificate)
+	certs := []ledger.Certificate{s.page.Certificate}
+	for _, a := range others {
+		if a.err == nil {
+			certs = append(certs, a.page.Certificate)
+		}
+	}
+	slices.SortStableFunc(certs, func(a, b ledger.Certificate) int { return cmp.Compare(a.Approval.RootHeight, b.Approval.RootHeight) })
+	for _, c := range certs {
+		g.useCertificate(c)
+	}
 }
 
 // useCertificate makes a recent root of the replayed state a candidate, if the certificate names it.

@@ -44,6 +44,8 @@ export interface Attempt extends Stored {
 
 /** Bounds the records that hold no nonce any more, which are mostly those of idempotency keys. */
 const maxFinished = 4096
+/** Bounds the prepared messages that are recognized by their text alone. */
+const maxPrepared = 4096
 /** Bounds the messages that are recorded for one nonce. */
 const maxAttempts = 64
 
@@ -106,8 +108,10 @@ const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'reported', 'cr
 export class Payments {
   /** The IDs of the messages whose first submission has not ended yet. */
   readonly posting = new Set<string>()
-  /** The nonce of each account's last recorded message. */
-  readonly last = new Map<string, bigint>()
+  /** The highest nonce in a verified row of each account. */
+  readonly certified = new Map<string, bigint>()
+  /** The intents of the messages that this client has given their nonces, by ID and oldest first. */
+  readonly prepared = new Map<string, Intent>()
   #list: Attempt[] = []
   #store: PaymentStore | undefined
   #busy: Promise<unknown> = Promise.resolve()
@@ -132,8 +136,16 @@ export class Payments {
     return result
   }
 
-  /** Records a message, and calls `send`. Only success ends a payment's claim on its nonce. */
-  async sending<T>(next: Attempt, send: () => Promise<T>): Promise<T> {
+  notePrepared(id: string, intent: Intent): void {
+    this.prepared.set(id, intent)
+    if (this.prepared.size > maxPrepared) this.prepared.delete(this.prepared.keys().next().value!)
+  }
+
+  /**
+   * Records a message, and calls `send`. Only success ends a payment's claim on its nonce. A message that is not the client's own
+   * is only relayed: anybody could have written it, with a nonce that would block the account.
+   */
+  async sending<T>(next: Attempt, isOwn: boolean, send: () => Promise<T>): Promise<T> {
     if (!isTracked(next)) return send()
     let conflict = false
     let concurrent = false // A message that was open before is no concurrent payment.
@@ -141,10 +153,9 @@ export class Payments {
       await this.update(list => {
         const same = list.find(a => a.id === next.id)
         conflict = Boolean(next.key) && ((same && same.key !== next.key) || list.some(a => repeats(a, next) && !competes(a, next)))
-        if (same || conflict) return list
+        if (same || conflict || !(isOwn || next.key)) return list
         concurrent = true
         this.posting.add(next.id)
-        this.last.set(next.account, next.nonce)
         return this.#add(list, next)
       })
       if (conflict)

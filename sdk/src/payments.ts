@@ -29,6 +29,11 @@ const fromAny =
   path =>
     ask(c, `${path}${path.includes('?') ? '&' : '?'}minIndex=${c.link.seen}`, { signal })
 
+const believesOneNode = (c: Coffer): boolean => c.nodes.length === 1 && c.link.version < promptRootsVersion
+
+const close = (payments: Payments, attempts: Attempt[]): Promise<unknown> =>
+  payments.update(list => list.filter(a => !attempts.some(({ id }) => id === a.id)))
+
 async function nonceAt(get: Get, account: string): Promise<bigint> {
   const { nextNonce } = await get<Schemas['Account']>(`/v1/accounts/${account}`)
   if (!Number.isSafeInteger(nextNonce) || nextNonce < 0) throw new CofferError('INVALID_ANSWER')
@@ -45,9 +50,14 @@ export async function dueNonce(c: Coffer, account: string, signal?: AbortSignal)
 
 /**
  * Decides the nonce of `next`, which has the one that the nodes report as due. The result is the earlier attempt whose nonce it
- * must take, 'free' if it needs none, or 'wait' if no node proves yet what the rule needs to know.
+ * must take, 'free' if it needs none, 'gap' if that nonce is not due yet, or 'wait' if no node proves yet what the rule needs to know.
  */
-export async function place(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<Attempt | 'free' | 'wait'> {
+export async function place(
+  c: Coffer,
+  payments: Payments,
+  next: Attempt,
+  signal?: AbortSignal,
+): Promise<Attempt | 'free' | 'gap' | 'wait'> {
   const aging = (a: Attempt): boolean =>
     a.series === next.series && isPayment(a) && !a.outcome && !opensLoan(a.action) && a.nonce + storedResults / 2n <= next.nonce
   if ((await payments.update()).some(aging)) await settle(c, payments, next.account, within(agingMillis, signal)).catch(() => undefined)
@@ -61,11 +71,9 @@ export async function place(c: Coffer, payments: Payments, next: Attempt, signal
     if (verdict !== 'unused') return conclude(c, payments, verdict, next, signal)
     if (!isPayment(next)) return 'free'
     if (opensLoan(held.action) || next.nonce === held.nonce) return held
-    const way = 'submit a Cancel request to use the missing nonce, and try again'
-    throw new CofferError('BAD_NONCE', `an earlier signed request is waiting for an unused nonce: ${way}`, {
-      limit: String(next.nonce),
-      found: String(held.nonce),
-    })
+    // Before protocol version 6, a client's only node can have chosen any nonce, so it is also believed that one is out of reach.
+    if (!believesOneNode(c) || held.nonce <= next.nonce + storedResults) return 'gap'
+    await close(payments, attempts)
   }
 }
 
@@ -121,7 +129,7 @@ async function believeNodes(c: Coffer, payments: Payments, attempts: Attempt[], 
   }
   if (isPayment(held) && c.nodes.length > 1)
     if (!(await confirmed(c, 'the rejection', rejects, { account: held.account, signal }).catch(() => false))) return 'wait'
-  await payments.update(list => list.filter(a => !attempts.some(({ id }) => id === a.id)))
+  await close(payments, attempts)
   return 'closed'
 }
 
@@ -155,6 +163,7 @@ const executed = ({ id, account, nonce }: Attempt, logIndex: number, outflow: nu
 async function settle(c: Coffer, payments: Payments, account: string, signal?: AbortSignal): Promise<bigint> {
   const row = await certifiedRow(c, account, signal)
   if (!row) return 0n
+  if (row.nonce > (payments.certified.get(account) ?? 0n)) payments.certified.set(account, row.nonce)
   await payments.update(list =>
     list.flatMap(a => {
       if (a.account !== account || a.outcome || a.nonce >= row.nonce) return a
@@ -189,13 +198,21 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
   throw new CofferError('ALREADY_DONE', undefined, {
     requestId,
     ...(outcome.logIndex && { logIndex: outcome.logIndex }),
-    ...(repeats(done, next) && { result: outcome }),
+    ...(repeats(done, next) && (done.key || !done.reported) && { result: outcome }),
   })
 }
 
-/** Bounds the gap that a node can open by reporting a future nonce, because a payment cannot move down. */
+/**
+ * Keeps a payment's nonce less than `storedResults` above the certified one. That bounds the gap that a node can open, and lets the
+ * client see each result before its own payments push it out of the row.
+ */
 export async function isPlausible(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<boolean> {
-  if (!isPayment(next) || opensLoan(next.action) || c.link.version < promptRootsVersion) return true
-  const near = (nonce = 0n): boolean => next.nonce <= nonce + storedResults
-  return near(payments.last.get(next.account)) || near((await certifiedRow(c, next.account, signal))?.nonce)
+  const { account } = next
+  const near = (nonce = 0n): boolean => next.nonce < nonce + storedResults
+  if (!isPayment(next) || opensLoan(next.action) || believesOneNode(c) || near(payments.certified.get(account))) return true
+  if (near(await settle(c, payments, account, signal))) return true
+  if (c.link.version >= promptRootsVersion) return false
+  const reached = async (node: string, end: AbortSignal): Promise<true | undefined> =>
+    near(await nonceAt(path => linearizable(c, node, path, end), account)) || undefined
+  return Boolean(await confirmed(c, 'the nonce', reached, { account, signal }).catch(() => false))
 }

@@ -119,7 +119,7 @@ async function compose(
   const opens = asked.action === 'Open account' || opensLoan(asked.action)
   const owner = named ?? (opens ? accountOf(c, signer) : await findAccount(c, signer, signal))
   const { seen } = c.link
-  const intent: Intent = { key: idempotencyKey || undefined }
+  const intent: Intent = idempotencyKey ? { key: idempotencyKey } : {}
   let doubtfulFee: unknown // An earlier attempt may have left so little that the fee looks high, so the record is read first.
   const [fields, cluster, wallet] = await Promise.all([
     completed(c, rest as unknown as Record<string, unknown>, owner, signal, intent).catch(e => {
@@ -139,6 +139,8 @@ async function compose(
   const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
   const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
   if (held === 'wait' || (held === 'free' && payments && !(await isPlausible(c, payments, next, signal)))) return undefined
+  if (held === 'gap')
+    throw new CofferError('BAD_NONCE', 'an earlier signed request is waiting for an unused nonce: submit a Cancel request, and try again')
   if (doubtfulFee) throw doubtfulFee
   // A request that was applied meanwhile may have opened another.
   const loans = seen === c.link.seen ? wallet?.loans?.concat(wallet.escrows ?? []) : undefined
@@ -157,9 +159,9 @@ async function compose(
     text = render(c.grammar, command)
   }
   turn.text = textId(text)
-  turn.intent = intent
+  payments?.notePrepared(turn.text, intent)
   const warning = payeeWarning(c, rest)
-  return { text, id: turn.text, command, turn, ...((intent.key || intent.amount) && { intent }), ...(warning && { warning }) }
+  return { text, id: turn.text, command, turn, intent, ...(warning && { warning }) }
 }
 
 /** Gets a new preview of the same message. */
@@ -359,13 +361,13 @@ export async function submit(
   const signed = { ...declared, ...(options.allowDoubtfulPayee && { allowDoubtfulPayee: true }) }
   const { payments, turns } = c.link
   const turn = turns.of(textId(text))
-  const intent = prepared.intent ?? turn?.intent
+  const intent = prepared.intent ?? payments?.prepared.get(textId(text))
   const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key ?? (options.idempotencyKey || undefined) })
   if (turn) await reached(c, turn, options)
   try {
     if (payments && isPayment(attempt)) await cleared(c, payments, attempt, options)
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
-    const done = await (payments?.sending(attempt, send) ?? send())
+    const done = await (payments?.sending(attempt, intent !== undefined, send) ?? send())
     turns.used(attempt)
     return done
   } catch (e) {
@@ -416,7 +418,8 @@ async function cleared(c: Coffer, payments: Payments, attempt: Attempt, { signal
   const since = Date.now()
   for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
     const held = await place(c, payments, attempt, signal)
-    if (held === 'free' || (held !== 'wait' && competes(held, attempt))) return
+    // A message below an open nonce was prepared before that attempt, so it does not repeat it.
+    if (held === 'free' || held === 'gap' || (held !== 'wait' && competes(held, attempt))) return
     if (held === 'wait' ? Date.now() - since > proofWaitMillis : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
       throw new CofferError('BAD_NONCE', 'this request was not submitted, because an earlier one is still open: prepare it again')
     await pause(wait, signal)

@@ -1,5 +1,3 @@
-import type { Intent } from './payment-record.js'
-
 /** A nonce reserved for a prepared message until its outcome is known or it can no longer be signed. */
 export interface Turn {
   account: string
@@ -12,7 +10,6 @@ export interface Turn {
   sent: boolean
   /** Whether its submission has failed, but may be repeated. Later requests still wait for it, but new ones may take its nonce. */
   failed?: boolean
-  intent?: Intent
   /** When the message expires, by the local clock. */
   until: number
   /** If it aborts before the message is submitted, the nonce is released. */

@@ -8,7 +8,8 @@ const wallet = testWallet()
 const { signer } = wallet
 const c = await connect({ nodes: name === 'silentNode' ? [node, second] : [node], pin: JSON.parse(pin) })
 const finish = async (p: Prepared) => submit(c, p, await wallet.sign(p.text), { patience: 1 })
-const send = async (ask: Ask, idempotencyKey = '') => finish(await prepare(c, ask, { idempotencyKey }))
+const send = async (ask: Ask, idempotencyKey = '') =>
+  finish(await prepare(c, ask, { idempotencyKey, signal: AbortSignal.timeout(name.startsWith('farNonce') ? 5000 : 60_000) }))
 const behave = (query = '') => fetch(`${node}/conduct?${query}`)
 const loans = async () => (await fetch(`${node}/count`)).json()
 const loan = (amount: string): Ask => ({
@@ -35,7 +36,59 @@ async function paysAll(...amounts: string[]): Promise<void> {
   assert.equal(await loans(), amounts.length)
 }
 
+const farNonce = 'holds&answer=BAD_NONCE&nonce=1000000000'
+
+/** Follows the error's advice more often than the largest permitted gap needs. */
+async function paysAtAnHonestNode(): Promise<void> {
+  await behave()
+  for (let i = 0; i < 20; i++) {
+    if (await send(loan('100')).catch(() => false)) return
+    await send({ action: 'Cancel', signer })
+  }
+  await send(loan('100'))
+}
+
 const cases: Record<string, () => Promise<void>> = {
+  async farNonceAfterRepayment() {
+    await behave(farNonce)
+    await assert.rejects(send({ action: 'Repay from supply', signer, pool: 'btc', amount: '0.1' }))
+    await assert.rejects(send(loan('100')))
+    await paysAtAnHonestNode()
+  },
+
+  async farNonceBeforeVersion6() {
+    await behave(farNonce)
+    await assert.rejects(send(loan('100')))
+    await paysAtAnHonestNode()
+  },
+
+  async relayedGarbage() {
+    const form = new AbortController()
+    const text = (await prepare(c, loan('100'), form)).text.replace('Nonce: 1\n', 'Nonce: 1000000000\n')
+    form.abort()
+    await assert.rejects(submit(c, { text }, { scheme: 'eip191', signature: '00' }))
+    await paysAtAnHonestNode()
+  },
+
+  /** Submitting an executed message again returns its result, as in 0.5.0. The node is honest. */
+  async resentSuccess() {
+    const first = await prepare(c, loan('100'))
+    const { outflow } = await finish(first)
+    await assert.rejects(send(loan('1000000')))
+    assert.equal((await finish(first)).outflow, outflow)
+  },
+
+  /** The user was told of the first payment long ago, so its result does not answer a new one. */
+  async oldResult() {
+    await behave('answer=lost')
+    await assert.rejects(send(loan('100')))
+    await behave()
+    await assert.rejects(send(loan('101')), { code: 'ALREADY_DONE' })
+    for (let i = 0; i < 20; i++) await send(i < 3 ? loan(`${200 + i}`) : { action: 'Cancel', signer })
+    const result = await send(loan('100')).catch(e => e.result)
+    assert.ok(!result || (await loans()) === 5, `nothing was paid, but the caller got the result of nonce ${result?.nonce}`)
+  },
+
   sameTerms: () => paysAll('200', '200'),
   otherTerms: () => paysAll('200', '300'),
 

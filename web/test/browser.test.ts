@@ -420,6 +420,29 @@ test('a withdrawal that a node falsely rejects is not made again, even after a r
   await done()
 })
 
+test('a future nonce from a node is reached with a Cancel, and the withdrawal is then made', async () => {
+  const { page, done } = await visit('#/account')
+  await page.getByRole('row', { name: 'USDT on Ethereum' }).getByRole('button', { name: 'Withdraw' }).click({ timeout: 60_000 })
+  await page.getByLabel('Amount to withdraw').fill('778')
+  await page.route(/\/v1\/accounts\/\w+\?/, async route => {
+    const response = await route.fetch()
+    const json = await response.json()
+    await route.fulfill({ response, json: { ...json, nextNonce: json.nextNonce + 1 } })
+  })
+  await button(page, 'Review withdrawal').click()
+  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await page.unrouteAll({ behavior: 'ignoreErrors' })
+  await page.route('**/v1/requests?*', route => refuse(route, 'HEALTH_FACTOR'), { times: 1 })
+  await button(page, 'Sign').click()
+  await page.getByText(/Sign this Cancel message first/).waitFor({ timeout: 30_000 })
+  await picture(page, 'nonce-gap')
+  await button(page, 'Sign').click()
+  await page.getByText(/Action: Withdraw/).waitFor({ timeout: 30_000 })
+  await button(page, 'Sign').click()
+  await page.waitForURL(/#\/payout\/\d+$/)
+  await done()
+})
+
 test('a node whose stream is silent is left for another', async () => {
   const { page, done } = await visit('', {}, page => liar(page, '**/v1/events?*', () => new Promise(() => undefined)))
   await page.locator('.live', { hasText: /^live/ }).waitFor({ timeout: 30_000 })

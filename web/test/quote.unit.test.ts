@@ -13,7 +13,7 @@ const [account, cluster] = ['ab'.repeat(16), `coffer-test/${'cd'.repeat(16)}`]
 
 test('a quote reports that an unanswered request was executed, even if neither the pools nor the storage can be used', async t => {
   const text = `\nAction: Withdraw\nAccount: ${account}\nSigner: ${signer}\nCluster: ${cluster}\nNonce: 1\n`
-  await assert.rejects(new Payments(payments).sending(attemptOf({ text }), () => Promise.reject(new Error('the response is lost'))))
+  await assert.rejects(new Payments(payments).sending(attemptOf({ text }), true, () => Promise.reject(new Error('the response is lost'))))
 
   const vouched = new Map([[node, Promise.resolve()]])
   const link = { at: 0, seen: 0, version: 5, vouched, traffic: new Traffic(), turns: new Turns(), payments: new Payments(payments) }

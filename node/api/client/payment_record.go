@@ -21,6 +21,8 @@ import (
 const (
 	// maxFinished bounds the records that hold no nonce any more, which are mostly those of idempotency keys.
 	maxFinished = 4096
+	// maxPrepared bounds the prepared messages that are recognized by their text alone.
+	maxPrepared = 4096
 	// maxAttempts bounds the messages that are recorded for one nonce.
 	maxAttempts = 64
 )
@@ -60,15 +62,20 @@ type Payments struct {
 	turn  chan struct{}
 	list  []record
 
-	mu      sync.Mutex
-	posting map[string]bool          // by request ID: its first submission has not ended yet
-	last    map[string]uint64        // by account: the nonce of the last recorded message
-	queues  map[string]chan struct{} // by account: held by Borrow, Withdraw and Claim
+	mu        sync.Mutex
+	posting   map[string]bool          // by request ID: its first submission has not ended yet
+	certified map[string]uint64        // by account: the highest nonce in a verified row
+	prepared  map[string]intent        // by request ID
+	order     []string                 // of prepared, oldest first
+	queues    map[string]chan struct{} // by account: held by Borrow, Withdraw and Claim
 }
 
 // NewPayments returns a record in a store, or in memory if store is nil.
 func NewPayments(store PaymentStore) *Payments {
-	return &Payments{store: store, turn: make(chan struct{}, 1), posting: map[string]bool{}, last: map[string]uint64{}, queues: map[string]chan struct{}{}}
+	return &Payments{
+		store: store, turn: make(chan struct{}, 1),
+		posting: map[string]bool{}, certified: map[string]uint64{}, prepared: map[string]intent{}, queues: map[string]chan struct{}{},
+	}
 }
 
 // KeepPayments replaces the client's own record, which is in memory. Call it before the first request. A program that
@@ -232,15 +239,46 @@ func (p *Payments) setPosting(r *record, on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if delete(p.posting, r.id); on {
-		p.posting[r.id], p.last[r.account] = true, r.nonce
+		p.posting[r.id] = true
 	}
+}
+
+// notePrepared remembers a message that this client has given its nonce.
+func (p *Payments) notePrepared(a Action) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, known := p.prepared[a.ID]; !known {
+		p.order = append(p.order, a.ID)
+	}
+	if p.prepared[a.ID] = a.intent; len(p.order) > maxPrepared {
+		delete(p.prepared, p.order[0])
+		p.order = p.order[1:]
+	}
+}
+
+func (p *Payments) intentOf(id string) (i intent, prepared bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i, prepared = p.prepared[id]
+	return i, prepared
+}
+
+// certifiedNonce raises the account's highest certified nonce to at least n, and returns it.
+func (p *Payments) certifiedNonce(account string, n uint64) uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n > p.certified[account] {
+		p.certified[account] = n
+	}
+	return p.certified[account]
 }
 
 // errKeyConflict refuses a message that could be executed beside another one with its key, or count for two keys.
 var errKeyConflict = errors.New("it conflicts with another message that has an idempotency key: prepare the request again")
 
-// begin records a message before it is sent. The caller passes the result of sending it to end.
-func (p *Payments) begin(ctx context.Context, next record) (end func(error), err error) {
+// begin records a message before it is sent. The caller passes the result of sending it to end. A message that
+// is not the client's own is only relayed: anybody could have written it, with a nonce that would block the account.
+func (p *Payments) begin(ctx context.Context, next record, own bool) (end func(error), err error) {
 	if !next.tracked() {
 		return func(error) {}, nil
 	}
@@ -252,7 +290,7 @@ func (p *Payments) begin(ctx context.Context, next record) (end func(error), err
 		if next.Key != "" && (moved || same >= 0 && list[same].Key != next.Key) {
 			conflict = errKeyConflict
 		}
-		if same >= 0 || conflict != nil {
+		if same >= 0 || conflict != nil || !own && next.Key == "" {
 			return list
 		}
 		concurrent = true

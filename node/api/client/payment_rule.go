@@ -103,6 +103,7 @@ func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent)
 	if err != nil {
 		return Action{}, err
 	}
+	c.payments.notePrepared(a)
 	_, err = a.grammar.Parse(a.Text)
 	return a, err
 }
@@ -119,7 +120,10 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 		return err
 	}
 	if len(attempts) == 0 {
-		return cmp.Or(c.checkFreshNonce(ctx, cl, &next), c.renderApart(ctx, a))
+		if err := c.checkFreshNonce(ctx, cl, &next); err != nil {
+			return err
+		}
+		return c.renderApart(ctx, a)
 	}
 	held := attempts[0]
 	due, done, err := c.outcomeOf(ctx, cl, attempts, &next)
@@ -129,7 +133,7 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 	case done != nil:
 		return c.conclude(ctx, a, done, &next)
 	case !opensLoan(held.action) && due < held.nonce && next.isPayment():
-		return ErrNonceGap
+		return c.gap(ctx, cl, attempts, due)
 	case !opensLoan(held.action) && due < held.nonce:
 		return nil
 	}
@@ -144,6 +148,27 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 		return err
 	}
 	return c.renderApart(ctx, a)
+}
+
+// gap returns the error for attempts whose nonce is above the due one. Before protocol version 6, a client's only node
+// can have chosen any nonce, so it is also believed that a nonce is out of reach.
+func (c *Client) gap(ctx context.Context, cl *Cluster, attempts []record, due uint64) error {
+	if len(c.others) > 0 || attempts[0].nonce <= due+storedResults {
+		return ErrNonceGap
+	}
+	if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick {
+		return cmp.Or(err, ErrNonceGap)
+	}
+	return c.close(ctx, attempts)
+}
+
+// close removes attempts from the record, and returns errAgain.
+func (c *Client) close(ctx context.Context, attempts []record) error {
+	return cmp.Or(c.payments.update(ctx, func(list []record) []record {
+		return slices.DeleteFunc(list, func(r record) bool {
+			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
+		})
+	}), errAgain)
 }
 
 // withinLimits reports whether an earlier message allows no more than the command that repeats it.
@@ -293,11 +318,7 @@ func (c *Client) believeNodes(ctx context.Context, attempts []record, due uint64
 			return 0, nil, ErrUncertified
 		}
 	}
-	return 0, nil, cmp.Or(c.payments.update(ctx, func(list []record) []record {
-		return slices.DeleteFunc(list, func(r record) bool {
-			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
-		})
-	}), errAgain)
+	return 0, nil, c.close(ctx, attempts)
 }
 
 // lookUp asks the node which of the messages was executed, or whether the ledger has rejected one.
@@ -332,6 +353,7 @@ func (c *Client) dueNonce(ctx context.Context, account string) (uint64, error) {
 
 // settle applies an account's certified row to the records whose nonce it shows as used.
 func (c *Client) settle(ctx context.Context, account string, row ledger.Account) error {
+	c.payments.certifiedNonce(account, row.Nonce)
 	return c.payments.update(ctx, func(list []record) []record {
 		var kept []record
 		for _, r := range list {
@@ -411,18 +433,29 @@ func (c *Client) executedUnder(ctx context.Context, account, key string) (done *
 	return done, err
 }
 
-// checkFreshNonce bounds the gap that a node can open by reporting a future nonce, because a payment cannot move down.
+// checkFreshNonce keeps a payment's nonce less than storedResults above the certified one. That bounds the gap that a
+// node can open, and lets the client see each result before its own payments push it out of the row.
 func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) error {
-	c.payments.mu.Lock()
-	last := c.payments.last[next.account]
-	c.payments.mu.Unlock()
-	if !next.isPayment() || opensLoan(next.action) || next.nonce <= last+storedResults {
+	near := func(nonce uint64) bool { return next.nonce < nonce+storedResults }
+	if !next.isPayment() || opensLoan(next.action) || near(c.payments.certifiedNonce(next.account, 0)) {
 		return nil
 	}
-	if quick, err := c.hasQuickRoots(ctx, cl); err != nil || !quick {
+	quick, err := c.hasQuickRoots(ctx, cl)
+	if err != nil || !quick && len(c.others) == 0 {
 		return err
 	}
-	if c.certifiedRow(ctx, next.account).Nonce+storedResults < next.nonce {
+	row := c.certifiedRow(ctx, next.account)
+	if err := c.settle(ctx, next.account, row); err != nil || near(row.Nonce) {
+		return err
+	}
+	if quick {
+		return ErrUncertified
+	}
+	reached, _, _ := Confirmed(ctx, c.nodes(), next.account, func(ctx context.Context, node *Client) (bool, error) {
+		due, err := node.dueNonce(ctx, next.account)
+		return near(due), err
+	})
+	if !reached {
 		return ErrUncertified
 	}
 	return nil

@@ -126,6 +126,7 @@ func (c *Client) WithLongestExpiry(ctx context.Context, a Action) (Action, error
 		a.Text = a.grammar.Render(&a.Command)
 	}
 	a.ID, a.longest = TextID(a.Text), true
+	c.payments.notePrepared(a)
 	return a, nil
 }
 
@@ -413,7 +414,7 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
 // known: only the same text counts once.
 func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
-	from := &origin{payments: c.payments, intent: a.intent, earlier: a.earlier}
+	from := &origin{payments: c.payments, intent: a.intent, own: true, earlier: a.earlier}
 	if a.earlier != nil {
 		out := a.earlier.Submission
 		out.origin = from
@@ -437,14 +438,16 @@ func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
 type origin struct {
 	payments *Payments
 	intent   intent
+	own      bool    // a client has prepared it
 	earlier  *record // see Action.Repeats
 }
 
 // recorded calls send once the message is on record, and then records the answer.
 func (c *Client) recorded(ctx context.Context, s Submission, send func(context.Context, Submission) (*Request, error)) (r *Request, err error) {
-	from := cmp.Or(s.origin, &origin{payments: c.payments})
+	asked, prepared := c.payments.intentOf(TextID(s.Text))
+	from := cmp.Or(s.origin, &origin{payments: c.payments, intent: asked, own: prepared})
 	s.origin = nil
-	end, err := from.payments.begin(ctx, newRecord(s, from.intent.in(ctx)))
+	end, err := from.payments.begin(ctx, newRecord(s, from.intent.in(ctx)), from.own)
 	if err != nil {
 		return nil, err
 	}

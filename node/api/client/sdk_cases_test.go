@@ -6,10 +6,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
 // TestSDKOnTheLedger runs the cases of sdk/test/ledger-cases.ts against the real ledger.
@@ -17,9 +20,17 @@ func TestSDKOnTheLedger(t *testing.T) {
 	if os.Getenv("COFFER_SDK") == "" {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
-	for _, name := range []string{"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode"} {
+	for _, name := range []string{
+		"farNonceAfterRepayment", "farNonceBeforeVersion6", "relayedGarbage", "resentSuccess", "oldResult",
+		"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode",
+	} {
 		t.Run(name, func(t *testing.T) {
-			net := startExampleNetwork()
+			cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
+				if strings.HasSuffix(name, "BeforeVersion6") {
+					g.Version = 5
+				}
+			})
+			net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
 			defer net.Close()
 			lender, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)
 			nodes := net.Config.Handler
@@ -31,7 +42,8 @@ func TestSDKOnTheLedger(t *testing.T) {
 					hostile = newHostileNodes(net.cluster)
 					nodes = hostile
 				case r.URL.Path == "/conduct":
-					hostile.behave(conduct{Holds: q.Has("holds"), Answer: q.Get("answer")}, nil)
+					nonce, _ := strconv.Atoi(q.Get("nonce")) // It is optional.
+					hostile.behave(conduct{Holds: q.Has("holds"), Answer: q.Get("answer"), Nonce: nonce}, nil)
 				case r.URL.Path == "/deliver":
 					for _, s := range hostile.messages() {
 						hostile.deliver(s)

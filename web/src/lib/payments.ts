@@ -1,4 +1,5 @@
-import type { PaymentStore } from 'coffer-sdk'
+import type { PaymentStore, Pin } from 'coffer-sdk'
+import { store, stored } from './storage.ts'
 
 const entry = 'coffer.payments'
 
@@ -27,4 +28,19 @@ export const payments: PaymentStore = {
       unsaved = after
     }
   },
+}
+
+/**
+ * Returns the pin with the highest protocol version that this browser has seen, and stores that. It is kept apart from the pin,
+ * which may come from the page's server.
+ */
+export function withProtocol(pin: Pin): Pin {
+  const name = `coffer.protocol.${pin.genesis}`
+  const protocol = Math.max(pin.protocol ?? 0, Number(stored(name)) || 0)
+  try {
+    if (protocol) store(name, protocol)
+  } catch {
+    // The browser blocks storage, so the version lasts for this visit only.
+  }
+  return protocol ? { ...pin, protocol } : pin
 }

@@ -25,6 +25,8 @@ let refused = $state.raw<unknown>()
 let over = $state.raw<CofferError>()
 /** A signed message whose result is not known. Sending it again spares the user a second signature. */
 let unanswered = $state.raw<{ p: Prepared; signed: Signed }>()
+/** An earlier attempt waits for an unused nonce, so the displayed message is a Cancel that uses it. */
+let fillsGap = $state(false)
 const signer = $derived(asked && walletOf(asked.ask.signer))
 const external = $derived(Boolean(signer?.external || asked?.also?.external))
 let since = $state(0)
@@ -69,30 +71,45 @@ let shown = new AbortController()
 
 const says = (error: unknown, code: string): error is CofferError => error instanceof CofferError && error.code === code
 
-function renew(c: Coffer, ask: Ask): Promise<Quote> {
+async function renew(c: Coffer, ask: Ask): Promise<Quote> {
   checked = 0 // The old message gives up its nonce, so it must not be signed any more.
   shown.abort()
   shown = new AbortController()
-  return quote(c, { ...ask, externalSigner: external }, shown.signal)
+  const { signal } = shown
+  try {
+    const own = await quote(c, { ...ask, externalSigner: external }, signal)
+    fillsGap = false
+    return own
+  } catch (error) {
+    if (!says(error, 'BAD_NONCE')) throw error
+    const cancel = await quote(
+      c,
+      { action: 'Cancel', signer: ask.signer, ...(ask.account && { account: ask.account }), externalSigner: external },
+      signal,
+    )
+    fillsGap = true
+    return cancel
+  }
 }
 
 // Only a message that would be accepted now may be signed. It is previewed repeatedly, and kept while that holds.
 let checking = false
 let left = false
-let rejected = false
+/** The displayed message was rejected or used, so the next check replaces it. */
+let spent = false
 async function check() {
   if (!asked || !net.client || step || over || unanswered || checking) return
   const before = since
   checking = true
   try {
     let now =
-      quoted && !rejected && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
+      quoted && !spent && code === 'OK' && Number(quoted.prepared.command.expires) - Date.now() > enough
         ? { ...quoted, prepared: await preview(net.client, quoted.prepared), pools: await pools(net.client) }
         : undefined
     if (left || since !== before) return
     if (now?.prepared.preview.code !== 'OK') now = await renew(net.client, asked.ask)
     quoted = now
-    rejected = false
+    spent = false
     checked = Date.now()
     failed = undefined
   } catch (error) {
@@ -122,7 +139,7 @@ async function send(c: Coffer, p: Prepared, signed: Signed) {
     return await submit(c, p, signed, { allowDoubtfulPayee: consents })
   } catch (error) {
     if (error instanceof CofferError && error.retryable && error.code !== 'BAD_NONCE') unanswered = { p, signed }
-    else rejected = true
+    else spent = true
     throw error
   }
 }
@@ -158,14 +175,18 @@ async function go() {
     }
     const p = unanswered?.p ?? quoted.prepared
     const done = await (unanswered ? send(c, p, unanswered.signed) : signAndSubmit(c, p, w))
-    signing.asked = undefined
-    location.replace(asked.next(p, done.outflow))
+    if (!fillsGap) {
+      signing.asked = undefined
+      location.replace(asked.next(p, done.outflow))
+      return
+    }
+    spent = true
   } catch (error) {
     refused = error
     if (says(error, 'ALREADY_DONE')) over = error
-    step = ''
-    if (rejected) await check()
   }
+  step = ''
+  if (spent) await check()
 }
 </script>
 
@@ -200,7 +221,12 @@ async function go() {
       {/if}
     </section>
     <aside class="part">
-      {#if quoted && code === 'OK'}
+      {#if fillsGap}
+        <p class="says" role="status">
+          A node gave your earlier attempt a nonce that is not due yet. Sign this Cancel message first, which moves no coins. Your request
+          follows.
+        </p>
+      {:else if quoted && code === 'OK'}
         <h2>What changes</h2>
         <Outcome quote={quoted} />
         {#if risk}

@@ -179,13 +179,16 @@ them by sending the collateral. The command saves a receipt, which coffer receip
 		}
 		ctx, cancel := s.StartTimeout()
 		defer cancel()
+		opened := func(err error) error {
+			return fmt.Errorf("%w\nThe loan was accepted, so do not open it again. To continue, run %s", err, s.LoanCommand(r.Account, "position"))
+		}
 		acc, err := c.Account(ctx, r.Account)
 		if err != nil {
-			return cli.Pending(err)
+			return cli.Pending(opened(err))
 		}
 		out := openedLoan{Account: r.Account, Refund: t.RefundTo, Loan: acc.Loan}
 		if err := out.deriveAddresses(ctx, s, c, asset, collateral); err != nil {
-			return err
+			return opened(err)
 		}
 		err = s.Show(out, func(p *cli.Printer) {
 			p.Row("account", out.Account)

@@ -1,0 +1,93 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/node/api/client"
+)
+
+const farAhead = 1_000_000_000
+
+// paysAtAnHonestNode expects the account to borrow, in three attempts at most.
+func (a hostileAccount) paysAtAnHonestNode() {
+	a.t.Helper()
+	a.nodes.behave(conduct{}, nil)
+	var err error
+	for range 3 {
+		if _, err = a.Borrow(a.t.Context(), a.signer, a.id, smallLoan); err == nil {
+			return
+		}
+	}
+	a.t.Errorf("the account cannot pay after %d Cancel requests: %v", orPanic(a.Account(a.t.Context(), a.id)).NextNonce-1, err)
+}
+
+func TestARepaymentDoesNotLiftTheBoundOnNonces(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	lie := conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}
+	a.nodes.behave(lie, nil)
+	g := orPanic(a.Grammar(t.Context()))
+	repay := address.Command{Action: address.ActionRepayFromSupply, Signer: a.signer.ID(), Pool: "btc", Amount: g.MaxAmount("btc")}
+	_, _ = a.Submit(t.Context(), a.signer, orPanic(a.Prepare(t.Context(), repay)))
+	_, _ = a.borrow(lie, 100)
+	a.paysAtAnHonestNode()
+}
+
+func TestBeforeVersion6AFarNonceDoesNotBlockPayments(t *testing.T) {
+	for _, others := range []bool{false, true} {
+		a := newHostileAccount(t, 5)
+		if others {
+			a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
+		}
+		_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
+		a.paysAtAnHonestNode()
+	}
+}
+
+// A service of 0.5.0 relays its users' messages. Every node is honest.
+func TestARelayedMessageWithoutASignatureDoesNotBlockPayments(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	action := orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, a.signer.ID(), a.id, smallLoan))
+	text := strings.Replace(action.Text, "Nonce: 1\n", fmt.Sprintf("Nonce: %d\n", farAhead), 1)
+	_, err := a.SubmitText(t.Context(), client.Submission{Text: text, Signed: client.Signed{Scheme: a.signer.Scheme(), Signature: "00"}}, a.id)
+	if err == nil || text == action.Text {
+		t.Fatal("the message was not rejected")
+	}
+	a.paysAtAnHonestNode()
+}
+
+// The node is honest, and 17 requests fall between two state roots.
+func TestARejectedKeyCanBeRepeatedAfterABurstOfPayments(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	c := a.clientOf(a.nodes.honest, a.Pin())
+	pay := func(ctx context.Context, key string, usdt int) error {
+		_, err := c.Borrow(client.WithIdempotencyKey(ctx, key), a.signer, a.id, client.Payout{Pool: "usdt.eth", Amount: strconv.Itoa(usdt * 1_000_000), To: loanPayee})
+		return err
+	}
+	a.nodes.log.tick()
+	if err := pay(t.Context(), "invoice", tooMuch); err == nil {
+		t.Fatal("the loan was granted")
+	}
+	for i := range 16 {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		err := pay(ctx, fmt.Sprint("other ", i), 100)
+		if cancel(); errors.Is(err, client.ErrUncertified) { // A client may wait for a root instead.
+			a.nodes.log.tick()
+		} else if err != nil {
+			t.Fatal(i, err)
+		}
+	}
+	a.nodes.log.tick()
+	for range 2 {
+		if err := pay(t.Context(), "invoice", 100); err != nil {
+			t.Errorf("the payment was never executed, and its repetition yields: %v", err)
+		}
+	}
+}
