@@ -29,10 +29,15 @@ const fromAny =
   path =>
     ask(c, `${path}${path.includes('?') ? '&' : '?'}minIndex=${c.link.seen}`, { signal })
 
-const believesOneNode = (c: Coffer): boolean => c.nodes.length === 1 && c.link.version < promptRootsVersion
+export const believesOneNode = (c: Coffer): boolean => c.nodes.length === 1 && c.link.version < promptRootsVersion
 
-const close = (payments: Payments, attempts: Attempt[]): Promise<unknown> =>
-  payments.update(list => list.filter(a => !attempts.some(({ id }) => id === a.id)))
+/** A node that was believed about a nonce is also believed that it is out of reach. `next` must have the due nonce. */
+export const dropUnreachable = (payments: Payments, next: Attempt): Promise<unknown> =>
+  payments.update(list =>
+    list.filter(
+      a => !(a.series === next.series && a.unchecked && !a.outcome && !opensLoan(a.action) && a.nonce > next.nonce + storedResults),
+    ),
+  )
 
 async function nonceAt(get: Get, account: string): Promise<bigint> {
   const { nextNonce } = await get<Schemas['Account']>(`/v1/accounts/${account}`)
@@ -70,10 +75,7 @@ export async function place(
     if (verdict === 'wait') return verdict
     if (verdict !== 'unused') return conclude(c, payments, verdict, next, signal)
     if (!isPayment(next)) return 'free'
-    if (opensLoan(held.action) || next.nonce === held.nonce) return held
-    // Before protocol version 6, a client's only node can have chosen any nonce, so it is also believed that one is out of reach.
-    if (!believesOneNode(c) || held.nonce <= next.nonce + storedResults) return 'gap'
-    await close(payments, attempts)
+    return opensLoan(held.action) || next.nonce === held.nonce ? held : 'gap'
   }
 }
 
@@ -129,7 +131,7 @@ async function believeNodes(c: Coffer, payments: Payments, attempts: Attempt[], 
   }
   if (isPayment(held) && c.nodes.length > 1)
     if (!(await confirmed(c, 'the rejection', rejects, { account: held.account, signal }).catch(() => false))) return 'wait'
-  await close(payments, attempts)
+  await payments.update(list => list.filter(a => !attempts.some(({ id }) => id === a.id)))
   return 'closed'
 }
 

@@ -11,7 +11,7 @@ import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm } from './networks.js'
 import { type Attempt, attemptOf, competes, type Intent, isPayment, isTracked, opensLoan, type Payments } from './payment-record.js'
-import { dueNonce, isPlausible, place } from './payments.js'
+import { believesOneNode, dropUnreachable, dueNonce, isPlausible, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { noteVersion } from './transport.js'
@@ -137,8 +137,10 @@ async function compose(
   const before = turns.following.get(owner)
   const due = { account: opens ? accountOf(c, signer) : owner, nonce: opens ? 0n : await dueNonce(c, owner, signal) }
   const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
+  if (payments) await dropUnreachable(payments, next)
   const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
   if (held === 'wait' || (held === 'free' && payments && !(await isPlausible(c, payments, next, signal)))) return undefined
+  if (held === 'free' && !opens && isPayment(next) && next.nonce < (payments?.certified.get(owner) ?? 0n)) return undefined
   if (held === 'gap')
     throw new CofferError('BAD_NONCE', 'an earlier signed request is waiting for an unused nonce: submit a Cancel request, and try again')
   if (doubtfulFee) throw doubtfulFee
@@ -154,7 +156,8 @@ async function compose(
   const command = commandAt(turn)
   let text = render(c.grammar, command)
   // Two payments with the same message would be executed as one.
-  while (recorded.some(a => a.text === text && a.key !== intent.key)) {
+  const hasOtherKey = (other: Intent | undefined): boolean => other !== undefined && other.key !== intent.key
+  while (hasOtherKey(payments?.prepared.get(textId(text))) || hasOtherKey(recorded.find(a => a.text === text))) {
     expires.setTime(Number(expires) + 1000)
     text = render(c.grammar, command)
   }
@@ -362,10 +365,15 @@ export async function submit(
   const { payments, turns } = c.link
   const turn = turns.of(textId(text))
   const intent = prepared.intent ?? payments?.prepared.get(textId(text))
-  const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key ?? (options.idempotencyKey || undefined) })
+  const attempt = attemptOf({
+    text,
+    amount: intent?.amount,
+    key: intent?.key ?? (options.idempotencyKey || undefined),
+    ...(believesOneNode(c) && { unchecked: true }),
+  })
   if (turn) await reached(c, turn, options)
   try {
-    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, options)
+    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, intent !== undefined, options)
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
     const done = await (payments?.sending(attempt, intent !== undefined, send) ?? send())
     turns.used(attempt)
@@ -410,18 +418,25 @@ async function reached(c: Coffer, turn: Turn, { signal, patience = 60_000 }: { s
 }
 
 /**
- * Applies the rule to a payment once more before it is first sent, however it was prepared. While an earlier payment with another
+ * Applies the rule to a payment once more before it is first sent, with its final nonce. While an earlier payment with another
  * nonce is open, this one may be its repetition.
  */
-async function cleared(c: Coffer, payments: Payments, attempt: Attempt, { signal }: { signal?: AbortSignal }): Promise<void> {
+async function cleared(
+  c: Coffer,
+  payments: Payments,
+  attempt: Attempt,
+  isOwn: boolean,
+  { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number },
+): Promise<void> {
   if ((await payments.update()).some(a => a.id === attempt.id)) return
   const since = Date.now()
   for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
-    const held = await place(c, payments, attempt, signal)
+    const placed = await place(c, payments, attempt, signal)
+    const held = placed === 'free' && isOwn && !(await isPlausible(c, payments, attempt, signal)) ? 'wait' : placed
     // A message below an open nonce was prepared before that attempt, so it does not repeat it.
     if (held === 'free' || held === 'gap' || (held !== 'wait' && competes(held, attempt))) return
-    if (held === 'wait' ? Date.now() - since > proofWaitMillis : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
-      throw new CofferError('BAD_NONCE', 'this request was not submitted, because an earlier one is still open: prepare it again')
+    if (held === 'wait' ? Date.now() - since > patience : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
+      throw new CofferError('BAD_NONCE', 'this request was not submitted, because its nonce cannot be confirmed: prepare it again')
     await pause(wait, signal)
   }
 }

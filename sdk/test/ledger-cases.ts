@@ -9,7 +9,7 @@ const { signer } = wallet
 const c = await connect({ nodes: name === 'silentNode' ? [node, second] : [node], pin: JSON.parse(pin) })
 const finish = async (p: Prepared) => submit(c, p, await wallet.sign(p.text), { patience: 1 })
 const send = async (ask: Ask, idempotencyKey = '') =>
-  finish(await prepare(c, ask, { idempotencyKey, signal: AbortSignal.timeout(name.startsWith('farNonce') ? 5000 : 60_000) }))
+  finish(await prepare(c, ask, { idempotencyKey, signal: AbortSignal.timeout(/^(far|old)Nonce/.test(name) ? 5000 : 60_000) }))
 const behave = (query = '') => fetch(`${node}/conduct?${query}`)
 const loans = async () => (await fetch(`${node}/count`)).json()
 const loan = (amount: string): Ask => ({
@@ -46,6 +46,10 @@ async function paysAtAnHonestNode(): Promise<void> {
     await send({ action: 'Cancel', signer })
   }
   await send(loan('100'))
+}
+
+async function cancel(times: number): Promise<void> {
+  for (let i = 0; i < times; i++) await send({ action: 'Cancel', signer })
 }
 
 const cases: Record<string, () => Promise<void>> = {
@@ -87,6 +91,50 @@ const cases: Record<string, () => Promise<void>> = {
     for (let i = 0; i < 20; i++) await send(i < 3 ? loan(`${200 + i}`) : { action: 'Cancel', signer })
     const result = await send(loan('100')).catch(e => e.result)
     assert.ok(!result || (await loans()) === 5, `nothing was paid, but the caller got the result of nonce ${result?.nonce}`)
+  },
+
+  async farNonceThroughAfter() {
+    await behave(farNonce)
+    const other = await connect({ nodes: [node], pin: c.pin })
+    const after = await prepare(other, { action: 'Repay from supply', signer, pool: 'btc', amount: '0.1' })
+    await behave()
+    const p = await prepare(c, { ...loan('100'), after })
+    await behave(farNonce.replace(/0$/, '1'))
+    await assert.rejects(finish(p))
+    await paysAtAnHonestNode()
+  },
+
+  /** Resubmitting an old message must not close the record of a newer one. The node is honest. */
+  async oldMessageBeforeVersion6() {
+    const first = await prepare(c, loan('200'))
+    await finish(first)
+    await cancel(17)
+    await behave('answer=lost')
+    await assert.rejects(send(loan('100'), 'invoice'))
+    await behave()
+    await assert.rejects(finish(first))
+    for (let i = 0; i < 2; i++) await assert.rejects(send(loan('100'), 'invoice'), { code: 'ALREADY_DONE' })
+    assert.equal(await loans(), 2)
+  },
+
+  /** The node reports the nonce of an earlier payment with the same terms. */
+  async adoptedPayment() {
+    await send(loan('100'))
+    await behave('nonce=-1')
+    await assert.rejects(send(loan('100'), 'invoice'))
+    await behave()
+    await send(loan('100'), 'invoice')
+    assert.equal(await loans(), 2)
+  },
+
+  async oldNonce() {
+    await cancel(20)
+    await send(loan('200'))
+    await behave('holds&answer=OK&nonce=-20')
+    await assert.rejects(send(loan('100'), 'invoice'))
+    await behave()
+    await send(loan('100'), 'invoice')
+    assert.equal(await loans(), 2)
   },
 
   sameTerms: () => paysAll('200', '200'),
@@ -137,7 +185,7 @@ const cases: Record<string, () => Promise<void>> = {
     await send(loan('100'), 'invoice')
     await behave()
     for (let i = 0; i < 12; i++) await send(loan(`${101 + i}`), `later ${i}`)
-    for (let i = 0; i < 6; i++) await send({ action: 'Cancel', signer })
+    await cancel(6)
     await send(loan('100'), 'invoice')
     assert.equal(await loans(), 13)
   },

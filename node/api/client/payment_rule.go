@@ -120,7 +120,7 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 		return err
 	}
 	if len(attempts) == 0 {
-		if err := c.checkFreshNonce(ctx, cl, &next); err != nil {
+		if a.intent.Unchecked, err = c.checkFreshNonce(ctx, cl, &next); err != nil {
 			return err
 		}
 		return c.renderApart(ctx, a)
@@ -133,7 +133,7 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 	case done != nil:
 		return c.conclude(ctx, a, done, &next)
 	case !opensLoan(held.action) && due < held.nonce && next.isPayment():
-		return c.gap(ctx, cl, attempts, due)
+		return ErrNonceGap
 	case !opensLoan(held.action) && due < held.nonce:
 		return nil
 	}
@@ -143,32 +143,11 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 			return a.become(&r)
 		}
 	}
-	a.Command.Nonce = held.nonce
+	a.Command.Nonce, a.intent.Unchecked = held.nonce, held.Unchecked
 	if a.Command.Account, err = ParseAccount(held.account); err != nil {
 		return err
 	}
 	return c.renderApart(ctx, a)
-}
-
-// gap returns the error for attempts whose nonce is above the due one. Before protocol version 6, a client's only node
-// can have chosen any nonce, so it is also believed that a nonce is out of reach.
-func (c *Client) gap(ctx context.Context, cl *Cluster, attempts []record, due uint64) error {
-	if len(c.others) > 0 || attempts[0].nonce <= due+storedResults {
-		return ErrNonceGap
-	}
-	if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick {
-		return cmp.Or(err, ErrNonceGap)
-	}
-	return c.close(ctx, attempts)
-}
-
-// close removes attempts from the record, and returns errAgain.
-func (c *Client) close(ctx context.Context, attempts []record) error {
-	return cmp.Or(c.payments.update(ctx, func(list []record) []record {
-		return slices.DeleteFunc(list, func(r record) bool {
-			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
-		})
-	}), errAgain)
 }
 
 // withinLimits reports whether an earlier message allows no more than the command that repeats it.
@@ -183,7 +162,9 @@ func (c *Client) renderApart(ctx context.Context, a *Action) error {
 	return c.payments.update(ctx, func(list []record) []record {
 		for ; ; a.Command.Expires++ {
 			a.Text = a.grammar.Render(&a.Command)
-			if a.ID = TextID(a.Text); !slices.ContainsFunc(list, func(r record) bool { return r.id == a.ID && r.Key != a.intent.Key }) {
+			a.ID = TextID(a.Text)
+			earlier, prepared := c.payments.intentOf(a.ID)
+			if (!prepared || earlier.Key == a.intent.Key) && !slices.ContainsFunc(list, func(r record) bool { return r.id == a.ID && r.Key != a.intent.Key }) {
 				return list
 			}
 		}
@@ -206,6 +187,10 @@ func (a *Action) become(r *record) error {
 func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64) (attempts []record, err error) {
 	var aging bool
 	read := func(list []record) []record {
+		// A node that was believed about a nonce is also believed that it is out of reach.
+		list = slices.DeleteFunc(list, func(r record) bool {
+			return r.series == next.series && r.Unchecked && r.Outcome == nil && r.nonce > next.nonce+storedResults
+		})
 		var own, open []record
 		for _, r := range list {
 			if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
@@ -318,7 +303,11 @@ func (c *Client) believeNodes(ctx context.Context, attempts []record, due uint64
 			return 0, nil, ErrUncertified
 		}
 	}
-	return 0, nil, c.close(ctx, attempts)
+	return 0, nil, cmp.Or(c.payments.update(ctx, func(list []record) []record {
+		return slices.DeleteFunc(list, func(r record) bool {
+			return slices.ContainsFunc(attempts, func(a record) bool { return a.id == r.id })
+		})
+	}), errAgain)
 }
 
 // lookUp asks the node which of the messages was executed, or whether the ledger has rejected one.
@@ -433,32 +422,37 @@ func (c *Client) executedUnder(ctx context.Context, account, key string) (done *
 	return done, err
 }
 
-// checkFreshNonce keeps a payment's nonce less than storedResults above the certified one. That bounds the gap that a
+// checkFreshNonce keeps a payment's nonce within storedResults from the certified one. That bounds the gap that a
 // node can open, and lets the client see each result before its own payments push it out of the row.
-func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) error {
+func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) (unchecked bool, _ error) {
 	near := func(nonce uint64) bool { return next.nonce < nonce+storedResults }
-	if !next.isPayment() || opensLoan(next.action) || near(c.payments.certifiedNonce(next.account, 0)) {
-		return nil
+	switch certified := c.payments.certifiedNonce(next.account, 0); {
+	case !next.isPayment() || opensLoan(next.action):
+		return false, nil
+	case next.nonce < certified:
+		return false, ErrUncertified
+	case near(certified):
+		return false, nil
 	}
 	quick, err := c.hasQuickRoots(ctx, cl)
 	if err != nil || !quick && len(c.others) == 0 {
-		return err
+		return true, err
 	}
 	row := c.certifiedRow(ctx, next.account)
 	if err := c.settle(ctx, next.account, row); err != nil || near(row.Nonce) {
-		return err
+		return false, cmp.Or(err, errAgain)
 	}
 	if quick {
-		return ErrUncertified
+		return false, ErrUncertified
 	}
 	reached, _, _ := Confirmed(ctx, c.nodes(), next.account, func(ctx context.Context, node *Client) (bool, error) {
 		due, err := node.dueNonce(ctx, next.account)
 		return near(due), err
 	})
 	if !reached {
-		return ErrUncertified
+		return false, ErrUncertified
 	}
-	return nil
+	return false, nil
 }
 
 // fillingGaps prepares a payment, after it has used up any lower nonces with Cancel requests.

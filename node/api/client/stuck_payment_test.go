@@ -91,3 +91,51 @@ func TestARejectedKeyCanBeRepeatedAfterABurstOfPayments(t *testing.T) {
 		}
 	}
 }
+
+func (a hostileAccount) cancel() {
+	orPanic(a.Submit(a.t.Context(), a.signer, orPanic(a.Prepare(a.t.Context(), address.Command{Action: address.ActionCancel, Signer: a.signer.ID()}))))
+}
+
+func (a hostileAccount) borrowUnder(key string, c conduct) (*client.Request, error) {
+	ctx, cancel := context.WithCancel(client.WithIdempotencyKey(a.t.Context(), key))
+	defer cancel()
+	if a.nodes.behave(c, nil); c.Nonce < -1 { // The client waits for a current nonce.
+		defer time.AfterFunc(time.Second, cancel).Stop()
+	}
+	return a.Borrow(ctx, a.signer, a.id, smallLoan)
+}
+
+func TestAFalseVersionDoesNotMakeAFarNoncePermanent(t *testing.T) {
+	a := newHostileAccount(t, 5)
+	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
+	a.nodes.behave(conduct{Version: 6}, nil)
+	orPanic(a.Cluster(t.Context()))
+	a.paysAtAnHonestNode()
+}
+
+func TestAddingNodesDoesNotMakeAFarNoncePermanent(t *testing.T) {
+	a := newHostileAccount(t, 5)
+	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
+	a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
+	a.paysAtAnHonestNode()
+}
+
+// The node reports the nonce of an earlier payment with the same terms, so the new message equals the old one.
+func TestAKeyDoesNotAdoptAnEarlierPayment(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	orPanic(a.borrowUnder("", conduct{}))
+	_, _ = a.borrowUnder("invoice", conduct{Nonce: -1})
+	orPanic(a.borrowUnder("invoice", conduct{}))
+	a.expectLoans(2)
+}
+
+func TestAnOldNonceDoesNotSpoilAKey(t *testing.T) {
+	a := newHostileAccount(t, ledger.NewestRules)
+	for range 20 {
+		a.cancel()
+	}
+	orPanic(a.borrow(conduct{}, 200)) // The client has now verified a row with nonce 21.
+	_, _ = a.borrowUnder("invoice", conduct{Nonce: -20, Holds: true, Answer: "OK"})
+	orPanic(a.borrowUnder("invoice", conduct{}))
+	a.expectLoans(2)
+}
