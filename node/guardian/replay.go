@@ -202,7 +202,7 @@ func (g *Guardian) useCertificate(cert ledger.Certificate) {
 }
 
 // wantsRoot reports whether a certified root should become a candidate. Regular roots do, because every guardian
-// gets them. An extra root depends on the moment of the look, so it only stands in for missing regular ones.
+// gets them. An extra root depends on when the guardian reads the log, so it is used only if regular ones are missing.
 func (g *Guardian) wantsRoot(s snapshot) bool {
 	if newest := g.newestRoot().state; newest != nil && s.state.Height < newest.Height {
 		return false

@@ -22,8 +22,6 @@ export type Outcome = NonNullable<CofferError['result']>
 
 interface Stored extends Intent {
   text: string
-  /** The client's only node chose the nonce before protocol version 6, so that it has no bound. */
-  unchecked?: boolean
   /** The caller knows of its execution. It then concerns only a repetition of this payment. */
   reported?: boolean
   /** Older messages with this nonce were dropped because of `maxAttempts`. */
@@ -105,7 +103,7 @@ function parse(stored: string): Attempt[] {
   }
 }
 
-const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'unchecked', 'reported', 'crowded', 'outcome']
+const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'reported', 'crowded', 'outcome']
 
 export class Payments {
   /** The IDs of the messages whose first submission has not ended yet. */

@@ -29,16 +29,6 @@ const fromAny =
   path =>
     ask(c, `${path}${path.includes('?') ? '&' : '?'}minIndex=${c.link.seen}`, { signal })
 
-export const believesOneNode = (c: Coffer): boolean => c.nodes.length === 1 && c.link.version < promptRootsVersion
-
-/** A node that was believed about a nonce is also believed that it is out of reach. `next` must have the due nonce. */
-export const dropUnreachable = (payments: Payments, next: Attempt): Promise<unknown> =>
-  payments.update(list =>
-    list.filter(
-      a => !(a.series === next.series && a.unchecked && !a.outcome && !opensLoan(a.action) && a.nonce > next.nonce + storedResults),
-    ),
-  )
-
 async function nonceAt(get: Get, account: string): Promise<bigint> {
   const { nextNonce } = await get<Schemas['Account']>(`/v1/accounts/${account}`)
   if (!Number.isSafeInteger(nextNonce) || nextNonce < 0) throw new CofferError('INVALID_ANSWER')
@@ -55,14 +45,15 @@ export async function dueNonce(c: Coffer, account: string, signal?: AbortSignal)
 
 /**
  * Decides the nonce of `next`, which has the one that the nodes report as due. The result is the earlier attempt whose nonce it
- * must take, 'free' if it needs none, 'gap' if that nonce is not due yet, or 'wait' if no node proves yet what the rule needs to know.
+ * must take, 'free' if it needs none, 'gap' or 'far' if that nonce is not due yet, or 'wait' if no node proves yet what the
+ * rule needs to know.
  */
 export async function place(
   c: Coffer,
   payments: Payments,
   next: Attempt,
   signal?: AbortSignal,
-): Promise<Attempt | 'free' | 'gap' | 'wait'> {
+): Promise<Attempt | 'free' | 'gap' | 'far' | 'wait'> {
   const aging = (a: Attempt): boolean =>
     a.series === next.series && isPayment(a) && !a.outcome && !opensLoan(a.action) && a.nonce + storedResults / 2n <= next.nonce
   if ((await payments.update()).some(aging)) await settle(c, payments, next.account, within(agingMillis, signal)).catch(() => undefined)
@@ -75,7 +66,8 @@ export async function place(
     if (verdict === 'wait') return verdict
     if (verdict !== 'unused') return conclude(c, payments, verdict, next, signal)
     if (!isPayment(next)) return 'free'
-    return opensLoan(held.action) || next.nonce === held.nonce ? held : 'gap'
+    if (opensLoan(held.action) || next.nonce === held.nonce) return held
+    return held.nonce > next.nonce + storedResults ? 'far' : 'gap'
   }
 }
 
@@ -210,8 +202,9 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
  */
 export async function isPlausible(c: Coffer, payments: Payments, next: Attempt, signal?: AbortSignal): Promise<boolean> {
   const { account } = next
+  const believesOneNode = c.nodes.length === 1 && c.link.version < promptRootsVersion
   const near = (nonce = 0n): boolean => next.nonce < nonce + storedResults
-  if (!isPayment(next) || opensLoan(next.action) || believesOneNode(c) || near(payments.certified.get(account))) return true
+  if (!isPayment(next) || opensLoan(next.action) || believesOneNode || near(payments.certified.get(account))) return true
   if (near(await settle(c, payments, account, signal))) return true
   if (c.link.version >= promptRootsVersion) return false
   const reached = async (node: string, end: AbortSignal): Promise<true | undefined> =>

@@ -11,7 +11,7 @@ import { linkWarning, noFixedAmount, readLink } from './link.js'
 import { resolveMax } from './most.js'
 import { isEvm } from './networks.js'
 import { type Attempt, attemptOf, competes, type Intent, isPayment, isTracked, opensLoan, type Payments } from './payment-record.js'
-import { believesOneNode, dropUnreachable, dueNonce, isPlausible, place } from './payments.js'
+import { dueNonce, isPlausible, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
 import { noteVersion } from './transport.js'
@@ -137,10 +137,11 @@ async function compose(
   const before = turns.following.get(owner)
   const due = { account: opens ? accountOf(c, signer) : owner, nonce: opens ? 0n : await dueNonce(c, owner, signal) }
   const next = attemptOf({ ...intent, text: render(c.grammar, commandAt(due)) })
-  if (payments) await dropUnreachable(payments, next)
   const held = payments && isTracked(next) ? await place(c, payments, next, signal) : 'free'
   if (held === 'wait' || (held === 'free' && payments && !(await isPlausible(c, payments, next, signal)))) return undefined
   if (held === 'free' && !opens && isPayment(next) && next.nonce < (payments?.certified.get(owner) ?? 0n)) return undefined
+  // Only a node's word shows such a gap, and a lie must not erase a record.
+  if (held === 'far') throw new CofferError('FAR_NONCE')
   if (held === 'gap')
     throw new CofferError('BAD_NONCE', 'an earlier signed request is waiting for an unused nonce: submit a Cancel request, and try again')
   if (doubtfulFee) throw doubtfulFee
@@ -369,11 +370,10 @@ export async function submit(
     text,
     amount: intent?.amount,
     key: intent?.key ?? (options.idempotencyKey || undefined),
-    ...(believesOneNode(c) && { unchecked: true }),
   })
   if (turn) await reached(c, turn, options)
   try {
-    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, intent !== undefined, options)
+    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, Boolean(intent ?? attempt.key), options)
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
     const done = await (payments?.sending(attempt, intent !== undefined, send) ?? send())
     turns.used(attempt)
@@ -434,7 +434,7 @@ async function cleared(
     const placed = await place(c, payments, attempt, signal)
     const held = placed === 'free' && isOwn && !(await isPlausible(c, payments, attempt, signal)) ? 'wait' : placed
     // A message below an open nonce was prepared before that attempt, so it does not repeat it.
-    if (held === 'free' || held === 'gap' || (held !== 'wait' && competes(held, attempt))) return
+    if (held === 'free' || held === 'gap' || held === 'far' || (held !== 'wait' && competes(held, attempt))) return
     if (held === 'wait' ? Date.now() - since > patience : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
       throw new CofferError('BAD_NONCE', 'this request was not submitted, because its nonce cannot be confirmed: prepare it again')
     await pause(wait, signal)

@@ -63,7 +63,8 @@ const cases: Record<string, () => Promise<void>> = {
   async farNonceBeforeVersion6() {
     await behave(farNonce)
     await assert.rejects(send(loan('100')))
-    await paysAtAnHonestNode()
+    await behave()
+    await assert.rejects(send(loan('100')), { code: 'FAR_NONCE' })
   },
 
   async relayedGarbage() {
@@ -135,6 +136,33 @@ const cases: Record<string, () => Promise<void>> = {
     await behave()
     await send(loan('100'), 'invoice')
     assert.equal(await loans(), 2)
+  },
+
+  /** The node is honest. The program checks that its account is open, as the example in docs/build/README.md does. */
+  async openAccountKeepsKeyBeforeVersion6() {
+    await cancel(17)
+    await send(loan('100'), 'invoice')
+    await prepare(c, { action: 'Open account', signer })
+    await send(loan('100'), 'invoice').catch(() => undefined)
+    assert.equal(await loans(), 1)
+  },
+
+  async openAccountKeepsRecordBeforeVersion6() {
+    await cancel(17)
+    await behave('answer=lost')
+    await assert.rejects(send(loan('100')))
+    await behave()
+    await prepare(c, { action: 'Open account', signer })
+    await send(loan('100')).catch(() => undefined)
+    assert.equal(await loans(), 1)
+  },
+
+  async relayedGarbageWithKey() {
+    const form = new AbortController()
+    const text = (await prepare(c, loan('100'), form)).text.replace('Nonce: 1\n', 'Nonce: 1000000000\n')
+    form.abort()
+    await assert.rejects(submit(c, { text }, { scheme: 'eip191', signature: '00' }, { idempotencyKey: 'order', patience: 1 }))
+    await paysAtAnHonestNode()
   },
 
   sameTerms: () => paysAll('200', '200'),

@@ -98,8 +98,6 @@ type intent struct {
 	TypedMax bool `json:"typedMax,omitempty"`
 	// PayeeAmount is the amount to which the fee was added. The sum changes with the fee quote.
 	PayeeAmount string `json:"payeeAmount,omitempty"`
-	// Unchecked is true if the client's only node chose the nonce before protocol version 6, so that it has no bound.
-	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 func (i intent) in(ctx context.Context) intent {

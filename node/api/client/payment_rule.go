@@ -36,6 +36,9 @@ var (
 	// ErrNonceGap means that an earlier attempt at a payment has a nonce that the account has not reached. Submit Cancel
 	// requests until it has. Borrow and Withdraw do so themselves.
 	ErrNonceGap = errors.New("an earlier signed request is waiting for an unused nonce, so nothing was signed: submit a Cancel request (coffer cancel), and try again")
+
+	// errFarNonce is never resolved automatically. Only a node's word shows the gap, and a lie must not erase a record.
+	errFarNonce = errors.New("an earlier signed request has a nonce far above the one that this node reports, so nothing was signed: use another node, or see KI-88 in docs/known-issues.md")
 )
 
 // AlreadyDone is the error of a payment that was not made, because an earlier one was or may have been executed
@@ -120,7 +123,10 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 		return err
 	}
 	if len(attempts) == 0 {
-		if a.intent.Unchecked, err = c.checkFreshNonce(ctx, cl, &next); err != nil {
+		if next.isPayment() && !opensLoan(next.action) && next.nonce < c.payments.certifiedNonce(next.account, 0) {
+			return ErrUncertified
+		}
+		if err := c.checkFreshNonce(ctx, cl, &next); err != nil {
 			return err
 		}
 		return c.renderApart(ctx, a)
@@ -132,6 +138,8 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 		return err
 	case done != nil:
 		return c.conclude(ctx, a, done, &next)
+	case !opensLoan(held.action) && due+storedResults < held.nonce && next.isPayment():
+		return errFarNonce
 	case !opensLoan(held.action) && due < held.nonce && next.isPayment():
 		return ErrNonceGap
 	case !opensLoan(held.action) && due < held.nonce:
@@ -143,7 +151,7 @@ func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64
 			return a.become(&r)
 		}
 	}
-	a.Command.Nonce, a.intent.Unchecked = held.nonce, held.Unchecked
+	a.Command.Nonce = held.nonce
 	if a.Command.Account, err = ParseAccount(held.account); err != nil {
 		return err
 	}
@@ -187,10 +195,6 @@ func (a *Action) become(r *record) error {
 func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64) (attempts []record, err error) {
 	var aging bool
 	read := func(list []record) []record {
-		// A node that was believed about a nonce is also believed that it is out of reach.
-		list = slices.DeleteFunc(list, func(r record) bool {
-			return r.series == next.series && r.Unchecked && r.Outcome == nil && r.nonce > next.nonce+storedResults
-		})
 		var own, open []record
 		for _, r := range list {
 			if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
@@ -422,37 +426,32 @@ func (c *Client) executedUnder(ctx context.Context, account, key string) (done *
 	return done, err
 }
 
-// checkFreshNonce keeps a payment's nonce within storedResults from the certified one. That bounds the gap that a
+// checkFreshNonce keeps a payment's nonce less than storedResults above the certified one. That bounds the gap that a
 // node can open, and lets the client see each result before its own payments push it out of the row.
-func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) (unchecked bool, _ error) {
+func (c *Client) checkFreshNonce(ctx context.Context, cl *Cluster, next *record) error {
 	near := func(nonce uint64) bool { return next.nonce < nonce+storedResults }
-	switch certified := c.payments.certifiedNonce(next.account, 0); {
-	case !next.isPayment() || opensLoan(next.action):
-		return false, nil
-	case next.nonce < certified:
-		return false, ErrUncertified
-	case near(certified):
-		return false, nil
+	if !next.isPayment() || opensLoan(next.action) || near(c.payments.certifiedNonce(next.account, 0)) {
+		return nil
 	}
 	quick, err := c.hasQuickRoots(ctx, cl)
 	if err != nil || !quick && len(c.others) == 0 {
-		return true, err
+		return err
 	}
 	row := c.certifiedRow(ctx, next.account)
 	if err := c.settle(ctx, next.account, row); err != nil || near(row.Nonce) {
-		return false, cmp.Or(err, errAgain)
+		return cmp.Or(err, errAgain)
 	}
 	if quick {
-		return false, ErrUncertified
+		return ErrUncertified
 	}
 	reached, _, _ := Confirmed(ctx, c.nodes(), next.account, func(ctx context.Context, node *Client) (bool, error) {
 		due, err := node.dueNonce(ctx, next.account)
 		return near(due), err
 	})
 	if !reached {
-		return false, ErrUncertified
+		return ErrUncertified
 	}
-	return false, nil
+	return nil
 }
 
 // fillingGaps prepares a payment, after it has used up any lower nonces with Cancel requests.

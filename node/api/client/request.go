@@ -447,7 +447,13 @@ func (c *Client) recorded(ctx context.Context, s Submission, send func(context.C
 	asked, prepared := c.payments.intentOf(TextID(s.Text))
 	from := cmp.Or(s.origin, &origin{payments: c.payments, intent: asked, own: prepared})
 	s.origin = nil
-	end, err := from.payments.begin(ctx, newRecord(s, from.intent.in(ctx)), from.own)
+	next := newRecord(s, from.intent.in(ctx))
+	if next.Key != from.intent.Key && next.tracked() { // The key has only now made it a payment.
+		if err := untilCertified(ctx, briefProofWait, func() error { return c.checkFreshNonce(ctx, new(Cluster), &next) }); err != nil {
+			return nil, fmt.Errorf("nothing was sent, because the request's nonce cannot be confirmed: %w", err)
+		}
+	}
+	end, err := from.payments.begin(ctx, next, from.own)
 	if err != nil {
 		return nil, err
 	}

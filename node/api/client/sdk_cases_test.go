@@ -21,11 +21,13 @@ func TestSDKOnTheLedger(t *testing.T) {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
 	for _, name := range []string{
+		"openAccountKeepsKeyBeforeVersion6", "openAccountKeepsRecordBeforeVersion6", "relayedGarbageWithKey",
 		"farNonceThroughAfter", "oldMessageBeforeVersion6", "adoptedPayment", "oldNonce",
 		"farNonceAfterRepayment", "farNonceBeforeVersion6", "relayedGarbage", "resentSuccess", "oldResult",
 		"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode",
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
 				if strings.HasSuffix(name, "BeforeVersion6") {
 					g.Version = 5

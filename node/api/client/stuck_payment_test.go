@@ -40,14 +40,18 @@ func TestARepaymentDoesNotLiftTheBoundOnNonces(t *testing.T) {
 	a.paysAtAnHonestNode()
 }
 
-func TestBeforeVersion6AFarNonceDoesNotBlockPayments(t *testing.T) {
-	for _, others := range []bool{false, true} {
-		a := newHostileAccount(t, 5)
-		if others {
-			a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
-		}
-		_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
-		a.paysAtAnHonestNode()
+func TestBeforeVersion6OtherNodesKeepAFarNonceFromBeingSigned(t *testing.T) {
+	a := newHostileAccount(t, 5)
+	a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
+	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
+	a.paysAtAnHonestNode()
+}
+
+func TestAFarNonceIsExplainedInsteadOfFilled(t *testing.T) {
+	a := newHostileAccount(t, 5)
+	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
+	if _, err := a.borrow(conduct{}, 100); err == nil || !strings.Contains(err.Error(), "use another node") || len(a.nodes.messages()) != 1 {
+		t.Errorf("%d messages were signed: %v", len(a.nodes.messages()), err)
 	}
 }
 
@@ -103,21 +107,6 @@ func (a hostileAccount) borrowUnder(key string, c conduct) (*client.Request, err
 		defer time.AfterFunc(time.Second, cancel).Stop()
 	}
 	return a.Borrow(ctx, a.signer, a.id, smallLoan)
-}
-
-func TestAFalseVersionDoesNotMakeAFarNoncePermanent(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
-	a.nodes.behave(conduct{Version: 6}, nil)
-	orPanic(a.Cluster(t.Context()))
-	a.paysAtAnHonestNode()
-}
-
-func TestAddingNodesDoesNotMakeAFarNoncePermanent(t *testing.T) {
-	a := newHostileAccount(t, 5)
-	_, _ = a.borrow(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, 100)
-	a.ConfirmWith(a.clientOf(a.nodes.honest, a.Pin()), a.clientOf(a.nodes.honest, a.Pin()))
-	a.paysAtAnHonestNode()
 }
 
 // The node reports the nonce of an earlier payment with the same terms, so the new message equals the old one.
