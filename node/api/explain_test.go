@@ -206,7 +206,12 @@ func TestWhyARequestWasRefused(t *testing.T) {
 			}
 		}
 	}
-	y, err := w.client.RequestWhy(w.ctx, mustRefuse(t, borrow, "45000000000"), "")
+	refused := mustRefuse(t, borrow, "45000000000")
+	// The next payment waits for the rejection's proof, and interest accrues meanwhile.
+	if _, err := w.client.PreparePayout(w.ctx, "Borrow", btc.ID(), id, client.Payout{Pool: "usdt.eth", Amount: "1000000000", To: payee}); err != nil {
+		t.Fatal(err)
+	}
+	y, err := w.client.RequestWhy(w.ctx, refused, "")
 	if err != nil {
 		t.Fatal(err)
 	}
