@@ -91,7 +91,7 @@ export const competes = (a: Attempt, b: Attempt): boolean => a.series === b.seri
  */
 export function reported(list: Attempt[], done: Attempt, next: Attempt): Attempt[] {
   return list
-    .map(a => (competes(a, done) && (repeats(a, done) || a.outcome) ? { ...a, reported: true } : a))
+    .map(a => (competes(a, done) && (repeats(a, done) || (a.outcome && done.outcome)) ? { ...a, reported: true } : a))
     .filter(a => !(a.reported && !a.key && competes(a, done) && repeats(a, next)))
 }
 
@@ -153,7 +153,7 @@ export class Payments {
       await this.update(list => {
         const same = list.find(a => a.id === next.id)
         conflict = Boolean(next.key) && ((same && same.key !== next.key) || list.some(a => repeats(a, next) && !competes(a, next)))
-        if (same || conflict || !(isOwn || next.key)) return list
+        if (same || conflict || !isOwn) return list
         concurrent = true
         this.posting.add(next.id)
         return this.#add(list, next)

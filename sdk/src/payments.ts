@@ -9,7 +9,7 @@ import { certifiedRow, confirmed, linearizable } from './confirm.js'
 import type { Coffer } from './connection.js'
 import type { Row } from './keys/proof.js'
 import { type Attempt, competes, isPayment, type Outcome, opensLoan, type Payments, repeats, reported } from './payment-record.js'
-import { ask, found, promptRootsVersion } from './transport.js'
+import { ask, found, noteWrite, promptRootsVersion } from './transport.js'
 
 type Schemas = components['schemas']
 type Get = <T>(path: string) => Promise<T>
@@ -188,7 +188,7 @@ async function conclude(c: Coffer, payments: Payments, done: Attempt, next: Atte
     throw new CofferError('ALREADY_DONE', `an earlier ${action} request may have been executed: check your account before you ${again}`, {
       requestId,
     })
-  c.link.seen = Math.max(c.link.seen, outcome.logIndex || 0)
+  noteWrite(c.link, outcome.logIndex)
   throw new CofferError('ALREADY_DONE', undefined, {
     requestId,
     ...(outcome.logIndex && { logIndex: outcome.logIndex }),

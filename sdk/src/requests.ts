@@ -14,7 +14,7 @@ import { type Attempt, attemptOf, competes, type Intent, isPayment, isTracked, o
 import { dueNonce, isPlausible, place } from './payments.js'
 import { type Signed, signerOn, withScheme } from './signer.js'
 import { type Action, type Command, escrowId, type Fields, type Grammar, loanId, render, textId } from './text.js'
-import { noteVersion } from './transport.js'
+import { noteVersion, noteWrite } from './transport.js'
 import type { Turn } from './turns.js'
 
 type Schemas = components['schemas']
@@ -355,7 +355,7 @@ export async function submit(
   c: Coffer,
   prepared: Pick<Prepared, 'text' | 'intent'>,
   signature: Signed | Omit<Signed, 'scheme'> | string,
-  options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean; idempotencyKey?: string } = {},
+  options: { signal?: AbortSignal; patience?: number; allowDoubtfulPayee?: boolean } = {},
 ): Promise<Schemas['Request']> {
   const { text } = prepared
   const declared =
@@ -366,16 +366,13 @@ export async function submit(
   const { payments, turns } = c.link
   const turn = turns.of(textId(text))
   const intent = prepared.intent ?? payments?.prepared.get(textId(text))
-  const attempt = attemptOf({
-    text,
-    amount: intent?.amount,
-    key: intent?.key ?? (options.idempotencyKey || undefined),
-  })
+  const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key })
   if (turn) await reached(c, turn, options)
   try {
-    if (payments && isPayment(attempt)) await cleared(c, payments, attempt, Boolean(intent ?? attempt.key), options)
+    const isOwn = intent !== undefined
+    const mayBeSent = !payments || !isPayment(attempt) || (await cleared(c, payments, attempt, isOwn, options))
     const send = (): Promise<Schemas['Request']> => post(c, text, signed, options)
-    const done = await (payments?.sending(attempt, intent !== undefined, send) ?? send())
+    const done = await (mayBeSent ? (payments?.sending(attempt, isOwn, send) ?? send()) : earlierSuccess(c, attempt, options.signal))
     turns.used(attempt)
     return done
   } catch (e) {
@@ -427,18 +424,25 @@ async function cleared(
   attempt: Attempt,
   isOwn: boolean,
   { signal, patience = 60_000 }: { signal?: AbortSignal; patience?: number },
-): Promise<void> {
-  if ((await payments.update()).some(a => a.id === attempt.id)) return
+): Promise<boolean> {
+  if ((await payments.update()).some(a => a.id === attempt.id)) return true
   const since = Date.now()
   for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
     const placed = await place(c, payments, attempt, signal)
     const held = placed === 'free' && isOwn && !(await isPlausible(c, payments, attempt, signal)) ? 'wait' : placed
-    // A message below an open nonce was prepared before that attempt, so it does not repeat it.
-    if (held === 'free' || held === 'gap' || held === 'far' || (held !== 'wait' && competes(held, attempt))) return
-    if (held === 'wait' ? Date.now() - since > patience : !c.link.turns.isTaken(held) || Date.now() - since > unsentWait)
-      throw new CofferError('BAD_NONCE', 'this request was not submitted, because its nonce cannot be confirmed: prepare it again')
+    if (held === 'free' || (typeof held === 'object' && competes(held, attempt))) return true
+    const inherited = typeof held === 'object' && c.link.turns.isTaken(held) // Another prepared payment may still close that record.
+    if (Date.now() - since >= (held === 'wait' ? patience : inherited ? unsentWait : 0)) return false
     await pause(wait, signal)
   }
+}
+
+/** Refuses a message that must not be sent, unless it was executed before. It is off the record then, but may be submitted again. */
+async function earlierSuccess(c: Coffer, { id, account }: Attempt, signal?: AbortSignal): Promise<Schemas['Request']> {
+  const path = `/v1/requests/${id}?account=${account}&wait=1s&consistency=linearizable`
+  const known = await found(ask<Schemas['Request']>(c, path, { signal }), 'UNKNOWN_REQUEST')
+  if (known?.phase === 'applied' && known.code === 'OK') return known
+  throw new CofferError('BAD_NONCE', 'this request was not submitted, because its nonce cannot be confirmed: prepare it again')
 }
 
 /** Makes the first node from an index on the preferred one, as soon as it is known to belong to the cluster. */
@@ -480,7 +484,7 @@ export async function post(
     at = (at + 1) % c.nodes.length
     try {
       const done = await postOnce(c, node, { text, ...signed }, signal)
-      c.link.seen = Math.max(c.link.seen, done.logIndex ?? 0)
+      noteWrite(c.link, done.logIndex)
       return done
     } catch (e) {
       if (!(e instanceof CofferError)) throw e

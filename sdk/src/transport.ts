@@ -13,6 +13,11 @@ export function noteVersion(link: Link, version: number | undefined): void {
   if (version && Number.isSafeInteger(version) && version > link.version) link.version = version
 }
 
+/** Makes later reads wait for a log index that a node has reported. */
+export function noteWrite(link: Link, logIndex: number | undefined): void {
+  if (logIndex && Number.isSafeInteger(logIndex) && logIndex > link.seen) link.seen = logIndex
+}
+
 export function pinOf(cluster: Schemas['Cluster']): Pin {
   if (!Array.isArray(cluster.keys) || !Array.isArray(cluster.chains))
     throw new CofferError('NO_ANSWER', 'a node did not identify its cluster')
@@ -178,8 +183,9 @@ export async function ask<T>(c: Coffer, path: string, call: Call = {}): Promise<
 }
 
 /** Calls the nodes in turn until one responds or returns an error that is not retryable. */
-async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
+async function askInTurn<T>(c: Coffer, path: string, call: Call, seen = c.link.seen): Promise<T> {
   const from = c.link.at
+  const awaited = new RegExp(`([?&]minIndex=)${seen}(?=&|$)`)
   let last: unknown
   for (let i = 0; i < c.nodes.length; i++) {
     const at = (from + i) % c.nodes.length
@@ -193,10 +199,26 @@ async function askInTurn<T>(c: Coffer, path: string, call: Call): Promise<T> {
       return converted
     } catch (e) {
       if (!(e instanceof CofferError && e.retryable)) throw e
+      if (e.code === 'TIMEOUT' && seen > 0 && awaited.test(path) && (await forgetFalseIndex(c.link, c.nodes[at]!, seen, call.signal)))
+        return askInTurn(
+          c,
+          path.replace(awaited, (_, name) => `${name}${c.link.seen}`),
+          call,
+          0,
+        )
       last = e
     }
   }
   throw last
+}
+
+/** Lowers `seen` if a linearizable read shows that the log has not reached it. Otherwise one false report would block every read. */
+async function forgetFalseIndex(link: Link, node: string, seen: number, signal?: AbortSignal): Promise<boolean> {
+  const head = fetchOnce<Schemas['Cluster']>(link, node, '/v1/cluster?consistency=linearizable&wait=2s', { signal })
+  const { asOf } = await head.catch(() => ({ asOf: seen }))
+  if (!Number.isSafeInteger(asOf) || asOf < 0 || asOf >= seen) return false
+  if (link.seen === seen) link.seen = asOf
+  return true
 }
 
 /** Resolves to undefined if the node reports the `unknown` code. */

@@ -157,14 +157,6 @@ const cases: Record<string, () => Promise<void>> = {
     assert.equal(await loans(), 1)
   },
 
-  async relayedGarbageWithKey() {
-    const form = new AbortController()
-    const text = (await prepare(c, loan('100'), form)).text.replace('Nonce: 1\n', 'Nonce: 1000000000\n')
-    form.abort()
-    await assert.rejects(submit(c, { text }, { scheme: 'eip191', signature: '00' }, { idempotencyKey: 'order', patience: 1 }))
-    await paysAtAnHonestNode()
-  },
-
   sameTerms: () => paysAll('200', '200'),
   otherTerms: () => paysAll('200', '300'),
 

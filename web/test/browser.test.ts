@@ -420,6 +420,26 @@ test('a withdrawal that a node falsely rejects is not made again, even after a r
   await done()
 })
 
+test('a withdrawal is not made again if the user goes back while its response is missing', async () => {
+  const { page, done } = await visit('#/account')
+  const review = async () => {
+    await page.getByRole('row', { name: 'USDT on Ethereum' }).getByRole('button', { name: 'Withdraw' }).click({ timeout: 60_000 })
+    await page.getByLabel('Amount to withdraw').fill('779')
+    await button(page, 'Review withdrawal').click()
+  }
+  const payout = new Promise<number>(resolve => {
+    void page.route('**/v1/requests?*', async route => resolve((await (await route.fetch()).json()).outflow))
+  })
+  await review()
+  await page.getByText('Would succeed.').waitFor({ timeout: 20_000 })
+  await button(page, 'Sign').click()
+  const expected = `#/payout/${await payout}`
+  await page.evaluate(() => location.assign('#/account'))
+  await review()
+  assert.equal(await page.getByRole('link', { name: 'its payout' }).getAttribute('href', { timeout: 30_000 }), expected)
+  await done()
+})
+
 test('a future nonce from a node is reached with a Cancel, and the withdrawal is then made', async () => {
   const { page, done } = await visit('#/account')
   await page.getByRole('row', { name: 'USDT on Ethereum' }).getByRole('button', { name: 'Withdraw' }).click({ timeout: 60_000 })

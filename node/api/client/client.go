@@ -106,19 +106,38 @@ func (c *Client) SawWrite(logIndex uint64) {
 
 // Get reads path into out, at least as fresh as the client's own writes.
 func (c *Client) Get(ctx context.Context, path string, query url.Values, out any) error {
-	q := url.Values{}
+	q, seen := url.Values{}, c.Seen()
 	if ctx.Value(linearizable{}) != nil { // It needs no log index, with which a node could silence the others.
 		q.Set("consistency", "linearizable")
-	} else if seen := c.Seen(); seen > 0 {
+	} else if seen > 0 {
 		q = url.Values{"minIndex": {strconv.FormatUint(seen, 10)}, "wait": {readWait.String()}}
 	}
-	maps.Copy(q, query)
-	query = q
-	if len(query) > 0 {
-		path += "?" + query.Encode()
+	waits := q.Has("minIndex") && !query.Has("minIndex")
+	target := path
+	if maps.Copy(q, query); len(q) > 0 {
+		target += "?" + q.Encode()
 	}
-	_, err := c.do(ctx, http.MethodGet, path, nil, out)
+	_, err := c.do(ctx, http.MethodGet, target, nil, out)
+	if waits && IsCode(err, "TIMEOUT") && c.forgetFalseIndex(ctx, seen) {
+		q.Set("minIndex", strconv.FormatUint(c.Seen(), 10))
+		_, err = c.do(ctx, http.MethodGet, path+"?"+q.Encode(), nil, out)
+	}
 	return err
+}
+
+// forgetFalseIndex lowers Seen if a linearizable read shows that the log has not reached it. Otherwise one false
+// report would make every later read time out.
+func (c *Client) forgetFalseIndex(ctx context.Context, seen uint64) bool {
+	var head Meta
+	if _, err := c.do(ctx, http.MethodGet, "/v1/cluster?consistency=linearizable&wait=2s", nil, &head); err != nil || head.AsOf >= seen {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.seen == seen {
+		c.seen = head.AsOf
+	}
+	return true
 }
 
 func (c *Client) post(ctx context.Context, path string, in, out any) (status int, err error) {

@@ -77,13 +77,15 @@ func TestUnderVersion6ALowNonceDoesNotEraseAnEarlierKey(t *testing.T) {
 	a.expectLoans(1)
 }
 
-// The repayment is prepared without a key, so its nonce has no bound. The key makes it a payment afterwards.
-func TestAKeyGivenAtSubmissionDoesNotBlockPayments(t *testing.T) {
+// The repayment is prepared without a key, so its nonce has no bound.
+func TestAKeyGivenOnlyAtSubmissionIsRefused(t *testing.T) {
 	a := newHostileAccount(t, ledger.NewestRules)
 	a.nodes.behave(conduct{Nonce: farAhead, Holds: true, Answer: "BAD_NONCE"}, nil)
 	g := orPanic(a.Grammar(t.Context()))
 	repay := orPanic(a.Prepare(t.Context(), address.Command{Action: address.ActionRepayFromSupply, Signer: a.signer.ID(), Pool: "btc", Amount: g.MaxAmount("btc")}))
-	_, _ = a.Submit(client.WithIdempotencyKey(t.Context(), "repayment"), a.signer, repay)
+	if _, err := a.Submit(client.WithIdempotencyKey(t.Context(), "repayment"), a.signer, repay); err == nil || len(a.nodes.messages()) > 0 {
+		t.Fatalf("the message was sent: %v", err)
+	}
 	a.paysAtAnHonestNode()
 }
 

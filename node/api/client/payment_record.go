@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -84,7 +85,7 @@ func (c *Client) KeepPayments(p *Payments) { c.payments = p }
 
 type keyInContext struct{}
 
-// WithIdempotencyKey names the request that is prepared and submitted with the returned context. Requests of one
+// WithIdempotencyKey names the request that is prepared with the returned context. Requests of one
 // account with the same key are executed at most once, even if a node falsely reports success, and a repetition
 // returns the first one's result. The key never leaves the client, which remembers the last 4,096.
 func WithIdempotencyKey(ctx context.Context, key string) context.Context {
@@ -273,36 +274,47 @@ func (p *Payments) certifiedNonce(account string, n uint64) uint64 {
 	return p.certified[account]
 }
 
-// errKeyConflict refuses a message that could be executed beside another one with its key, or count for two keys.
-var errKeyConflict = errors.New("it conflicts with another message that has an idempotency key: prepare the request again")
+// errOtherKey refuses a message that would seem to be protected by a key which had no say in its nonce.
+var errOtherKey = errors.New("nothing was sent, because the request was not prepared with this idempotency key: prepare it again with the key")
 
 // begin records a message before it is sent. The caller passes the result of sending it to end. A message that
 // is not the client's own is only relayed: anybody could have written it, with a nonce that would block the account.
+//
+// The record may have changed since a payment was prepared, so begin refuses it unless it still has the right nonce.
 func (p *Payments) begin(ctx context.Context, next record, own bool) (end func(error), err error) {
 	if !next.tracked() {
 		return func(error) {}, nil
 	}
-	var conflict error
+	var refusal error
 	var concurrent bool // A message that was open before is no concurrent payment.
 	err = p.update(ctx, func(list []record) []record {
-		same := slices.IndexFunc(list, func(r record) bool { return r.id == next.id })
-		moved := slices.ContainsFunc(list, func(r record) bool { return r.repeats(&next) && !r.competes(&next) })
-		if next.Key != "" && (moved || same >= 0 && list[same].Key != next.Key) {
-			conflict = errKeyConflict
+		key, same := next.Key, slices.IndexFunc(list, func(r record) bool { return r.id == next.id })
+		if same >= 0 {
+			key = list[same].Key
 		}
-		if same >= 0 || conflict != nil || !own && next.Key == "" {
-			return list
+		switch held, given := p.holding(list, &next, next.nonce), next.intent.in(ctx).Key; {
+		case given != "" && given != key:
+			refusal = errOtherKey
+		case same >= 0 || !own:
+		case next.isPayment() && len(held) > 0 && !held[0].competes(&next):
+			refusal = &Problem{Status: http.StatusConflict, Code: "BAD_NONCE", RequestID: next.id,
+				Detail: "this request was not submitted, because an earlier payment with another nonce is still open: prepare it again"}
+		default:
+			concurrent = true
+			p.setPosting(&next, true)
+			return p.add(list, next)
 		}
-		concurrent = true
-		p.setPosting(&next, true)
-		return p.add(list, next)
+		return list
 	})
+	if refusal != nil {
+		return nil, refusal
+	}
 	release := func() {
 		if concurrent {
 			p.setPosting(&next, false)
 		}
 	}
-	if err = errors.Join(err, conflict); err != nil {
+	if err != nil {
 		release()
 		return nil, fmt.Errorf("nothing was sent, because the signed request could not be recorded: %w", err)
 	}
@@ -372,7 +384,7 @@ func (p *Payments) answer(ctx context.Context, id string, result error) {
 // payment with other terms than next, because its own caller may still repeat it.
 func reported(list []record, done, next *record) []record {
 	for i, r := range list {
-		if r.competes(done) && (r.repeats(done) || r.Outcome != nil) {
+		if r.competes(done) && (r.repeats(done) || r.Outcome != nil && done.Outcome != nil) {
 			list[i].Reported = true
 		}
 	}

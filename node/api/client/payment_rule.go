@@ -189,51 +189,72 @@ func (a *Action) become(r *record) error {
 	return nil
 }
 
-// attemptsBefore returns the recorded messages that hold the nonce which next must take. That is the nonce of an
-// earlier attempt at the same payment. Without one, next may be any open payment with changed terms, so it gets the
-// highest open nonce, once the lower ones are settled.
+// attemptsBefore is Payments.holding, after it has tried to settle the payments whose results are about to leave the row.
 func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64) (attempts []record, err error) {
 	var aging bool
 	read := func(list []record) []record {
-		var own, open []record
-		for _, r := range list {
-			if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
-				continue
-			}
-			aging = aging || r.isPayment() && r.Outcome == nil && !opensLoan(r.action) && r.nonce+storedResults/2 <= next.nonce
-			concurrent := c.payments.isPosting(r.id)
-			if r.repeats(next) && (!concurrent || r.Key != "") {
-				own = append(own, r)
-			} else if next.isPayment() && r.isPayment() && !r.Reported && !concurrent && (r.Key == "" || next.Key == "") {
-				open = append(open, r)
-			}
-		}
-		byNonce := func(x, y record) int { return cmp.Compare(x.nonce, y.nonce) }
-		var held record
-		switch settled := slices.IndexFunc(open, func(r record) bool { return r.Outcome != nil }); {
-		case len(own) > 0:
-			held = slices.MinFunc(own, byNonce)
-		case settled >= 0:
-			held = open[settled]
-		case len(open) == 0:
-		case opensLoan(next.action) || slices.MinFunc(open, byNonce).nonce < next.nonce:
-			held = slices.MinFunc(open, byNonce)
-		default:
-			held = slices.MaxFunc(open, byNonce)
-		}
-		attempts = slices.DeleteFunc(append(own, open...), func(r record) bool { return !r.competes(&held) })
+		aging = slices.ContainsFunc(list, func(r record) bool {
+			return r.series == next.series && r.isPayment() && r.Outcome == nil && !opensLoan(r.action) && r.nonce+storedResults/2 <= next.nonce
+		})
+		attempts = c.payments.holding(list, next, least)
 		return list
 	}
 	if err := c.payments.update(ctx, read); err != nil || !aging {
 		return attempts, err
 	}
-	// A result is about to leave the row, so this may be the last chance to prove it.
 	brief, cancel := context.WithTimeout(ctx, stragglerWait)
 	defer cancel()
 	if err := c.settle(ctx, next.account, c.certifiedRow(brief, next.account)); err != nil {
 		return nil, err
 	}
 	return attempts, c.payments.update(ctx, read)
+}
+
+// holding returns the recorded messages that hold the nonce which next must take. That is the nonce of an earlier
+// attempt at the same payment. Without one, next may be any open payment with changed terms, so it gets the highest
+// open nonce, once the lower ones are settled.
+func (p *Payments) holding(list []record, next *record, least uint64) []record {
+	var own, open []record
+	for _, r := range list {
+		if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
+			continue
+		}
+		concurrent := p.isPosting(r.id)
+		if r.repeats(next) && (!concurrent || r.Key != "") {
+			own = append(own, r)
+		} else if next.isPayment() && r.isPayment() && !r.Reported && !concurrent && (r.Key == "" || next.Key == "") {
+			open = append(open, r)
+		}
+	}
+	byNonce := func(x, y record) int { return cmp.Compare(x.nonce, y.nonce) }
+	var held record
+	switch settled := slices.IndexFunc(open, func(r record) bool { return r.Outcome != nil }); {
+	case len(own) > 0:
+		held = slices.MinFunc(own, byNonce)
+	case settled >= 0:
+		held = open[settled]
+	case len(open) == 0:
+	case opensLoan(next.action) || slices.MinFunc(open, byNonce).nonce < next.nonce:
+		held = slices.MinFunc(open, byNonce)
+	default:
+		held = slices.MaxFunc(open, byNonce)
+	}
+	return slices.DeleteFunc(append(own, open...), func(r record) bool { return !r.competes(&held) })
+}
+
+// settleBefore tries briefly to close the records that keep next from being sent.
+func (c *Client) settleBefore(ctx context.Context, next *record) error {
+	return untilCertified(ctx, briefProofWait, func() error {
+		attempts, err := c.attemptsBefore(ctx, next, next.nonce)
+		if err != nil || len(attempts) == 0 {
+			return err
+		}
+		cl, err := c.Cluster(ctx)
+		if err == nil {
+			_, _, err = c.outcomeOf(ctx, cl, attempts, next)
+		}
+		return err
+	})
 }
 
 // outcomeOf finds out what became of the messages with one nonce. It returns the one that was or may have been

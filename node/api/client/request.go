@@ -447,13 +447,18 @@ func (c *Client) recorded(ctx context.Context, s Submission, send func(context.C
 	asked, prepared := c.payments.intentOf(TextID(s.Text))
 	from := cmp.Or(s.origin, &origin{payments: c.payments, intent: asked, own: prepared})
 	s.origin = nil
-	next := newRecord(s, from.intent.in(ctx))
-	if next.Key != from.intent.Key && next.tracked() { // The key has only now made it a payment.
-		if err := untilCertified(ctx, briefProofWait, func() error { return c.checkFreshNonce(ctx, new(Cluster), &next) }); err != nil {
-			return nil, fmt.Errorf("nothing was sent, because the request's nonce cannot be confirmed: %w", err)
+	next := newRecord(s, from.intent)
+	end, err := from.payments.begin(ctx, next, from.own)
+	if IsCode(err, "BAD_NONCE") && from.payments == c.payments && c.settleBefore(ctx, &next) == nil {
+		end, err = from.payments.begin(ctx, next, from.own)
+	}
+	if IsCode(err, "BAD_NONCE") { // A message that has succeeded is off the record, but may be submitted again.
+		r, query := new(Request), url.Values{"account": {next.account}, "wait": {"1s"}}
+		if c.Get(context.WithValue(ctx, linearizable{}, true), "/v1/requests/"+next.id, query, r) == nil && r.succeeded() {
+			r.Account = next.account
+			return r, nil
 		}
 	}
-	end, err := from.payments.begin(ctx, next, from.own)
 	if err != nil {
 		return nil, err
 	}

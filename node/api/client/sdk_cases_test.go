@@ -21,7 +21,7 @@ func TestSDKOnTheLedger(t *testing.T) {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
 	for _, name := range []string{
-		"openAccountKeepsKeyBeforeVersion6", "openAccountKeepsRecordBeforeVersion6", "relayedGarbageWithKey",
+		"openAccountKeepsKeyBeforeVersion6", "openAccountKeepsRecordBeforeVersion6",
 		"farNonceThroughAfter", "oldMessageBeforeVersion6", "adoptedPayment", "oldNonce",
 		"farNonceAfterRepayment", "farNonceBeforeVersion6", "relayedGarbage", "resentSuccess", "oldResult",
 		"sameTerms", "otherTerms", "followingRetry", "retryWithoutItsTurn", "badSignature", "withdrawMax", "silentNode",
