@@ -16,6 +16,8 @@ export interface Intent {
   key?: string | undefined
   /** The amount as it was given, if the message has another: 'max', or the amount to which the fee was added. */
   amount?: string | undefined
+  /** It was meant to follow another message of this client, which therefore does not repeat it. */
+  follows?: boolean | undefined
 }
 
 export type Outcome = NonNullable<CofferError['result']>
@@ -103,7 +105,7 @@ function parse(stored: string): Attempt[] {
   }
 }
 
-const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'reported', 'crowded', 'outcome']
+const storedFields: (keyof Stored)[] = ['text', 'key', 'amount', 'follows', 'reported', 'crowded', 'outcome']
 
 export class Payments {
   /** The IDs of the messages whose first submission has not ended yet. */

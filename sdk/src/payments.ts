@@ -46,19 +46,20 @@ export async function dueNonce(c: Coffer, account: string, signal?: AbortSignal)
 /**
  * Decides the nonce of `next`, which has the one that the nodes report as due. The result is the earlier attempt whose nonce it
  * must take, 'free' if it needs none, 'gap' or 'far' if that nonce is not due yet, or 'wait' if no node proves yet what the
- * rule needs to know.
+ * rule needs to know. `isOther` names the records that are known to be other payments.
  */
 export async function place(
   c: Coffer,
   payments: Payments,
   next: Attempt,
   signal?: AbortSignal,
+  isOther: (a: Attempt) => boolean = () => false,
 ): Promise<Attempt | 'free' | 'gap' | 'far' | 'wait'> {
   const aging = (a: Attempt): boolean =>
     a.series === next.series && isPayment(a) && !a.outcome && !opensLoan(a.action) && a.nonce + storedResults / 2n <= next.nonce
   if ((await payments.update()).some(aging)) await settle(c, payments, next.account, within(agingMillis, signal)).catch(() => undefined)
   for (;;) {
-    const attempts = attemptsBefore(await payments.update(), payments.posting, next)
+    const attempts = attemptsBefore(await payments.update(), a => payments.posting.has(a.id) || isOther(a), next)
     const [held] = attempts
     if (!held) return 'free'
     const verdict = await outcomeOf(c, payments, attempts, next, signal)
@@ -76,10 +77,10 @@ export async function place(
  * payment. Without one, `next` may be any open payment with changed terms, so it gets the highest open nonce, once the lower ones
  * are settled.
  */
-function attemptsBefore(list: Attempt[], posting: Set<string>, next: Attempt): Attempt[] {
+function attemptsBefore(list: Attempt[], concurrent: (a: Attempt) => boolean, next: Attempt): Attempt[] {
   const series = list.filter(a => a.series === next.series).sort((a, b) => Number(a.nonce - b.nonce))
-  const own = series.filter(a => repeats(a, next) && (a.key || !posting.has(a.id)))
-  const binds = (a: Attempt): boolean => isPayment(next) && isPayment(a) && !a.reported && !posting.has(a.id) && !(a.key && next.key)
+  const own = series.filter(a => repeats(a, next) && (a.key || !concurrent(a)))
+  const binds = (a: Attempt): boolean => isPayment(next) && isPayment(a) && !a.reported && !concurrent(a) && !(a.key && next.key)
   const open = series.filter(a => !own.includes(a) && binds(a))
   const held = own[0] ?? open.find(a => a.outcome) ?? open.find(a => opensLoan(a.action) || a.nonce < next.nonce) ?? open.at(-1)
   return held ? [...own, ...open].filter(a => competes(a, held)) : []
@@ -102,7 +103,10 @@ async function outcomeOf(c: Coffer, payments: Payments, attempts: Attempt[], nex
   const due = opensLoan(held.action) ? ((await found(dueNonce(c, held.account, signal))) ?? 0n) : next.nonce
   if (due <= held.nonce) return 'unused'
   if (isPayment(next) && (await settle(c, payments, held.account, signal)) > held.nonce) return 'closed'
-  return isPayment(next) && prompt ? 'wait' : believeNodes(c, payments, attempts, due, signal)
+  if (isPayment(next) && prompt) return 'wait'
+  // A message that is about to be sent may be ahead of the account, so its own nonce is no evidence.
+  const reached = isPayment(next) ? await dueNonce(c, held.account, signal) : due
+  return reached > held.nonce ? believeNodes(c, payments, attempts, reached, signal) : 'wait'
 }
 
 /**

@@ -163,6 +163,7 @@ async function compose(
     text = render(c.grammar, command)
   }
   turn.text = textId(text)
+  if (turn.behind) intent.follows = true
   payments?.notePrepared(turn.text, intent)
   const warning = payeeWarning(c, rest)
   return { text, id: turn.text, command, turn, intent, ...(warning && { warning }) }
@@ -366,7 +367,7 @@ export async function submit(
   const { payments, turns } = c.link
   const turn = turns.of(textId(text))
   const intent = prepared.intent ?? payments?.prepared.get(textId(text))
-  const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key })
+  const attempt = attemptOf({ text, amount: intent?.amount, key: intent?.key, follows: intent?.follows })
   if (turn) await reached(c, turn, options)
   try {
     const isOwn = intent !== undefined
@@ -428,7 +429,7 @@ async function cleared(
   if ((await payments.update()).some(a => a.id === attempt.id)) return true
   const since = Date.now()
   for (let wait = 250; ; wait = Math.min(2 * wait, 1000)) {
-    const placed = await place(c, payments, attempt, signal)
+    const placed = await place(c, payments, attempt, signal, a => Boolean(a.follows) && a.nonce > attempt.nonce)
     const held = placed === 'free' && isOwn && !(await isPlausible(c, payments, attempt, signal)) ? 'wait' : placed
     if (held === 'free' || (typeof held === 'object' && competes(held, attempt))) return true
     const inherited = typeof held === 'object' && c.link.turns.isTaken(held) // Another prepared payment may still close that record.

@@ -20,7 +20,9 @@ const to = '0x71C7656EC7ab88b098defB751B7401B5f6d8976F'
 const loan = (amount: string): Ask => ({ action: 'Borrow', signer, pool: 'usdt.eth', amount, to, maxFee: '5' })
 const account = accountOf(c, signer)
 const real = fetch
-const loans = async () => ((await (await real(`${nodes[0]}/v1/accounts/${account}/outflows`)).json()) as { outflows: [] }).outflows.length
+const payouts = async () =>
+  ((await (await real(`${nodes[0]}/v1/accounts/${account}/outflows`)).json()) as { outflows: { gross: string }[] }).outflows
+const loans = async () => (await payouts()).length
 await send({ action: 'Open account', signer })
 await fetch(`${nodes[0]}/fund?id=${account}`)
 
@@ -98,6 +100,35 @@ const cases: Record<string, () => Promise<void>> = {
     shift = 0
     await send(loan('99')).catch(() => undefined)
     assert.equal(await loans(), 1)
+  },
+
+  /** A proxy times out, and forwards the message late. The signal with which the second was prepared has run out. */
+  async ownNonceBeforeVersion6() {
+    const deadline = new AbortController()
+    const first = await prepare(c, loan('100'), { idempotencyKey: 'invoice' })
+    const second = await prepare(c, loan('200'), deadline)
+    deadline.abort()
+    let late = async (): Promise<unknown> => undefined
+    onPost = async deliver => {
+      late = deliver
+      return new Response('Gateway Timeout', { status: 504 })
+    }
+    await assert.rejects(finish(c, first, { patience: 0 }), { code: 'NO_ANSWER' })
+    await finish(c, second, { patience: 0 }).catch(() => undefined)
+    await late()
+    await finish(c, second).catch(() => undefined)
+    await send(loan('100'), 'invoice').catch(() => undefined)
+    assert.equal((await payouts()).filter(o => o.gross === '100000000').length, 1)
+  },
+
+  /** Two prepared messages are submitted after a reload, the later one first. */
+  async outOfOrder() {
+    const [first, second] = [await prepare(c, loan('100')), await prepare(c, loan('200'))]
+    const reloaded = await tab()
+    await assert.rejects(finish(reloaded, second, { patience: 0 }), { code: 'BAD_NONCE' })
+    await finish(reloaded, first)
+    await finish(reloaded, second)
+    assert.equal(await loans(), 2)
   },
 }
 await cases[name]!().catch(e => {

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxFinished bounds the records that hold no nonce any more, which are mostly those of idempotency keys.
+	// maxFinished bounds the records that hold no nonce for other payments, which are mostly those of idempotency keys.
 	maxFinished = 4096
 	// maxPrepared bounds the prepared messages that are recognized by their text alone.
 	maxPrepared = 4096
@@ -99,6 +99,8 @@ type intent struct {
 	TypedMax bool `json:"typedMax,omitempty"`
 	// PayeeAmount is the amount to which the fee was added. The sum changes with the fee quote.
 	PayeeAmount string `json:"payeeAmount,omitempty"`
+
+	leastLoan uint64 // The caller of a loan's opening excludes lower nonces.
 }
 
 func (i intent) in(ctx context.Context) intent {
@@ -117,6 +119,8 @@ type record struct {
 	Reported bool `json:"reported,omitempty"`
 	// Crowded is true if older messages with this nonce were dropped because of maxAttempts.
 	Crowded bool `json:"crowded,omitempty"`
+	// Relayed is true if this client did not choose the nonce. Anybody could have, so it binds only the message's key.
+	Relayed bool `json:"relayed,omitempty"`
 	// Outcome is the certified execution. Its Code is empty if the result had left the account's row.
 	Outcome *Request `json:"outcome,omitempty"`
 
@@ -277,11 +281,11 @@ func (p *Payments) certifiedNonce(account string, n uint64) uint64 {
 // errOtherKey refuses a message that would seem to be protected by a key which had no say in its nonce.
 var errOtherKey = errors.New("nothing was sent, because the request was not prepared with this idempotency key: prepare it again with the key")
 
-// begin records a message before it is sent. The caller passes the result of sending it to end. A message that
-// is not the client's own is only relayed: anybody could have written it, with a nonce that would block the account.
+// begin records a message before it is sent. The caller passes the result of sending it to end. A relayed
+// message is recorded only if it has a key.
 //
 // The record may have changed since a payment was prepared, so begin refuses it unless it still has the right nonce.
-func (p *Payments) begin(ctx context.Context, next record, own bool) (end func(error), err error) {
+func (p *Payments) begin(ctx context.Context, next record) (end func(error), err error) {
 	if !next.tracked() {
 		return func(error) {}, nil
 	}
@@ -292,10 +296,10 @@ func (p *Payments) begin(ctx context.Context, next record, own bool) (end func(e
 		if same >= 0 {
 			key = list[same].Key
 		}
-		switch held, given := p.holding(list, &next, next.nonce), next.intent.in(ctx).Key; {
+		switch held, given := p.holding(list, &next), next.intent.in(ctx).Key; {
 		case given != "" && given != key:
 			refusal = errOtherKey
-		case same >= 0 || !own:
+		case same >= 0 || next.Relayed && key == "":
 		case next.isPayment() && len(held) > 0 && !held[0].competes(&next):
 			refusal = &Problem{Status: http.StatusConflict, Code: "BAD_NONCE", RequestID: next.id,
 				Detail: "this request was not submitted, because an earlier payment with another nonce is still open: prepare it again"}
@@ -332,7 +336,7 @@ func (p *Payments) add(list []record, next record) []record {
 		switch {
 		case r.series == next.series && r.nonce < next.nonce && !r.isPayment() && !p.isPosting(r.id):
 			continue
-		case r.Reported:
+		case r.Reported || r.Relayed:
 			if finished++; finished >= maxFinished {
 				continue
 			}

@@ -101,24 +101,25 @@ func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent)
 			return err
 		}
 		a.intent = asked.in(ctx)
-		return c.place(ctx, cl, &a, cmd.Nonce)
+		a.intent.leastLoan = cmd.Nonce
+		return c.place(ctx, cl, &a)
 	})
 	if err != nil {
 		return Action{}, err
 	}
+	a.placed = a.Command.Nonce
 	c.payments.notePrepared(a)
 	_, err = a.grammar.Parse(a.Text)
 	return a, err
 }
 
-// place changes a composed action, which has the nonce that the node reports, according to the record. A loan's
-// caller can exclude the nonces below least.
-func (c *Client) place(ctx context.Context, cl *Cluster, a *Action, least uint64) error {
+// place changes a composed action, which has the nonce that the node reports, according to the record.
+func (c *Client) place(ctx context.Context, cl *Cluster, a *Action) error {
 	next := newRecord(Submission{Text: a.Text}, a.intent)
 	if !next.tracked() {
 		return nil
 	}
-	attempts, err := c.attemptsBefore(ctx, &next, least)
+	attempts, err := c.attemptsBefore(ctx, &next)
 	if err != nil {
 		return err
 	}
@@ -190,13 +191,13 @@ func (a *Action) become(r *record) error {
 }
 
 // attemptsBefore is Payments.holding, after it has tried to settle the payments whose results are about to leave the row.
-func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64) (attempts []record, err error) {
+func (c *Client) attemptsBefore(ctx context.Context, next *record) (attempts []record, err error) {
 	var aging bool
 	read := func(list []record) []record {
 		aging = slices.ContainsFunc(list, func(r record) bool {
 			return r.series == next.series && r.isPayment() && r.Outcome == nil && !opensLoan(r.action) && r.nonce+storedResults/2 <= next.nonce
 		})
-		attempts = c.payments.holding(list, next, least)
+		attempts = c.payments.holding(list, next)
 		return list
 	}
 	if err := c.payments.update(ctx, read); err != nil || !aging {
@@ -213,13 +214,16 @@ func (c *Client) attemptsBefore(ctx context.Context, next *record, least uint64)
 // holding returns the recorded messages that hold the nonce which next must take. That is the nonce of an earlier
 // attempt at the same payment. Without one, next may be any open payment with changed terms, so it gets the highest
 // open nonce, once the lower ones are settled.
-func (p *Payments) holding(list []record, next *record, least uint64) []record {
+func (p *Payments) holding(list []record, next *record) []record {
 	var own, open []record
 	for _, r := range list {
-		if r.series != next.series || opensLoan(r.action) && r.nonce < least && r.Key == "" {
+		if r.series != next.series || opensLoan(r.action) && r.nonce < next.leastLoan && r.Key == "" {
 			continue
 		}
 		concurrent := p.isPosting(r.id)
+		if (r.Relayed || next.Relayed) && !r.repeats(next) {
+			continue
+		}
 		if r.repeats(next) && (!concurrent || r.Key != "") {
 			own = append(own, r)
 		} else if next.isPayment() && r.isPayment() && !r.Reported && !concurrent && (r.Key == "" || next.Key == "") {
@@ -240,21 +244,6 @@ func (p *Payments) holding(list []record, next *record, least uint64) []record {
 		held = slices.MaxFunc(open, byNonce)
 	}
 	return slices.DeleteFunc(append(own, open...), func(r record) bool { return !r.competes(&held) })
-}
-
-// settleBefore tries briefly to close the records that keep next from being sent.
-func (c *Client) settleBefore(ctx context.Context, next *record) error {
-	return untilCertified(ctx, briefProofWait, func() error {
-		attempts, err := c.attemptsBefore(ctx, next, next.nonce)
-		if err != nil || len(attempts) == 0 {
-			return err
-		}
-		cl, err := c.Cluster(ctx)
-		if err == nil {
-			_, _, err = c.outcomeOf(ctx, cl, attempts, next)
-		}
-		return err
-	})
 }
 
 // outcomeOf finds out what became of the messages with one nonce. It returns the one that was or may have been

@@ -98,9 +98,7 @@ func TestAMessageWithAFalseNonceDoesNotRepeatAnExecutedPayment(t *testing.T) {
 // A program numbers its messages itself. A real rejection of the first must not block the second.
 func TestAMessagePreparedEarlierFollowsAProvenRejection(t *testing.T) {
 	a := newHostileAccount(t, ledger.NewestRules)
-	second := orPanic(a.PreparePayout(t.Context(), address.ActionBorrow, a.signer.ID(), a.id, smallLoan))
-	second.Command.Nonce++
-	second.Text = orPanic(a.Grammar(t.Context())).Render(&second.Command)
+	second := a.following()
 	if _, err := a.borrow(conduct{}, 1_000_000); err == nil {
 		t.Fatal("the loan was granted")
 	}
@@ -113,10 +111,17 @@ func TestSDKRepetitions(t *testing.T) {
 	if os.Getenv("COFFER_SDK") == "" {
 		t.Skip("build the SDK and set COFFER_SDK=1, as web/check.sh does")
 	}
-	for _, name := range []string{"backWhileSubmitting", "falseLogIndex", "unreadableLogIndex", "olderTab", "otherSuccess"} {
+	for _, name := range []string{
+		"backWhileSubmitting", "falseLogIndex", "unreadableLogIndex", "olderTab", "otherSuccess",
+		"ownNonceBeforeVersion6", "outOfOrder",
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cluster := apitest.NewWithKeys(t)
+			cluster := apitest.NewWithKeys(t, func(g *ledger.Genesis) {
+				if strings.HasSuffix(name, "BeforeVersion6") {
+					g.Version = 5
+				}
+			})
 			net := exampleNetwork{httptest.NewServer(api.New(cluster, api.Config{})), cluster}
 			defer net.Close()
 			lender, _, _ := net.fundedAccount("usdt.eth", 30_000_000_000)

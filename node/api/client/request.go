@@ -35,6 +35,7 @@ type Action struct {
 	grammar *address.Grammar // that rendered it
 	longest bool             // it is a result of WithLongestExpiry
 	intent  intent
+	placed  uint64  // the nonce that the client chose
 	earlier *record // see Repeats
 }
 
@@ -414,7 +415,7 @@ func (c *Client) SubmitCosigned(ctx context.Context, s, co Signer, a Action) (*R
 // Sign has the wallets sign a, for SubmitText. Keep what it returns until the result is
 // known: only the same text counts once.
 func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
-	from := &origin{payments: c.payments, intent: a.intent, own: true, earlier: a.earlier}
+	from := &origin{payments: c.payments, intent: a.intent, own: a.Command.Nonce == a.placed, earlier: a.earlier}
 	if a.earlier != nil {
 		out := a.earlier.Submission
 		out.origin = from
@@ -438,7 +439,7 @@ func (c *Client) Sign(s, co Signer, a Action) (Submission, error) {
 type origin struct {
 	payments *Payments
 	intent   intent
-	own      bool    // a client has prepared it
+	own      bool    // a client has chosen its nonce
 	earlier  *record // see Action.Repeats
 }
 
@@ -448,10 +449,10 @@ func (c *Client) recorded(ctx context.Context, s Submission, send func(context.C
 	from := cmp.Or(s.origin, &origin{payments: c.payments, intent: asked, own: prepared})
 	s.origin = nil
 	next := newRecord(s, from.intent)
-	end, err := from.payments.begin(ctx, next, from.own)
-	if IsCode(err, "BAD_NONCE") && from.payments == c.payments && c.settleBefore(ctx, &next) == nil {
-		end, err = from.payments.begin(ctx, next, from.own)
+	if next.Relayed = !from.own; next.Relayed {
+		next.intent = next.in(ctx)
 	}
+	end, err := from.payments.begin(ctx, next)
 	if IsCode(err, "BAD_NONCE") { // A message that has succeeded is off the record, but may be submitted again.
 		r, query := new(Request), url.Values{"account": {next.account}, "wait": {"1s"}}
 		if c.Get(context.WithValue(ctx, linearizable{}, true), "/v1/requests/"+next.id, query, r) == nil && r.succeeded() {
