@@ -38,6 +38,8 @@ export interface Attempt extends Stored {
   action: string
   account: string
   nonce: bigint
+  /** In Unix milliseconds. */
+  expires: number
   /** The cluster, and the account or else the signer whose nonces the message uses. */
   series: string
   /** The lines that are not renewed for each attempt. */
@@ -65,6 +67,7 @@ export function attemptOf(stored: Stored): Attempt {
     action,
     account,
     nonce: BigInt(/^\d+$/.exec(line('Nonce'))?.[0] ?? 0), // A node rejects a malformed text.
+    expires: Date.parse(line('Expires')),
     series: `${line('Cluster')} ${opensLoan(action) ? `${action} ${line('Signer')}` : account}`,
     terms: amount ? terms.replace(/\nAmount: .*/, () => `\nAsked: ${amount}`) : terms,
   }

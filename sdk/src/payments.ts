@@ -16,6 +16,8 @@ type Get = <T>(path: string) => Promise<T>
 
 /** The number of results in an account's row. */
 const storedResults = 16n
+/** The longest life of a message. An unfunded loan is kept for longer. */
+const maxLifetimeMillis = 24 * 3600_000
 /** How long the other nodes may take to confirm a nonce. */
 const nonceMillis = 3000
 /** How long a request waits for the proof of results that are about to leave the row. It includes the wait for a silent node. */
@@ -165,7 +167,7 @@ async function settle(c: Coffer, payments: Payments, account: string, signal?: A
   await payments.update(list =>
     list.flatMap(a => {
       if (a.account !== account || a.outcome || a.nonce >= row.nonce) return a
-      const outcome = outcomeIn(row, a)
+      const outcome = outcomeIn(row, a, list)
       return outcome ? { ...a, outcome } : []
     }),
   )
@@ -173,13 +175,15 @@ async function settle(c: Coffer, payments: Payments, account: string, signal?: A
 }
 
 /** Reads a message's result from a row whose nonce is higher. It is undefined if the message can never have been executed. */
-function outcomeIn({ results }: Row, a: Attempt): Attempt['outcome'] {
+function outcomeIn({ results, opened }: Row, a: Attempt, list: Attempt[]): Attempt['outcome'] {
   const result = results.find(r => r.nonce === a.nonce)
   // If the row has room for more results, the account was pruned in between, so it never had funds.
   if (!result) return results.length < storedResults ? undefined : 'unknown'
   if (result.code !== 'OK') return undefined
   if (result.id === a.id) return executed(a, result.logIndex, result.outflow)
-  return a.crowded ? 'unknown' : undefined
+  // The row may be that of an earlier loan, which was pruned and left its ID to this one.
+  if (opensLoan(a.action) && a.expires > opened + maxLifetimeMillis) return 'unknown'
+  return a.crowded && !list.some(({ id }) => id === result.id) ? 'unknown' : undefined
 }
 
 /** Tells the caller of `next` that an earlier message was or may have been executed. */

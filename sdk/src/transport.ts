@@ -198,8 +198,11 @@ async function askInTurn<T>(c: Coffer, path: string, call: Call, seen = c.link.s
       c.link.at = at
       return converted
     } catch (e) {
+      const waited = seen > 0 && awaited.test(path)
+      // The caller's deadline can be shorter than the node's wait.
+      if (waited && call.signal?.aborted && call.signal.reason?.name === 'TimeoutError') void forgetFalseIndex(c.link, c.nodes[at]!, seen)
       if (!(e instanceof CofferError && e.retryable)) throw e
-      if (e.code === 'TIMEOUT' && seen > 0 && awaited.test(path) && (await forgetFalseIndex(c.link, c.nodes[at]!, seen, call.signal)))
+      if (e.code === 'TIMEOUT' && waited && (await forgetFalseIndex(c.link, c.nodes[at]!, seen, call.signal)))
         return askInTurn(
           c,
           path.replace(awaited, (_, name) => `${name}${c.link.seen}`),

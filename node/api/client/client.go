@@ -121,6 +121,8 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, out any
 	if waits && IsCode(err, "TIMEOUT") && c.forgetFalseIndex(ctx, seen) {
 		q.Set("minIndex", strconv.FormatUint(c.Seen(), 10))
 		_, err = c.do(ctx, http.MethodGet, path+"?"+q.Encode(), nil, out)
+	} else if waits && errors.Is(err, context.DeadlineExceeded) { // The caller's deadline is shorter than the node's wait.
+		go c.forgetFalseIndex(context.WithoutCancel(ctx), seen)
 	}
 	return err
 }

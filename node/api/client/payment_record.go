@@ -132,6 +132,7 @@ type record struct {
 type message struct {
 	id, action, account string
 	nonce               uint64
+	expires             time.Time
 	unsigned            bool
 	series              string // the cluster, and the account or else the signer whose nonces the message uses
 	terms               string // the lines that are not renewed for each attempt
@@ -155,6 +156,7 @@ func newRecord(s Submission, i intent) record {
 	}
 	r.id, r.action, r.account, r.unsigned = TextID(s.Text), line["Action"], line["Account"], line["Salt"] != ""
 	r.nonce, _ = strconv.ParseUint(line["Nonce"], 10, 64) // A node rejects a malformed text.
+	r.expires, _ = time.Parse(time.RFC3339, line["Expires"])
 	if r.series = line["Cluster"] + " " + r.account; opensLoan(r.action) {
 		r.series = line["Cluster"] + " " + r.action + " " + line["Signer"]
 	}

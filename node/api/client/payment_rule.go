@@ -362,7 +362,7 @@ func (c *Client) settle(ctx context.Context, account string, row ledger.Account)
 		for _, r := range list {
 			if r.account != account || r.Outcome != nil || r.nonce >= row.Nonce {
 				kept = append(kept, r)
-			} else if r.Outcome = r.outcomeIn(row); r.Outcome != nil {
+			} else if r.Outcome = r.outcomeIn(row, list); r.Outcome != nil {
 				r.Submission = Submission{Text: r.Text}
 				kept = append(kept, r)
 			}
@@ -373,7 +373,7 @@ func (c *Client) settle(ctx context.Context, account string, row ledger.Account)
 
 // outcomeIn reads the message's result from a row whose nonce is higher. It is nil if the message can never have been
 // executed, and has no code if the row cannot tell.
-func (r *record) outcomeIn(row ledger.Account) *Request {
+func (r *record) outcomeIn(row ledger.Account, list []record) *Request {
 	i := slices.IndexFunc(row.Results, func(s ledger.Stored) bool { return s.Nonce == r.nonce })
 	switch {
 	case i < 0 && len(row.Results) < storedResults: // The account was pruned in between, so it never had funds.
@@ -385,7 +385,9 @@ func (r *record) outcomeIn(row ledger.Account) *Request {
 	case hex.EncodeToString(row.Results[i].Text[:]) == r.id:
 		s := row.Results[i]
 		return &Request{ID: r.id, Account: r.account, Nonce: r.nonce, Phase: "applied", Code: string(s.Code), LogIndex: s.Height, Outflow: s.Outflow}
-	case r.Crowded:
+	case opensLoan(r.action) && r.expires.Unix() > int64(row.Opened/1000)+maxLifetimeSeconds:
+		return &Request{} // The row may be that of an earlier loan, which was pruned and left its ID to this one.
+	case r.Crowded && !slices.ContainsFunc(list, func(o record) bool { return o.id == hex.EncodeToString(row.Results[i].Text[:]) }):
 		return &Request{}
 	}
 	return nil

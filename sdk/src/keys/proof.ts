@@ -34,6 +34,8 @@ export interface Row {
   nonce: bigint
   /** The results of the latest requests. `id` is the SHA-256 of the message, in hex. */
   results: { nonce: bigint; id: string; code: string; logIndex: number; outflow: number }[]
+  /** When the account was opened, in Unix milliseconds of ledger time. */
+  opened: number
   /** The log index of the state. */
   rootHeight: number
   /** The epoch whose members certified the state, and the number of dishonest members that it tolerates. */
@@ -175,8 +177,8 @@ function leaf(account: string, packed: Uint8Array, positions: Owed[], waiting: O
 const names = ['btc', 'eth', 'icp', 'sol', 'usdc.eth', 'usdt.eth', 'usdc.sol']
 
 /** Reads the start of a row: the positions, the deposits that are not final, the wallets, the nonce and the results. */
-function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' | 'nonce' | 'results'> {
-  if (row.length === 0) return { positions: [], wallets: [], nonce: 0n, results: [] }
+function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' | 'nonce' | 'results' | 'opened'> {
+  if (row.length === 0) return { positions: [], wallets: [], nonce: 0n, results: [], opened: 0 }
   let at = 0
   const varint = (): bigint => {
     let n = 0n
@@ -208,7 +210,7 @@ function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' |
   }, 256)
   each(() => void [name(), piece(), name(), next()]) // pool, shares, chain and height
   const result = () => ({ nonce: varint(), id: bytesToHex(piece(32)), code: string(), logIndex: next(), outflow: next() })
-  return { positions, wallets: each(string), nonce: varint(), results: each(result) }
+  return { positions, wallets: each(string), nonce: varint(), results: each(result), opened: next() }
 }
 
 function pair(l: Sum, r: Sum): Sum {

@@ -66,7 +66,7 @@ const why = $derived.by(() => {
 /** A message with less time left is replaced by a new one, because signing takes a while. */
 const enough = 2 * 60_000
 
-/** Aborting it frees the nonce of the displayed message, and ends a payout's submission, when it is replaced or the page is left. */
+/** Aborting it frees the nonce of the displayed message, and ends a payment's submission, when it is replaced or the page is left. */
 let shown = new AbortController()
 
 const says = (error: unknown, code: string): error is CofferError => error instanceof CofferError && error.code === code
@@ -136,9 +136,9 @@ async function send(c: Coffer, p: Prepared, signed: Signed) {
   refused = undefined
   unanswered = undefined
   try {
-    // A payout that outlived the page would make the user's repetition look concurrent. A repayment must not be dropped.
-    const paysOut = ['Borrow', 'Withdraw', 'Return token'].includes(p.command.action)
-    return await submit(c, p, signed, { allowDoubtfulPayee: consents, ...(paysOut && { signal: shown.signal }) })
+    // A payment that outlived the page would make the user's repetition look concurrent. A repayment must not be dropped.
+    const isPayment = ['Borrow', 'Withdraw', 'Return token', 'Open loan', 'Open escrow'].includes(p.command.action)
+    return await submit(c, p, signed, { allowDoubtfulPayee: consents, ...(isPayment && { signal: shown.signal }) })
   } catch (error) {
     if (error instanceof CofferError && error.retryable && error.code !== 'BAD_NONCE') unanswered = { p, signed }
     else spent = true
