@@ -29,7 +29,7 @@ interface Stored extends Intent {
   /** Older messages with this nonce were dropped because of `maxAttempts`. */
   crowded?: boolean
   /** The certified execution, or 'unknown' if the result had left the account's row. */
-  outcome?: Outcome | 'unknown'
+  outcome?: Outcome | 'unknown' | undefined
 }
 
 /** One signed message. */

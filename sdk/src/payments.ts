@@ -60,6 +60,9 @@ export async function place(
   const aging = (a: Attempt): boolean =>
     a.series === next.series && isPayment(a) && !a.outcome && !opensLoan(a.action) && a.nonce + storedResults / 2n <= next.nonce
   if ((await payments.update()).some(aging)) await settle(c, payments, next.account, within(agingMillis, signal)).catch(() => undefined)
+  // A key's loan needs a new proof, because it may have been pruned and have left its ID to another.
+  if (next.key && opensLoan(next.action))
+    await payments.update(list => list.map(a => (repeats(a, next) ? { ...a, outcome: undefined } : a)))
   for (;;) {
     const attempts = attemptsBefore(await payments.update(), a => payments.posting.has(a.id) || isOther(a), next)
     const [held] = attempts
@@ -175,14 +178,14 @@ async function settle(c: Coffer, payments: Payments, account: string, signal?: A
 }
 
 /** Reads a message's result from a row whose nonce is higher. It is undefined if the message can never have been executed. */
-function outcomeIn({ results, opened }: Row, a: Attempt, list: Attempt[]): Attempt['outcome'] {
+function outcomeIn({ results, opened, credited }: Row, a: Attempt, list: Attempt[]): Attempt['outcome'] {
   const result = results.find(r => r.nonce === a.nonce)
   // If the row has room for more results, the account was pruned in between, so it never had funds.
   if (!result) return results.length < storedResults ? undefined : 'unknown'
   if (result.code !== 'OK') return undefined
   if (result.id === a.id) return executed(a, result.logIndex, result.outflow)
   // The row may be that of an earlier loan, which was pruned and left its ID to this one.
-  if (opensLoan(a.action) && a.expires > opened + maxLifetimeMillis) return 'unknown'
+  if (opensLoan(a.action) && !credited && a.expires > opened + maxLifetimeMillis) return 'unknown'
   return a.crowded && !list.some(({ id }) => id === result.id) ? 'unknown' : undefined
 }
 

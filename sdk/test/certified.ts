@@ -77,7 +77,7 @@ export function certify(account: string, wallets: string[], options: Certifying 
     ...varint(nonce),
     ...varint(results.length),
     ...results.flatMap(r => [...varint(r.nonce), ...hexToBytes(r.id), ...sized(r.code), ...varint(r.logIndex), ...varint(r.outflow)]),
-    ...varint(0), // the time of its opening
+    ...[0, 0, 0, 1], // the times of the opening and the last activity, no open payouts, and credited
   ])
   const leaf = hash('', 0, 17, 0, ...hexToBytes(account), ...varint(row.length), ...row, 0)
   const accounts = hash('coffer/accounts/2', ...new Uint8Array(7), 1, ...leaf, 0)

@@ -99,7 +99,7 @@ test('the newest valid proof gives the row, and a silent node delays it by a sec
     proves({}, 200),
     silent,
   )
-  assert.deepEqual(await certifiedRow(c, id), { ...row, wallets: ['w'], opened: 0, epoch: 1, f: 1 })
+  assert.deepEqual(await certifiedRow(c, id), { ...row, wallets: ['w'], opened: 0, credited: true, epoch: 1, f: 1 })
   await assert.rejects(certifiedRow(c, id, AbortSignal.timeout(20)), { name: 'TimeoutError' })
   assert.equal(await certifiedRow(await start(t, 4, proves({ forged: true }), down), id), undefined)
 })

@@ -95,6 +95,11 @@ func untilCertified(ctx context.Context, limit time.Duration, try func() error) 
 
 // prepare composes a message, and gives it the nonce that the rule demands.
 func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent) (a Action, err error) {
+	if key := asked.in(ctx).Key; key != "" && opensLoan(cmd.Action) {
+		if err := c.payments.update(ctx, func(list []record) []record { return withoutOutcome(list, key) }); err != nil {
+			return Action{}, err
+		}
+	}
 	err = untilCertified(ctx, proofWait, func() error {
 		var cl *Cluster
 		if a, cl, err = c.compose(ctx, cmd); err != nil {
@@ -111,6 +116,16 @@ func (c *Client) prepare(ctx context.Context, cmd address.Command, asked intent)
 	c.payments.notePrepared(a)
 	_, err = a.grammar.Parse(a.Text)
 	return a, err
+}
+
+// withoutOutcome makes a key's loan need a new proof, because it may have been pruned and have left its ID to another.
+func withoutOutcome(list []record, key string) []record {
+	for i, r := range list {
+		if r.Key == key && opensLoan(r.action) && r.Outcome != nil {
+			list[i].Outcome, list[i].Rejected = nil, true // Its signature is gone, so it cannot be resent.
+		}
+	}
+	return list
 }
 
 // place changes a composed action, which has the nonce that the node reports, according to the record.
@@ -385,7 +400,7 @@ func (r *record) outcomeIn(row ledger.Account, list []record) *Request {
 	case hex.EncodeToString(row.Results[i].Text[:]) == r.id:
 		s := row.Results[i]
 		return &Request{ID: r.id, Account: r.account, Nonce: r.nonce, Phase: "applied", Code: string(s.Code), LogIndex: s.Height, Outflow: s.Outflow}
-	case opensLoan(r.action) && r.expires.Unix() > int64(row.Opened/1000)+maxLifetimeSeconds:
+	case opensLoan(r.action) && !row.Credited && r.expires.Unix() > int64(row.Opened/1000)+maxLifetimeSeconds:
 		return &Request{} // The row may be that of an earlier loan, which was pruned and left its ID to this one.
 	case r.Crowded && !slices.ContainsFunc(list, func(o record) bool { return o.id == hex.EncodeToString(row.Results[i].Text[:]) }):
 		return &Request{}

@@ -36,6 +36,8 @@ export interface Row {
   results: { nonce: bigint; id: string; code: string; logIndex: number; outflow: number }[]
   /** When the account was opened, in Unix milliseconds of ledger time. */
   opened: number
+  /** Whether it ever had funds, so that it is never pruned. */
+  credited: boolean
   /** The log index of the state. */
   rootHeight: number
   /** The epoch whose members certified the state, and the number of dishonest members that it tolerates. */
@@ -177,8 +179,8 @@ function leaf(account: string, packed: Uint8Array, positions: Owed[], waiting: O
 const names = ['btc', 'eth', 'icp', 'sol', 'usdc.eth', 'usdt.eth', 'usdc.sol']
 
 /** Reads the start of a row: the positions, the deposits that are not final, the wallets, the nonce and the results. */
-function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' | 'nonce' | 'results' | 'opened'> {
-  if (row.length === 0) return { positions: [], wallets: [], nonce: 0n, results: [], opened: 0 }
+function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' | 'nonce' | 'results' | 'opened' | 'credited'> {
+  if (row.length === 0) return { positions: [], wallets: [], nonce: 0n, results: [], opened: 0, credited: false }
   let at = 0
   const varint = (): bigint => {
     let n = 0n
@@ -210,7 +212,10 @@ function readRow(row: Uint8Array): { positions: Owed[] } & Pick<Row, 'wallets' |
   }, 256)
   each(() => void [name(), piece(), name(), next()]) // pool, shares, chain and height
   const result = () => ({ nonce: varint(), id: bytesToHex(piece(32)), code: string(), logIndex: next(), outflow: next() })
-  return { positions, wallets: each(string), nonce: varint(), results: each(result), opened: next() }
+  const record = { positions, wallets: each(string), nonce: varint(), results: each(result), opened: next() }
+  next() // the time of the last activity
+  next() // the number of open payouts
+  return { ...record, credited: next() === 1 }
 }
 
 function pair(l: Sum, r: Sum): Sum {
