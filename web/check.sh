@@ -73,7 +73,7 @@ else
 fi
 
 step "run the SDK through hostile histories"
-COFFER_SDK=1 go test -count=1 -run '^Test(PaymentsOfTheSDKInHostileHistories|SDKOnTheLedger|SDKRepetitions|SDKLoanKeys)$' ./node/api/client
+COFFER_SDK=1 go test -count=1 -run '^Test(PaymentsOfThe)?SDK' ./node/api/client
 
 step "file claims with a guardian in a browser"
 COFFER_BROWSER=1 go test -count=1 -run '^TestClaimPageInABrowser$' ./node/guardian

@@ -108,7 +108,9 @@ async function outcomeOf(c: Coffer, payments: Payments, attempts: Attempt[], nex
   const due = opensLoan(held.action) ? ((await found(dueNonce(c, held.account, signal))) ?? 0n) : next.nonce
   if (due <= held.nonce) return 'unused'
   if (isPayment(next) && (await settle(c, payments, held.account, signal)) > held.nonce) return 'closed'
-  if (isPayment(next) && prompt) return 'wait'
+  // A reused loan ID begins with a high nonce, and a node's history then has the openings of its earlier loans too.
+  const reused = opensLoan(held.action) && due > held.nonce + storedResults
+  if (isPayment(next) && (prompt || reused)) return 'wait'
   // A message that is about to be sent may be ahead of the account, so its own nonce is no evidence.
   const reached = isPayment(next) ? await dueNonce(c, held.account, signal) : due
   return reached > held.nonce ? believeNodes(c, payments, attempts, reached, signal) : 'wait'
@@ -179,6 +181,7 @@ async function settle(c: Coffer, payments: Payments, account: string, signal?: A
 
 /** Reads a message's result from a row whose nonce is higher. It is undefined if the message can never have been executed. */
 function outcomeIn({ results, opened, credited }: Row, a: Attempt, list: Attempt[]): Attempt['outcome'] {
+  if (opensLoan(a.action) && a.expires < opened - 1000) return undefined // Any loan that it opened was pruned.
   const result = results.find(r => r.nonce === a.nonce)
   // If the row has room for more results, the account was pruned in between, so it never had funds.
   if (!result) return results.length < storedResults ? undefined : 'unknown'

@@ -296,7 +296,9 @@ func (c *Client) outcomeOf(ctx context.Context, cl *Cluster, attempts []record, 
 		if row.Nonce > held.nonce {
 			return 0, nil, errAgain
 		}
-		if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick {
+		// A reused loan ID begins with a high nonce, and a node's history then has the openings of its earlier loans too.
+		reused := opensLoan(held.action) && due > held.nonce+storedResults
+		if quick, err := c.hasQuickRoots(ctx, cl); err != nil || quick || reused {
 			return 0, nil, cmp.Or(err, ErrUncertified)
 		}
 	}
@@ -391,6 +393,8 @@ func (c *Client) settle(ctx context.Context, account string, row ledger.Account)
 func (r *record) outcomeIn(row ledger.Account, list []record) *Request {
 	i := slices.IndexFunc(row.Results, func(s ledger.Stored) bool { return s.Nonce == r.nonce })
 	switch {
+	case opensLoan(r.action) && r.expires.Unix() < int64(row.Opened/1000): // Any loan that it opened was pruned.
+		return nil
 	case i < 0 && len(row.Results) < storedResults: // The account was pruned in between, so it never had funds.
 		return nil
 	case i < 0:
