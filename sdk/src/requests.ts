@@ -489,7 +489,7 @@ export async function post(
       return done
     } catch (e) {
       if (!(e instanceof CofferError)) throw e
-      if (!e.retryable || Date.now() > until) {
+      if (!e.retryable || Date.now() >= until) {
         moveOn(c, at) // The next attempt goes to another node, so that one node cannot reject them all.
         throw e
       }
