@@ -152,7 +152,7 @@ func TestRandomAbsencesAndOutages(t *testing.T) {
 				d.stopped = false
 				d.run(7, true)
 			}
-			if settle(); d.last.Root != c.State.Root || d.last.Alarm != "" {
+			if settle(); d.last.Height != c.State.Rooting.Regular || d.last.Alarm != "" { // A later root is an extra one.
 				d.fail("the snapshot does not advance")
 			}
 			d.lied, d.genuine, d.history = true, c.State.Height, append(d.history, "an invented deposit")
