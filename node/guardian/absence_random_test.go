@@ -155,6 +155,10 @@ func TestRandomAbsencesAndOutages(t *testing.T) {
 			if settle(); d.last.Height != c.State.Rooting.Regular || d.last.Alarm != "" { // A later root is an extra one.
 				d.fail("the snapshot does not advance")
 			}
+			d.work()
+			if d.watch(); d.last.Root != c.State.Root || d.last.Alarm != "" {
+				d.fail("the snapshot lacks the root of a minute without requests")
+			}
 			d.lied, d.genuine, d.history = true, c.State.Height, append(d.history, "an invented deposit")
 			c.Some(3, ledger.KindInflow, c.Inflow(d.account, "btc", oneBitcoin, "b"))
 			if settle(); len(d.g.audit.Disputes) == 0 && !slices.ContainsFunc(d.g.audit.Facts, func(f fact) bool { return f.Deposit != nil }) {
