@@ -147,7 +147,7 @@ func TestReturnsGoOnAfterTheirPayoutsAreArchived(t *testing.T) {
 }
 
 func TestAFailedReturnIsNotRepeatedAfterItIsArchived(t *testing.T) {
-	r := borrowReturning(t)
+	r := grantReturningUnder(t, protectedRules-1).paid()
 	r.repay()
 	beat(r.Cluster)
 	r.Tick(1_000)

@@ -226,7 +226,7 @@ func (s *State) checkLoans() error {
 			return fmt.Errorf("account %s is scheduled for a loan check but has no loan", id)
 		}
 	}
-	if err := s.checkReturnIndex(); err != nil {
+	if err := errors.Join(s.checkReturnIndex(), s.checkPrunedLoans()); err != nil {
 		return err
 	}
 	return s.checkDeferredLoans()

@@ -80,7 +80,7 @@ func TestSimpleLoan(t *testing.T) {
 func TestLoanGivesBack(t *testing.T) {
 	for name, sats := range map[string]string{"a shortfall": "99000000", "below the minimum of the pool": "5000"} {
 		t.Run(name, func(t *testing.T) {
-			c, _, _ := Lent(t)
+			c, _, _ := Lent(t, beforeProtectedRules)
 			c.State.Params.LoanWindowSeconds = 600
 			id := openLoan(c, BTCWallet(50), 0)
 			sendBTC(c, id, sats)
@@ -120,7 +120,7 @@ func paysBack(c *Cluster, id AccountID) {
 // A refund that failed is not repeated by itself, and the coins stay the
 // wallet's: "Never an automatic second payment after a revert."
 func TestLoanRefundFails(t *testing.T) {
-	c, _, _ := Lent(t)
+	c, _, _ := Lent(t, beforeProtectedRules)
 	c.State.Params.LoanWindowSeconds = 600
 	w := BTCWallet(50)
 	id := openLoan(c, w, 0)

@@ -148,7 +148,7 @@ func TestPrunedTextsStayDead(t *testing.T) {
 // A simple loan nobody paid into goes two days after its window, not before, and
 // its id may be opened again.
 func TestPrunedLoans(t *testing.T) {
-	c, _, _ := Lent(t)
+	c, _, _ := Lent(t, beforeProtectedRules)
 	w := BTCWallet(50)
 	id := openLoan(c, w, 7)
 	c.Later(c.State.Params.LoanWindowSeconds*1000 + PruneMillis - 60_000)

@@ -165,6 +165,8 @@ func TestSimpleLoanNeedsCoverRoomForItsCollateral(t *testing.T) {
 	c.Deposit(id, "btc", PurposeSupply, "100000000")
 	c.Tick(c.State.Params.LoanWindowSeconds * 1000)
 	c.Rounds(3)
+	c.Mine(Bitcoin, 12)
+	c.Rounds(3)
 	if l := c.Loan(id); l.Phase != LoanReturned || Has(&c.State.Suspense, id+"/btc") {
 		t.Errorf("the suspended collateral did not go back: %+v", l)
 	}

@@ -85,13 +85,17 @@
 //
 // Loans:
 //
-//	loan.go               simple loans, with loan_defer.go and loan_return.go
+//	loan.go               simple loans, with loan_defer.go
+//	loan_return.go        their automatic return; loan_return_view.go reads it, and legacy_loan_return.go has older rules
+//	loan_remainder.go     the small debt that would hold up a return
+//	loan_pruned.go        reviving a pruned loan for a late deposit
 //	loan_unsigned.go      simple loans that are opened without a signature
 //	escrow_loan.go        escrow loans in requests, attestations and the tick; escrow_queries.go reads them
 //	escrow_interest.go    the fixed rates of escrow loans, and the liquidity for them
 //	protection.go         grace periods and delays of liquidation
 //	unread_tokens.go      grace periods for tokens that too few members can read
-//	rescue.go             funds that Coffer holds for a borrower at risk
+//	held_funds.go         an account as it would be if Coffer had done its part; legacy_hidden_ether.go has an older rule
+//	rescue.go             applying those funds to a loan at risk
 //	losses.go             held funds and funds in transit when bad debt is booked
 //	quote.go              scratch states for queries
 //

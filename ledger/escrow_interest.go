@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/escrows"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
@@ -26,7 +27,7 @@ func (s *State) EscrowRate(e Escrow) uint64 {
 // EscrowRoom returns the largest escrow loan that a pool has the liquidity for. Caps may allow less.
 func (s *State) EscrowRoom(pool string) fixed.Int { return escrowsOf(s.synced("")).Room(pool) }
 
-// EscrowTotalDue returns what repays an ACTIVE loan at its due height, or now if that has passed. For a WAITING loan it
+// EscrowTotalDue returns what repays an ACTIVE loan at its due height, or now if that has passed. For a loan that is not paid yet it
 // assumes a payout now, and a later one costs less. It returns false in other phases, and for a variable rate.
 func (s *State) EscrowTotalDue(e Escrow) (fixed.Int, bool) {
 	t, tip := e.Contract.Terms, s.Tips.at(Bitcoin).Height
@@ -36,6 +37,8 @@ func (s *State) EscrowTotalDue(e Escrow) (fixed.Int, bool) {
 		return fixed.Int{}, false
 	case e.Phase == EscrowWaiting:
 		rate, principal = lending.NewFixedRate(s.EscrowRate(e), tip), t.Amount
+	case escrows.AwaitsInterest(e):
+		rate = lending.NewFixedRate(s.EscrowRate(e), tip)
 	}
 	total, err := fixed.MulDivCeil(principal, rate.At(max(t.Due(), tip, s.Pools.at(t.Asset).Fixed.Height)), fixed.Ray)
 	return total, err == nil

@@ -171,7 +171,7 @@ func (x *execution) closeRepaidEscrows(before *State) {
 	}
 	for w := s.Accounts.rw.Written; w != nil && w != before.Accounts.rw.Written; w = w.Before {
 		if s.Escrows.has(w.Id) {
-			x.escrows().CloseRepaid(w.Id)
+			x.escrows().FollowPayout(w.Id)
 		}
 	}
 }
@@ -219,7 +219,7 @@ func (h *escrowsHost) AwaitsDebit(id AccountID) bool { return (*State)(h).Awaits
 
 func (h *escrowsHost) Held(id AccountID, pool string) fixed.Int {
 	s := (*State)(h)
-	return s.heldFor(new(fixed.Calc), s.Accounts.at(id), s.incomingFor(id), &lending.QueuedPayouts{})[pool]
+	return sumByPool(new(fixed.Calc), s.heldFor(new(fixed.Calc), s.Accounts.at(id), s.incomingFor(id), &lending.QueuedPayouts{}))[pool]
 }
 
 func (h *escrowsHost) InGrace(id AccountID) bool {

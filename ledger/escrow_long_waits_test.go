@@ -7,6 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -70,6 +71,7 @@ func TestQuotedRepaymentProtectsADueLoanThroughoutAHalt(t *testing.T) {
 }
 
 // The loan's payout is queued when a recovery of two days begins, and the treasury is too small to waive its interest.
+// From protocol version 6 on, it bears none.
 func TestLongRecoveryLeavesOnlyTheInterestOfALoanThatWasNeverPaid(t *testing.T) {
 	l := waitingEscrow(t)
 	l.anchor = l.fund(100_000_000)
@@ -85,8 +87,11 @@ func TestLongRecoveryLeavesOnlyTheInterestOfALoanThatWasNeverPaid(t *testing.T) 
 	l.Settle()
 	e := l.Escrow(l.id)
 	l.want("the payout", l.StateOf(e.Outflow), ledger.Refunded)
-	l.want("the debt", l.debt(), map[bool]int{false: 5, true: 13}[l.State.Has(ledger.FixedRates)])
-	l.repay(100)
+	if !l.State.Has(core.UnpaidEscrows) {
+		l.want("the debt", l.debt(), map[bool]int{false: 5, true: 13}[l.State.Has(ledger.FixedRates)])
+		l.repay(100)
+	}
+	l.want("the phase", l.Escrow(l.id).Phase, ledger.EscrowClosed)
 	l.want("permits", l.permitsIfAsked(), 1)
 }
 

@@ -540,21 +540,23 @@ type (
 )
 
 const (
-	EventLiquidated      = lending.EventLiquidated
-	EventLiquidates      = lending.EventLiquidates
-	EventWrittenOff      = lending.EventWrittenOff
-	EventReinstated      = lending.EventReinstated
-	EventSuspenseApplied = lending.EventSuspenseApplied
-	EventOfferPlaced     = lending.EventOfferPlaced
-	EventOfferEnded      = lending.EventOfferEnded
-	MaxAccountOffers     = lending.MaxAccountOffers
-	MaxOffers            = lending.MaxOffers
-	MaxOfferSeconds      = lending.MaxOfferSeconds
-	EventOfferFilled     = lending.EventOfferFilled
-	MinPartialFillUSD    = lending.MinPartialFillUSD
-	EventRefused         = lending.EventRefused
-	DelayDeposit         = lending.DelayDeposit
-	DelayOutage          = lending.DelayOutage
+	EventLiquidated       = lending.EventLiquidated
+	EventLiquidates       = lending.EventLiquidates
+	EventWrittenOff       = lending.EventWrittenOff
+	EventReinstated       = lending.EventReinstated
+	EventSuspenseApplied  = lending.EventSuspenseApplied
+	EventOfferPlaced      = lending.EventOfferPlaced
+	EventOfferEnded       = lending.EventOfferEnded
+	MaxAccountOffers      = lending.MaxAccountOffers
+	MaxOffers             = lending.MaxOffers
+	MaxOfferSeconds       = lending.MaxOfferSeconds
+	EventOfferFilled      = lending.EventOfferFilled
+	EventDebtWaived       = lending.EventDebtWaived
+	EventRemainderSettled = lending.EventRemainderSettled
+	MinPartialFillUSD     = lending.MinPartialFillUSD
+	EventRefused          = lending.EventRefused
+	DelayDeposit          = lending.DelayDeposit
+	DelayOutage           = lending.DelayOutage
 )
 
 var ErrExplained = lending.ErrExplained

@@ -118,6 +118,7 @@ func (x *execution) credit(in Inflow) { x.creditPart(in, false) }
 // is below the pool's minimum.
 func (x *execution) creditPart(in Inflow, anySize bool) {
 	s := x.s
+	x.reviveLoan(in.Account)
 	// One that was undone and is back pays what its undoing left owed, first of all.
 	repays := in.Purpose == PurposeRepay || in.State == InflowUndone
 	credited := s.expectDeposit(in)

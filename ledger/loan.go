@@ -63,6 +63,8 @@ type Loan struct {
 	ArchivedPaid [4]uint64 `cbor:"200,keyasint,omitzero"` // those of its payouts that were paid and have been archived
 
 	Unsigned UnsignedTerms `cbor:"230,keyasint,omitzero"` // only for an unsigned loan (loan_unsigned.go)
+
+	FeeGrows bool `cbor:"250,keyasint,omitempty"` // it was opened under protocol version 6, so the fee limits of its returns grow
 }
 
 // payouts returns the IDs of the payouts that the loan refers to, with 0 for those that it lacks.
@@ -121,6 +123,9 @@ func (x *execution) openLoan(r Request) Code {
 	if c.Err() != nil {
 		return Malformed
 	}
+	// A receipt may be of a loan whose terms predate the growing fee limit.
+	l.FeeGrows = s.Has(core.PersistentReturns) && (!s.restores(r) || s.PrunedLoans.at(r.account).Loan.FeeGrows)
+	s.PrunedLoans.delete(r.account)
 	acc := x.reopen(r)
 	var code Code
 	if s.restores(r) {
@@ -201,7 +206,7 @@ func (s *State) returnablePart(pool string, held fixed.Int) fixed.Int {
 }
 
 // open reports whether advanceLoan has yet to grant the loan or to return its collateral.
-func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver && !l.IsUnsigned() }
+func (l Loan) open() bool { return l.Phase == LoanWaiting || l.Phase == LoanOver && !l.returning() }
 
 // loanUnindexed reports whether an open loan holds coins and is never looked at. Before
 // rules version 3, pruning could leave a loan in this state.
@@ -270,6 +275,9 @@ func (x *execution) advanceLoan(id AccountID) {
 		x.s.Loans.put(id, l)
 		x.emit(Event{Name: "loan-over", Account: id, Note: string(l.Code)})
 	}
+	if l.Phase == LoanOver && !l.returning() && x.s.Has(core.PersistentReturns) {
+		x.s.startRefund(&l)
+	}
 	if l.returning() {
 		l.Code = ""
 		x.s.Loans.put(id, l)
@@ -325,60 +333,5 @@ func (x *execution) grantLoan(id AccountID, l Loan) Code {
 	s.Loans.put(id, l)
 	s.LoansReady.delete(id)
 	x.emit(Event{Name: "loan-granted", Account: id, Asset: l.Pool, Amount: l.Amount.String(), Outflow: o.ID})
-	return OK
-}
-
-// returnLoan gives back what came in of the collateral's asset, supplied or in
-// suspense. What is too little to be sent stays the wallet's to withdraw or
-// claim. Once sent, it is not sent again if the payment fails: never an
-// automatic second payment (spec: lending §11.4).
-func (x *execution) returnLoan(id AccountID, l Loan) Code {
-	if last := x.s.payoutState(l, l.Part); l.Part != 0 && last != Paid {
-		if last != Refunded {
-			return OutflowCap // one part at a time
-		}
-		return x.endReturn(id, l)
-	}
-	to := must(address.SplitCAIP10(l.RefundTo))
-	lendingOf(x.s).Sync()
-	pool := x.s.Pools.at(l.CollateralPool)
-	supplied, err := fixed.MulDivFloor(lendingOf(x.s).SupplyShares(id, l.CollateralPool), pool.SupplyIndex, fixed.Ray)
-	if err != nil {
-		return Arith
-	}
-	suspended := x.s.Suspense.at(id + "/" + l.CollateralPool).Amount
-	for _, part := range []struct {
-		kind OutflowKind
-		held fixed.Int
-	}{{OutflowWithdraw, supplied}, {OutflowRefund, suspended}} {
-		if part.held.IsZero() {
-			continue
-		}
-		p := payouts.Payment{Kind: part.kind, Account: id, Pool: l.CollateralPool, To: to, Amount: x.s.returnablePart(l.CollateralPool, part.held)}
-		p.Max, p.MaxFee = p.Amount == part.held, l.RefundFee.Min(halfOf(p.Amount))
-		var o Outflow
-		code := x.try(func(x *execution) (code Code) {
-			o, code = x.payouts().PayOut(p)
-			return code
-		})
-		if code == OK && !p.Max {
-			l.Part, l.Code = o.ID, OutflowCap
-			x.s.Loans.put(id, l)
-			return OK
-		}
-		// Anybody can send dust, so the fee of the smaller part does not hold back the larger one.
-		dust := x.s.Version >= 3 && code == FeeTooHigh && part.held.Less(supplied.Max(suspended))
-		if code != OK && code != BelowMin && !dust {
-			return code
-		}
-	}
-	return x.endReturn(id, l)
-}
-
-func (x *execution) endReturn(id AccountID, l Loan) Code {
-	l.Phase, l.Code, l.Part = LoanReturned, "", 0
-	x.s.Loans.put(id, l)
-	x.s.LoansReady.delete(id)
-	x.emit(Event{Name: "loan-returned", Account: id, Asset: l.CollateralPool})
 	return OK
 }

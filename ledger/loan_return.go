@@ -5,6 +5,7 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
@@ -15,6 +16,9 @@ import (
 // There is one trigger. A command that writes to such an account schedules an attempt
 // (scheduleReturns), so it does not matter how the debt ended, and late deposits, settled
 // payouts and changes to the payout list need no handling of their own.
+//
+// From protocol version 6 on, the same return refunds every loan that was not granted, and it never gives up.
+// A small debt does not hold it up (loan_remainder.go), and neither does pruning (loan_pruned.go).
 
 // AutoReturn is the progress of an automatic return. The zero value means that the loan did
 // not ask for one.
@@ -30,23 +34,34 @@ type AutoReturn struct {
 
 	Due   uint64 `cbor:"6,keyasint,omitempty"` // ledger time of the next attempt, ms; 0 if none is scheduled
 	Since uint64 `cbor:"7,keyasint,omitempty"` // ledger time of the last write to the account, ms
+
+	// From protocol version 6 on.
+	Ungranted bool      `cbor:"8,keyasint,omitempty"`  // it refunds a signed loan, whether or not that asked for a return
+	Remainder fixed.Int `cbor:"9,keyasint,omitzero"`   // the most debt shares that are settled from the collateral
+	Settled   bool      `cbor:"10,keyasint,omitempty"` // a remainder was settled, which happens only once
 }
 
-// ReturnLeg is the return of one asset. It has one payout at a time, and makes no further one
-// after a payout that was refunded, unless the loan is unsigned.
+// ReturnLeg is the return of one asset. It has one payout at a time.
 type ReturnLeg struct {
-	To      string `cbor:"1,keyasint"`           // CAIP-10
+	To      string `cbor:"1,keyasint"`           // CAIP-10; empty if the loan did not ask for this return
 	Outflow uint64 `cbor:"2,keyasint,omitempty"` // its newest payout
 	Code    Code   `cbor:"3,keyasint,omitempty"` // result of the last attempt; empty if the account has changed since
 
-	Refunds uint64 `cbor:"4,keyasint,omitempty"` // consecutive refunded payouts of an unsigned loan
+	Refunds uint64 `cbor:"4,keyasint,omitempty"` // consecutive refunded payouts
 	Retry   uint64 `cbor:"5,keyasint,omitempty"` // ledger time from which the newest payout is repeated, ms; 0 if it was not refunded
+
+	Waiting uint64 `cbor:"6,keyasint,omitempty"` // ledger time from which its fee limit grows, ms; 0 while it has nothing to pay
 }
 
 const (
 	// returnBackoff divides the time that a return has waited to give the delay until its next
 	// attempt. A return is thus late by an eighth of its wait, and by an hour at most.
 	returnBackoff = 8
+	// smallReturnMillis is how long a return that waits only for lower fees is attempted every hour. Afterwards it is
+	// attempted once a day, because many loans leave an overpayment that is never worth its fee.
+	smallReturnMillis = 7 * core.DayMillis
+	// maxFeeDoublings takes any fee limit to the largest amount.
+	maxFeeDoublings = 128
 	// notFinal is the result of an attempt that waits for a deposit to become final. grantLoan
 	// uses the same code.
 	notFinal = InsufficientBalance
@@ -71,13 +86,46 @@ func (l Loan) AutoReturns() bool { return l.Return.Collateral.To != "" }
 
 // returning reports whether the automatic return is active, so that it pays whenever nothing is owed.
 func (l Loan) returning() bool {
-	return l.Phase == LoanGranted && l.AutoReturns() || l.Phase != LoanWaiting && l.IsUnsigned()
+	return l.Phase == LoanGranted && l.AutoReturns() || l.Phase != LoanWaiting && l.IsUnsigned() || l.Return.Ungranted
+}
+
+// hasReturn reports whether the loan has an automatic return, active or not.
+func (l Loan) hasReturn() bool { return l.AutoReturns() || l.Return.Ungranted }
+
+// persists reports whether a loan's return works without its owner, who may be unable to sign.
+func (s *State) persists(l Loan) bool { return l.IsUnsigned() || s.Has(core.PersistentReturns) }
+
+// startRefund hands a signed loan that was not granted to the automatic return. The caller stores the loan.
+func (s *State) startRefund(l *Loan) {
+	l.Return.Ungranted = true
+	l.Return.Collateral.Outflow, l.Part = l.Part, 0 // An older version may have sent a part.
+	if !l.AutoReturns() {                           // Nothing has recorded the heights of its deposits.
+		l.Return.DepositHeight = s.Tips.at(s.EarlyCreditChain()).Height
+	}
+}
+
+// resumeReturn converts an account to protocol version 6. It resumes a return that an older version has given up.
+func (x *execution) resumeReturn(id AccountID) {
+	s := x.s
+	l, ok := s.Loans.get(id)
+	switch {
+	case !ok || !s.valued(s.Accounts.at(id)):
+	case l.returning():
+		s.inheritRemainder(id, &l)
+		s.Loans.put(id, l)
+		x.scheduleReturn(id, l)
+	case l.Phase == LoanReturned:
+		l.Phase = LoanOver
+		s.Loans.put(id, l)
+		s.resumeLoan(id)
+	}
 }
 
 // returnTerms is a leg together with the loan's terms for it.
 type returnTerms struct {
 	*ReturnLeg
 	pool   string
+	to     string // CAIP-10
 	maxFee fixed.Int
 	after  uint64 // the payout that must have been paid before the next one; 0 if none
 }
@@ -85,12 +133,23 @@ type returnTerms struct {
 // returnLegs returns the legs that the loan has, which point into l.
 func (l *Loan) returnLegs() []returnTerms {
 	r := &l.Return
-	legs := []returnTerms{{&r.Collateral, l.CollateralPool, l.RefundFee, r.Collateral.Outflow}}
+	legs := []returnTerms{{&r.Collateral, l.CollateralPool, l.RefundTo, l.RefundFee, r.Collateral.Outflow}}
 	if r.Overpayment.To != "" {
-		// If the loan's own payout is refunded, it looks like an overpayment and must not be sent again.
-		legs = append(legs, returnTerms{&r.Overpayment, l.Pool, l.MaxFee, max(r.Overpayment.Outflow, l.Outflow)})
+		legs = append(legs, returnTerms{&r.Overpayment, l.Pool, r.Overpayment.To, l.MaxFee, max(r.Overpayment.Outflow, l.Outflow)})
 	}
 	return legs
+}
+
+// feeLimit returns the most that a leg's next payout may cost. It doubles with each day of waiting, if the
+// loan's terms say so, and never exceeds half of the amount.
+func (s *State) feeLimit(l Loan, leg returnTerms, amount fixed.Int) fixed.Int {
+	limit := leg.maxFee
+	if l.FeeGrows && leg.Waiting != 0 {
+		for days := min((s.Millis-leg.Waiting)/core.DayMillis, maxFeeDoublings); days > 0; days-- {
+			limit = addCapped(limit, limit)
+		}
+	}
+	return limit.Min(halfOf(amount))
 }
 
 func (h *payoutsHost) RepeatReturn(o Outflow) {
@@ -106,11 +165,11 @@ func (h *payoutsHost) RepeatReturn(o Outflow) {
 // noteReturnDeposit records the height of a credited deposit that a reorganization can undo.
 func (s *State) noteReturnDeposit(in Inflow) {
 	l := s.Loans.at(in.Account)
-	if !l.AutoReturns() || in.Chain != s.EarlyCreditChain() {
+	if !l.hasReturn() || in.Chain != s.EarlyCreditChain() {
 		return
 	}
-	// The owner of an unsigned loan may be unable to claim a suspended balance, so dust must not hold it back.
-	if !l.IsUnsigned() || !in.Amount.Less(must(fixed.MulDivFloor(s.Suspense.at(in.Account+"/"+in.Asset).Amount, fixed.New(loanRefundBps), fixed.Bps))) {
+	// The owner may be unable to claim a suspended balance, so dust must not hold it back.
+	if !s.persists(l) || !in.Amount.Less(must(fixed.MulDivFloor(s.Suspense.at(in.Account+"/"+in.Asset).Amount, fixed.New(loanRefundBps), fixed.Bps))) {
 		l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
 	}
 	if !l.Return.Repaid { // as of before this log entry
@@ -124,7 +183,7 @@ func (s *State) bitcoinPending(height uint64) bool {
 }
 
 // scheduleReturns runs after every log entry and task. For each account written since before, it
-// schedules an attempt for the next accrual if the loan is repaid, and cancels it otherwise.
+// schedules an attempt for the next accrual if the loan is repaid but for a remainder, and cancels it otherwise.
 func (x *execution) scheduleReturns(before *State) {
 	s := x.s
 	if s.Version < 3 {
@@ -141,16 +200,17 @@ func (x *execution) scheduleReturns(before *State) {
 func (x *execution) scheduleReturn(id AccountID, l Loan) {
 	s := x.s
 	repaid := !s.Accounts.at(id).Indebted()
-	if !repaid && !l.Return.Repaid {
+	settles := !repaid && s.noteRemainder(id, &l)
+	if !repaid && !settles && !l.Return.Repaid && l.Return.Due == 0 {
 		return
 	}
-	if !l.Return.Repaid && l.Phase == LoanGranted {
+	if repaid && !l.Return.Repaid && l.Phase == LoanGranted {
 		x.emit(Event{Name: "loan-repaid", Account: id, Asset: l.Pool})
 	}
 	l.Return.Repaid, l.Return.Since = repaid, s.Millis
 	l.Return.Collateral.Code, l.Return.Overpayment.Code = "", ""
 	due := uint64(0)
-	if repaid {
+	if repaid || settles {
 		due = s.Millis + 1
 	}
 	s.putReturn(id, l, due)
@@ -178,9 +238,19 @@ func (x *execution) attemptReturns() {
 			return
 		}
 		// The retry is scheduled first, so that an attempt that panics does not block the others.
-		s.putReturn(id, l, s.Millis+1+min((s.Millis-l.Return.Since)/returnBackoff, loanDeferMillis))
+		s.putReturn(id, l, s.Millis+1+s.retryDelay(l.Return))
 		x.containedTask("simple loan", func(x *execution) { x.attemptReturn(id) })
 	}
+}
+
+// retryDelay returns the time until the next attempt of a return that is blocked, in ms.
+func (s *State) retryDelay(r AutoReturn) uint64 {
+	waited := s.Millis - r.Since
+	onlyFees := func(leg ReturnLeg) bool { return leg.Code == FeeTooHigh || leg.Code == OK || leg.Code == "" }
+	if waited > smallReturnMillis && r.Repaid && onlyFees(r.Collateral) && onlyFees(r.Overpayment) && s.Has(core.PersistentReturns) {
+		return core.DayMillis
+	}
+	return min(waited/returnBackoff, loanDeferMillis)
 }
 
 // attemptReturn pays what each leg can pay now, and cancels the retry unless a leg is blocked.
@@ -188,12 +258,16 @@ func (x *execution) attemptReturn(id AccountID) {
 	s := x.s
 	lendingOf(s).Sync()
 	l, due := s.Loans.at(id), uint64(0)
+	if !l.Return.Repaid {
+		x.settleRemainder(id, l) // Success writes the account, which schedules the return. Otherwise the retry stands.
+		return
+	}
 	for _, leg := range l.returnLegs() {
 		last := s.lastPayout(l, leg)
 		if last == Paid {
 			leg.Refunds = 0
 		}
-		retries := last == Refunded && l.IsUnsigned()
+		retries := last == Refunded && s.persists(l)
 		switch {
 		case last != Paid && !retries:
 			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
@@ -216,12 +290,35 @@ func (x *execution) attemptReturn(id AccountID) {
 	s.putReturn(id, l, due)
 }
 
+const (
+	// firstRetryMillis is the time for which the ledger refuses an address that has reverted a payout.
+	firstRetryMillis = payouts.RefusedDestinationMillis
+	// maxRetryDoublings keeps the delay from overflowing. It is reached after 179 years.
+	maxRetryDoublings = 16
+	// retryPending is the result of an attempt that comes before the leg's Retry.
+	retryPending = Timelock
+)
+
+// delaysRetry reports whether a leg whose last payout was refunded must still wait. The first call after a
+// refund sets the time. The delay doubles, because the borrower may pay a network fee for each failure.
+func (leg *ReturnLeg) delaysRetry(nowMillis uint64) bool {
+	if leg.Retry == 0 {
+		leg.Retry = nowMillis + firstRetryMillis<<min(leg.Refunds, maxRetryDoublings)
+		leg.Refunds++
+	}
+	return nowMillis < leg.Retry
+}
+
 // lastPayout returns the state of the payout that precedes a leg's next one, or Paid if there is none.
 func (s *State) lastPayout(l Loan, leg returnTerms) OutflowState {
 	if leg.after == 0 {
 		return Paid
 	}
-	return s.payoutState(l, leg.after)
+	state := s.payoutState(l, leg.after)
+	if state == Refunded && leg.after == l.Outflow && s.Has(core.PersistentReturns) {
+		return Paid // What was repaid for a loan that never arrived is an overpayment, and no return has failed.
+	}
+	return state
 }
 
 // returnLeg makes at most one payout, from the account's supply or its suspense balance. It
@@ -236,7 +333,7 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 	}
 	result := OK
 	for _, kind := range kinds {
-		p := payouts.Payment{Kind: kind, Account: id, Pool: leg.pool, To: must(address.SplitCAIP10(leg.To))}
+		p := payouts.Payment{Kind: kind, Account: id, Pool: leg.pool, To: must(address.SplitCAIP10(leg.to))}
 		held := supplied
 		if kind == OutflowRefund {
 			held = suspended
@@ -248,13 +345,13 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 		switch {
 		case kind == OutflowWithdraw:
 			p.Amount, code = s.returnableSupply(p, held)
-		case s.bitcoinPending(l.Return.DepositHeight) && (!l.IsUnsigned() || s.Pools.at(leg.pool).Chain == s.EarlyCreditChain()):
+		case s.bitcoinPending(l.Return.DepositHeight) && (!s.persists(l) || s.Pools.at(leg.pool).Chain == s.EarlyCreditChain()):
 			code = notFinal
 		default:
 			p.Amount, code = held, OK
 		}
 		if code == OK {
-			p.Max, p.MaxFee = p.Amount == held, leg.maxFee.Min(halfOf(p.Amount))
+			p.Max, p.MaxFee = p.Amount == held, s.feeLimit(l, leg, p.Amount)
 			code = x.try(func(x *execution) Code {
 				o, code := x.payouts().PayOut(p)
 				if code == OK {
@@ -264,19 +361,28 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 				return code
 			})
 		}
-		// The signed collateral is larger than its fee limit, so a fee spike never makes it dust.
-		dust := p.Max && (code == BelowMin || code == FeeTooHigh && !leg.maxFee.Less(held))
-		if l.IsUnsigned() && p.Max && code == FeeTooHigh { // Its owner may be unable to withdraw collateral once fees have fallen.
-			dust = held.Less(s.Pools.at(leg.pool).Param.MinSupply) || dust && leg.pool != l.CollateralPool
-		}
 		switch {
 		case code == notFinal:
 			result = code
-		case !dust:
+		case !p.Max || !s.isDust(l, leg, held, code):
+			if l.FeeGrows && leg.Waiting == 0 && (code == OK || code == FeeTooHigh) { // A payout can wait for its fee in the queue too.
+				leg.Waiting = s.Millis
+			}
 			return code
 		}
 	}
+	if result == OK {
+		leg.Waiting = 0
+	}
 	return result
+}
+
+// isDust reports whether a balance whose payout was rejected with a code is too small to wait for lower fees.
+func (s *State) isDust(l Loan, leg returnTerms, held fixed.Int, code Code) bool {
+	if !s.Has(core.PersistentReturns) {
+		return s.legacyDust(l, leg, held, code)
+	}
+	return code == BelowMin || code == FeeTooHigh && held.Less(s.Pools.at(leg.pool).Param.MinSupply)
 }
 
 // heldForReturn returns an account's supplied and suspended amounts of an asset, in base units.
@@ -320,76 +426,15 @@ func (s *State) returnableSupply(p payouts.Payment, supplied fixed.Int) (fixed.I
 
 func halfOf(n fixed.Int) fixed.Int { return must(fixed.MulDivFloor(n, fixed.New(1), fixed.New(2))) }
 
-// ReturnState is the progress of the automatic return of one asset.
-type ReturnState string
-
-// The states of a return.
-const (
-	ReturnPending    ReturnState = "PENDING"    // the loan is not repaid yet
-	ReturnConfirming ReturnState = "CONFIRMING" // a Bitcoin deposit is not final yet
-	ReturnWaiting    ReturnState = "WAITING"    // an attempt is scheduled
-	ReturnSending    ReturnState = "SENDING"    // a payout is under way
-	ReturnComplete   ReturnState = "COMPLETE"   // nothing is left that is worth its fee
-	ReturnFailed     ReturnState = "FAILED"     // a payout was refunded, so the owner has to withdraw
-)
-
-// ReturnView is the automatic return of one asset.
-type ReturnView struct {
-	Pool    string
-	To      string // CAIP-10
-	MaxFee  fixed.Int
-	State   ReturnState
-	Waits   Code   // why the last attempt paid nothing, in ReturnWaiting
-	Outflow uint64 // the newest payout; 0 if none
-	Retry   uint64 // in ReturnWaiting, the ledger time from which a refunded payout is repeated, ms; 0 if none
-}
-
-// Returns describes the automatic return of a loan: first the collateral, then the overpayment
-// if the loan names an address for it. It is empty for other accounts.
-func (s *State) Returns(id AccountID) []ReturnView {
-	l := s.Loans.at(id)
-	if !l.AutoReturns() {
-		return nil
-	}
-	var views []ReturnView
-	for _, leg := range l.returnLegs() {
-		v := ReturnView{Pool: leg.pool, To: leg.To, MaxFee: leg.maxFee, Outflow: leg.Outflow}
-		last := s.lastPayout(l, leg)
-		supplied, suspended := s.heldForReturn(id, leg.pool)
-		empty, open := supplied.IsZero() && suspended.IsZero(), last != Paid && last != Refunded
-		switch {
-		case last == Refunded && !l.IsUnsigned():
-			if v.State = ReturnFailed; empty {
-				v.State = ReturnComplete
-			}
-		case open && leg.Outflow != 0:
-			v.State = ReturnSending
-		case !l.Return.Repaid:
-			v.State = ReturnPending
-		case empty || leg.Code == OK && !open:
-			v.State = ReturnComplete
-		case leg.Code == retryPending || s.Millis < leg.Retry:
-			v.State, v.Retry = ReturnWaiting, leg.Retry
-		case leg.Code == notFinal || s.bitcoinPending(l.Return.RepaymentHeight):
-			v.State = ReturnConfirming
-		default:
-			if v.State = ReturnWaiting; leg.Code != OK {
-				v.Waits = leg.Code
-			}
-		}
-		views = append(views, v)
-	}
-	return views
-}
-
-// checkReturn verifies that only a repaid loan has a scheduled attempt, and that it is indexed.
+// checkReturn verifies that only a loan that is repaid but for a remainder has a scheduled attempt, and that it is indexed.
 func (s *State) checkReturn(id AccountID, l Loan) error {
 	r := l.Return
 	switch {
-	case r != (AutoReturn{}) && (s.Version < 3 || !l.AutoReturns()),
+	case r != (AutoReturn{}) && (s.Version < 3 || !l.hasReturn()),
+		r.Ungranted && l.Phase != LoanOver && l.Phase != LoanReturned,
 		l.IsUnsigned() && !l.AutoReturns(),
 		r.Repaid && !l.returning(),
-		r.Due != 0 && (!r.Repaid || s.LoanReturns.at(idleKey(r.Due, id)) != id):
+		r.Due != 0 && (!r.Repaid && r.Remainder.IsZero() || s.LoanReturns.at(idleKey(r.Due, id)) != id):
 		return fmt.Errorf("loan %s: %s, with automatic return %+v", id, l.Phase, r)
 	}
 	return nil

@@ -25,7 +25,12 @@ func withAutoReturn(a *address.Command) { a.AutoReturn, a.OverpaymentTo = true, 
 // grantReturning grants a loan, by default of 20,000 USDT against 1 BTC. Its payout is still open.
 func grantReturning(t *testing.T, terms ...func(*Cluster, *address.Command)) returningLoan {
 	t.Helper()
-	c, lender, bitcoiner := Lent(t, UnderRules(NewestRules), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
+	return grantReturningUnder(t, NewestRules, terms...)
+}
+
+func grantReturningUnder(t *testing.T, version uint64, terms ...func(*Cluster, *address.Command)) returningLoan {
+	t.Helper()
+	c, lender, bitcoiner := Lent(t, UnderRules(version), func(g *Genesis) { g.Params.DeviationBps = 10_000 })
 	r := returningLoan{Cluster: c, owner: BTCWallet(50), lender: lender, bitcoiner: bitcoiner}
 	text := c.LoanText(r.owner, 0, func(a *address.Command) {
 		for _, change := range terms {
@@ -48,10 +53,14 @@ func grantReturning(t *testing.T, terms ...func(*Cluster, *address.Command)) ret
 // borrowReturning is grantReturning with the loan paid out.
 func borrowReturning(t *testing.T, terms ...func(*Cluster, *address.Command)) returningLoan {
 	t.Helper()
-	r := grantReturning(t, terms...)
+	return grantReturning(t, terms...).paid()
+}
+
+func (r returningLoan) paid() returningLoan {
+	r.T.Helper()
 	r.Rounds(2)
 	if got := r.StateOf(r.Loan(r.id).Outflow); got != Paid {
-		t.Fatalf("the loan's payout is %s", got)
+		r.T.Fatalf("the loan's payout is %s", got)
 	}
 	return r
 }
@@ -285,8 +294,11 @@ func (r returningLoan) withoutSpendableCoins() {
 	}
 }
 
-func TestFailedReturnIsNeverRepeated(t *testing.T) {
-	r := borrowReturning(t)
+// beforeProtectedRules begins a cluster under the last version whose returns give up, or under an earlier one that a flag names.
+func beforeProtectedRules(g *Genesis) { g.Version = min(g.Version, protectedRules-1) }
+
+func TestFailedReturnIsRepeatedFromVersion6On(t *testing.T) {
+	r := grantReturningUnder(t, protectedRules-1).paid()
 	r.withoutSpendableCoins()
 	r.repay()
 	beat(r.Cluster)
@@ -298,20 +310,33 @@ func TestFailedReturnIsNeverRepeated(t *testing.T) {
 	if r.State.LoanReturns.Len() != 0 {
 		t.Error("a failed return is still scheduled")
 	}
+
+	r.VoteRules(protectedRules)
+	r.RefreshFees()
+	r.Rounds(2)
+	r.expect(ReturnWaiting, "", 1) // The owner, who has canceled it, gets a day to withdraw elsewhere.
+	r.skip(core.DayMillis)
+	r.expect(ReturnSending, "", 2)
 }
 
-// If the loan's payout fails after it was repaid, the collateral returns, but the amount of the
-// loan is not sent to its address a second time.
-func TestRefundedLoanPayoutIsNoOverpayment(t *testing.T) {
-	r := grantReturning(t, bitcoinLoan, func(c *Cluster, _ *address.Command) { returningLoan{Cluster: c}.withoutSpendableCoins() })
-	r.Deposit(r.id, "btc", PurposeRepay, "11000000")
-	r.withoutSpendableCoins()
-	r.Rounds(4)
-	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.Loan(r.id).Outflow})
-	r.Rounds(3)
-	r.expect(ReturnComplete, "", 1)
-	if v := r.State.Returns(r.id)[1]; v.State != ReturnFailed || len(r.returned("btc")) != 0 || LendingOf(r.State).SupplyShares(r.id, "btc").Less(fixed.New(10_000_000)) {
-		t.Errorf("%+v, payouts %+v", v, r.returned("btc"))
+// If the loan's payout fails after it was repaid, the collateral returns. The repayment is an overpayment only from
+// protocol version 6 on.
+func TestRepaymentOfARefundedLoanPayout(t *testing.T) {
+	for version, want := range map[uint64]ReturnState{protectedRules - 1: ReturnFailed, NewestRules: ReturnSending} {
+		r := grantReturningUnder(t, version, bitcoinLoan, func(c *Cluster, _ *address.Command) { returningLoan{Cluster: c}.withoutSpendableCoins() })
+		r.Deposit(r.id, "btc", PurposeRepay, "11000000")
+		r.withoutSpendableCoins()
+		r.Rounds(4)
+		r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.Loan(r.id).Outflow})
+		r.Rounds(3)
+		r.expect(ReturnComplete, "", 1)
+		held := LendingOf(r.State).SuppliedIn(r.id, "btc")
+		for _, o := range r.returned("btc") {
+			held = AddCapped(held, o.Gross)
+		}
+		if v := r.State.Returns(r.id)[1]; v.State != want || (v.Outflow == 0) != (want == ReturnFailed) || held.Less(fixed.New(10_999_000)) || !held.Less(fixed.New(11_000_001)) {
+			t.Errorf("version %d: %+v, payouts %+v, %s satoshis in all", version, v, r.returned("btc"), held)
+		}
 	}
 }
 
@@ -349,5 +374,47 @@ func TestReturnAttemptsAreBounded(t *testing.T) {
 	left := slices.DeleteFunc(Keys(&r.State.LoanReturns), func(key string) bool { return key > IdleKey(2, "") })
 	if len(left) != MaxLoansLooked {
 		t.Errorf("%d of %d attempts are left after one beat", len(left), 2*MaxLoansLooked)
+	}
+}
+
+// TestLoanGivesBack and TestLoanRefundFails have the rules before protocol version 6.
+func TestUngrantedLoanIsRefundedByTheAutomaticReturn(t *testing.T) {
+	for name, sats := range map[string]string{"a shortfall": "99000000", "below the minimum of the pool": "5000"} {
+		t.Run(name, func(t *testing.T) {
+			c, _, _ := Lent(t, UnderRules(NewestRules))
+			c.State.Params.LoanWindowSeconds = 600
+			r := returningLoan{Cluster: c, id: openLoan(c, BTCWallet(50), 0)}
+			for payouts := 1; payouts <= 2; payouts++ { // The second coin is late.
+				if sendBTC(c, r.id, sats); payouts == 1 {
+					waitForDelay(c, 601)
+				}
+				beat(c)
+				c.Mine(Bitcoin, 12)
+				c.Rounds(5)
+				r.expect(ReturnComplete, "", payouts)
+				if paysBack(c, r.id); c.Loan(r.id).Phase != LoanReturned {
+					t.Fatalf("%+v", c.Loan(r.id))
+				}
+			}
+		})
+	}
+}
+
+// A dip cancels the planned payout of a loan in bitcoin. When it is queued again, fees have passed its Max fee.
+func TestRequeuedLoanThatCannotPayItsFeeIsRefunded(t *testing.T) {
+	for version, want := range map[uint64]OutflowState{protectedRules - 1: Queued, NewestRules: Refunded} {
+		r := grantReturningUnder(t, version, bitcoinLoan)
+		r.Tick(1_000)
+		id := r.Loan(r.id).Outflow
+		r.Agreed(ProposeCancel, OutflowAct{Batch: r.BatchOf(id).ID, Outcome: VoteRequeue})
+		final := r.FinalFact(r.BatchOf(id), OutcomeSelf)
+		r.Mine(Bitcoin, 12)
+		r.All(KindFinal, final)
+		o := At(&r.State.Outflows, id)
+		o.MaxFee = fixed.New(1)
+		PayoutsOf(r.State).Outflows.Put(id, o)
+		if r.skip(core.DayMillis + 1); r.StateOf(id) != want {
+			t.Errorf("version %d: %+v", version, At(&r.State.Outflows, id))
+		}
 	}
 }

@@ -78,6 +78,7 @@ func TestDeferredLoanResumes(t *testing.T) {
 	c.Later(c.Loan(id).Until - c.State.Millis - 60_000)
 	c.RefreshFees()
 	c.Tick(60_000)
+	beat(c)
 	if l := c.Loan(id); l.Phase != LoanReturned {
 		t.Errorf("at the end of its window the loan is %s: %s", l.Phase, l.Code)
 	}

@@ -6,14 +6,13 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
 
 // From protocol version 5 on, anybody can open a simple loan without a signature. The account's ID is
 // the hash of the terms, so the borrower accepts them by sending the collateral to its address.
 //
-// The borrower may be unable to sign, so the automatic return (loan_return.go) also refunds a loan that
-// was not granted, and repeats a refunded payout. After its expiry, the text restores a loan that does not
+// The borrower may be unable to sign, so the loan always has the automatic return (loan_return.go), which
+// also refunds it if it is not granted. After its expiry, the text restores a loan that does not
 // exist, but only for that refund. A holder of the text therefore cannot choose the time of a borrow.
 
 // UnsignedTerms has the lines of an unsigned loan's text that the other fields of Loan lack.
@@ -96,23 +95,4 @@ func (s *State) Receipt(id AccountID) string {
 		To: must(address.SplitCAIP10(l.To)), RefundTo: must(address.SplitCAIP10(l.RefundTo)), OverpaymentTo: overpaymentTo,
 		Account: must(core.HexBytes16(id)), Cluster: s.ClusterName(),
 	})
-}
-
-const (
-	// firstRetryMillis is the time for which the ledger refuses an address that has reverted a payout.
-	firstRetryMillis = payouts.RefusedDestinationMillis
-	// maxRetryDoublings keeps the delay from overflowing. It is reached after 179 years.
-	maxRetryDoublings = 16
-	// retryPending is the result of an attempt that comes before the leg's Retry.
-	retryPending = Timelock
-)
-
-// delaysRetry reports whether a leg whose last payout was refunded must still wait. The first call after a
-// refund sets the time. The delay doubles, because the borrower may pay a network fee for each failure.
-func (leg *ReturnLeg) delaysRetry(nowMillis uint64) bool {
-	if leg.Retry == 0 {
-		leg.Retry = nowMillis + firstRetryMillis<<min(leg.Refunds, maxRetryDoublings)
-		leg.Refunds++
-	}
-	return nowMillis < leg.Retry
 }

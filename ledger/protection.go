@@ -18,9 +18,6 @@ const (
 	// the deposit six blocks to count.
 	defaultOutageGraceSeconds = 7_200
 
-	// countEtherMillis lets members attest the ether at an address after its sweep has become final.
-	countEtherMillis = 120_000
-
 	// graceShareBps is the part of an account's debt that a position must be worth for an outage of
 	// its asset to count. Otherwise dust of an unreliable asset would earn a grace period.
 	graceShareBps = 1_000
@@ -127,8 +124,8 @@ func (s *State) delayOfLoan(a Account, queued *lending.QueuedPayouts) (why Delay
 		return "", 0 // A write-off is never postponed.
 	}
 	until = s.Millis + MaxDelayMillis - used
-	if s.curable(a, legs, queued) || s.softenedByRetiredDeposit(a, legs, queued) {
-		return DelayDeposit, until
+	if v := s.asIfDone(a, legs, s.incomingFor(a.ID), queued); v.healthy() || s.softenedByRetiredDeposit(a, legs, queued) {
+		return v.reason(), until
 	}
 	if !s.affordsGrace(legs, b) {
 		return "", 0 // Lenders would pay for a grace period.
@@ -159,9 +156,32 @@ func (s *State) affordsGrace(legs []lending.Leg, b lending.Backing) bool {
 // LiquidationDelay returns the reason why an unhealthy account cannot be liquidated now, and until when at
 // the latest, in ledger time, ms. The reason is empty if nothing delays its liquidation.
 func (s *State) LiquidationDelay(id AccountID) (why DelayReason, until uint64) {
-	v := s.synced(id)
+	p := s.ProtectionOf(id)
+	return p.Reason, p.Until
+}
+
+// Protection explains why an unhealthy account cannot be liquidated now.
+type Protection struct {
+	Reason DelayReason // empty if nothing delays its liquidation
+	Until  uint64      // ledger time, ms, at which the delay ends at the latest
+
+	// These two are set unless the reason is an outage.
+	Funds []HeldFund
+	HF    *fixed.Int // WAD, with the funds applied; nil if no debt would be left
+}
+
+// ProtectionOf returns what delays the liquidation of an account.
+func (s *State) ProtectionOf(id AccountID) (p Protection) {
+	v, queued := s.synced(id), &lending.QueuedPayouts{}
 	v.Suspense = s.Suspense
-	return v.delayOfLoan(v.Accounts.at(id), &lending.QueuedPayouts{})
+	a := v.Accounts.at(id)
+	if p.Reason, p.Until = v.delayOfLoan(a, queued); p.Reason != "" && p.Reason != DelayOutage {
+		legs, _ := lendingOf(v).Legs(a, lending.Generous)
+		done := v.asIfDone(a, legs, v.incomingFor(id), queued)
+		h, _ := lending.SumUp(done.legs) // delayOfLoan has weighed these legs.
+		p.Funds, p.HF = done.funds, h.HF
+	}
+	return p
 }
 
 func healthy(legs []lending.Leg) bool {
@@ -179,7 +199,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	a := s.Accounts.at(id)
 	legs, code := lendingOf(s).Legs(a, lending.Generous)
 	if code == OK && !healthy(legs) {
-		if s.curable(a, legs, queued) {
+		if s.asIfDone(a, legs, s.incomingFor(id), queued).healthy() {
 			x.rescue(id, queued)
 		} else if s.Has(CoverLimit) {
 			x.refundQueuedBorrows(a, queued)
@@ -198,7 +218,7 @@ func (x *execution) protect(id AccountID, queued *lending.QueuedPayouts) {
 	if d.Reason, _ = s.delayOfLoan(a, queued); d.Reason != "" && s.liquidationPossible(legs) {
 		d.Since = s.Millis
 	}
-	if d.Reason == DelayDeposit {
+	if d.Reason == DelayDeposit || d.Reason == lending.DelayPayout {
 		d.PledgedAt = s.Millis
 	}
 	if d.Reason != "" && d.Reason != was.Reason {

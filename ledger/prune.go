@@ -12,7 +12,8 @@ import (
 // indexes have them in the order in which they go, so nobody walks the others.
 //
 // Their addresses stay watched. What arrives is credited to the id, which is
-// never dropped from then on; the wallet takes it up by opening again.
+// never dropped from then on; the wallet takes it up by opening again. From protocol
+// version 6 on, a deposit revives a simple loan (loan_pruned.go).
 
 const (
 	// pruneMillis: a request may live for 24 h, and its answer is wanted as long.
@@ -151,6 +152,7 @@ func (x *execution) prune(id AccountID) {
 		}
 		return
 	}
+	s.keepPrunedLoan(a)
 	s.Accounts.rw.Delete(id)
 	s.Payouts.delete(id)
 	s.Loans.delete(id)

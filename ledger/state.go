@@ -136,6 +136,8 @@ type State struct {
 
 	LoanReturns textByName `cbor:"170,keyasint,omitzero"` // repaid loans, by the next attempt to return their collateral (loan_return.go)
 
+	PrunedLoans prunedLoanByAccount `cbor:"251,keyasint,omitzero"` // simple loans that a deposit would revive (loan_pruned.go)
+
 	Panics      Panics         `cbor:"140,keyasint,omitzero"`  // that did not halt all payouts (containment.go)
 	SweepsDue   textByName     `cbor:"141,keyasint,omitzero"`  // keys of Waiting that the tick looks at, by asset and size (payouts/sweep.go)
 	SweepCursor string         `cbor:"142,keyasint,omitempty"` // the key of Waiting at which the rotation continues
@@ -291,6 +293,7 @@ func (s *State) share() {
 	s.EscrowLooks.share()
 	s.EscrowWakes.share()
 	s.IdleEscrows.share()
+	s.PrunedLoans.share()
 }
 
 // Frozen returns a View for any number of concurrent readers, who may take

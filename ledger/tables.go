@@ -134,7 +134,7 @@ func (t *Tombstones) UnmarshalCBOR(b []byte) error { return t.rw.UnmarshalCBOR(b
 // largeTables lists the plain tables that grow with the accounts or with recent work. From protocol
 // version 4 on, the state root has their digests, and a snapshot has their rows, in this order.
 func largeTables(s *State) []storage.Large {
-	return []storage.Large{
+	tables := []storage.Large{
 		&s.Inflows.rw.Table, &s.Outflows.rw.Table, batchByNumberRows(&s.Batches), &s.Coins.rw.Table, &s.Senders.rw.Table,
 		suspendedByNameRows(&s.Suspense), textsByNameRows(&s.Waiting), textByNameRows(&s.SweepsDue), textByNameRows(&s.Recent),
 		numberByNameRows(&s.VaultCoins), numberByNumberRows(&s.Queue), numberByNumberRows(&s.FreeRefunds), drawByNameRows(&s.Draws),
@@ -146,6 +146,10 @@ func largeTables(s *State) []storage.Large {
 		escrowByAccountRows(&s.Escrows), escrowCoinByNameRows(&s.EscrowCoins), textByNameRows(&s.EscrowCoinsOf),
 		textByNameRows(&s.EscrowLoans), textByNameRows(&s.EscrowLooks), textByNameRows(&s.EscrowWakes), textByNameRows(&s.IdleEscrows),
 	}
+	if s.Has(core.RevivedLoans) {
+		tables = append(tables, prunedLoanByAccountRows(&s.PrunedLoans))
+	}
+	return tables
 }
 
 // bare returns a copy of the state without the rows that the root and a snapshot represent separately.

@@ -773,6 +773,40 @@ func (t *priceByName) put(k string, v Price)                  { priceByNameRows(
 func (t *priceByName) delete(k string)                        { t.rows.Delete(k) }
 func (t *priceByName) share()                                 { t.rows.Share() }
 
+type prunedLoanByAccount struct{ rows storage.Untyped[AccountID] }
+
+func prunedLoanByAccountRows(t *prunedLoanByAccount) *storage.Table[AccountID, prunedLoan] {
+	return (*storage.Table[AccountID, prunedLoan])(&t.rows)
+}
+
+func (t *prunedLoanByAccount) Get(k AccountID) (prunedLoan, bool) {
+	return storage.Get[prunedLoan](&t.rows, k)
+}
+func (t *prunedLoanByAccount) All() iter.Seq2[AccountID, prunedLoan] {
+	return storage.All[prunedLoan](&t.rows)
+}
+func (t *prunedLoanByAccount) From(k AccountID) iter.Seq2[AccountID, prunedLoan] {
+	return storage.From[prunedLoan](&t.rows, k)
+}
+func (t *prunedLoanByAccount) Len() int                    { return t.rows.Len() }
+func (t prunedLoanByAccount) IsZero() bool                 { return t.rows.IsZero() }
+func (t prunedLoanByAccount) MarshalCBOR() ([]byte, error) { return t.rows.MarshalCBOR() }
+func (t *prunedLoanByAccount) UnmarshalCBOR(b []byte) error {
+	return prunedLoanByAccountRows(t).UnmarshalCBOR(b)
+}
+func (t *prunedLoanByAccount) row(k AccountID) *prunedLoan        { return prunedLoanByAccountRows(t).Row(k) }
+func (t *prunedLoanByAccount) get(k AccountID) (prunedLoan, bool) { return t.Get(k) }
+func (t *prunedLoanByAccount) at(k AccountID) prunedLoan          { return prunedLoanByAccountRows(t).At(k) }
+func (t *prunedLoanByAccount) has(k AccountID) bool               { return t.rows.Has(k) }
+func (t *prunedLoanByAccount) first() (AccountID, prunedLoan, bool) {
+	return prunedLoanByAccountRows(t).First()
+}
+func (t *prunedLoanByAccount) keys() []AccountID             { return t.rows.Keys() }
+func (t *prunedLoanByAccount) len() int                      { return t.rows.Len() }
+func (t *prunedLoanByAccount) put(k AccountID, v prunedLoan) { prunedLoanByAccountRows(t).Put(k, v) }
+func (t *prunedLoanByAccount) delete(k AccountID)            { t.rows.Delete(k) }
+func (t *prunedLoanByAccount) share()                        { t.rows.Share() }
+
 type recentBlockByName struct{ rows storage.Untyped[string] }
 
 func recentBlockByNameRows(t *recentBlockByName) *storage.Table[string, RecentBlock] {

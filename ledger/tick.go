@@ -240,14 +240,20 @@ func (x *execution) gas(m MemberID, reports []GasReport) Code {
 		for _, w := range a.Words {
 			switch {
 			case !e.Has(w.Member):
+			case w.Gas > a.Most() && s.Has(core.HighEstimates):
+				said = append(said, payouts.TooHigh)
 			case w.Gas == 0 || w.Gas > a.Most():
 				said = append(said, payouts.TooMuch) // dearer than any
 			default:
 				said = append(said, w.Gas)
 			}
 		}
-		if len(said) >= 2*e.F+1 {
-			slices.Sort(said)
+		slices.Sort(said)
+		switch {
+		case len(said) < 2*e.F+1:
+		case said[len(said)/2] == payouts.TooHigh:
+			payoutsOf(s).EstimatedTooHigh(r.Of)
+		default:
 			need := said[len(said)/2]
 			agreed, a.Millis = true, s.Millis
 			if a.Fails = need == payouts.TooMuch; !a.Fails {

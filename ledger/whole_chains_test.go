@@ -37,7 +37,9 @@ func (w *wholeWorld) pass(ms uint64) {
 		w.note("   %d ms pass", ms)
 		w.s.Millis += ms - attested
 		w.s.Raw, ms = w.s.Millis, attested
-		w.reportFees()
+		if w.reportFees(); w.steady {
+			w.reportPrices()
+		}
 	}
 	w.catchUp(w.s.Millis + ms)
 }
@@ -140,6 +142,20 @@ func (w *wholeWorld) progress(ms uint64) {
 	w.serveEscrows()
 	w.mineUTXOChains(6)
 	w.reportBlocks()
+}
+
+// elapse lets time pass while Bitcoin produces blocks at roughly its usual pace.
+func (w *wholeWorld) elapse(ms uint64) {
+	w.heights[Bitcoin] += ms / pickOne[uint64](w, 500_000, 600_000, 700_000)
+	w.pass(ms)
+}
+
+// planPayouts lets the ledger plan the queued payouts, which then stay unconfirmed for a while.
+func (w *wholeWorld) planPayouts() {
+	w.reportRecent()
+	w.pass(1_000)
+	w.estimate()
+	w.pass(1_000)
 }
 
 // settle gives a deposit the time to be swept and to become final.
@@ -256,7 +272,7 @@ func (w *wholeWorld) costOf(ask GasAsk) (cost uint64, answered bool) {
 		return 0, true
 	case payee == payeeCostly && chain != ICP:
 		return ask.Most(), true
-	case payee == payeeTooCostly && chain != ICP:
+	case (payee == payeeTooCostly || w.inflated[chain]) && chain != ICP:
 		return ask.Most() + 1, true
 	}
 	return w.usualCost(chain, token), true
@@ -279,7 +295,7 @@ func (w *wholeWorld) usualCost(chain, token string) uint64 {
 
 // payments are the open batches that pay, on chains that work.
 func (w *wholeWorld) payments() []Batch {
-	return slices.DeleteFunc((&Cluster{State: w.s}).Payments(), func(b Batch) bool { return w.finalizesNothing(b.Chain) })
+	return slices.DeleteFunc((&Cluster{State: w.s}).Payments(), func(b Batch) bool { return w.unsigned && b.Spent == nil || w.finalizesNothing(b.Chain) })
 }
 
 // confirm has a transaction of a batch mined, and perhaps become final.

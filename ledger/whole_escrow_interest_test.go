@@ -7,6 +7,7 @@ import (
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -23,6 +24,7 @@ type escrowInterest struct {
 	since     uint64   // Bitcoin's height at the grant or the conversion
 	base      *big.Rat // the loan with its interest up to that height; nil while its rate is variable
 	converted bool
+	unpaid    bool // its interest begins when its payout is paid
 }
 
 // fixedRatesBegan reports whether the log entry that began under a protocol version has introduced fixed rates.
@@ -41,6 +43,9 @@ func (w *wholeWorld) withInterest(l *escrowLife) *big.Rat {
 	if l.interest.base == nil {
 		return exact(Must(fixed.MulDivCeil(l.amount(), At(&w.s.Pools, l.request.Pool).BorrowIndex, l.index)))
 	}
+	if l.interest.unpaid {
+		return l.interest.base
+	}
 	blocks := At(&w.s.Tips, Bitcoin).Height - l.interest.since
 	return new(big.Rat).Add(l.interest.base, scaled(exact(l.amount()), l.interest.bps*blocks, 52_560*10_000))
 }
@@ -51,7 +56,7 @@ func (w *wholeWorld) checkFixedGrant(l *escrowLife, later []Event) {
 	if !w.s.Has(FixedRates) {
 		return
 	}
-	l.interest = escrowInterest{bps: w.fixedRate(l), since: At(&w.s.Tips, Bitcoin).Height, base: exact(l.amount())}
+	l.interest = escrowInterest{bps: w.fixedRate(l), since: At(&w.s.Tips, Bitcoin).Height, base: exact(l.amount()), unpaid: w.s.Has(core.UnpaidEscrows)}
 	if slices.ContainsFunc(later, func(e Event) bool { return e.Asset == l.request.Pool && e.Account != l.id }) {
 		return
 	}
@@ -59,6 +64,15 @@ func (w *wholeWorld) checkFixedGrant(l *escrowLife, later []Event) {
 	most := scaled(exact(AddCapped(m.Borrowed, m.Pool.Cash)), m.Pool.Param.Opt, 10_000)
 	if exact(LessOrZero(m.Borrowed, fixed.New(roundingUnits))).Cmp(most) > 0 {
 		w.fail("an escrow loan exceeds the optimal utilization", "%s are lent, and %s are left", m.Borrowed, m.Pool.Cash)
+	}
+}
+
+// followEscrowPayout starts the interest of a loan whose payout is paid.
+func (w *wholeWorld) followEscrowPayout(e Event) {
+	for _, l := range w.escrows.loans {
+		if l.interest.unpaid && e.Name == "outflow-state" && e.Note == Paid.String() && e.Outflow == w.record(l).Outflow {
+			l.interest.unpaid, l.interest.since = false, At(&w.s.Tips, Bitcoin).Height
+		}
 	}
 }
 

@@ -411,7 +411,7 @@ func (w *wholeWorld) serveEscrow(l *escrowLife) {
 				w.cosign(l, len(e.Contract.Terms.Guardians)-1-i)
 			}
 		}
-	case e.Batch != 0 && l.stall != stallCluster:
+	case e.Batch != 0 && l.stall != stallCluster && !w.unsigned:
 		if signed, err := w.signer().EscrowSignatures(l.id); err == nil {
 			w.escrows.signed = append(w.escrows.signed, signed)
 			w.note("   the cluster signs batch %d", signed.Batch)

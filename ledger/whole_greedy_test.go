@@ -3,7 +3,6 @@ package ledger_test
 import (
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,14 +30,14 @@ func TestGreedyUser(t *testing.T) {
 	switch r := (wholeRun{seed: *wholeSeed}); {
 	case r.seed != 0:
 		if _, failure := r.playGreedy(wholeCoverage{}); failure.kind != "" {
-			playGreedyRun(t, r.shrink(failure.kind, wholeRun.playGreedy), wholeCoverage{})
+			playReported(t, r.shrink(failure.kind, wholeRun.playGreedy), wholeRun.playGreedy, wholeCoverage{})
 		}
 	case *wholeFor > 0:
 		for deadline := time.Now().Add(*wholeFor); time.Now().Before(deadline); {
-			playGreedyRun(t, wholeRun{seed: rand.Uint64N(1 << 40)}, wholeCoverage{})
+			playReported(t, wholeRun{seed: rand.Uint64N(1 << 40)}, wholeRun.playGreedy, wholeCoverage{})
 		}
 	default:
-		playGreedyUntil(t, 0, series.Of[uint64](16, 100), series.Of(greedyGoals, slices.Concat(greedyGoals, rareGreedyGoals)))
+		playUntil(t, wholeRun.playGreedy, 0, series.Of[uint64](16, 100), mostGreedyRuns, series.Of(greedyGoals, slices.Concat(greedyGoals, rareGreedyGoals)))
 	}
 }
 
@@ -49,37 +48,15 @@ func TestGreedyUserFindsKnownDefects(t *testing.T) {
 		t.Skip("earlier protocol versions have no escrow loans")
 	}
 	t.Parallel()
-	playGreedyUntil(t, fairRules-1, 0, []string{defectQueueEscapes, defectUncollectableInterest})
-}
-
-// playGreedyUntil makes a minimum number of runs, and as many more as it takes to reach all goals.
-func playGreedyUntil(t *testing.T, frozenRules, least uint64, goals []string) {
-	reached, missing := wholeCoverage{}, slices.Clone(goals)
-	for run := uint64(0); !t.Failed() && (run < least || len(missing) > 0); run++ {
-		if run == mostGreedyRuns {
-			t.Fatalf("%d runs did not reach: %q", run, missing)
-		}
-		playGreedyRun(t, wholeRun{seed: firstWholeSeed() + run, frozenRules: frozenRules}, reached)
-		missing = slices.DeleteFunc(missing, func(goal string) bool {
-			if reached[goal] {
-				t.Logf("run %d: %s", run+1, goal)
-			}
-			return reached[goal]
-		})
-	}
-}
-
-func playGreedyRun(t *testing.T, r wholeRun, reached wholeCoverage) {
-	if trace, failure := r.playGreedy(reached); failure.kind != "" {
-		t.Errorf("seed %d: %s: %s\n%s", r.seed, failure.kind, failure.detail, strings.Join(trace, "\n"))
-	}
+	playUntil(t, wholeRun.playGreedy, fairRules-1, 0, mostGreedyRuns, []string{defectQueueEscapes, defectUncollectableInterest})
 }
 
 // greedyWorld is a wholeWorld whose users all belong to the greedy user.
 type greedyWorld struct {
 	*wholeWorld
-	accounts []wholeUser // those of the users that are neither simple loans nor escrow loans
-	favorite string      // the stablecoin pool in which most moves take place
+	accounts   []wholeUser // those of the users that are neither simple loans nor escrow loans
+	remainders []wholeUser // the accounts that have taken over remainders
+	favorite   string      // the stablecoin pool in which most moves take place
 
 	lender     wholeUser // supplies every pool once
 	borrower   wholeUser // borrows once
@@ -101,12 +78,13 @@ var optionalGreedyMoves = []func(*greedyWorld){
 	(*greedyWorld).withdraw, (*greedyWorld).borrow, (*greedyWorld).repay, (*greedyWorld).repayFromSupply, (*greedyWorld).claim,
 	(*greedyWorld).fundLoan, (*greedyWorld).fillOffer, (*greedyWorld).lendOnEscrow, (*greedyWorld).repayEscrow,
 	(*greedyWorld).lockBond, (*greedyWorld).fillSupplyCap, (*greedyWorld).reconcile, (*greedyWorld).leaveDustDebt, (*greedyWorld).changeFixedRate,
+	(*greedyWorld).leaveRemainder,
 }
 
 // volatileMoves are part of the runs that are not calm.
 var volatileMoves = []func(*greedyWorld){
 	(*greedyWorld).movePrices, (*greedyWorld).crash, (*greedyWorld).crash, (*greedyWorld).crash, (*greedyWorld).lend,
-	(*greedyWorld).hurry, (*greedyWorld).liquidateAll,
+	(*greedyWorld).hurry, (*greedyWorld).liquidateAll, (*greedyWorld).withholdPayout,
 }
 
 // hurriedMoves take no more than seconds.
@@ -340,20 +318,6 @@ func (g *greedyWorld) wait() {
 	}
 }
 
-// elapse lets time pass while Bitcoin produces blocks at roughly its usual pace.
-func (g *greedyWorld) elapse(ms uint64) {
-	g.heights[Bitcoin] += ms / pickOne[uint64](g.wholeWorld, 500_000, 600_000, 700_000)
-	g.pass(ms)
-}
-
-// planPayouts lets the ledger plan the queued payouts, which then stay unconfirmed for a while.
-func (g *greedyWorld) planPayouts() {
-	g.reportRecent()
-	g.pass(1_000)
-	g.estimate()
-	g.pass(1_000)
-}
-
 // crash lowers the price of a collateral faster than anybody can liquidate, or ends such a crash. The greedy user is the
 // first to react, and has often just borrowed against that collateral with a new account.
 func (g *greedyWorld) crash() {
@@ -384,7 +348,7 @@ func (g *greedyWorld) reconcile() {
 // Liquidations.
 
 func (g *greedyWorld) debtors() []wholeUser {
-	return slices.DeleteFunc(append(slices.Clone(g.users), g.borrower), func(u wholeUser) bool { return !g.owes(u) })
+	return slices.DeleteFunc(slices.Concat(g.users, g.remainders, []wholeUser{g.borrower}), func(u wholeUser) bool { return !g.owes(u) })
 }
 
 // escrowOf returns the escrow loan that an account belongs to, or nil.

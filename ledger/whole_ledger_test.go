@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	wholeFor  = flag.Duration("whole.for", 0, "run TestWholeLedger or TestGreedyUser on new seeds for this long")
-	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger or TestGreedyUser, and shrink it if it fails")
+	wholeFor  = flag.Duration("whole.for", 0, "run TestWholeLedger, TestGreedyUser or TestUnluckyBorrower on new seeds for this long")
+	wholeSeed = flag.Uint64("whole.seed", 0, "replay one run of TestWholeLedger, TestGreedyUser or TestUnluckyBorrower, and shrink it if it fails")
 )
 
 // Both tests continue until they have reached their goals, so a change of the ledger that reshuffles the
@@ -114,5 +114,28 @@ func TestWholeLedgerFindsKnownDefects(t *testing.T) {
 	}
 	if len(missing) > 0 {
 		t.Errorf("%d runs did not find: %q", mostDefectRuns, missing)
+	}
+}
+
+// playUntil makes a minimum number of runs, and as many more as it takes to reach all goals.
+func playUntil(t *testing.T, play func(wholeRun, wholeCoverage) ([]string, wholeFailure), frozenRules, least, most uint64, goals []string) {
+	reached, missing := wholeCoverage{}, slices.Clone(goals)
+	for run := uint64(0); !t.Failed() && (run < least || len(missing) > 0); run++ {
+		if run == most {
+			t.Fatalf("%d runs did not reach: %q", run, missing)
+		}
+		playReported(t, wholeRun{seed: firstWholeSeed() + run, frozenRules: frozenRules}, play, reached)
+		missing = slices.DeleteFunc(missing, func(goal string) bool {
+			if reached[goal] {
+				t.Logf("run %d: %s", run+1, goal)
+			}
+			return reached[goal]
+		})
+	}
+}
+
+func playReported(t *testing.T, r wholeRun, play func(wholeRun, wholeCoverage) ([]string, wholeFailure), reached wholeCoverage) {
+	if trace, failure := play(r, reached); failure.kind != "" {
+		t.Errorf("seed %d: %s: %s\n%s", r.seed, failure.kind, failure.detail, strings.Join(trace, "\n"))
 	}
 }

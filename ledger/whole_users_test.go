@@ -593,7 +593,7 @@ func (w *wholeWorld) checkReturns() {
 		if l.IsUnsigned() {
 			w.checkUnsigned(id, l)
 		}
-		refunds := l.IsUnsigned() && l.Phase != LoanWaiting && At(&w.s.Accounts, id).Credited
+		refunds := (l.IsUnsigned() || l.Return.Ungranted) && l.Phase != LoanWaiting && At(&w.s.Accounts, id).Credited
 		if !refunds && (!l.AutoReturns() || l.Phase != LoanGranted) {
 			continue
 		}

@@ -48,14 +48,18 @@ type wholeWorld struct {
 	outages  map[string]bool // chains whose nodes answer nothing
 	paused   map[string]bool // tokens that refuse every transfer, by address.OnNetwork
 	unpriced map[string]bool // assets whose price feed has stopped
+	inflated map[string]bool // chains on which a stranger has raised every estimate above the limit
+	steady   bool            // skipped time ends with fresh prices, so that work which is rarely due finds some
+	unsigned bool            // members sign no payment
 	tokenFee bool            // the ERC-20 token keeps a part of each transfer
 	stolen   []string        // the coins that unplanned transactions have spent
 	losses   bool            // the market, a chain, the members or earlier rules may have caused a deficit
 
-	network wholeNetwork
-	returns wholeReturns
-	escrows wholeEscrows
-	greedy  *greedyWorld // nil unless the run has a greedy user
+	network  wholeNetwork
+	returns  wholeReturns
+	escrows  wholeEscrows
+	observer func(Event)  // It is optional.
+	greedy   *greedyWorld // nil unless the run has a greedy user
 
 	settledOrders []string    // transaction IDs of the orders that were settled
 	defaulted     []AccountID // accounts whose loss was booked
@@ -148,7 +152,7 @@ func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
 	return &wholeWorld{
 		rng: rng, reached: reached, proposed: map[string]ProposalKind{},
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
-		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{},
+		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{}, inflated: map[string]bool{},
 		escrows: wholeEscrows{suspended: map[string]fixed.Int{}},
 	}
 }
@@ -274,6 +278,9 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 // observe records an event in the trace and in the coverage.
 func (w *wholeWorld) observe(version uint64, e Event) {
 	w.reached["event "+e.Name] = true
+	if w.followEscrowPayout(e); w.observer != nil {
+		w.observer(e)
+	}
 	switch e.Name {
 	case "price", "price-report", "attempt", "proposal", "proposal-passed":
 		return

@@ -41,6 +41,7 @@ var tables = []struct{ Name, Key, Value string }{
 	{"offerByName", "string", "Offer"},
 	{"payoutsByAccount", "AccountID", "Payouts"},
 	{"priceByName", "string", "Price"},
+	{"prunedLoanByAccount", "AccountID", "prunedLoan"},
 	{"recentBlockByName", "string", "RecentBlock"},
 	{"recoveryByAccount", "AccountID", "Recovery"},
 	{"reinstatableByName", "string", "Reinstatable"},

@@ -136,6 +136,22 @@ const (
 	ExtraRoots Feature = 6
 	// FirstWalletChain rejects the listing of a chain that would give a plain wallet address another account.
 	FirstWalletChain Feature = 6
+	// UnminedPayouts lets a planned payout delay its account's liquidation until it is mined.
+	UnminedPayouts Feature = 6
+	// HighEstimates lets a transaction wait whose estimate exceeds the limit, instead of treating it as one that fails.
+	HighEstimates Feature = 6
+	// EtherDuringReturns credits the ether at a deposit address while a token is returned from it.
+	EtherDuringReturns Feature = 6
+	// PersistentReturns refunds every ungranted loan by the automatic return, which never gives up.
+	PersistentReturns Feature = 6
+	// RequeuedRefunds lets a payout that was proven unpaid and queued again expire or be canceled on every chain.
+	RequeuedRefunds Feature = 6
+	// Remainders settles from a loan's collateral the small debt that would hold up its automatic return.
+	Remainders Feature = 6
+	// RevivedLoans keeps the terms of a pruned loan, so that a late deposit is returned.
+	RevivedLoans Feature = 6
+	// UnpaidEscrows charges an escrow loan neither interest nor a fee unless its payout is paid.
+	UnpaidEscrows Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.

@@ -117,6 +117,9 @@ func (x *Execution) borrow(e Escrow) (lending.Health, core.Code) {
 	if code := s.startInterest(&e); code != core.OK {
 		return lending.Health{}, code
 	}
+	if s.Has(core.UnpaidEscrows) {
+		e.Interest.PerBlock = fixed.Int{} // FollowPayout starts the interest.
+	}
 	s.put(e)
 	room := s.Room(t.Asset)
 	o, code := x.Host.PayOut(payouts.Payment{
@@ -169,10 +172,13 @@ func (x *Execution) close(e Escrow, why Ending) {
 	x.Emit(core.Event{Name: EventClosed, Account: e.ID(), Note: string(why)})
 }
 
-// CloseRepaid closes an account's escrow if it is ACTIVE and its debt is gone. A write-off or a liquidation cannot
-// be mistaken for that, because both leave the phase ACTIVE before they touch the debt.
-func (x *Execution) CloseRepaid(id core.AccountID) {
+// FollowPayout starts a loan's interest once its payout is paid, and closes an ACTIVE escrow whose debt is gone. A
+// write-off or a liquidation cannot be mistaken for that, because both leave the phase ACTIVE before they touch the debt.
+func (x *Execution) FollowPayout(id core.AccountID) {
 	s := x.State
+	if s.Has(core.UnpaidEscrows) {
+		x.chargeOnlyIfPaid(s.Escrows.At(id))
+	}
 	if e := s.Escrows.Row(id); e != nil && e.Phase == Active && s.Payouts.Accounts.At(id).Position(e.Contract.Terms.Asset).Debt.IsZero() {
 		x.close(*e, EndRepaid)
 	}

@@ -347,6 +347,8 @@ func (c *Cluster) Payout(action, pool, units, to, maxFee string) address.Command
 	switch {
 	case pool == ledger.Litecoin:
 		chain = ledgerdriver.LitecoinCAIP2
+	case pool == "sol":
+		chain = g.Pools[pool].Chain
 	case pool != "btc":
 		chain = EthereumCAIP2
 	}

@@ -2,10 +2,11 @@ package lending
 
 import "github.com/coffer-network/coffer/ledger/internal/core"
 
-// QueuedPayouts finds the queued payouts of accounts. It reads the queue at most once.
+// QueuedPayouts finds the open payouts of accounts. It reads the queue and the batches at most once.
 type QueuedPayouts struct {
 	ByAccount map[core.AccountID][]uint64
-	Unswept   map[core.AccountID]bool // see hidesEther
+	Batched   map[core.AccountID][]uint64 // the payouts of open and held batches
+	Unswept   map[core.AccountID]bool     // see hidesEther
 }
 
 // From protocol version 3 on, an unhealthy account is not liquidated while Coffer holds coins of that
@@ -13,7 +14,8 @@ type QueuedPayouts struct {
 //
 // Coins that can be applied to the loan are applied as soon as it needs them (rescue.go). Only
 // coins that cannot be applied yet delay a liquidation: deposits that wait for a sweep or for
-// finality, and coins that are set aside in a pool that is paused or has no reliable price.
+// finality, coins that are set aside in a pool that is paused or has no reliable price, and payouts
+// that cannot be refunded until their cancellation is final.
 
 // DelayReason is the reason why the liquidation of an unhealthy account has to wait.
 type DelayReason string
@@ -21,6 +23,7 @@ type DelayReason string
 // The values of DelayReason.
 const (
 	DelayDeposit DelayReason = "deposit" // coins that Coffer holds would make the account healthy
+	DelayPayout  DelayReason = "payout"  // so would those coins and the refund of its planned payouts, which are not mined
 	DelayOutage  DelayReason = "outage"  // the grace period of an outage, a halt or a pool's pause
 )
 

@@ -16,6 +16,7 @@
 //   - The treasury's income (treasury.go) and accounts that guardians have paid (settlement.go).
 //   - The collateral and the liquidator of an escrow loan: escrow.go and escrow_liquidator.go.
 //   - Offers: offer.go, offer_fill.go and offer_view.go.
+//   - The last of a simple loan's debt: remainder.go.
 //   - Queries: views.go, limits.go and the details of rejections (refusal.go).
 //
 // Invariants, which check.go verifies (spec: lending §14):

@@ -107,6 +107,19 @@ func (s *State) FixRate(id core.AccountID, pool string, bps uint64, principal, a
 	return r, s.Store(&c, a, at, p)
 }
 
+// StartRate returns the index of a fixed-rate debt whose own has not grown yet, and that bears interest from now on.
+// The caller must make Host.FixedRateOf return the result.
+func (s *State) StartRate(id core.AccountID, pool string, bps uint64) FixedRate {
+	s.Sync()
+	var c fixed.Calc
+	p, shares := s.Pools.At(pool), s.Accounts.At(id).Position(pool).Debt
+	r := NewFixedRate(bps, p.Fixed.Height)
+	p.Fixed.remove(&c, s.Host.FixedRateOf(id, pool), shares)
+	p.Fixed.add(&c, r, shares)
+	s.Pools.Put(pool, p)
+	return storage.Must(r, c.Err())
+}
+
 // behindTip reports whether a pool's fixed-rate loans have blocks to accrue.
 func (s *State) behindTip(p *Pool) bool {
 	return p.Fixed.Height != 0 && p.Fixed.Height < s.escrowHeight()

@@ -23,7 +23,7 @@ func (s *State) NativeReceived(chain, addr string, height uint64, balance fixed.
 	}
 	from := s.Custody.SenderOn(chain, addr)
 	settled := from.IsSettled(height)
-	if !settled && (!s.Has(core.EtherDuringSweeps) || height < from.Settled || from.Returned == returnOpen) {
+	if !settled && (!s.Has(core.EtherDuringSweeps) || height < from.Settled || from.Returned == returnOpen && !s.Has(core.EtherDuringReturns)) {
 		return fixed.Int{}, custody.NativeLater
 	}
 	all, err := fixed.Add(balance, from.Spent)

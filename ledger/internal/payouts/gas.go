@@ -15,12 +15,13 @@ import (
 // gas depends on the payee (a new account, a contract wallet, a first holder of a token) and on the chain's fork.
 
 const (
-	TooMuch       = ^uint64(0) // the estimate of a transaction that would fail
-	MaxGasAsks    = 64         // requests open at once; further ones wait for a later tick
-	GasGoodMillis = 600_000    // how long an estimate can be used for a plan
-	gasFailMillis = 60_000     // until a failed or unanswered estimate is requested again
-	MaxGas        = 2_000_000  // more than any wallet needs; a transaction that needs more is not sent
-	MaxReverts    = 3          // failures of a payout after which it is refunded
+	TooMuch       = ^uint64(0)  // the estimate of a transaction that would fail
+	TooHigh       = TooMuch - 1 // the estimate of a transaction that would succeed, but costs more than GasAsk.Most
+	MaxGasAsks    = 64          // requests open at once; further ones wait for a later tick
+	GasGoodMillis = 600_000     // how long an estimate can be used for a plan
+	gasFailMillis = 60_000      // until a failed or unanswered estimate is requested again
+	MaxGas        = 2_000_000   // more than any wallet needs; a transaction that needs more is not sent
+	MaxReverts    = 3           // failures of a payout after which it is refunded
 )
 
 // GasAsk is a request to the members to estimate a transaction before it is planned.
@@ -149,6 +150,15 @@ func WithRoom(gas uint64) uint64 {
 		return TransferGas
 	}
 	return min(gas+gas/4, MaxGas)
+}
+
+// EstimatedTooHigh handles a transaction that would cost more than the limit. Strangers can raise an estimate, so it says
+// nothing about the payee or the deposits. The request stays unanswered, and is repeated. A payout waits like one whose
+// Max fee is too low, or a costly payee would let a borrower hold a pool's cash without interest.
+func (s *State) EstimatedTooHigh(of string) {
+	if id, payout := OutflowOfAsk(of); payout {
+		s.stall(id, core.StallTerms)
+	}
 }
 
 // WouldFail handles a transaction that members estimate would fail. A payout of ether or on a numbered chain is

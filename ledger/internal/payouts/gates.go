@@ -28,8 +28,8 @@ func (x *Execution) refused(o *core.Outflow) bool {
 	if failsForGood(code) {
 		x.Refund(*o, fixed.Int{}, true) // A queued payout was never planned, or is proven unpaid.
 	}
-	if code == core.Halted && !x.State.Refundable(*o) && x.State.ReliesOnHaltedChain(*o) {
-		// Its owner could not cancel it, and on Bitcoin its heir would keep a whole coin from other payouts.
+	if code == core.Halted && (!x.State.Refundable(*o) || o.Heir != "") && x.State.ReliesOnHaltedChain(*o) {
+		// Its owner could not cancel it, or its heir would keep a whole coin from other payouts.
 		x.Refund(*o, fixed.Int{}, false)
 	}
 	if code == core.PriceStale && x.State.Lending.NeedsStaleSupply(o.Account) {

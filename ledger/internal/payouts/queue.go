@@ -251,7 +251,7 @@ func (x *Execution) Expire(queued []uint64) {
 		o := x.State.Outflows.At(id)
 		if o.Account != "" && (x.State.Refundable(o) || x.State.refusedByToken(o)) && x.State.Millis > x.State.RefundDue(o) &&
 			!x.State.Host.InDoubt(o) && !x.State.ProofInDoubt(o) {
-			x.Refund(o, fixed.Int{}, o.Stall != 0)
+			x.refundExpired(o, o.Stall != 0)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 			x.Refund(o, fixed.Int{}, false)
 		}
 	case f.Outcome == OutcomeExpired && o.Binding >= MaxReverts && !s.Host.Restored(a.Epoch):
-		x.Refund(o, fixed.Int{}, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
+		x.refundExpired(o, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
 	case f.Outcome == OutcomeReverted:
@@ -146,6 +146,9 @@ func (x *Execution) giveBack(o core.Outflow, cost, taken fixed.Int) {
 		spent = o.MaxFee
 	}
 	spent = core.Lesser(spent, o.MaxFee)
+	if o.Kind == core.OutflowBorrow && x.State.Lending.Host.Escrowed(o.Account).Account && x.State.Has(core.UnpaidEscrows) {
+		spent = fixed.Int{} // It could not be settled from the escrow's coins.
+	}
 	x.Refund(o, spent, true)
 	x.State.recordFee(o.Asset, spent, fixed.Int{})
 	x.BookFee(o.Asset, fixed.Int{}, taken)

@@ -105,8 +105,11 @@ type Host interface {
 	NoteRegained(chain string, sats fixed.Int)
 	// LostHistoryUsedNonces reports whether a recent disaster recovery has met a lost transaction on Ethereum.
 	LostHistoryUsedNonces() bool
-	// RepeatReturn lets a simple loan's automatic return begin again, if it has made the given payout, which was never planned.
+	// RepeatReturn lets a simple loan's automatic return begin again at once, if it has made the given payout, which is
+	// about to be refunded through no fault of its payee or its owner.
 	RepeatReturn(o core.Outflow)
+	// NoteUnpaidLoan records the debt shares that the refund of a borrow has left, if that was the payout of a simple loan.
+	NoteUnpaidLoan(o core.Outflow, left fixed.Int)
 	// ForgetUnplanned limits how many payouts that were refunded without a plan are kept.
 	ForgetUnplanned(o core.Outflow)
 	// InDoubt reports whether members may yet record that a lost history has made a queued payout.

@@ -88,6 +88,8 @@ func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	if r := s.Lending.Recoveries.Row(o.Account); r != nil && o.ID < r.NextOutflow {
 		defer s.Lending.ExpectArrival(o.Account, o.Asset)()
 	}
+	debtShares := func() fixed.Int { return s.Accounts.At(o.Account).Position(o.Asset).Debt }
+	owed := debtShares()
 	var code core.Code
 	if own {
 		code = s.Lending.OutflowRevert(o, spent)
@@ -97,6 +99,7 @@ func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	if code != core.OK {
 		panic(fmt.Sprintf("refund payout %d: %s", o.ID, code))
 	}
+	s.Host.NoteUnpaidLoan(o, minus(o.Minted, minus(owed, debtShares())))
 	s.Lending.RefreshRates()
 	x.Move(s.Outflows.At(o.ID), core.Refunded)
 	if o.Boosted {
@@ -106,9 +109,18 @@ func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	s.Host.ForgetUnplanned(o)
 }
 
+// refundExpired refunds a payout that has waited too long, in the queue or for a signature. The wait has delayed an
+// automatic return enough, so it begins again at once.
+func (x *Execution) refundExpired(o core.Outflow, own bool) {
+	if x.State.Has(core.PersistentReturns) {
+		x.State.Host.RepeatReturn(o)
+	}
+	x.Refund(o, fixed.Int{}, own)
+}
+
 // Refundable reports whether a queued payout may be refunded on request or on expiry. One that was planned before
-// is proven unpaid. On Ethereum a gas spike may have requeued it, with a Max fee that will never be enough again.
+// is proven unpaid, and its Max fee may never be enough again.
 func (s *State) Refundable(o core.Outflow) bool {
 	a, _ := s.Asset(o.Asset)
-	return o.Binding == 0 || s.Has(core.MarketFees) && core.IsEVM(a.Chain) && *s.OutflowsHalt == ""
+	return o.Binding == 0 || *s.OutflowsHalt == "" && (s.Has(core.RequeuedRefunds) || s.Has(core.MarketFees) && core.IsEVM(a.Chain))
 }

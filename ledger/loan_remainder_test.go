@@ -1,0 +1,112 @@
+package ledger_test
+
+import (
+	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+func (r returningLoan) owed() fixed.Int { return LendingOf(r.State).Owed(r.id, "usdt.eth") }
+
+func (r returningLoan) remainders() AccountID {
+	return LendingOf(r.State).RemainderAccount("usdt.eth", "btc")
+}
+
+func (r returningLoan) expectRemainder(waits Code) {
+	r.T.Helper()
+	if got, owed := r.State.RemainderOf(r.id); !owed || got != waits || len(r.returned("btc")) > 0 {
+		r.T.Fatalf("remainder: %v, waiting for %q, want %q; %s are owed", owed, got, waits, r.owed())
+	}
+}
+
+func TestRemainderIsSettledWithTwiceTheBonus(t *testing.T) {
+	r := borrowReturning(t)
+	r.Deposit(r.id, "usdt.eth", PurposeRepay, "19799000000")
+	r.Rounds(3)
+	r.expect(ReturnPending, "", 0) // 201 USDT are more than 1%.
+
+	r.Deposit(r.id, "usdt.eth", PurposeRepay, "101000000")
+	r.Rounds(4)
+	r.expect(ReturnComplete, "", 1)
+	debt := dollars(r.State, "usdt.eth", LendingOf(r.State).Owed(r.remainders(), "usdt.eth"))
+	taken := dollars(r.State, "btc", LendingOf(r.State).SuppliedIn(r.remainders(), "btc"))
+	if debt < 100 || debt > 102 || taken < debt*1.1 || taken > debt*1.101 {
+		t.Fatalf("a debt of $%f has moved with collateral worth $%f", debt, taken)
+	}
+
+	cmd := liquidateCommand(r.Cluster, r.owner, "max", "", "0")
+	cmd.Borrower = Must(core.HexBytes16(r.remainders()))
+	r.Accepts(r.lender, cmd)
+	if a, p := At(&r.State.Accounts, r.remainders()), At(&r.State.Pools, "usdt.eth"); a.Indebted() || !p.Deficit.IsZero() || !p.Treasury.Losses.IsZero() {
+		t.Errorf("after the liquidation: %+v, %+v", a.Positions, p)
+	}
+}
+
+func TestRemainderWaitsWhileNobodyCouldLiquidateIt(t *testing.T) {
+	r := borrowReturning(t)
+	r.changePool("btc", func(p *Pool) { p.Paused = true })
+	r.Deposit(r.id, "usdt.eth", PurposeRepay, "19800920000") // The sweep costs 0.91 USDT, so 199.99 are left.
+	r.Rounds(2)
+	r.expectRemainder(Paused)
+
+	r.skip(60 * core.DayMillis)
+	if r.owed().Less(Num("200000001")) {
+		t.Fatalf("the test needs interest that takes the debt above 1%%, but it is %s", r.owed())
+	}
+	r.Refresh()
+	r.changePool("btc", func(p *Pool) { p.Paused = false })
+	r.Deposit(r.id, "btc", PurposeSupply, "100000") // Any change of the account looks at its debt again.
+	r.Refresh()
+	r.Rounds(5)
+	if !r.owed().IsZero() || len(r.returned("btc")) == 0 {
+		t.Errorf("%s are still owed: %+v", r.owed(), r.Loan(r.id).Return)
+	}
+}
+
+func TestRemainderWaitsForAnAttestedRepayment(t *testing.T) {
+	for name, c := range map[string]struct {
+		short, sent  string
+		waitsForever bool
+	}{
+		"worth a sweep":     {"19900000000", "101000000", true},
+		"not worth a sweep": {"20000890000", "20000", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := borrowReturning(t)
+			r.changePool("btc", func(p *Pool) { p.Paused = true })
+			r.Deposit(r.id, "usdt.eth", PurposeRepay, c.short)
+			r.All(KindInflow, r.InflowTo(r.id, "usdt.eth", PurposeRepay, c.sent)) // Nobody signs its sweep.
+			r.changePool("btc", func(p *Pool) { p.Paused = false })
+			beat(r.Cluster)
+			beat(r.Cluster)
+			r.expectRemainder(NotArrived)
+
+			r.skip(core.DayMillis)
+			for range 300 {
+				r.Live(15_000)
+			}
+			if settled := Has(&r.State.Accounts, r.remainders()); settled == c.waitsForever {
+				t.Errorf("settled after a day: %v: %+v", settled, r.Loan(r.id).Return)
+			}
+		})
+	}
+}
+
+func TestHugeMaxFeeMakesNoRealDebtARemainder(t *testing.T) {
+	r := grantReturning(t, func(c *Cluster, a *address.Command) {
+		a.MaxFee = c.State.Grammar().Amount("usdt.eth", "15000000000")
+		c.All(KindPause, Pause{Seconds: 600})
+	})
+	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.Loan(r.id).Outflow})
+	r.asks(r.BorrowUSDT("5000000000"))
+	r.skip(600_000)
+	r.Refresh()
+	r.Rounds(4)
+	if At(&r.State.Accounts, r.id).Outflows > 0 || r.owed().Less(Num("5000000000")) {
+		t.Errorf("%s are owed: %+v", r.owed(), At(&r.State.Accounts, r.id))
+	}
+}
