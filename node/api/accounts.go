@@ -133,7 +133,10 @@ func (v view) loan(a ledger.Account, seen ...Sighting) *client.Loan {
 	out := &client.Loan{
 		Phase: l.Phase.String(), Collateral: l.Collateral.String(), CollateralPool: l.CollateralPool, Amount: l.Amount.String(), Pool: l.Pool,
 		To: l.To, MaxFee: l.MaxFee.String(), RefundTo: l.RefundTo, RefundMaxFee: l.RefundFee.String(), SignedLTV: l.LTV, Until: at(l.Until),
-		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID), Receipt: v.Receipt(a.ID),
+		Outflow: l.Outflow, Waits: string(l.Code), AutoReturn: v.autoReturn(a.ID), Receipt: v.Receipt(a.ID), RefundFeeGrows: l.FeeGrows,
+	}
+	if l.Return.Ungranted {
+		out.Waits = out.AutoReturn.Collateral.Waits
 	}
 	if l.Unsigned.Restored {
 		out.Until = at(a.Opened) // It has no deposit window.
@@ -247,7 +250,7 @@ func (v view) sighting(x Sighting) Sighting {
 	return x
 }
 
-// autoReturn is the automatic return of an account's simple loan, or nil if it asked for none.
+// autoReturn is the automatic return of an account's simple loan, or nil if it has none.
 func (v view) autoReturn(id ledger.AccountID) *client.AutoReturn {
 	var out *client.AutoReturn
 	for _, r := range v.Returns(id) {
@@ -257,6 +260,9 @@ func (v view) autoReturn(id ledger.AccountID) *client.AutoReturn {
 		} else {
 			out.Overpayment = &leg
 		}
+	}
+	if waits, owed := v.RemainderOf(id); owed {
+		out.Remainder = &client.Remainder{Waits: string(waits)}
 	}
 	return out
 }

@@ -317,7 +317,7 @@ func (v view) toldActivity(r history.Record, e history.Entry) (client.Activity, 
 		}
 	case ledger.EventLiquidates:
 		x.ID, x.Kind, x.Liquidation, x.Outflow = kindLiquidates+":"+height, kindLiquidates, r.Height, e.Event.Outflow
-	case ledger.EventOfferFilled:
+	case ledger.EventOfferFilled, ledger.EventRemainderSettled:
 		return v.fillActivity(x, e.Event)
 	case ledger.EventSuspenseApplied:
 		x.ID, x.Kind, x.Detail = e.Event.Name+":"+height, e.Event.Name, "a suspended deposit became collateral to protect the loan"

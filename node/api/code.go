@@ -124,7 +124,7 @@ var advice = map[ledger.Code]string{
 	ledger.DuplicateInflow:     "this deposit has already been recorded",
 	ledger.Paused:              "the pool is paused: try again after the operators have resumed it",
 	ledger.Frozen:              "the pool is frozen and accepts no new supply or loans; the freeze does not stop repayments or withdrawals",
-	ledger.GasUnknown:          "the members are estimating the gas for the transfer. If this takes more than a minute, the transfer would currently fail, for example because the token is paused. It is retried for a day and then refunded",
+	ledger.GasUnknown:          "the members are estimating the gas for the transfer. If this takes more than a minute, the transfer would currently cost too much or fail, for example because the token is paused. It is retried for a day and then refunded",
 	ledger.Halted:              "the operation is halted. Either payouts or withdrawals are stopped, the debt would depend on collateral from a halted chain, the network fee is unknown, or the cluster has no keys yet. See /v1/status for the cause",
 	ledger.CatchingUp:          "the cluster's clock is catching up after an outage: submit the same signed message again in a moment",
 	ledger.PriceStale:          "the price is out of date: try again after the next price update",

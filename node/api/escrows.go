@@ -178,7 +178,7 @@ func (v view) escrowLoan(e ledger.Escrow, seen []Sighting) client.Escrow {
 		Height: height, DueHeight: t.Due(), DueAt: v.blockTime(t.Due()),
 		Balance: satoshi(balance), Releasable: satoshi(releasable), Collateral: satoshi(collateral), FeeReserve: satoshi(counted - collateral),
 		Debt: v.EscrowDebt(e).String(), Ceiling: t.Ceiling(height).String(), Collection: collectionOf(e),
-		FixedRate: v.EscrowRate(e), TotalDue: v.totalDue(e),
+		FixedRate: v.EscrowRate(e), TotalDue: v.totalDue(e), Unpaid: v.neverPaid(e),
 	}
 	incoming := incomingCoins(e, seen)
 	out.Incoming = unlessZero(fixed.New(escrow.Sum(incoming)))
@@ -270,6 +270,9 @@ func (v view) escrowStatus(e ledger.Escrow, balance, releasable uint64) (status,
 	kit := fmt.Sprintf(" The recovery kit moves any coin that is still at the address after Bitcoin block %d.", t.Exit)
 	switch e.Ending {
 	case ledger.EscrowEndRepaid:
+		if v.neverPaid(e) {
+			return completed, "The loan could not be paid out, and you owe nothing." + kit
+		}
 		return completed, "The loan is repaid." + kit
 	case ledger.EscrowEndCollected:
 		return completed, "The loan was liquidated, and any surplus went to the refund address." + kit
@@ -344,4 +347,13 @@ func (v view) escrowAtRisk(id ledger.AccountID) client.AtRiskEscrow {
 		out.Quote = new(collectionAmounts(t, c))
 	}
 	return out
+}
+
+// neverPaid reports whether an escrow loan's payout was refunded. Once that has left the state, the loan's interest
+// still shows it, because only a payment starts it.
+func (v view) neverPaid(e ledger.Escrow) bool {
+	if o, kept := v.Outflows.Get(e.Outflow); kept {
+		return o.State == ledger.Refunded
+	}
+	return e.Outflow != 0 && !e.Interest.IsZero() && e.Interest.PerBlock.IsZero()
 }

@@ -165,5 +165,9 @@ func (v view) fillActivity(x client.Activity, e ledger.Event) (client.Activity, 
 	}
 	x.ID = fmt.Sprint(x.Kind, ":", x.LogIndex)
 	x.Detail = fmt.Sprintf("%s of collateral was sold to repay %s (offer %d)", v.coins(f.CollPool, f.Sold), v.coins(f.DebtPool, f.Repaid), f.Offer)
+	if e.Name == ledger.EventRemainderSettled {
+		x.Detail = fmt.Sprintf("the last %s of the debt was settled with %s of collateral, so that the rest can be returned",
+			v.coins(f.DebtPool, f.Repaid), v.coins(f.CollPool, f.Sold))
+	}
 	return v.named(x), err == nil
 }

@@ -9,9 +9,12 @@ import (
 	"github.com/coffer-network/coffer/node/api/apitest"
 )
 
+// needsReceipts selects the last protocol version under which a late deposit does not revive its loan.
+func needsReceipts(g *ledger.Genesis) { g.Version = 5 }
+
 // A receipt is the one message that is meant to be executed again, so its first result does not answer a restoration.
 func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t))
+	w := serve(t, apitest.NewWithKeys(t, needsReceipts))
 	w.borrower()
 	terms, _ := returningTerms(w.wallet)
 	receipt, err := w.client.PrepareUnsignedLoan(w.ctx, terms)
@@ -45,7 +48,7 @@ func TestARejectedRestorationIsNotReportedAsApplied(t *testing.T) {
 }
 
 func TestPollingReportsTheRestorationAndNotTheFirstOpening(t *testing.T) {
-	w := serve(t, apitest.NewWithKeys(t))
+	w := serve(t, apitest.NewWithKeys(t, needsReceipts))
 	w.borrower()
 	terms, _ := returningTerms(w.wallet)
 	receipt := check(w.client.PrepareUnsignedLoan(w.ctx, terms))(t)

@@ -110,9 +110,7 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 		out.LTV = &ltv
 		out.Warning = ltv*100 >= out.MaxLTV*80 && !h.DebtValue.IsZero()
 	}
-	if why, until := v.LiquidationDelay(a.ID); why != "" {
-		out.Delay = &client.LiquidationDelay{Reason: string(why), Until: at(until)}
-	}
+	out.Delay = liquidationDelay(v.ProtectionOf(a.ID))
 	sighted := v.sighted(seen)
 	for pool := range v.Pools.All() {
 		i := slices.IndexFunc(positions, func(p ledger.PositionView) bool { return p.Pool == pool })
@@ -121,6 +119,25 @@ func (v view) health(a ledger.Account, seen ...Sighting) client.Health {
 			at = positions[i]
 		}
 		out.Positions = append(out.Positions, v.position(a.ID, at, sighted))
+	}
+	return out
+}
+
+// liquidationDelay returns nil if nothing delays the account's liquidation.
+func liquidationDelay(p ledger.Protection) *client.LiquidationDelay {
+	if p.Reason == "" {
+		return nil
+	}
+	out := &client.LiquidationDelay{Reason: string(p.Reason), Until: at(p.Until)}
+	if p.Reason == ledger.DelayOutage {
+		return out
+	}
+	out.Pending = &client.PendingHealth{Funds: []client.PendingFund{}}
+	if p.HF != nil {
+		out.Pending.HealthFactor, out.Pending.HealthFactorShown = new(p.HF.String()), new(ledger.DisplayHF(p.HF))
+	}
+	for _, f := range p.Funds {
+		out.Pending.Funds = append(out.Pending.Funds, client.PendingFund{Kind: f.Kind, Pool: f.Pool, Amount: f.Amount.String(), Outflow: f.Outflow})
 	}
 	return out
 }

@@ -154,7 +154,8 @@ func (n *notes) add(s *ledger.State, events []ledger.Event, counted *fact) {
 	}
 	for _, e := range events {
 		switch e.Name {
-		case ledger.EventLiquidated, ledger.EventLiquidates, ledger.EventEscrowSeized, ledger.EventWrittenOff, ledger.EventLossRecovered, ledger.EventOfferFilled:
+		case ledger.EventLiquidated, ledger.EventLiquidates, ledger.EventEscrowSeized, ledger.EventWrittenOff, ledger.EventLossRecovered, ledger.EventOfferFilled,
+			ledger.EventRemainderSettled:
 			n.addLiquidation(s, e)
 		case "asset-listed":
 			disputed("the asset %s was listed", e.Asset)

@@ -66,6 +66,10 @@ func (n *notes) addLiquidation(s *ledger.State, e ledger.Event) {
 			assets = append(assets, p.Pool)
 		}
 	}
+	if e.Name == ledger.EventRemainderSettled {
+		loan, _ := s.Loans.Get(e.Account)
+		assets = append(assets, loan.CollateralPool)
+	}
 	if e.Name == ledger.EventEscrowSeized {
 		btc, _ := s.Native(ledger.Bitcoin)
 		assets = append(assets, btc.ID)

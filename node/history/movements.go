@@ -124,7 +124,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		}
 		a.spread(i, negated(amount), Suspense)
 		a.spread(i, amount, to)
-	case ledger.EventOfferFilled:
+	case ledger.EventOfferFilled, ledger.EventRemainderSettled:
 		f, err := ledger.ParseOfferFill(e.Event.Note)
 		if err != nil {
 			return false
@@ -140,7 +140,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		a.spread(i, negated(amount), Suspense, Supplied)
 	case ledger.EventPayoutDebited:
 		a.spread(i, negated(amount), Suspense, Supplied, Debt)
-	case ledger.EventWrittenOff, ledger.EventEscrowSeized:
+	case ledger.EventWrittenOff, ledger.EventEscrowSeized, ledger.EventDebtWaived:
 		a.spread(i, amount, Debt)
 	case ledger.EventLossRecovered:
 		from := Supplied

@@ -7,7 +7,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 )
 
-// Sale is a liquidation, a fill of the borrower's own offer, or a write-off. Amounts are base units.
+// Sale is a liquidation, a fill of the borrower's own offer, the settlement of a remainder, or a write-off. Amounts are base units.
 type Sale struct {
 	Cause          Cause // CauseLiquidated, CauseSold or CauseWrittenOff
 	Height, Millis uint64
@@ -31,7 +31,7 @@ func (r Record) sales(v *ledger.State, account ledger.AccountID) (out []Sale) {
 		switch e.Event.Name {
 		case ledger.EventWrittenOff:
 			out = append(out, sale)
-		case ledger.EventOfferFilled:
+		case ledger.EventOfferFilled, ledger.EventRemainderSettled:
 			if f, err := ledger.ParseOfferFill(e.Event.Note); err == nil && f.Borrower == account {
 				h, _ := r.holding(account, f.CollPool)
 				sale.Cause, sale.CollateralPool, sale.Collateral, sale.Price = CauseSold, f.CollPool, f.Sold.String(), h.Price

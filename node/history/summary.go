@@ -46,7 +46,7 @@ var causes = map[string]Cause{
 	ledger.EventWrittenOff: CauseWrittenOff, ledger.EventReinstated: CauseReinstated,
 	KindSocialisedLoss: CauseLoss, ledger.EventCoveredBySupply: CauseLoss, ledger.EventCoveredByDebt: CauseLoss,
 	"repaid-from-supply": CauseRepaid, ledger.EventSuspenseApplied: CauseRepaid, ledger.EventLossRecovered: CauseRepaid,
-	ledger.EventReturnRequested: CauseFees,
+	ledger.EventReturnRequested: CauseFees, ledger.EventRemainderSettled: CauseSold, ledger.EventDebtWaived: CauseRefunded,
 }
 
 // maxSummarySteps bounds the work for one summary. A loan has a few dozen steps.
@@ -80,12 +80,17 @@ func (s *Store) Summary(ctx context.Context, v *ledger.State, account ledger.Acc
 		}
 	}
 	steps, opened := 0, uint64(0)
+	loan, _ := v.Loans.Get(account)
+	neverPaid := func(e Entry) bool { return e.Event.Outflow == loan.Outflow && e.refundsLoan() }
 	err := s.Statement(ctx, v, account, 0, func(step Step) bool {
 		sales := step.sales(v, account)
 		sum.Sales = append(sum.Sales, sales...)
 		sum.addStep(step, account, len(sales) > 0)
 		if sum.Ending == "" && step.Height >= s.Since() { // Another debt may have ended in a later gap.
 			sum.Ending = step.DebtEnding(account)
+		}
+		if sum.Ending == CauseSold && loan.Return.Settled && slices.ContainsFunc(step.Entries, neverPaid) {
+			sum.Ending = CauseRefunded // The sale has only settled what the refund left.
 		}
 		if step.hasEvent(account, "account", "loan-opened", ledger.EventEscrowOpened) {
 			opened = step.Height
@@ -198,9 +203,9 @@ func (r Record) DebtEnding(account ledger.AccountID) Cause {
 		return CauseLiquidated
 	case r.hasEvent(account, ledger.EventWrittenOff):
 		return CauseWrittenOff
-	case r.hasEvent(account, ledger.EventOfferFilled):
+	case r.hasEvent(account, ledger.EventOfferFilled, ledger.EventRemainderSettled):
 		return CauseSold
-	case slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account && e.refundsLoan() }):
+	case r.hasEvent(account, ledger.EventDebtWaived), slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account && e.refundsLoan() }):
 		return CauseRefunded
 	}
 	return CauseRepaid

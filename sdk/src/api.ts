@@ -1418,6 +1418,8 @@ export interface components {
             collateral: components["schemas"]["Return"];
             /** @description The return of any amount repaid beyond the debt. If it is absent, an overpayment stays in the account. */
             overpayment?: components["schemas"]["Return"];
+            /** @description Present while the loan owes only a remainder, which is settled from its collateral before the return. The borrower need not send anything. */
+            remainder?: components["schemas"]["Remainder"];
         };
         Ballot: {
             /** @description The member that submitted the proposal. */
@@ -2162,6 +2164,8 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
+            /** @description True if the loan was granted and its payout was refunded. The ending repaid then means that nothing is owed. */
+            unpaid?: boolean;
             /**
              * Format: date-time
              * @description The ledger time until which the loan can be granted.
@@ -2298,6 +2302,8 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
+            /** @description True if the loan was granted and its payout was refunded. The ending repaid then means that nothing is owed. */
+            unpaid?: boolean;
             /**
              * Format: date-time
              * @description The ledger time until which the loan can be granted.
@@ -3380,14 +3386,16 @@ export interface components {
             time: string;
         };
         LiquidationDelay: {
+            /** @description The account as it would be if Coffer had already done its part. Absent for an outage. */
+            pending?: components["schemas"]["PendingHealth"];
             /**
-             * @description deposit: coins that Coffer already holds would make the loan healthy. outage: the grace period after an outage, a halt or a pause has not ended.
+             * @description deposit: coins that Coffer already holds would make the loan healthy. payout: so would those coins and the refund of a payout that is not mined yet. outage: the grace period after an outage, a halt or a pause has not ended.
              * @enum {string}
              */
-            reason: "deposit" | "outage";
+            reason: "deposit" | "outage" | "payout";
             /**
              * Format: date-time
-             * @description The latest time at which the delay ends. It ends earlier if prices fall too far.
+             * @description The latest time at which the delay ends. It ends earlier if prices fall too far, or if the payout is mined.
              */
             until: string;
         };
@@ -3477,7 +3485,7 @@ export interface components {
         Loan: {
             /** @description The amount, in base units of the asset. */
             amount: string;
-            /** @description What is returned automatically once the debt is repaid. If it is absent, the owner withdraws the collateral. */
+            /** @description What is returned automatically once the debt is repaid, or because the loan was not granted. If a granted loan lacks it, the owner withdraws the collateral. */
             autoReturn?: components["schemas"]["AutoReturn"];
             /** @description The minimum collateral to supply, in base units. */
             collateral: string;
@@ -3503,6 +3511,8 @@ export interface components {
             pool: string;
             /** @description Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan. */
             receipt?: string;
+            /** @description True for a loan that was opened under protocol version 6 or later. The fee limit of each of its returns doubles with each day of waiting, up to half of the amount. */
+            refundFeeGrows?: boolean;
             /** @description The maximum fee for returning the collateral, in base units of the collateral asset. */
             refundMaxFee: string;
             /** @description The collateral return address, in CAIP-10 form. */
@@ -4188,6 +4198,33 @@ export interface components {
             /** @description Why the change has not started. */
             why?: string;
         };
+        PendingFund: {
+            /** @description The amount that counts, in base units. For a deposit, the fee of its sweep is deducted. */
+            amount: string;
+            /**
+             * @description deposit: attested and not credited yet. planned-payout: it may be signed, and is not mined.
+             * @enum {string}
+             */
+            kind: "deposit" | "suspended" | "queued-payout" | "planned-payout";
+            /**
+             * Format: int64
+             * @description The number of the payout.
+             */
+            outflow?: number;
+            /** @description The pool ID, which equals the ID of its asset. */
+            pool: string;
+        };
+        PendingHealth: {
+            /** @description What counts beside the account's positions. It is empty if supply that is not final yet is enough. */
+            funds: components["schemas"]["PendingFund"][];
+            /** @description The health factor as a WAD (18 decimals), or null if no debt would be left. */
+            healthFactor: string | null;
+            /**
+             * @description The same with two decimals, for display.
+             * @example 1.14
+             */
+            healthFactorShown: string | null;
+        };
         PendingProposal: {
             /** @description True if this node's member can vote on the proposal, and has not. */
             awaitsVote: boolean;
@@ -4859,6 +4896,10 @@ export interface components {
              */
             slope2Bps: number;
         };
+        Remainder: {
+            /** @description The code that blocked the last attempt to settle it. NOT_ARRIVED means that a repayment on its way will cover it. */
+            waits?: string;
+        };
         RenderRequest: {
             /** @description The account ID. The default is the account that the signer opens. For Open loan and Open escrow, the ID is always derived from the signer and the nonce. */
             account?: string;
@@ -5131,11 +5172,11 @@ export interface components {
             pool: string;
             /**
              * Format: date-time
-             * @description For an unsigned loan whose last return was refunded, the time of the next attempt. The state is then WAITING.
+             * @description If the last payout was refunded, the time of the next attempt. The state is then WAITING.
              */
             retryAt?: string;
             /**
-             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds.
+             * @description PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: before protocol version 6, a payout was refunded and will not be repeated, so the owner must withdraw the funds.
              * @enum {string}
              */
             state: "PENDING" | "CONFIRMING" | "WAITING" | "SENDING" | "COMPLETE" | "FAILED";
@@ -5286,7 +5327,7 @@ export interface components {
             /** @description The ID of the pool whose debt was repaid. */
             debtPool: string;
             /**
-             * @description sold means that the account's own offer to repay with collateral was filled.
+             * @description sold means that the account's own offer to repay with collateral was filled, or that the last of a simple loan's debt was settled from its collateral.
              * @enum {string}
              */
             kind: "liquidated" | "sold" | "written-off";

@@ -36,6 +36,7 @@ var statementNotes = map[string]string{
 	"accrued-interest":  "Interest since the last balance change; a later statement replaces this row",
 	"pending-payout":    "Debited and not paid yet; a later statement replaces this row",
 	"refund-adjustment": "The fee of a payout that failed, or interest that was waived or earned while it was queued",
+	"remainder-settled": "The last of the debt was settled from the collateral, so that the rest could be returned",
 	"escrow-seized":     "The transaction takes bitcoin from the escrow, which is not a balance of this account",
 	"escrow-seizes":     "The transaction pays bitcoin to the liquidator's own address, which is not a balance of this account",
 }

@@ -31,9 +31,9 @@ type SummaryLine struct {
 	Amount string `json:"amount" doc:"The change, in base units. It is negative if the balance fell."`
 }
 
-// Sale is a liquidation, a fill of the account's own offer, or a write-off.
+// Sale is a liquidation, a fill of the account's own offer, the settlement of a remainder, or a write-off.
 type Sale struct {
-	Kind           string    `json:"kind" enum:"liquidated,sold,written-off" doc:"sold means that the account's own offer to repay with collateral was filled."`
+	Kind           string    `json:"kind" enum:"liquidated,sold,written-off" doc:"sold means that the account's own offer to repay with collateral was filled, or that the last of a simple loan's debt was settled from its collateral."`
 	LogIndex       uint64    `json:"logIndex"`
 	Time           time.Time `json:"time"`
 	DebtPool       string    `json:"debtPool"`

@@ -26,8 +26,25 @@ type Health struct {
 
 // LiquidationDelay explains why an unhealthy account cannot be liquidated yet.
 type LiquidationDelay struct {
-	Reason string    `json:"reason" enum:"deposit,outage" doc:"deposit: coins that Coffer already holds would make the loan healthy. outage: the grace period after an outage, a halt or a pause has not ended."`
-	Until  time.Time `json:"until" doc:"The latest time at which the delay ends. It ends earlier if prices fall too far."`
+	Reason string    `json:"reason" enum:"deposit,outage,payout" doc:"deposit: coins that Coffer already holds would make the loan healthy. payout: so would those coins and the refund of a payout that is not mined yet. outage: the grace period after an outage, a halt or a pause has not ended."`
+	Until  time.Time `json:"until" doc:"The latest time at which the delay ends. It ends earlier if prices fall too far, or if the payout is mined."`
+
+	Pending *PendingHealth `json:"pending,omitempty" doc:"The account as it would be if Coffer had already done its part. Absent for an outage."`
+}
+
+// PendingHealth is an account with its deposits credited and final, and its unpaid payouts canceled.
+type PendingHealth struct {
+	HealthFactor      *string       `json:"healthFactor" doc:"The health factor as a WAD (18 decimals), or null if no debt would be left."`
+	HealthFactorShown *string       `json:"healthFactorShown" doc:"The same with two decimals, for display." example:"1.14"`
+	Funds             []PendingFund `json:"funds" doc:"What counts beside the account's positions. It is empty if supply that is not final yet is enough."`
+}
+
+// PendingFund is an amount that Coffer holds for an account outside its positions.
+type PendingFund struct {
+	Kind    string `json:"kind" enum:"deposit,suspended,queued-payout,planned-payout" doc:"deposit: attested and not credited yet. planned-payout: it may be signed, and is not mined."`
+	Pool    string `json:"pool"`
+	Amount  string `json:"amount" doc:"The amount that counts, in base units. For a deposit, the fee of its sweep is deducted."`
+	Outflow uint64 `json:"outflow,omitempty" doc:"The number of the payout."`
 }
 
 // Position is an account's supply and debt in one pool.
@@ -146,10 +163,12 @@ type Loan struct {
 	Outflow        uint64    `json:"outflow,omitempty" doc:"The number of the payout that pays the loan."`
 	Waits          string    `json:"waits,omitempty" doc:"The code that blocked the last attempt to grant the loan or to return the collateral."`
 
-	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"What is returned automatically once the debt is repaid. If it is absent, the owner withdraws the collateral."`
+	AutoReturn *AutoReturn   `json:"autoReturn,omitempty" doc:"What is returned automatically once the debt is repaid, or because the loan was not granted. If a granted loan lacks it, the owner withdraws the collateral."`
 	Deposit    *DepositQuote `json:"deposit,omitempty" doc:"What to send to the supply address so that the loan is granted."`
 
 	Receipt string `json:"receipt,omitempty" doc:"Only for an unsigned loan, the text of its terms, from which the account ID is derived. Anybody can name any address in it, so it does not show who opened the loan."`
+
+	RefundFeeGrows bool `json:"refundFeeGrows,omitempty" doc:"True for a loan that was opened under protocol version 6 or later. The fee limit of each of its returns doubles with each day of waiting, up to half of the amount."`
 }
 
 // Result is the stored result of a request.
@@ -325,6 +344,13 @@ type Activity struct {
 type AutoReturn struct {
 	Collateral  Return  `json:"collateral" doc:"The return of the collateral, including later top-ups."`
 	Overpayment *Return `json:"overpayment,omitempty" doc:"The return of any amount repaid beyond the debt. If it is absent, an overpayment stays in the account."`
+
+	Remainder *Remainder `json:"remainder,omitempty" doc:"Present while the loan owes only a remainder, which is settled from its collateral before the return. The borrower need not send anything."`
+}
+
+// Remainder is a debt of at most 1% of a loan, or what is left of a loan that was never paid out.
+type Remainder struct {
+	Waits string `json:"waits,omitempty" doc:"The code that blocked the last attempt to settle it. NOT_ARRIVED means that a repayment on its way will cover it."`
 }
 
 // Return is the automatic return of one asset.
@@ -332,11 +358,11 @@ type Return struct {
 	Pool    string `json:"pool"`
 	To      string `json:"to" doc:"The return address, in CAIP-10 form."`
 	MaxFee  string `json:"maxFee" doc:"The maximum fee for one payout, in base units of the pool's asset."`
-	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: a payout was refunded and will not be repeated, so the owner must withdraw the funds."`
+	State   string `json:"state" enum:"PENDING,CONFIRMING,WAITING,SENDING,COMPLETE,FAILED" doc:"PENDING: the loan is not repaid yet. CONFIRMING: a Bitcoin deposit is not final yet. WAITING: an attempt is scheduled. SENDING: a payout is in progress. COMPLETE: nothing remains that is worth its fee. FAILED: before protocol version 6, a payout was refunded and will not be repeated, so the owner must withdraw the funds."`
 	Waits   string `json:"waits,omitempty" doc:"The code that blocked the last attempt, such as NO_LIQUIDITY."`
 	Outflow uint64 `json:"outflow,omitempty" doc:"The number of the latest payout of this return."`
 
-	RetryAt *time.Time `json:"retryAt,omitempty" doc:"For an unsigned loan whose last return was refunded, the time of the next attempt. The state is then WAITING."`
+	RetryAt *time.Time `json:"retryAt,omitempty" doc:"If the last payout was refunded, the time of the next attempt. The state is then WAITING."`
 }
 
 // The states of a Return.
