@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -92,6 +93,26 @@ func TestNextStepDoesNotAskForARepaymentTwice(t *testing.T) {
 		if stdout, _ := c.succeeds(line + " --account " + loan); !strings.Contains(stdout, "Next: wait") {
 			t.Errorf("%s, with enough on its way:\n%s", line, stdout)
 		}
+	}
+}
+
+func TestNextStepOfALoanThatWasNeverPaidIsToWait(t *testing.T) {
+	c, _ := newLendingCLI(t)
+	c.Say(ledger.KindPause, ledger.Pause{Seconds: 70})
+	loan := c.grantedLoan()
+	c.Tick(40 * time.Second)
+	c.succeeds(fmt.Sprintf("cancel %d --account %s", newestPayout(c.Cluster).ID, loan))
+	if stdout, _ := c.succeeds("position --account " + loan); !strings.Contains(stdout, "You need not send anything") {
+		t.Errorf("with the interest of the wait left:\n%s", stdout)
+	}
+	for range 3 {
+		c.Prices(map[string]uint64{"btc": 50_000, "eth": 2_500, "usdt.eth": 1})
+		c.Settle()
+		c.Settle()
+	}
+	stdout, _ := c.succeeds("position --account " + loan)
+	if !strings.Contains(stdout, "not paid out") || strings.Contains(stdout, "Next:") {
+		t.Errorf("after the return:\n%s", stdout)
 	}
 }
 

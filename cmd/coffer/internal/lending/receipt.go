@@ -39,8 +39,9 @@ func newReceiptCmd() *cobra.Command {
 verifying that the addresses commit to the terms. Name the loan by its receipt, its link, its
 account ID or the collateral's transaction ID.
 
-The cluster prunes a loan that received nothing. Given the receipt or its link, this command
-restores such a loan, so that coins that arrived late are returned.`,
+The cluster prunes a loan that received nothing. From protocol version 6 on, coins that arrive
+later are still returned. For a loan that an older version has pruned, pass the receipt or its
+link, and this command restores it so that they are.`,
 		Example: "  coffer receipt loan-5f0c9a1e.txt",
 		Args:    cli.Args(cobra.ExactArgs(1)),
 	}, true, func(ctx context.Context, s *session.Session, args []string) error {
@@ -176,6 +177,9 @@ func showReceipt(ctx context.Context, s *session.Session, c *client.Client, acco
 		p := cli.NewPrinter(text)
 		rows(p)
 		p.Row("collateral deadline", account.Loan.Until.UTC().Format(time.RFC3339))
+		if limit := view.ReturnFeeLimit(account); limit != "" {
+			p.Row("return fee limit", limit)
+		}
 		_ = p.Flush() // A buffer does not fail.
 		text.WriteString("\n" + receiptAdvice + "\n\n" + out.Link + "\n\nThe link contains this text, which you can also type into a file:\n\n" + terms.Text + "\n")
 		if err := atomicfile.Write(file, text.Bytes()); err != nil {

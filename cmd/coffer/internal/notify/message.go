@@ -218,6 +218,9 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		case "deposit":
 			out.Text = "Your loan's health factor is below 1, but liquidation is delayed because coins that you sent would restore it. " +
 				`The delay is limited, and a further fall in prices can end it. "coffer activities" shows the progress of your deposit.`
+		case "payout":
+			out.Text = "Your loan's health factor is below 1, but liquidation is delayed because a payout has not reached you. Coffer tries to cancel it. " +
+				"The delay ends if the payout arrives after all, or if prices fall much further.\n" + whatToDo
 		case "outage":
 			out.Text = "Your loan's health factor is below 1, but liquidation is delayed for a grace period after an outage or halt. Use this time.\n" + whatToDo
 		default:
@@ -245,6 +248,14 @@ func (m market) eventMessage(f client.LedgerFrame, e client.Event) (Message, boo
 		} else {
 			out.Text += " The health factor afterwards was " + factor(*fill.HFAfter) + "."
 		}
+	case e.Name == ledger.EventRemainderSettled:
+		var sale struct{ CollateralPool, Sold string }
+		if bounded.JSON([]byte(e.Note), &sale) != nil {
+			return Message{}, false
+		}
+		out.Title = "the last of your debt was settled"
+		out.Text = fmt.Sprintf("Your remaining debt of %s was settled with %s of your collateral. You owe nothing, and the rest is returned automatically.",
+			amount, m.amount(sale.CollateralPool, sale.Sold))
 	case e.Name == "offer-ended":
 		out.Title = "your offer ended"
 		_, why, _ := strings.Cut(e.Note, " ")

@@ -169,10 +169,10 @@ func TestEventsAreReportedOnceAndCannotBeBuried(t *testing.T) {
 
 func TestMessagesQuoteNoTextFromANode(t *testing.T) {
 	const link = "pay.example.org"
-	for _, name := range []string{"credited", "liquidated", "liquidation-delayed", "suspense-applied", "offer-filled", "offer-ended", "loan-returned"} {
+	for _, name := range []string{"credited", "liquidated", "liquidation-delayed", "suspense-applied", "offer-filled", "offer-ended", "loan-returned", "remainder-settled"} {
 		for _, e := range []client.Event{{Asset: link, Amount: "1"}, {Asset: "btc", Amount: link}, {Asset: "btc", Amount: "1"}} {
 			e.Name, e.Note = name, "id "+link
-			if name == "offer-filled" {
+			if name == "offer-filled" || name == "remainder-settled" {
 				e.Note = strings.ReplaceAll(`{"collateralPool":"X","sold":"X","hfAfter":"X"}`, "X", link)
 			}
 			m, ok := market{"btc": {Symbol: link, Decimals: 255}}.eventMessage(client.LedgerFrame{}, e)
@@ -195,6 +195,14 @@ func TestAFillIsDescribedToTheBorrowerOnly(t *testing.T) {
 	if m, ok := assets.eventMessage(client.LedgerFrame{}, e); ok {
 		t.Errorf("the buyer is told: %s", m.Text)
 	}
+}
+
+func TestASettledRemainderIsDescribed(t *testing.T) {
+	assets := market{"btc": {Symbol: "BTC", Decimals: 8}, "usdt.eth": {Symbol: "USDT", Decimals: 6}}
+	m, _ := assets.eventMessage(client.LedgerFrame{}, client.Event{
+		Name: "remainder-settled", Account: account, Asset: "usdt.eth", Amount: "5000000", Note: `{"collateralPool":"btc","sold":"11000"}`,
+	})
+	contains(t, m.Text, "debt of 5.00 USDT was settled with 0.00011 BTC")
 }
 
 func TestAnUnknownAccountIsReportedOnce(t *testing.T) {

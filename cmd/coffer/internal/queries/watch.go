@@ -185,7 +185,7 @@ func ledgerLines(data []byte, amount func(asset, units string) string) (lines []
 			note = strings.Replace(note, "repaid", "(no debt is left)", 1) // A liquidation may have cleared it.
 		case "loan-over":
 			note = view.Reason(note)
-		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled:
+		case "socialised", ledger.EventBadDebtShared, ledger.EventOfferFilled, ledger.EventRemainderSettled:
 			note = "" // The note is a supply index or a JSON record.
 		case ledger.EventRefused:
 			var r ledger.RefusalRecord

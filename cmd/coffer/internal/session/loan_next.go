@@ -76,7 +76,7 @@ func (s *Session) ShowNextStep(ctx context.Context, c *client.Client, a *client.
 		s.Note("\n%s", s.stepOfGrantedLoan(a, follow))
 	case l.Phase != "WAITING" || l.Status == "expired":
 		s.Note("\nThe loan was not granted in time. Any collateral is refunded to %s.", cli.BareAddress(l.RefundTo))
-		if r := l.AutoReturn; r != nil && r.Collateral.State != client.ReturnPending { // It also refunds an unsigned loan.
+		if r := l.AutoReturn; r != nil && r.Collateral.State != client.ReturnPending { // It also refunds a loan that was not granted.
 			s.Note("%s", s.stepOfReturns(a, follow))
 		}
 	case cli.IsZero(l.Missing):
@@ -108,6 +108,9 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		if OnItsWayInFull(a.Health.Positions[i].Repayment) {
 			return "Next: wait. Your repayment is on its way:" + follow
 		}
+		if r := l.AutoReturn; r != nil && r.Remainder != nil {
+			return stepOfRemainder(*r.Remainder) + follow
+		}
 		return fmt.Sprintf("The loan is granted (payout %d).\nTo be warned before a liquidation, run coffer notify %s\nNext: repay whenever you like. This prints the amount and the address:\n  %s",
 			l.Outflow, a.ID+s.ChosenFlags("dir", "api"), s.LoanCommand(a.ID, "repay "+a.Health.Positions[i].Pool))
 	}
@@ -118,6 +121,17 @@ func (s *Session) stepOfGrantedLoan(a *client.Account, follow string) string {
 		return "You owe nothing, and the collateral has been withdrawn."
 	}
 	return "You owe nothing. " + s.stepOfReturns(a, follow)
+}
+
+func stepOfRemainder(r client.Remainder) string {
+	const settled = "The small debt that is left will be settled from your collateral, and the rest is returned."
+	switch r.Waits {
+	case "":
+		return settled + "\nNext: wait. You need not send anything:"
+	case "NOT_ARRIVED":
+		return "Next: wait. A repayment is on its way, and any small debt that it leaves is settled from your collateral:"
+	}
+	return settled + "\nNext: wait. That cannot happen yet, because " + view.Reason(r.Waits) + ":"
 }
 
 func (s *Session) stepOfReturns(a *client.Account, follow string) string {

@@ -24,6 +24,8 @@ var EscrowEndings = Labels{
 // EscrowState labels the phase of an escrow loan.
 func EscrowState(e client.Escrow) string {
 	switch {
+	case e.Ending == "repaid" && e.Unpaid:
+		return escrowPhases.Of(e.Phase) + " (never paid out, and nothing is owed)"
 	case e.Ending != "":
 		return escrowPhases.Of(e.Phase) + " (" + EscrowEndings.Of(e.Ending) + ")"
 	case e.Phase == client.EscrowWaiting && !Grantable(e):

@@ -203,6 +203,7 @@ var eventLabels = Labels{
 	"inflow-lost": "deposit stolen", "repay-seen": "repayment seen", "reversed": "deposit reversed",
 	"liquidates": "liquidation gain", "fill-offer": "offer filled", "treasury-paid": "treasury payment",
 	"float-refilled": "paid to a float", "tokens-bought": "bought from a float",
+	"remainder-settled": "remainder settled", "debt-waived": "interest waived",
 	"loan-repaid": "loan closed", "loan-over": "loan expired", "payee-added": "address listed", "payee-removed": "address unlisted",
 	"payout-list": "payout list set", "objection": "veto vote", "covered": "deficit covered", "insured": "insurance share",
 	"socialised": "loss socialized", "socialised-loss": "socialized loss", "bond-owes": "bond charged",

@@ -37,9 +37,22 @@ func LoanRows(p *cli.Printer, a *client.Account, summary *client.Summary) {
 			p.Row("collateral to send", cli.Exact(a.Loan.Missing, x.Decimals, x.Symbol))
 		}
 	}
+	if limit := ReturnFeeLimit(a); limit != "" && a.Loan.Missing != "" {
+		p.Row("return fee limit", limit)
+	}
 	if a.Loan.Waits != "" {
 		p.Row("delayed because", Reason(a.Loan.Waits))
 	}
+}
+
+// ReturnFeeLimit states the term of a simple loan by which the fee limit of its return grows. It is empty if it does not.
+func ReturnFeeLimit(a *client.Account) string {
+	for _, x := range a.Health.Positions {
+		if a.Loan.RefundFeeGrows && x.Pool == a.Loan.CollateralPool {
+			return cli.Exact(a.Loan.RefundMaxFee, x.Decimals, x.Symbol) + ", doubling with each day of waiting, up to half of the amount"
+		}
+	}
+	return ""
 }
 
 // DescribeOffer states an offer's terms and what it would do now, one sentence to a line.

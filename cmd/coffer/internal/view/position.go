@@ -105,8 +105,17 @@ func HealthRows(p *cli.Printer, h client.Health) {
 		p.Row("warning", "the LTV is at or above 80% of its limit")
 	}
 	if d := h.Delay; d != nil {
-		why := map[string]string{"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage"}
+		why := map[string]string{
+			"deposit": "a pending deposit will make the loan healthy", "outage": "add collateral or repay during this grace period after an outage",
+			"payout": "a payout has not arrived, and the loan is healthy without it",
+		}
 		p.Row("liquidation", fmt.Sprintf("delayed until %s at the latest: %s", d.Until.Format(time.RFC3339), why[d.Reason]))
+		if d.Reason == "payout" {
+			p.Under("Coffer tries to cancel the payout. The delay ends if it arrives or if prices fall much further.")
+		}
+		if d.Pending != nil && d.Pending.HealthFactorShown != nil {
+			p.Row("pending health factor", cli.Name(*d.Pending.HealthFactorShown))
+		}
 	}
 }
 
