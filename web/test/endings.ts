@@ -170,9 +170,21 @@ test('a refunded payout is not called a repayment', async () => {
     await coffer('resume', '--dir', 'node-1')
   }
   const { page, done } = await visit(`#/loan/${id}`)
-  await heading(page, /^The loan could not be paid out\./)
+  await heading(page, /^The loan could not be paid out\. Your (remaining )?BTC has been returned/)
   await table(page, 'Debt in ckUSDC', 'Refunded payout')
   await inspect(page, 'refunded')
+  await done()
+})
+
+test('a loan that is repaid but for a remainder returns its collateral', async () => {
+  const id = await fundedLoan('0.1', '1000')
+  await paidOut(id)
+  const { page, done } = await visit(`#/loan/${id}`)
+  const { address } = await depositAddress(c, { account: id, asset: pool, purpose: 'repay' })
+  await command('faucet', { asset: c.assets[pool]?.symbol, address, amount: '995' })
+  await heading(page, /^Closed by a sale of collateral\. Your remaining BTC has been returned/)
+  assert.match(await term(page, 'Debt cleared'), /^5\.\d+ ckUSDC/)
+  await inspect(page, 'remainder')
   await done()
 })
 

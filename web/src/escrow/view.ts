@@ -84,13 +84,16 @@ export function headline({ loan, bitcoin, take, amount, waits, active, blocksLef
     return ['Your loan is ', 'being liquidated', '.', `${sale} ${undo} Do not send anything now.`]
   }
   if (loan.phase === 'COLLECTING') return ['Your loan was ', 'liquidated', '.', `${sale} The transaction is not final yet.`]
-  const [lead, reason] = loan.ending === 'collected' ? [endings.collected[0], sale] : endings[loan.ending ?? 'lapsed']
+  const ended = loan.unpaid && loan.ending === 'repaid' ? neverPaid : endings[loan.ending ?? 'lapsed']
+  const [lead, reason] = loan.ending === 'collected' ? [endings.collected[0], sale] : ended
   if (Number(loan.releasable) > 0) return [`${lead} Release your `, coins(loan.releasable, bitcoin), '.', reason]
   if (Number(loan.balance) > 0 && loan.phase === 'CLOSED')
     return [`${lead} Waiting for the permit for `, held, '.', `${reason} The cluster signs it by itself, unless payouts are halted.`]
   const kit = `Your recovery kit moves any bitcoin that is still at the escrow’s address once block ${terms.exitHeight} exists.`
   return [`${lead} The loan is `, 'closed', '.', `${reason} ${kit}`]
 }
+
+const neverPaid: [lead: string, reason: string] = ['Not paid out.', 'The loan could not be paid out, and you owe nothing.']
 
 const endings: Record<NonNullable<EscrowLoan['ending']>, [lead: string, reason: string]> = {
   repaid: ['Repaid.', 'You have repaid the whole debt.'],

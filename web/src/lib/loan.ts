@@ -29,7 +29,10 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
   // After a failed payout the owner withdraws, as in a loan without an automatic return.
   const auto = returned?.state === 'FAILED' ? undefined : returned
   const withdrawals = v.activities.filter(
-    a => (a.kind === 'withdraw' || (l.receipt && a.kind === 'claim')) && a.pool === give.id && a.status !== 'failed',
+    a =>
+      (a.kind === 'withdraw' || ((l.receipt || l.phase !== 'GRANTED') && a.kind === 'claim')) &&
+      a.pool === give.id &&
+      a.status !== 'failed',
   )
   // A withdrawal is the return of the collateral only if it was automatic or left nothing.
   const back = auto?.outflow ? withdrawals.find(a => a.outflow === auto.outflow) : Number(kept) === 0 ? withdrawals[0] : undefined
@@ -64,6 +67,8 @@ export function loanPage(v: LoanView & { c: Coffer; pools: Pool[] }, unseen?: st
     paid: v.payout?.paid ?? v.activities.some(a => a.kind === 'loan' && a.paid),
     /** The loan was granted, but its payout was refunded. */
     unpaid,
+    /** All that is owed is a remainder, which Coffer settles from the collateral. */
+    remainder: l.autoReturn?.remainder,
     /** Collateral has been sent, whether or not it is enough. */
     sent: deposits(v).length > 0 || Number(l.deposit?.incoming ?? 0) > 0,
     /** What has yet to be sent, after the transfers that are on their way. */

@@ -29,6 +29,7 @@ import LoanTerms from '../parts/LoanTerms.svelte'
 import LowHealth from '../parts/LowHealth.svelte'
 import Manage from '../parts/Manage.svelte'
 import PriceChart from '../parts/PriceChart.svelte'
+import Remainder from '../parts/Remainder.svelte'
 import SaveReceipt from '../parts/SaveReceipt.svelte'
 import Slip from '../parts/Slip.svelte'
 import ThresholdCut from '../parts/ThresholdCut.svelte'
@@ -182,9 +183,12 @@ const tab = $derived.by(() => {
               <p class="says">{refusal(view.loan.waits)}</p>
             </section>
           {/if}
+          {#if view.remainder}
+            <Remainder {view} waits={view.remainder.waits} />
+          {/if}
           {#if view.ending && !receipt}
             <LoanReturn {view} />
-          {:else if view.loan.phase === 'GRANTED'}
+          {:else if view.loan.phase === 'GRANTED' && (!view.remainder || view.remainder.waits)}
             <Manage c={v.c} account={v.account} activities={v.activities} pools={v.pools} />
           {/if}
           <Leftovers account={v.account} activities={v.activities} pools={v.pools} />

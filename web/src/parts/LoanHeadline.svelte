@@ -33,6 +33,9 @@ const rest = $derived(`${view.reduced ? 'remaining ' : ''}${ticker(view.give)}`)
     {:else}
       No {ticker(view.give)} is waiting to be returned.
     {/if}
+  {:else if view.remainder}
+    <b class="wrap">{view.unpaid ? 'The loan could not be paid out' : 'Almost repaid'}.</b>
+    Your {rest} will be returned automatically.
   {:else if view.liquidated && view.runs}
     <b>{Number(view.kept) > 0 ? 'Partly liquidated' : 'Liquidated'}.</b> You still owe
     <b>{coins(view.owed, view.take, 'up')}</b>{which(view.take)} against <b>{balance(view.kept, view.give)}</b>{which(view.give)}.

@@ -1,6 +1,6 @@
 <script lang="ts">
 // How the collateral of a closed simple loan gets back to its owner.
-import { bare, coins, short, ticker } from '../lib/format.ts'
+import { bare, coins, short, ticker, when } from '../lib/format.ts'
 import type { LoanPage } from '../lib/loan.ts'
 import { sign, walletOf } from '../lib/wallet.svelte.ts'
 import { onNetwork, refusal } from '../lib/words.ts'
@@ -35,7 +35,10 @@ function getBack() {
     <h2>Collateral return</h2>
     <small>{view.auto ? 'No signature needed' : 'Needs your signature'}</small>
   </header>
-  {#if view.auto?.state === 'CONFIRMING'}
+  {#if view.auto?.retryAt}
+    <p class="says">The last payout failed or was canceled. Next attempt: {when(view.auto.retryAt)}.</p>
+    <p>You can also withdraw to another address on <a href="#/account/{view.account.id}">the account page</a>.</p>
+  {:else if view.auto?.state === 'CONFIRMING'}
     <p>Your collateral will be sent to {@render address()} once your deposit is final.</p>
   {:else if view.auto?.waits}
     <p class="says">{refusal(view.auto.waits)} Coffer retries automatically.</p>

@@ -20,6 +20,10 @@ const { view, children }: { view: LoanPage; children?: Snippet } = $props()
   {/if}
   <dt>Liquidation penalty</dt>
   <dd>{bps(view.give.bonusBps)}<small>of the liquidated debt</small></dd>
+  {#if view.loan.refundFeeGrows && view.waits}
+    <dt>Return fee limit</dt>
+    <dd>{coins(view.loan.refundMaxFee, view.give, 'up')}<small>doubles with each day of waiting, up to half of the amount</small></dd>
+  {/if}
 {/snippet}
 
 <section class="part">

@@ -16,6 +16,10 @@ const factor = $derived(shown === null ? Number.POSITIVE_INFINITY : Number(shown
       {factor < 1 ? 'This loan is at risk of liquidation now.' : 'Below 1, this loan can be liquidated.'}
     {:else if delay.reason === 'deposit'}
       A pending deposit will make this loan healthy, so liquidation is delayed until {when(delay.until)} at the latest.
+    {:else if delay.reason === 'payout'}
+      A payout has not reached you, and this loan is healthy without it. Coffer tries to cancel it. Liquidation is delayed until
+      {when(delay.until)}
+      at the latest, unless the payout arrives or prices fall much further.
     {:else}
       A grace period after an outage delays liquidation until {when(delay.until)} at the latest.
     {/if}

@@ -33,7 +33,7 @@ async function deliver(to: 'file' | 'printer') {
 
 <section class="part">
   <h2>Keep your receipt</h2>
-  <p>No wallet lists this loan. The receipt leads you back to it, and recovers collateral that arrives too late.</p>
+  <p>No wallet lists this loan. The receipt leads you back to it.</p>
   <p class="does">
     <button type="button" onclick={() => deliver('file')}>Save receipt</button>
     <button type="button" onclick={() => deliver('printer')}>Print</button>
