@@ -110,3 +110,34 @@ func TestHugeMaxFeeMakesNoRealDebtARemainder(t *testing.T) {
 		t.Errorf("%s are owed: %+v", r.owed(), At(&r.State.Accounts, r.id))
 	}
 }
+
+// The owner repays most of a loan whose payout is still queued, cancels that payout, and borrows again.
+// The refund has left no debt, so nothing of the new loan is a remainder.
+func TestRepaymentBeforeARefundMakesNoRealDebtARemainder(t *testing.T) {
+	m := newWaitingLoan(t)
+	m.grantSimple(false)
+	u := MarketUser{Wallet: m.owner, ID: m.id}
+	asks := func(cmd address.Command) {
+		t.Helper()
+		m.Accepts(m.owner, cmd, func(a *address.Command) {
+			a.Account, a.Nonce = Must(core.HexBytes16(m.id)), At(&m.State.Accounts, m.id).Nonce
+		})
+	}
+	owed := func(id AccountID) float64 { return m.Coins(USDTPool, LendingOf(m.State).Owed(id, USDTPool)) }
+	m.Transfer(m.State.AddressesOf(m.id, Ethereum, PurposeRepay)[0].Address, USDTPool, 10_000)
+	if !m.Until(2*MarketHour, func() bool { return owed(m.id) < 16_000 }) || m.StateOf(m.payout) != Queued {
+		t.Fatalf("the scenario needs a repayment beside a queued payout: %g owed, payout %s", owed(m.id), m.StateOf(m.payout))
+	}
+	asks(address.Command{Action: address.ActionCancelOutflow, Outflow: m.payout})
+
+	again := m.State.NextOutflow
+	asks(m.Payout(address.ActionBorrow, USDTPool, 19_900)) // Its supply of 10,000 USDT pays half of that.
+	if !m.PaidWithin(MarketDay, again) {
+		t.Fatalf("the second payout is %s", m.StateOf(again))
+	}
+	m.Run(MarketMinute)
+	if taker := LendingOf(m.State).RemainderAccount(USDTPool, "btc"); owed(taker) > 250 {
+		t.Errorf("%.0f USDT of a loan of 25,000 were settled as a remainder, with %.4f BTC; the borrower owes %g and holds %g BTC",
+			owed(taker), m.Has(MarketUser{ID: taker}, "btc"), owed(m.id), m.Has(u, "btc"))
+	}
+}

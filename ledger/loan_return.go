@@ -213,6 +213,9 @@ func (x *execution) scheduleReturn(id AccountID, l Loan) {
 	if repaid || settles {
 		due = s.Millis + 1
 	}
+	if !repaid {
+		l.Return.Collateral.Waiting, l.Return.Overpayment.Waiting = 0, 0
+	}
 	s.putReturn(id, l, due)
 }
 

@@ -418,3 +418,29 @@ func TestRequeuedLoanThatCannotPayItsFeeIsRefunded(t *testing.T) {
 		}
 	}
 }
+
+// The owner cancels a return, borrows again, and repays ten days later. The new return has not waited at all.
+func TestFeeLimitDoesNotGrowWhileTheLoanIsOwed(t *testing.T) {
+	r := borrowReturning(t)
+	r.withoutSpendableCoins()
+	r.repay()
+	r.Rounds(3)
+	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.Loan(r.id).Return.Collateral.Outflow})
+	r.asks(r.BorrowUSDT("10000000000"))
+	r.Rounds(3)
+	r.skip(10 * core.DayMillis)
+	r.Refresh()
+	r.expect(ReturnPending, "", len(r.returned("btc")))
+
+	r.Deposit(r.id, "usdt.eth", PurposeRepay, "10100000000")
+	r.Rounds(3)
+	r.skip(core.DayMillis) // The delay after the cancellation.
+	l := r.Loan(r.id)
+	o := At(&r.State.Outflows, l.Return.Collateral.Outflow)
+	if o.State != Queued {
+		t.Fatalf("the scenario needs a new return: %+v", l.Return)
+	}
+	if AddCapped(l.RefundFee, l.RefundFee).Less(o.MaxFee) {
+		t.Errorf("a day after the repayment, the return of %s satoshis has a fee limit of %s; the terms begin at %s", o.Gross, o.MaxFee, l.RefundFee)
+	}
+}

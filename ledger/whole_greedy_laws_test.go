@@ -69,7 +69,6 @@ type greedyStakes struct {
 	queued   map[uint64]bool      // payouts from supply that have never been planned
 	planned  map[uint64]fixed.Int // the passive lender's balance when an open withdrawal was first planned
 	strained map[AccountID]bool   // escrow loans whose pool has charged more than their ceiling's rate for days
-	paid     map[AccountID]bool   // accounts that have received a payout
 	millis   uint64               // ledger time after the last entry
 
 	excused bool // the first law does not apply, because of what happened under protocol version 4
@@ -121,7 +120,7 @@ func (g *greedyWorld) recordPrincipal() {
 	}
 	g.stakes = greedyStakes{
 		highest: principal, millis: g.s.Millis,
-		queued: map[uint64]bool{}, planned: map[uint64]fixed.Int{}, strained: map[AccountID]bool{}, paid: map[AccountID]bool{},
+		queued: map[uint64]bool{}, planned: map[uint64]fixed.Int{}, strained: map[AccountID]bool{},
 	}
 }
 

@@ -61,7 +61,7 @@ func (g *greedyWorld) withholdPayout() {
 
 // leaveRemainder has the greedy user open a loan with a huge Max fee, and try to pass as much debt as possible on with it.
 func (g *greedyWorld) leaveRemainder() {
-	w, pool, collateral := g.wholeWorld, g.favorite, "sol"
+	w, pool, collateral := g.wholeWorld, pickOne(g.wholeWorld, g.favorite, Bitcoin), "sol"
 	amount, pledged := g.worth(pool, 1_000), g.worth(collateral, 4_000)
 	c := g.plainPayout(address.ActionBorrow, pool, amount, payeePlain)
 	c.AutoReturn, c.MaxFee = true, g.units(pool, g.worth(pool, 900))
@@ -74,14 +74,25 @@ func (g *greedyWorld) leaveRemainder() {
 	for round := 0; round < 3 && At(&g.s.Loans, u.id).Outflow == 0; round++ {
 		g.progress(1_000)
 	}
-	if g.oneIn(2) {
-		g.ask(u, g.plainPayout(address.ActionBorrow, pool, g.worth(pool, pickOne[uint64](w, 50, 400)), payeePlain))
+	repay, _ := g.s.AddressOf(u.id, At(&g.s.Pools, pool).Chain, PurposeRepay)
+	borrow := func() {
+		g.ask(u, g.plainPayout(address.ActionBorrow, pool, g.worth(pool, pickOne[uint64](w, 50, 600)), payeePlain))
 	}
-	if g.oneIn(2) {
+	cancel := func() {
 		g.ask(u, address.Command{Action: address.ActionCancelOutflow, Outflow: At(&g.s.Loans, u.id).Outflow})
-	} else if to, ok := g.s.AddressOf(u.id, At(&g.s.Pools, pool).Chain, PurposeRepay); ok {
+	}
+	switch g.rng.IntN(3) {
+	case 0:
+		borrow()
+		cancel()
+	case 1: // Only bitcoin is credited before the payout is planned.
+		g.transfer(repay, pool, g.worth(pool, 400))
+		cancel()
+		g.mineUTXOChains(6)
+		borrow()
+	default:
 		g.settle()
-		g.transfer(to, pool, g.worth(pool, pickOne[uint64](w, 985, 992, 999)))
+		g.transfer(repay, pool, g.worth(pool, pickOne[uint64](w, 985, 992, 999)))
 	}
 	g.settle()
 	g.progress(15_000)
@@ -99,14 +110,9 @@ func (g *greedyWorld) checkRemainders(r Result) {
 		}
 		margin := float64(2*At(&g.s.Pools, f.CollPool).Param.Bonus-core.BpsScale) / core.BpsScale
 		debt := dollars(g.s, f.DebtPool, f.Repaid)
-		if debt > dollars(g.s, l.Pool, l.Amount)*0.011 && g.stakes.paid[e.Account] || dollars(g.s, f.CollPool, f.Sold) < debt*margin-1e-6 {
+		if debt > dollars(g.s, l.Pool, l.Amount)*0.011 || dollars(g.s, f.CollPool, f.Sold) < debt*margin-1e-6 {
 			g.breaks(defectCheapDebt, "%+v of %+v", f, l)
 		}
 		g.reach(reachedOwnRemainder)
-	}
-	for _, e := range r.Events {
-		if e.Name == "outflow-state" && e.Note == Paid.String() {
-			g.stakes.paid[e.Account] = true
-		}
 	}
 }

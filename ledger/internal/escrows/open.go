@@ -114,10 +114,11 @@ func (x *Execution) Open(e Escrow) {
 func (x *Execution) borrow(e Escrow) (lending.Health, core.Code) {
 	s, t := x.State, e.Contract.Terms
 	e.Phase, e.Code, e.Look, e.Wake = Active, "", 0, nextWake(t, s.tip())
+	debited := !e.Interest.IsZero() || s.Payouts.Accounts.At(e.ID()).Indebted() // for a payout of a lost history
 	if code := s.startInterest(&e); code != core.OK {
 		return lending.Health{}, code
 	}
-	if s.Has(core.UnpaidEscrows) {
+	if s.Has(core.UnpaidEscrows) && !debited {
 		e.Interest.PerBlock = fixed.Int{} // FollowPayout starts the interest.
 	}
 	s.put(e)

@@ -6,6 +6,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -101,9 +102,9 @@ func TestPausedReturnDelaysLiquidationLikeAPausedSweep(t *testing.T) {
 				r.run(1)
 			}
 			_, word := r.State.NativeReceivedOn(network, r.addressOf(w), At(&r.State.Tips, network).Height, Num("9000000000000000000"))
-			if held == "sweep" && r.State.Has(EtherDuringSweeps) {
+			if held == "sweep" && r.State.Has(EtherDuringSweeps) || r.State.Has(core.EtherDuringReturns) {
 				if why, _ := r.State.LiquidationDelay(id); word != NativeMore || why != "" {
-					t.Errorf("behind a paused sweep: word %v, delay %q", word, why)
+					t.Errorf("behind a paused %s: word %v, delay %q", held, word, why)
 				}
 				return
 			}

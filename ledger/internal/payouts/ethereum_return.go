@@ -12,7 +12,8 @@ import (
 // A return calls transfer on a contract that the account names, so it runs a stranger's code. No simulation can
 // show what that code will do when it is mined. These rules make it harmless instead:
 //
-//   - The sender is the account's own address, never a vault, and nothing of a pool is at that address.
+//   - The sender is the account's own address, never a vault. Ether that arrives meanwhile may be a pool's, but
+//     no code can take it.
 //   - The account prepays all gas that the call and its cancel can use. There is one attempt, and no refund.
 //   - Every final receipt closes the return. None leads to a hold or a halt.
 //   - The code may take listed tokens that are not attested yet, or obtain an allowance for later ones. Tokens are

@@ -1,12 +1,14 @@
 package payouts_test
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/coffer-network/coffer/internal/series"
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -161,10 +163,11 @@ func TestExpiredLoanReturnsCollateralInParts(t *testing.T) {
 			id := LoanOf(c, w, 0)
 			c.RunFor(120)
 			c.Deposit(id, "btc", PurposeSupply, "12000000")
-			parts := map[uint64]bool{}
+			parts, canceled := map[uint64]bool{}, uint64(0)
 			for range 40 {
-				if part := c.Loan(id).Part; part != 0 {
+				if part := max(c.Loan(id).Part, c.Loan(id).Return.Collateral.Outflow); part != 0 {
 					if parts[part] = true; cancels && c.StateOf(part) == Queued {
+						canceled = cmp.Or(canceled, part)
 						c.Accepts(w, address.Command{Action: address.ActionCancelOutflow, Outflow: part}, func(a *address.Command) {
 							a.Account, a.Nonce = address.LoanID(c.State.ClusterName(), w.ID, 0), At(&c.State.Accounts, id).Nonce
 						})
@@ -173,7 +176,11 @@ func TestExpiredLoanReturnsCollateralInParts(t *testing.T) {
 				c.RunFor(300)
 				c.Settle()
 			}
-			if l, left := c.Loan(id), c.HoldsBTC(id); l.Phase != LoanReturned || left.IsZero() == cancels || len(parts) == 0 || cancels && len(parts) > 1 {
+			want := LoanReturned
+			if cancels && c.State.Has(core.PersistentReturns) {
+				want = LoanOver // The return is repeated after a day.
+			}
+			if l, left := c.Loan(id), c.HoldsBTC(id); l.Phase != want || left.IsZero() == cancels || len(parts) == 0 || cancels && canceled != c.State.NextOutflow-1 {
 				t.Errorf("the loan is %s (%s) with %s sat, after %d parts", l.Phase, l.Code, left, len(parts))
 			}
 		})

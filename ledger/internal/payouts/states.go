@@ -99,7 +99,8 @@ func (x *Execution) Refund(o core.Outflow, spent fixed.Int, own bool) {
 	if code != core.OK {
 		panic(fmt.Sprintf("refund payout %d: %s", o.ID, code))
 	}
-	s.Host.NoteUnpaidLoan(o, minus(o.Minted, minus(owed, debtShares())))
+	// The refund burns less than was minted either for interest and fees, or because the debt was already repaid.
+	s.Host.NoteUnpaidLoan(o, minus(o.Minted, minus(owed, debtShares())).Min(debtShares()))
 	s.Lending.RefreshRates()
 	x.Move(s.Outflows.At(o.ID), core.Refunded)
 	if o.Boosted {

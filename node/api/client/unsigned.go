@@ -112,7 +112,8 @@ func (c *Client) ReceiptOf(ctx context.Context, account string) (Action, error) 
 	found, err := c.Account(ctx, account)
 	switch {
 	case IsCode(err, "UNKNOWN_ACCOUNT"), err == nil && len(found.Controllers) == 0:
-		return Action{}, fmt.Errorf("the cluster has no terms for account %x: if it is a loan that was not funded in time, use the receipt that you saved", id)
+		return Action{}, fmt.Errorf("the cluster has no terms for account %x: if it is a loan that was not funded in time, use the receipt that you saved, "+
+			"or wait until its deposit is credited, which restores a loan that was pruned under protocol version 6 or later", id)
 	case err != nil:
 		return Action{}, err
 	}
