@@ -27,12 +27,7 @@ var conversions = []conversion{
 		x.escrows().FixRates()
 		x.carryBondKeys()
 	}},
-	{to: 6, account: func(x *execution, id AccountID) {
-		x.resumeReturn(id)
-		if x.s.Escrows.has(id) {
-			x.escrows().FollowPayout(id)
-		}
-	}},
+	{to: 6, account: (*execution).resumeReturn},
 }
 
 // Conversion is the progress of a walk over all accounts. The walk repairs what older rules could

@@ -49,3 +49,12 @@ func (s *State) EscrowTotalDue(e Escrow) (fixed.Int, bool) {
 func (s *State) DebtIndex(id AccountID, pool string) fixed.Int {
 	return lendingOf(s).DebtIndex(id, new(s.Pools.at(pool)))
 }
+
+// bearingInterest returns the state for a quote of an account's debt. An escrow loan's interest can begin at any moment.
+func (s *State) bearingInterest(id AccountID) *State {
+	if e := s.Escrows.at(id); escrows.AwaitsInterest(e) {
+		s = s.View()
+		escrowsOf(s).BeginInterest(e)
+	}
+	return s
+}

@@ -551,7 +551,6 @@ const (
 	MaxOffers             = lending.MaxOffers
 	MaxOfferSeconds       = lending.MaxOfferSeconds
 	EventOfferFilled      = lending.EventOfferFilled
-	EventDebtWaived       = lending.EventDebtWaived
 	EventRemainderSettled = lending.EventRemainderSettled
 	MinPartialFillUSD     = lending.MinPartialFillUSD
 	EventRefused          = lending.EventRefused
@@ -574,7 +573,7 @@ func (s *State) PositionOf(id AccountID) ([]PositionView, HealthView) {
 func (s *State) MaxBorrow(id, pool string) fixed.Int   { return lendingOf(s).MaxBorrow(id, pool) }
 func (s *State) MaxWithdraw(id, pool string) fixed.Int { return lendingOf(s).MaxWithdraw(id, pool) }
 func (s *State) FullRepay(id, pool string, secondsAhead uint64) (fixed.Int, Code) {
-	return lendingOf(s).FullRepay(id, pool, secondsAhead)
+	return lendingOf(s.bearingInterest(id)).FullRepay(id, pool, secondsAhead)
 }
 
 // Market returns a pool's supply, debt, rates and price at ledger time.

@@ -37,7 +37,7 @@ type doneView struct {
 func (v doneView) healthy() bool { return v.ok && healthy(v.legs) }
 
 func (v doneView) reason() DelayReason {
-	if slices.ContainsFunc(v.funds, func(f HeldFund) bool { return f.Kind == heldPlanned }) {
+	if v.healthy() && slices.ContainsFunc(v.funds, func(f HeldFund) bool { return f.Kind == heldPlanned }) {
 		return lending.DelayPayout
 	}
 	return DelayDeposit
@@ -45,11 +45,24 @@ func (v doneView) reason() DelayReason {
 
 // asIfDone returns an account with these legs as if all of its supply were final, and everything that is held for it
 // repaid debt in the same asset or was supplied. Held coins count at their last price, without the benefit of the doubt
-// that supply gets.
+// that supply gets. Planned payouts are included only if the rest is not enough, because they are the reason then.
 func (s *State) asIfDone(a Account, legs []lending.Leg, incoming []Inflow, queued *lending.QueuedPayouts) doneView {
 	var c fixed.Calc
-	v := doneView{legs: slices.Clone(legs), funds: append(s.heldFor(&c, a, incoming, queued), s.unminedFor(a, legs, queued)...)}
-	held := sumByPool(&c, v.funds)
+	funds := s.heldFor(&c, a, incoming, queued)
+	v := s.withFunds(c, a, legs, funds)
+	if v.healthy() {
+		return v
+	}
+	if unmined := s.unminedFor(a, legs, queued); len(unmined) > 0 {
+		return s.withFunds(c, a, legs, append(funds, unmined...))
+	}
+	return v
+}
+
+// withFunds applies funds to an account's legs. c has the errors of computing the funds.
+func (s *State) withFunds(c fixed.Calc, a Account, legs []lending.Leg, funds []HeldFund) doneView {
+	v := doneView{legs: slices.Clone(legs), funds: funds}
+	held := sumByPool(&c, funds)
 	for i := range v.legs {
 		l := &v.legs[i]
 		repays := held[l.Pool].Min(l.Debt)

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -64,7 +63,7 @@ func (x *execution) settleRemainder(id AccountID, l Loan) {
 	}
 	l.Return.Collateral.Code = x.try(func(x *execution) Code {
 		switch {
-		case s.awaitsRepayment(id, l.Pool):
+		case s.awaitsRepayment(id, l.Pool) || s.bitcoinPending(l.Return.RepaymentHeight):
 			return NotArrived
 		case s.mayLoseBalance(id) || lendingOf(s).HoldsRecoverable(id):
 			return Halted
@@ -84,36 +83,21 @@ func (x *execution) settleRemainder(id AccountID, l Loan) {
 }
 
 // awaitsRepayment reports whether attested deposits cover a debt. Half of it is enough, because the debt grows while they
-// wait. Deposits that are not worth a sweep or are in doubt count only for MaxDelayMillis, or a gift would hold up the
-// return forever.
+// wait. A deposit that cannot be swept counts only for MaxDelayMillis, or a gift would hold up the return forever.
 func (s *State) awaitsRepayment(id AccountID, pool string) bool {
-	byAddress := map[string][]Inflow{}
-	for _, in := range s.incomingFor(id) {
-		if in.Asset == pool {
-			byAddress[in.Address] = append(byAddress[in.Address], in)
-		}
-	}
 	var covered fixed.Int
-	for _, at := range slices.Sorted(maps.Keys(byAddress)) {
-		var all, sweeping, sound fixed.Int
-		oldest := s.Millis
-		for _, in := range byAddress[at] {
-			all, oldest = addCapped(all, in.Amount), min(oldest, in.Millis)
-			if in.State == InflowSweeping {
-				sweeping = addCapped(sweeping, in.Amount)
-			} else if !in.Doubtful {
-				sound = addCapped(sound, in.Amount)
-			}
+	for _, in := range s.incomingFor(id) {
+		if in.Asset == pool && (s.Millis-in.Millis < MaxDelayMillis || s.sweepable(in)) {
+			covered = addCapped(covered, in.Amount)
 		}
-		if least, code := s.SweepLeast(at, pool); code == OK && sound.Less(least) {
-			sound = fixed.Int{}
-		}
-		if s.Millis-oldest >= MaxDelayMillis {
-			all = addCapped(sweeping, sound)
-		}
-		covered = addCapped(covered, all)
 	}
 	return !covered.IsZero() && !covered.Less(halfOf(lendingOf(s).Owed(id, pool)))
+}
+
+// sweepable reports whether a deposit is being swept, or is sound and worth a sweep together with those beside it.
+func (s *State) sweepable(in Inflow) bool {
+	least, _ := s.SweepLeast(in.Address, in.Asset) // Without a fee rate it is zero.
+	return in.State == InflowSweeping || !in.Doubtful && !payoutsOf(s).Sum(s.Waiting.at(in.Address+"/"+in.Asset)).Less(least)
 }
 
 // RemainderOf reports whether a loan owes only a remainder, and why the last attempt to settle it has failed. The code

@@ -141,3 +141,53 @@ func TestRepaymentBeforeARefundMakesNoRealDebtARemainder(t *testing.T) {
 			owed(taker), m.Has(MarketUser{ID: taker}, "btc"), owed(m.id), m.Has(u, "btc"))
 	}
 }
+
+// A repayment in bitcoin is 0.5% short. Its block is reorganized, and it confirms again twenty minutes later.
+func TestReorganizedRepaymentLeavesNoSecondRemainder(t *testing.T) {
+	r := borrowReturning(t, bitcoinLoan)
+	repayment := r.InflowTo(r.id, "btc", PurposeRepay, "9950000")
+	r.All(KindInflow, repayment)
+	beat(r.Cluster)
+	beat(r.Cluster)
+	r.Undo(repayment)
+	r.skip(20 * 60_000)
+	repayment.Block, repayment.Height = "block-again", At(&r.State.Tips, Bitcoin).Height
+	r.All(KindInflow, repayment)
+	r.Mine(Bitcoin, 12)
+	for range 3 {
+		r.skip(core.DayMillis)
+		r.Refresh()
+		r.Rounds(4)
+	}
+	if held := LendingOf(r.State).SuppliedIn(r.id, USDTPool); !held.IsZero() {
+		t.Errorf("three days later %s satoshis of debt hold %s units of USDT: %+v", LendingOf(r.State).Owed(r.id, "btc"), held, r.Loan(r.id).Return)
+	}
+}
+
+// A gift of one unit has waited at the repayment address for a day. A repayment that covers the remainder is attested in
+// a gas spike. docs/use/risks.md says that it is awaited for a day.
+func TestOldGiftDoesNotEndTheWaitForARepayment(t *testing.T) {
+	for name, gift := range map[string]bool{"no gift": false, "old gift": true} {
+		t.Run(name, func(t *testing.T) {
+			r := borrowReturning(t)
+			r.changePool("btc", func(p *Pool) { p.Paused = true })
+			r.Deposit(r.id, USDTPool, PurposeRepay, "19900000000")
+			if gift {
+				r.All(KindInflow, r.InflowTo(r.id, USDTPool, PurposeRepay, "1"))
+			}
+			r.skip(core.DayMillis + core.HourMillis)
+			r.Refresh()
+			r.FeeRate(Ethereum, 100*Gwei, Gwei)
+			r.All(KindInflow, r.InflowTo(r.id, USDTPool, PurposeRepay, "105000000"))
+			r.changePool("btc", func(p *Pool) { p.Paused = false })
+			for range 70 {
+				r.Tick(45_000)
+				r.Refresh()
+				r.FeeRate(Ethereum, 100*Gwei, Gwei)
+			}
+			if Has(&r.State.Accounts, r.remainders()) {
+				t.Error("the remainder was settled from the collateral about an hour after a repayment that covers it was attested")
+			}
+		})
+	}
+}

@@ -114,10 +114,10 @@ func (x *execution) resumeReturn(id AccountID) {
 		s.inheritRemainder(id, &l)
 		s.Loans.put(id, l)
 		x.scheduleReturn(id, l)
-	case l.Phase == LoanReturned:
-		l.Phase = LoanOver
-		s.Loans.put(id, l)
-		s.resumeLoan(id)
+	case l.Phase == LoanReturned: // Its last payout may have failed, or its owner may have canceled it.
+		s.startRefund(&l)
+		l.Phase, l.Return.Collateral.Retry = LoanOver, s.Millis+firstRetryMillis
+		x.scheduleReturn(id, l)
 	}
 }
 
@@ -172,7 +172,8 @@ func (s *State) noteReturnDeposit(in Inflow) {
 	if !s.persists(l) || !in.Amount.Less(must(fixed.MulDivFloor(s.Suspense.at(in.Account+"/"+in.Asset).Amount, fixed.New(loanRefundBps), fixed.Bps))) {
 		l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
 	}
-	if !l.Return.Repaid { // as of before this log entry
+	// The fields are as of before this log entry. Gifts of collateral must not hold back the settlement of a remainder.
+	if !l.Return.Repaid && (l.Return.Due == 0 || in.Asset == l.Pool) {
 		l.Return.RepaymentHeight = max(l.Return.RepaymentHeight, in.Height)
 	}
 	s.Loans.put(in.Account, l)
@@ -274,7 +275,7 @@ func (x *execution) attemptReturn(id AccountID) {
 		switch {
 		case last != Paid && !retries:
 			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
-		case retries && leg.delaysRetry(s.Millis):
+		case retries && leg.delaysRetry(s.Millis), s.Millis < leg.Retry:
 			leg.Code = retryPending
 		case s.bitcoinPending(l.Return.RepaymentHeight):
 			leg.Code = notFinal

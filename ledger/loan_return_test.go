@@ -444,3 +444,30 @@ func TestFeeLimitDoesNotGrowWhileTheLoanIsOwed(t *testing.T) {
 		t.Errorf("a day after the repayment, the return of %s satoshis has a fee limit of %s; the terms begin at %s", o.Gross, o.MaxFee, l.RefundFee)
 	}
 }
+
+// Under version 5 the owner cancels the return of an ungranted loan, for example because its address is lost. The
+// owner of a granted loan gets a day after the vote (TestFailedReturnIsRepeatedFromVersion6On).
+func TestVoteLeavesADayAfterACanceledReturnOfAnUngrantedLoan(t *testing.T) {
+	c, _, _ := Lent(t, UnderRules(protectedRules-1))
+	c.State.Params.LoanWindowSeconds = 600
+	r := returningLoan{Cluster: c, owner: BTCWallet(50), id: openLoan(c, BTCWallet(50), 0)}
+	c.Deposit(r.id, "btc", PurposeSupply, "99000000")
+	r.withoutSpendableCoins()
+	r.skip(601_000)
+	r.Rounds(2)
+	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.returned("btc")[0].ID})
+	r.Rounds(3)
+	if n := len(r.returned("btc")); n != 1 {
+		t.Fatalf("%d payouts under version 5", n)
+	}
+
+	r.VoteRules(protectedRules)
+	voted := r.State.Millis
+	r.Rounds(3)
+	if all := r.returned("btc"); len(all) > 1 {
+		t.Errorf("within %d s of the vote, %s satoshis are on their way to the address whose payout the owner had canceled", (r.State.Millis-voted)/1000, all[1].Gross)
+	}
+	r.Mine(Bitcoin, 12)
+	r.skip(core.DayMillis)
+	r.expect(ReturnSending, "", 2)
+}

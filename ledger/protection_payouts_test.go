@@ -70,3 +70,21 @@ func TestPlannedPayoutProtectsOnlyWhileItIsUnminedAndCovered(t *testing.T) {
 		}
 	})
 }
+
+// The loan of 37,000 USDT was paid, and only the attested top-up protects it. The reason "payout" makes the app and the
+// command line say that the loan is healthy without the payout, and that the delay ends if that arrives.
+func TestDelayIsNotAscribedToAnIrrelevantPayout(t *testing.T) {
+	c, _, borrower := Lent(t, Soon, func(g *Genesis) { g.Params.DeviationBps = 10_000 })
+	id := AccountOf(c, borrower)
+	c.Accepts(borrower, c.BorrowUSDT("37000000000"))
+	c.Settle()
+	c.Accepts(borrower, c.BorrowUSDT("100000000"))
+	c.Tick(1000)
+	c.All(KindInflow, c.InflowTo(id, USDTPool, PurposeRepay, "20000000000"))
+	for range 6 {
+		btcAt(c, btcLow)
+	}
+	if p := c.State.ProtectionOf(id); p.Reason != DelayDeposit {
+		t.Errorf("the reason is %q, with the funds %+v", p.Reason, p.Funds)
+	}
+}

@@ -251,13 +251,14 @@ func (w *wholeWorld) checkGrant(l *escrowLife, e Event) {
 	l.index = At(&w.s.Pools, l.request.Pool).BorrowIndex
 }
 
-// checkReinstatement verifies the one way in which an ended escrow opens again: a disaster recovery has cancelled it,
+// checkReinstatement verifies the one way in which an ended escrow opens again: it has ended without a payment,
 // no permit can exist, and members find that the lost history paid its loan.
 func (w *wholeWorld) checkReinstatement(l *escrowLife, r Result) {
 	debit := func(e Event) bool {
 		return e.Name == EventPayoutDebited && e.Account == l.id && e.Asset == l.request.Pool
 	}
-	if l.permitted || !l.index.IsZero() || l.was.Ending != EscrowEndCancelled || !slices.ContainsFunc(r.Events, debit) {
+	unpaid := l.index.IsZero() && l.was.Ending == EscrowEndCancelled || l.was.Ending == EscrowEndRepaid && At(&w.s.Outflows, l.was.Outflow).State != Paid
+	if l.permitted || !unpaid || !slices.ContainsFunc(r.Events, debit) {
 		w.fail("an escrow is reinstated after a permit, or without a debit", "%+v", l.was)
 	}
 	l.index, l.was.Ending, l.lost, w.reached[reachedReinstated] = At(&w.s.Pools, l.request.Pool).BorrowIndex, "", fixed.Int{}, true

@@ -349,11 +349,8 @@ func (v view) escrowAtRisk(id ledger.AccountID) client.AtRiskEscrow {
 	return out
 }
 
-// neverPaid reports whether an escrow loan's payout was refunded. Once that has left the state, the loan's interest
-// still shows it, because only a payment starts it.
+// neverPaid reports whether an escrow loan's payout has ended without starting its interest.
 func (v view) neverPaid(e ledger.Escrow) bool {
-	if o, kept := v.Outflows.Get(e.Outflow); kept {
-		return o.State == ledger.Refunded
-	}
-	return e.Outflow != 0 && !e.Interest.IsZero() && e.Interest.PerBlock.IsZero()
+	o, _ := v.Outflows.Get(e.Outflow)
+	return !o.Reserves() && !e.Interest.IsZero() && e.Interest.PerBlock.IsZero()
 }

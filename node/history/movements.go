@@ -140,7 +140,7 @@ func (a *attribution) event(i int, e Entry) bool {
 		a.spread(i, negated(amount), Suspense, Supplied)
 	case ledger.EventPayoutDebited:
 		a.spread(i, negated(amount), Suspense, Supplied, Debt)
-	case ledger.EventWrittenOff, ledger.EventEscrowSeized, ledger.EventDebtWaived:
+	case ledger.EventWrittenOff, ledger.EventEscrowSeized:
 		a.spread(i, amount, Debt)
 	case ledger.EventLossRecovered:
 		from := Supplied

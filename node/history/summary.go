@@ -46,7 +46,7 @@ var causes = map[string]Cause{
 	ledger.EventWrittenOff: CauseWrittenOff, ledger.EventReinstated: CauseReinstated,
 	KindSocialisedLoss: CauseLoss, ledger.EventCoveredBySupply: CauseLoss, ledger.EventCoveredByDebt: CauseLoss,
 	"repaid-from-supply": CauseRepaid, ledger.EventSuspenseApplied: CauseRepaid, ledger.EventLossRecovered: CauseRepaid,
-	ledger.EventReturnRequested: CauseFees, ledger.EventRemainderSettled: CauseSold, ledger.EventDebtWaived: CauseRefunded,
+	ledger.EventReturnRequested: CauseFees, ledger.EventRemainderSettled: CauseSold,
 }
 
 // maxSummarySteps bounds the work for one summary. A loan has a few dozen steps.
@@ -205,7 +205,7 @@ func (r Record) DebtEnding(account ledger.AccountID) Cause {
 		return CauseWrittenOff
 	case r.hasEvent(account, ledger.EventOfferFilled, ledger.EventRemainderSettled):
 		return CauseSold
-	case r.hasEvent(account, ledger.EventDebtWaived), slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account && e.refundsLoan() }):
+	case slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Event.Account == account && e.refundsLoan() }):
 		return CauseRefunded
 	}
 	return CauseRepaid

@@ -2164,7 +2164,7 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
-            /** @description True if the loan was granted and its payout was refunded. The ending repaid then means that nothing is owed. */
+            /** @description True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed. */
             unpaid?: boolean;
             /**
              * Format: date-time
@@ -2302,7 +2302,7 @@ export interface components {
             to: string;
             /** @description The debt at dueHeight without further repayments, or the current debt if that has passed, in base units. While WAITING, it assumes that the loan is granted now. Absent in later phases than ACTIVE, and for a variable rate. To repay, send the amount of the repayment quote instead. */
             totalDue?: string;
-            /** @description True if the loan was granted and its payout was refunded. The ending repaid then means that nothing is owed. */
+            /** @description True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed. */
             unpaid?: boolean;
             /**
              * Format: date-time

@@ -6,7 +6,6 @@ import (
 
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
 // OfferedRate returns the yearly rate, in bps, of a loan that opens now, or 0 if rates are variable.
@@ -47,25 +46,22 @@ func (s *State) startInterest(e *Escrow) (code core.Code) {
 	return code
 }
 
-// waivedDivisor bounds the debt that the treasury pays for a loan that was never paid to 1% of its amount.
-const waivedDivisor = 100
-
-// chargeOnlyIfPaid starts the interest of a loan whose payout is paid. Until then its index stands still, so that a
-// refund leaves no debt. Only a loan that an older version has granted can owe something after a refund, which the
-// treasury pays if it can. Lenders never do.
-func (x *Execution) chargeOnlyIfPaid(e Escrow) {
-	s, t := x.State, e.Contract.Terms
-	switch state := s.Payouts.Outflows.At(e.Outflow).State; {
-	case state == core.Paid && AwaitsInterest(e):
-		e.Interest = s.lending().StartRate(e.ID(), t.Asset, e.RateBps)
-		s.put(e)
-		s.lending().RefreshRates()
-	case state == core.Refunded && e.Phase == Active:
-		x.lending().WaiveDebt(e.ID(), t.Asset, storage.Must(fixed.DivFloor(t.Amount, fixed.New(waivedDivisor))))
-	}
+// interestDue reports whether a loan that awaits its interest has received money: its payout is paid, or it has ended
+// and a debt is left, which only the debit of a lost history can cause.
+func (s *State) interestDue(e Escrow) bool {
+	o := s.Payouts.Outflows.At(e.Outflow)
+	return AwaitsInterest(e) && (o.State == core.Paid || !o.Reserves() && s.Payouts.Accounts.At(e.ID()).Indebted())
 }
 
-// AwaitsInterest reports whether a granted loan bears no interest yet, because its payout is not paid.
+// BeginInterest lets the index of a loan that awaits its interest grow from now on.
+func (s *State) BeginInterest(e Escrow) {
+	e.Interest = s.lending().StartRate(e.ID(), e.Contract.Terms.Asset, e.RateBps)
+	s.put(e)
+	s.lending().RefreshRates()
+}
+
+// AwaitsInterest reports whether a granted loan bears no interest yet, because its payout is not paid. A refund then
+// leaves no debt, so that neither the treasury nor the lenders have to waive any.
 func AwaitsInterest(e Escrow) bool { return !e.Interest.IsZero() && e.Interest.PerBlock.IsZero() }
 
 // advanced returns the debt that returns if the loan's open liquidation is undone.

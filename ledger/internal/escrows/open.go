@@ -177,8 +177,8 @@ func (x *Execution) close(e Escrow, why Ending) {
 // write-off or a liquidation cannot be mistaken for that, because both leave the phase ACTIVE before they touch the debt.
 func (x *Execution) FollowPayout(id core.AccountID) {
 	s := x.State
-	if s.Has(core.UnpaidEscrows) {
-		x.chargeOnlyIfPaid(s.Escrows.At(id))
+	if e := s.Escrows.At(id); s.Has(core.UnpaidEscrows) && s.interestDue(e) {
+		s.BeginInterest(e)
 	}
 	if e := s.Escrows.Row(id); e != nil && e.Phase == Active && s.Payouts.Accounts.At(id).Position(e.Contract.Terms.Asset).Debt.IsZero() {
 		x.close(*e, EndRepaid)

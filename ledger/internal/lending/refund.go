@@ -146,20 +146,3 @@ func (s *State) waive(o core.Outflow, back fixed.Int) (r refunded, done bool, co
 	s.Record(&p.Treasury.Losses, need)
 	return refunded{Burnt: o.Minted, Waived: need}, true, s.Store(&c, a, at, p)
 }
-
-// EventDebtWaived is emitted when the treasury pays what is left of an escrow loan that was never paid out.
-const EventDebtWaived = "debt-waived"
-
-// WaiveDebt has a pool's treasury pay all of an account's debt there, if it can and if that is at most a limit.
-func (x *Execution) WaiveDebt(id core.AccountID, pool string, limit fixed.Int) {
-	s := x.State
-	s.Sync()
-	if owed := s.Owed(id, pool); owed.IsZero() || limit.Less(owed) {
-		return
-	}
-	debt := core.Outflow{Account: id, Asset: pool, Minted: s.Accounts.At(id).Position(pool).Debt}
-	if r, done, code := s.waive(debt, fixed.Int{}); done && code == core.OK {
-		s.RefreshRates()
-		x.Emit(core.Event{Name: EventDebtWaived, Account: id, Asset: pool, Amount: r.Waived.String()})
-	}
-}

@@ -74,7 +74,7 @@ type Escrow struct {
 	Address string       `json:"address" doc:"The escrow's Bitcoin address. Never show it on a node's word: verify the terms, derive the address from them, and compare."`
 	Phase   string       `json:"phase" enum:"WAITING,ACTIVE,SEIZED,COLLECTING,CLOSED,EXPIRED" doc:"WAITING: the loan is not granted yet. ACTIVE: it is granted. SEIZED: a liquidator has paid, and the guardians are asked to sign. COLLECTING: they have signed, and the collection is not final. CLOSED: every remaining coin gets a permit. EXPIRED: nothing was collected, and the debt was written off."`
 	Ending  string       `json:"ending,omitempty" enum:"repaid,collected,lapsed,cancelled,exit,spent" doc:"Why the escrow is CLOSED or EXPIRED. lapsed: it was not granted in time. cancelled: a key rotation or a disaster recovery came first. exit: the exit height was reached. spent: a transaction that the ledger did not plan spent a coin."`
-	Unpaid  bool         `json:"unpaid,omitempty" doc:"True if the loan was granted and its payout was refunded. The ending repaid then means that nothing is owed."`
+	Unpaid  bool         `json:"unpaid,omitempty" doc:"True if the loan was granted under protocol version 6 or later, and its payout was refunded. The ending repaid then means that nothing is owed."`
 	Status  string       `json:"status" doc:"The status from the point of view of the borrower."`
 	Waits   string       `json:"waits,omitempty" doc:"While WAITING, why the loan is not granted: INSUFFICIENT_BALANCE for missing coins, NOT_ARRIVED for missing acknowledgments, or the code that would reject a borrow."`
 	Detail  string       `json:"detail" doc:"The state in a sentence or two, with the borrower's next step."`
