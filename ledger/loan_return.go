@@ -114,9 +114,16 @@ func (x *execution) resumeReturn(id AccountID) {
 		s.inheritRemainder(id, &l)
 		s.Loans.put(id, l)
 		x.scheduleReturn(id, l)
-	case l.Phase == LoanReturned: // Its last payout may have failed, or its owner may have canceled it.
+	case l.Phase == LoanReturned: // Its last payout is not recorded. Unless that is open, it may have failed or been canceled.
 		s.startRefund(&l)
-		l.Phase, l.Return.Collateral.Retry = LoanOver, s.Millis+firstRetryMillis
+		l.Phase = LoanOver
+		leg := &l.Return.Collateral
+		leg.Retry = s.Millis + firstRetryMillis
+		for _, o := range s.openPayouts(id) {
+			if o.Asset == l.CollateralPool && o.To == must(address.SplitCAIP10(l.RefundTo)).Address {
+				leg.Outflow, leg.Retry = o.ID, 0
+			}
+		}
 		x.scheduleReturn(id, l)
 	}
 }
@@ -135,6 +142,7 @@ func (l *Loan) returnLegs() []returnTerms {
 	r := &l.Return
 	legs := []returnTerms{{&r.Collateral, l.CollateralPool, l.RefundTo, l.RefundFee, r.Collateral.Outflow}}
 	if r.Overpayment.To != "" {
+		// A refund of the loan's own payout counts as a failure, because both usually go to one address.
 		legs = append(legs, returnTerms{&r.Overpayment, l.Pool, r.Overpayment.To, l.MaxFee, max(r.Overpayment.Outflow, l.Outflow)})
 	}
 	return legs
@@ -318,11 +326,7 @@ func (s *State) lastPayout(l Loan, leg returnTerms) OutflowState {
 	if leg.after == 0 {
 		return Paid
 	}
-	state := s.payoutState(l, leg.after)
-	if state == Refunded && leg.after == l.Outflow && s.Has(core.PersistentReturns) {
-		return Paid // What was repaid for a loan that never arrived is an overpayment, and no return has failed.
-	}
-	return state
+	return s.payoutState(l, leg.after)
 }
 
 // returnLeg makes at most one payout, from the account's supply or its suspense balance. It

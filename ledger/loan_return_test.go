@@ -330,6 +330,10 @@ func TestRepaymentOfARefundedLoanPayout(t *testing.T) {
 		r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: r.Loan(r.id).Outflow})
 		r.Rounds(3)
 		r.expect(ReturnComplete, "", 1)
+		if len(r.returned("btc")) > 0 {
+			t.Errorf("version %d: the address of the canceled payout is paid at once", version)
+		}
+		r.skip(core.DayMillis)
 		held := LendingOf(r.State).SuppliedIn(r.id, "btc")
 		for _, o := range r.returned("btc") {
 			held = AddCapped(held, o.Gross)
@@ -470,4 +474,61 @@ func TestVoteLeavesADayAfterACanceledReturnOfAnUngrantedLoan(t *testing.T) {
 	r.Mine(Bitcoin, 12)
 	r.skip(core.DayMillis)
 	r.expect(ReturnSending, "", 2)
+}
+
+// Under version 5 the owner cancels a loan's payout, because its address is wrong, and repays. The return of the
+// overpayment to the same address is FAILED. The release notes give such an owner a day after the vote.
+func TestVoteLeavesADayBeforeAFailedOverpaymentResumes(t *testing.T) {
+	r := grantReturningUnder(t, protectedRules-1, bitcoinLoan, func(c *Cluster, _ *address.Command) { returningLoan{Cluster: c}.withoutSpendableCoins() })
+	canceled := At(&r.State.Outflows, r.Loan(r.id).Outflow)
+	r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: canceled.ID})
+	r.Deposit(r.id, "btc", PurposeRepay, "10000000")
+	r.withoutSpendableCoins()
+	r.Rounds(4)
+	if v := r.State.Returns(r.id)[1]; v.State != ReturnFailed {
+		t.Fatalf("the scenario needs a failed return: %+v", v)
+	}
+	r.VoteRules(protectedRules)
+	voted := r.State.Millis
+	r.Rounds(2)
+	for _, o := range r.returned("btc") {
+		t.Errorf("%d s after the vote, %s satoshis are sent to %s; the canceled payout went to %s", (o.Created-voted)/1000, o.Gross, o.To, canceled.To)
+	}
+}
+
+// The refund of an ungranted loan is queued when version 6 takes effect.
+func TestRefundThatIsOpenAtTheVote(t *testing.T) {
+	voted := func(t *testing.T) (returningLoan, Outflow) {
+		c, _, _ := Lent(t, UnderRules(protectedRules-1))
+		c.State.Params.LoanWindowSeconds = 600
+		r := returningLoan{Cluster: c, owner: BTCWallet(50), id: openLoan(c, BTCWallet(50), 0)}
+		c.Deposit(r.id, "btc", PurposeSupply, "99000000")
+		r.withoutSpendableCoins()
+		r.skip(601_000)
+		r.Rounds(2)
+		r.VoteRules(protectedRules)
+		r.Rounds(2)
+		o := r.returned("btc")[0]
+		if o.State != Queued {
+			t.Fatalf("the scenario needs a queued refund: %+v", o)
+		}
+		return r, o
+	}
+	t.Run("is shown as on its way", func(t *testing.T) {
+		r, o := voted(t)
+		if v := r.State.Returns(r.id)[0]; v.State != ReturnSending || v.Outflow != o.ID {
+			t.Errorf("payout %d of %s satoshis is queued, but the return is %s with payout %d", o.ID, o.Gross, v.State, v.Outflow)
+		}
+	})
+	t.Run("waits a day after its cancellation", func(t *testing.T) {
+		r, o := voted(t)
+		r.skip(23 * core.HourMillis)
+		r.asks(address.Command{Action: address.ActionCancelOutflow, Outflow: o.ID})
+		r.Mine(Bitcoin, 12)
+		r.skip(2 * core.HourMillis)
+		r.Rounds(2)
+		if all := r.returned("btc"); len(all) > 1 {
+			t.Errorf("two hours after the cancellation, %s satoshis are sent to the same address", all[1].Gross)
+		}
+	})
 }
