@@ -33,6 +33,10 @@ func TestEscrowGauges(t *testing.T) {
 	l := plantest.ActiveEscrow(t)
 	wantEscrowGauges(t, "healthy", l.State, 0, gauges{"loans ACTIVE": 1, "unliquidated": 0, "exit_blocks": 8_616})
 	l.Price(33_000)
+	wantEscrowGauges(t, "unhealthy, but not paid out", l.State, 0, gauges{"unliquidated": 0})
+	payout := l.Payment()
+	payout.Attempts = payout.Attempts[:1] // The payment wins against the cancellation that the price has caused.
+	l.Settle(payout, ledger.OutcomePaid)
 	wantEscrowGauges(t, "unhealthy", l.State, 0, gauges{"unliquidated": 1})
 	l.Seize()
 	l.Tick(30_000)
