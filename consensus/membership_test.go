@@ -456,6 +456,7 @@ func TestFence_SnapshotHeldAlready(t *testing.T) {
 		l := c.leader()
 		c.submit(l, "x")
 		c.agree(1, c.members...)
+		c.promised(f, 1) // Only a member with a promise asks the others about a snapshot.
 		c.cut(f, true)
 		for l.Height() < 50 { // the last snapshot is ten entries behind at most
 			c.submit(l, "y")
@@ -464,6 +465,7 @@ func TestFence_SnapshotHeldAlready(t *testing.T) {
 		c.snapshotAt(l, 35)
 		time.Sleep(10 * time.Second) // until it takes no other
 		meta, stream := c.stream(l)
+		f.cut.Store(false) // It can ask them, while raft's transport stays cut.
 		if err := take(f, meta, stream); err != nil {
 			t.Fatal(err)
 		}
