@@ -48,7 +48,7 @@ func genesisOf(o Options, members []ledger.Member, bitcoinHeight, ethereumHeight
 	}
 	shortenDelays(&p)
 	extendTries(&p, e.N())
-	usdt := pool("usdt.eth", 200, 9200, 700, 30_000, 1000, 6500, 7400)
+	usdt := pool("usdt.eth", 200, 9200, 700, 2700, 1000, 6500, 7400)
 	usdt.MinSupply, usdt.MinBorrow, usdt.MinWithdraw = fixed.New(1_000_000), fixed.New(1_000_000), fixed.New(1_000_000)
 	btc := pool("btc", 0, 4500, 400, 30_000, 2000, 7500, 8000)
 	btc.MinSupply, btc.MinBorrow, btc.MinWithdraw = fixed.New(5_100), fixed.New(5_100), fixed.New(5_000)

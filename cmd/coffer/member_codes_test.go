@@ -159,7 +159,7 @@ func TestGenesisFromMemberCodes(t *testing.T) {
 
 func TestGenesisSummaryShowsInterest(t *testing.T) {
 	file := tempFile(t, "genesis.toml", filled(genesisOutput(t, "--networks", "sepolia")))
-	const want = "interest usdt.eth: 2% a year at no utilization, 9% at 92%, 309% at full utilization; reserve factor 10%"
+	const want = "interest usdt.eth: 2% a year at no utilization, 9% at 92%, 36% at full utilization; reserve factor 10%"
 	if summary := genesisOutput(t, "--from", file, "--check"); !strings.Contains(summary, want) {
 		t.Errorf("want %q in:\n%s", want, summary)
 	}
