@@ -6,6 +6,7 @@ import (
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 )
@@ -112,10 +113,10 @@ func TestBondWithDebtPaysItsFine(t *testing.T) {
 	}
 }
 
-// Before IndebtedBonds, an insurance account with debt pays nothing, but asking it accrues interest.
+// Before IndebtedInsurers, an insurance account with debt pays nothing. Before IndebtedBonds, asking it accrues interest.
 // A network fee is a loss that arrives while the pools have not accrued, which the differential test
 // needs in order to compare that side effect.
-func TestInsurerWithDebtPaysNoNetworkFee(t *testing.T) {
+func TestInsurerWithDebtAndNetworkFees(t *testing.T) {
 	c := seated(t)
 	operator, borrower := ETHWallet(8), BTCWallet(9)
 	insurer := c.Open(borrower)
@@ -130,6 +131,9 @@ func TestInsurerWithDebtPaysNoNetworkFee(t *testing.T) {
 	c.quenched() // The cluster pays the fees for moving its coins.
 	c.refreshed()
 	c.settled()
+	if c.State.Has(core.IndebtedInsurers) {
+		shares = LessOrZero(shares, At(&c.State.Pools, "btc").FeeLosses)
+	}
 	if got := LendingOf(c.State).SupplyShares(insurer, "btc"); got != shares || At(&c.State.Pools, "btc").FeeLosses.IsZero() {
 		t.Errorf("%s of %s shares are left after fees of %s", got, shares, At(&c.State.Pools, "btc").FeeLosses)
 	}

@@ -344,6 +344,7 @@ func TestAnchorConsumedByCommands(t *testing.T) {
 // A deposit is reversed after the payout that it funded became final.
 func TestSpentDepositIsUndoneByCommands(t *testing.T) {
 	c, w, f := deposited(t, PurposeSupply)
+	c.Mine(Bitcoin, 6)
 	c.WithdrawBTC(w, "140000000") // more than is there without it
 	c.Tick(1000)
 	b := c.Payment()

@@ -77,7 +77,7 @@ func TestUndoneDepositBecomesDebt(t *testing.T) {
 	for _, purpose := range []Purpose{PurposeSupply, PurposeRepay} {
 		c, w, f := deposited(t, purpose)
 		id := AccountOf(c, w)
-		c.Mine(Bitcoin, 2)
+		c.Mine(Bitcoin, 6)
 		o := c.WithdrawBTC(w, "140000000") // of 150,000,000
 		c.Tick(1000)
 		b := c.Payment()
@@ -195,7 +195,7 @@ func TestFault28_UnknownSpendOfOurCoin(t *testing.T) {
 func TestUndoneDepositComesBackSpent(t *testing.T) {
 	c, w, f := deposited(t, PurposeSupply)
 	id := AccountOf(c, w)
-	c.Mine(Bitcoin, 2)
+	c.Mine(Bitcoin, 6)
 	o := c.WithdrawBTC(w, "140000000")
 	c.Tick(1000)
 	b := c.Payment()

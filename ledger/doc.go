@@ -76,6 +76,7 @@
 //	scanned.go            how far members have read each chain
 //	sequences.go          each asset's payment numbers on the Internet Computer
 //	inflow.go             crediting a deposit on any chain (inflow, then credit)
+//	unfinal.go            deposits that are credited before they are final; legacy_unfinal.go has older rules
 //	reverse.go            reorganizations and unplanned spends
 //	chain_halt.go         reporting and lifting the halt of one chain
 //	conflict.go           transactions that make a reversed deposit impossible
@@ -102,6 +103,7 @@
 // Governance:
 //
 //	vote.go, veto.go      counting votes and depositors' vetoes
+//	vote_expiry.go        how long votes last
 //	vote_overlap.go       proposals that concern the same thing
 //	vote_queries.go       awaited votes, and a proposal's impact on loans
 //	proposal.go           the terms and effects of proposals

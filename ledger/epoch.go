@@ -152,7 +152,7 @@ func (s *State) Seating() []Seating {
 	}
 	for _, b := range s.Ballots.All() {
 		if c := b.Proposal.Seats; c != nil && c.In != nil && b.Passed == 0 {
-			add(Seating{Member: *c.In, State: SeatCandidate, Until: b.Opened + s.Params.ProposalSeconds*1000})
+			add(Seating{Member: *c.In, State: SeatCandidate, Until: s.BallotExpires(b)})
 		}
 	}
 	for i := len(s.Epochs) - 2; i >= 0; i-- {

@@ -126,6 +126,7 @@ const (
 	NotTriggered        = core.NotTriggered
 	PriceLimit          = core.PriceLimit
 	LowersHealth        = core.LowersHealth
+	NotFinal            = core.NotFinal
 	BelowMinCollateral  = core.BelowMinCollateral
 	MaxMembers          = core.MaxMembers
 	RootInterval        = core.RootInterval

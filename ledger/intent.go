@@ -57,7 +57,7 @@ func (x *execution) intent(in *Intent) Code {
 	x.authorized = true
 	x.useNonce(r)
 	first := x.s.NextOutflow
-	if code = x.try(func(x *execution) Code { return x.operate(r) }); code != OK {
+	if code = x.try(func(x *execution) Code { return x.operateOnFinalFunds(r) }); code != OK {
 		x.refuse(r, code)
 	}
 	if x.s.NextOutflow == first {

@@ -159,7 +159,7 @@ func TestSuspendedFundsMustBeFinalAndSurviveDust(t *testing.T) {
 	want(u, 0)
 	m.Run(MarketHour)
 	want(u, 3)
-	want(small, 0)
+	want(small, 0.00005)
 	m.Send(u, "btc", 0.00005)
 	want(u, 3)
 }

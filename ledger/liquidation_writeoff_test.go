@@ -182,7 +182,7 @@ func TestSupplyThatIsNoCollateralStillBacksDebt(t *testing.T) {
 
 // The deposit returns in the next block, so the pool has lost nothing.
 func TestBondsDoNotPayForOrdinaryReorganization(t *testing.T) {
-	c, _, operator := Lent(t, UnderRules(NewestRules))
+	c, _, operator := Lent(t, UnderRules(5)) // From FinalPayouts on, the withdrawal would wait.
 	c.Accepts(operator, lockCommand(c, 0, "btc", "60000000"))
 	bond := c.State.BondID(c.State.Epoch().Members[0].ID, "btc")
 	w, stranger := BTCWallet(9), ETHWallet(10)

@@ -139,7 +139,7 @@ func (x *execution) openLoan(r Request) Code {
 	if code != OK {
 		return code
 	}
-	if r.Unsigned && acc.Credited { // Nothing has recorded the height of coins that arrived while it was pruned.
+	if r.Unsigned && acc.Credited && !s.Has(core.FinalPayouts) { // Nothing has recorded the height of coins that arrived while it was pruned.
 		l.Return.DepositHeight = s.Tips.at(s.EarlyCreditChain()).Height
 	}
 	x.makeLoanRoom()

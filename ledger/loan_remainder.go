@@ -63,7 +63,7 @@ func (x *execution) settleRemainder(id AccountID, l Loan) {
 	}
 	l.Return.Collateral.Code = x.try(func(x *execution) Code {
 		switch {
-		case s.awaitsRepayment(id, l.Pool) || s.bitcoinPending(l.Return.RepaymentHeight):
+		case s.awaitsRepayment(id, l.Pool) || s.repaymentPending(id, l):
 			return NotArrived
 		case s.mayLoseBalance(id) || lendingOf(s).HoldsRecoverable(id):
 			return Halted

@@ -27,8 +27,8 @@ type AutoReturn struct {
 	Overpayment ReturnLeg `cbor:"2,keyasint,omitzero"`  // zero if it stays in the account
 	Repaid      bool      `cbor:"3,keyasint,omitempty"` // the return is active, and the account owes nothing
 
-	// Bitcoin is the only chain whose deposits are credited before they are final. The first
-	// height ignores deposits after the repayment, so that dust cannot postpone the return.
+	// Before protocol version 6, a return waits until these Bitcoin heights are final. The first
+	// one ignores deposits after the repayment, so that dust cannot postpone the return.
 	RepaymentHeight uint64 `cbor:"4,keyasint,omitempty"` // of the newest deposit that may have paid debt
 	DepositHeight   uint64 `cbor:"5,keyasint,omitempty"` // of the newest deposit
 
@@ -99,9 +99,6 @@ func (s *State) persists(l Loan) bool { return l.IsUnsigned() || s.Has(core.Pers
 func (s *State) startRefund(l *Loan) {
 	l.Return.Ungranted = true
 	l.Return.Collateral.Outflow, l.Part = l.Part, 0 // An older version may have sent a part.
-	if !l.AutoReturns() {                           // Nothing has recorded the heights of its deposits.
-		l.Return.DepositHeight = s.Tips.at(s.EarlyCreditChain()).Height
-	}
 }
 
 // resumeReturn converts an account to protocol version 6. It resumes a return that an older version has given up.
@@ -170,25 +167,12 @@ func (h *payoutsHost) RepeatReturn(o Outflow) {
 	}
 }
 
-// noteReturnDeposit records the height of a credited deposit that a reorganization can undo.
-func (s *State) noteReturnDeposit(in Inflow) {
-	l := s.Loans.at(in.Account)
-	if !l.hasReturn() || in.Chain != s.EarlyCreditChain() {
-		return
+// repaymentPending reports whether a reorganization could still bring back debt that a loan has repaid.
+func (s *State) repaymentPending(id AccountID, l Loan) bool {
+	if !s.Has(core.FinalPayouts) {
+		return s.bitcoinPending(l.Return.RepaymentHeight)
 	}
-	// The owner may be unable to claim a suspended balance, so dust must not hold it back.
-	if !s.persists(l) || !in.Amount.Less(must(fixed.MulDivFloor(s.Suspense.at(in.Account+"/"+in.Asset).Amount, fixed.New(loanRefundBps), fixed.Bps))) {
-		l.Return.DepositHeight = max(l.Return.DepositHeight, in.Height)
-	}
-	// The fields are as of before this log entry. Gifts of collateral must not hold back the settlement of a remainder.
-	if !l.Return.Repaid && (l.Return.Due == 0 || in.Asset == l.Pool) {
-		l.Return.RepaymentHeight = max(l.Return.RepaymentHeight, in.Height)
-	}
-	s.Loans.put(in.Account, l)
-}
-
-func (s *State) bitcoinPending(height uint64) bool {
-	return height != 0 && lendingOf(s).Pending(Unfinal{Chain: s.EarlyCreditChain(), Height: height})
+	return lendingOf(s).SpentUnfinal(id)
 }
 
 // scheduleReturns runs after every log entry and task. For each account written since before, it
@@ -285,7 +269,7 @@ func (x *execution) attemptReturn(id AccountID) {
 			leg.Code = OK // It has failed permanently, or its settlement schedules the next attempt.
 		case retries && leg.delaysRetry(s.Millis), s.Millis < leg.Retry:
 			leg.Code = retryPending
-		case s.bitcoinPending(l.Return.RepaymentHeight):
+		case s.repaymentPending(id, l):
 			leg.Code = notFinal
 		default:
 			leg.Code = x.returnLeg(id, l, leg)
@@ -353,7 +337,7 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 		switch {
 		case kind == OutflowWithdraw:
 			p.Amount, code = s.returnableSupply(p, held)
-		case s.bitcoinPending(l.Return.DepositHeight) && (!s.persists(l) || s.Pools.at(leg.pool).Chain == s.EarlyCreditChain()):
+		case !s.Has(core.FinalPayouts) && s.legacySuspensePending(l, leg.pool):
 			code = notFinal
 		default:
 			p.Amount, code = held, OK
@@ -362,6 +346,9 @@ func (x *execution) returnLeg(id AccountID, l Loan, leg returnTerms) Code {
 			p.Max, p.MaxFee = p.Amount == held, s.feeLimit(l, leg, p.Amount)
 			code = x.try(func(x *execution) Code {
 				o, code := x.payouts().PayOut(p)
+				if code == OK && x.s.AwaitsFinality(o) { // A reversal would refund it, and the next one would come a day later.
+					return notFinal
+				}
 				if code == OK {
 					leg.Outflow, leg.Retry = o.ID, 0
 					x.emit(Event{Name: "loan-returned", Account: id, Asset: leg.pool, Outflow: o.ID})

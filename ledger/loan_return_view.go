@@ -56,7 +56,7 @@ func (s *State) Returns(id AccountID) []ReturnView {
 			v.State = ReturnComplete
 		case leg.Code == retryPending || s.Millis < leg.Retry:
 			v.State, v.Retry = ReturnWaiting, leg.Retry
-		case leg.Code == notFinal || s.bitcoinPending(l.Return.RepaymentHeight):
+		case leg.Code == notFinal || s.repaymentPending(id, l):
 			v.State = ReturnConfirming
 		default:
 			if v.State = ReturnWaiting; leg.Code != OK {

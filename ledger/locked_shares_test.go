@@ -185,13 +185,16 @@ func (m *comingLoss) unminedWithdrawal(u MarketUser, coins float64) (fail func()
 	}
 }
 
-func TestPlannedWithdrawalThatFailsBearsTheLoss(t *testing.T) {
-	m := newComingLoss(t, ledger.NewestRules)
-	fail := m.unminedWithdrawal(m.small, 9_999)
-	m.book()
-	fail()
-	m.wantSupply(80_000, 8_889)
-	wantAbout(t, "the treasury", wholeUSDT(At(&m.State.Pools, lossPool).TreasuryBalance()), 1_111)
+// The other lenders have borne all of the loss, so version 5 charges it twice.
+func TestPlannedWithdrawalThatFailsAfterALoss(t *testing.T) {
+	for version, treasury := range map[uint64]int{5: 1_111, 6: 0} {
+		m := newComingLoss(t, version)
+		fail := m.unminedWithdrawal(m.small, 9_999)
+		m.book()
+		fail()
+		m.wantSupply(80_000, 10_000-treasury)
+		wantAbout(t, "the treasury", wholeUSDT(At(&m.State.Pools, lossPool).TreasuryBalance()), treasury)
+	}
 }
 
 func TestWithdrawalOfVersion4FinishesUnderIt(t *testing.T) {

@@ -181,14 +181,13 @@ func (x *execution) recoverLoss(id AccountID) {
 // mayMoveFunds rejects the requests that take supply out of an account other than by a payout, while a
 // loss, a debit or a reversed deposit may have a claim on it. Payouts have checks of their own.
 func (s *State) mayMoveFunds(r Request) Code {
-	switch r.Action {
-	case address.ActionLiquidate, address.ActionFillOffer, address.ActionRefillFloat, address.ActionReturnToken, address.ActionCoverDeficit, address.ActionLockBond:
-		if lendingOf(s).HoldsRecoverable(r.account) {
-			return HasDebt
-		}
-		if s.mayLoseBalance(r.account) || r.Action == address.ActionFillOffer && s.mayLoseBalance(core.Hex16(r.Borrower)) {
-			return Halted
-		}
+	switch {
+	case !r.spendsSupply():
+		return OK
+	case lendingOf(s).HoldsRecoverable(r.account):
+		return HasDebt
+	case s.mayLoseBalance(r.account) || r.Action == address.ActionFillOffer && s.mayLoseBalance(core.Hex16(r.Borrower)):
+		return Halted
 	}
 	return OK
 }

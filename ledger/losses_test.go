@@ -347,8 +347,9 @@ func TestLaterDepositIsNeverRecovered(t *testing.T) {
 }
 
 // A deposit of 0.5 BTC is withdrawn, and then leaves the chain for longer than 72 blocks.
+// From FinalPayouts on, the withdrawal would wait.
 func TestReversedDepositIsAwaitedBookedAndRecovered(t *testing.T) {
-	c, _, other := Lent(t, UnderRules(NewestRules))
+	c, _, other := Lent(t, UnderRules(5))
 	w := BTCWallet(9)
 	id := c.Open(w)
 	f := c.InflowTo(id, "btc", PurposeSupply, "50000000")
@@ -450,7 +451,7 @@ func TestReorganizedTopUpLeavesFinalCollateralAlone(t *testing.T) {
 
 // The debt of a reversed deposit is booked, and its owner takes a new loan before it returns.
 func TestNewLoanCannotTakeARecovery(t *testing.T) {
-	c, _, other := Lent(t, UnderRules(NewestRules))
+	c, _, other := Lent(t, UnderRules(5))
 	c.Deposit(AccountOf(c, other), "btc", PurposeSupply, "100000000")
 	w := BTCWallet(9)
 	id := c.Open(w)

@@ -209,7 +209,7 @@ func (s *State) Preview(r Request) (*State, RefusalRecord) {
 	}
 	x := &execution{s: s.View(), verdicts: computed{}}
 	code := x.guard("preview", func(x *execution) Code {
-		return x.try(func(x *execution) Code { return x.operate(r) })
+		return x.try(func(x *execution) Code { return x.operateOnFinalFunds(r) })
 	})
 	if code != OK {
 		return s, s.Refusal(r, code)

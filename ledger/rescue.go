@@ -3,7 +3,6 @@ package ledger
 import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -55,45 +54,6 @@ func (x *execution) pledgeUncovered(id AccountID) {
 			x.lending().Pledge(id, pool, s.Millis)
 		}
 	}
-}
-
-// keepUnfinal marks shares that were minted from suspense as not final, as far as they may come
-// from deposits that a reorganization can still undo.
-func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fixed.Int) {
-	for _, in := range s.unfinalDeposits(id, pool) {
-		if shares.IsZero() {
-			return
-		}
-		part := c.MulDivCeil(in.Amount, fixed.Ray, s.Pools.at(pool).SupplyIndex).Min(shares)
-		shares = c.Sub(shares, part)
-		s.Accounts.put(id, lendingOf(s).AddUnfinal(s.Accounts.at(id), in, part))
-	}
-}
-
-// unfinalDeposits returns an account's deposits on a pool's chain that a reorganization can still undo.
-func (s *State) unfinalDeposits(id AccountID, pool string) (list []Inflow) {
-	p := s.Pools.at(pool)
-	chain, _ := s.Chain(p.Chain)
-	tip := s.Tips.at(p.Chain).Height
-	for key := range s.Recent.From(custody.RecentKey(p.Chain, tip-min(tip, chain.Final), "")) {
-		name, _, inflow := custody.SplitRecent(key)
-		if name != p.Chain {
-			break
-		}
-		if in := s.Inflows.at(inflow); in.Account == id && lendingOf(s).Pending(Unfinal{Chain: in.Chain, Height: in.Height}) {
-			list = append(list, in)
-		}
-	}
-	return list
-}
-
-func (h *lendingHost) UnfinalDeposits(id AccountID, pool string) (sum fixed.Int) {
-	for _, in := range (*State)(h).unfinalDeposits(id, pool) {
-		if in.State == InflowCredited || in.State == InflowSuspense {
-			sum = addCapped(sum, in.Amount)
-		}
-	}
-	return sum
 }
 
 // depositCredited applies a deposit that has protected its account's loan and was then set aside.

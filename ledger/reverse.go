@@ -47,6 +47,7 @@ func (x *execution) reversed(m MemberID, f ReversedFact) Code {
 		x.payouts().HoldReversed(b, in.Height, f.Block)
 		return OK
 	}
+	x.refundBeforeReversal(in)
 	defer x.payouts().Moves(in.Chain, in.Height)()
 	custodyOf(s).CoinGone(k, in.Height)
 	in.Millis = lendingOf(s).UndoneMillis(in)

@@ -161,7 +161,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 	}
 	s.Solvency.put(a.ID, row)
 	if missing.IsZero() {
-		payoutsOf(s).RefillByInflow(a.ID)
+		payoutsOf(s).CountInflow(a.ID)
 	}
 }
 

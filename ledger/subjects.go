@@ -312,3 +312,5 @@ func (h *executionHost) Swept(o Outflow, paid bool, kept fixed.Int) {
 }
 
 func (h *executionHost) Trial() *payouts.Execution { return (*execution)(h).trial().payouts() }
+
+func (h *executionHost) RefundBeforeReversal(in Inflow) { (*execution)(h).refundBeforeReversal(in) }

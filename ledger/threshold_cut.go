@@ -68,7 +68,7 @@ func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
 	return falling, dueMillis
 }
 
-// stepsEnd returns the time at which endEarlierSteps will take a change out of a ballot.
+// stepsEnd returns the time at which supersede will take a change out of a ballot.
 func (s *State) stepsEnd(b Ballot, c Change) uint64 {
 	end := neverMillis
 	for _, later := range s.Ballots.All() {

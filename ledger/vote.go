@@ -42,6 +42,9 @@ type Ballot struct {
 
 	// PassedHeight orders the ballots that passed at the same ledger time, from protocol version 5 on.
 	PassedHeight uint64 `cbor:"14,keyasint,omitempty"`
+
+	// Late has the times of the yes votes that came after Opened, oldest first, from protocol version 6 on.
+	Late []LateVote `cbor:"15,keyasint,omitempty"`
 }
 
 // Decided is a proposal that is over.
@@ -144,6 +147,7 @@ func (x *execution) vote(m MemberID, v Vote) Code {
 	default:
 		b.Yes, b.No = without(b.Yes, m), core.WithMember(b.No, m)
 	}
+	s.noteVoteTime(&b, m)
 	s.Ballots.put(key, b)
 	if len(b.Yes) == 0 && b.First == 0 && b.Passed == 0 {
 		x.decide(key, DecidedWithdrawn, OK)
@@ -160,16 +164,20 @@ func (s *State) betweenVotes(b Ballot) bool {
 
 // mayPropose bounds what is open at once.
 func (s *State) mayPropose(m MemberID) Code {
-	own := 0
-	for _, b := range s.Ballots.All() {
-		if b.By == m && b.Passed == 0 {
-			own++
-		}
-	}
-	if own >= maxOpenByMember || s.Ballots.len() >= maxBallots {
+	if s.openBy(m) >= maxOpenByMember || s.Ballots.len() >= maxBallots {
 		return Limit
 	}
 	return OK
+}
+
+// openBy counts a member's proposals that have not passed.
+func (s *State) openBy(m MemberID) (open int) {
+	for _, b := range s.Ballots.All() {
+		if b.By == m && b.Passed == 0 {
+			open++
+		}
+	}
+	return open
 }
 
 // count tests a ballot against its quorum: at each vote and at each flip. Only
@@ -186,7 +194,7 @@ func (x *execution) count(key string) {
 		return
 	}
 	if t.Twice && b.First == 0 {
-		b.First, b.Yes, b.No = s.Millis, nil, nil
+		b.First, b.Yes, b.No, b.Late = s.Millis, nil, nil, nil
 		s.Ballots.put(key, b)
 		x.emit(Event{Name: "proposal-first", Note: key})
 		return
@@ -249,7 +257,7 @@ func (x *execution) dueBallots() {
 		case b.Passed != 0 && b.Due <= s.Millis:
 			list = append(list, due{b.Due, b.PassedHeight, key})
 		case b.Passed == 0 && b.Opened+s.Params.ProposalSeconds*1000 <= s.Millis:
-			x.decide(key, DecidedExpired, OK)
+			x.expireVotes(key)
 		}
 	}
 	slices.SortFunc(list, func(a, b due) int {
@@ -282,7 +290,7 @@ func (x *execution) effect(key string) {
 	s := x.s
 	// A ballot that waits for its first step counts too. Otherwise earlier ones could take every day's step before it.
 	if (code == OK || code == Timelock) && s.Has(core.RevocableVotes) {
-		x.endEarlierSteps(b)
+		x.supersede(b)
 	}
 	switch {
 	case code == Timelock:

@@ -3,6 +3,8 @@ package ledger
 import (
 	"cmp"
 	"slices"
+
+	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
 // This file decides what happens when several proposals concern the same thing.
@@ -48,16 +50,22 @@ func (b Ballot) Sets(c Change) bool {
 	return slices.ContainsFunc(b.Left, func(own Change) bool { return own.Pool == c.Pool && own.Name == c.Name })
 }
 
-// endEarlierSteps takes the LTV limits and liquidation thresholds that a due ballot sets out of
-// the ballots that passed before it, whether or not their steps have begun. Their other changes stay.
-func (x *execution) endEarlierSteps(later Ballot) {
+// Supersedes reports whether a change that becomes due ends the pending changes of its parameter that passed before it.
+// Under protocol version 5, only those of LTV limits and liquidation thresholds do.
+func (s *State) Supersedes(c Change) bool {
+	return s.Has(core.LastVoteWins) || s.Has(core.RevocableVotes) && c.Stepped()
+}
+
+// supersede takes the parameters that a due ballot sets out of the ballots that passed before it, whether
+// or not their steps have begun. Their other changes stay.
+func (x *execution) supersede(later Ballot) {
 	s := x.s
 	for _, key := range s.Ballots.keys() {
 		b := s.Ballots.at(key)
 		if !b.passedBefore(later) {
 			continue
 		}
-		left := slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool { return c.Stepped() && later.Sets(c) })
+		left := slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool { return s.Supersedes(c) && later.Sets(c) })
 		switch {
 		case len(left) == len(b.Left):
 		case len(left) == 0:

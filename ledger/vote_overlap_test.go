@@ -305,3 +305,76 @@ func TestRefusedProposalDoesNotEndACut(t *testing.T) {
 		t.Errorf("cuts to 6000 and 5500 passed, but the threshold stays at %d: %s, then %s", lowest, c.State.Decided[1].How, c.LastDecided().How)
 	}
 }
+
+func TestEmergencyCutEndsAnEarlierRaise(t *testing.T) {
+	for version, want := range map[uint64]string{5: "9000", 6: "10"} {
+		NeedsRules(t, version)
+		c := votingCluster(t, version)
+		c.Carried(SetProposal("btc", "borrow_cap", "5000"))
+		c.Tick(3 * voteDay)
+		raise := SetProposal("btc", "borrow_cap", "9000")
+		raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "rf", Value: "1234"})
+		c.Carried(raise)
+		c.Carried(SetProposal("btc", "borrow_cap", "10"))
+		c.Tick(3 * voteDay)
+		if p := bitcoinParams(c); p.BorrowCap.String() != want || p.RF != 1234 {
+			t.Errorf("version %d: the cap is %s, want %s; the reserve factor is %d", version, p.BorrowCap, want, p.RF)
+		}
+	}
+}
+
+func expiringCluster(t *testing.T, version uint64) *Cluster {
+	NeedsRules(t, version)
+	c := votingCluster(t, version)
+	c.State.Params.ProposalSeconds = 7 * voteDay / 1000
+	return c
+}
+
+func TestLateVoteHasItsOwnLifetime(t *testing.T) {
+	for version, want := range map[uint64]bool{5: false, 6: true} {
+		c := expiringCluster(t, version)
+		raise := SetProposal("btc", "rf", "1234")
+		proposeEach(c, raise, 0)
+		c.Tick(6 * voteDay)
+		proposeEach(c, raise, 1)
+		c.Tick(2 * voteDay) // The first vote expires.
+		c.Restart()
+		proposeEach(c, raise, 2)
+		if b, _ := c.State.BallotFor(raise); b.Passed != 0 || slices.Contains(b.Yes, IDOf(c.Keys[0])) {
+			t.Fatalf("version %d: an expired vote counts: %+v", version, b)
+		}
+		proposeEach(c, raise, 3)
+		if b, _ := c.State.BallotFor(raise); (b.Passed != 0) != want {
+			t.Errorf("version %d: %+v", version, b)
+		}
+	}
+}
+
+// A member who repeats their vote keeps neither the votes nor the proposals of others open.
+func TestRepeatedVotesStayWithinTheirMembersLimit(t *testing.T) {
+	c := expiringCluster(t, 6)
+	var all []Proposal
+	for i := range 6 {
+		all = append(all, SetProposal("btc", "rf", fmt.Sprint(100+i)))
+		if code := c.Propose(i%2, all[i]); code != OK {
+			t.Fatal(code)
+		}
+	}
+	for range 4 {
+		c.Tick(3 * voteDay)
+		for _, p := range all {
+			c.Yes(3, p)
+		}
+	}
+	for _, b := range c.State.Ballots.All() {
+		if member := IDOf(c.Keys[3]); b.By != member || !slices.Equal(b.Yes, []MemberID{member}) {
+			t.Errorf("%+v", b)
+		}
+	}
+	if c.State.Ballots.Len() != 4 {
+		t.Errorf("%d proposals are open", c.State.Ballots.Len())
+	}
+	if c.Tick(7 * voteDay); c.State.Ballots.Len() != 0 {
+		t.Error("the last votes do not expire")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -372,15 +373,15 @@ func (g *greedyWorld) followPayouts(before *State, r Result) {
 	}
 }
 
-// checkLateRefund extends the second law to a withdrawal that fails after it was planned. Its coins never left, so
-// it returns no larger a part of its amount than the passive lender has kept since then.
+// checkLateRefund extends the second law to a withdrawal that fails after it was planned. Under protocol version 5, it
+// returns no larger a part of its amount than the passive lender has kept since then. Later it has left the pool.
 func (g *greedyWorld) checkLateRefund(before *State, o Outflow, r Result) {
 	if slices.ContainsFunc(r.Events, func(e Event) bool { return e.Account == o.Account && e.Outflow != o.ID }) {
 		return // The entry changes the account for another reason too.
 	}
 	then, now := g.stakes.planned[o.ID].Max(fixed.New(1)), AddCapped(supplyIn(before, g.lender.id, o.Asset), fixed.New(1))
 	most := AddCapped(Must(fixed.MulDivCeil(o.Gross, now.Min(then), then)), fixed.New(roundingUnits))
-	if got := minus(netWorth(g.s, o.Account, o.Asset), netWorth(before, o.Account, o.Asset)); got.Cmp(exact(most)) > 0 {
+	if got := minus(netWorth(g.s, o.Account, o.Asset), netWorth(before, o.Account, o.Asset)); got.Cmp(exact(most)) > 0 && !g.s.Has(core.ExitAtPlan) {
 		g.breaks(defectRefundEscapes, "payout %d returns %s of %s %s, want at most %s", o.ID, got.FloatString(0), o.Gross, o.Asset, most)
 	}
 	if now.Less(then) {

@@ -58,7 +58,8 @@ func (w *wholeWorld) checkSuspendedPayment(before *State, id AccountID, pool, go
 	if paid.IsZero() {
 		return paid
 	}
-	if !w.s.Has(core.SuspendedLiquidations) || held.Reason != string(SupplyCap) && held.Reason != string(Uncovered) {
+	limited := held.Reason == string(SupplyCap) || held.Reason == string(Uncovered)
+	if !w.s.Has(core.SuspendedLiquidations) || !limited && !w.s.Has(core.FrozenLiquidations) {
 		w.fail("a balance that no limit has suspended pays for a liquidation", "%s of %+v", paid, held)
 	}
 	w.reached[goal] = true

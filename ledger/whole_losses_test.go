@@ -457,7 +457,7 @@ func (w *wholeWorld) checkInsurance(r Result) {
 			w.fail("an order is settled twice", "%s", e.Note)
 		case e.Name == EventOrderSettled:
 			w.settledOrders = append(w.settledOrders, e.Note)
-		case e.Name == "covered" && e.Note == "" && w.s.Genesis.Version >= core.VoluntaryInsurance.Since():
+		case e.Name == "covered" && e.Note == "" && w.s.Genesis.Version >= core.VoluntaryInsurance.Since() && !slices.Contains(w.market.insurers, e.Account):
 			w.fail("an account pays for a loss without its consent", "%+v", e)
 		}
 	}

@@ -89,6 +89,7 @@ var wholeTopics = [][]wholeOperation{
 		(*wholeWorld).returnToken, (*wholeWorld).returnToken, (*wholeWorld).disturbReturn, (*wholeWorld).disturbReturn,
 		(*wholeWorld).returnMany, (*wholeWorld).returnThief,
 	},
+	wholeMarketTopic,
 	{ // an old cluster
 		(*wholeWorld).age, (*wholeWorld).age, (*wholeWorld).rescan, (*wholeWorld).openReturningLoan, (*wholeWorld).repay,
 	},

@@ -58,6 +58,7 @@ type wholeWorld struct {
 	network  wholeNetwork
 	returns  wholeReturns
 	escrows  wholeEscrows
+	market   wholeMarket
 	observer func(Event)  // It is optional.
 	greedy   *greedyWorld // nil unless the run has a greedy user
 
@@ -154,6 +155,7 @@ func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
 		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{}, inflated: map[string]bool{},
 		escrows: wholeEscrows{suspended: map[string]fixed.Int{}},
+		market:  wholeMarket{inflow: map[string][]inflowTotal{}, planned: map[uint64]fixed.Int{}, lastWord: map[Change]int{}},
 	}
 }
 
@@ -255,7 +257,7 @@ func (w *wholeWorld) note(format string, args ...any) {
 func (w *wholeWorld) execute(what string, raw []byte) Result {
 	version, books, pools := w.s.Version, w.s.Has(core.BookedLosses), maps.Collect(w.s.Pools.All())
 	complete, checkEscrows, checkLenders := w.unarchived(), w.watchEscrows(), w.greedy.watchLenders()
-	halted := w.s.HaltedChains
+	halted, checkMarket := w.s.HaltedChains, w.watchMarket()
 	r := Transcribed(w.s, transcript.Entry{Command: raw, Unsigned: true}, func() Result { return w.s.ExecuteWith(raw, wholeVerdicts{}) })
 	wholeObserver(w.s, r)
 	for _, e := range r.Events {
@@ -272,6 +274,7 @@ func (w *wholeWorld) execute(what string, raw []byte) Result {
 		w.checkLosses(version, pools, r)
 	}
 	checkLenders(r)
+	checkMarket(r)
 	return r
 }
 
@@ -392,6 +395,7 @@ func (w *wholeWorld) askForResult(u wholeUser, c address.Command) Result {
 		w.checkRemainingCollateral(u, code)
 	case address.ActionLiquidate:
 		w.checkLiquidatorsFunds(before, u, r)
+		w.checkLiquidatorAdmitted(before, u, c, code)
 	}
 	if code == OK && in.Scheme == address.SchemeICDelegation {
 		w.reached[delegationCovered] = true

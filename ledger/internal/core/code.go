@@ -71,6 +71,7 @@ const (
 	PriceLimit          Code = "PRICE_LIMIT"
 	LowersHealth        Code = "LOWERS_HEALTH"
 	BelowMinCollateral  Code = "MIN_COLLATERAL"
+	NotFinal            Code = "NOT_FINAL"
 )
 
 // Codes lists every code, for tables that must cover all of them.
@@ -81,5 +82,5 @@ var Codes = []Code{
 	UnknownOutflow, SelfLiquidation, Healthy, NoDebt, Dust, NoDeficit, HasDebt, Insolvent, Arith, CatchingUp, Broken,
 	Grace, NotClosing, DeficitLimit, FeeTooHigh, OutflowCap, Limit, Halted, DestinationRefused, DestinationNotList,
 	NotAllowed, BadParam, Timelock, AccountExists, AccountLinked, SoleAccount, NotArrived, Uncovered, Lost, GasUnknown,
-	UnknownOffer, OfferLimit, OfferExpiry, DiscountTooHigh, NotTriggered, PriceLimit, LowersHealth, BelowMinCollateral,
+	UnknownOffer, OfferLimit, OfferExpiry, DiscountTooHigh, NotTriggered, PriceLimit, LowersHealth, BelowMinCollateral, NotFinal,
 }

@@ -152,6 +152,20 @@ const (
 	RevivedLoans Feature = 6
 	// UnpaidEscrows charges an escrow loan neither interest nor a fee unless its payout is paid.
 	UnpaidEscrows Feature = 6
+	// FinalPayouts lets nothing leave an account that the reversal of its unfinal deposits would leave unsecured.
+	FinalPayouts Feature = 6
+	// CapSurplus lets payouts spend recent inflow before they draw on the outflow caps.
+	CapSurplus Feature = 6
+	// FrozenLiquidations lets any final suspended balance pay for a liquidation, also in a frozen pool.
+	FrozenLiquidations Feature = 6
+	// ExitAtPlan makes a payout's first plan its exit from the pool: it earns nothing before, and bears no loss afterward.
+	ExitAtPlan Feature = 6
+	// IndebtedInsurers makes an automatic insurer with debt pay losses with the final supply that it can spare.
+	IndebtedInsurers Feature = 6
+	// LastVoteWins takes every parameter that a proposal sets out of the proposals that passed before it.
+	LastVoteWins Feature = 6
+	// LateVotes gives each yes vote its own lifetime, instead of the proposal's.
+	LateVotes Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.

@@ -6,18 +6,41 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// Inflows is the table of all attested deposits. It indexes those that are not credited yet, and
-// those that were reversed, by their account. The indexes follow from the rows, so they are in no
+// Inflows is the table of all attested deposits. It indexes by their account those that are not credited
+// yet, those that were credited before they were final, and those that were reversed. The indexes follow from the rows, so they are in no
 // snapshot and no root.
 type Inflows struct {
 	storage.Table[string, core.Inflow]
 	incoming storage.Table[string, struct{}] // "account/inflow"
 	undone   storage.Table[string, struct{}] // "account/inflow"
 	coins    storage.Table[string, string]   // the incoming ones on UTXO chains, by coinKey
+	early    storage.Table[string, string]   // those that are creditedEarly, by earlyKey
+}
+
+func creditedEarly(in *core.Inflow) bool {
+	utxo := address.UTXOOf(in.Chain)
+	return utxo != nil && !utxo.CreditsAtFinal && (in.State == core.InflowCredited || in.State == core.InflowSuspense)
+}
+
+func earlyKey(account core.AccountID, height uint64, id string) string {
+	return fmt.Sprintf("%s/%016x/%s", account, height, id)
+}
+
+// CreditedSince returns an account's credited and suspended deposits from a height on, oldest first, on the
+// chain whose deposits are credited before they are final.
+func (t *Inflows) CreditedSince(account core.AccountID, height uint64) (list []core.Inflow) {
+	for key, id := range t.early.From(earlyKey(account, height, "")) {
+		if !strings.HasPrefix(key, account+"/") {
+			break
+		}
+		list = append(list, t.At(id))
+	}
+	return list
 }
 
 // coinKey sorts the larger deposits of a chain first.
@@ -58,6 +81,8 @@ func (t *Inflows) unindex(id string) {
 		}
 	} else if old != nil && old.State == core.InflowUndone {
 		t.undone.Delete(old.Account + "/" + id)
+	} else if old != nil && creditedEarly(old) {
+		t.early.Delete(earlyKey(old.Account, old.Height, id))
 	}
 }
 
@@ -69,6 +94,8 @@ func (t *Inflows) index(id string, in core.Inflow) {
 		}
 	} else if in.State == core.InflowUndone {
 		t.undone.Put(in.Account+"/"+id, struct{}{})
+	} else if creditedEarly(&in) {
+		t.early.Put(earlyKey(in.Account, in.Height, id), id)
 	}
 }
 
@@ -77,6 +104,7 @@ func (t *Inflows) Share() {
 	t.incoming.Share()
 	t.undone.Share()
 	t.coins.Share()
+	t.early.Share()
 }
 
 // UnmarshalCBOR reads the rows and builds their indexes.

@@ -5,13 +5,13 @@ import (
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
 
-// NetInflow tracks the amounts that refill an asset's outflow caps, in base units (core.NetOutflowCaps).
+// NetInflow tracks the amounts that count toward an asset's outflow caps, in base units (core.NetOutflowCaps).
 // Each amount passes through three stages:
 //
 //  1. It is in Move.Inflow until a check is opened at a height at which its block is final.
 //  2. It is Final until a check succeeds. That check was opened after the amount was booked, so it
 //     required the coins to be in custody.
-//  3. It refills the caps, and is added to Reconciled.
+//  3. It becomes surplus (payouts.Surplus), and is added to Reconciled.
 type NetInflow struct {
 	Final fixed.Int `cbor:"1,keyasint"`
 	// Reversed was taken back after it had left the first stage. It is deducted from the next refills.

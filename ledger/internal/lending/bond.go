@@ -143,28 +143,34 @@ func (s *State) BondsIn(pool string) (ids []core.AccountID) {
 	return ids
 }
 
-// SpareShares are the SupplyShares with which a bond or an insurance account pays for losses and
-// fines in a pool. With debt there are none, except that from protocol version 4 on a bond keeps
-// only what its debt needs at a health factor of 1. The last prices count however old they are,
-// because a loss that is not borne now falls on the depositors.
+// SpareShares are the SupplyShares with which a bond or an insurance account pays for losses and fines in a pool:
+// those that are final, and that its debt does not need at a health factor of 1. The last prices count however old
+// they are, because a loss that is not borne now falls on the depositors.
 func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
-	a := s.Accounts.At(id)
-	shares := a.Position(pool).Supply
+	if !s.Has(core.IndebtedInsurers) {
+		return s.legacySpareShares(id, pool)
+	}
+	a, shares := s.Accounts.At(id), s.Lockable(id, pool)
 	if !a.Indebted() {
 		return shares
 	}
-	if !s.Has(core.IndebtedBonds) || !s.Bonds.Has(id) {
+	at := a.Position(pool)
+	at.Supply = fixed.Int{}
+	others, code := s.WeighAccount(a.WithPosition(at), AsClosed)
+	switch {
+	case code != core.OK:
 		return fixed.Int{}
+	case others.Healthy():
+		return shares
 	}
-	h, code := s.WeighAccount(a, AsClosed)
 	l := s.EmptyLeg(pool, AsClosed)
 	var c fixed.Calc
-	units := l.UnitsWorth(&c, c.MulDivCeil(h.DebtValue, fixed.Bps, fixed.New(l.LT)))
-	needed := c.MulDivCeil(units, fixed.Ray, s.Pools.At(pool).SupplyIndex)
-	if code != core.OK || c.Err() != nil || shares.Less(needed) {
+	value := c.Narrow(fixed.WideCeil(c.Wide(others.Debt().Sub(others.SumLT)), fixed.New(1).Wide(), fixed.New(l.LT).Wide()))
+	needed := c.MulDivCeil(l.UnitsWorth(&c, value), fixed.Ray, s.Pools.At(pool).SupplyIndex)
+	if c.Err() != nil { // Supply without a price or a threshold secures nothing, so a liquidator needs all of it.
 		return fixed.Int{}
 	}
-	return c.Sub(shares, needed)
+	return excessOver(shares, needed)
 }
 
 // pays covers a part of a pool's Deficit with an account's SpareShares, as far as they go.
@@ -177,7 +183,11 @@ func (s *State) pays(id core.AccountID, pool string, part fixed.Int) fixed.Int {
 	if part = core.Lesser(part, has); err != nil || part.IsZero() {
 		return fixed.Int{}
 	}
-	covered, code := s.CoverDeficit(id, pool, part)
+	cover := s.CoverDeficit
+	if s.Has(core.IndebtedInsurers) {
+		cover = s.burnForDeficit
+	}
+	covered, code := cover(id, pool, part)
 	if code != core.OK {
 		return fixed.Int{}
 	}

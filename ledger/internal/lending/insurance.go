@@ -33,7 +33,7 @@ func (s *State) VoluntaryAmong(named []core.AccountID) (voluntary []core.Account
 
 // SweepInsurance moves InsuranceBps of the TreasuryShares that the reserve factor has earned since
 // the last sweep to the first insurance account, at par (spec: lending §9). The income accumulates
-// instead while that account does not exist or has debt, which would keep it from covering losses,
+// instead while that account does not exist or has debt, which the income would secure,
 // and while the pool is paused, is frozen or has a Deficit, which the treasury bears first.
 func (x *Execution) SweepInsurance() {
 	s := x.State

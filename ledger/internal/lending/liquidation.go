@@ -437,6 +437,13 @@ func (s *State) CoverDeficit(id core.AccountID, pool string, amount fixed.Int) (
 	case a.Indebted() && (!s.Has(core.IndebtedBonds) || !s.Bonds.Has(id)): // A bond is asked only for its SpareShares.
 		return covered, core.HasDebt
 	}
+	return s.burnForDeficit(id, pool, amount)
+}
+
+// burnForDeficit is CoverDeficit whatever the account owes.
+func (s *State) burnForDeficit(id core.AccountID, pool string, amount fixed.Int) (covered fixed.Int, code core.Code) {
+	s.Sync()
+	a, p, _ := s.Book(id, pool)
 	at := a.Position(pool)
 	var c fixed.Calc
 	covered = amount.Min(p.Deficit)

@@ -9,16 +9,17 @@ import (
 // suspended deposits can therefore pay for a liquidation. Like a repayment, that turns debt into cash and mints no shares.
 
 // SuspendedForLiquidations returns the part of an account's suspended balance that can pay for a liquidation now.
-//
-// A balance has only one reason, which later deposits inherit. Nothing can pay while the pool is frozen, because an
-// old balance would otherwise let any amount past the freeze, or while its asset is halted, because the coins may be missing.
+// Nothing can pay while its asset is halted, because the coins may be missing. A freeze does not matter: the balance
+// could repay debt anyway, and a pause stops liquidations if the asset is worthless.
 func (s *State) SuspendedForLiquidations(id core.AccountID, pool string) fixed.Int {
 	held := s.Suspense.At(id + "/" + pool)
-	limited := held.Reason == string(core.SupplyCap) || held.Reason == string(core.Uncovered)
-	if !s.Has(core.SuspendedLiquidations) || !limited || s.Pools.Row(pool).Frozen || s.Host.HaltOf(pool) != "" || s.Pledged(id, pool) || s.BarsClaims(id) {
+	switch {
+	case held.Amount.IsZero() || s.Host.HaltOf(pool) != "" || s.Pledged(id, pool) || s.BarsClaims(id):
 		return fixed.Int{}
+	case !s.Has(core.FrozenLiquidations):
+		return s.legacySuspendedForLiquidations(id, pool, held)
 	}
-	return excessOver(held.Amount, s.Host.UnfinalDeposits(id, pool)) // A reversal takes the suspended balance first.
+	return excessOver(held.Amount, s.Host.UnfinalCredit(id).In(pool)) // A reversal takes the suspended balance first.
 }
 
 // spendSuspended moves the part of a liquidator's payment that their suspended balance makes to the pool's cash, and

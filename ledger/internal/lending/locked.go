@@ -61,11 +61,17 @@ func (s *State) repayableBySupply(id core.AccountID, pool string, debt fixed.Int
 }
 
 // Shortfall returns by how much losses have taken the value of a payout's shares below what they were to pay for.
+// From protocol version 6 on it is zero once the payout has been planned, because the other lenders bear later losses.
 func (s *State) Shortfall(o core.Outflow) fixed.Int {
-	if o.Shares.IsZero() {
+	if o.Shares.IsZero() || s.Has(core.ExitAtPlan) && exited(o) {
 		return fixed.Int{}
 	}
 	return excessOver(o.FromSupply(), sharesWorth(o.Shares, s.Pools.Row(o.Asset)))
+}
+
+// exited reports whether a payout has ever left the queue other than by a refund.
+func exited(o core.Outflow) bool {
+	return o.Binding != 0 || o.State != core.Queued && (o.State != core.Refunded || o.Batch != 0)
 }
 
 // Cover charges an account for the Shortfall of a payout that locks shares. It locks further shares of the account, and
@@ -96,8 +102,7 @@ func (x *Execution) Cover(o *core.Outflow) (borrowed bool, code core.Code) {
 	return !lent.IsZero(), code
 }
 
-// BurnLocked burns the shares of a payout that leaves the queue to be paid. The interest that they have earned in the
-// queue goes to the treasury, so that a withdrawal of everything leaves no dust. The caller stores the payout.
+// BurnLocked burns the shares of a payout that leaves the queue to be paid. The caller stores the payout.
 func (x *Execution) BurnLocked(o *core.Outflow) core.Code {
 	if _, code := x.Cover(o); code != core.OK { // Only a payout that a lost history has made can still be short.
 		return code
@@ -106,12 +111,18 @@ func (x *Execution) BurnLocked(o *core.Outflow) core.Code {
 	var c fixed.Calc
 	p := s.Pools.At(o.Asset)
 	p.Locked.remove(&c, *o)
-	earned := c.Sub(o.Shares, c.MulDivCeil(o.FromSupply(), fixed.Ray, p.SupplyIndex))
-	o.Shares, p.TreasuryShares = c.Sub(o.Shares, earned), c.Add(p.TreasuryShares, earned)
-	s.recordShares(&p.Treasury.Interest, earned, &p)
+	s.forfeitInterest(&c, o, &p)
 	s.Pools.Put(o.Asset, p)
 	s.RefreshRates()
 	return core.CodeOf(&c)
+}
+
+// forfeitInterest gives the treasury what a payout's shares have earned in the queue. A withdrawal of everything
+// therefore leaves no dust, and nobody earns interest on cash that they keep from borrowers.
+func (s *State) forfeitInterest(c *fixed.Calc, o *core.Outflow, p *Pool) {
+	earned := excessOver(o.Shares, c.MulDivCeil(o.FromSupply(), fixed.Ray, p.SupplyIndex))
+	o.Shares, p.TreasuryShares = c.Sub(o.Shares, earned), c.Add(p.TreasuryShares, earned)
+	s.recordShares(&p.Treasury.Interest, earned, p)
 }
 
 // unlock returns the shares of a refunded payout to its account, and their coins to the pool's cash.
@@ -120,6 +131,9 @@ func (s *State) unlock(o core.Outflow) core.Code {
 	at := a.Position(o.Asset)
 	var c fixed.Calc
 	p.Locked.remove(&c, o)
+	if s.Has(core.ExitAtPlan) {
+		s.forfeitInterest(&c, &o, &p)
+	}
 	at.Supply, p.SupplyShares = c.Add(at.Supply, o.Shares), c.Add(p.SupplyShares, o.Shares)
 	p.Cash, p.Reserved = c.Add(p.Cash, o.FromSupply()), c.Sub(p.Reserved, o.FromSupply())
 	if o.ID < p.Impaired.First {

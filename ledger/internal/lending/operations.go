@@ -147,10 +147,7 @@ func (s *State) Suspend(id core.AccountID, asset string, amount fixed.Int, reaso
 	if s.Has(core.CoverLimit) && s.Suspense.At(key).Reason == string(core.Uncovered) {
 		reason = string(core.Uncovered) // It protects a loan (ledger/rescue.go), and anybody can add dust.
 	}
-	if s.Has(core.SuspendedLiquidations) && s.Suspense.At(key).Reason == string(core.SupplyCap) && reason != string(core.Uncovered) {
-		reason = string(core.SupplyCap) // Dust must not keep the balance from paying for liquidations either.
-	}
-	s.Suspense.Put(key, Suspended{Amount: sum, Reason: reason})
+	s.Suspense.Put(key, Suspended{Amount: sum, Reason: s.legacyReason(key, reason)})
 	s.Pools.Put(asset, p)
 	return core.OK
 }

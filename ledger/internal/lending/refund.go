@@ -32,13 +32,11 @@ func (s *State) refund(o core.Outflow, spent fixed.Int, waive bool) (r refunded,
 		return r, core.UnknownOutflow
 	}
 	s.Sync()
-	if !o.Locks() { // A planned payout escapes a loss only if it is paid. The treasury gets its part, like any recovery.
-		lost := s.Shortfall(o)
-		if !lost.IsZero() {
-			s.returned(o, lost) // That part was not withdrawn either.
+	if !o.Locks() {
+		if !s.Has(core.ExitAtPlan) {
+			o, spent = s.legacyChargeLoss(o, spent)
 		}
-		o.Netted = excessOver(o.Netted, lost)
-		return s.refundAmount(o, saturatingSum(spent, lost.Min(excessOver(o.Gross, spent))), waive)
+		return s.refundAmount(o, spent, waive)
 	}
 	if code = s.unlock(o); code != core.OK || o.Kind == core.OutflowWithdraw {
 		return r, code

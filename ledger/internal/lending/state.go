@@ -83,8 +83,10 @@ type Host interface {
 	DelayOfLoan(a accounts.Account, queued *QueuedPayouts) (why DelayReason, until uint64)
 	// KeepUnfinal marks shares from suspended deposits that are not final as no collateral yet.
 	KeepUnfinal(c *fixed.Calc, id, pool string, shares fixed.Int)
-	// UnfinalDeposits returns the sum of an account's credited and suspended deposits that can still be reversed.
-	UnfinalDeposits(id core.AccountID, pool string) fixed.Int
+	// UnfinalCredit returns an account's credited and suspended deposits that can still be reversed.
+	UnfinalCredit(id core.AccountID) UnfinalCredit
+	// LegacyUnfinalDeposits returns their sum in a pool as protocol version 5 computes it.
+	LegacyUnfinalDeposits(id core.AccountID, pool string) fixed.Int
 	// Escrowed returns the collateral that an account has outside the pools.
 	Escrowed(id core.AccountID) Escrowed
 	// FixedRateOf returns the index of an account's debt in a pool, or the zero value if its rate is variable.

@@ -67,6 +67,10 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	if s.Accounts.At(p.Account).Outflows >= MaxAccountOpen {
 		return o, core.OutflowCap
 	}
+	most := s.finalPart(p)
+	if p.Kind == core.OutflowWithdraw && most != fixed.Max {
+		o.Gross, p.Max = most, false
+	}
 	known := p.Kind != core.OutflowRefund && !p.Max // Otherwise the operation determines the amount.
 	if known {
 		if code := s.Affordable(o); code != core.OK {
@@ -80,9 +84,8 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	case core.OutflowWithdraw:
 		code = s.Lending.AcceptWithdrawal(&o, p.Max)
 	case core.OutflowRefund:
-		most, _ := s.Capacities(p.Pool)
-		if most.IsZero() {
-			most = fixed.Max
+		if hour, _ := s.Capacities(p.Pool); !hour.IsZero() {
+			most = most.Min(hour)
 		}
 		o.Gross, code = s.Lending.ClaimUpTo(p.Account, p.Pool, most)
 	}
@@ -102,6 +105,27 @@ func (x *Execution) PayOut(p Payment) (core.Outflow, core.Code) {
 	}
 	s.Lending.RefreshRates()
 	return o, x.trimQueue(o)
+}
+
+// finalPart returns the part of a whole balance that a payment takes if it leaves out unfinal dust, or else fixed.Max.
+func (s *State) finalPart(p Payment) fixed.Int {
+	whole := p.Kind == core.OutflowRefund || p.Kind == core.OutflowWithdraw && p.Max
+	if !s.Has(core.FinalPayouts) || !whole {
+		return fixed.Max
+	}
+	unfinal := s.Lending.Host.UnfinalCredit(p.Account).In(p.Pool)
+	if unfinal.IsZero() {
+		return fixed.Max
+	}
+	s.Lending.Sync()
+	balance := s.Suspense.At(p.Account + "/" + p.Pool).Amount
+	if p.Kind == core.OutflowWithdraw { // A reversal takes the suspended balance first.
+		balance, unfinal = minus(s.Lending.Holds(p.Account, p.Pool), balance), minus(unfinal, balance)
+	}
+	if part := lending.WithoutUnfinalDust(s.Pools.Row(p.Pool), balance, unfinal); part != balance {
+		return part
+	}
+	return fixed.Max
 }
 
 // mayPay runs the checks of the lending operation that precede those of the destination.

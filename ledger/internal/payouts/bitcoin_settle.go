@@ -74,6 +74,7 @@ func (bitcoinPlanner) release(x *Execution, b batches.Batch, _ core.OutflowAct) 
 		x.Lose(k, b.HeldAt)
 		return
 	}
+	x.Host.RefundBeforeReversal(in)
 	s.Custody.CoinGone(k, in.Height)
 	in.Millis = s.Lending.UndoneMillis(in)
 	if code := s.ClawBack(in); code != core.OK {

@@ -31,6 +31,8 @@ type Buckets struct {
 
 	HourPeak fixed.Int `cbor:"4,keyasint"` // largest capacities at which they refilled since the last draw
 	DayPeak  fixed.Int `cbor:"5,keyasint"`
+
+	Surplus Surplus `cbor:"6,keyasint,omitzero"` // from protocol version 6 on
 }
 
 // Draw records a planned payout. Draws are kept for a day, or while their batch is open. Signers
@@ -52,14 +54,22 @@ type Cap struct {
 	Capacity fixed.Int `cbor:"1,keyasint"` // 0 means no cap
 	Drawn    fixed.Int `cbor:"2,keyasint"`
 	Peak     fixed.Int `cbor:"3,keyasint"` // largest capacity since the previous draw; at least Capacity
+
+	Surplus fixed.Int `cbor:"4,keyasint,omitzero"` // recent inflow, which a payout spends before it draws on the bucket
 }
 
-// lets reports whether a payout may be planned: level ≥ min(gross, capacity).
+// covers reports whether the surplus alone pays an amount.
+func (c Cap) covers(gross fixed.Int) bool { return !c.Surplus.IsZero() && !c.Surplus.Less(gross) }
+
+// needs returns the level that the bucket must have for a payout.
+func (c Cap) needs(gross fixed.Int) fixed.Int { return minus(gross, c.Surplus).Min(c.Capacity) }
+
+// lets reports whether a payout may be planned: level ≥ min(gross − surplus, capacity).
 func (c Cap) lets(gross fixed.Int) bool {
-	if c.Capacity.IsZero() {
+	if c.Capacity.IsZero() || c.covers(gross) {
 		return true
 	}
-	need, err := fixed.Add(c.Drawn, gross.Min(c.Capacity))
+	need, err := fixed.Add(c.Drawn, c.needs(gross))
 	return err == nil && !c.Capacity.Less(need)
 }
 
@@ -133,7 +143,7 @@ func (s *State) buckets(asset string) Buckets {
 	dt := s.Millis - min(b.Millis, s.Millis)
 	return Buckets{
 		Hour: b.Hour.refill(hour, dt, core.HourMillis), Day: b.Day.refill(day, dt, core.DayMillis), Millis: s.Millis,
-		HourPeak: b.HourPeak.Max(hour), DayPeak: b.DayPeak.Max(day),
+		HourPeak: b.HourPeak.Max(hour), DayPeak: b.DayPeak.Max(day), Surplus: s.surplusOf(asset, b),
 	}
 }
 
@@ -171,10 +181,10 @@ func (s *State) putBuckets(asset string, b Buckets) {
 	s.Buckets.Put(asset, b)
 }
 
-// idle reports whether an asset's buckets can be deleted: nothing is drawn, and there is no draw within the
+// idle reports whether an asset's buckets can be deleted: nothing is drawn or in surplus, and there is no draw within the
 // last day, after which signers would need the peaks. Protocol version 1 ignores the second condition.
 func (s *State) idle(asset string, b Buckets) bool {
-	if !b.Hour.Amount.IsZero() || !b.Day.Amount.IsZero() {
+	if !b.Hour.Amount.IsZero() || !b.Day.Amount.IsZero() || b.Surplus != (Surplus{}) {
 		return false
 	}
 	if s.Version >= 2 {
@@ -191,6 +201,7 @@ func (s *State) Caps(asset string) (hour, day Cap) {
 	hour.Capacity, day.Capacity = s.Capacities(asset)
 	hour.Drawn, day.Drawn = b.Hour.Amount, b.Day.Amount
 	hour.Peak, day.Peak = b.HourPeak, b.DayPeak
+	hour.Surplus, day.Surplus = b.Surplus.Total(), b.Surplus.Total()
 	return hour, day
 }
 
@@ -215,13 +226,14 @@ func (s *State) DrawnBetween(asset string, from, to uint64, account core.Account
 	return sum
 }
 
-// Draw charges a user's planned payout to the buckets, and returns it with the time of the draw.
+// Draw charges a user's planned payout to the surplus and then to the buckets, and returns it with the time of the draw.
 func (s *State) Draw(o core.Outflow) core.Outflow {
 	if o.Account == "" {
 		return o
 	}
 	hour, day := s.Caps(o.Asset)
 	b := s.buckets(o.Asset)
+	charged := b.Surplus.spend(o.Gross)
 	for _, w := range []struct {
 		d *Drawn
 		c Cap
@@ -230,14 +242,18 @@ func (s *State) Draw(o core.Outflow) core.Outflow {
 			*w.d = Drawn{}
 			continue
 		}
-		sum, err := fixed.Add(w.d.Amount, o.Gross)
+		sum, err := fixed.Add(w.d.Amount, charged)
 		if err != nil {
 			sum = fixed.Max
 		}
 		w.d.Amount = sum
 	}
 	b.HourPeak, b.DayPeak = fixed.Int{}, fixed.Int{}
-	s.putBuckets(o.Asset, b)
+	if s.Has(core.CapSurplus) { // Signers need the peaks even if nothing was charged.
+		s.Buckets.Put(o.Asset, b)
+	} else {
+		s.putBuckets(o.Asset, b)
+	}
 	o.Drew = s.Millis
 	s.Draws.Put(DrawKey(o.Asset, o.Drew, o.ID), Draw{
 		Outflow: o.ID, Account: o.Account, Gross: o.Gross, Hour: hour, Day: day, Inflow: s.Solvency.At(o.Asset).Inflow.Reconciled,

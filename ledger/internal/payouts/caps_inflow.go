@@ -8,6 +8,41 @@ import (
 // From protocol version 5 on, the outflow caps count net outflow. Otherwise one user could exhaust them
 // by withdrawing and depositing the same coins. custody.NetInflow describes when an inflow counts.
 
+// Surplus is the reconciled inflow of an asset that no payout has spent. It expires at the end of the next calendar day of
+// ledger time, which bounds what a thief can take. Exempting each account's own deposits from the caps instead would let
+// a bug in the check of signatures empty a pool.
+type Surplus struct {
+	Today     fixed.Int `cbor:"1,keyasint"` // of the day of Buckets.Millis
+	Yesterday fixed.Int `cbor:"2,keyasint"`
+}
+
+// Total returns the surplus of both days.
+func (p Surplus) Total() fixed.Int { return plus(p.Today, p.Yesterday) }
+
+// spend pays an amount from the surplus, the older part first, and returns what is left to pay.
+func (p *Surplus) spend(amount fixed.Int) fixed.Int {
+	p.Yesterday, amount = minus(p.Yesterday, amount), minus(amount, p.Yesterday)
+	p.Today, amount = minus(p.Today, amount), minus(amount, p.Today)
+	return amount
+}
+
+// surplusOf returns what is left of the surplus of an asset's stored buckets.
+func (s *State) surplusOf(asset string, b Buckets) Surplus {
+	switch today, stored := s.Millis/core.DayMillis, b.Millis/core.DayMillis; {
+	case b.Surplus == Surplus{} || today > stored+1 || s.doubtsInflow(asset):
+		return Surplus{}
+	case today > stored:
+		return Surplus{Yesterday: b.Surplus.Today}
+	}
+	return b.Surplus
+}
+
+// doubtsInflow reports whether a halt or a disaster recovery is in force. A false deposit may have
+// caused it, and the books that were reconciled may lack payouts or reversals.
+func (s *State) doubtsInflow(asset string) bool {
+	return s.Solvency.At(asset).Halt != "" || *s.OutflowsHalt != "" || s.Custody.OnHaltedChain(asset) || s.Host.Quenching()
+}
+
 // noteDeposits records the deposits and repayments that a fact about a block has brought into reconciled
 // custody, or has reversed. credited and unswept are the pool's totals before the fact, and arrived is
 // how much more the fact requires custody to hold.
@@ -34,27 +69,22 @@ func (s *State) noteUnpaid(o core.Outflow, f FinalFact) {
 	}
 }
 
-// RefillByInflow refills an asset's buckets, up to their capacity, with the inflow that a successful
-// reconciliation has covered. During a halt or a disaster recovery the inflow is discarded instead,
-// because the books that were reconciled may lack payouts or reversals.
-func (s *State) RefillByInflow(asset string) {
+// CountInflow adds the inflow that a successful reconciliation has covered to an asset's surplus, unless it is in doubt.
+func (s *State) CountInflow(asset string) {
 	row := s.Solvency.At(asset)
 	if row.Inflow.Final.IsZero() {
 		return
 	}
 	amount := row.Inflow.TakeFinal()
-	if row.Halt == "" && *s.OutflowsHalt == "" && !s.Custody.OnHaltedChain(asset) && !s.Host.Quenching() {
+	if !s.doubtsInflow(asset) {
 		row.Inflow.Reconciled = plus(row.Inflow.Reconciled, amount)
 		b := s.buckets(asset)
-		b.Hour, b.Day = b.Hour.reducedBy(amount), b.Day.reducedBy(amount)
+		if s.Has(core.CapSurplus) {
+			b.Surplus.Today = plus(b.Surplus.Today, amount)
+		} else {
+			b.legacyRefill(amount)
+		}
 		s.putBuckets(asset, b)
 	}
 	s.Solvency.Put(asset, row)
-}
-
-func (d Drawn) reducedBy(amount fixed.Int) Drawn {
-	if d.Amount = minus(d.Amount, amount); d.Amount.IsZero() {
-		return Drawn{}
-	}
-	return d
 }

@@ -8,6 +8,7 @@ import (
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/custody"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
@@ -22,7 +23,7 @@ type capMarket struct {
 }
 
 func newCapMarket(t *testing.T, version uint64, asset string) capMarket {
-	NeedsRules(t, version)
+	NeedsRules(t, max(version, 5))
 	return capMarket{NewMarket(t, UnderRules(version)), asset}
 }
 
@@ -56,14 +57,14 @@ func (m capMarket) pay(u MarketUser, action string, coins float64) {
 	m.PaidWithin(2*MarketHour, m.plan(u, action, coins).Outflows[0])
 }
 
-// answer attests the books less some coins for the open check, and returns by how much that refills the daily cap.
+// answer attests the books less some coins for the open check, and returns how much more the daily cap then lets out.
 func (m capMarket) answer(missing float64) float64 {
 	c := At(&m.State.Solvency, m.asset).Open
 	held := LessOrZero(Must(fixed.Add(m.State.Books(m.asset), c.Owed)), Num(m.Units(m.asset, missing)))
 	_, before := PayoutsOf(m.State).Caps(m.asset)
 	m.Counts(m.asset, *c, held.String())
 	_, after := PayoutsOf(m.State).Caps(m.asset)
-	return m.Coins(m.asset, LessOrZero(before.Drawn, after.Drawn))
+	return m.Coins(m.asset, LessOrZero(Must(fixed.Add(before.Drawn, after.Surplus)), Must(fixed.Add(after.Drawn, before.Surplus))))
 }
 
 func (m capMarket) reconcile() float64 {
@@ -108,7 +109,7 @@ func TestRoundTripsDoNotExhaustTheCaps(t *testing.T) {
 func TestFinalDepositRefillsTheCapsOnce(t *testing.T) {
 	for asset, unit := range map[string]float64{"btc": 0.125, "eth": 2, USDTPool: 5_000, "sol": 50, solanaUSDC: 5_000, "icp": 1_000} {
 		t.Run(asset, func(t *testing.T) {
-			m, u := drainedMarket(t, 5, asset, unit)
+			m, u := drainedMarket(t, LatestRules(), asset, unit)
 			m.refills("by a deposit that met full buckets", 0)
 			m.Send(u, asset, unit)
 			if !Numbered(At(&m.State.Pools, asset).Chain) {
@@ -124,7 +125,7 @@ func TestFinalDepositRefillsTheCapsOnce(t *testing.T) {
 }
 
 func TestRepaymentsAndSuspendedDepositsRefillTheCaps(t *testing.T) {
-	m, u := drainedMarket(t, 5, solanaUSDC, 5_000)
+	m, u := drainedMarket(t, LatestRules(), solanaUSDC, 5_000)
 	borrower := m.Funded("sol", 900)
 	m.pay(borrower, address.ActionBorrow, 10_000)
 	m.Attest(KindInflow, m.InflowTo(borrower.ID, solanaUSDC, PurposeRepay, m.Units(solanaUSDC, 4_000)))
@@ -134,13 +135,13 @@ func TestRepaymentsAndSuspendedDepositsRefillTheCaps(t *testing.T) {
 	m.Send(u, solanaUSDC, 500_000)
 	m.Run(2 * MarketMinute)
 	m.reconcile()
-	if hour, day := PayoutsOf(m.State).Caps(solanaUSDC); At(&m.State.Pools, solanaUSDC).Suspended.IsZero() || !hour.Drawn.IsZero() || !day.Drawn.IsZero() {
+	if hour, day := PayoutsOf(m.State).Caps(solanaUSDC); At(&m.State.Pools, solanaUSDC).Suspended.IsZero() || hour.Surplus.Less(hour.Drawn) || day.Surplus.Less(day.Drawn) {
 		t.Errorf("after a deposit beyond the supply cap, %s and %s are drawn", hour.Drawn, day.Drawn)
 	}
 }
 
 func TestCheckThatPredatesADepositDoesNotRefillTheCaps(t *testing.T) {
-	m, u := drainedMarket(t, 5, "btc", 0.125)
+	m, u := drainedMarket(t, LatestRules(), "btc", 0.125)
 	f := m.InflowTo(u.ID, "btc", PurposeSupply, m.Units("btc", 0.125))
 	f.Height -= 6
 	m.Attest(KindInflow, f)
@@ -151,7 +152,7 @@ func TestCheckThatPredatesADepositDoesNotRefillTheCaps(t *testing.T) {
 }
 
 func TestFalseDepositDoesNotRefillTheCaps(t *testing.T) {
-	m, u := drainedMarket(t, 5, solanaUSDC, 5_000)
+	m, u := drainedMarket(t, LatestRules(), solanaUSDC, 5_000)
 	m.Send(u, solanaUSDC, 5_000)
 	m.Run(3 * MarketMinute)
 	m.plan(u, address.ActionWithdraw, 6_000)
@@ -172,7 +173,7 @@ func TestReversedDepositDoesNotRefillTheCaps(t *testing.T) {
 		before, after float64 // refills before the reversal, and after the deposit has confirmed again
 	}{"before finality": {0, 0, 0.125}, "after finality": {MarketHour, 0, 0.125}, "after its refill": {MarketHour, 0.125, 0}} {
 		t.Run(name, func(t *testing.T) {
-			m, u := drainedMarket(t, 5, "btc", 0.125)
+			m, u := drainedMarket(t, LatestRules(), "btc", 0.125)
 			f := m.InflowTo(u.ID, "btc", PurposeSupply, m.Units("btc", 0.125))
 			m.Attest(KindInflow, f)
 			if m.Run(c.rounds); c.before > 0 {
@@ -195,7 +196,7 @@ func TestInflowDuringAnEmergencyDoesNotRefillTheCaps(t *testing.T) {
 		"disaster recovery": recoverFromDisaster,
 	} {
 		t.Run(name, func(t *testing.T) {
-			m, u := drainedMarket(t, 5, "btc", 0.125)
+			m, u := drainedMarket(t, LatestRules(), "btc", 0.125)
 			begin(m.Cluster)
 			f := m.InflowTo(u.ID, "btc", PurposeSupply, m.Units("btc", 0.125))
 			f.Height -= 6
@@ -233,7 +234,7 @@ func TestRevertedPayoutRefillsTheCaps(t *testing.T) {
 }
 
 func TestSignersCheckTheNetOutflow(t *testing.T) {
-	m := newCapMarket(t, 5, solanaUSDC)
+	m := newCapMarket(t, LatestRules(), solanaUSDC)
 	u := m.Funded(solanaUSDC, 190_000)
 	for range 4 {
 		m.pay(u, address.ActionWithdraw, 50_000)
@@ -254,5 +255,85 @@ func TestSignersCheckTheNetOutflow(t *testing.T) {
 		if err := m.State.CapsKept(m.BatchOf(id).ID); (err != nil) != (i == 2) {
 			t.Errorf("the check of payout %d returns %v", i+1, err)
 		}
+	}
+}
+
+func (m capMarket) skipToNextDay() {
+	millis := core.DayMillis - m.State.Millis%core.DayMillis
+	m.Round += int(millis / 15_000)
+	m.State.Millis += millis
+	m.State.Raw = m.State.Millis
+	m.Run(MarketMinute)
+}
+
+func (m capMarket) surplus() float64 {
+	_, day := PayoutsOf(m.State).Caps(m.asset)
+	return math.Round(m.Coins(m.asset, day.Surplus) / 1_000)
+}
+
+func TestOneLargeRoundTripDoesNotDelayALoan(t *testing.T) {
+	for _, version := range []uint64{5, 6} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			m := newCapMarket(t, version, solanaUSDC)
+			m.Funded(solanaUSDC, 100_000)
+			borrower := m.Funded("sol", 900)
+			m.reconcile()
+			m.skipToNextDay()
+			m.skipToNextDay()
+			visitor := m.Funded(solanaUSDC, 60_000)
+			m.reconcile()
+			m.reconcile()
+			m.pay(visitor, address.ActionWithdraw, 59_999)
+			loan := m.Take(borrower, address.ActionBorrow, solanaUSDC, 30_000)
+			expected := m.State.ExpectedAfterCaps(At(&m.State.Outflows, loan))
+			if paid := m.PaidWithin(10*MarketMinute, loan); paid != (version == 6) || paid != (expected == 0) {
+				t.Errorf("the loan is %s, and was expected to wait until %d", m.StateOf(loan), expected)
+			}
+		})
+	}
+}
+
+func TestSurplusLastsUntilTheEndOfTheNextDay(t *testing.T) {
+	m := newCapMarket(t, 6, solanaUSDC)
+	m.skipToNextDay()
+	u := m.Funded(solanaUSDC, 30_000)
+	m.reconcile()
+	m.skipToNextDay()
+	m.Funded(solanaUSDC, 20_000)
+	m.reconcile()
+	m.pay(u, address.ActionWithdraw, 10_000) // It spends the older part.
+	for _, thousands := range []float64{40, 20, 0} {
+		if m.Restart(); m.surplus() != thousands {
+			t.Errorf("the surplus is %g thousand, want %g", m.surplus(), thousands)
+		}
+		m.skipToNextDay()
+	}
+	if Has(&m.State.Buckets, solanaUSDC) {
+		t.Error("idle buckets stay in the state")
+	}
+}
+
+func TestHaltEndsTheSurplus(t *testing.T) {
+	for _, asset := range []string{solanaUSDC, ""} {
+		m := newCapMarket(t, 6, solanaUSDC)
+		m.Funded(solanaUSDC, 30_000)
+		if m.reconcile(); m.surplus() != 30 {
+			t.Fatalf("the surplus is %g thousand", m.surplus())
+		}
+		CustodyOf(m.State).SetHalt(asset, "vote: test")
+		m.Run(MarketMinute)
+		if CustodyOf(m.State).SetHalt(asset, ""); m.surplus() != 0 {
+			t.Errorf("a halt of %q leaves %g thousand", asset, m.surplus())
+		}
+	}
+}
+
+// Three payouts of nearly the whole cap are more than signers accept without the surplus.
+func TestSignersAcceptWhatTheSurplusPays(t *testing.T) {
+	m := newCapMarket(t, 6, solanaUSDC)
+	u := m.Funded(solanaUSDC, 190_000)
+	m.reconcile()
+	for range 3 {
+		m.pay(u, address.ActionWithdraw, 59_000)
 	}
 }

@@ -78,7 +78,7 @@ func (s *State) RefundDue(o core.Outflow) uint64 {
 
 // ExpectedAfterCaps is the ledger time at which both buckets will have refilled for a queued payout
 // and those that go before it, or 0 if they have room now. It is an estimate: it assumes the present
-// capacities, no further requests, and no refill by inflow, which cannot be relied on before it is reconciled.
+// capacities, no further requests, and no further inflow, which cannot be relied on before it is reconciled.
 func (s *State) ExpectedAfterCaps(o core.Outflow) uint64 {
 	if o.Account == "" || o.State != core.Queued {
 		return 0
@@ -123,11 +123,12 @@ func (s *State) aheadOf(o core.Outflow) fixed.Int {
 
 // refillMillis is the time until a bucket lets a payout pass after another amount has been drawn.
 func (c Cap) refillMillis(ahead, gross fixed.Int, window uint64) uint64 {
-	if c.Capacity.IsZero() {
+	if c.Capacity.IsZero() || c.covers(plus(ahead, gross)) {
 		return 0
 	}
+	ahead, c.Surplus = minus(ahead, c.Surplus), minus(c.Surplus, ahead)
 	var calc fixed.Calc
-	need := minus(calc.Add(calc.Add(c.Drawn, ahead), gross.Min(c.Capacity)), c.Capacity)
+	need := minus(calc.Add(calc.Add(c.Drawn, ahead), c.needs(gross)), c.Capacity)
 	millis, fits := calc.MulDivCeil(need, fixed.New(window), c.Capacity).Uint64()
 	if calc.Err() != nil || !fits {
 		return core.MaxClockMillis

@@ -2,7 +2,7 @@
 //
 //   - Acceptance: accept.go, payee.go and fees.go.
 //   - Queue: table.go, queue.go, wait.go, the borrower's collateral (gates.go), outflow caps
-//     (caps.go, caps_turn.go) and pauses (pause.go).
+//     (caps*.go) and pauses (pause.go).
 //   - Planning: plan.go, gas estimates (gas.go, estimates.go), later attempts (replace.go,
 //     fee_absurd.go) and the rules of older protocol versions (legacy*.go).
 //   - The check before signing: verify.go.

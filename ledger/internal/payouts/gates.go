@@ -58,7 +58,28 @@ func (x *Execution) cover(o core.Outflow) core.Code {
 // PlanGates runs the checks that every plan of an account's payout repeats (spec: outflows R-12). The pool
 // must not be paused, an account with debt must pass the health factor and LTV gates, and a recent liquidator
 // needs fresh prices. Internal outflows and claims of suspended deposits do not depend on any price.
+// A payout that passes them still waits in the queue while it AwaitsFinality.
 func (s *State) PlanGates(o core.Outflow) core.Code {
+	code := s.accountGates(o)
+	if code == core.OK && s.AwaitsFinality(o) {
+		return core.NotFinal
+	}
+	return code
+}
+
+// AwaitsFinality reports whether a queued payout depends on a deposit that is not final. A planned one is not checked
+// again, because its owner could otherwise hold up a shared transaction with a later request.
+func (s *State) AwaitsFinality(o core.Outflow) bool {
+	if o.Account == "" || o.State != core.Queued {
+		return false
+	}
+	if a, _ := s.Asset(o.Asset); o.Kind == core.OutflowRefund && a.Chain != s.EarlyCreditChain() {
+		return false // A suspended balance secures no debt.
+	}
+	return s.Lending.DependsOnUnfinal(o.Account, o.Asset)
+}
+
+func (s *State) accountGates(o core.Outflow) core.Code {
 	if o.Account == "" {
 		return core.OK
 	}

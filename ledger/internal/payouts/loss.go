@@ -37,23 +37,14 @@ func (s *State) ClawBack(in core.Inflow) core.Code {
 	return s.Lending.Store(&c, s.Lending.WithoutReversed(a, in, c.MulDivCeil(left, fixed.Ray, p.SupplyIndex)), at, p)
 }
 
-// Socialise charges a pool's Deficit to its lenders. Their accounts pay for the payouts that were planned under the
-// deficit limit, so the shares of those payouts keep their value, or a refund would charge them again.
+// Socialise charges a pool's Deficit to its lenders.
 func (x *Execution) Socialise(pool string) core.Code {
-	s := x.State
-	s.Lending.Sync()
-	before := s.Pools.At(pool)
-	if code := x.lending().Socialise(pool); code != core.OK || !before.Impaired.Open {
+	x.State.Lending.Sync()
+	before := x.State.Pools.At(pool)
+	if code := x.lending().Socialise(pool); code != core.OK || x.State.Has(core.ExitAtPlan) {
 		return code
 	}
-	var c fixed.Calc
-	for _, id := range s.Outflows.Keys() {
-		if o := s.Outflows.At(id); id >= before.Impaired.First && o.Asset == pool && o.Reserves() && !o.Shares.IsZero() && !o.Locks() {
-			o.Shares = c.MulDivCeil(o.Shares, before.SupplyIndex, s.Pools.Row(pool).SupplyIndex)
-			s.Outflows.Put(id, o)
-		}
-	}
-	return core.CodeOf(&c)
+	return x.State.legacyKeepPlannedValue(before)
 }
 
 // Halt stops every signature until a vote lifts it.

@@ -131,6 +131,8 @@ type ExecutionHost interface {
 	Trial() *Execution
 	// Swept credits the deposits that a sweep carried, or lets them wait again.
 	Swept(o core.Outflow, paid bool, kept fixed.Int)
+	// RefundBeforeReversal refunds the queued payouts that may depend on a deposit which is about to be taken back.
+	RefundBeforeReversal(in core.Inflow)
 	// Hidden tells a disaster recovery that a transaction of the lost history took a batch's nonce.
 	Hidden(b batches.Batch)
 	// SkipNonces lets the disaster recovery in progress end without using up the nonces of a vault.

@@ -100,7 +100,7 @@ func (s *State) HaltOfBatch(b batches.Batch) string {
 
 // CapsKept verifies the outflow caps before a signer signs a batch (spec: committee S4). Each payout must have a
 // draw that the buckets allowed. The asset's payouts in the hour and the day up to it must not exceed a full
-// bucket plus its refill by time and by reconciled inflow. These sums are computed from the draws,
+// bucket plus its refill by time, and the reconciled inflow. These sums are computed from the draws,
 // independently of the buckets' own code.
 func (s *State) CapsKept(batch uint64) error {
 	b, ok := s.Batches.Get(batch)
@@ -139,7 +139,7 @@ func (s *State) CapsKept(batch uint64) error {
 
 // window sums an asset's draws in the span that ends at ledger time at. most is the upper bound for
 // that sum: twice the largest capacity, plus the excess of one payout over a capacity that has
-// shrunk, plus the inflow that was reconciled between the first draw and the last.
+// shrunk, plus the inflow that was in surplus at the first draw or was reconciled before the last.
 // capped reports whether every draw was subject to a cap.
 func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, most fixed.Wide, capped bool) {
 	largest, beyond := fixed.Int{}, fixed.Int{}
@@ -149,7 +149,7 @@ func (s *State) window(asset string, at, span uint64, of func(Draw) Cap) (sum, m
 		c := of(d)
 		capped = capped && !c.Capacity.IsZero()
 		largest = largest.Max(c.Peak)
-		firstInflow, lastInflow = firstInflow.Min(d.Inflow), lastInflow.Max(d.Inflow)
+		firstInflow, lastInflow = firstInflow.Min(minus(d.Inflow, c.Surplus)), lastInflow.Max(d.Inflow)
 		if c.Capacity.Less(d.Gross) {
 			beyond = beyond.Max(storage.Must(fixed.Sub(d.Gross, c.Capacity)))
 		}

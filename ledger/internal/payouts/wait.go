@@ -59,7 +59,7 @@ func (s *State) WaitsForCap(o core.Outflow) (w CapWait, waits bool) {
 		if x.c.lets(o.Gross) {
 			continue
 		}
-		room := storage.Must(fixed.Sub(x.c.Capacity, o.Gross.Min(x.c.Capacity)))
+		room := storage.Must(fixed.Sub(x.c.Capacity, x.c.needs(o.Gross)))
 		need := fixed.Product(storage.Must(fixed.Sub(x.c.Drawn, room)), fixed.New(x.span))
 		need = storage.Must(need.Sub(fixed.New(x.rest).Wide()))
 		ms := storage.Must(fixed.WideCeil(need, fixed.New(1).Wide(), x.c.Capacity.Wide()))

@@ -1,0 +1,180 @@
+package ledger_test
+
+import (
+	"testing"
+
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+const unfinalUSDC = "usdc.sol"
+
+// unfinalMarket has the model genesis, whose supply cap is 2 BTC, and a lender with 1 BTC that is final.
+type unfinalMarket struct {
+	*Market
+	lender MarketUser
+}
+
+func newUnfinalMarket(t *testing.T) unfinalMarket {
+	NeedsRules(t, 6)
+	m := unfinalMarket{Market: NewMarket(t, UnderRules(ledger.NewestRules))}
+	m.lender = m.Funded("btc", 1)
+	m.Run(MarketHour)
+	return m
+}
+
+// arrives has members attest a deposit with two confirmations.
+func (m unfinalMarket) arrives(u MarketUser, purpose ledger.Purpose, btc float64) ledger.InflowFact {
+	f := m.InflowTo(u.ID, "btc", purpose, m.Units("btc", btc))
+	f.Height = At(&m.State.Tips, ledger.Bitcoin).Height - 1
+	m.Attest(ledger.KindInflow, f)
+	return f
+}
+
+func (m unfinalMarket) takeAll(u MarketUser, action string) uint64 {
+	cmd := m.Payout(action, "btc", 0.1)
+	if cmd.Amount = m.State.Grammar().MaxAmount("btc"); action == address.ActionClaim {
+		cmd.Amount = address.Amount{}
+	}
+	m.Ok(m.Request(u, cmd))
+	return m.State.NextOutflow - 1
+}
+
+func (m unfinalMarket) bitcoinBorrower() MarketUser {
+	u := m.Funded(unfinalUSDC, 59_000)
+	if !m.PaidWithin(2*MarketHour, m.Take(u, address.ActionBorrow, "btc", 0.38)) {
+		m.T.Fatal("the loan is not paid")
+	}
+	return u
+}
+
+func TestPayoutWaitsForTheDepositThatItDependsOn(t *testing.T) {
+	for name, request := range map[string]func(unfinalMarket) (ledger.InflowFact, uint64){
+		"withdrawal": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.Funded(unfinalUSDC, 100)
+			return m.arrives(u, ledger.PurposeSupply, 0.5), m.takeAll(u, address.ActionWithdraw)
+		},
+		"withdrawal beside other collateral": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.Funded(unfinalUSDC, 100_000)
+			return m.arrives(u, ledger.PurposeSupply, 0.1), m.takeAll(u, address.ActionWithdraw)
+		},
+		"claim": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.Funded(unfinalUSDC, 100)
+			return m.arrives(u, ledger.PurposeSupply, 1.1), m.takeAll(u, address.ActionClaim)
+		},
+		"freed collateral": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.bitcoinBorrower()
+			return m.arrives(u, ledger.PurposeRepay, 0.38001), m.Take(u, address.ActionWithdraw, unfinalUSDC, 58_900)
+		},
+		"second loan": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.bitcoinBorrower()
+			return m.arrives(u, ledger.PurposeRepay, 0.3), m.Take(u, address.ActionBorrow, "btc", 0.29)
+		},
+		"repayment from supply": func(m unfinalMarket) (ledger.InflowFact, uint64) {
+			u := m.bitcoinBorrower()
+			return m.arrives(u, ledger.PurposeSupply, 0.5), m.Take(u, address.ActionWithdraw, unfinalUSDC, 50_000)
+		},
+	} {
+		for _, ending := range []string{"final", "reversed"} {
+			t.Run(name+"/"+ending, func(t *testing.T) {
+				t.Parallel()
+				m := newUnfinalMarket(t)
+				f, payout := request(m)
+				m.Run(20 * MarketMinute)
+				m.Restart()
+				o := At(&m.State.Outflows, payout)
+				if o.State != ledger.Queued || m.State.WaitsForPlan(o).Code != ledger.NotFinal {
+					t.Fatalf("the payout is %s, and waits for %s", o.State, m.State.WaitsForPlan(o).Code)
+				}
+				if ending == "final" {
+					if !m.Until(21*MarketMinute, func() bool { return m.StateOf(payout) != ledger.Queued }) || !m.PaidWithin(2*MarketHour, payout) {
+						t.Errorf("the payout is %s", m.StateOf(payout))
+					}
+					return
+				}
+				m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
+				m.Run(2 * MarketHour)
+				h, _ := m.State.Health(o.Account)
+				if m.StateOf(payout) != ledger.Refunded || h.HF != nil && h.HF.Less(fixed.Wad) && fixed.New(1e8).Less(h.DebtValue) {
+					t.Errorf("the payout is %s, and the account has %+v", m.StateOf(payout), h)
+				}
+			})
+		}
+	}
+}
+
+func TestPayoutThatNeedsNoUnfinalDepositDoesNotWait(t *testing.T) {
+	const suspended, supplied = 0.00005, 0.005
+	for name, request := range map[string]func(unfinalMarket) (MarketUser, uint64){
+		"the final part": func(m unfinalMarket) (MarketUser, uint64) {
+			m.arrives(m.lender, ledger.PurposeSupply, 0.5)
+			return m.lender, m.Take(m.lender, address.ActionWithdraw, "btc", 0.5)
+		},
+		"all supply, after a gift": func(m unfinalMarket) (MarketUser, uint64) {
+			u := m.Funded("btc", 0.55)
+			m.Run(MarketHour)
+			m.arrives(u, ledger.PurposeSupply, supplied)
+			m.arrives(u, ledger.PurposeSupply, suspended)
+			return u, m.takeAll(u, address.ActionWithdraw)
+		},
+		"a claim, after dust": func(m unfinalMarket) (MarketUser, uint64) {
+			m.Funded("btc", 0.9)
+			u := m.User("btc", 0.2)
+			m.Run(MarketHour)
+			m.arrives(u, ledger.PurposeSupply, suspended)
+			return u, m.takeAll(u, address.ActionClaim)
+		},
+		"spare collateral, after a repayment": func(m unfinalMarket) (MarketUser, uint64) {
+			u := m.bitcoinBorrower()
+			m.Send(u, unfinalUSDC, 20_000)
+			m.Run(10 * MarketMinute)
+			m.arrives(u, ledger.PurposeRepay, 0.1)
+			return u, m.Take(u, address.ActionWithdraw, unfinalUSDC, 19_000)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newUnfinalMarket(t)
+			m.bitcoinBorrower() // Interest makes shares round.
+			u, payout := request(m)
+			for i, purpose := range []ledger.Purpose{ledger.PurposeSupply, ledger.PurposeRepay} {
+				m.arrives(u, purpose, suspended+float64(i)/1e8)
+				m.arrives(u, purpose, supplied+float64(i)/1e8)
+			}
+			if m.Run(3 * MarketMinute); m.StateOf(payout) == ledger.Queued || m.StateOf(payout) == ledger.Refunded {
+				t.Errorf("the payout is %s: %+v", m.StateOf(payout), m.State.WaitsForPlan(At(&m.State.Outflows, payout)))
+			}
+		})
+	}
+}
+
+func TestLiquidatorCannotPayWithWhatIsNotFinal(t *testing.T) {
+	t.Run("the deposit", func(t *testing.T) {
+		m := newUnfinalMarket(t)
+		borrower, liquidator := m.bitcoinBorrower(), m.Funded(unfinalUSDC, 100)
+		m.Price["btc"] = 118_000
+		m.Run(15 * MarketMinute)
+		m.arrives(liquidator, ledger.PurposeSupply, 0.4)
+		if code := m.Liquidate(liquidator, borrower, "btc", unfinalUSDC); code != ledger.NotFinal {
+			t.Fatal(code)
+		}
+		m.arrives(m.lender, ledger.PurposeSupply, 0.005)
+		m.Ok(m.Liquidate(m.lender, borrower, "btc", unfinalUSDC))
+	})
+	t.Run("the collateral that it frees", func(t *testing.T) {
+		m := newUnfinalMarket(t)
+		liquidator, borrower := m.bitcoinBorrower(), m.Funded("sol", 400)
+		m.Funded(unfinalUSDC, 50_000)
+		m.PaidWithin(MarketHour, m.Take(borrower, address.ActionBorrow, unfinalUSDC, 38_000))
+		m.Price["sol"] = 80
+		m.Run(15 * MarketMinute)
+		m.arrives(liquidator, ledger.PurposeRepay, 0.38001)
+		if code := m.Liquidate(liquidator, borrower, unfinalUSDC, "sol"); code != ledger.NotFinal {
+			t.Fatal(code)
+		}
+		m.Run(MarketHour)
+		m.Ok(m.Liquidate(liquidator, borrower, unfinalUSDC, "sol"))
+	})
+}
