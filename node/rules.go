@@ -144,6 +144,11 @@ func (r *rulesPoll) vote(v *ledger.State) (w rulesWord, ok bool) {
 		delete(r.words, r.self)
 		return w, false
 	}
+	// The signatures cover the reason. Operators who gave different ones before they heard of each other all fall back
+	// to the default, which a faulty member cannot prevent, as it could a choice among the reasons.
+	if slices.ContainsFunc(r.reasons(v, y), func(text string) bool { return text != y.Text }) {
+		c.Text = y.defaultText()
+	}
 	w, said := r.words[r.self]
 	if !said || w.Change != c || w.Vote.Until < v.Millis+rulesSignAgain {
 		w = rulesWord{c, c.Vote(r.key, v.Millis+ledger.RulesVoteMillis)}
@@ -154,6 +159,24 @@ func (r *rulesPoll) vote(v *ledger.State) (w rulesWord, ok bool) {
 
 func (y rulesYes) change(v *ledger.State) ledger.RulesChange {
 	return ledger.RulesChange{Cluster: v.Cluster, Epoch: v.Epoch().Number, From: v.Version, To: y.To, Off: y.Off, Text: y.Text}
+}
+
+func (y rulesYes) defaultText() string {
+	if y.Off {
+		return fmt.Sprintf("rules version %d is called off", y.To)
+	}
+	return fmt.Sprintf("rules version %d", y.To)
+}
+
+// reasons returns the sorted reasons of the other members' valid votes for the same change. The caller holds r.mu.
+func (r *rulesPoll) reasons(v *ledger.State, y rulesYes) (texts []string) {
+	for m, w := range r.words {
+		if m != r.self && w.Change.To == y.To && w.Change.Off == y.Off && v.MayChangeRules(w.Change) && v.TakesVote(w.Change, w.Vote) {
+			texts = append(texts, w.Change.Text)
+		}
+	}
+	slices.Sort(texts)
+	return texts
 }
 
 // decision returns a change for which Q members have voted, or nil.
@@ -191,21 +214,14 @@ func (r *rulesPoll) unready(v *ledger.State, to uint64) (out []client.Program) {
 func (r *rulesPoll) take(in client.RulesWord) error {
 	v := r.View()
 	r.mu.Lock()
-	y, words := r.yes, r.words
+	y := r.yes
 	waiting := v.NewRules != nil && v.NewRules.To == in.To
 	next := rulesYes{To: in.To, Off: !in.Yes, Text: in.Text}
-	for _, w := range words { // a vote without a text adopts the text of the other votes
-		if next.Text == "" && w.Change.To == next.To && w.Change.Off == next.Off && v.MayChangeRules(w.Change) {
-			next.Text = w.Change.Text
-		}
+	if reasons := r.reasons(v, next); len(reasons) > 0 { // As with other proposals, the earlier reason stands.
+		next.Text = reasons[0]
 	}
 	r.mu.Unlock()
-	if next.Text == "" {
-		next.Text = fmt.Sprintf("rules version %d", in.To)
-		if next.Off {
-			next.Text += " is called off"
-		}
-	}
+	next.Text = cmp.Or(next.Text, next.defaultText())
 	switch {
 	case in.To > ledger.NewestRules:
 		return fmt.Errorf("this node's release supports protocol versions up to %d: install a release that supports version %d", ledger.NewestRules, in.To)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -104,6 +105,45 @@ func TestOperatorsDecideOnRules(t *testing.T) {
 	} {
 		if err := last.take(in); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", in, err, want)
+		}
+	}
+}
+
+// A faulty member's reason must not split the votes either.
+func TestRulesVotesWithDifferentReasonsAddUp(t *testing.T) {
+	for name, test := range map[string]struct {
+		unheard bool // The votes are cast while a node runs the previous release, so they are not sent yet.
+		want    string
+	}{"one after another": {false, "reason 0"}, "unaware of each other": {true, fmt.Sprint("rules version ", ledger.NewestRules)}} {
+		c := running(t, func(g *ledger.Genesis) { g.Version = ledger.FirstRules })
+		a := &app{state: c.s, changed: make(chan struct{})}
+		a.publish()
+		h := &hall{old: test.unheard}
+		for _, key := range c.keys {
+			self := idOf(key)
+			p, err := newRulesPoll(&member{self: self, app: a, log: quietLog}, key, workertest.Notes{}, speaker{h, self}, programs{self, h}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			h.polls = append(h.polls, p)
+		}
+		for i, p := range h.polls[:3] {
+			if err := p.take(client.RulesWord{To: ledger.NewestRules, Yes: true, Text: fmt.Sprint("reason ", i)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		h.old = false
+		for range 2 {
+			for i, p := range h.polls[:3] {
+				if test.unheard { // The fourth member agrees with everybody.
+					change := rulesYes{To: ledger.NewestRules, Text: fmt.Sprint("reason ", i)}.change(c.s)
+					p.hear(p2p.ID(idOf(c.keys[3])), ledger.Marshal(rulesWord{change, change.Vote(c.keys[3], c.s.Millis+ledger.RulesVoteMillis)}))
+				}
+				p.say()
+			}
+		}
+		if d := h.polls[0].decision(c.s); d == nil || !c.s.Decides(d) || d.Change.Text != test.want {
+			t.Errorf("%s: %+v", name, d)
 		}
 	}
 }

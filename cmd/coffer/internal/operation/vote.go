@@ -333,7 +333,7 @@ cancel it.`,
 		}
 		return s.Show(r, func(p *cli.Printer) { view.RulesRows(p, r) })
 	})
-	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote (default: the reason of earlier voters)")
+	cmd.Flags().StringVar(&text, "text", "", "public reason for the vote, unless an earlier voter has given one")
 	cmd.Flags().BoolVar(&no, "no", false, "withdraw your vote, or vote to cancel a decided upgrade")
 	return cmd
 }
