@@ -286,8 +286,8 @@ func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.
 		}
 		hour, day := v.Capacities(a.ID)
 		b, _ := v.Buckets.Get(a.ID)
-		left(gauge, a.ID, "hour", hour, b.Hour.Amount)
-		left(gauge, a.ID, "day", day, b.Day.Amount)
+		left(gauge, a.ID, "hour", hour, b.Hour.Amount, b.Surplus.Total())
+		left(gauge, a.ID, "day", day, b.Day.Amount, b.Surplus.Total())
 	}
 }
 
@@ -356,10 +356,11 @@ func ofCommittee(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labe
 }
 
 // left is of display only: a ratio in a float decides nothing.
-func left(gauge func(*prometheus.Desc, float64, ...string), asset, window string, capacity, drawn fixed.Int) {
+func left(gauge func(*prometheus.Desc, float64, ...string), asset, window string, capacity, drawn, surplus fixed.Int) {
 	if capacity.IsZero() {
 		return
 	}
+	drawn, _ = fixed.Sub(drawn, drawn.Min(surplus))
 	bps, err := fixed.MulDivFloor(drawn, fixed.Bps, capacity)
 	n, ok := bps.Uint64()
 	if err != nil || !ok || n > 10_000 {

@@ -298,7 +298,10 @@ func (v view) capsLeft() []client.CapLeft {
 			capacity, drawn fixed.Int
 		}{{"hour", hour, b.Hour.Amount}, {"day", day, b.Day.Amount}} {
 			if !x.capacity.IsZero() {
-				out = append(out, client.CapLeft{Asset: a.ID, Window: x.window, Capacity: x.capacity.String(), Left: minus(x.capacity, x.drawn).String()})
+				out = append(out, client.CapLeft{
+					Asset: a.ID, Window: x.window, Capacity: x.capacity.String(),
+					Left: minus(x.capacity, minus(x.drawn, b.Surplus.Total())).String(), Surplus: unlessZero(minus(b.Surplus.Total(), x.drawn)),
+				})
 			}
 		}
 	}

@@ -83,6 +83,7 @@ var statuses = map[ledger.Code]int{
 	ledger.NotTriggered:    http.StatusUnprocessableEntity,
 	ledger.PriceLimit:      http.StatusUnprocessableEntity,
 	ledger.LowersHealth:    http.StatusUnprocessableEntity,
+	ledger.NotFinal:        http.StatusUnprocessableEntity,
 }
 
 // The API's own words. UNKNOWN_REQUEST, UNKNOWN_INFLOW, UNKNOWN_LIQUIDATION,
@@ -170,6 +171,7 @@ var advice = map[ledger.Code]string{
 	ledger.DiscountTooHigh: "the discount exceeds the liquidation bonus of the collateral's pool",
 	ledger.NotTriggered:    "the borrower's health factor is not below the trigger of the standing offer",
 	ledger.PriceLimit:      "the discounted oracle price is below the offer's minimum price",
+	ledger.NotFinal:        "this depends on a deposit or repayment of bitcoin that is not final yet: try again when it has its confirmations",
 	ledger.LowersHealth:    "selling this collateral at the discount would lower the borrower's health factor",
 
 	ledger.BelowMinCollateral: "an account with debt must keep collateral worth at least the minimum loan: withdraw less, or first clear the debt by sending the full repayment amount to the account's repay address",

@@ -334,6 +334,10 @@ func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) 
 		wait(client.Waiting{What: "condition", Have: "the operators are checking which payouts were made before the disaster recovery"})
 		return
 	}
+	if v.AwaitsFinality(o) {
+		wait(v.finalityWaiting(o))
+		return
+	}
 	if o.Boosted && !v.Two.Booked {
 		wait(client.Waiting{What: "pool float", Have: v.coins(o.Asset, fixed.New(v.Two.Float))})
 		return
@@ -357,6 +361,17 @@ func (s *server) whyQueued(v view, o ledger.Outflow, wait func(client.Waiting)) 
 		wait(client.Waiting{What: "fee rate", Have: "a fee of " + v.coins(o.Asset, fee), Need: "at most " + v.coins(o.Asset, o.MaxFee)})
 	case !capped:
 		wait(v.planWaiting(o))
+	}
+}
+
+// finalityWaiting says which deposit a queued payout depends on. It names the newest one, so the wait may be shorter.
+func (v view) finalityWaiting(o ledger.Outflow) client.Waiting {
+	pool, amount, height := v.UnfinalCredit(o.Account)
+	a, _ := v.Asset(pool)
+	c, _ := v.Chain(a.Chain)
+	return client.Waiting{
+		What: "final deposit",
+		Have: fmt.Sprintf("%s has %d of %d confirmations", v.coins(pool, amount), v.confirmations(a.Chain, height), c.Final),
 	}
 }
 

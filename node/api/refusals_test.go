@@ -42,7 +42,8 @@ var bare = map[ledger.Code]bool{
 	ledger.SoleAccount: true, ledger.DestinationRefused: true, ledger.DestinationNotList: true, ledger.SelfLiquidation: true,
 	ledger.Paused: true, ledger.Frozen: true, ledger.BorrowDisabled: true, ledger.Halted: true, ledger.CatchingUp: true,
 	ledger.NoCollateral: true, ledger.NoDebt: true, ledger.NoDeficit: true, // each: there is none
-	ledger.Arith: true, // what does not fit cannot be written
+	ledger.NotFinal: true, // the account's positions show the amount
+	ledger.Arith:    true, // what does not fit cannot be written
 }
 
 // scene is a world in which requests are refused.
@@ -230,7 +231,7 @@ func TestEveryRefusal(t *testing.T) {
 	reached := map[ledger.Code]bool{}
 	for _, f := range []func(*testing.T, map[ledger.Code]bool){
 		refusedByThePrelude, refusedToPay, refusedByStops, refusedByCaps, refusedToLiquidate, refusedByADeficit, refusedAboutOffers, refusedByWallets, refusedWhileFull, refusedAfterAQuench, refusedByTheNode,
-		refusedWithoutConsent, refusedToLeaveDust,
+		refusedWithoutConsent, refusedToLeaveDust, refusedUntilFinal,
 	} {
 		f(t, reached)
 	}

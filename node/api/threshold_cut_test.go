@@ -75,8 +75,31 @@ func TestThresholdCutSparesEscrowLoansAndLenders(t *testing.T) {
 	}
 }
 
-// The hook is restarted between the two events.
-func TestHookPostsAThresholdCutAndItsEnd(t *testing.T) {
+func TestStreamWarnsWhenPricesMakeACutDangerous(t *testing.T) {
+	w, id := debtor(t)
+	w.bitcoinAt(27_000)
+	w.Tick(10 * time.Minute)
+	w.bitcoinAt(27_000)
+	w.passCut("btc")
+	evaluate := api.HealthChanges("1", id)
+	evaluate(w.View())
+	for _, step := range []struct {
+		usd  uint64
+		want []string
+	}{{26_900, nil}, {26_500, []string{"cut 0 1"}}, {26_800, nil}} {
+		w.bitcoinAt(step.usd)
+		var frames []string
+		for _, f := range evaluate(w.View()) {
+			frames = append(frames, f.Change+" "+f.Level.String()+" "+f.AfterCuts.Level.String())
+		}
+		if !slices.Equal(frames, step.want) {
+			t.Errorf("at %d: %q, want %q", step.usd, frames, step.want)
+		}
+	}
+}
+
+// The hook is restarted between the events.
+func TestHookPostsAThresholdCutItsDangerAndItsEnd(t *testing.T) {
 	w, id := debtor(t)
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
@@ -84,8 +107,16 @@ func TestHookPostsAThresholdCutAndItsEnd(t *testing.T) {
 		Nodes: []*client.Client{w.client}, Topics: []string{"account:" + id}, Levels: client.DefaultLevels(), To: receiver.URL,
 		Secret: "0123456789abcdef", State: filepath.Join(t.TempDir(), "state"),
 	}
+	w.bitcoinAt(41_000)
 	w.passCut("btc")
-	for _, want := range []string{"btc=7500", ""} {
+	for _, step := range []struct {
+		want string
+		then func()
+	}{
+		{"btc=7500", func() { w.bitcoinAt(39_500) }},
+		{"btc=7500 below 1.5", func() { w.bitcoinAt(45_000); w.Wait(3 * time.Minute) }},
+		{"", func() {}},
+	} {
 		ctx, cancel := context.WithCancel(w.ctx)
 		var got struct{ Data client.HealthFrame }
 		h.Told = func(_ string, body []byte, err error) {
@@ -95,9 +126,13 @@ func TestHookPostsAThresholdCutAndItsEnd(t *testing.T) {
 		}
 		err := h.Run(ctx)
 		cancel()
-		if got.Data.Change != client.HealthCut || got.Data.AfterCuts.Targets() != want {
-			t.Fatalf("posted %+v, want %q: %v", got.Data, want, err)
+		posted := got.Data.AfterCuts.Targets()
+		if posted != "" && got.Data.AfterCuts.Level != 0 {
+			posted += " below " + got.Data.AfterCuts.Level.String()
 		}
-		w.Wait(3 * time.Minute)
+		if got.Data.Change != client.HealthCut || posted != step.want {
+			t.Fatalf("posted %+v, want %q: %v", got.Data, step.want, err)
+		}
+		step.then()
 	}
 }

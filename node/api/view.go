@@ -164,6 +164,10 @@ func (v view) position(id ledger.AccountID, at ledger.PositionView, sighted []le
 		p.Suspense = &client.Claims{Amount: s.Amount.String(), Reason: s.Reason, TooSmall: v.TooSmallToClaim(id, at.Pool)}
 		p.Suspense.ForLiquidations = unlessZero(v.SuspendedForLiquidations(id, at.Pool))
 	}
+	if pool, unfinal, _ := v.UnfinalCredit(id); pool == at.Pool { // A reversal takes the suspended balance first.
+		suspended, _ := v.Suspense.Get(id + "/" + pool)
+		p.Unfinal = unlessZero(minus(unfinal, suspended.Amount).Min(at.Supplied))
+	}
 	return p
 }
 

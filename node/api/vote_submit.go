@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,6 +42,7 @@ func (c control) vote(ctx context.Context, in *struct{ Body client.Vote }) (*sai
 	if p, o := after.outcome(subject, before.Millis); o != nil {
 		o.Merged, o.Overlaps = in.Body.Proposal != nil && p.Text != in.Body.Proposal.Text, after.overlaps(p)
 		if v.Yes && p.Kind == ledger.ProposeSet {
+			o.UndoneBy = after.undoneBy(p)
 			o.Preview, _ = before.previewOfChanges(p) // There is none if a value has been reached since the proposal was made.
 		}
 		out.Body.Hash, out.Body.Outcome = p.Hash().String(), o
@@ -126,6 +128,23 @@ func (v view) overlaps(p ledger.Proposal) (hashes []string) {
 	for other, b := range v.Ballots.All() {
 		if other != own && (b.Proposal.SameEffect(p) || slices.ContainsFunc(p.Changes, b.Sets)) {
 			hashes = append(hashes, other)
+		}
+	}
+	return hashes
+}
+
+// undoneBy returns the hashes of the passed proposals that will set a parameter of p after p has, because the
+// protocol version does not let p supersede them.
+func (v view) undoneBy(p ledger.Proposal) (hashes []string) {
+	own, pending := v.Ballots.Get(p.Hash().String())
+	due := v.Millis
+	if pending {
+		due = cmp.Or(own.Due, v.Millis+v.Terms(p).DelayMillis)
+	}
+	for hash, b := range v.Ballots.All() {
+		undoes := func(c ledger.Change) bool { return b.Sets(c) && !v.Supersedes(c) && !slices.Contains(b.Left, c) }
+		if b.Passed != 0 && b.Due > due && (own.Passed == 0 || b.Passed <= own.Passed) && slices.ContainsFunc(p.Changes, undoes) {
+			hashes = append(hashes, hash)
 		}
 	}
 	return hashes

@@ -87,7 +87,7 @@ func (v view) ballot(key string, b ledger.Ballot) client.Ballot {
 	out := client.Ballot{
 		Hash: key, Proposal: v.proposal(b.Proposal), By: v.name(b.By), Opened: at(b.Opened), State: "open",
 		Yes: v.names(b.Yes), No: v.names(b.No), Needs: t.Quorum, DelaySeconds: t.DelayMillis / 1000,
-		Effects: v.remainingEffects(b), Expires: atOrNil(b.Opened + v.Params.ProposalSeconds*1000), ObjectedBps: v.ObjectedBps(b),
+		Effects: v.remainingEffects(b), Expires: atOrNil(v.BallotExpires(b)), ObjectedBps: v.ObjectedBps(b),
 	}
 	remaining := b.Proposal
 	remaining.Changes = b.Left

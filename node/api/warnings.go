@@ -30,6 +30,8 @@ type watchedAccount struct {
 	known  bool   // whether level has been determined
 	level  client.Level
 	cuts   string // the targets of the pending cuts that were reported
+
+	levelAfterCuts client.Level
 }
 
 // newHealthWatch takes the levels as the query has them; "" selects the defaults.
@@ -68,7 +70,12 @@ func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 			continue
 		}
 		frame.Level = w.levels.Next(a.level, healthFactor)
-		cuts := frame.AfterCuts.Targets()
+		cuts, afterCuts := frame.AfterCuts.Targets(), client.Level(0)
+		if h := frame.AfterCuts; h != nil && h.HealthFactor != nil {
+			factor, _ := new(big.Int).SetString(*h.HealthFactor, 10)
+			afterCuts = w.levels.Next(a.levelAfterCuts, factor)
+			h.Level = afterCuts
+		}
 		switch {
 		case !a.known && (w.reportAll || frame.Level != 0 || cuts != ""):
 			frame.Change = client.HealthInitial
@@ -76,10 +83,10 @@ func (w *healthWatch) changes(v view) (frames []client.HealthFrame) {
 			frame.Change = client.HealthFell
 		case a.level.Worse(frame.Level):
 			frame.Change = client.HealthRecovered
-		case cuts != a.cuts:
+		case cuts != a.cuts || afterCuts != a.levelAfterCuts:
 			frame.Change = client.HealthCut
 		}
-		a.known, a.level, a.cuts = true, frame.Level, cuts
+		a.known, a.level, a.cuts, a.levelAfterCuts = true, frame.Level, cuts, afterCuts
 		if frame.Change != "" {
 			frames = append(frames, frame)
 		}

@@ -88,7 +88,7 @@ func (h *hookRun) postHealth(ctx context.Context, q *healthQueue) error {
 		for _, x := range q.frames() {
 			retry, failedBefore := retries[x.Account]
 			delete(retries, x.Account)
-			if x.Level == h.state.Levels[x.Account] && x.AfterCuts.Targets() == h.state.Cuts[x.Account] {
+			if x.Level == h.state.Levels[x.Account] && x.AfterCuts.warning() == h.state.Cuts[x.Account] {
 				continue
 			}
 			if !failedBefore || retry.level != x.Level {
@@ -139,7 +139,7 @@ func (h *hookRun) postLevel(ctx context.Context, x HealthFrame, pause time.Durat
 	if h.state.Cuts == nil {
 		h.state.Cuts = map[string]string{}
 	}
-	if h.state.Cuts[x.Account] = x.AfterCuts.Targets(); x.AfterCuts == nil {
+	if h.state.Cuts[x.Account] = x.AfterCuts.warning(); x.AfterCuts == nil {
 		delete(h.state.Cuts, x.Account)
 	}
 	return h.state.save(h.State)

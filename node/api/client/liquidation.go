@@ -138,9 +138,10 @@ func (s *AtRiskScan) Next(ctx context.Context, c *Client, limit int) (page *AtRi
 	return page, page.Next == "", nil
 }
 
-// LiquidationFunds returns the supply and the suspended balance that can pay for liquidations, in base units.
+// LiquidationFunds returns the final supply and the suspended balance that can pay for liquidations, in base units.
 func (p Position) LiquidationFunds() *big.Int {
 	funds := number(p.Supplied)
+	funds.Sub(funds, number(p.Unfinal))
 	if p.Suspense != nil {
 		funds.Add(funds, number(p.Suspense.ForLiquidations))
 	}

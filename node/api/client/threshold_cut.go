@@ -19,6 +19,16 @@ type HealthAfterCuts struct {
 	Cuts              []ThresholdCut `json:"cuts" doc:"The cuts that affect the loan's collateral, ascending by pool."`
 	HealthFactor      *string        `json:"healthFactor" doc:"The health factor after the last step at the current prices and balances, as a WAD (18 decimals). A simple loan that is not granted yet is valued by its terms. Null if a price is missing."`
 	HealthFactorShown *string        `json:"healthFactorShown" example:"0.75"`
+
+	Level Level `json:"levelBps,omitempty" doc:"In a health frame, the lowest warning level that this health factor is below, in basis points."`
+}
+
+// warning identifies what a frame says about the cuts: their targets, and the warning level after them.
+func (h *HealthAfterCuts) warning() string {
+	if h == nil || h.Level == 0 {
+		return h.Targets()
+	}
+	return h.Targets() + " below " + h.Level.String()
 }
 
 // Targets identifies the cuts by a text that does not change with steps or prices. It is empty if h is nil.

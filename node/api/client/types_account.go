@@ -65,6 +65,8 @@ type Position struct {
 	BorrowAPY        string  `json:"borrowApy" doc:"The borrow APY, as a RAY (27 decimals). For an escrow loan at a fixed rate, it is that rate, which does not compound."`
 	Suspense         *Claims `json:"suspense,omitempty"`
 
+	Unfinal string `json:"unfinal,omitempty" doc:"The part of supplied that a reorganization can still take back, in base units. From protocol version 6 on, it pays for no liquidation, and a payout that depends on it waits."`
+
 	MaxBorrowLimit     string        `json:"maxBorrowLimit,omitempty" doc:"The code with which an amount above maxBorrow is rejected."`
 	MaxWithdrawLimit   string        `json:"maxWithdrawLimit,omitempty" doc:"The code with which an amount above maxWithdraw is rejected."`
 	MaxRepayFromSupply string        `json:"maxRepayFromSupply,omitempty" doc:"The largest amount that Repay from supply would repay now, in base units."`
@@ -91,7 +93,7 @@ type Claims struct {
 
 	TooSmall bool `json:"tooSmall,omitempty" doc:"True if a claim would be rejected because too little would remain after the current network fee."`
 
-	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. From protocol version 5 on, that is a final balance that the supply cap or the cover limit has suspended."`
+	ForLiquidations string `json:"forLiquidations,omitempty" doc:"The part of amount that can pay for a liquidation now, in base units. That is the final part, unless the asset is halted or the balance is pledged to a loan. Under protocol version 5, the supply cap or the cover limit must have suspended it, and the pool must not be frozen."`
 }
 
 // Address is an address of the cluster, with what a client needs to derive it.

@@ -299,6 +299,8 @@ type CapLeft struct {
 	Window   string `json:"window" enum:"hour,day"`
 	Capacity string `json:"capacity"`
 	Left     string `json:"left"`
+
+	Surplus string `json:"surplus,omitempty" doc:"Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on."`
 }
 
 // LocalStatus is the status that only the node itself knows.

@@ -214,6 +214,7 @@ type VoteOutcome struct {
 	Decided  *Decided `json:"decided,omitempty" doc:"The proposal, if it has ended."`
 	Quorum   int      `json:"quorum,omitempty" doc:"For a proposal that was carried out, refused or cancelled, the number of votes that this took."`
 	Overlaps []string `json:"overlaps,omitempty" doc:"The hashes of other pending proposals that have the same effect, or set one of the same parameters."`
+	UndoneBy []string `json:"undoneBy,omitempty" doc:"Those of the overlaps that have passed earlier and take effect later, so that they overwrite a value of this proposal. That happens only before protocol version 6."`
 
 	Preview *ChangesPreview `json:"preview,omitempty" doc:"For a yes to a change of parameters, its effect on the state before the vote."`
 }

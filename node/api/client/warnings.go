@@ -113,7 +113,7 @@ type HealthFrame struct {
 	Account           string             `json:"account"`
 	LogIndex          uint64             `json:"logIndex" doc:"The log index of the state that was evaluated. Do not resume a stream from it."`
 	Time              time.Time          `json:"time" doc:"The ledger time."`
-	Change            string             `json:"change" enum:"initial,fell,recovered,cut" doc:"How the warning level changed. initial reports the level at the start of the stream. cut means that the level is unchanged, but a cut in afterCuts has passed, has a new target or has ended."`
+	Change            string             `json:"change" enum:"initial,fell,recovered,cut" doc:"How the warning level changed. initial reports the level at the start of the stream. cut means that the level is unchanged, but a cut in afterCuts has passed, has a new target or has ended, or the level after the cuts has changed."`
 	Level             Level              `json:"levelBps" doc:"The lowest warning level that the health factor has fallen below, in basis points: 12000 is 1.2, and 0 means none. A warning ends when the health factor is 3% above its level."`
 	HealthFactor      *string            `json:"healthFactor" doc:"The health factor as a WAD (18 decimals), or null if there is no debt."`
 	HealthFactorShown *string            `json:"healthFactorShown" example:"1.14"`

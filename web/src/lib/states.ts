@@ -22,6 +22,7 @@ const waits: Record<string, (w: Waiting) => string> = {
   'flip certificate': () => 'Waiting for the next epoch to be activated',
   'no leader': () => 'The members are electing a leader',
   confirmations: w => (w.have === '0' ? 'Sent and waiting for the first confirmation' : `${w.have} of ${w.need} confirmations`),
+  'final deposit': w => `Waiting until your deposit or repayment is final: ${w.have}`,
   'prior outflow': w => {
     const id = /^(?:outflow|payout) (\d+)/.exec(w.have ?? '')?.[1]
     return id ? `Waiting for transfer ${id}` : `Waiting for an earlier transaction: ${w.have}`

@@ -298,7 +298,7 @@ func describeCaps(out io.Writer, g ledger.Genesis, p ledger.PoolParam) {
 		fmt.Fprintf(out, "         paying out half of custody takes at least %s%s\n", span(seconds), when)
 	}
 	if _, capped := mostInADay(p, p.SupplyCap); capped && g.Version >= ledger.NetOutflowCaps.Since() {
-		fmt.Fprintln(out, "         these amounts are net of deposits and repayments, which refill the caps")
+		fmt.Fprintln(out, "         up to three days of deposits and repayments can leave in addition")
 	}
 }
 

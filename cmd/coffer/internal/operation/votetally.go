@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +46,10 @@ func showTally(s *session.Session, said *client.Said) error {
 			resultRows(p, *d, o.Quorum)
 		}
 		for _, hash := range o.Overlaps {
+			if slices.Contains(o.UndoneBy, hash) {
+				p.Row("warning", fmt.Sprintf(`the earlier proposal %.8s will undo this change when its delay ends: a quorum must cancel it with "coffer vote no %.8[1]s", or repeat this vote afterward`, hash))
+				continue
+			}
 			p.Row("warning", fmt.Sprintf(`the pending proposal %.8s has the same effect or sets the same parameter: unless you want both, end one with "coffer vote no"`, hash))
 		}
 	})

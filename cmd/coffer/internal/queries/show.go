@@ -335,7 +335,11 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 		p.Row("transfers "+view.PayoutStates.Of(state), text)
 	}
 	for _, x := range st.Caps {
-		p.Row("outflow cap "+x.Asset, fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window))
+		text := fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window)
+		if x.Surplus != "" {
+			text += ", plus " + amount(x.Asset, x.Surplus) + " of recent inflow"
+		}
+		p.Row("outflow cap "+x.Asset, text)
 	}
 	for _, x := range st.Custody {
 		text := "no balance attested yet"

@@ -63,6 +63,7 @@ var CodeTexts = map[ledger.Code]string{
 	ledger.InsufficientBalance: "the account's balance is too low",
 	ledger.Limit:               "a limit of the ledger has been reached",
 	ledger.Lost:                "the request predates a disaster recovery",
+	ledger.NotFinal:            "a deposit of bitcoin is not final yet",
 	ledger.LowersHealth:        "the sale would lower the health factor",
 	ledger.Malformed:           "the request is malformed",
 	ledger.BelowMinCollateral:  "collateral worth the minimum loan must remain until the debt is repaid in full",
@@ -189,6 +190,7 @@ var Waits = Labels{
 	"prior outflow": "an earlier transfer", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
 	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
 	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim", "network outage": "the end of an outage",
+	"final deposit": "a deposit or repayment to become final",
 }
 
 // EventLabel names a ledger event, or the kind of a history row or an activity. Most names need
