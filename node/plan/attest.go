@@ -118,7 +118,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 		if !ok {
 			continue
 		}
-		if h := heightOf(seat, c.Name); o.Tip.Height > h {
+		if h := heightOf(seat, c.Name); o.Tip.Height > h && !finalizesLostDeposit(v, c, o) {
 			say(ledger.KindHeight, []ledger.HeightReport{o.Tip})
 		}
 		if o.Fee != nil && o.Behind == 0 && v.Millis >= feeSaid(seat, c.Name)+w.FeeEveryMillis {
