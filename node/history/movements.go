@@ -291,8 +291,8 @@ func (a *attribution) cause(asset string) (kind string, outflow uint64) {
 		if e.Event.Asset == asset {
 			score++
 		}
-		// A bond's payment names its owner instead of its account, and can follow the events of the loss that it covers.
-		if bond := e.Event.Name == "bond-paid" && e.Event.Account != a.account; score < best || score == best && !bond {
+		// A bond's payment or debt names its owner instead of its account, and can follow the events of the loss that it covers.
+		if bond := (e.Event.Name == "bond-paid" || e.Event.Name == "bond-owes") && e.Event.Account != a.account; score < best || score == best && !bond {
 			continue
 		}
 		if kind, outflow, best = e.Event.Name, 0, score; refund {

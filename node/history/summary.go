@@ -46,7 +46,7 @@ var causes = map[string]Cause{
 	ledger.EventWrittenOff: CauseWrittenOff, ledger.EventReinstated: CauseReinstated,
 	KindSocialisedLoss: CauseLoss, ledger.EventCoveredBySupply: CauseLoss, ledger.EventCoveredByDebt: CauseLoss,
 	"repaid-from-supply": CauseRepaid, ledger.EventSuspenseApplied: CauseRepaid, ledger.EventLossRecovered: CauseRepaid,
-	ledger.EventReturnRequested: CauseFees, ledger.EventRemainderSettled: CauseSold,
+	ledger.EventReturnRequested: CauseFees,
 }
 
 // maxSummarySteps bounds the work for one summary. A loan has a few dozen steps.
@@ -183,7 +183,7 @@ func (s *Step) causeOf(m Movement, sold bool) Cause {
 		return either(CauseFees, CauseRefunded)
 	case kind == KindRefundAdjustment:
 		return CauseRefunded
-	case kind == ledger.EventOfferFilled && sold:
+	case (kind == ledger.EventOfferFilled || kind == ledger.EventRemainderSettled) && sold:
 		return CauseSold
 	case causes[kind] != "":
 		return causes[kind]
