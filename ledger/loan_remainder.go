@@ -63,7 +63,7 @@ func (x *execution) settleRemainder(id AccountID, l Loan) {
 	}
 	l.Return.Collateral.Code = x.try(func(x *execution) Code {
 		switch {
-		case s.awaitsRepayment(id, l.Pool) || s.repaymentPending(id, l):
+		case s.awaitsRepayment(id, l.Pool) || s.mayOweMoreThanRemainder(id, l):
 			return NotArrived
 		case s.mayLoseBalance(id) || lendingOf(s).HoldsRecoverable(id):
 			return Halted
@@ -80,6 +80,15 @@ func (x *execution) settleRemainder(id AccountID, l Loan) {
 	})
 	l.Return.Settled = !s.Accounts.at(id).Indebted()
 	s.Loans.put(id, l)
+}
+
+// mayOweMoreThanRemainder reports whether a reorganization could take a loan's debt beyond a remainder. A stranger's gift
+// cannot, because the debt was a remainder before it.
+func (s *State) mayOweMoreThanRemainder(id AccountID, l Loan) bool {
+	reversed, owes := lendingOf(s).WithoutUnfinal(id)
+	return owes && slices.ContainsFunc(reversed.Positions, func(at Position) bool {
+		return l.Return.Remainder.Less(at.Debt) || at.Pool != l.Pool && !at.Debt.IsZero()
+	})
 }
 
 // awaitsRepayment reports whether attested deposits cover a debt. Half of it is enough, because the debt grows while they

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"fmt"
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
@@ -187,6 +188,33 @@ func TestOldGiftDoesNotEndTheWaitForARepayment(t *testing.T) {
 			}
 			if Has(&r.State.Accounts, r.remainders()) {
 				t.Error("the remainder was settled from the collateral about an hour after a repayment that covers it was attested")
+			}
+		})
+	}
+}
+
+// A loan of 0.1 BTC is repaid but for 0.9%, and that repayment is final. A stranger then sends 546 satoshis to its
+// repay address every four blocks.
+func TestDustDoesNotHoldUpARemainder(t *testing.T) {
+	for _, dust := range []bool{false, true} {
+		t.Run(fmt.Sprint("dust=", dust), func(t *testing.T) {
+			r := borrowReturning(t, bitcoinLoan)
+			r.All(KindInflow, r.InflowTo(r.id, "btc", PurposeRepay, "9910000"))
+			gifts := 0
+			for block := range 144 {
+				if dust && block%4 == 3 {
+					r.All(KindInflow, r.InflowTo(r.id, "btc", PurposeRepay, "546"))
+					gifts++
+				}
+				r.Mine(Bitcoin, 1)
+				r.skip(10 * 60_000)
+				r.Refresh()
+				beat(r.Cluster)
+				beat(r.Cluster)
+			}
+			if waits, owed := r.State.RemainderOf(r.id); owed || len(r.returned(USDTPool)) == 0 {
+				t.Errorf("after a day and %d gifts of 546 satoshis, %s satoshis hold %s units of USDT (%s)",
+					gifts, LendingOf(r.State).Owed(r.id, "btc"), LendingOf(r.State).SuppliedIn(r.id, USDTPool), waits)
 			}
 		})
 	}

@@ -172,7 +172,8 @@ func (s *State) repaymentPending(id AccountID, l Loan) bool {
 	if !s.Has(core.FinalPayouts) {
 		return s.bitcoinPending(l.Return.RepaymentHeight)
 	}
-	return lendingOf(s).SpentUnfinal(id)
+	_, owes := lendingOf(s).WithoutUnfinal(id)
+	return owes
 }
 
 // scheduleReturns runs after every log entry and task. For each account written since before, it

@@ -224,6 +224,11 @@ func (s *State) Terms(p Proposal) Terms {
 
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
+	return s.delayFrom(v, c)
+}
+
+// delayFrom returns the delay of a change if its parameter has the value v.
+func (s *State) delayFrom(v core.Param, c Change) uint64 {
 	switch {
 	case c.Stepped() && v.Falls(c.Value), c.ChangesGuardians(),
 		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
@@ -316,6 +321,9 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		}
 		if v.Text() == c.Value && s.Has(core.RevocableVotes) {
 			continue // An earlier proposal has reached this value, which must not defeat its correction.
+		}
+		if s.defeatsLater(b, c) {
+			continue
 		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer

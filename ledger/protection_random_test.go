@@ -101,7 +101,7 @@ func newFailingLoans(seed uint64) *failingLoans {
 	w.s, w.rng, w.trace = w.s.View(), rand.New(rand.NewPCG(seed, 0)), nil
 	w.reached, w.proposed, w.payees = maps.Clone(w.reached), maps.Clone(w.proposed), maps.Clone(w.payees)
 	w.heights, w.prices, w.received = maps.Clone(w.heights), maps.Clone(w.prices), maps.Clone(w.received)
-	w.paused, w.unpriced = map[string]bool{}, map[string]bool{}
+	w.paused, w.unpriced, w.market = map[string]bool{}, map[string]bool{}, newWholeMarket()
 	w.note("%v are in use, and %.6s is the first borrower", w.assets, w.users[0].id)
 	l := &failingLoans{wholeWorld: &w, lender: openedLoans.lender, delayed: map[AccountID]uint64{}}
 	for _, u := range l.users {

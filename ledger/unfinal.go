@@ -72,16 +72,19 @@ func (x *execution) operateOnFinalFunds(r Request) Code {
 	return code
 }
 
-// refundBeforeReversal refunds the queued payouts of an account that no longer holds a deposit which is about to be
-// taken back. They may have waited for it, and a claim would otherwise be paid whatever the account owes.
+// refundBeforeReversal refunds the queued withdrawals and claims that hold the coins of a deposit which is about to be
+// taken back. The account's other payouts are refunded when they are planned, if they then fail its gates.
 func (x *execution) refundBeforeReversal(in Inflow) {
 	s := x.s
 	if !s.Has(core.FinalPayouts) {
 		return
 	}
 	lendingOf(s).Sync()
-	if lendingOf(s).Holds(in.Account, in.Asset).Less(in.Amount) {
-		for _, o := range queuedOf(&lending.QueuedPayouts{}, s, s.Accounts.at(in.Account)) {
+	if _, owes := lendingOf(s).Reversed(in.Account, lending.UnfinalCredit{Pool: in.Asset, Amount: in.Amount, Deposits: 1}); !owes {
+		return
+	}
+	for _, o := range queuedOf(&lending.QueuedPayouts{}, s, s.Accounts.at(in.Account)) {
+		if o.Asset == in.Asset && (o.Kind != OutflowBorrow || !o.Netted.IsZero()) {
 			x.payouts().Refund(o, fixed.Int{}, true)
 		}
 	}

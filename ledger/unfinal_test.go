@@ -178,3 +178,52 @@ func TestLiquidatorCannotPayWithWhatIsNotFinal(t *testing.T) {
 		m.Ok(m.Liquidate(liquidator, borrower, unfinalUSDC, "sol"))
 	})
 }
+
+// The gift loses a satoshi when it becomes shares, so the account holds less than its amount.
+func TestReversedGiftDoesNotCancelALoan(t *testing.T) {
+	m := newUnfinalMarket(t)
+	m.bitcoinBorrower() // Interest makes shares round.
+	u := m.Funded("sol", 400)
+	m.Funded(unfinalUSDC, 50_000)
+	m.Run(MarketHour)
+	m.Attest(ledger.KindPause, ledger.Pause{Seconds: 600}) // Any wait in the queue has the same effect.
+	loan := m.Take(u, address.ActionBorrow, unfinalUSDC, 10_000)
+	gift := m.arrives(u, ledger.PurposeSupply, 0.00011)
+	if m.Run(MarketMinute); m.StateOf(loan) != ledger.Queued || m.State.AwaitsFinality(At(&m.State.Outflows, loan)) {
+		t.Fatalf("the scenario needs a queued loan that does not depend on the gift, but it is %s", m.StateOf(loan))
+	}
+	m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: gift.ID, Block: gift.Block})
+	if m.StateOf(loan) == ledger.Refunded {
+		t.Errorf("the reversal of a gift of %s satoshis has canceled a loan of 10,000 USDC", gift.Amount)
+	}
+}
+
+func TestSmallGiftDoesNotDelayAWithdrawalOfMax(t *testing.T) {
+	m := newUnfinalMarket(t)
+	u := m.Funded("btc", 0.009)
+	m.Run(MarketHour)
+	gift := m.arrives(u, ledger.PurposeSupply, 0.000101)
+	cmd := m.Payout(address.ActionWithdraw, "btc", 0.009)
+	cmd.Amount = m.State.Grammar().MaxAmount("btc")
+	m.Ok(m.Request(u, cmd))
+	payout := m.State.NextOutflow - 1
+	if m.Run(20 * MarketMinute); m.StateOf(payout) == ledger.Queued {
+		t.Errorf("a gift of %s satoshis makes the withdrawal wait: %s", gift.Amount, m.State.WaitsForPlan(At(&m.State.Outflows, payout)).Code)
+	}
+}
+
+// An automatic insurer repays its loan of bitcoin. Before that is final, a loss takes the collateral that it has freed.
+func TestInsurerPaysNoLossWithCollateralThatIsNotFreeYet(t *testing.T) {
+	m := newUnfinalMarket(t)
+	insurer, borrower, liquidator := m.bitcoinBorrower(), m.Funded("sol", 400), m.Funded(unfinalUSDC, 50_000)
+	m.State.Params.Insurance, m.State.VoluntaryInsurers = []ledger.AccountID{insurer.ID}, nil // as a genesis would have named it
+	m.PaidWithin(MarketHour, m.Take(borrower, address.ActionBorrow, unfinalUSDC, 38_000))
+	m.Price["sol"] = 25
+	m.Run(30 * MarketMinute)
+	f := m.arrives(insurer, ledger.PurposeRepay, 0.38001)
+	m.Ok(m.Liquidate(liquidator, borrower, unfinalUSDC, "sol"))
+	m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
+	if h, _ := m.State.Health(insurer.ID); h.CollValue.Less(h.DebtValue) {
+		t.Errorf("the insurer owes %.4f BTC against %.0f USDC", m.Coins("btc", LendingOf(m.State).Owed(insurer.ID, "btc")), m.Has(insurer, unfinalUSDC))
+	}
+}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"slices"
 
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -40,7 +41,7 @@ func (s *State) BallotExpires(b Ballot) uint64 {
 }
 
 // expireVotes drops the expired votes of an open ballot. The oldest remaining voter then counts as having proposed it,
-// so that the limit on each member's open proposals still bounds all ballots.
+// so that the limit on each member's open proposals still bounds all ballots. They keep room for an emergency.
 func (x *execution) expireVotes(key string) {
 	s := x.s
 	b := s.Ballots.at(key)
@@ -52,12 +53,13 @@ func (x *execution) expireVotes(key string) {
 		return
 	}
 	b.Late = slices.DeleteFunc(slices.Clone(b.Late), func(v LateVote) bool { return v.Millis+s.Params.ProposalSeconds*1000 <= s.Millis })
-	heir := slices.IndexFunc(b.Late, func(v LateVote) bool { return v.Member == b.By || s.openBy(v.Member) < maxOpenByMember })
+	heir := slices.IndexFunc(b.Late, func(v LateVote) bool { return v.Member == b.By || s.openBy(v.Member) < maxOpenByMember-1 })
 	if heir < 0 {
 		x.decide(key, DecidedExpired, OK)
 		return
 	}
 	b.By, b.Opened, b.Yes = b.Late[heir].Member, b.Late[0].Millis, nil
+	b.Deposits = s.depositorsTotal(new(fixed.Calc)) // An old baseline would let a few depositors veto.
 	for _, v := range b.Late {
 		b.Yes = core.WithMember(b.Yes, v.Member)
 	}

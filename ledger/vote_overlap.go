@@ -76,3 +76,20 @@ func (x *execution) supersede(later Ballot) {
 		}
 	}
 }
+
+// defeatsLater reports whether a due change would get a later ballot refused, by turning that one's change of the same
+// parameter into one with a longer delay. The correction of a raise would otherwise become a cut.
+func (s *State) defeatsLater(b Ballot, c Change) bool {
+	v, _ := s.setting(c) // It is a copy.
+	if !s.Has(core.LastVoteWins) || !v.Set(c.Value) {
+		return false
+	}
+	for _, later := range s.Ballots.All() {
+		if b.passedBefore(later) && slices.ContainsFunc(later.Left, func(own Change) bool {
+			return own.Pool == c.Pool && own.Name == c.Name && s.delayFrom(v, own) > later.Delay && s.delayOf(own) <= later.Delay
+		}) {
+			return true
+		}
+	}
+	return false
+}

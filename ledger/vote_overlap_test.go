@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	. "github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
@@ -371,10 +372,60 @@ func TestRepeatedVotesStayWithinTheirMembersLimit(t *testing.T) {
 			t.Errorf("%+v", b)
 		}
 	}
-	if c.State.Ballots.Len() != 4 {
+	if c.State.Ballots.Len() != 3 {
 		t.Errorf("%d proposals are open", c.State.Ballots.Len())
 	}
 	if c.Tick(7 * voteDay); c.State.Ballots.Len() != 0 {
 		t.Error("the last votes do not expire")
+	}
+}
+
+// One member repeats its vote every six days, so the veto's baseline stays at the deposits of the first day.
+func TestRepeatedVoteDoesNotKeepAnOldVetoBaseline(t *testing.T) {
+	for _, version := range []uint64{5, 6} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			NeedsRules(t, version)
+			m := NewMarket(t, UnderRules(version))
+			m.State.Params.DepositorVeto, m.State.Params.SetSeconds = true, 600
+			small := m.Funded(unfinalUSDC, 1_000)
+			p := SetProposal(unfinalUSDC, "supply_cap", "900000000000")
+			skip := func(days uint64) {
+				m.State.Millis += days * core.DayMillis
+				m.State.Raw = m.State.Millis
+				m.Run(MarketMinute)
+			}
+			say := func(member int) {
+				m.Seq++
+				vote := Vote{Hash: p.Hash(), Yes: true, Proposal: &p}
+				a := &Attestation{Cluster: m.State.Cluster, Member: IDOf(m.Keys[member]), Seq: m.Seq, Kind: KindVote, Body: Marshal(vote)}
+				m.Ok(m.State.Simulate(Command{Attestation: a}, wholeVerdicts{}).Code)
+			}
+			say(3)
+			m.Funded(unfinalUSDC, 150_000)
+			for range 10 {
+				skip(6)
+				say(3)
+			}
+			for member := range 3 {
+				say(member)
+			}
+			m.Ok(m.Request(small, object(p.Hash())))
+			if m.Run(11 * MarketMinute); m.LastDecided().How != DecidedDone {
+				t.Errorf("after an objection by 0.7%% of the deposits, which were unchanged for 60 days, the proposal is %s", m.LastDecided().How)
+			}
+		})
+	}
+}
+
+// Members correct a mistyped raise of the threshold while it waits.
+func TestCorrectionOfARaiseWins(t *testing.T) {
+	c := expiringCluster(t, 6)
+	was := bitcoinParams(c).LT
+	c.Carried(SetProposal("btc", "lt", fmt.Sprint(was+900)))
+	c.Tick(voteDay / 2)
+	c.Carried(SetProposal("btc", "lt", fmt.Sprint(was+100)))
+	finishBallots(c)
+	if got := bitcoinParams(c).LT; got != was+100 {
+		t.Errorf("the threshold is %d, but the last passed proposal set %d, and was %s (%s)", got, was+100, c.LastDecided().How, c.LastDecided().Code)
 	}
 }

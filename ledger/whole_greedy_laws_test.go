@@ -274,7 +274,7 @@ func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 		}
 	}
 	was, is := g.canceling(before, queued), g.canceling(g.s, queued)
-	total := exact(AddCapped(g.s.Treasury(pool).Balance, loss))
+	total := exact(AddCapped(is.Treasury(pool).Balance, loss))
 	for id := range g.s.Accounts.All() {
 		total.Add(total, stakeIn(g.s, is, id, pool, queued))
 	}
@@ -286,6 +286,10 @@ func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 		}
 		own := slices.DeleteFunc(slices.Clone(queued), func(o Outflow) bool { return o.Account != u.id })
 		lost := minus(netWorth(was, u.id, pool), netWorth(is, u.id, pool))
+		for _, o := range own { // From ExitAtPlan on, a payout's interest is part of its stake only until it leaves the queue.
+			forfeited := minus(g.forfeitedBy(g.s, o.ID), g.forfeitedBy(before, o.ID))
+			lost, stake = minus(lost, forfeited), new(big.Rat).Add(stake, g.forfeitedBy(before, o.ID))
+		}
 		fair := new(big.Rat).Mul(stake, fraction)
 		if !nearly(lost, fair) {
 			kind := defectUnequalLoss
@@ -305,6 +309,13 @@ func (g *greedyWorld) checkEqualLoss(before *State, pool string, r Result) {
 			}
 		}
 	}
+}
+
+// forfeitedBy returns what the treasury gains if a queued payout is canceled.
+func (g *greedyWorld) forfeitedBy(s *State, id uint64) *big.Rat {
+	o, synced := At(&s.Outflows, id), s.View()
+	LendingOf(synced).Sync()
+	return minus(exact(g.canceling(synced, []Outflow{o}).Treasury(o.Asset).Balance), exact(synced.Treasury(o.Asset).Balance))
 }
 
 // sharedLoss returns the loss that an entry charges to a pool's lenders, and the accounts whose balances the entry

@@ -62,6 +62,9 @@ func (w *wholeWorld) repair() {
 			}
 		}
 		if w.s.Ballots.Len() > 0 {
+			if w.s.Quenching() { // A lower fee limit waits for the open transactions of a recovery.
+				w.finishRecovery()
+			}
 			continue
 		}
 		repairs := w.repairs()

@@ -7,6 +7,7 @@ import (
 
 	. "github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/escrow"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
@@ -63,6 +64,10 @@ type wholeMarket struct {
 	lastWord  map[Change]int           // by a Change without a value: the latest place in passed of a proposal that has set it
 }
 
+func newWholeMarket() wholeMarket {
+	return wholeMarket{inflow: map[string][]inflowTotal{}, planned: map[uint64]fixed.Int{}, lastWord: map[Change]int{}}
+}
+
 // roundTrip is the withdrawal of a deposit that was made at ledger time since.
 type roundTrip struct {
 	payout, since uint64
@@ -107,6 +112,8 @@ func (w *wholeWorld) watchMarket() func(Result) {
 				w.reached[reachedIndebtedInsurer] = true
 			case e.Name == "reversed":
 				w.followReversal(before, e.Account)
+			case e.Name == "rules":
+				clear(w.market.lastWord) // An older version has left the earlier proposals pending.
 			case e.Name == "proposal-passed":
 				w.market.passed = append(w.market.passed, e.Note)
 			case e.Name == "proposal-"+DecidedDone:
@@ -127,9 +134,9 @@ func unfinalOf(s *State, id AccountID) []RecentInflow {
 	})
 }
 
-// shortfall returns by how much an account's debt exceeds its balances and its queued payouts, in USD · 10⁸.
+// shortfall returns by how much an account's debt exceeds its balances, its escrow and its queued payouts, in USD · 10⁸.
 func (w *wholeWorld) shortfall(id AccountID) fixed.Int {
-	var funds fixed.Int
+	funds := w.usd(Bitcoin, fixed.New(escrow.Sum(At(&w.s.Escrows, id).Counted)))
 	for _, pool := range LendingOf(w.s).Pools.Keys() {
 		held := AddCapped(supplyIn(w.s, id, pool), At(&w.s.Suspense, id+"/"+pool).Amount)
 		for outflow := range w.s.Queue.All() {

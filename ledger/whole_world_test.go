@@ -155,7 +155,7 @@ func emptyWholeWorld(rng *rand.Rand, reached wholeCoverage) *wholeWorld {
 		heights: map[string]uint64{}, prices: map[string]uint64{}, feeScale: map[string]uint64{}, received: map[string]fixed.Int{},
 		payees: map[string]wholePayee{}, outages: map[string]bool{}, paused: map[string]bool{}, unpriced: map[string]bool{}, inflated: map[string]bool{},
 		escrows: wholeEscrows{suspended: map[string]fixed.Int{}},
-		market:  wholeMarket{inflow: map[string][]inflowTotal{}, planned: map[uint64]fixed.Int{}, lastWord: map[Change]int{}},
+		market:  newWholeMarket(),
 	}
 }
 

@@ -193,6 +193,7 @@ var versions = map[uint64]known{
 	},
 	// Version 6 is open. Add what it introduces here; its logs are recorded when it is released.
 	6: {
+		codes:    []ledger.Code{ledger.NotFinal},
 		upgrades: []uint64{1, 2, 3, 4, 5},
 	},
 }

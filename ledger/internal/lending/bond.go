@@ -144,13 +144,14 @@ func (s *State) BondsIn(pool string) (ids []core.AccountID) {
 }
 
 // SpareShares are the SupplyShares with which a bond or an insurance account pays for losses and fines in a pool:
-// those that are final, and that its debt does not need at a health factor of 1. The last prices count however old
-// they are, because a loss that is not borne now falls on the depositors.
+// those that its debt does not need at a health factor of 1, even if its unfinal deposits are reversed. The last prices
+// count however old they are, because a loss that is not borne now falls on the depositors.
 func (s *State) SpareShares(id core.AccountID, pool string) fixed.Int {
 	if !s.Has(core.IndebtedInsurers) {
 		return s.legacySpareShares(id, pool)
 	}
-	a, shares := s.Accounts.At(id), s.Lockable(id, pool)
+	a, _ := s.WithoutUnfinal(id)
+	shares := a.Position(pool).Supply
 	if !a.Indebted() {
 		return shares
 	}

@@ -2,6 +2,7 @@ package lending
 
 import (
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/accounts"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 )
 
@@ -10,7 +11,7 @@ import (
 // what each deposit has paid for. A stranger's gift therefore changes nothing: it adds as much as its reversal takes.
 
 // unfinalDustBps is the part of a balance up to which a request for all of it leaves out what is not final.
-const unfinalDustBps = 100
+const unfinalDustBps = 1_000
 
 // UnfinalCredit is the total of an account's deposits that a reorganization can still reverse.
 type UnfinalCredit struct {
@@ -36,15 +37,27 @@ func (s *State) beyondRounding(u UnfinalCredit) fixed.Int {
 	return excessOver(u.Amount, c.Mul(c.Add(share, fixed.New(1)), fixed.New(u.Deposits)))
 }
 
-// SpentUnfinal reports whether the reversal of an account's unfinal credit would add to its debt.
-func (s *State) SpentUnfinal(id core.AccountID) bool {
-	u := s.Host.UnfinalCredit(id)
-	return u.Deposits > 0 && s.Holds(id, u.Pool).Less(s.beyondRounding(u))
+// Reversed returns an account as the reversal of some credit would leave it, and whether that adds to its debt.
+// A reversal takes the suspended balance first, then the supply, and the rest becomes debt.
+func (s *State) Reversed(id core.AccountID, u UnfinalCredit) (a accounts.Account, owes bool) {
+	if u.Deposits == 0 {
+		return s.Accounts.At(id), false
+	}
+	var c fixed.Calc // These are amounts that the pool has held.
+	a, p, _ := s.Book(id, u.Pool)
+	at := a.Position(u.Pool)
+	taken := excessOver(s.beyondRounding(u), s.Suspense.At(id+"/"+u.Pool).Amount)
+	owed := excessOver(taken, sharesWorth(at.Supply, &p))
+	at.Supply = excessOver(at.Supply, c.MulDivCeil(taken, fixed.Ray, p.SupplyIndex))
+	at.Debt = saturatingSum(at.Debt, c.MulDivCeil(owed, fixed.Ray, s.DebtIndex(id, &p)))
+	a = a.WithPosition(at)
+	a.Unfinal = nil
+	return a, !owed.IsZero()
 }
 
-// Holds returns the sum of an account's supply and its suspended balance in a pool.
-func (s *State) Holds(id core.AccountID, pool string) fixed.Int {
-	return saturatingSum(sharesWorth(s.SupplyShares(id, pool), s.Pools.Row(pool)), s.Suspense.At(id+"/"+pool).Amount)
+// WithoutUnfinal is Reversed for all of an account's unfinal credit.
+func (s *State) WithoutUnfinal(id core.AccountID) (a accounts.Account, owes bool) {
+	return s.Reversed(id, s.Host.UnfinalCredit(id))
 }
 
 // DependsOnUnfinal reports whether what has just been taken from an account in a pool depends on its unfinal credit.
@@ -57,23 +70,16 @@ func (s *State) DependsOnUnfinal(id core.AccountID, pool string) bool {
 	if u.Deposits == 0 {
 		return false
 	}
-	// A reversal takes the suspended balance first, then the supply, and the rest becomes debt.
-	var c fixed.Calc
-	a, p, _ := s.Book(id, u.Pool)
-	at := a.Position(u.Pool)
-	taken := excessOver(s.beyondRounding(u), s.Suspense.At(id+"/"+u.Pool).Amount)
-	owed := excessOver(taken, sharesWorth(at.Supply, &p))
-	if !owed.IsZero() && pool == u.Pool && at.Debt.IsZero() {
+	now := s.Accounts.At(id)
+	at := now.Position(u.Pool)
+	reversed, owes := s.Reversed(id, u)
+	switch {
+	case owes && pool == u.Pool && at.Debt.IsZero():
 		return true
-	}
-	left := excessOver(at.Supply, c.MulDivCeil(taken, fixed.Ray, p.SupplyIndex))
-	if owed.IsZero() && (!a.Indebted() || !left.Less(s.Collateral(a, at))) {
+	case !owes && (!now.Indebted() || !reversed.Position(u.Pool).Supply.Less(s.Collateral(now, at))):
 		return false
 	}
-	at.Supply, at.Debt = left, c.Add(at.Debt, c.MulDivCeil(owed, fixed.Ray, s.DebtIndex(id, &p)))
-	a = a.WithPosition(at)
-	a.Unfinal = nil
-	return c.Err() != nil || s.PassGates(a, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), Health.Gate) != core.OK
+	return s.PassGates(reversed, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), Health.Gate) != core.OK
 }
 
 // WithoutUnfinalDust returns how much of a whole balance to request, so that a stranger's dust does not make the payout

@@ -120,7 +120,7 @@ func (s *State) finalPart(p Payment) fixed.Int {
 	s.Lending.Sync()
 	balance := s.Suspense.At(p.Account + "/" + p.Pool).Amount
 	if p.Kind == core.OutflowWithdraw { // A reversal takes the suspended balance first.
-		balance, unfinal = minus(s.Lending.Holds(p.Account, p.Pool), balance), minus(unfinal, balance)
+		balance, unfinal = s.Lending.SuppliedIn(p.Account, p.Pool), minus(unfinal, balance)
 	}
 	if part := lending.WithoutUnfinalDust(s.Pools.Row(p.Pool), balance, unfinal); part != balance {
 		return part

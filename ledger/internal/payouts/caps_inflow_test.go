@@ -337,3 +337,30 @@ func TestSignersAcceptWhatTheSurplusPays(t *testing.T) {
 		m.pay(u, address.ActionWithdraw, 59_000)
 	}
 }
+
+// Two lenders have had their quarter of the daily bucket. A third withdraws and deposits the same coins.
+func TestReturnedCoinsDoNotDelayOtherLenders(t *testing.T) {
+	for _, version := range []uint64{5, 6} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			m := newCapMarket(t, version, solanaUSDC)
+			a, b, visitor := m.Funded(solanaUSDC, 30_000), m.Funded(solanaUSDC, 30_000), m.Funded(solanaUSDC, 60_000)
+			m.reconcile()
+			m.skipToNextDay()
+			m.skipToNextDay()
+			m.pay(a, address.ActionWithdraw, 15_000)
+			m.pay(b, address.ActionWithdraw, 15_000)
+			m.Run(13 * MarketHour) // Both buckets are full again.
+			m.pay(visitor, address.ActionWithdraw, 59_000)
+			m.Send(visitor, solanaUSDC, 59_500)
+			m.Run(2 * MarketMinute)
+			m.reconcile()
+			m.reconcile()
+			first, second, start := m.Take(a, address.ActionWithdraw, solanaUSDC, 1_000), m.Take(b, address.ActionWithdraw, solanaUSDC, 1_000), m.Round
+			surplus, expected := m.surplus(), m.State.ExpectedAfterCaps(At(&m.State.Outflows, second))
+			m.Until(2*MarketHour, func() bool { return m.StateOf(first) != Queued && m.StateOf(second) != Queued })
+			if minutes := (m.Round - start) / MarketMinute; minutes > 5 {
+				t.Errorf("two payouts of 1,000 waited %d minutes beside a surplus of %g thousand; ExpectedAfterCaps was %d", minutes, surplus, expected)
+			}
+		})
+	}
+}

@@ -157,13 +157,13 @@ func (t *capTurn) rest(s *State) []core.Outflow {
 	})
 }
 
-// bucketFull reports whether nothing is drawn from the shorter bucket that an asset has.
+// bucketFull reports whether nothing beyond the surplus is drawn from the shorter bucket that an asset has.
 func (s *State) bucketFull(asset string) bool {
 	hour, day := s.Caps(asset)
 	if hour.Capacity.IsZero() {
-		return day.Drawn.IsZero()
+		return !day.Surplus.Less(day.Drawn)
 	}
-	return hour.Drawn.IsZero()
+	return !hour.Surplus.Less(hour.Drawn)
 }
 
 // would reports whether f would plan something, and changes nothing.

@@ -67,14 +67,14 @@ func (s *State) PlanGates(o core.Outflow) core.Code {
 	return code
 }
 
-// AwaitsFinality reports whether a queued payout depends on a deposit that is not final. A planned one is not checked
-// again, because its owner could otherwise hold up a shared transaction with a later request.
+// AwaitsFinality reports whether a queued payout depends on a deposit that is not final. One that is planned or
+// holds a coin is not checked again, because its owner could otherwise hold up other payouts with a later request.
 func (s *State) AwaitsFinality(o core.Outflow) bool {
-	if o.Account == "" || o.State != core.Queued {
+	if o.Account == "" || o.State != core.Queued || o.Heir != "" {
 		return false
 	}
-	if a, _ := s.Asset(o.Asset); o.Kind == core.OutflowRefund && a.Chain != s.EarlyCreditChain() {
-		return false // A suspended balance secures no debt.
+	if a, _ := s.Asset(o.Asset); o.Kind == core.OutflowRefund && a.Chain != s.EarlyCreditChain() && s.Accounts.At(o.Account).Indebted() {
+		return false // The debt has not barred this claim, so a larger one would not either.
 	}
 	return s.Lending.DependsOnUnfinal(o.Account, o.Asset)
 }
