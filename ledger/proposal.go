@@ -322,8 +322,8 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		if v.Text() == c.Value && s.Has(core.RevocableVotes) {
 			continue // An earlier proposal has reached this value, which must not defeat its correction.
 		}
-		if s.defeatsLater(b, c) {
-			continue
+		if due, corrected := s.awaitedCorrection(b, c); corrected {
+			return nil, max(due, s.Millis) + 1, Timelock
 		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer

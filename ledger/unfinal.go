@@ -4,14 +4,15 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/custody"
 	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // This file finds the deposits that are credited before they are final, and keeps them from paying for
 // anything that leaves their account (lending/reversal.go). A payout waits in the queue, and other requests are rejected.
 
-// unfinalDeposits returns an account's credited and suspended deposits that a reorganization can still reverse, oldest first.
-func (s *State) unfinalDeposits(id AccountID) []Inflow {
+// unfinalBlocks returns, for each block that is not final, an account's credited and suspended deposits in it, oldest first.
+func (s *State) unfinalBlocks(id AccountID) []custody.BlockCredit {
 	chain, ok := s.Chain(s.EarlyCreditChain())
 	if !ok || chain.Final == 0 {
 		return nil
@@ -21,8 +22,8 @@ func (s *State) unfinalDeposits(id AccountID) []Inflow {
 }
 
 func (h *lendingHost) UnfinalCredit(id AccountID) (u lending.UnfinalCredit) {
-	for _, in := range (*State)(h).unfinalDeposits(id) {
-		u = lending.UnfinalCredit{Pool: in.Asset, Amount: addCapped(u.Amount, in.Amount), Deposits: u.Deposits + 1, Height: in.Height}
+	for _, b := range (*State)(h).unfinalBlocks(id) {
+		u = lending.UnfinalCredit{Pool: b.Asset, Amount: addCapped(u.Amount, b.Amount), Deposits: u.Deposits + b.Deposits, Height: b.Height}
 	}
 	return u
 }
@@ -40,9 +41,13 @@ func (s *State) AwaitsFinality(o Outflow) bool { return payoutsOf(s).AwaitsFinal
 // keepUnfinal marks shares that were minted from suspense as not final, as far as they may come
 // from deposits that a reorganization can still undo.
 func (s *State) keepUnfinal(c *fixed.Calc, id AccountID, pool string, shares fixed.Int) {
-	deposits := s.unfinalDeposits(id)
+	var deposits []Inflow
 	if !s.Has(core.FinalPayouts) {
 		deposits = s.legacyUnfinalDeposits(id, pool)
+	} else {
+		for _, b := range s.unfinalBlocks(id) {
+			deposits = append(deposits, Inflow{Chain: s.EarlyCreditChain(), Asset: b.Asset, Amount: b.Amount, Height: b.Height})
+		}
 	}
 	for _, in := range deposits {
 		if shares.IsZero() || in.Asset != pool {
@@ -66,7 +71,7 @@ func (r Request) spendsSupply() bool {
 // operateOnFinalFunds carries out a request, and rejects it if it has spent what depends on an unfinal deposit.
 func (x *execution) operateOnFinalFunds(r Request) Code {
 	code := x.operate(r)
-	if code == OK && r.spendsSupply() && lendingOf(x.s).DependsOnUnfinal(r.account, r.Pool) {
+	if code == OK && r.spendsSupply() && lendingOf(x.s).DependsOnUnfinal(r.account, r.Pool, lending.Health.Gate) {
 		return NotFinal
 	}
 	return code

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -225,5 +226,66 @@ func TestInsurerPaysNoLossWithCollateralThatIsNotFreeYet(t *testing.T) {
 	m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
 	if h, _ := m.State.Health(insurer.ID); h.CollValue.Less(h.DebtValue) {
 		t.Errorf("the insurer owes %.4f BTC against %.0f USDC", m.Coins("btc", LendingOf(m.State).Owed(insurer.ID, "btc")), m.Has(insurer, unfinalUSDC))
+	}
+}
+
+func (m unfinalMarket) claimOf(asset string) address.Command {
+	cmd := m.Payout(address.ActionClaim, asset, 10)
+	cmd.Amount = address.Amount{}
+	return cmd
+}
+
+// A debt above the account's supply bars its claims. A deposit with two confirmations lifts that bar.
+func TestUnfinalDepositDoesNotUnlockAClaim(t *testing.T) {
+	m := newUnfinalMarket(t)
+	u := m.bitcoinBorrower()
+	m.Funded("sol", 990)
+	m.Send(u, "sol", 50) // The supply cap suspends it.
+	m.Run(5 * MarketMinute)
+	m.Price["btc"] = 175_000
+	m.Run(30 * MarketMinute)
+	if code := m.Request(u, m.claimOf("sol")); code != ledger.HasDebt {
+		t.Fatalf("the scenario needs a barred claim: %s", code)
+	}
+	f := m.arrives(u, ledger.PurposeRepay, 0.05)
+	m.Ok(m.Request(u, m.claimOf("sol")))
+	claim := m.State.NextOutflow - 1
+	m.Run(5 * MarketMinute)
+	m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
+	if m.StateOf(claim) == ledger.Paid {
+		t.Errorf("a reversed repayment has released 50 SOL ($10,000): the account owes $%.0f against $%.0f",
+			m.Coins("btc", LendingOf(m.State).Owed(u.ID, "btc"))*m.Price["btc"], m.Has(u, unfinalUSDC))
+	}
+}
+
+// A healthy borrower of bitcoin, who is above the LTV limit, claims suspended bitcoin that is final.
+func TestDustDoesNotDelayABorrowersClaim(t *testing.T) {
+	for _, dust := range []bool{false, true} {
+		t.Run(fmt.Sprint("dust=", dust), func(t *testing.T) {
+			m := newUnfinalMarket(t)
+			u := m.Funded(unfinalUSDC, 59_000)
+			m.Send(u, "btc", 1.1) // The supply cap suspends it.
+			m.Run(MarketHour)
+			m.PaidWithin(2*MarketHour, m.Take(u, address.ActionBorrow, "btc", 0.38))
+			m.Price["btc"] = 103_000
+			m.Run(10 * MarketMinute)
+			gifts := 0
+			gift := func() {
+				if dust {
+					m.arrives(u, ledger.PurposeRepay, 0.000006)
+					gifts++
+				}
+			}
+			m.Attest(ledger.KindPause, ledger.Pause{Seconds: 600}) // Any wait in the queue has the same effect.
+			claim := m.takeAll(u, address.ActionClaim)
+			gift()
+			for i := 0; i < 12 && m.StateOf(claim) == ledger.Queued; i++ {
+				m.Run(30 * MarketMinute)
+				gift()
+			}
+			if o := At(&m.State.Outflows, claim); o.State == ledger.Queued {
+				t.Errorf("after six hours and %d gifts of 600 satoshis, the claim of %s satoshis waits for %s", gifts, o.Gross, m.State.WaitsForPlan(o).Code)
+			}
+		})
 	}
 }

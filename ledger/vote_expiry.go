@@ -58,7 +58,7 @@ func (x *execution) expireVotes(key string) {
 		x.decide(key, DecidedExpired, OK)
 		return
 	}
-	b.By, b.Opened, b.Yes = b.Late[heir].Member, b.Late[0].Millis, nil
+	b.By, b.Opened, b.Yes, b.No = b.Late[heir].Member, b.Late[0].Millis, nil, nil
 	b.Deposits = s.depositorsTotal(new(fixed.Calc)) // An old baseline would let a few depositors veto.
 	for _, v := range b.Late {
 		b.Yes = core.WithMember(b.Yes, v.Member)

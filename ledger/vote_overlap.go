@@ -77,19 +77,19 @@ func (x *execution) supersede(later Ballot) {
 	}
 }
 
-// defeatsLater reports whether a due change would get a later ballot refused, by turning that one's change of the same
-// parameter into one with a longer delay. The correction of a raise would otherwise become a cut.
-func (s *State) defeatsLater(b Ballot, c Change) bool {
+// awaitedCorrection returns when a later ballot is due that a change must not precede. The change would get it refused, by
+// giving it a longer delay: the correction of a raise would become a cut.
+func (s *State) awaitedCorrection(b Ballot, c Change) (dueMillis uint64, found bool) {
 	v, _ := s.setting(c) // It is a copy.
 	if !s.Has(core.LastVoteWins) || !v.Set(c.Value) {
-		return false
+		return 0, false
 	}
 	for _, later := range s.Ballots.All() {
 		if b.passedBefore(later) && slices.ContainsFunc(later.Left, func(own Change) bool {
 			return own.Pool == c.Pool && own.Name == c.Name && s.delayFrom(v, own) > later.Delay && s.delayOf(own) <= later.Delay
 		}) {
-			return true
+			return later.Due, true
 		}
 	}
-	return false
+	return 0, false
 }

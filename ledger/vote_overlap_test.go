@@ -429,3 +429,35 @@ func TestCorrectionOfARaiseWins(t *testing.T) {
 		t.Errorf("the threshold is %d, but the last passed proposal set %d, and was %s (%s)", got, was+100, c.LastDecided().How, c.LastDecided().Code)
 	}
 }
+
+// Members raise both ratios, and then correct only the threshold. The two results are compatible.
+func TestCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
+	c := expiringCluster(t, 6)
+	raise := SetProposal("btc", "lt", "8900")
+	raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "ltv", Value: "8100"}, Change{Pool: "btc", Name: "rf", Value: "1234"})
+	c.Carried(raise)
+	c.Tick(voteDay / 2)
+	c.Carried(SetProposal("btc", "lt", "8500"))
+	finishBallots(c)
+	if p := bitcoinParams(c); p.LT != 8500 || p.LTV != 8100 || p.RF != 1234 {
+		t.Errorf("lt %d, ltv %d, rf %d; the raise was %s (%s)", p.LT, p.LTV, p.RF, c.State.Decided[0].How, c.State.Decided[0].Code)
+	}
+}
+
+// The correction of a raise is canceled, so the raise is the last passed proposal.
+func TestRaiseSurvivesACanceledCorrection(t *testing.T) {
+	for _, version := range []uint64{5, 6} {
+		c := expiringCluster(t, version)
+		correction := SetProposal("btc", "lt", "8100")
+		c.Carried(SetProposal("btc", "lt", "8500"))
+		c.Tick(voteDay)
+		c.Carried(correction)
+		c.Tick(voteDay + voteDay/2)
+		how := c.LastDecided().How
+		voteAgainst(c, correction, 0, 1, 2)
+		finishBallots(c)
+		if got := bitcoinParams(c).LT; got != 8500 {
+			t.Errorf("version %d: the raise to 8500 is recorded as %q, but the threshold is %d", version, how, got)
+		}
+	}
+}

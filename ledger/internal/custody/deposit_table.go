@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/storage"
 )
@@ -16,10 +17,19 @@ import (
 // snapshot and no root.
 type Inflows struct {
 	storage.Table[string, core.Inflow]
-	incoming storage.Table[string, struct{}] // "account/inflow"
-	undone   storage.Table[string, struct{}] // "account/inflow"
-	coins    storage.Table[string, string]   // the incoming ones on UTXO chains, by coinKey
-	early    storage.Table[string, string]   // those that are creditedEarly, by earlyKey
+	incoming storage.Table[string, struct{}]    // "account/inflow"
+	undone   storage.Table[string, struct{}]    // "account/inflow"
+	coins    storage.Table[string, string]      // the incoming ones on UTXO chains, by coinKey
+	early    storage.Table[string, BlockCredit] // those that are creditedEarly, by earlyKey
+}
+
+// BlockCredit is the total of an account's credited and suspended deposits in one block. Anybody can send an
+// account thousands of them, and each of its queued payouts reads them at every tick.
+type BlockCredit struct {
+	Asset    string
+	Height   uint64
+	Amount   fixed.Int
+	Deposits uint64
 }
 
 func creditedEarly(in *core.Inflow) bool {
@@ -27,18 +37,18 @@ func creditedEarly(in *core.Inflow) bool {
 	return utxo != nil && !utxo.CreditsAtFinal && (in.State == core.InflowCredited || in.State == core.InflowSuspense)
 }
 
-func earlyKey(account core.AccountID, height uint64, id string) string {
-	return fmt.Sprintf("%s/%016x/%s", account, height, id)
+func earlyKey(account core.AccountID, height uint64) string {
+	return fmt.Sprintf("%s/%016x", account, height)
 }
 
-// CreditedSince returns an account's credited and suspended deposits from a height on, oldest first, on the
-// chain whose deposits are credited before they are final.
-func (t *Inflows) CreditedSince(account core.AccountID, height uint64) (list []core.Inflow) {
-	for key, id := range t.early.From(earlyKey(account, height, "")) {
+// CreditedSince returns an account's credit by block from a height on, oldest first, on the chain whose deposits
+// are credited before they are final.
+func (t *Inflows) CreditedSince(account core.AccountID, height uint64) (list []BlockCredit) {
+	for key, credit := range t.early.From(earlyKey(account, height)) {
 		if !strings.HasPrefix(key, account+"/") {
 			break
 		}
-		list = append(list, t.At(id))
+		list = append(list, credit)
 	}
 	return list
 }
@@ -82,7 +92,12 @@ func (t *Inflows) unindex(id string) {
 	} else if old != nil && old.State == core.InflowUndone {
 		t.undone.Delete(old.Account + "/" + id)
 	} else if old != nil && creditedEarly(old) {
-		t.early.Delete(earlyKey(old.Account, old.Height, id))
+		key := earlyKey(old.Account, old.Height)
+		b := t.early.At(key)
+		b.Amount, b.Deposits = storage.Must(fixed.Sub(b.Amount, old.Amount)), b.Deposits-1
+		if t.early.Put(key, b); b.Deposits == 0 {
+			t.early.Delete(key)
+		}
 	}
 }
 
@@ -95,7 +110,9 @@ func (t *Inflows) index(id string, in core.Inflow) {
 	} else if in.State == core.InflowUndone {
 		t.undone.Put(in.Account+"/"+id, struct{}{})
 	} else if creditedEarly(&in) {
-		t.early.Put(earlyKey(in.Account, in.Height, id), id)
+		key := earlyKey(in.Account, in.Height)
+		b := t.early.At(key)
+		t.early.Put(key, BlockCredit{Asset: in.Asset, Height: in.Height, Amount: storage.Must(fixed.Add(b.Amount, in.Amount)), Deposits: b.Deposits + 1})
 	}
 }
 

@@ -61,8 +61,8 @@ func (s *State) WithoutUnfinal(id core.AccountID) (a accounts.Account, owes bool
 }
 
 // DependsOnUnfinal reports whether what has just been taken from an account in a pool depends on its unfinal credit.
-// It does if it includes those coins, or if the account would fail its gates after their reversal.
-func (s *State) DependsOnUnfinal(id core.AccountID, pool string) bool {
+// It does if it includes those coins, or if the account would fail a gate after their reversal.
+func (s *State) DependsOnUnfinal(id core.AccountID, pool string, gate func(Health) core.Code) bool {
 	if !s.Has(core.FinalPayouts) {
 		return false
 	}
@@ -79,7 +79,15 @@ func (s *State) DependsOnUnfinal(id core.AccountID, pool string) bool {
 	case !owes && (!now.Indebted() || !reversed.Position(u.Pool).Supply.Less(s.Collateral(now, at))):
 		return false
 	}
-	return s.PassGates(reversed, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), Health.Gate) != core.OK
+	return s.PassGates(reversed, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), gate) != core.OK
+}
+
+// ClaimGate is the gate of DependsOnUnfinal for a claim. A suspended balance secures no new debt, but rescues an unhealthy loan.
+func ClaimGate(h Health) core.Code {
+	if !h.Healthy() {
+		return core.HealthFactor
+	}
+	return core.OK
 }
 
 // WithoutUnfinalDust returns how much of a whole balance to request, so that a stranger's dust does not make the payout

@@ -4,6 +4,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
+	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // refused evaluates an account's gates again when its payout is planned, and reports whether the payout cannot
@@ -73,10 +74,10 @@ func (s *State) AwaitsFinality(o core.Outflow) bool {
 	if o.Account == "" || o.State != core.Queued || o.Heir != "" {
 		return false
 	}
-	if a, _ := s.Asset(o.Asset); o.Kind == core.OutflowRefund && a.Chain != s.EarlyCreditChain() && s.Accounts.At(o.Account).Indebted() {
-		return false // The debt has not barred this claim, so a larger one would not either.
+	if o.Kind == core.OutflowRefund {
+		return s.Lending.DependsOnUnfinal(o.Account, o.Asset, lending.ClaimGate)
 	}
-	return s.Lending.DependsOnUnfinal(o.Account, o.Asset)
+	return s.Lending.DependsOnUnfinal(o.Account, o.Asset, lending.Health.Gate)
 }
 
 func (s *State) accountGates(o core.Outflow) core.Code {
