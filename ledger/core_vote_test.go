@@ -293,14 +293,20 @@ func TestVoteIsValidatedAgain(t *testing.T) {
 	}
 
 	// A raise that has become a fall must wait as a fall does.
-	c = young(t)
-	c.Carried(SetProposal("btc", "ltv", "7600"))
-	p := At(&c.State.Pools, "btc")
-	p.Param.LTV = 7700
-	LendingOf(c.State).Pools.Put("btc", p)
-	leap(c, 2*86_400)
-	if p := At(&c.State.Pools, "btc").Param; p.LTV != 7700 || c.LastDecided().Code != BadParam {
-		t.Errorf("ltv %d, %+v: a fall after 48 h", p.LTV, c.LastDecided())
+	for version, want := range map[uint64]uint64{5: 7700, 6: 7600} { // Version 5 refuses it.
+		c = expiringCluster(t, version)
+		c.Carried(SetProposal("btc", "ltv", "7600"))
+		p := At(&c.State.Pools, "btc")
+		p.Param.LTV = 7700
+		LendingOf(c.State).Pools.Put("btc", p)
+		c.Tick(2 * voteDay)
+		c.Tick(c.State.Params.LowerSeconds*1000 - 60_000)
+		if p := At(&c.State.Pools, "btc").Param; p.LTV != 7700 || (c.LastDecided().Code == BadParam) != (version == 5) {
+			t.Errorf("version %d: ltv %d, %+v: a fall without its notice", version, p.LTV, c.LastDecided())
+		}
+		if c.Tick(60_000); At(&c.State.Pools, "btc").Param.LTV != want {
+			t.Errorf("version %d: ltv is not %d in the end", version, want)
+		}
 	}
 }
 

@@ -224,11 +224,6 @@ func (s *State) Terms(p Proposal) Terms {
 
 func (s *State) delayOf(c Change) uint64 {
 	v, _ := s.setting(c)
-	return s.delayFrom(v, c)
-}
-
-// delayFrom returns the delay of a change if its parameter has the value v.
-func (s *State) delayFrom(v core.Param, c Change) uint64 {
 	switch {
 	case c.Stepped() && v.Falls(c.Value), c.ChangesGuardians(),
 		s.Has(core.CoverLimit) && c.Name == core.SettingTheftCover && v.Falls(c.Value):
@@ -321,9 +316,6 @@ func (x *execution) carryOutChanges(b Ballot) (left []Change, next uint64, code 
 		}
 		if v.Text() == c.Value && s.Has(core.RevocableVotes) {
 			continue // An earlier proposal has reached this value, which must not defeat its correction.
-		}
-		if due, corrected := s.awaitedCorrection(b, c); corrected {
-			return nil, max(due, s.Millis) + 1, Timelock
 		}
 		if s.delayOf(c) > b.Delay {
 			return nil, 0, BadParam // it turned into a change that has to wait longer

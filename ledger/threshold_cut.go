@@ -50,7 +50,7 @@ func (s *State) ThresholdCuts() (cuts []ThresholdCut) {
 
 // nextStep returns the ratios that carryOutChanges will lower for a ballot, and the earliest time of that step.
 func (s *State) nextStep(b Ballot) (falling []Change, dueMillis uint64) {
-	if b.Passed == 0 || b.Delay < s.Params.LowerSeconds*1000 { // A cut with a shorter delay is refused.
+	if b.Passed == 0 || b.Delay < s.Params.LowerSeconds*1000 { // A cut with a shorter delay is refused, or waitsAgain.
 		return nil, 0
 	}
 	dueMillis = max(b.Due, s.Millis)

@@ -67,8 +67,8 @@ func TestThresholdCutsIgnoreOtherBallots(t *testing.T) {
 	c.Carried(SetProposal("btc", "ltv", "7000"))
 	c.Carried(SetProposal("btc", "lt", "8200"))
 	leap(c, 86_400)
-	c.Carried(SetProposal("btc", "lt", "8100")) // It becomes a cut with too short a delay, and is refused.
-	for day := range 3 {
+	c.Carried(SetProposal("btc", "lt", "8100")) // It becomes a cut with too short a delay, and is announced when it gets a longer one.
+	for day := range 2 {
 		if cuts := c.State.ThresholdCuts(); cuts != nil {
 			t.Errorf("day %d: %+v", day, cuts)
 		}

@@ -71,7 +71,7 @@ func (r Request) spendsSupply() bool {
 // operateOnFinalFunds carries out a request, and rejects it if it has spent what depends on an unfinal deposit.
 func (x *execution) operateOnFinalFunds(r Request) Code {
 	code := x.operate(r)
-	if code == OK && r.spendsSupply() && lendingOf(x.s).DependsOnUnfinal(r.account, r.Pool, lending.Health.Gate) {
+	if code == OK && r.spendsSupply() && lendingOf(x.s).DependsOnUnfinal(r.account, r.Pool, false) {
 		return NotFinal
 	}
 	return code

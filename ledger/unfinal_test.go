@@ -289,3 +289,111 @@ func TestDustDoesNotDelayABorrowersClaim(t *testing.T) {
 		})
 	}
 }
+
+// A debt above the account's supply bars its claims. Supplied bitcoin with two confirmations lifts that bar.
+func TestUnfinalSupplyDoesNotUnlockAClaim(t *testing.T) {
+	m := newUnfinalMarket(t)
+	lender, liquidator := m.Funded(unfinalUSDC, 50_000), m.Funded(unfinalUSDC, 50_000)
+	u := m.Funded("sol", 400)
+	if !m.PaidWithin(MarketHour, m.Take(u, address.ActionBorrow, unfinalUSDC, 38_000)) {
+		t.Fatal("the loan is not paid")
+	}
+	m.Funded("sol", 590)
+	m.Send(u, "sol", 50) // The supply cap suspends it.
+	m.Run(5 * MarketMinute)
+	m.Price["sol"] = 88
+	m.Run(30 * MarketMinute)
+	if code := m.Request(u, m.claimOf("sol")); code != ledger.HasDebt {
+		t.Fatalf("the scenario needs a barred claim: %s", code)
+	}
+	f := m.arrives(u, ledger.PurposeSupply, 0.03)
+	m.Ok(m.Request(u, m.claimOf("sol")))
+	claim := m.State.NextOutflow - 1
+	m.Run(5 * MarketMinute)
+	m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
+	if m.StateOf(claim) == ledger.Paid {
+		owed, held := m.Coins(unfinalUSDC, LendingOf(m.State).Owed(u.ID, unfinalUSDC)), m.Has(u, "sol")*m.Price["sol"]
+		m.Run(5 * MarketMinute)
+		code := m.Liquidate(liquidator, u, unfinalUSDC, "sol")
+		m.Run(MarketHour)
+		t.Errorf("a reversed deposit has released 50 SOL ($4,400): the account owes $%.0f against $%.0f; after the liquidation (%s) a lender of 50,000 USDC has %.0f",
+			owed, held, code, m.Has(lender, unfinalUSDC))
+	}
+}
+
+// The account is healthy with and without the gifts, and the claimed coins are final.
+func TestDustDoesNotDelayAHealthyAccountsClaim(t *testing.T) {
+	for name, prepare := range map[string]func(unfinalMarket, MarketUser){
+		"after a rescue": func(m unfinalMarket, u MarketUser) {
+			m.Send(u, "sol", 150) // The supply cap suspends it, until the loan needs it.
+			m.Run(5 * MarketMinute)
+			m.Price["btc"] = 135_000
+			m.Run(30 * MarketMinute)
+		},
+		"without a price": func(m unfinalMarket, u MarketUser) {
+			m.Price["btc"] = 0
+			m.Run(30 * MarketMinute)
+		},
+	} {
+		for _, dust := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/dust=", dust), func(t *testing.T) {
+				m := newUnfinalMarket(t)
+				u := m.bitcoinBorrower()
+				m.Funded("sol", 990)
+				prepare(m, u)
+				m.Send(u, "sol", 50) // The supply cap suspends it.
+				m.Run(5 * MarketMinute)
+				h, _ := m.State.Health(u.ID)
+				if h.HF == nil || !h.Healthy() {
+					t.Fatalf("the scenario needs a healthy account: %+v", h)
+				}
+				gift := func() {
+					if dust {
+						m.arrives(u, ledger.PurposeRepay, 0.000006)
+					}
+				}
+				gift()
+				m.Ok(m.Request(u, m.claimOf("sol")))
+				claim := m.State.NextOutflow - 1
+				for i := 0; i < 12 && m.StateOf(claim) == ledger.Queued; i++ {
+					m.Run(30 * MarketMinute)
+					gift()
+				}
+				if o := At(&m.State.Outflows, claim); o.State == ledger.Queued {
+					t.Errorf("with a health factor of %s, the claim waits for %s after six hours", h.HF, m.State.WaitsForPlan(o).Code)
+				}
+			})
+		}
+	}
+}
+
+// Deposits of one block from before the vote count afterward, also in a loaded state, and are reversed one by one.
+func TestBlockCreditSurvivesTheVoteAndARestart(t *testing.T) {
+	NeedsRules(t, 6)
+	m := unfinalMarket{Market: NewMarket(t, UnderRules(5))}
+	m.Funded("btc", 1)
+	m.Run(MarketHour)
+	u := m.Funded(unfinalUSDC, 100)
+	facts := []ledger.InflowFact{m.arrives(u, ledger.PurposeSupply, 0.25), m.arrives(u, ledger.PurposeRepay, 0.125), m.arrives(u, ledger.PurposeSupply, 1.5)}
+	m.Ok(m.Decide(m.RulesChange(6, false)))
+	if m.Run(3 * MarketMinute); m.State.Version != 6 {
+		t.Fatal("the vote has not taken effect")
+	}
+	payout := m.Take(u, address.ActionWithdraw, "btc", 0.2)
+	for i, want := range []float64{1.875, 1.625, 1.5} {
+		for range 2 {
+			if _, got, _ := m.State.UnfinalCredit(u.ID); m.Coins("btc", got) != want {
+				t.Errorf("the credit is %s, want %g", got, want)
+			}
+			m.Restart()
+		}
+		m.Run(MarketMinute)
+		if m.StateOf(payout) != ledger.Queued && m.StateOf(payout) != ledger.Refunded {
+			t.Errorf("the payout is %s", m.StateOf(payout))
+		}
+		m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: facts[i].ID, Block: facts[i].Block})
+	}
+	if _, got, height := m.State.UnfinalCredit(u.ID); !got.IsZero() || height != 0 {
+		t.Errorf("%s at %d remains", got, height)
+	}
+}

@@ -279,6 +279,9 @@ func (x *execution) effect(key string) {
 		x.decide(key, DecidedVetoed, OK)
 		return
 	}
+	if x.s.waitsAgain(key) {
+		return
+	}
 	var left []Change
 	var next uint64
 	code := x.guard("vote", func(x *execution) Code {

@@ -77,19 +77,19 @@ func (x *execution) supersede(later Ballot) {
 	}
 }
 
-// awaitedCorrection returns when a later ballot is due that a change must not precede. The change would get it refused, by
-// giving it a longer delay: the correction of a raise would become a cut.
-func (s *State) awaitedCorrection(b Ballot, c Change) (dueMillis uint64, found bool) {
-	v, _ := s.setting(c) // It is a copy.
-	if !s.Has(core.LastVoteWins) || !v.Set(c.Value) {
-		return 0, false
+// waitsAgain gives a due ballot a new delay if it now needs a longer one than it had, and reports whether it did. An
+// earlier raise turns its own correction into a cut, for example. Borrowers get the whole notice of that cut.
+func (s *State) waitsAgain(key string) bool {
+	b := s.Ballots.at(key)
+	if !s.Has(core.LastVoteWins) || b.Proposal.Kind != ProposeSet {
+		return false
 	}
-	for _, later := range s.Ballots.All() {
-		if b.passedBefore(later) && slices.ContainsFunc(later.Left, func(own Change) bool {
-			return own.Pool == c.Pool && own.Name == c.Name && s.delayFrom(v, own) > later.Delay && s.delayOf(own) <= later.Delay
-		}) {
-			return later.Due, true
-		}
+	delay := s.Terms(Proposal{Kind: ProposeSet, Changes: b.Left}).DelayMillis
+	if delay <= b.Delay {
+		return false
 	}
-	return 0, false
+	b.Due = s.Millis + delay
+	b.Delay = b.Due - b.Passed
+	s.Ballots.put(key, b)
+	return true
 }

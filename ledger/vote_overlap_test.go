@@ -424,6 +424,13 @@ func TestCorrectionOfARaiseWins(t *testing.T) {
 	c.Carried(SetProposal("btc", "lt", fmt.Sprint(was+900)))
 	c.Tick(voteDay / 2)
 	c.Carried(SetProposal("btc", "lt", fmt.Sprint(was+100)))
+	for c.State.Ballots.Len() == 2 {
+		c.Tick(voteDay / 2)
+	}
+	c.Tick(voteDay / 2)
+	if cuts := c.State.ThresholdCuts(); len(cuts) != 1 || cuts[0].NextMillis != c.State.Millis+c.State.Params.LowerSeconds*1000 {
+		t.Errorf("at %d, borrowers do not get the whole notice of the cut: %+v", c.State.Millis, cuts)
+	}
 	finishBallots(c)
 	if got := bitcoinParams(c).LT; got != was+100 {
 		t.Errorf("the threshold is %d, but the last passed proposal set %d, and was %s (%s)", got, was+100, c.LastDecided().How, c.LastDecided().Code)
@@ -458,6 +465,54 @@ func TestRaiseSurvivesACanceledCorrection(t *testing.T) {
 		finishBallots(c)
 		if got := bitcoinParams(c).LT; got != 8500 {
 			t.Errorf("version %d: the raise to 8500 is recorded as %q, but the threshold is %d", version, how, got)
+		}
+	}
+}
+
+func decisions(c *Cluster) (text string) {
+	for _, d := range c.State.Decided {
+		text += fmt.Sprintf("\n%v: %s %s", d.Proposal.Changes, d.How, d.Code)
+	}
+	return text
+}
+
+// A raise is refused while its correction is pending. It must not have ended an earlier cut.
+func TestRefusedRaiseDoesNotEndACut(t *testing.T) {
+	for _, version := range []uint64{5, 6} {
+		c := expiringCluster(t, version)
+		cut := SetProposal("btc", "lt", "6000")
+		c.Carried(cut)
+		c.Tick(voteDay)
+		raise := SetProposal("btc", "cap_hour", "500000000")
+		raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "lt", Value: "8900"})
+		c.Carried(raise)
+		c.Carried(SetProposal("btc", "cap_day", "100000000")) // The raise's hourly cap is now invalid.
+		c.Tick(voteDay)
+		correction := SetProposal("btc", "lt", "8500")
+		c.Carried(correction)
+		c.Tick(voteDay + voteDay/2)
+		voteAgainst(c, correction, 0, 1, 2)
+		finishBallots(c)
+		if got := bitcoinParams(c).LT; got != 6000 {
+			t.Errorf("version %d: the threshold is %d, want 6000:%s", version, got, decisions(c))
+		}
+	}
+}
+
+// Members correct a raise twice. Its other changes are compatible with every value. The reason varies the order of the hashes.
+func TestSecondCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
+	for reason := range 6 {
+		c := expiringCluster(t, 6)
+		raise := SetProposal("btc", "lt", "8900")
+		raise.Changes = append(raise.Changes, Change{Pool: "btc", Name: "ltv", Value: "8100"}, Change{Pool: "btc", Name: "rf", Value: "1234"})
+		c.Carried(raise)
+		c.Tick(voteDay / 2)
+		c.Carried(withReason(SetProposal("btc", "lt", "8600"), reason))
+		c.Tick(voteDay)
+		c.Carried(withReason(SetProposal("btc", "lt", "8500"), reason))
+		finishBallots(c)
+		if p := bitcoinParams(c); p.LT != 8500 || p.LTV != 8100 || p.RF != 1234 {
+			t.Errorf("reason %d: lt %d, ltv %d, rf %d:%s", reason, p.LT, p.LTV, p.RF, decisions(c))
 		}
 	}
 }

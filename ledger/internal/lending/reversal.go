@@ -61,8 +61,11 @@ func (s *State) WithoutUnfinal(id core.AccountID) (a accounts.Account, owes bool
 }
 
 // DependsOnUnfinal reports whether what has just been taken from an account in a pool depends on its unfinal credit.
-// It does if it includes those coins, or if the account would fail a gate after their reversal.
-func (s *State) DependsOnUnfinal(id core.AccountID, pool string, gate func(Health) core.Code) bool {
+// It does if it includes those coins, or if the account would fail its checks after their reversal.
+//
+// claim means that it came from the suspended balance. That secures no new debt, but it rescues an unhealthy loan. Only the
+// health factor therefore counts, at the prices of a liquidation, however old they are.
+func (s *State) DependsOnUnfinal(id core.AccountID, pool string, claim bool) bool {
 	if !s.Has(core.FinalPayouts) {
 		return false
 	}
@@ -76,18 +79,15 @@ func (s *State) DependsOnUnfinal(id core.AccountID, pool string, gate func(Healt
 	switch {
 	case owes && pool == u.Pool && at.Debt.IsZero():
 		return true
-	case !owes && (!now.Indebted() || !reversed.Position(u.Pool).Supply.Less(s.Collateral(now, at))):
+	case !reversed.Indebted():
 		return false
+	case claim:
+		h, code := s.WeighAccount(reversed, Generous)
+		return code != core.OK || !h.Healthy()
+	case !owes && !reversed.Position(u.Pool).Supply.Less(s.Collateral(now, at)):
+		return false // The gates have not counted that credit.
 	}
-	return s.PassGates(reversed, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), gate) != core.OK
-}
-
-// ClaimGate is the gate of DependsOnUnfinal for a claim. A suspended balance secures no new debt, but rescues an unhealthy loan.
-func ClaimGate(h Health) core.Code {
-	if !h.Healthy() {
-		return core.HealthFactor
-	}
-	return core.OK
+	return s.PassGates(reversed, max(s.Params.PriceMaxAge, s.Params.LiquidationAge), Health.Gate) != core.OK
 }
 
 // WithoutUnfinalDust returns how much of a whole balance to request, so that a stranger's dust does not make the payout

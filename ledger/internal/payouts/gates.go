@@ -4,7 +4,6 @@ import (
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/ledger/internal/batches"
 	"github.com/coffer-network/coffer/ledger/internal/core"
-	"github.com/coffer-network/coffer/ledger/internal/lending"
 )
 
 // refused evaluates an account's gates again when its payout is planned, and reports whether the payout cannot
@@ -74,10 +73,7 @@ func (s *State) AwaitsFinality(o core.Outflow) bool {
 	if o.Account == "" || o.State != core.Queued || o.Heir != "" {
 		return false
 	}
-	if o.Kind == core.OutflowRefund {
-		return s.Lending.DependsOnUnfinal(o.Account, o.Asset, lending.ClaimGate)
-	}
-	return s.Lending.DependsOnUnfinal(o.Account, o.Asset, lending.Health.Gate)
+	return s.Lending.DependsOnUnfinal(o.Account, o.Asset, o.Kind == core.OutflowRefund)
 }
 
 func (s *State) accountGates(o core.Outflow) core.Code {
