@@ -82,11 +82,16 @@ func (s *State) stepsEnd(b Ballot, c Change) uint64 {
 // expectedToApply reports whether nothing speaks against a passed ballot today. In doubt, borrowers must hear of the
 // cut that it would have ended.
 func (s *State) expectedToApply(b Ballot) bool {
+	return s.stillValid(b) && len(b.Objections) == 0 && s.Terms(b.Proposal).DelayMillis <= b.Delay
+}
+
+// stillValid reports whether the changes that are left of a ballot would give valid parameters now.
+func (s *State) stillValid(b Ballot) bool {
 	_, _, err := s.validlyChanged(slices.DeleteFunc(slices.Clone(b.Left), func(c Change) bool {
 		v, ok := s.setting(c)
 		return ok && v.Text() == c.Value
 	}))
-	return err == nil && len(b.Objections) == 0 && s.Terms(b.Proposal).DelayMillis <= b.Delay
+	return err == nil
 }
 
 // scheduleCut follows a pool's threshold step by step, each toward the lowest target that is active then.

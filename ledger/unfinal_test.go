@@ -397,3 +397,56 @@ func TestBlockCreditSurvivesTheVoteAndARestart(t *testing.T) {
 		t.Errorf("%s at %d remains", got, height)
 	}
 }
+
+// A claim waits for the repayment that it depends on. Then the price of bitcoin becomes stale or suspect.
+func TestUnreliablePriceDoesNotReleaseAWaitingClaim(t *testing.T) {
+	for _, c := range []struct{ repaid, outage, jump bool }{{}, {repaid: true}, {repaid: true, outage: true}, {repaid: true, jump: true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			m := newUnfinalMarket(t)
+			u := m.bitcoinBorrower()
+			m.Funded("sol", 990)
+			m.Send(u, "sol", 150) // The supply cap suspends it.
+			m.Run(5 * MarketMinute)
+			var f ledger.InflowFact
+			if c.repaid {
+				f = m.arrives(u, ledger.PurposeRepay, 0.2)
+			}
+			for price := 105_000.0; price <= 165_000; price += 5_000 {
+				m.Price["btc"] = price
+				m.Run(MarketMinute / 2)
+			}
+			m.Run(4 * MarketMinute)
+			code := m.Request(u, m.claimOf("sol"))
+			if !c.repaid {
+				if code != ledger.InsufficientBalance {
+					t.Fatalf("without the repayment, the loan should have taken the SOL: %s", code)
+				}
+				return
+			}
+			m.Ok(code)
+			claim := m.State.NextOutflow - 1
+			m.Run(MarketMinute)
+			if o := At(&m.State.Outflows, claim); o.State != ledger.Queued || !m.State.AwaitsFinality(o) {
+				t.Fatalf("the scenario needs a waiting claim: %s", o.State)
+			}
+			if c.outage {
+				m.Price["btc"] = 0
+			}
+			if c.jump { // The price becomes suspect by moving against the borrower.
+				m.Price["btc"] = 175_000
+			}
+			m.Run(17 * MarketMinute)
+			if _, unfinal, _ := m.State.UnfinalCredit(u.ID); unfinal.IsZero() {
+				t.Fatal("the repayment is final")
+			}
+			state := m.StateOf(claim)
+			m.Attest(ledger.KindReversed, ledger.ReversedFact{ID: f.ID, Block: f.Block})
+			m.Price["btc"] = 165_000
+			m.Run(10 * MarketMinute)
+			if state != ledger.Queued {
+				t.Errorf("the claim is %s before the repayment is final; after the reversal the account owes $%.0f against $%.0f", state,
+					m.Coins("btc", LendingOf(m.State).Owed(u.ID, "btc"))*m.Price["btc"], m.Has(u, unfinalUSDC)+m.Has(u, "sol")*m.Price["sol"])
+			}
+		})
+	}
+}

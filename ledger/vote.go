@@ -279,7 +279,7 @@ func (x *execution) effect(key string) {
 		x.decide(key, DecidedVetoed, OK)
 		return
 	}
-	if x.s.waitsAgain(key) {
+	if x.waitsAgain(key) {
 		return
 	}
 	var left []Change

@@ -78,16 +78,19 @@ func (x *execution) supersede(later Ballot) {
 }
 
 // waitsAgain gives a due ballot a new delay if it now needs a longer one than it had, and reports whether it did. An
-// earlier raise turns its own correction into a cut, for example. Borrowers get the whole notice of that cut.
-func (s *State) waitsAgain(key string) bool {
+// earlier raise turns its own correction into a cut, for example. Borrowers get the whole notice of that cut. Like
+// every ballot that is due and valid, it ends the earlier changes of its parameters.
+func (x *execution) waitsAgain(key string) bool {
+	s := x.s
 	b := s.Ballots.at(key)
 	if !s.Has(core.LastVoteWins) || b.Proposal.Kind != ProposeSet {
 		return false
 	}
 	delay := s.Terms(Proposal{Kind: ProposeSet, Changes: b.Left}).DelayMillis
-	if delay <= b.Delay {
+	if delay <= b.Delay || !s.stillValid(b) {
 		return false
 	}
+	x.supersede(b)
 	b.Due = s.Millis + delay
 	b.Delay = b.Due - b.Passed
 	s.Ballots.put(key, b)

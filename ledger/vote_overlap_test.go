@@ -516,3 +516,35 @@ func TestSecondCorrectionKeepsTheOtherChangesOfARaise(t *testing.T) {
 		}
 	}
 }
+
+// Members revoke a cut of the threshold, and correct a raise of the LTV limit in the same proposal.
+func TestProposalThatWaitsAgainEndsAnEarlierCut(t *testing.T) {
+	c := expiringCluster(t, 6)
+	c.Carried(SetProposal("btc", "lt", "6000"))
+	c.Tick(4*voteDay + voteDay/2)
+	c.Carried(SetProposal("btc", "ltv", "4500"))
+	c.Tick(voteDay / 4)
+	last := SetProposal("btc", "lt", "8100")
+	last.Changes = append(last.Changes, Change{Pool: "btc", Name: "ltv", Value: "4200"})
+	c.Carried(last)
+	announced := c.State.ThresholdCuts()
+	if lowest := finishBallots(c); lowest < 8000 {
+		t.Errorf("the last proposal was due before the first step, and the announced cuts were %v, but the threshold fell to %d:%s", announced, lowest, decisions(c))
+	}
+}
+
+// A correction has become a cut, and is invalid. It must not wait again, or it would end an earlier cut.
+func TestInvalidProposalDoesNotWaitAgain(t *testing.T) {
+	c := expiringCluster(t, 6)
+	c.Carried(SetProposal("btc", "lt", "6000"))
+	c.Tick(4*voteDay + voteDay/2)
+	c.Carried(SetProposal("btc", "ltv", "4500"))
+	c.Tick(voteDay / 4)
+	last := SetProposal("btc", "cap_hour", "500000000")
+	last.Changes = append(last.Changes, Change{Pool: "btc", Name: "lt", Value: "8100"}, Change{Pool: "btc", Name: "ltv", Value: "4200"})
+	c.Carried(last)
+	c.Carried(SetProposal("btc", "cap_day", "100000000")) // It is below that hourly cap.
+	if finishBallots(c); bitcoinParams(c).LT != 6000 {
+		t.Errorf("the threshold is %d:%s", bitcoinParams(c).LT, decisions(c))
+	}
+}

@@ -64,7 +64,7 @@ func (s *State) WithoutUnfinal(id core.AccountID) (a accounts.Account, owes bool
 // It does if it includes those coins, or if the account would fail its checks after their reversal.
 //
 // claim means that it came from the suspended balance. That secures no new debt, but it rescues an unhealthy loan. Only the
-// health factor therefore counts, at the prices of a liquidation, however old they are.
+// health factor therefore counts, at the last prices, however old they are.
 func (s *State) DependsOnUnfinal(id core.AccountID, pool string, claim bool) bool {
 	if !s.Has(core.FinalPayouts) {
 		return false
@@ -82,7 +82,7 @@ func (s *State) DependsOnUnfinal(id core.AccountID, pool string, claim bool) boo
 	case !reversed.Indebted():
 		return false
 	case claim:
-		h, code := s.WeighAccount(reversed, Generous)
+		h, code := s.WeighAccount(reversed, AsClosed)
 		return code != core.OK || !h.Healthy()
 	case !owes && !reversed.Position(u.Pool).Supply.Less(s.Collateral(now, at)):
 		return false // The gates have not counted that credit.
