@@ -300,7 +300,7 @@ func (v view) capsLeft() []client.CapLeft {
 			if !x.capacity.IsZero() {
 				out = append(out, client.CapLeft{
 					Asset: a.ID, Window: x.window, Capacity: x.capacity.String(),
-					Left: minus(x.capacity, minus(x.drawn, b.Surplus.Total())).String(), Surplus: unlessZero(minus(b.Surplus.Total(), x.drawn)),
+					Left: minus(x.capacity, minus(x.drawn, b.Surplus.Total())).String(), RecentInflow: unlessZero(minus(b.Surplus.Total(), x.drawn)),
 				})
 			}
 		}

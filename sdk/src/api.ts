@@ -1643,7 +1643,7 @@ export interface components {
             /** @description The amount that can still be paid out within the window, in base units. */
             left: string;
             /** @description Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on. */
-            surplus?: string;
+            recentInflow?: string;
             /**
              * @description The period over which the capacity refills evenly.
              * @enum {string}

@@ -300,7 +300,8 @@ type CapLeft struct {
 	Capacity string `json:"capacity"`
 	Left     string `json:"left"`
 
-	Surplus string `json:"surplus,omitempty" doc:"Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on."`
+	// The name is not "surplus", by which released SDKs recognize an escrow and its amounts in satoshis.
+	RecentInflow string `json:"recentInflow,omitempty" doc:"Recent deposits and repayments that can leave in addition to left, in base units. From protocol version 6 on."`
 }
 
 // LocalStatus is the status that only the node itself knows.

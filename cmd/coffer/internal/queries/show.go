@@ -336,8 +336,8 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	}
 	for _, x := range st.Caps {
 		text := fmt.Sprintf("%s left of %s per %s", amount(x.Asset, x.Left), amount(x.Asset, x.Capacity), x.Window)
-		if x.Surplus != "" {
-			text += ", plus " + amount(x.Asset, x.Surplus) + " of recent inflow"
+		if x.RecentInflow != "" {
+			text += ", plus " + amount(x.Asset, x.RecentInflow) + " of recent inflow"
 		}
 		p.Row("outflow cap "+x.Asset, text)
 	}
