@@ -305,7 +305,7 @@ func (f *Fake) mine(full bool) {
 	for progress := full; progress; {
 		progress = false
 		f.waiting = slices.DeleteFunc(f.waiting, func(t *transaction) bool {
-			if f.now.executable(t) != nil || !t.foreign && f.price(t) < f.floor || !f.coversData(t) {
+			if f.now.executable(t) != nil || !t.foreign && f.price(t) < f.floor || !f.coversFee(t) || !f.coversData(t) {
 				return false
 			}
 			f.chargeData(t)
@@ -423,9 +423,7 @@ func (s *books) move(f *Fake, t *transaction) {
 		}
 	}
 	if f.accounts && !t.foreign {
-		if !s.take(t.body.From, f.native, t.fee) {
-			s.balances[t.body.From+"/"+f.native] = fixed.Int{} // spent by a sequence before: the fee is what was left
-		}
+		s.take(t.body.From, f.native, t.fee)
 	}
 	if t.failed || t.silent {
 		return
@@ -468,7 +466,7 @@ func (f *Fake) accept(t *transaction) error {
 	if errors.Is(f.now.executable(t), errConsumed) {
 		return chains.ErrAnchorSpent
 	}
-	if f.accounts && f.now.balances[t.body.From+"/"+f.native].Less(t.fee) {
+	if !f.coversFee(t) {
 		return fmt.Errorf("%w: sender cannot pay the fee", chains.ErrRefused)
 	}
 	if !f.coversData(t) {
@@ -487,6 +485,12 @@ func (f *Fake) accept(t *transaction) error {
 	}
 	f.waiting = append(slices.DeleteFunc(f.waiting, conflict), t)
 	return nil
+}
+
+// coversFee reports whether a transaction's sender can pay its fee now. A reorganization or an earlier
+// transaction can take the funds of one that was accepted, which then waits.
+func (f *Fake) coversFee(t *transaction) bool {
+	return !f.accounts || t.foreign || !f.now.balances[t.body.From+"/"+f.native].Less(t.fee)
 }
 
 // balanced reports whether t's inputs hold its outputs and its fee.

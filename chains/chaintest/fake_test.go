@@ -224,6 +224,26 @@ func TestFakeKeepsChainRules(t *testing.T) {
 	}
 }
 
+// A reorganization takes back the gas of a transaction that waits. It must not be mined before the gas arrives again.
+func TestFakeMinesNothingWithoutItsFee(t *testing.T) {
+	w := accountsWorld()
+	b := w.Batch(t)
+	_, raw := chaintest.Signed(t, w, b.Anchor.Attempts[0], b.Key)
+	if err := w.Broadcast(t.Context(), raw.Bytes); err != nil {
+		t.Fatal(err)
+	}
+	from := b.Anchor.Attempts[0].Ethereum.From
+	gas := w.Balance(from, "eth")
+	w.Fake.Reorg(int(w.Height()))
+	if w.Fake.Mine(1); len(w.Fees()) != 0 {
+		t.Fatal("a sender without ether has paid a fee")
+	}
+	w.Fake.Deposit(from, "eth", gas)
+	if w.Fake.Mine(1); len(w.Fees()) != 1 {
+		t.Error("the transaction was not mined after its gas had arrived")
+	}
+}
+
 // A spend of a coin, or of a sequence, that no open batch has: alarm.
 func TestForeignWithoutBatch(t *testing.T) {
 	for _, w := range []*fakeWorld{coinsWorld(), accountsWorld()} {
