@@ -17,12 +17,13 @@ import (
 )
 
 // ScaleBench measures how the cost of a cluster grows with its accounts, its open payouts and its committee. Each
-// element of Accounts, Withdrawals and Committees is one measurement on a network of its own.
+// element of Accounts, Withdrawals, Solana and Committees is one measurement on a network of its own.
 type ScaleBench struct {
 	Accounts    []int         // numbers of funded accounts
 	Transfers   int           // finished transfers per generated account, already archived
 	Probe       time.Duration // for how long the API's latency is measured
 	Withdrawals []int         // numbers of simultaneous withdrawals
+	Solana      []int         // numbers of simultaneous withdrawals of SOL alone
 	Committees  []Committee
 	Delay       time.Duration // between the members of a committee, in each direction
 
@@ -53,6 +54,7 @@ type ScaleFigures struct {
 
 	Accounts    []AccountFigures    `json:"accounts"`
 	Withdrawals []WithdrawalFigures `json:"withdrawals"`
+	Solana      []SolanaFigures     `json:"solana"`
 	Committees  []CommitteeFigures  `json:"committees"`
 }
 
@@ -72,7 +74,7 @@ func (b ScaleBench) Check() error {
 			return fmt.Errorf("the number of accounts is %d, but it must be between 1 and %d", n, maxScaleAccounts)
 		}
 	}
-	for _, n := range b.Withdrawals {
+	for _, n := range slices.Concat(b.Withdrawals, b.Solana) {
 		if n < len(withdrawalMix) || n > maxScaleWithdrawals {
 			return fmt.Errorf("the number of withdrawals is %d, but it must be between %d and %d", n, len(withdrawalMix), maxScaleWithdrawals)
 		}
@@ -101,7 +103,7 @@ type scaleRun struct {
 	ScaleBench
 	start      StartScaleNetwork
 	figures    ScaleFigures
-	signatures *signatureCosts // nil until they are needed
+	signatures map[int]*signatureCosts // by the number of signers
 }
 
 // Run continues after a measurement has failed, and records the failure in the figures. The directory of a failed
@@ -128,12 +130,13 @@ func (b ScaleBench) Run(ctx context.Context, start StartScaleNetwork) (_ ScaleFi
 	}
 	defer unlock()
 
-	r := &scaleRun{ScaleBench: b, start: start, figures: ScaleFigures{
+	r := &scaleRun{ScaleBench: b, start: start, signatures: map[int]*signatureCosts{}, figures: ScaleFigures{
 		Cores: runtime.NumCPU(), Failures: []string{}, MissedGoals: []string{},
 	}}
 	f := &r.figures
 	f.Accounts = measureEach(ctx, r, "accounts", b.Accounts, r.measureAccounts)
 	f.Withdrawals = measureEach(ctx, r, "withdrawals", b.Withdrawals, r.measureWithdrawals)
+	f.Solana = measureEach(ctx, r, "solana", b.Solana, r.measureSolana)
 	f.Committees = measureEach(ctx, r, "committee", b.Committees, r.measureCommittee)
 	for _, w := range f.Withdrawals {
 		f.MissedGoals = append(f.MissedGoals, w.missedGoals()...)

@@ -25,6 +25,12 @@ type CommitteeFigures struct {
 	BitcoinPayoutSeconds  float64 `json:"bitcoin_payout_seconds"`  // signed with FROST
 	EthereumPayoutSeconds float64 `json:"ethereum_payout_seconds"` // signed with ECDSA
 
+	// EthereumRatio divides EthereumPayoutSeconds by the time that the signature alone needs on all cores.
+	EthereumRatio float64 `json:"ethereum_ratio"`
+	// The sessions of the Ethereum payout count once for each member, so a single one gives M signed sessions.
+	SignedSessions int `json:"signed_sessions"`
+	FailedSessions int `json:"failed_sessions"`
+
 	// RefreshSeconds counts from the proposal until every member is in the new epoch. It includes the generation of
 	// each member's pre-parameters.
 	RefreshSeconds float64 `json:"refresh_seconds"`
@@ -38,6 +44,10 @@ const (
 
 func (r *scaleRun) measureCommittee(ctx context.Context, dir string, c Committee) (CommitteeFigures, error) {
 	f := CommitteeFigures{Committee: c, DelayMillis: r.Delay.Milliseconds(), Chains: len(coinsOf(c))}
+	signatures, err := r.signatureCosts(ctx, c.M)
+	if err != nil {
+		return f, err
+	}
 	if err := r.copyPrepared(ctx, dir, c); err != nil {
 		return f, err
 	}
@@ -61,6 +71,7 @@ func (r *scaleRun) measureCommittee(ctx context.Context, dir string, c Committee
 	if err != nil {
 		return f, err
 	}
+	f.EthereumRatio = f.EthereumPayoutSeconds / (signatures.ecdsa / float64(min(r.figures.Cores, c.M)))
 	if err := r.step("Refreshing the key shares", func() error { return n.timeRefresh(ctx, &f) }); err != nil {
 		return f, err
 	}
@@ -105,27 +116,36 @@ func delayLinks(dir string, oneWay time.Duration) (closeLinks func(), err error)
 	return closeLinks, nil
 }
 
-func (n *scaleNet) timePayouts(ctx context.Context, f *CommitteeFigures) (payouts []uint64, err error) {
-	u := n.user(depositor, 0)
-	for _, p := range []struct {
-		coin    coin
-		units   string
-		seconds *float64
-	}{
-		{bitcoinCoin, standardBitcoinPayout, &f.BitcoinPayoutSeconds},
-		{etherCoin, etherCoin.withdrawal, &f.EthereumPayoutSeconds},
-	} {
-		began := time.Now()
-		id, err := u.withdraw(ctx, p.coin, p.units)
-		if err != nil {
-			return nil, err
-		}
-		if _, err := n.awaitPayout(ctx, u.api, id, isSent); err != nil {
-			return nil, err
-		}
-		*p.seconds, payouts = time.Since(began).Seconds(), append(payouts, id)
+func (n *scaleNet) timePayouts(ctx context.Context, f *CommitteeFigures) ([]uint64, error) {
+	bitcoin, _, err := n.timePayout(ctx, bitcoinCoin, standardBitcoinPayout, &f.BitcoinPayoutSeconds)
+	if err != nil {
+		return nil, err
 	}
-	return payouts, nil
+	ether, sessions, err := n.timePayout(ctx, etherCoin, etherCoin.withdrawal, &f.EthereumPayoutSeconds)
+	f.SignedSessions, f.FailedSessions = sessions.signed, sessions.failed
+	return []uint64{bitcoin, ether}, err
+}
+
+// timePayout has the depositor withdraw, and sets seconds to the time until a chain node has the transaction. It
+// returns the payout's ID once it is final, with the sessions that have ended meanwhile.
+func (n *scaleNet) timePayout(ctx context.Context, c coin, units string, seconds *float64) (id uint64, sessions counters, err error) {
+	before, err := n.readCounters(ctx)
+	if err != nil {
+		return 0, sessions, err
+	}
+	u, began := n.user(depositor, 0), time.Now()
+	if id, err = u.withdraw(ctx, c, units); err != nil {
+		return 0, sessions, err
+	}
+	if _, err := n.awaitPayout(ctx, u.api, id, isSent); err != nil {
+		return 0, sessions, err
+	}
+	*seconds = time.Since(began).Seconds()
+	if _, err := n.awaitPayout(ctx, u.api, id, isPaid); err != nil {
+		return 0, sessions, err
+	}
+	after, err := n.readCounters(ctx)
+	return id, counters{signed: after.signed - before.signed, failed: after.failed - before.failed}, err
 }
 
 // timeRequests posts one request for each of several new accounts. A single account would measure how long a member

@@ -114,28 +114,20 @@ func (r *scaleRun) prepare(ctx context.Context, dir string, c Committee) error {
 
 // deposit opens a depositor's account, supplies each coin, and waits until the deposits are final and swept.
 func (n *scaleNet) deposit(ctx context.Context, u *benchUser, coins []coin) error {
-	cluster, err := n.Nodes[0].Client.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	pin, err := client.NewPin(cluster)
-	if err != nil {
-		return err
-	}
 	if _, err := u.api.Open(ctx, u.signer); err != nil {
 		return fmt.Errorf("open the depositor's account: %w", err)
 	}
 	for _, c := range coins {
-		at, err := pin.Derive(accountHex(u.account), c.chain, client.Supply)
+		to, err := n.supplyAddress(ctx, u, c)
 		if err != nil {
 			return err
 		}
-		if err := n.Faucet(ctx, c.symbol, at.Pay(), c.deposit); err != nil {
+		if err := n.Faucet(ctx, c.symbol, to, c.deposit); err != nil {
 			return err
 		}
 	}
 	pending := func(p client.Position) bool { return p.Supplied == "0" || p.Collateral != p.Supplied }
-	err = n.await(ctx, func() bool {
+	err := n.await(ctx, func() bool {
 		a, err := u.api.Account(ctx, accountHex(u.account))
 		return err == nil && len(slices.DeleteFunc(a.Health.Positions, pending)) == len(coins)
 	})
@@ -150,6 +142,23 @@ func (n *scaleNet) deposit(ctx context.Context, u *benchUser, coins []coin) erro
 		}
 		return true
 	})
+}
+
+// supplyAddress returns the address at which a user supplies a coin.
+func (n *scaleNet) supplyAddress(ctx context.Context, u *benchUser, c coin) (string, error) {
+	cluster, err := n.Nodes[0].Client.Cluster(ctx)
+	if err != nil {
+		return "", err
+	}
+	pin, err := client.NewPin(cluster)
+	if err != nil {
+		return "", err
+	}
+	at, err := pin.Derive(accountHex(u.account), c.chain, client.Supply)
+	if err != nil {
+		return "", err
+	}
+	return at.Pay(), nil
 }
 
 // copyPrivate copies the directories and regular files below from, for the current user alone.

@@ -52,6 +52,12 @@ func (f WithdrawalFigures) cells() []cell {
 	)
 }
 
+func (f SolanaFigures) cells() []cell {
+	cells := f.Burst.cells()
+	cells[0].label = "SOLANA WITHDRAWALS AT ONCE"
+	return append(cells, cellf("a deposit is credited (median)", "%.1f s", f.CreditSeconds))
+}
+
 func (f CommitteeFigures) cells() []cell {
 	return []cell{
 		cellf("COMMITTEE", "%s", f.Committee),
@@ -60,6 +66,8 @@ func (f CommitteeFigures) cells() []cell {
 		latencyCell("signed request", f.Requests),
 		cellf("Bitcoin payout is sent (FROST)", "%.1f s", f.BitcoinPayoutSeconds),
 		cellf("Ethereum payout is sent (ECDSA)", "%.1f s", f.EthereumPayoutSeconds),
+		cellf("  relative to its signature alone on these cores", "%.2f", f.EthereumRatio),
+		cellf("  sessions of all members, signed / failed", "%d / %d", f.SignedSessions, f.FailedSessions),
 		cellf("key refresh", "%.0f s", f.RefreshSeconds),
 	}
 }
@@ -84,7 +92,7 @@ func printColumns[C column](w io.Writer, columns []C) error {
 
 func (f ScaleFigures) print(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "Summary. All members and chain nodes shared %d cores.\n\n", f.Cores)
-	err = errors.Join(err, printColumns(w, f.Accounts), printColumns(w, f.Withdrawals), printColumns(w, f.Committees))
+	err = errors.Join(err, printColumns(w, f.Accounts), printColumns(w, f.Withdrawals), printColumns(w, f.Solana), printColumns(w, f.Committees))
 	for _, goal := range f.MissedGoals {
 		_, failed := fmt.Fprintln(w, "Missed goal at "+goal+".")
 		err = errors.Join(err, failed)

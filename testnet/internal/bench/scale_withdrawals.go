@@ -41,9 +41,8 @@ type ChainPayouts struct {
 	SignatureCPU float64 `json:"signature_cpu_seconds"` // of one signature by all of its signers
 }
 
-// withdrawalMix assigns the withdrawals to chains in turn. It gives few to the two slow chains, so that 1,000 take
-// about four minutes. An ECDSA signature for Ethereum takes seconds of processor time. On Solana, 16 payouts can be
-// open at once, and each stays open for a minute, until its blockhash has expired.
+// withdrawalMix assigns the withdrawals to chains in turn. It gives few to Ethereum, whose ECDSA signatures take
+// seconds of processor time each. Keep it unchanged, so that the figures of different releases are comparable.
 var withdrawalMix = slices.Concat(
 	[]coin{etherCoin, solanaCoin, etherCoin, icpCoin}, slices.Repeat([]coin{bitcoinCoin, icpCoin}, 8),
 )
@@ -66,24 +65,27 @@ func (f WithdrawalFigures) missedGoals() (missed []string) {
 }
 
 func (r *scaleRun) measureWithdrawals(ctx context.Context, dir string, count int) (WithdrawalFigures, error) {
+	return r.measureBurst(ctx, dir, count, withdrawalMix, func(*scaleNet) error { return nil })
+}
+
+// measureBurst starts a network, calls first, and then requests count withdrawals of the coins of mix in turn.
+func (r *scaleRun) measureBurst(ctx context.Context, dir string, count int, mix []coin, first func(*scaleNet) error) (WithdrawalFigures, error) {
 	f := WithdrawalFigures{Withdrawals: count}
-	if r.signatures == nil { // No network runs now, so nothing competes with the signatures.
-		err := r.step("Measuring signatures alone", func() (err error) {
-			r.signatures, err = measureSignatures(ctx, usualCommittee.M)
-			return err
-		})
-		if err != nil {
-			return f, err
-		}
+	signatures, err := r.signatureCosts(ctx, usualCommittee.M)
+	if err != nil {
+		return f, err
 	}
 	n, err := r.startGenerated(ctx, dir, count)
 	if err != nil {
 		return f, err
 	}
 	defer n.Stop()
+	if err := first(n); err != nil {
+		return f, err
+	}
 	var payouts []uint64
 	err = r.step(fmt.Sprintf("Paying %d withdrawals", count), func() (err error) {
-		payouts, err = n.withdrawAll(ctx, &f)
+		payouts, err = n.withdrawAll(ctx, mix, &f)
 		return err
 	})
 	if err != nil {
@@ -91,7 +93,7 @@ func (r *scaleRun) measureWithdrawals(ctx context.Context, dir string, count int
 	}
 	for i := range f.Chains {
 		c := &f.Chains[i]
-		c.SignatureCPU = r.signatures.on(c.Chain)
+		c.SignatureCPU = signatures.on(c.Chain)
 		f.SignaturesCPU += float64(c.Transactions) * c.SignatureCPU
 	}
 	f.CPURatio = f.MembersCPU / f.SignaturesCPU
@@ -107,10 +109,10 @@ type withdrawal struct {
 }
 
 // withdrawAll has each generated user withdraw once, and returns the IDs of the payouts when all are final.
-func (n *scaleNet) withdrawAll(ctx context.Context, f *WithdrawalFigures) (payouts []uint64, err error) {
+func (n *scaleNet) withdrawAll(ctx context.Context, mix []coin, f *WithdrawalFigures) (payouts []uint64, err error) {
 	all := make([]*withdrawal, f.Withdrawals)
 	for i := range all {
-		all[i] = &withdrawal{user: n.user(depositor+1+i, i), coin: withdrawalMix[i%len(withdrawalMix)]}
+		all[i] = &withdrawal{user: n.user(depositor+1+i, i), coin: mix[i%len(mix)]}
 	}
 	err = forEach(ctx, all, func(ctx context.Context, w *withdrawal) (err error) {
 		w.request, err = w.user.signWithdrawal(ctx, w.coin, w.coin.withdrawal)
@@ -159,7 +161,9 @@ func forEach(ctx context.Context, all []*withdrawal, do func(context.Context, *w
 
 // awaitChains waits until all payouts are final. It polls one payout of each chain at a time.
 func (n *scaleNet) awaitChains(ctx context.Context, all []*withdrawal, began time.Time) ([]ChainPayouts, error) {
-	coins := coinsOf(usualCommittee)
+	coins := slices.DeleteFunc(coinsOf(usualCommittee), func(c coin) bool {
+		return !slices.ContainsFunc(all, func(w *withdrawal) bool { return w.coin == c })
+	})
 	chains := make([]ChainPayouts, len(coins))
 	work, ctx := errgroup.WithContext(ctx)
 	for i, c := range coins {
@@ -211,6 +215,18 @@ func (c *signatureCosts) on(chain string) float64 {
 		return c.bip340
 	}
 	return c.ed25519
+}
+
+// signatureCosts measures the signatures of m signers once. Call it while no network competes for the processors.
+func (r *scaleRun) signatureCosts(ctx context.Context, m int) (*signatureCosts, error) {
+	if known := r.signatures[m]; known != nil {
+		return known, nil
+	}
+	err := r.step("Measuring signatures alone", func() (err error) {
+		r.signatures[m], err = measureSignatures(ctx, m)
+		return err
+	})
+	return r.signatures[m], err
 }
 
 // measureSignatures has m signers make signatures in this process, without a ledger and without child processes.
