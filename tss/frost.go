@@ -148,7 +148,7 @@ func frostJob(k *keystore.KeyShare, cluster [32]byte, parties []PartyID) (j fros
 	if err != nil {
 		return j, secret, fmt.Errorf("%w: %s: %w", ErrNoKeyShare, k.ID, err)
 	}
-	defer wipeInts(d.Xi)
+	defer clear(d.Xi[:])
 	j.Pub = k.Pub
 	for _, party := range parties {
 		at := slices.Index(k.Parties, [32]byte(party))
@@ -159,8 +159,7 @@ func frostJob(k *keystore.KeyShare, cluster [32]byte, parties []PartyID) (j fros
 		d.Ks[at].FillBytes(s.X[:])
 		j.Signers = append(j.Signers, s)
 	}
-	d.Xi.FillBytes(secret[:])
-	return j, secret, nil
+	return j, *d.Xi, nil
 }
 
 // caught turns a panic into an error, so that a bug here ends the session and not the node.

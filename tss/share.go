@@ -24,7 +24,7 @@ var errShare = errors.New("key share does not decode")
 // Ed25519 points on the default curve.
 func decodeECDSA(k *keystore.KeyShare, cluster [32]byte) (*ecdsakeygen.LocalPartySaveData, error) {
 	d := new(ecdsakeygen.LocalPartySaveData)
-	if json.Unmarshal(k.Secret, d) != nil {
+	if json.Unmarshal(k.Secret, d) != nil || d.Xi == nil {
 		return nil, errShare
 	}
 	n := len(k.Parties)
@@ -37,20 +37,21 @@ func decodeECDSA(k *keystore.KeyShare, cluster [32]byte) (*ecdsakeygen.LocalPart
 			return nil, errShare
 		}
 	}
-	return d, checkShare(k, cluster, d.Ks, d.BigXj, d.ECDSAPub, d.Xi, d.ShareID)
+	return d, checkShare(k, cluster, d.Ks, d.BigXj, d.ECDSAPub, d.ShareID)
 }
 
 func decodeEdDSA(k *keystore.KeyShare, cluster [32]byte) (*eddsakeygen.LocalPartySaveData, error) {
 	d := new(eddsakeygen.LocalPartySaveData)
-	if json.Unmarshal(k.Secret, d) != nil {
+	if json.Unmarshal(k.Secret, d) != nil || d.Xi == nil {
 		return nil, errShare
 	}
-	return d, checkShare(k, cluster, d.Ks, d.BigXj, d.EDDSAPub, d.Xi, d.ShareID)
+	return d, checkShare(k, cluster, d.Ks, d.BigXj, d.EDDSAPub, d.ShareID)
 }
 
 // points is what the shares of both curves have in common.
 type points struct {
-	Xi, ShareID        *big.Int
+	Xi                 *secretScalar
+	ShareID            *big.Int
 	Ks                 []*big.Int
 	BigXj              []*crypto.ECPoint
 	ECDSAPub, EDDSAPub *crypto.ECPoint // one of them
@@ -58,10 +59,34 @@ type points struct {
 
 func decodePoints(k *keystore.KeyShare, cluster [32]byte) (*points, error) {
 	d := new(points)
-	if json.Unmarshal(k.Secret, d) != nil {
+	if json.Unmarshal(k.Secret, d) != nil || d.Xi == nil {
 		return nil, errShare
 	}
-	return d, checkShare(k, cluster, d.Ks, d.BigXj, cmp.Or(d.ECDSAPub, d.EDDSAPub), d.Xi, d.ShareID)
+	return d, checkShare(k, cluster, d.Ks, d.BigXj, cmp.Or(d.ECDSAPub, d.EDDSAPub), d.ShareID)
+}
+
+// secretScalar is a big-endian secret that tss-lib has stored as a decimal number.
+type secretScalar [32]byte
+
+// UnmarshalJSON avoids math/big, whose running time depends on the value. Its own time depends only on the number of
+// digits.
+func (s *secretScalar) UnmarshalJSON(digits []byte) error {
+	clear(s[:])
+	var invalid uint32
+	for _, c := range digits {
+		carry := uint32(c - '0')
+		invalid |= (9 - carry) >> 31
+		for i := len(s) - 1; i >= 0; i-- {
+			carry += 10 * uint32(s[i])
+			s[i], carry = byte(carry), carry>>8
+		}
+		invalid |= carry
+	}
+	if invalid != 0 {
+		clear(s[:])
+		return errShare
+	}
+	return nil
 }
 
 // wipeECDSA overwrites the secrets of a decoded share in memory.
@@ -91,10 +116,10 @@ func hasNil(xs []*big.Int) bool {
 
 // checkShare compares what every session relies on: holders, party keys and
 // public key.
-func checkShare(k *keystore.KeyShare, cluster [32]byte, ks []*big.Int, bigXj []*crypto.ECPoint, pub *crypto.ECPoint, xi, id *big.Int) error {
+func checkShare(k *keystore.KeyShare, cluster [32]byte, ks []*big.Int, bigXj []*crypto.ECPoint, pub *crypto.ECPoint, id *big.Int) error {
 	curve := Curve(k.Curve)
 	order := curveOrder(curve)
-	if order == nil || xi == nil || id == nil || pub == nil || len(ks) != len(k.Parties) || len(bigXj) != len(k.Parties) || hasNil(ks) {
+	if order == nil || id == nil || pub == nil || len(ks) != len(k.Parties) || len(bigXj) != len(k.Parties) || hasNil(ks) {
 		return errShare
 	}
 	for i, p := range k.Parties {

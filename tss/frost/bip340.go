@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/btcsuite/btcd/btcec/v2/schnorr"
+	constanttime "github.com/bytemare/secp256k1"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
 )
 
@@ -103,16 +104,27 @@ func (bip340) Nonces(j Job, me int, share, seed [32]byte, session []byte) (*Nonc
 		h := tagged("BIP0445/nonce", mask[:], in, []byte{byte(i)})
 		var k scalar
 		k.SetBytes(&h)
-		if k.IsZero() {
-			return nil, Commitment{}, errors.New("a nonce is zero")
-		}
-		secp256k1.ScalarBaseMultNonConst(&k, &points[i])
-		points[i].ToAffine()
-		*to = k.Bytes()
-		told = append(told, encode(&points[i])...)
+		k.PutBytes(to)
 		k.Zero()
+		clear(h[:])
+		if points[i], err = commitTo(to); err != nil {
+			return nil, Commitment{}, err
+		}
+		told = append(told, encode(&points[i])...)
 	}
 	return n, Commitment{told, points}, nil
+}
+
+// commitTo multiplies the generator by a secret nonce in constant time, and returns the affine point. The point
+// arithmetic of dcrd runs in variable time, so this file gives it only public values. Its scalar arithmetic, which
+// combines the nonces with the share, runs in constant time, except for the inversion of public values.
+func commitTo(nonce *[32]byte) (point, error) {
+	k := constanttime.NewScalar()
+	defer k.Zero()
+	if k.Decode(nonce[:]) != nil || k.IsZero() {
+		return point{}, errors.New("a nonce is zero or not a scalar")
+	}
+	return parse(constanttime.Base().Multiply(k).Encode())
 }
 
 type bipSession struct {
