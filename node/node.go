@@ -175,7 +175,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	failures.Register(n.reg)
 	n.tss, err = tss.New(tss.Config{
 		Identity: n.key, Cluster: n.app.state.Cluster, Keystore: n.keys, Log: n.log, Failures: failures,
-		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.OnJoin, JoinWait: time.Duration(tuned.JoinWait), SilenceMin: time.Duration(tuned.Silence),
+		Transport: sessionTransport(n.liar, n.peers), OnJoin: n.sessions.OnJoin, JoinWait: time.Duration(cfg.JoinWait), SilenceMin: time.Duration(cfg.Silence),
 		// In a second try every member has to make its pre-parameters first, some in
 		// 10 s and others in a minute where many share the cores.
 		KeygenJoinWait: 2 * time.Minute,

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coffer-network/coffer/internal/signtime"
 )
 
 func TestLaterSessionsExtendADeadlineUpToItsLimit(t *testing.T) {
@@ -124,5 +126,45 @@ func TestLaterTriesWaitLongerForTheirParties(t *testing.T) {
 		if got := s.limits(Request{Kind: Reshare, Try: try}, 1).Join; got != want {
 			t.Errorf("try %d waits %v, want %v", try, got, want)
 		}
+	}
+}
+
+func TestECDSATimeoutsGrowWithTheSigners(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		cfg     Config
+		kind    Kind
+		signers int
+		allowed time.Duration
+		want    signtime.Limits
+	}{
+		"two signers":       {Config{}, Sign, 2, 120 * s, signtime.Limits{Join: 7 * s / 10, Silence: 3 * s, Deadline: 30 * s, MaxDeadline: 120 * s}},
+		"three signers":     {Config{}, Sign, 3, 120 * s, signtime.Limits{Join: 7 * s / 10, Silence: 3 * s, Deadline: 30 * s, MaxDeadline: 120 * s}},
+		"seven signers":     {Config{}, Sign, 7, 120 * s, signtime.Limits{Join: 21 * s / 10, Silence: 9 * s, Deadline: 90 * s, MaxDeadline: 120 * s}},
+		"the attempt's 40%": {Config{}, Sign, 11, 120 * s, signtime.Limits{Join: 35 * s / 10, Silence: 15 * s, Deadline: 120 * s, MaxDeadline: 120 * s}},
+		"a longer attempt":  {Config{}, Sign, 11, 240 * s, signtime.Limits{Join: 35 * s / 10, Silence: 15 * s, Deadline: 150 * s, MaxDeadline: 240 * s}},
+		"explicit settings": {Config{JoinWait: s, SilenceMin: 3 * s}, Sign, 7, 120 * s, signtime.Limits{Join: s, Silence: 3 * s, Deadline: 90 * s, MaxDeadline: 120 * s}},
+		"a slow machine":    {Config{SilenceMin: 40 * s}, Sign, 7, 120 * s, signtime.Limits{Join: 21 * s / 10, Silence: 40 * s, Deadline: 120 * s, MaxDeadline: 480 * s}},
+		"FROST":             {Config{}, Frost, 7, 120 * s, signtime.Limits{Join: 7 * s / 10, Silence: 3 * s, Deadline: 10 * s}},
+	} {
+		r := Request{Kind: c.kind, Key: KeyID{Curve: Secp256k1}, Parties: make([]PartyID, c.signers), MaxDeadline: c.allowed}
+		if got := (&Signer{cfg: c.cfg}).limits(r, 1); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestTheGraceForTheLastRoundsGrowsWithTheSigners(t *testing.T) {
+	for signers, want := range map[int]time.Duration{3: 33 * time.Second, 7: 99 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r := Request{Kind: Sign, Key: KeyID{Curve: Secp256k1}, Parties: make([]PartyID, signers)}
+			x := &session{s: &Signer{}, r: r, backoff: 1, emitted: commitRound}
+			began := time.Now()
+			ctx, cancel := x.withDeadline(t.Context())
+			defer cancel()
+			if <-ctx.Done(); time.Since(began) != want {
+				t.Errorf("with %d signers, the session ended after %s, want %s", signers, time.Since(began), want)
+			}
+		})
 	}
 }

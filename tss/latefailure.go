@@ -70,7 +70,7 @@ func (x *session) committedLocked() bool { return x.r.SignsECDSA() && x.emitted 
 func (x *session) skipsQueue() bool { return x.r.SignsECDSA() && x.round >= commitRound-1 }
 
 // withDeadline returns a context that ends with errDeadline when the session's time is over. A session
-// that has sent its commitment gets SilenceMin more, with the back-off, so that mere load does not end it in round 8.
+// that has sent its commitment gets one silence more, with the back-off, so that mere load does not end it in round 8.
 func (x *session) withDeadline(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(parent)
 	first := x.limits().Deadline
@@ -89,7 +89,7 @@ func (x *session) withDeadline(parent context.Context) (context.Context, context
 		if committed {
 			select {
 			case <-ctx.Done():
-			case <-time.After(time.Duration(float64(x.s.cfg.SilenceMin) * x.backoff)):
+			case <-time.After(time.Duration(float64(x.s.idleLimits(x.r).Silence) * x.backoff)):
 			}
 		}
 		end(errDeadline)

@@ -12,9 +12,6 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// silencesPerDeadline lets one setting, SilenceMin, adapt ECDSA sessions to a slow machine.
-const silencesPerDeadline = 3
-
 // Sign joins the session and returns its signature, verified under the derived
 // key and stored in the keystore. Errors: ErrJoined, ErrBusy, ErrNoKeyShare,
 // ErrSetRefused, ErrClosed, keystore.ErrSessionExpired, *Blame, the context's; anything else is a
@@ -39,11 +36,8 @@ func (s *Signer) SignEach(ctx context.Context, r Request) ([]Signature, error) {
 		return nil, fmt.Errorf("sign: %w", err)
 	}
 	r = r.sorted()
-	if r.Deadline <= 0 {
-		r.Deadline = max(signtime.ECDSADeadline, silencesPerDeadline*s.cfg.SilenceMin)
-		if r.Key.Curve == Ed25519 || r.Kind == Frost {
-			r.Deadline = signtime.FROSTDeadline
-		}
+	if r.Deadline <= 0 && !r.SignsECDSA() { // ECDSA's default depends on the signers (idleLimits).
+		r.Deadline = signtime.FROSTDeadline
 	}
 	if s.refuses(r) {
 		return nil, fmt.Errorf("sign batch %d attempt %d input %d turn %d: %w", r.Batch, r.Attempt, r.Input, r.Turn, ErrSetRefused)

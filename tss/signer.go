@@ -53,6 +53,7 @@ type Config struct {
 	// Failures keeps count of late failures of ECDSA signing sessions; nil: they have no consequence.
 	Failures FailureLog
 
+	// For ECDSA, the defaults of JoinWait and SilenceMin grow with the number of signers.
 	JoinWait       time.Duration // 700 ms: all must have joined a signature
 	KeygenJoinWait time.Duration // 30 s: all n members, started by hand perhaps
 	SilenceMin     time.Duration // 3 s: least time a connected party may be mute
@@ -109,9 +110,7 @@ type earlyJoin struct {
 }
 
 const (
-	defaultJoinWait       = 700 * time.Millisecond
 	defaultKeygenJoinWait = 30 * time.Second
-	defaultSilenceMin     = 3 * time.Second
 	defaultMaxSessions    = 256
 	// defaultMaxChildren bounds memory: a child that signs holds about 20 MiB of
 	// its own.
@@ -135,14 +134,9 @@ func New(cfg Config) (*Signer, error) {
 	if cfg.Keystore == nil || cfg.Transport == nil {
 		return nil, errors.New("new signer: no keystore or no transport")
 	}
-	def := func(d *time.Duration, v time.Duration) {
-		if *d <= 0 {
-			*d = v
-		}
+	if cfg.KeygenJoinWait <= 0 {
+		cfg.KeygenJoinWait = defaultKeygenJoinWait
 	}
-	def(&cfg.JoinWait, defaultJoinWait)
-	def(&cfg.KeygenJoinWait, defaultKeygenJoinWait)
-	def(&cfg.SilenceMin, defaultSilenceMin)
 	if cfg.MaxSessions <= 0 {
 		cfg.MaxSessions = defaultMaxSessions
 	}

@@ -11,13 +11,27 @@ import (
 // the next. A party joins only when it has found its primes, which can take many minutes on a busy machine.
 const maxJoinDoublings = 2
 
-// limits returns the timeouts of a session under the present load.
-func (s *Signer) limits(r Request, backoff float64) signtime.Limits {
-	l := signtime.Limits{Join: s.cfg.JoinWait, Silence: s.cfg.SilenceMin, Deadline: r.Deadline}
+// idleLimits returns the timeouts of a session that runs alone and has no back-off.
+func (s *Signer) idleLimits(r Request) signtime.Limits {
+	settings := signtime.Settings{Join: max(0, s.cfg.JoinWait), Silence: max(0, s.cfg.SilenceMin)}
+	l := settings.Cheap()
+	if r.SignsECDSA() {
+		l = settings.ECDSA(len(r.Parties), r.MaxDeadline)
+	}
+	if r.Deadline <= 0 {
+		return l
+	}
+	l.Deadline = r.Deadline
 	// The deadline of a FROST session never grows, because it also limits how long the nonces can be used.
 	if r.Kind == Sign {
 		l.MaxDeadline = max(signtime.MaxLoad*r.Deadline, r.MaxDeadline)
 	}
+	return l
+}
+
+// limits returns the timeouts of a session under the present load.
+func (s *Signer) limits(r Request, backoff float64) signtime.Limits {
+	l := s.idleLimits(r)
 	if r.Kind.signs() {
 		s.mu.Lock()
 		l = l.Extend(len(s.sessions), backoff)
@@ -26,7 +40,7 @@ func (s *Signer) limits(r Request, backoff float64) signtime.Limits {
 		l.Join, l.Silence = s.cfg.KeygenJoinWait<<min(max(1, r.Try)-1, maxJoinDoublings), r.Deadline
 	}
 	if r.DeadlineIncludesJoin {
-		l.Join = min(l.Join, r.Deadline)
+		l.Join = min(l.Join, l.Deadline)
 	}
 	return l
 }

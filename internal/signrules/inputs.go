@@ -2,6 +2,7 @@ package signrules
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -34,6 +35,14 @@ func Inputs(v *ledger.State, chain chains.Chain, b ledger.Batch, a ledger.Attemp
 		return nil, nil, fmt.Errorf("check the transaction against the ledger: %w", err)
 	}
 	return u.Inputs, spends, nil
+}
+
+// NeedsECDSA reports whether an attempt may need an ECDSA signature. It is true of every test signature.
+func NeedsECDSA(a ledger.Attempt) bool {
+	if a.Bitcoin != nil {
+		return slices.ContainsFunc(a.Bitcoin.Inputs, func(in ledger.BitcoinIn) bool { return !in.Taproot })
+	}
+	return a.Numbered == nil && a.Escrow == nil
 }
 
 // KeyID returns the name by which package tss knows a key of the ledger.

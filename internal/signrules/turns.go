@@ -47,6 +47,9 @@ const (
 	// exploreEvery makes every third turn that a member starts disregard its suspicions, which a
 	// faulty member can steer by withholding a message from one honest party only.
 	exploreEvery = 3
+	// turnSpacing separates the members' starts of a further ECDSA turn. It exceeds the time that a call takes between
+	// continents, so that the later members join the first one's session instead of starting their own.
+	turnSpacing = 500 * time.Millisecond
 )
 
 // Call is a member's request to join a turn.
@@ -96,6 +99,9 @@ type Turns struct {
 	awaited map[uint64]ledger.MemberID // the running sessions that this member's next turn awaits; nil if none is due
 	failed  int                        // turns that this member started and that failed
 	elapsed time.Duration              // since this member began the task
+
+	startsAt time.Duration // the elapsed time at which its next turn may start; 0 if none is due
+	yielded  bool          // its next turn has already given way to the turns of other members
 }
 
 // signerSet is one committee of an attempt.
@@ -196,6 +202,9 @@ func (t *Turns) Step(calls []Call, paused bool, join func(Call) error) (exhauste
 	if !ok {
 		return true, nil
 	}
+	if turn > 0 && t.givesWay() {
+		return false, nil
+	}
 	own := Call{t.self, turn}
 	if err := join(own); err != nil {
 		return false, err
@@ -287,7 +296,7 @@ func (t *Turns) standsBy() bool {
 // Its wait for a more suspect committee ends with its patience.
 func (t *Turns) due() bool {
 	if t.elapsed <= StandbyLimit && t.standsBy() || slices.Contains(slices.Collect(maps.Values(t.running)), t.self) {
-		t.awaited = nil
+		t.awaited, t.startsAt = nil, 0
 		return false
 	}
 	if t.awaited == nil {
@@ -303,6 +312,31 @@ func (t *Turns) due() bool {
 		}
 	}
 	return true
+}
+
+// givesWay reports whether a turn that is due waits for the members before this one in the roster. After a timeout,
+// the parties blame different peers, and would each start an expensive session with another committee. The member
+// waits only once for the sessions that it has joined meanwhile, or calls could delay it for ever.
+func (t *Turns) givesWay() bool {
+	if t.yielded || !NeedsECDSA(t.attempt) {
+		return false
+	}
+	if t.startsAt == 0 {
+		t.startsAt = t.elapsed
+		for _, m := range t.attempt.Roster {
+			if m == t.self {
+				break
+			}
+			if !t.unavailable[m] {
+				t.startsAt += turnSpacing
+			}
+		}
+	}
+	if t.elapsed < t.startsAt {
+		return true
+	}
+	t.yielded, t.awaited = true, maps.Clone(t.running)
+	return !t.due()
 }
 
 // suspicionOf returns the suspicion against the members of a turn.
@@ -354,7 +388,7 @@ func (t *Turns) begin(c Call) {
 	t.running[c.Turn] = c.From
 	t.joined[c.Turn], t.highest = true, max(t.highest, c.Turn)
 	if c.From == t.self {
-		t.awaited = nil
+		t.awaited, t.startsAt, t.yielded = nil, 0, false
 	}
 }
 

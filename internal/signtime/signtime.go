@@ -5,11 +5,17 @@
 package signtime
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
 
 const (
+	// Join and Silence apply unless the operator has set others.
+	Join    = 700 * time.Millisecond
+	Silence = 3 * time.Second
+	// silencesPerDeadline lets one setting adapt ECDSA sessions to a slow machine.
+	silencesPerDeadline = 3
 	// ECDSADeadline and FROSTDeadline are the default deadlines of a session that runs alone.
 	ECDSADeadline = 30 * time.Second
 	FROSTDeadline = 10 * time.Second
@@ -29,6 +35,27 @@ type Limits struct {
 	Deadline time.Duration // for all rounds
 	// MaxDeadline is how far Extend may raise Deadline, so that a party which delays every message is found out.
 	MaxDeadline time.Duration
+}
+
+// Settings are the timeouts that an operator has set. Zero selects the default.
+type Settings struct{ Join, Silence time.Duration }
+
+// Cheap returns the limits on an idle node for a session that needs little computation.
+func (s Settings) Cheap() Limits {
+	return Limits{Join: cmp.Or(s.Join, Join), Silence: cmp.Or(s.Silence, Silence), Deadline: FROSTDeadline}
+}
+
+// ECDSA returns the limits on an idle node for an ECDSA session. A party computes for each of its peers, so the defaults
+// grow with their number, from three signers on. An operator's settings apply as they are. The deadline does not grow
+// beyond the longest that load can cause for three signers, unless the attempt allows more.
+func (s Settings) ECDSA(signers int, allowed time.Duration) Limits {
+	grow := func(d time.Duration) time.Duration { return d * time.Duration(max(2, signers-1)) / 2 }
+	least := max(ECDSADeadline, silencesPerDeadline*s.Silence)
+	most := max(MaxLoad*least, allowed)
+	return Limits{
+		Join: cmp.Or(s.Join, grow(Join)), Silence: cmp.Or(s.Silence, grow(Silence)),
+		Deadline: max(least, min(grow(ECDSADeadline), most)), MaxDeadline: most,
+	}
 }
 
 // Extend returns the limits on a node that runs the given number of sessions and has the given back-off factor.

@@ -95,8 +95,8 @@ type Config struct {
 
 	FeeEvery   Duration `toml:"fee_every"`   // interval between fee attestations; default 60 s
 	AliveAfter Duration `toml:"alive_after"` // silence after which a peer counts as offline; default 750 ms
-	JoinWait   Duration `toml:"join_wait"`   // time for all parties to join a session; default 700 ms
-	Silence    Duration `toml:"silence"`     // minimum wait for a connected but silent party; default 3 s
+	JoinWait   Duration `toml:"join_wait"`   // time for all parties to join a session; default 700 ms, and more for ECDSA with over three signers
+	Silence    Duration `toml:"silence"`     // minimum wait for a connected but silent party; default 3 s, and more for ECDSA with over three signers
 	RaftMillis int      `toml:"raft_millis"` // heartbeat and election timeout; default 1000
 }
 

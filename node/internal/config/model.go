@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
+	"github.com/coffer-network/coffer/internal/signtime"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/alert"
@@ -28,8 +29,8 @@ const defaultAPI = "127.0.0.1:7001"
 func WithDefaults(c Config) Config {
 	c.FeeEvery = cmp.Or(c.FeeEvery, Duration(time.Minute))
 	c.AliveAfter = cmp.Or(c.AliveAfter, Duration(750*time.Millisecond))
-	c.JoinWait = cmp.Or(c.JoinWait, Duration(700*time.Millisecond))
-	c.Silence = cmp.Or(c.Silence, Duration(3*time.Second))
+	c.JoinWait = cmp.Or(c.JoinWait, Duration(signtime.Join))
+	c.Silence = cmp.Or(c.Silence, Duration(signtime.Silence))
 	c.RaftMillis = cmp.Or(c.RaftMillis, 1000)
 	c.HistoryMiB = cmp.Or(c.HistoryMiB, history.MaxSegments*history.SegmentBytes/MiB)
 	c.Disk = DiskDefaults(c.Disk)

@@ -2,9 +2,9 @@ package signing
 
 import (
 	"maps"
-	"slices"
 	"time"
 
+	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/plan"
 )
@@ -91,28 +91,21 @@ func (s *schedule) admit(candidates []candidate, planned map[plan.AttemptKey]boo
 
 // pressure is the factor by which a busy machine raises the places and the lease of an attempt.
 func (s *schedule) pressure(a ledger.Attempt) float64 {
-	if !needsECDSA(a) {
+	if !signrules.NeedsECDSA(a) {
 		return 1
 	}
 	return min(max(1, s.work.Seconds()/normalWork.Seconds()), maxPressure)
 }
 
 func places(a ledger.Attempt) float64 {
-	if needsECDSA(a) {
+	if signrules.NeedsECDSA(a) {
 		return ecdsaPlaces
 	}
 	return 1
 }
 
-func needsECDSA(a ledger.Attempt) bool {
-	if a.Bitcoin != nil {
-		return slices.ContainsFunc(a.Bitcoin.Inputs, func(in ledger.BitcoinIn) bool { return !in.Taproot })
-	}
-	return a.Numbered == nil && a.Escrow == nil
-}
-
 // expiring reports whether an ECDSA attempt is about to be replaced. One that has outlived its deadline is not: the
 // ledger has planned no other.
 func expiring(a ledger.Attempt, ledgerMillis uint64) bool {
-	return needsECDSA(a) && ledgerMillis <= a.Deadline && a.Deadline-ledgerMillis < min(lastStartMillis, (a.Deadline-a.Millis)/4)
+	return signrules.NeedsECDSA(a) && ledgerMillis <= a.Deadline && a.Deadline-ledgerMillis < min(lastStartMillis, (a.Deadline-a.Millis)/4)
 }

@@ -209,7 +209,7 @@ func TestStandbyEnds(t *testing.T) {
 			Sigs: NewSignatures(m, workertest.Notes{}, nil), Sessions: NewSessions(m), Peers: allAlive{},
 			TSS: signFunc(func(context.Context, tss.Request) ([]tss.Signature, error) { return []tss.Signature{sig}, nil }),
 		})
-		ctx, stop := context.WithTimeout(t.Context(), signrules.StandbyLimit+time.Second)
+		ctx, stop := context.WithTimeout(t.Context(), signrules.StandbyLimit+3*time.Second)
 		defer stop()
 		begin := time.Now()
 		ins, _, _ := w.inputs(c.State, j)

@@ -14,7 +14,6 @@ import (
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/internal/signtime"
 	"github.com/coffer-network/coffer/ledger"
-	"github.com/coffer-network/coffer/node/internal/config"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -305,11 +304,7 @@ type mockParty struct {
 
 // limits returns the party's timeouts with the settings that operators get.
 func (p *mockParty) limits() signtime.Limits {
-	c := config.WithDefaults(config.Config{})
-	return signtime.Limits{
-		Join: time.Duration(c.JoinWait), Silence: time.Duration(c.Silence), Deadline: signtime.ECDSADeadline,
-		MaxDeadline: max(signtime.MaxLoad*signtime.ECDSADeadline, p.r.MaxDeadline),
-	}.Extend(p.otherSessions+int(p.honest[p.self].running.Load()), p.backoff)
+	return signtime.Settings{}.ECDSA(len(p.r.Parties), p.r.MaxDeadline).Extend(p.otherSessions+int(p.honest[p.self].running.Load()), p.backoff)
 }
 
 func (x *signingWorld) partyOf(h *honestSigner, s *mockSession, r tss.Request) *mockParty {
