@@ -17,13 +17,14 @@ import (
 )
 
 // ScaleBench measures how the cost of a cluster grows with its accounts, its open payouts and its committee. Each
-// element of Accounts, Withdrawals, Solana and Committees is one measurement on a network of its own.
+// element of Accounts, Withdrawals, Solana, ICP and Committees is one measurement on a network of its own.
 type ScaleBench struct {
 	Accounts    []int         // numbers of funded accounts
 	Transfers   int           // finished transfers per generated account, already archived
 	Probe       time.Duration // for how long the API's latency is measured
 	Withdrawals []int         // numbers of simultaneous withdrawals
 	Solana      []int         // numbers of simultaneous withdrawals of SOL alone
+	ICP         []int         // the same for ICP
 	Committees  []Committee
 	Delay       time.Duration // between the members of a committee, in each direction
 
@@ -54,7 +55,8 @@ type ScaleFigures struct {
 
 	Accounts    []AccountFigures    `json:"accounts"`
 	Withdrawals []WithdrawalFigures `json:"withdrawals"`
-	Solana      []SolanaFigures     `json:"solana"`
+	Solana      []AloneFigures      `json:"solana"`
+	ICP         []AloneFigures      `json:"icp"`
 	Committees  []CommitteeFigures  `json:"committees"`
 }
 
@@ -74,7 +76,7 @@ func (b ScaleBench) Check() error {
 			return fmt.Errorf("the number of accounts is %d, but it must be between 1 and %d", n, maxScaleAccounts)
 		}
 	}
-	for _, n := range slices.Concat(b.Withdrawals, b.Solana) {
+	for _, n := range slices.Concat(b.Withdrawals, b.Solana, b.ICP) {
 		if n < len(withdrawalMix) || n > maxScaleWithdrawals {
 			return fmt.Errorf("the number of withdrawals is %d, but it must be between %d and %d", n, len(withdrawalMix), maxScaleWithdrawals)
 		}
@@ -136,7 +138,8 @@ func (b ScaleBench) Run(ctx context.Context, start StartScaleNetwork) (_ ScaleFi
 	f := &r.figures
 	f.Accounts = measureEach(ctx, r, "accounts", b.Accounts, r.measureAccounts)
 	f.Withdrawals = measureEach(ctx, r, "withdrawals", b.Withdrawals, r.measureWithdrawals)
-	f.Solana = measureEach(ctx, r, "solana", b.Solana, r.measureSolana)
+	f.Solana = measureEach(ctx, r, "solana", b.Solana, r.measureAlone(solanaCoin))
+	f.ICP = measureEach(ctx, r, "icp", b.ICP, r.measureAlone(icpCoin))
 	f.Committees = measureEach(ctx, r, "committee", b.Committees, r.measureCommittee)
 	for _, w := range f.Withdrawals {
 		f.MissedGoals = append(f.MissedGoals, w.missedGoals()...)

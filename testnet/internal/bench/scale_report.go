@@ -52,9 +52,9 @@ func (f WithdrawalFigures) cells() []cell {
 	)
 }
 
-func (f SolanaFigures) cells() []cell {
+func (f AloneFigures) cells() []cell {
 	cells := f.Burst.cells()
-	cells[0].label = "SOLANA WITHDRAWALS AT ONCE"
+	cells[0].label = "WITHDRAWALS AT ONCE, ON ONE CHAIN"
 	return append(cells, cellf("a deposit is credited (median)", "%.1f s", f.CreditSeconds))
 }
 
@@ -92,7 +92,8 @@ func printColumns[C column](w io.Writer, columns []C) error {
 
 func (f ScaleFigures) print(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "Summary. All members and chain nodes shared %d cores.\n\n", f.Cores)
-	err = errors.Join(err, printColumns(w, f.Accounts), printColumns(w, f.Withdrawals), printColumns(w, f.Solana), printColumns(w, f.Committees))
+	err = errors.Join(err, printColumns(w, f.Accounts), printColumns(w, f.Withdrawals), printColumns(w, f.Solana), printColumns(w, f.ICP),
+		printColumns(w, f.Committees))
 	for _, goal := range f.MissedGoals {
 		_, failed := fmt.Fprintln(w, "Missed goal at "+goal+".")
 		err = errors.Join(err, failed)

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var scaleParts = []string{"accounts", "withdrawals", "solana", "committees"}
+var scaleParts = []string{"accounts", "withdrawals", "solana", "icp", "committees"}
 
 // quickScale holds the values that --quick gives to the flags that are not set.
-var quickScale = map[string]string{"accounts": "200", "probe": "3s", "withdrawals": "20", "solana": "20", "committees": "3/4"}
+var quickScale = map[string]string{"accounts": "200", "probe": "3s", "withdrawals": "20", "solana": "20", "icp": "20", "committees": "3/4"}
 
 func newBenchScaleCmd() *cobra.Command {
 	var b testnet.ScaleBench
@@ -26,14 +26,14 @@ func newBenchScaleCmd() *cobra.Command {
 	var quick, asJSON bool
 	cmd := &cobra.Command{
 		Use: "scale", Short: "Benchmark a cluster with many accounts, withdrawals and members",
-		Long: `Measures real nodes on a testnet, at the usual size and at a larger one. There are four parts:
+		Long: `Measures real nodes on a testnet, at the usual size and at a larger one. There are five parts:
 
   accounts     memory, API latency, restart time, and a new member's time to its first signature,
                with generated accounts that have deposits and addresses on four chains
   withdrawals  payouts per second, failed signing sessions, and the members' processor time
                relative to that of the signatures alone. Of the withdrawals, 45% are on the
                Internet Computer, 40% on Bitcoin (boosted), 10% on Ethereum and 5% on Solana.
-  solana       the same for withdrawals of SOL alone, and the time from a deposit to its credit
+  solana, icp  the same for withdrawals on that chain alone, and the time from a deposit to its credit
   committees   request latency, and the time for a payout and a key refresh, over delayed links
 
 Keys are generated once for each committee, and every measurement runs on a copy of that network.
@@ -64,6 +64,7 @@ a fork. A missed speed goal is reported, but is not a failure. It needs Linux an
 	f.DurationVar(&b.Probe, "probe", 61*time.Second, "how long to measure the API's latency") // A minute includes a state root.
 	f.IntSliceVar(&b.Withdrawals, "withdrawals", []int{100, 1000}, "numbers of simultaneous withdrawals")
 	f.IntSliceVar(&b.Solana, "solana", []int{200}, "numbers of simultaneous withdrawals of SOL")
+	f.IntSliceVar(&b.ICP, "icp", []int{200}, "numbers of simultaneous withdrawals of ICP")
 	f.StringSliceVar(&committees, "committees", []string{"3/4", "7/10"}, "committees, as threshold/members")
 	f.DurationVar(&b.Delay, "delay", 150*time.Millisecond, "delay between members, in each direction")
 	f.BoolVar(&quick, "quick", false, "use one small size for each part, as a check that it works")
@@ -77,14 +78,10 @@ func selectScale(b *testnet.ScaleBench, parts, committees []string) error {
 	if len(parts) == 0 || slices.ContainsFunc(parts, func(p string) bool { return !slices.Contains(scaleParts, p) }) {
 		return cli.Usagef("--parts must name one or more of %s", strings.Join(scaleParts, ", "))
 	}
-	if !slices.Contains(parts, "accounts") {
-		b.Accounts = nil
-	}
-	if !slices.Contains(parts, "withdrawals") {
-		b.Withdrawals = nil
-	}
-	if !slices.Contains(parts, "solana") {
-		b.Solana = nil
+	for part, sizes := range map[string]*[]int{"accounts": &b.Accounts, "withdrawals": &b.Withdrawals, "solana": &b.Solana, "icp": &b.ICP} {
+		if !slices.Contains(parts, part) {
+			*sizes = nil
+		}
 	}
 	if !slices.Contains(parts, "committees") {
 		committees = nil

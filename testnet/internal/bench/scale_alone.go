@@ -9,23 +9,27 @@ import (
 	"github.com/coffer-network/coffer/node/api/client"
 )
 
-// SolanaFigures describes Solana alone, whose signatures cost so little that waiting sets its speed.
-type SolanaFigures struct {
-	// CreditSeconds counts from sending a deposit until it is credited. It is the median of solanaDeposits deposits.
+// AloneFigures describes one chain without the others. It is measured for Solana and the Internet Computer, whose
+// signatures cost so little that waiting sets their speed.
+type AloneFigures struct {
+	// CreditSeconds counts from sending a deposit until it is credited. It is the median of timedDeposits deposits.
 	CreditSeconds float64           `json:"credit_seconds"`
 	Burst         WithdrawalFigures `json:"burst"`
 }
 
-const solanaDeposits = 3
+const timedDeposits = 3
 
-func (r *scaleRun) measureSolana(ctx context.Context, dir string, count int) (f SolanaFigures, err error) {
-	f.Burst, err = r.measureBurst(ctx, dir, count, []coin{solanaCoin}, func(n *scaleNet) error {
-		return r.step("Timing deposits", func() (err error) {
-			f.CreditSeconds, err = n.timeCredits(ctx, solanaCoin)
-			return err
+// measureAlone returns the measurement of one coin.
+func (r *scaleRun) measureAlone(c coin) func(ctx context.Context, dir string, count int) (AloneFigures, error) {
+	return func(ctx context.Context, dir string, count int) (f AloneFigures, err error) {
+		f.Burst, err = r.measureBurst(ctx, dir, count, []coin{c}, func(n *scaleNet) error {
+			return r.step("Timing deposits", func() (err error) {
+				f.CreditSeconds, err = n.timeCredits(ctx, c)
+				return err
+			})
 		})
-	})
-	return f, err
+		return f, err
+	}
 }
 
 // timeCredits has the depositor make one deposit after another, and returns the median time until their credit.
@@ -48,7 +52,7 @@ func (n *scaleNet) timeCredits(ctx context.Context, c coin) (float64, error) {
 		return a.Health.Positions[i].Supplied, nil
 	}
 	var seconds []float64
-	for range solanaDeposits {
+	for range timedDeposits {
 		before, err := supplied()
 		if err != nil {
 			return 0, err
