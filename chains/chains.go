@@ -251,6 +251,9 @@ type Anchor struct {
 	// Height is where the ledger has recorded the anchor's spend, or 0. A rollup's follower looks there first,
 	// which spares it a long search if its chain node no longer has the state of that time.
 	Height uint64
+	// Prompt lets Solana's follower report the payment as final once it is finalized, because no other transaction of
+	// the batch can add to its cost.
+	Prompt bool
 }
 
 // Observations is the picture after one step. It repeats itself: whoever

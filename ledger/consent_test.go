@@ -72,7 +72,7 @@ func bondWithTinyDebt(t *testing.T, version uint64) (c *Cluster, lender, borrowe
 	c.Settle()
 	c.WithdrawBTC(saver, "5000000")
 	c.Tick(1000)
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	c.Refresh()
 	c.Pay(c.Payment())

@@ -127,7 +127,7 @@ func TestFeeBumpFreezesNoPool(t *testing.T) {
 	c.Accepts(w, c.Payout(address.ActionWithdraw, "btc", "100000", PayeeBTC(1), "30000"))
 	c.Tick(1_000)
 	c.FeeRate(Bitcoin, 80_000, 0)
-	c.Mine(Bitcoin, 6)
+	c.MineSlowly(Bitcoin, 6)
 	c.Tick(1_000)
 	c.Pay(c.Payment())
 	if p := At(&c.State.Pools, "btc"); p.Frozen || p.Deficit.Less(Num("10000")) {

@@ -78,7 +78,7 @@ func TestBitcoinMoveIsBumpedWithinTheFeeLimit(t *testing.T) {
 	w.stopPayouts()
 	w.rotate()
 	for range 20 {
-		w.Mine(Bitcoin, payouts.FirstBumpBlocks)
+		w.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 		w.plan(1000)
 	}
 	b := w.minterMove()

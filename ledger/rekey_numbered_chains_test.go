@@ -194,6 +194,7 @@ func (c *numberedChains) step() {
 		case landed && b.Spent == nil:
 			c.Some(3, KindSpent, SpentFact{Batch: b.ID, Height: f.Height, Block: f.Block})
 		case landed:
+			f.Body, _ = c.State.FinalBody(b)
 			c.Some(3, KindFinal, f)
 		case c.State.Millis > b.Newest().Deadline:
 			c.Some(3, KindFinal, FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: OutcomeExpired})

@@ -32,3 +32,7 @@ func AnchorSequence(anchor string) uint64 {
 func (s *State) NextNumber(vault Watch, sequence uint64) uint64 {
 	return payoutsOf(s).NextNumber(vault, sequence)
 }
+
+// FinalBody returns the Body with which members attest that a batch on a numbered chain has paid, and reports whether
+// they may do so on Solana before its transactions have expired.
+func (s *State) FinalBody(b Batch) (body uint64, prompt bool) { return payoutsOf(s).FinalBody(b) }

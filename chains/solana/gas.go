@@ -37,27 +37,49 @@ type prices struct {
 }
 
 // costs reports the price of a compute unit and the cost of each payment that is about to be planned.
-func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.Observations) error {
+func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.Observations) (err error) {
 	p := c.prices.Load()
 	if p == nil || head.Height-p.height >= pricesEvery {
-		var err error
 		if p, err = c.ask(ctx, v, head); err != nil {
 			return err
 		}
 		c.prices.Store(p)
 	}
 	o.Fee = &ledger.FeeReport{Chain: c.name, Rate: p.unit, Tip: p.marker}
-	for _, of := range slices.Sorted(maps.Keys(v.Gas)) {
-		lamports, err := c.cost(ctx, v, v.Gas[of], p, head)
-		if asRPC(err) {
-			continue // The next step asks again.
+	o.Gas, err = c.estimates(ctx, v, p, head)
+	return err
+}
+
+// estimates returns the cost of each payment in v.Gas. A burst needs only a few calls, because the payees are read
+// together, and the fee depends only on the number of signatures. It leaves out what the node refuses to answer, which
+// the next step asks again.
+func (c *Chain) estimates(ctx context.Context, v chains.View, p *prices, head spot) (reports []ledger.GasReport, err error) {
+	asks := slices.Sorted(maps.Keys(v.Gas))
+	payments, look := make([]payment, len(asks)), []solana.PublicKey(nil)
+	for i, of := range asks {
+		if payments[i], err = c.paymentOf(v, v.Gas[of], p, head); err != nil {
+			return nil, err
+		}
+		look = append(look, payments[i].look...)
+	}
+	has, _, err := c.node.accounts(ctx, look, 0, tokenState+1, head.Slot)
+	if asRPC(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	fees := map[bool]uint64{}
+	for i, pay := range payments {
+		lamports, err := c.cost(ctx, pay, has[:len(pay.look)], p, head, fees)
+		if has = has[len(pay.look):]; asRPC(err) {
+			continue
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
-		o.Gas = append(o.Gas, ledger.GasReport{Of: of, Gas: lamports})
+		reports = append(reports, ledger.GasReport{Of: asks[i], Gas: lamports})
 	}
-	return nil
+	return reports, nil
 }
 
 func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, error) {
@@ -95,28 +117,46 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	if head == nil || p == nil {
 		return 0, fmt.Errorf("estimate on %s: %w: no block has been read yet", c.name, chains.ErrBehind)
 	}
-	lamports, err := c.cost(ctx, chains.View{}, ask, p, *head)
+	lamports, err := c.estimate(ctx, ask, p, *head)
 	if err != nil {
 		return 0, fmt.Errorf("estimate on %s: %w", c.name, err)
 	}
 	return lamports, nil
 }
 
-// cost returns the lamports that a payment needs in addition to its amount, or 0 if it would fail. A vault
-// pays for a sweep, at the same cost for any vault. A vault also pays for its own transfers to another vault.
-func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *prices, head spot) (uint64, error) {
+func (c *Chain) estimate(ctx context.Context, ask ledger.GasAsk, p *prices, head spot) (uint64, error) {
+	pay, err := c.paymentOf(chains.View{}, ask, p, head)
+	if err != nil {
+		return 0, err
+	}
+	has, _, err := c.node.accounts(ctx, pay.look, 0, tokenState+1, head.Slot)
+	if err != nil {
+		return 0, err
+	}
+	return c.cost(ctx, pay, has, p, head, map[bool]uint64{})
+}
+
+// payment is a payment to be estimated. Its zero value is one that would fail.
+type payment struct {
+	order
+	sweep, retired bool
+	look           []solana.PublicKey // the payee, and the payee's account for a token
+}
+
+// paymentOf parses a request for an estimate. A vault pays for a sweep, at the same cost for any vault. A vault also
+// pays for its own transfers to another vault.
+func (c *Chain) paymentOf(v chains.View, a ledger.GasAsk, p *prices, head spot) (_ payment, err error) {
 	sweep := slices.Contains(v.Vaults, a.To) && !slices.Contains(v.Vaults, a.From)
 	o := order{units: askedUnits, price: p.unit, marker: p.marker, block: solana.Hash(solana.MustPublicKeyFromBase58(head.Hash))}
-	var err error
 	if o.owner, err = parseKey(a.From); err != nil {
-		return 0, err
+		return payment{}, err
 	}
 	var fits bool
 	if o.amount, fits = a.Value.Uint64(); !fits || o.amount == 0 {
-		return 0, nil
+		return payment{}, nil
 	}
 	if o.to, err = parseKey(a.To); err != nil {
-		return 0, nil // The address is invalid.
+		return payment{}, nil // The address is invalid.
 	}
 	if o.payer = o.owner; sweep {
 		o.payer = o.to
@@ -124,23 +164,29 @@ func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *pri
 	look := []solana.PublicKey{o.to}
 	if len(a.Data) > 0 {
 		if o.mint, err = parseKey(string(a.Data)); err != nil {
-			return 0, err
+			return payment{}, err
 		}
 		o.decimals = c.tokens[o.mint].decimals
 		account, err := tokenAccount(o.to, o.mint)
 		if err != nil {
-			return 0, nil
+			return payment{}, nil
 		}
 		look = append(look, account)
 	}
-	if v.IsRetired(a.From) {
+	return payment{order: o, sweep: sweep, retired: v.IsRetired(a.From), look: look}, nil
+}
+
+// cost returns the lamports that a payment needs in addition to its amount, or 0 if it would fail. has is the state of
+// the accounts in pay.look. fees remembers the fees of transactions with and without a second signature.
+func (c *Chain) cost(ctx context.Context, pay payment, has []*account, p *prices, head spot, fees map[bool]uint64) (uint64, error) {
+	if len(has) == 0 {
+		return 0, nil
+	}
+	o := pay.order
+	if pay.retired {
 		if sends, err := c.canSend(ctx, o, head); err != nil || !sends {
 			return 0, err
 		}
-	}
-	has, _, err := c.node.accounts(ctx, look, 0, tokenState+1, head.Slot)
-	if err != nil {
-		return 0, err
 	}
 	if to := has[0]; to != nil && (to.space() > 0 || to.Owner != solana.SystemProgramID.String()) {
 		return 0, nil
@@ -156,18 +202,22 @@ func (c *Chain) cost(ctx context.Context, v chains.View, a ledger.GasAsk, p *pri
 	if err != nil {
 		return 0, nil
 	}
-	// The node computes the signature and priority fees, because the price of a signature may change.
-	var fee inContext[*uint64]
-	if err := c.node.call(ctx, &fee, "getFeeForMessage", base64.StdEncoding.EncodeToString(message), options(head.Slot, nil)); err != nil {
-		return 0, err
+	cosigned := o.owner != o.payer
+	if _, known := fees[cosigned]; !known {
+		// The node computes the signature and priority fees, because the price of a signature may change.
+		var fee inContext[*uint64]
+		if err := c.node.call(ctx, &fee, "getFeeForMessage", base64.StdEncoding.EncodeToString(message), options(head.Slot, nil)); err != nil {
+			return 0, err
+		}
+		if fee.Value == nil || *fee.Value > 1<<40 {
+			return 0, fmt.Errorf("%w: the fee is missing or too large", chains.ErrEndpoint)
+		}
+		fees[cosigned] = *fee.Value
 	}
-	if fee.Value == nil || *fee.Value > 1<<40 {
-		return 0, fmt.Errorf("%w: the fee is missing or too large", chains.ErrEndpoint)
-	}
-	lamports += *fee.Value
+	lamports += fees[cosigned]
 	// The cost of a SOL payout is deducted from its amount. An amount of one lamport means that the real
 	// amount is not known yet.
-	if o.mint.IsZero() && !sweep && o.amount > 1 && o.amount < lamports+leastBalance {
+	if o.mint.IsZero() && !pay.sweep && o.amount > 1 && o.amount < lamports+leastBalance {
 		return 0, nil
 	}
 	return lamports, nil

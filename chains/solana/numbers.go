@@ -5,9 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/gagliardetto/solana-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/ledger"
@@ -46,10 +50,68 @@ type number struct {
 // explains reports whether the history read so far agrees with the state of the marker.
 func (n *number) explains(marked bool) bool { return n.Forged || marked == (n.TxID != "") }
 
+// parallelPayouts is how many markers' histories a step reads at once. Each takes four calls. One after the other, those
+// of a burst would outlast their attempts at a distant endpoint.
+const parallelPayouts = 8
+
+// openNumber is an anchor that is paid or has expired, with the progress of one step on it.
+type openNumber struct {
+	chains.Anchor
+	newest     ledger.Attempt
+	dead       uint64 // No attempt can be executed above this height.
+	paid, over bool   // by the marker's state, and by the height
+
+	at   int    // in state.Numbers
+	read number // a copy of that entry, because a guardian's view can have an anchor twice
+	err  error  // of reading the marker's history
+}
+
 // numbers reports the outcome of each anchor. The state of the marker decides whether it was paid, unless the
 // marker is forged. The history supplies the transaction that paid and the cost of all attempts.
 func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account) (out []chains.SeenSpend, err error) {
-	var unreachable bool // the endpoint failed after this step had made progress
+	open, err := r.openNumbers(v, markers)
+	if err != nil {
+		return nil, err
+	}
+	progressed := r.readHistories(ctx, open)
+	for _, o := range open {
+		n := &o.read
+		r.s.Numbers[o.at] = *n
+		switch unreachable := errors.Is(o.err, chains.ErrTransport); {
+		case o.err != nil && ctx.Err() != nil, unreachable && !progressed:
+			return nil, fmt.Errorf("history of number %s: %w", o.Name, o.err)
+		case unreachable, errors.Is(o.err, errNotRead):
+			continue // failing the step would discard what was read
+		case o.err != nil: // The history is read again later, and must not block the other anchors.
+			r.ignored = append(r.ignored, chains.Ignored{Address: o.Name, Reason: "cannot read its history: " + o.err.Error()})
+			continue
+		case !n.explains(o.paid):
+			if o.paid && o.over {
+				r.ignored = append(r.ignored, chains.Ignored{Address: o.Name, Reason: "it is paid, but the payment has not been found in the chain node's history"})
+			}
+			continue // The node's history has not caught up with its state.
+		}
+		paid := n.TxID != ""
+		seen := chains.SeenSpend{
+			Anchor: o.Name, Batch: o.Batch, Attempt: o.newest.K, TxID: n.TxID, Height: n.Height, Block: n.Block,
+			Final: o.over && n.Whole > o.dead || o.Prompt && paid && !n.Forged,
+		}
+		switch {
+		case seen.Final && paid:
+			seen.Outcome, seen.Fee = ledger.OutcomePaid, n.Cost
+		case seen.Final:
+			seen.Outcome, seen.Fee, seen.Height = ledger.OutcomeExpired, n.Cost, o.dead
+		case !paid:
+			continue
+		}
+		seen.Depth = r.head.Height - min(seen.Height, r.head.Height) + 1
+		out = append(out, seen)
+	}
+	return out, nil
+}
+
+// openNumbers returns the anchors that are paid or have expired, and gives each an entry in the state.
+func (r *reading) openNumbers(v chains.View, markers []*account) (open []*openNumber, err error) {
 	for i, a := range v.Anchors {
 		if len(a.Attempts) == 0 {
 			continue
@@ -58,7 +120,7 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 		if newest.Numbered == nil {
 			return nil, fmt.Errorf("batch %d attempt %d: %w", a.Batch, newest.K, chains.ErrAttempt)
 		}
-		dead := newest.Numbered.Height + life // No attempt can be executed above this height.
+		dead := newest.Numbered.Height + life
 		paid, over := markers[i].space() > 0, r.head.Height > dead
 		if !paid && !over {
 			continue
@@ -85,48 +147,48 @@ func (r *reading) numbers(ctx context.Context, v chains.View, markers []*account
 			n.Stirred = r.head.Height
 			r.stir(newest.Numbered)
 		}
-		if !n.explains(paid) || over && n.Whole <= dead {
-			if unreachable {
-				continue
-			}
-			known := n.TxID
-			err := r.attempts(ctx, n, newest.Numbered, paid, earliest(newest), dead)
-			if err == nil || n.TxID != known { // a call that fails may have found the payment first
-				r.stir(newest.Numbered)
-			}
-			if unreachable = errors.Is(err, chains.ErrTransport) && r.progressed && ctx.Err() == nil; unreachable {
-				continue // failing the step would discard what was read
-			}
-			if errors.Is(err, chains.ErrTransport) || ctx.Err() != nil {
-				return nil, fmt.Errorf("history of number %s: %w", a.Name, err)
-			}
-			if err != nil { // The history is read again later, and must not block the other anchors.
-				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "cannot read its history: " + err.Error()})
-				continue
-			}
-		}
-		if !n.explains(paid) {
-			if paid && over {
-				r.ignored = append(r.ignored, chains.Ignored{Address: a.Name, Reason: "it is paid, but the payment has not been found in the chain node's history"})
-			}
-			continue // The node's history has not caught up with its state.
-		}
-		paid = n.TxID != ""
-		seen := chains.SeenSpend{
-			Anchor: a.Name, Batch: a.Batch, Attempt: newest.K, TxID: n.TxID, Height: n.Height, Block: n.Block, Final: over && n.Whole > dead,
-		}
-		switch {
-		case seen.Final && paid:
-			seen.Outcome, seen.Fee = ledger.OutcomePaid, n.Cost
-		case seen.Final:
-			seen.Outcome, seen.Fee, seen.Height = ledger.OutcomeExpired, n.Cost, dead
-		case !paid:
+		open = append(open, &openNumber{Anchor: a, newest: newest, dead: dead, paid: paid, over: over, at: at, read: *n})
+	}
+	return open, nil
+}
+
+// errNotRead marks a history that was left for the next step, because the endpoint has become unreachable.
+var errNotRead = errors.New("not read")
+
+// readHistories continues to read the histories that are not complete yet, and reports whether it has read any
+// transaction.
+func (r *reading) readHistories(ctx context.Context, open []*openNumber) (progressed bool) {
+	var mu sync.Mutex // guards r and the results
+	var unreachable atomic.Bool
+	var work errgroup.Group
+	work.SetLimit(parallelPayouts)
+	for _, o := range open {
+		n := &o.read
+		if n.explains(o.paid) && (!o.over || n.Whole > o.dead) {
 			continue
 		}
-		seen.Depth = r.head.Height - min(seen.Height, r.head.Height) + 1
-		out = append(out, seen)
+		work.Go(func() error {
+			if o.err = errNotRead; unreachable.Load() {
+				return nil
+			}
+			own := &reading{c: r.c, head: r.head, heights: map[uint64]spot{r.head.Slot: r.head}, markers: r.markers, retired: r.retired}
+			known := n.TxID
+			n.Read = slices.Clone(n.Read)
+			if o.err = own.attempts(ctx, n, o.newest.Numbered, o.paid, earliest(o.newest), o.dead); errors.Is(o.err, chains.ErrTransport) {
+				unreachable.Store(true)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if o.err == nil || n.TxID != known { // a call that fails may have found the payment first
+				r.stir(o.newest.Numbered)
+			}
+			maps.Copy(r.heights, own.heights)
+			progressed = progressed || own.progressed
+			return nil
+		})
 	}
-	return out, nil
+	_ = work.Wait() // Each anchor keeps its own error.
+	return progressed
 }
 
 // earliest returns a height above which all attempts of a payout were executed. The ledger keeps only

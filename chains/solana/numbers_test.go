@@ -1,6 +1,8 @@
 package solana
 
 import (
+	"fmt"
+	"maps"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -90,6 +92,113 @@ func TestPrunedEarlierAttemptLeavesNoOutcome(t *testing.T) {
 		w.cfg.URL = node.Archive(url)
 		if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != want || o.Spends[0].Fee != fixed.New(fee) {
 			t.Errorf("with the history: %+v, want outcome %d and a fee of %d", o.Spends, want, fee)
+		}
+	}
+}
+
+// Two sessions can sign the same message, with different signatures. The second copy must cost no fee.
+func TestTheOnlyTransactionOfABatchIsFinalOnceItIsFinalized(t *testing.T) {
+	w := open(t)
+	hot := signerOf(w.hot).Address
+	p := w.attempt(addressOf(t.Name()+hot), sol)
+	v := chains.View{Anchors: []chains.Anchor{anchorOf(7, p)}}
+	v.Anchors[0].Prompt = true
+	var cursor chains.Cursor
+	if o := w.watch(v, &cursor); len(o.Spends) != 0 {
+		t.Fatalf("before it is sent: %+v", o.Spends)
+	}
+	w.send(w.sign(p))
+	w.mine(3)
+	prompt := w.watch(v, &cursor).Spends
+	if len(prompt) != 1 || !prompt[0].Final || prompt[0].Outcome != ledger.OutcomePaid {
+		t.Fatalf("%+v, want a final payment", prompt)
+	}
+	v.Anchors[0].Prompt = false
+	if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Final {
+		t.Errorf("if the batch has other transactions: %+v", o.Spends)
+	}
+
+	u := build(t, w.chain, p)
+	again, err := w.chain.Finish(u, []chains.Signature{signWith(w.hot, u.Inputs[0].Message, 9)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.send(again)
+	w.final()
+	if spent := 100*sol - w.has(hot) - sol; prompt[0].Fee != fixed.New(spent) {
+		t.Errorf("the payment has cost %d, but %s was reported", spent, prompt[0].Fee)
+	}
+}
+
+// The proof that a transfer was not made keeps its whole window.
+func TestAFailedTransactionIsNotFinalBeforeItExpires(t *testing.T) {
+	w := open(t)
+	p := w.attempt(addressOf(t.Name()+signerOf(w.hot).Address), 1) // too little for a new account
+	v := chains.View{Anchors: []chains.Anchor{anchorOf(7, p)}}
+	v.Anchors[0].Prompt = true
+	w.send(w.sign(p))
+	var cursor chains.Cursor
+	w.mine(life / 2)
+	if o := w.watch(v, &cursor); len(o.Spends) != 0 {
+		t.Errorf("before it has expired: %+v", o.Spends)
+	}
+	w.final()
+	if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != ledger.OutcomeExpired {
+		t.Errorf("after it has expired: %+v", o.Spends)
+	}
+}
+
+// Endpoints limit the calls of each method, and may be far away.
+func TestABurstNeedsFewCallsForItsEstimates(t *testing.T) {
+	w := open(t)
+	hot := signerOf(w.hot).Address
+	v, want := chains.View{Vaults: []string{hot}, Gas: map[string]ledger.GasAsk{}}, map[string]uint64{}
+	for i := range 60 {
+		other := addressOf(fmt.Sprint(t.Name(), i))
+		ask := []ledger.GasAsk{
+			{From: hot, To: other}, {From: hot, To: other, Data: []byte(w.mint())}, {From: other, To: hot}, {From: hot, To: "invalid"}, {From: hot, To: w.mint()},
+		}[i%5]
+		ask.Chain, ask.Value = ledger.Solana, fixed.New(sol)
+		v.Gas[fmt.Sprint(i)] = ask
+		alone := w.watch(chains.View{Vaults: v.Vaults, Gas: map[string]ledger.GasAsk{"one": ask}}, nil).Gas
+		want[fmt.Sprint(i)] = alone[0].Gas
+	}
+	if want["0"] == 0 || want["1"] <= want["0"] || want["2"] != want["0"]+5_000 || want["3"]+want["4"] != 0 {
+		t.Fatalf("the single estimates are %v", want)
+	}
+	proxy, got := w.viaProxy(), map[string]uint64{}
+	for _, r := range w.watch(v, nil).Gas {
+		got[r.Of] = r.Gas
+	}
+	if calls := proxy.Calls("getMultipleAccounts") + proxy.Calls("getFeeForMessage"); !maps.Equal(got, want) || calls > 6 {
+		t.Errorf("%d calls gave the estimates %v, want %v", calls, got, want)
+	}
+}
+
+// The endpoint fails now and then while the histories of many markers are read at once.
+func TestEveryPayoutOfABurstGetsItsOwnOutcome(t *testing.T) {
+	w := open(t)
+	var v chains.View
+	for i := range uint64(3 * parallelPayouts) {
+		p := w.attempt(addressOf(fmt.Sprint(t.Name(), i)), sol)
+		p.Tip += i // Each payout has its own cost.
+		w.send(w.sign(p))
+		v.Anchors = append(v.Anchors, anchorOf(i, p))
+		v.Anchors[i].Prompt = true
+	}
+	w.mine(3)
+	w.viaProxy().Next("getTransaction", failEvery(5)...)
+	var cursor chains.Cursor
+	var o chains.Observations
+	for steps := 0; len(o.Spends) < len(v.Anchors); steps++ {
+		if steps == 2*len(v.Anchors) {
+			t.Fatalf("only %d outcomes are known", len(o.Spends))
+		}
+		o, cursor, _ = w.adapter().Watch(t.Context(), v, cursor) // A step without progress fails.
+	}
+	for _, s := range o.Spends {
+		if fee := fixed.New(655_320 + 5_081 + s.Batch); !s.Final || s.Fee != fee {
+			t.Errorf("%+v, want a final payment that cost %s", s, fee)
 		}
 	}
 }

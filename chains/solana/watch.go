@@ -100,7 +100,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		if was := s.head(); head.Height <= was.Height {
 			return o, nil, fmt.Errorf("%w: block %d in slot %d, %d in slot %d", chains.ErrEndpoint, head.Height, slot, was.Height, was.Slot)
 		}
-		if head.Height > s.head().Height+life/2 { // A sweep stays in the view for at least this long.
+		if head.Height > s.head().Height+life/2 { // A sweep stays in the view for at least this long, even if it is settled.
 			s.doubtUnswept()
 		}
 		s.note(head)

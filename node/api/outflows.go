@@ -63,8 +63,8 @@ func (v view) outflowStatus(o ledger.Outflow) string {
 	return actionRequired // HOLD
 }
 
-// final: the payee has it for good. Numbered chains show nothing that is not; on Solana the books close a minute later,
-// when what the attempts cost is known.
+// final reports whether the payee has the payment for good. Numbered chains report only final blocks, but a payout on
+// Solana that was retried settles later, when the cost of all its attempts is known.
 func (v view) final(o ledger.Outflow) bool {
 	a, _ := v.Asset(o.Asset)
 	return o.State == ledger.Paid || o.State == ledger.Mined && ledger.Numbered(a.Chain)

@@ -170,7 +170,7 @@ func (s *survey) view() chains.View {
 		}
 		_, held := s.state.OnHold.Get(id)
 		if settled, _ := s.books.Batches.Get(id); held || !b.Done || !settled.Done {
-			view.Anchors = append(view.Anchors, plan.AnchorOf(b))
+			view.Anchors = append(view.Anchors, plan.AnchorIn(s.state, b))
 		}
 	}
 	if followed := view.Coin; followed != nil {

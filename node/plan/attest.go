@@ -359,13 +359,15 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 // sayNumbered attests the outcome of a payout number: either some attempt used it, or the newest attempt has
 // expired. An expiry names no height, because members detect it at different heights.
 func sayNumbered(say func(ledger.Kind, any), v *ledger.State, b ledger.Batch, s chains.SeenSpend) {
-	final := ledger.FinalFact{Batch: b.ID, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block}
+	body, _ := v.FinalBody(b)
+	final := ledger.FinalFact{Batch: b.ID, Body: body, Outcome: s.Outcome, TxID: s.TxID, Fee: s.Fee, Height: s.Height, Block: s.Block}
+	informed := body == 0 || s.Attempt == b.Newest().K // The follower knew of every attempt that can cost a fee.
 	switch {
 	case s.Final && s.Outcome == ledger.OutcomeExpired:
 		if s.Attempt == b.Newest().K {
 			say(ledger.KindFinal, ledger.FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: s.Outcome, Fee: s.Fee})
 		}
-	case s.Final && !v.FinalBreaks(final):
+	case s.Final && informed && !v.FinalBreaks(final):
 		say(ledger.KindFinal, final)
 	case b.Spent == nil:
 		say(ledger.KindSpent, ledger.SpentFact{Batch: b.ID, Height: s.Height, Block: s.Block})

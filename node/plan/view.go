@@ -21,8 +21,11 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	}
 	for id := range v.Live.All() {
 		if b, ok := v.Batches.Get(id); ok && b.Kind == ledger.BatchPay && b.Chain == chain {
-			view.Anchors = append(view.Anchors, AnchorOf(b))
+			view.Anchors = append(view.Anchors, AnchorIn(v, b))
 		}
+	}
+	if address.FamilyOf(chain).Recent {
+		view.Anchors = append(view.Anchors, settledLately(v, chain)...)
 	}
 	view.Gas = Estimates(v, chain)
 	if listed, ok := v.Chain(chain); ok {
@@ -68,13 +71,45 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	return view
 }
 
-// AnchorOf returns a batch's entry in a chain view.
+// AnchorOf is AnchorIn without the ledger, so a payment on Solana is final only when its transactions have expired.
 func AnchorOf(b ledger.Batch) chains.Anchor {
 	a := chains.Anchor{Name: b.Anchor, Batch: b.ID, Attempts: b.Attempts}
 	if b.Spent != nil {
 		a.Height = b.Spent.Height
 	}
 	return a
+}
+
+// AnchorIn returns a batch's entry in a chain view.
+func AnchorIn(v *ledger.State, b ledger.Batch) chains.Anchor {
+	a := AnchorOf(b)
+	_, a.Prompt = v.FinalBody(b)
+	return a
+}
+
+// settledMillis is how long after its plan a batch stays in the view if it was settled promptly. It covers 300 of
+// Solana's blocks at 0.6 s each, after which an unsettled batch would have expired.
+const settledMillis = 180_000
+
+// settledLately returns the sweeps that were settled promptly a moment ago, and the newest such payout. Solana's
+// follower polls balances. If other members settle a batch between two of its polls, and a deposit of the same amount
+// restores the balance, only the anchor tells it to read the history. All payouts leave the same vault, so one is enough.
+func settledLately(v *ledger.State, chain string) (anchors []chains.Anchor) {
+	hasPayout := false
+	for id := v.NextBatch; id > 0; id-- {
+		b, ok := v.Batches.Get(id - 1)
+		if !ok || b.Newest().Millis+settledMillis < v.Millis { // Earlier batches were first planned before this one.
+			break
+		}
+		if !b.Done || b.Kind != ledger.BatchPay || b.Chain != chain {
+			continue
+		}
+		o, _ := v.Outflows.Get(b.Outflows[0])
+		if a := AnchorIn(v, b); a.Prompt && o.State == ledger.Paid && (o.Kind == ledger.OutflowSweep || !hasPayout) {
+			anchors, hasPayout = append(anchors, a), hasPayout || o.Kind != ledger.OutflowSweep
+		}
+	}
+	return anchors
 }
 
 // NativeReceived returns chains.View.Native for one EVM network.

@@ -170,6 +170,10 @@ func (c *numbered) runSolana(t *attempt) (in, dead bool) {
 	if tx.Block != c.hash(tx.Height) || tx.Height > c.height || c.height > tx.Height+solanaBlockhash {
 		return false, true
 	}
+	// Solana executes a message once, whatever its signatures are.
+	if slices.ContainsFunc(c.tries[t.anchor], func(done *attempt) bool { return done.Tx.Block == tx.Block && done.Tx.Price == tx.Price && done.Tx.Tip == tx.Tip }) {
+		return false, true
+	}
 	fee := signatureLamports*uint64(len(t.signers)) + (tx.Units*tx.Price+999_999)/1_000_000
 	p := purses{c, map[string]fixed.Int{}}
 	if tx.Price < c.floor || !p.move(payer, "validators", c.name, fixed.New(fee)) {
@@ -544,7 +548,7 @@ func (c *numbered) use(a chains.Anchor, at uint64) (seen chains.SeenSpend, ok bo
 	if c.name == ledger.ICP {
 		over = paid || c.millis(at) > newest.Numbered.Expiry
 	} else {
-		over = at > newest.Numbered.Height+2*solanaBlockhash
+		over = paid && a.Prompt || at > newest.Numbered.Height+2*solanaBlockhash
 	}
 	if seen.Final = over; over {
 		seen.Fee = c.cost(a.Name, at)

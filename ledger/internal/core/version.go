@@ -166,6 +166,16 @@ const (
 	LastVoteWins Feature = 6
 	// LateVotes gives each yes vote its own lifetime, instead of the proposal's.
 	LateVotes Feature = 6
+	// PromptSettlement settles a Solana batch that has only one transaction as soon as that is finalized.
+	PromptSettlement Feature = 6
+	// CommittedFloat plans a transaction on Solana only if the float also covers all open ones.
+	CommittedFloat Feature = 6
+	// WidePipeline lets a vault have more transactions open: on numbered chains, on EVM networks, and in the gas window.
+	WidePipeline Feature = 6
+	// TimeToSign bumps a Bitcoin transaction only when the members have had time to sign it.
+	TimeToSign Feature = 6
+	// FROSTTests has members test new Ed25519 shares with FROST. It changes no result, but they must switch together.
+	FROSTTests Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.

@@ -35,9 +35,9 @@ func (c *Cluster) WithdrawBTC(w Wallet, sats string) ledger.Outflow {
 }
 
 // PlannedWithdrawal returns a cluster with a withdrawal of 0.4 BTC that is planned in one batch.
-func PlannedWithdrawal(t testing.TB) (c *Cluster, w Wallet, o ledger.Outflow, b ledger.Batch) {
+func PlannedWithdrawal(t testing.TB, change ...func(*ledger.Genesis)) (c *Cluster, w Wallet, o ledger.Outflow, b ledger.Batch) {
 	t.Helper()
-	c, _, w = Lent(t, Soon)
+	c, _, w = Lent(t, append(change, Soon)...)
 	o = c.WithdrawBTC(w, "40000000")
 	c.Tick(1000)
 	return c, w, At(&c.State.Outflows, o.ID), c.Payment()

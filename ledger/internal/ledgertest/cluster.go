@@ -11,6 +11,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
+	"github.com/coffer-network/coffer/ledger/internal/core"
 	"github.com/coffer-network/coffer/ledger/internal/payouts"
 	"github.com/coffer-network/coffer/ledger/internal/transcript"
 	"github.com/decred/dcrd/dcrec/secp256k1/v4"
@@ -347,7 +348,7 @@ func (c *Cluster) Payout(action, pool, units, to, maxFee string) address.Command
 	switch {
 	case pool == ledger.Litecoin:
 		chain = ledgerdriver.LitecoinCAIP2
-	case pool == "sol":
+	case pool == "sol", pool == "usdc.sol", pool == "icp":
 		chain = g.Pools[pool].Chain
 	case pool != "btc":
 		chain = EthereumCAIP2
@@ -407,6 +408,20 @@ func (c *Cluster) Mine(chain string, blocks uint64) {
 	c.T.Helper()
 	h := At(&c.State.Tips, chain).Height + blocks
 	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: chain, Height: h, Hash: fmt.Sprint(chain, h)}})
+}
+
+// MineSlowly is Mine after the members have had time to sign the chain's open transactions, so that they can be bumped.
+func (c *Cluster) MineSlowly(chain string, blocks uint64) {
+	c.T.Helper()
+	for _, b := range c.Payments() {
+		if b.Chain != chain || !c.State.Has(core.TimeToSign) {
+			continue
+		}
+		if until := b.Planned + payouts.SigningMillis(b.Newest()); c.State.Millis < until {
+			c.Tick(until - c.State.Millis)
+		}
+	}
+	c.Mine(chain, blocks)
 }
 
 // Payments returns the open payment batches, oldest first.

@@ -31,7 +31,8 @@ const (
 )
 
 const (
-	TokenTransferGas = 52_022 // to a recipient without tokens
+	TokenTransferGas = 52_022  // to a recipient without tokens
+	ForkedTokenGas   = 150_000 // the same, assumed after a fork that raises the gas of new storage
 	solanaPaymentFee = MarkerFor + 10_000
 )
 
@@ -111,6 +112,7 @@ type Market struct {
 	Round     int
 	Price     map[string]float64 // USD
 	Gwei, Tip float64            // Ethereum's base fee and tip
+	TokenGas  uint64             // of a token transfer, if it is not TokenTransferGas
 	due       map[int][]func()
 	Mined     map[uint64]bool      // by batch; a test can set it to keep the chain from mining a batch
 	Charged   map[uint64]fixed.Int // what Ethereum took, by outflow

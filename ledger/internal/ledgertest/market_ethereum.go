@@ -2,6 +2,7 @@ package ledgertest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -137,9 +138,11 @@ func PaymentOf(tx *ledger.EthereumTx) ledger.Payment {
 	return ledger.Payment{Asset: USDTPool, To: address.EthereumAddress([20]byte(to)), Amount: Must(fixed.FromBytes(amount))}
 }
 
-func gasNeeded(tx *ledger.EthereumTx) uint64 {
+func (m *Market) tokenGas() uint64 { return cmp.Or(m.TokenGas, TokenTransferGas) }
+
+func (m *Market) gasNeeded(tx *ledger.EthereumTx) uint64 {
 	if len(tx.Data) > 0 {
-		return TokenTransferGas
+		return m.tokenGas()
 	}
 	return payouts.TransferGas
 }
@@ -147,7 +150,7 @@ func gasNeeded(tx *ledger.EthereumTx) uint64 {
 // outcomeOf returns how a transaction would end in the newest block.
 func (m *Market) outcomeOf(tx *ledger.EthereumTx) ledger.Outcome {
 	switch p := PaymentOf(tx); {
-	case tx.Gas < gasNeeded(tx) || m.Balance(p.Asset, tx.From).Less(p.Amount):
+	case tx.Gas < m.gasNeeded(tx) || m.Balance(p.Asset, tx.From).Less(p.Amount):
 		return ledger.OutcomeReverted
 	case tx.To == tx.From && p.Amount.IsZero():
 		return ledger.OutcomeSelf
@@ -162,7 +165,7 @@ func (m *Market) ExecuteOnEthereum(tx *ledger.EthereumTx) fixed.Int {
 		c.debit(holding{p.Asset, tx.From}, height, p.Amount)
 		c.credit(holding{p.Asset, p.To}, height, p.Amount)
 	}
-	fee := Must(fixed.Mul(fixed.New(min(tx.Gas, gasNeeded(tx))), fixed.New(min(tx.FeeCap, m.ethereumFee().Rate+tx.Tip))))
+	fee := Must(fixed.Mul(fixed.New(min(tx.Gas, m.gasNeeded(tx))), fixed.New(min(tx.FeeCap, m.ethereumFee().Rate+tx.Tip))))
 	c.debit(holding{"eth", tx.From}, height, fee)
 	c.nonces[tx.From]++
 	if delete(c.mempool[tx.From], tx.Sequence); len(c.mempool[tx.From]) == 0 {

@@ -99,7 +99,7 @@ func (m *Market) estimateOnEthereum(ask ledger.GasAsk) uint64 {
 	if m.Balance(USDTPool, ask.From).Less(PaymentOf(&ledger.EthereumTx{Data: ask.Data}).Amount) {
 		return 0
 	}
-	return TokenTransferGas + TokenTransferGas/64 // An estimate is a little too high.
+	return m.tokenGas() + m.tokenGas()/64 // An estimate is a little too high.
 }
 
 // broadcast signs the newest transaction of a batch if members would, and sends all signed ones.

@@ -85,6 +85,7 @@ func (c *NumberedCluster) Time(ms uint64) {
 func (c *NumberedCluster) Lands(b ledger.Batch, fee uint64) {
 	c.T.Helper()
 	f := ledger.FinalFact{Batch: b.ID, Outcome: ledger.OutcomePaid, TxID: fmt.Sprint("tx-", b.ID), Fee: fixed.New(fee), Height: c.Block + 1, Block: "x"}
+	f.Body, _ = c.State.FinalBody(b)
 	c.All(ledger.KindFinal, f)
 }
 

@@ -193,7 +193,7 @@ func TestFault04_BumpKeepsEveryOutput(t *testing.T) {
 	if code := c.Ask(w, address.Command{Action: address.ActionCancelOutflow, Outflow: ids[3]}); code == OK {
 		t.Error("a planned payout was cancelled")
 	}
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	now, a := c.Newest(b)
 	if a.Kind != AttemptBump || !slices.Equal(a.Bitcoin.Payments(), b.Newest().Bitcoin.Payments()) || len(a.Bitcoin.Payments()) != 5 {

@@ -36,7 +36,22 @@ func (s *State) bumpDue(b batches.Batch) bool {
 	if b.Bodies() == 1 {
 		wait = FirstBumpBlocks
 	}
+	if s.Millis < b.Planned+SigningMillis(b.Newest()) && s.Has(core.TimeToSign) {
+		return false // A bump would discard the signatures that members have made so far.
+	}
 	return s.Tips.At(b.Chain).Height >= b.Tip+wait
+}
+
+// SigningMillis returns how long members may need for the ECDSA signatures of a transaction, which they make one after
+// the other. Each gets the deadline of a session on idle nodes, which grows with the number of signers.
+func SigningMillis(a batches.Attempt) (millis uint64) {
+	const millisPerPeer = 15_000
+	for _, in := range a.Bitcoin.Inputs {
+		if !in.Taproot {
+			millis += millisPerPeer * uint64(max(2, a.M-1))
+		}
+	}
+	return millis
 }
 
 // Holds reports whether every input of a batch's newest transaction is still available to it. An input is not if it was

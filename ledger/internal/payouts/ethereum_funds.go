@@ -52,9 +52,21 @@ func (s *State) EthereumSlot(chain, vault string, gas uint64) (committed fixed.I
 			}
 		}
 	}
-	fits := unmined == 0 || unmined < MaxSenderInFlight && gas <= s.Host.GasWindow(chain)
-	return committed, fits && s.Senders.At(vault).Open < maxEthereumOpen
+	window, open := s.Host.GasWindow(chain), s.Senders.At(vault).Open
+	if unmined < ordinaryUnmined && window >= ordinaryWindow && s.Has(core.WidePipeline) {
+		window = max(window, ordinaryUnmined*ordinaryGas)
+	}
+	fits := unmined == 0 || unmined < MaxSenderInFlight && gas <= window
+	return committed, fits && (open < maxEthereumOpen || open < wideEthereumOpen && s.Has(core.WidePipeline))
 }
+
+// The default gas window, ordinaryWindow, holds five token payouts today. It keeps room for five after a fork that
+// raises their gas up to ordinaryGas. Operators who have voted for a smaller window keep exactly that.
+const (
+	ordinaryUnmined = 5
+	ordinaryGas     = 250_000
+	ordinaryWindow  = MaxSenderInFlight * TransferGas
+)
 
 // takesFromFloat is the most that a vault's open batch takes from its float. A payout of ether brings its
 // amount and its first fee, except at a retired vault, all of whose ether counts as the float.

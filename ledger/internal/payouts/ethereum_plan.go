@@ -21,6 +21,10 @@ const TransferGas = 21_000
 // MaxSenderInFlight of them may be unmined, which is the number that nodes keep for one sender.
 const maxEthereumOpen = 256
 
+// wideEthereumOpen replaces maxEthereumOpen from protocol version 6 on. It exceeds what a vault can get mined until
+// finality: 16 transactions in every second block are 760 in 19 minutes.
+const wideEthereumOpen = 1024
+
 // erc20Transfer is the selector of transfer(address,uint256).
 var erc20Transfer = []byte{0xa9, 0x05, 0x9c, 0xbb}
 

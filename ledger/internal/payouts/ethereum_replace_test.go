@@ -118,7 +118,7 @@ func TestOnlyTheLowestNonceIsBumped(t *testing.T) {
 }
 
 func TestMembersVoteOnTheGasWindow(t *testing.T) {
-	for window, want := range map[string]int{"": 3, "21000": 1, "500000": 5} {
+	for window, want := range map[string]int{"": 5, "21000": 1, "335000": 3, "650000": 6} {
 		c, _, w := Lent(t, UnderRules(NewestRules))
 		if window != "" {
 			c.Carried(SetProposal(Ethereum, core.SettingGasWindow, window))
@@ -126,7 +126,7 @@ func TestMembersVoteOnTheGasWindow(t *testing.T) {
 			c.Restart()
 			c.RefreshFees()
 		}
-		for range 6 {
+		for range 7 {
 			c.Accepts(w, c.BorrowUSDT("100000000"))
 		}
 		if c.Tick(1000); len(c.Payments()) != want {

@@ -134,6 +134,11 @@ func (x *Execution) Final(m core.MemberID, f FinalFact) core.Code {
 		if a.Cancels() {
 			return core.Malformed // A cancel pays nobody.
 		}
+		if core.Numbered(b.Chain) {
+			if body, _ := s.FinalBody(b); f.Body < body {
+				return core.OK // A later attempt has been planned, and may still cost a fee.
+			}
+		}
 	case OutcomeSelf:
 		if !a.Cancels() {
 			return core.Malformed

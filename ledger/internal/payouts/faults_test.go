@@ -31,7 +31,7 @@ func TestFault02_ReplacementWithoutTheAnchor(t *testing.T) {
 	c.Deposit(id, "btc", PurposeSupply, "300000000")
 	c.Refresh()
 	c.FeeRate(Bitcoin, 18_000, 0)
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	now, a := c.Newest(b)
 	if len(b.Newest().Bitcoin.Inputs) != 1 || len(a.Bitcoin.Inputs) != 2 || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -74,7 +74,7 @@ func TestFault16_RateBelowTheFloor(t *testing.T) {
 	if got := b.Newest().FeeRate(); got < chain.MinRate {
 		t.Fatalf("planned at %d sat/kvB", got)
 	}
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	now, a := c.Newest(b)
 	if a.Kind != AttemptBump || a.FeeRate() < chain.MinRate*5/4 {
@@ -111,7 +111,7 @@ func TestFault18_NothingIsBuiltOnUnconfirmedChange(t *testing.T) {
 	waits("mined:")
 	c.All(KindUnmined, UnminedFact{Batch: b.ID, Block: first.Block})
 	waits("taken back:")
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	now, a := c.Newest(b)
 	if a.Kind != AttemptBump {
@@ -124,7 +124,7 @@ func TestFault18_NothingIsBuiltOnUnconfirmedChange(t *testing.T) {
 	f := c.FinalFact(now, OutcomePaid)
 	f.Block = again.Block
 	c.All(KindFinal, f)
-	c.Mine(Bitcoin, 6)
+	c.MineSlowly(Bitcoin, 6)
 	c.Tick(1000)
 	child := c.BatchOf(next.ID)
 	if child.ID == 0 {

@@ -10,32 +10,32 @@ import (
 	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
 )
 
-// BenchmarkGasRules compares the gas rules of protocol version 4 and the newest one. Its metrics are deterministic
-// and use ledger time, so -benchtime 1x is enough.
+// BenchmarkGasRules compares the gas rules of the protocol versions from 4 on, at today's gas of a token transfer and
+// after a fork. Its metrics are deterministic and use ledger time, so -benchtime 1x is enough.
 func BenchmarkGasRules(b *testing.B) {
-	for _, version := range []uint64{4, NewestRules} {
-		for _, gwei := range []float64{1, 55} {
-			b.Run(fmt.Sprintf("version=%d/spike/gwei=%g", version, gwei), func(b *testing.B) {
-				for b.Loop() {
-					measureSpike(b, version, gwei)
-				}
-			})
-		}
-		for _, asset := range EthereumAssets {
-			b.Run(fmt.Sprintf("version=%d/throughput/asset=%s", version, asset), func(b *testing.B) {
-				for b.Loop() {
-					measureThroughput(b, version, asset)
-				}
-			})
+	run := func(name string, measure func(*testing.B)) {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				measure(b)
+			}
+		})
+	}
+	for version := uint64(4); version <= NewestRules; version++ {
+		run(fmt.Sprintf("version=%d/throughput/asset=%s", version, EthereumAssets[0]), func(b *testing.B) { measureThroughput(b, version, EthereumAssets[0], 0) })
+		for _, gas := range []uint64{TokenTransferGas, ForkedTokenGas} {
+			run(fmt.Sprintf("version=%d/throughput/asset=%s/gas=%d", version, USDTPool, gas), func(b *testing.B) { measureThroughput(b, version, USDTPool, gas) })
+			for _, gwei := range []float64{1, 55} {
+				run(fmt.Sprintf("version=%d/spike/gwei=%g/gas=%d", version, gwei, gas), func(b *testing.B) { measureSpike(b, version, gwei, gas) })
+			}
 		}
 	}
 }
 
 // measureSpike requests 16 token payouts just before gas jumps to 500 gwei for two hours, and one more
 // five minutes later. Only the last one has a Max fee that covers the spike.
-func measureSpike(b *testing.B, version uint64, gwei float64) {
+func measureSpike(b *testing.B, version uint64, gwei float64, tokenGas uint64) {
 	m := NewMarket(b, UnderRules(version))
-	m.Gwei = gwei
+	m.Gwei, m.TokenGas = gwei, tokenGas
 	first, second := m.Funded(USDTPool, 20_000), m.Funded(USDTPool, 20_000)
 	m.Run(10 * MarketMinute)
 	m.Until(MarketMinute, func() bool { return m.Round%MarketMinute == 1 }) // Members have just reported the old fee.
@@ -61,9 +61,10 @@ func measureSpike(b *testing.B, version uint64, gwei float64) {
 }
 
 // measureThroughput keeps the queue filled at 1 gwei, and counts the payouts that are mined in half an hour.
-func measureThroughput(b *testing.B, version uint64, asset string) {
+func measureThroughput(b *testing.B, version uint64, asset string, tokenGas uint64) {
 	const rounds, backlog = 30 * MarketMinute, 40
 	m := NewMarket(b, UnderRules(version), withoutPoolCaps)
+	m.TokenGas = tokenGas
 	var users []MarketUser
 	for range 40 {
 		users = append(users, m.User(asset, 20_000/m.Price[asset]))

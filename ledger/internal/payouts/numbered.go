@@ -29,6 +29,10 @@ const (
 	recentMillis     = 10_000 // how long transactions may refer to a block after a quorum attested it
 	maxNumberedTries = 20     // attempts of a batch; it ends when the last one pays or expires
 
+	// WideNumberedOpen is how many transactions a vault may have open before their slots are counted. Members sign
+	// that many well within one attempt, and the freeNumbers that they check before signing reach beyond them.
+	WideNumberedOpen = 96
+
 	// restoredTryMillis is the age up to which a payment keeps its number after a complete recovery. The Internet
 	// Computer rejects a transfer that was created a day ago, so further attempts would only delay its expiry.
 	restoredTryMillis = 20 * core.HourMillis
@@ -119,9 +123,32 @@ func (s *State) affords(vault custody.Watch, o core.Outflow, cost uint64) bool {
 	}
 	token, _ := s.Asset(o.Asset)
 	if _, sold := s.floatCoin(token); sold {
-		need = plus(need, s.keptFromTokens(vault.Chain))
+		need = plus(need, s.keptFromTokens(vault.Chain)) // It includes the open transactions.
+	} else {
+		need = plus(need, s.committedAt(vault))
 	}
 	return !s.Senders.At(vault.Address).Float.Less(need)
+}
+
+// committedAt returns the most that a vault's open transactions take from its float, unless they are repeated.
+func (s *State) committedAt(vault custody.Watch) (committed fixed.Int) {
+	if !s.Has(core.CommittedFloat) {
+		return committed
+	}
+	for id := range s.Live.All() {
+		b := s.Batches.Row(id)
+		if b.Chain != vault.Chain || b.Key != vault.Key {
+			continue
+		}
+		o := s.Outflows.Row(b.Outflows[0])
+		if a, _ := s.Asset(o.Asset); byFloat(a, *o) {
+			committed = plus(committed, fixed.New(plannedCost(*b, *o)))
+		}
+		if o.Kind == core.OutflowGas {
+			committed = plus(committed, o.Gross)
+		}
+	}
+	return committed
 }
 
 func (numberedPlanner) planFailed(*Execution, *queueTurn, core.Outflow, core.Code, bool) bool {
@@ -131,7 +158,8 @@ func (numberedPlanner) planFailed(*Execution, *queueTurn, core.Outflow, core.Cod
 func (numberedPlanner) shortage(s *State, _ core.Outflow, a core.AssetParam) PlanWait {
 	hot, _ := s.Custody.Vault(a.Chain, address.RoleHot)
 	native, _ := s.Native(a.Chain)
-	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(hot.Address).Float, Need: fixed.New(address.ChainOf(a.Chain).Most)}
+	need := plus(fixed.New(address.ChainOf(a.Chain).Most), s.committedAt(hot))
+	return PlanWait{Code: core.NoLiquidity, Asset: native.ID, Have: s.Senders.At(hot.Address).Float, Need: need}
 }
 
 // numberedTx completes a transaction that has its number, amount, fee and creation time, so that it can be signed now.
@@ -208,6 +236,20 @@ func (x *Execution) Recent(m core.MemberID, f RecentFact) core.Code {
 	return core.OK
 }
 
+// FinalBody returns the Body with which members attest that a batch on a numbered chain has paid, and reports whether
+// they may do so as soon as the payment is finalized.
+//
+// On Solana, every transaction of a batch that is executed after its payment still costs a fee, so the cost is known
+// only when all have expired. A batch with one transaction has no such cost, because Solana executes a message once,
+// whatever its signatures are. The Body shows that the member knew of every transaction. Under a retired key, others can
+// sign too.
+func (s *State) FinalBody(b batches.Batch) (body uint64, prompt bool) {
+	if !address.ChainOf(b.Chain).Recent || !s.Has(core.PromptSettlement) {
+		return 0, false
+	}
+	return b.Newest().Body, b.Newest().Body == 0 && !s.Custody.Retired(b.Key)
+}
+
 // failsWith excludes OutcomeReverted, because a transaction that fails does not use up its number.
 func (numberedPlanner) failsWith(outcome Outcome) bool { return outcome == OutcomeExpired }
 
@@ -278,6 +320,9 @@ func (s *State) usualCost(a core.AssetParam) (uint64, core.Code) {
 // numbered chain. These chains take transactions in any order, so a payout that has to be
 // retried gives up its slot; it ends after maxNumberedTries. Sweeps have slots of their own, which they get when they are created.
 func (s *State) numberedSlotFree(o core.Outflow, vault custody.Sender) bool {
+	if vault.Open < WideNumberedOpen && s.Has(core.WidePipeline) {
+		return true
+	}
 	if vault.Open < MaxSenderInFlight || s.Version < 3 {
 		return vault.Open < MaxSenderInFlight
 	}

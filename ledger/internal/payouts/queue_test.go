@@ -202,25 +202,28 @@ func TestCancelledPayoutsLeaveNoTrace(t *testing.T) {
 	}
 }
 
-// Sixteen payouts on Solana never land. Once they are being retried, they hold no slot.
+// Payouts on Solana fill all slots and never land. Once they are being retried, they hold no slot.
 func TestStuckNumberedPayoutsHoldUpNobody(t *testing.T) {
 	NeedsRules3(t)
 	c := OnFourChains(t)
-	stranger, w := ETHWallet(7), ETHWallet(8)
-	c.Supplied(stranger, "sol", "20000000000", MarkerFor+10_000)
+	w := ETHWallet(8)
 	c.Supplied(w, "sol", "20000000000", MarkerFor+10_000)
 	c.Supplied(w, "usdc.sol", "5000000000", MarkerFor+10_000)
-	for range payouts.MaxSenderInFlight {
-		c.Withdraws(stranger, "sol", "10000000", PayeeSOL, "4000000")
+	slots := payouts.MaxSenderInFlight
+	if c.State.Has(core.WidePipeline) {
+		slots = payouts.WideNumberedOpen
+	}
+	if open := requestMany(&c, slots, "sol", PayeeSOL, "4000000", MarkerFor+10_000); open != slots {
+		t.Fatalf("%d of %d slots are taken", open, slots)
 	}
 	if o := c.Withdraws(w, "usdc.sol", "1000000000", PayeeSOL, "4000000"); o.State != Planned {
 		t.Errorf("another asset of the chain is %s", o.State)
 	}
 	o := c.Withdraws(w, "sol", "1000000000", PayeeSOL, "4000000")
 	if o.State != Queued {
-		t.Fatalf("the seventeenth payout is %s", o.State)
+		t.Fatalf("a payout beyond the slots is %s", o.State)
 	}
-	if c.Time(20_000); c.StateOf(o.ID) != Planned {
+	if c.Time(35_000); c.StateOf(o.ID) != Planned {
 		t.Errorf("after the first retry it is %s", c.StateOf(o.ID))
 	}
 }
@@ -335,7 +338,7 @@ func TestSplitPayoutCanBeBumped(t *testing.T) {
 	NeedsRules3(t)
 	for _, strangers := range []int{0, 15} {
 		c, o := splitPayout(t, 56_000, strangers)
-		c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+		c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 		c.FeeRate(Bitcoin, 80_000, 0)
 		c.Tick(1000)
 		if b := At(&c.State.Batches, o.Batch); b.Newest().Bitcoin.Rate < 80_000 {

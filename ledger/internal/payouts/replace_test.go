@@ -23,7 +23,7 @@ import (
 func TestFault17_BumpRule(t *testing.T) {
 	c, _, o, b := PlannedWithdrawal(t)
 	first := b.Newest().Bitcoin
-	if c.Mine(Bitcoin, payouts.FirstBumpBlocks-1); c.State.Millis > b.Newest().Deadline {
+	if c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks-1); c.State.Millis > b.Newest().Deadline {
 		t.Fatal("the deadline interferes")
 	}
 	c.Tick(1000)
@@ -33,7 +33,7 @@ func TestFault17_BumpRule(t *testing.T) {
 	var rates, fees []uint64
 	rates, fees = append(rates, b.Newest().FeeRate()), append(fees, first.Fee)
 	for i, blocks := range []uint64{1, payouts.NextBumpBlocks, payouts.NextBumpBlocks} {
-		c.Mine(Bitcoin, blocks)
+		c.MineSlowly(Bitcoin, blocks)
 		c.Tick(1000)
 		now, a := c.Newest(b)
 		if a.Kind != AttemptBump || a.Body != uint64(i+1) || len(now.Attempts) != i+2 {
@@ -72,7 +72,7 @@ func TestFault14_BumpWaitsAtTheCap(t *testing.T) {
 	stuck := 0
 	for range 40 {
 		c.FeeRate(Bitcoin, chain.MaxRate, 0)
-		c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+		c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 		c.Tick(1000)
 	}
 	for _, e := range c.Emitted {
@@ -92,7 +92,7 @@ func TestCrashC08_OldAttemptConfirmsAfterABump(t *testing.T) {
 	c, _, w := Lent(t)
 	id := AccountOf(c, w)
 	c.Deposit(id, "btc", PurposeSupply, "5000000")
-	c.Mine(Bitcoin, 6)
+	c.MineSlowly(Bitcoin, 6)
 	c.Refresh()
 	o := c.WithdrawBTC(w, "99999000") // of a coin of 100,000,000
 	c.Tick(1000)
@@ -101,7 +101,7 @@ func TestCrashC08_OldAttemptConfirmsAfterABump(t *testing.T) {
 		t.Fatalf("%+v", b.Newest().Bitcoin)
 	}
 	c.FeeRate(Bitcoin, 18_000, 0)
-	c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+	c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 	c.Tick(1000)
 	now, a := c.Newest(b)
 	if a.Kind != AttemptBump || len(a.Bitcoin.Inputs) != 2 || a.Bitcoin.Inputs[0].Outpoint != b.Anchor {
@@ -275,7 +275,7 @@ func TestFault56_FeeAbsurd(t *testing.T) {
 		body := uint64(0)
 		if chain == Bitcoin { // the test's first rate is near the floor
 			c.FeeRate(chain, 18_000, 0)
-			c.Mine(chain, payouts.FirstBumpBlocks)
+			c.MineSlowly(chain, payouts.FirstBumpBlocks)
 			c.Tick(1000)
 			body = 1
 		}
@@ -524,7 +524,7 @@ func TestFault57_DescendantsAreOutbid(t *testing.T) {
 		}
 		c.Tick(age)
 		c.FeeRate(Bitcoin, 2_000, 0)
-		c.Mine(Bitcoin, payouts.FirstBumpBlocks)
+		c.MineSlowly(Bitcoin, payouts.FirstBumpBlocks)
 		c.Tick(1000)
 		now, a := c.Newest(b)
 		if a.Body == 0 {

@@ -89,9 +89,9 @@ func TestAJobRepeatsTheFenceWithItsNewerLedger(t *testing.T) {
 				}),
 			})
 			if learns {
-				time.AfterFunc(fencePause/2, func() { m.Show(withoutCoin) })
+				time.AfterFunc(fencePauses[0]+fencePauses[1]/2, func() { m.Show(withoutCoin) })
 			}
-			if w.runJob(t.Context(), j); joined != learns || joined && joinedAfter != fencePause {
+			if w.runJob(t.Context(), j); joined != learns || joined && joinedAfter != fencePauses[0]+fencePauses[1] {
 				t.Errorf("the ledger learns: %t, but the member joined: %t, after %s", learns, joined, joinedAfter)
 			}
 		})

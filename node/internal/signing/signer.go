@@ -205,16 +205,19 @@ func (w *Signer) hasAll(v *ledger.State, j plan.Job) bool {
 	return w.Sigs.count(j.Batch.ID, j.Attempt) == j.Attempt.Signatures()
 }
 
-// fencePause precedes one early repetition of all checks after the fence has failed. In a backlog, other members
-// can plan and pay a free number while this member's query is under way. After the usual five seconds, the
-// attempt's session would already have failed.
-const fencePause = 200 * time.Millisecond
+// fencePauses precede the early repetitions of all checks after the fence has failed. In a backlog, other members
+// can plan and pay a free number while this member's query is under way, or while its ledger lags. After the usual five
+// seconds, the attempt's session would already have failed.
+var fencePauses = []time.Duration{200 * time.Millisecond, 400 * time.Millisecond, 800 * time.Millisecond}
 
 // runJob signs one attempt, and records the failure if it cannot.
 func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 	log := w.Log().With(slog.Uint64("batch", j.Batch.ID), slog.Uint64("attempt", j.Attempt.K))
 	err := w.signAttempt(ctx, j, log)
-	if errors.Is(err, ErrFence) && worker.Sleep(ctx, fencePause) {
+	for _, pause := range fencePauses {
+		if !errors.Is(err, ErrFence) || !worker.Sleep(ctx, pause) {
+			break
+		}
 		if w.hasAll(w.View(), j) { // The other members have signed and sent this very attempt.
 			return
 		}
@@ -497,6 +500,9 @@ func (w *Signer) request(j plan.Job, t task, turn uint64, committee []ledger.Mem
 		r.Parties = append(r.Parties, tss.PartyID(m))
 	}
 	if !j.Batch.MovesFunds() {
+		if r.Key.Curve == tss.Ed25519 && v.Has(ledger.FROSTTests) { // The test uses the protocol that will sign the payouts.
+			r.Kind = tss.Frost
+		}
 		r.Digest = t[0].Signed()
 		r.Session = tss.SessionName(r)
 		return r, nil

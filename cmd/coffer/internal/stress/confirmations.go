@@ -84,6 +84,9 @@ func (w *world) confirm(batch ledger.Batch) {
 		w.after(d.mined, func() { w.attest(ledger.KindSpent, ledgerdriver.Spent(final)) })
 	}
 	w.after(d.final, func() {
+		if now, open := w.state.Batches.Get(batch.ID); open && batch.Chain == ledger.Solana {
+			final.Body = now.Newest().Body // Members know of an attempt that was planned in the meantime.
+		}
 		w.attest(ledger.KindFinal, final)
 		delete(w.broadcast, batch.ID)
 	})
