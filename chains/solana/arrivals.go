@@ -131,7 +131,7 @@ type reading struct {
 	head    spot
 	heights map[uint64]spot // by slot
 	ignored []chains.Ignored
-	markers int // open payouts, which share stepTransactions
+	markers int // those whose histories this step reads, and which share stepTransactions
 	retired func(address string) bool
 
 	progressed  bool // a transaction of a marker was read

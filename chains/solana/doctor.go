@@ -200,7 +200,7 @@ func (c *Chain) probeFees(ctx context.Context, head spot) error {
 	if err != nil {
 		return err
 	}
-	lamports, err := c.estimate(ctx, ledger.GasAsk{From: from, To: to, Value: fixed.New(1)}, p, head)
+	lamports, err := c.estimate(ctx, chains.View{}, ledger.GasAsk{From: from, To: to, Value: fixed.New(1)}, p, head)
 	if err == nil && lamports == 0 {
 		err = errors.New("the fee of a plain transfer cannot be estimated")
 	}

@@ -62,16 +62,21 @@ func (c *Chain) estimates(ctx context.Context, v chains.View, p *prices, head sp
 		}
 		look = append(look, payments[i].look...)
 	}
-	has, _, err := c.node.accounts(ctx, look, 0, tokenState+1, head.Slot)
-	if asRPC(err) {
-		return nil, nil
-	} else if err != nil {
+	all, _, err := c.node.accounts(ctx, look, 0, tokenState+1, head.Slot)
+	refused := asRPC(err) // One payee may be the cause, so each is then read alone.
+	if err != nil && !refused {
 		return nil, err
 	}
 	fees := map[bool]uint64{}
 	for i, pay := range payments {
-		lamports, err := c.cost(ctx, pay, has[:len(pay.look)], p, head, fees)
-		if has = has[len(pay.look):]; asRPC(err) {
+		var lamports uint64
+		if refused {
+			lamports, err = c.estimate(ctx, v, v.Gas[asks[i]], p, head)
+		} else {
+			lamports, err = c.cost(ctx, pay, all[:len(pay.look)], p, head, fees)
+			all = all[len(pay.look):]
+		}
+		if asRPC(err) {
 			continue
 		}
 		if err != nil {
@@ -117,15 +122,15 @@ func (c *Chain) Estimate(ctx context.Context, ask ledger.GasAsk) (uint64, error)
 	if head == nil || p == nil {
 		return 0, fmt.Errorf("estimate on %s: %w: no block has been read yet", c.name, chains.ErrBehind)
 	}
-	lamports, err := c.estimate(ctx, ask, p, *head)
+	lamports, err := c.estimate(ctx, chains.View{}, ask, p, *head)
 	if err != nil {
 		return 0, fmt.Errorf("estimate on %s: %w", c.name, err)
 	}
 	return lamports, nil
 }
 
-func (c *Chain) estimate(ctx context.Context, ask ledger.GasAsk, p *prices, head spot) (uint64, error) {
-	pay, err := c.paymentOf(chains.View{}, ask, p, head)
+func (c *Chain) estimate(ctx context.Context, v chains.View, ask ledger.GasAsk, p *prices, head spot) (uint64, error) {
+	pay, err := c.paymentOf(v, ask, p, head)
 	if err != nil {
 		return 0, err
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gagliardetto/solana-go"
 	"golang.org/x/sync/errgroup"
@@ -152,38 +153,45 @@ func (r *reading) openNumbers(v chains.View, markers []*account) (open []*openNu
 	return open, nil
 }
 
-// errNotRead marks a history that was left for the next step, because the endpoint has become unreachable.
+// errNotRead marks a history that was left for the next step.
 var errNotRead = errors.New("not read")
 
 // readHistories continues to read the histories that are not complete yet, and reports whether it has read any
-// transaction.
+// transaction. It reads the first one alone, so that a step makes progress under a tight rate limit. It begins no
+// further one after stepTime, because a second endpoint can confirm a step only while its blockhash is valid.
 func (r *reading) readHistories(ctx context.Context, open []*openNumber) (progressed bool) {
-	var mu sync.Mutex // guards r and the results
+	unread := slices.DeleteFunc(slices.Clone(open), func(o *openNumber) bool {
+		return o.read.explains(o.paid) && (!o.over || o.read.Whole > o.dead)
+	})
+	if len(unread) == 0 {
+		return false
+	}
+	var mu sync.Mutex // guards r and progressed
 	var unreachable atomic.Bool
+	read := func(o *openNumber) {
+		own := &reading{c: r.c, head: r.head, heights: map[uint64]spot{r.head.Slot: r.head}, markers: len(unread), retired: r.retired}
+		n, known := &o.read, o.read.TxID
+		n.Read = slices.Clone(n.Read)
+		if o.err = own.attempts(ctx, n, o.newest.Numbered, o.paid, earliest(o.newest), o.dead); errors.Is(o.err, chains.ErrTransport) {
+			unreachable.Store(true)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if o.err == nil || n.TxID != known { // a call that fails may have found the payment first
+			r.stir(o.newest.Numbered)
+		}
+		maps.Copy(r.heights, own.heights)
+		progressed = progressed || own.progressed
+	}
+	read(unread[0])
 	var work errgroup.Group
 	work.SetLimit(parallelPayouts)
-	for _, o := range open {
-		n := &o.read
-		if n.explains(o.paid) && (!o.over || n.Whole > o.dead) {
-			continue
-		}
+	began := time.Now()
+	for _, o := range unread[1:] {
 		work.Go(func() error {
-			if o.err = errNotRead; unreachable.Load() {
-				return nil
+			if o.err = errNotRead; !unreachable.Load() && time.Since(began) < stepTime {
+				read(o)
 			}
-			own := &reading{c: r.c, head: r.head, heights: map[uint64]spot{r.head.Slot: r.head}, markers: r.markers, retired: r.retired}
-			known := n.TxID
-			n.Read = slices.Clone(n.Read)
-			if o.err = own.attempts(ctx, n, o.newest.Numbered, o.paid, earliest(o.newest), o.dead); errors.Is(o.err, chains.ErrTransport) {
-				unreachable.Store(true)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if o.err == nil || n.TxID != known { // a call that fails may have found the payment first
-				r.stir(o.newest.Numbered)
-			}
-			maps.Copy(r.heights, own.heights)
-			progressed = progressed || own.progressed
 			return nil
 		})
 	}

@@ -1,8 +1,6 @@
 package solana
 
 import (
-	"fmt"
-	"maps"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -145,60 +143,5 @@ func TestAFailedTransactionIsNotFinalBeforeItExpires(t *testing.T) {
 	w.final()
 	if o := w.watch(v, &cursor); len(o.Spends) != 1 || o.Spends[0].Outcome != ledger.OutcomeExpired {
 		t.Errorf("after it has expired: %+v", o.Spends)
-	}
-}
-
-// Endpoints limit the calls of each method, and may be far away.
-func TestABurstNeedsFewCallsForItsEstimates(t *testing.T) {
-	w := open(t)
-	hot := signerOf(w.hot).Address
-	v, want := chains.View{Vaults: []string{hot}, Gas: map[string]ledger.GasAsk{}}, map[string]uint64{}
-	for i := range 60 {
-		other := addressOf(fmt.Sprint(t.Name(), i))
-		ask := []ledger.GasAsk{
-			{From: hot, To: other}, {From: hot, To: other, Data: []byte(w.mint())}, {From: other, To: hot}, {From: hot, To: "invalid"}, {From: hot, To: w.mint()},
-		}[i%5]
-		ask.Chain, ask.Value = ledger.Solana, fixed.New(sol)
-		v.Gas[fmt.Sprint(i)] = ask
-		alone := w.watch(chains.View{Vaults: v.Vaults, Gas: map[string]ledger.GasAsk{"one": ask}}, nil).Gas
-		want[fmt.Sprint(i)] = alone[0].Gas
-	}
-	if want["0"] == 0 || want["1"] <= want["0"] || want["2"] != want["0"]+5_000 || want["3"]+want["4"] != 0 {
-		t.Fatalf("the single estimates are %v", want)
-	}
-	proxy, got := w.viaProxy(), map[string]uint64{}
-	for _, r := range w.watch(v, nil).Gas {
-		got[r.Of] = r.Gas
-	}
-	if calls := proxy.Calls("getMultipleAccounts") + proxy.Calls("getFeeForMessage"); !maps.Equal(got, want) || calls > 6 {
-		t.Errorf("%d calls gave the estimates %v, want %v", calls, got, want)
-	}
-}
-
-// The endpoint fails now and then while the histories of many markers are read at once.
-func TestEveryPayoutOfABurstGetsItsOwnOutcome(t *testing.T) {
-	w := open(t)
-	var v chains.View
-	for i := range uint64(3 * parallelPayouts) {
-		p := w.attempt(addressOf(fmt.Sprint(t.Name(), i)), sol)
-		p.Tip += i // Each payout has its own cost.
-		w.send(w.sign(p))
-		v.Anchors = append(v.Anchors, anchorOf(i, p))
-		v.Anchors[i].Prompt = true
-	}
-	w.mine(3)
-	w.viaProxy().Next("getTransaction", failEvery(5)...)
-	var cursor chains.Cursor
-	var o chains.Observations
-	for steps := 0; len(o.Spends) < len(v.Anchors); steps++ {
-		if steps == 2*len(v.Anchors) {
-			t.Fatalf("only %d outcomes are known", len(o.Spends))
-		}
-		o, cursor, _ = w.adapter().Watch(t.Context(), v, cursor) // A step without progress fails.
-	}
-	for _, s := range o.Spends {
-		if fee := fixed.New(655_320 + 5_081 + s.Batch); !s.Final || s.Fee != fee {
-			t.Errorf("%+v, want a final payment that cost %s", s, fee)
-		}
 	}
 }

@@ -122,7 +122,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err := c.costs(ctx, v, head, &o); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
-	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, markers: len(v.Anchors), retired: v.IsRetired}
+	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, retired: v.IsRetired}
 	if o.Spends, err = read.numbers(ctx, v, markers); err != nil {
 		return o, nil, err
 	}

@@ -63,7 +63,7 @@ func (c *solanaCluster) anchors() (text string) {
 
 // A member that polls only after the others have settled the sweep must still learn that the balance has changed.
 func TestAPromptlySettledSweepStaysInTheView(t *testing.T) {
-	for version, want := range map[uint64][2]string{5: {"[prompt=false]", ""}, ledger.NewestRules: {"[prompt=true]", "[prompt=true]"}} {
+	for version, want := range map[uint64][2]string{5: {"[prompt=false]", "[prompt=false]"}, ledger.NewestRules: {"[prompt=true]", "[prompt=true]"}} {
 		c := sweepingSOL(t, version)
 		b, open := c.Payment(), c.anchors()
 		if c.observe(b); !c.Batch(b.ID).Done {

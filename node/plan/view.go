@@ -87,11 +87,11 @@ func AnchorIn(v *ledger.State, b ledger.Batch) chains.Anchor {
 	return a
 }
 
-// settledMillis is how long after its plan a batch stays in the view if it was settled promptly. It covers 300 of
+// settledMillis is how long after its plan a batch that has paid stays in the view. It covers 300 of
 // Solana's blocks at 0.6 s each, after which an unsettled batch would have expired.
 const settledMillis = 180_000
 
-// settledLately returns the sweeps that were settled promptly a moment ago, and the newest such payout. Solana's
+// settledLately returns the sweeps that were paid a moment ago, and the newest such payout. Solana's
 // follower polls balances. If other members settle a batch between two of its polls, and a deposit of the same amount
 // restores the balance, only the anchor tells it to read the history. All payouts leave the same vault, so one is enough.
 func settledLately(v *ledger.State, chain string) (anchors []chains.Anchor) {
@@ -105,8 +105,8 @@ func settledLately(v *ledger.State, chain string) (anchors []chains.Anchor) {
 			continue
 		}
 		o, _ := v.Outflows.Get(b.Outflows[0])
-		if a := AnchorIn(v, b); a.Prompt && o.State == ledger.Paid && (o.Kind == ledger.OutflowSweep || !hasPayout) {
-			anchors, hasPayout = append(anchors, a), hasPayout || o.Kind != ledger.OutflowSweep
+		if o.State == ledger.Paid && (o.Kind == ledger.OutflowSweep || !hasPayout) {
+			anchors, hasPayout = append(anchors, AnchorIn(v, b)), hasPayout || o.Kind != ledger.OutflowSweep
 		}
 	}
 	return anchors

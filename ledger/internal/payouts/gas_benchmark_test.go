@@ -24,10 +24,9 @@ func BenchmarkGasRules(b *testing.B) {
 		run(fmt.Sprintf("version=%d/throughput/asset=%s", version, EthereumAssets[0]), func(b *testing.B) { measureThroughput(b, version, EthereumAssets[0], 0) })
 		for _, gas := range []uint64{TokenTransferGas, ForkedTokenGas} {
 			run(fmt.Sprintf("version=%d/throughput/asset=%s/gas=%d", version, USDTPool, gas), func(b *testing.B) { measureThroughput(b, version, USDTPool, gas) })
-			for _, gwei := range []float64{1, 55} {
-				run(fmt.Sprintf("version=%d/spike/gwei=%g/gas=%d", version, gwei, gas), func(b *testing.B) { measureSpike(b, version, gwei, gas) })
-			}
+			run(fmt.Sprintf("version=%d/spike/gwei=1/gas=%d", version, gas), func(b *testing.B) { measureSpike(b, version, 1, gas) })
 		}
+		run(fmt.Sprintf("version=%d/spike/gwei=55/gas=%d", version, TokenTransferGas), func(b *testing.B) { measureSpike(b, version, 55, 0) })
 	}
 }
 

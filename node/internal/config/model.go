@@ -94,8 +94,8 @@ var settingWords = map[string]string{
 	"log_format":         "The log format: text or json. The --log-format flag of coffer node start overrides it.",
 	"fee_every":          "How often the node attests each chain's fee rate.",
 	"alive_after":        "How long a peer may be silent before the node considers it offline.",
-	"join_wait":          "How long the members of a signing session have to join it.",
-	"silence":            "The minimum time that a signing session waits for a connected member that sends nothing.",
+	"join_wait":          "How long the members of a signing session have to join it. Unless you set it, it grows for ECDSA with more than three signers.",
+	"silence":            "The minimum time that a signing session waits for a connected member that sends nothing. Unless you set it, it grows like join_wait.",
 	"raft_millis":        "The Raft heartbeat and election timeout, in milliseconds.",
 
 	"chain":             "Chain endpoints. Every chain needs at least one. An endpoint can lie to you, so use your own\nchain node, or two endpoints from independent providers. Litecoin Core needs -rpcserialversion=1.",

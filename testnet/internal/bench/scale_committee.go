@@ -27,6 +27,9 @@ type CommitteeFigures struct {
 
 	// EthereumRatio divides EthereumPayoutSeconds by the time that the signature alone needs on all cores.
 	EthereumRatio float64 `json:"ethereum_ratio"`
+	// MembersCPU is what all members used meanwhile, including the work that they also do at rest.
+	MembersCPU   float64 `json:"members_cpu_seconds"`
+	SignatureCPU float64 `json:"signature_cpu_seconds"` // of that signature alone
 	// The sessions of the Ethereum payout count once for each member, so a single one gives M signed sessions.
 	SignedSessions int `json:"signed_sessions"`
 	FailedSessions int `json:"failed_sessions"`
@@ -71,6 +74,7 @@ func (r *scaleRun) measureCommittee(ctx context.Context, dir string, c Committee
 	if err != nil {
 		return f, err
 	}
+	f.SignatureCPU = signatures.ecdsa
 	f.EthereumRatio = f.EthereumPayoutSeconds / (signatures.ecdsa / float64(min(r.figures.Cores, c.M)))
 	if err := r.step("Refreshing the key shares", func() error { return n.timeRefresh(ctx, &f) }); err != nil {
 		return f, err
@@ -121,31 +125,35 @@ func (n *scaleNet) timePayouts(ctx context.Context, f *CommitteeFigures) ([]uint
 	if err != nil {
 		return nil, err
 	}
-	ether, sessions, err := n.timePayout(ctx, etherCoin, etherCoin.withdrawal, &f.EthereumPayoutSeconds)
-	f.SignedSessions, f.FailedSessions = sessions.signed, sessions.failed
+	ether, used, err := n.timePayout(ctx, etherCoin, etherCoin.withdrawal, &f.EthereumPayoutSeconds)
+	f.MembersCPU, f.SignedSessions, f.FailedSessions = used.cpuSeconds, used.signed, used.failed
 	return []uint64{bitcoin, ether}, err
 }
 
 // timePayout has the depositor withdraw, and sets seconds to the time until a chain node has the transaction. It
-// returns the payout's ID once it is final, with the sessions that have ended meanwhile.
-func (n *scaleNet) timePayout(ctx context.Context, c coin, units string, seconds *float64) (id uint64, sessions counters, err error) {
+// returns the payout's ID once it is final, with the processor time until it was sent and all sessions that have ended.
+func (n *scaleNet) timePayout(ctx context.Context, c coin, units string, seconds *float64) (id uint64, used counters, err error) {
 	before, err := n.readCounters(ctx)
 	if err != nil {
-		return 0, sessions, err
+		return 0, used, err
 	}
 	u, began := n.user(depositor, 0), time.Now()
 	if id, err = u.withdraw(ctx, c, units); err != nil {
-		return 0, sessions, err
+		return 0, used, err
 	}
 	if _, err := n.awaitPayout(ctx, u.api, id, isSent); err != nil {
-		return 0, sessions, err
+		return 0, used, err
 	}
 	*seconds = time.Since(began).Seconds()
+	sent, err := n.membersUsage()
+	if err != nil {
+		return 0, used, err
+	}
 	if _, err := n.awaitPayout(ctx, u.api, id, isPaid); err != nil {
-		return 0, sessions, err
+		return 0, used, err
 	}
 	after, err := n.readCounters(ctx)
-	return id, counters{signed: after.signed - before.signed, failed: after.failed - before.failed}, err
+	return id, counters{sent.cpuSeconds - before.cpuSeconds, after.signed - before.signed, after.failed - before.failed}, err
 }
 
 // timeRequests posts one request for each of several new accounts. A single account would measure how long a member

@@ -67,6 +67,7 @@ func (f CommitteeFigures) cells() []cell {
 		cellf("Bitcoin payout is sent (FROST)", "%.1f s", f.BitcoinPayoutSeconds),
 		cellf("Ethereum payout is sent (ECDSA)", "%.1f s", f.EthereumPayoutSeconds),
 		cellf("  relative to its signature alone on these cores", "%.2f", f.EthereumRatio),
+		cellf("  processor time, members / signature alone", "%.1f / %.1f s", f.MembersCPU, f.SignatureCPU),
 		cellf("  sessions of all members, signed / failed", "%d / %d", f.SignedSessions, f.FailedSessions),
 		cellf("key refresh", "%.0f s", f.RefreshSeconds),
 	}
