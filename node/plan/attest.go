@@ -45,6 +45,9 @@ type World struct {
 // maxPerRound limits the attestations of one round. The rest follow in the next.
 const maxPerRound = 64
 
+// factsBeforeDeposits leaves room in a round for deposits, also while a burst of payouts is settled.
+const factsBeforeDeposits = maxPerRound / 2
+
 // Attestations returns the attestations of this member that the ledger still lacks. It is pure: the same
 // state and world give the same list. In an idle cluster, periodic attestations wait for the member's next
 // clock, so that Bundle puts them into one log entry.
@@ -113,6 +116,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 	out = append(out, Scanned(v, w)...)
 	var deposits []ledger.InflowFact
 	var releases []Statement // Anybody can cause any number of them, so they come last.
+	var facts [][]Statement  // by chain
 	for _, c := range v.Chains {
 		o, ok := w.Seen[c.Name]
 		if !ok {
@@ -129,6 +133,7 @@ func Attestations(v *ledger.State, w World) []Statement {
 				say(ledger.KindFeeAbsurd, f)
 			}
 		}
+		var own []Statement
 		for _, f := range planFacts(v, c, o, w) {
 			switch deposit, isDeposit := f.Body.(ledger.InflowFact); {
 			case isDeposit:
@@ -136,19 +141,38 @@ func Attestations(v *ledger.State, w World) []Statement {
 			case v.Heard(w.Self, f.Kind, f.Body):
 			case isRelease(v, f):
 				releases = append(releases, f)
-			default:
+			case ledger.Periodic(f.Kind):
 				out = append(out, f)
+			default:
+				own = append(own, f)
 			}
 		}
+		facts = append(facts, own)
 	}
+	all := byTurns(facts)
+	first := min(len(all), factsBeforeDeposits)
+	out = append(out, all[:first]...)
 	for _, f := range largestByTurns(v, w.Self, deposits) {
 		say(ledger.KindInflow, f)
 	}
-	out = append(out, releases...)
+	out = slices.Concat(out, all[first:], releases)
 	if awaitsClock(v, seat, w, out) {
 		return nil
 	}
 	return out[:min(len(out), maxPerRound)]
+}
+
+// byTurns takes one statement from each chain in turn, so that a burst on one chain does not hold up the others.
+func byTurns(byChain [][]Statement) (out []Statement) {
+	for turn, more := 0, true; more; turn++ {
+		more = false
+		for _, own := range byChain {
+			if turn < len(own) {
+				out, more = append(out, own[turn]), true
+			}
+		}
+	}
+	return out
 }
 
 // largestByTurns returns the deposits that a member attests in this round: the largest of each

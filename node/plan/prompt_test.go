@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -89,5 +90,30 @@ func TestAFollowerThatMissedAnAttemptAttestsOnlyTheSpend(t *testing.T) {
 	}
 	if c.observe(c.Payment()); !c.Batch(first.ID).Done {
 		t.Error("the batch is not settled after both attempts have expired")
+	}
+}
+
+// The Internet Computer comes before Solana, and has more payments to settle than fit into a round.
+func TestABurstOnOneChainHoldsUpNothingElse(t *testing.T) {
+	c := sweepingSOL(t, ledger.NewestRules)
+	sweep, w := c.Payment(), plantest.WalletOf(t, 2)
+	paid := func(b ledger.Batch, tx int) chains.SeenSpend {
+		return chains.SeenSpend{Batch: b.ID, Final: true, Outcome: ledger.OutcomePaid, TxID: fmt.Sprint(tx), Height: c.height, Block: "x"}
+	}
+	var burst chains.Observations
+	for i := range 2 * maxPerRound { // The plan does not depend on whose batches they are.
+		burst.Spends = append(burst.Spends, paid(sweep, i+1))
+	}
+	deposit := c.Inflow(c.Open(w), "sol", "1000000000", "y")
+	recent := ledger.RecentFact{Chain: ledger.Solana, Height: c.height + ledger.RecentEvery, Hash: "r"}
+	said := Attestations(c.State, World{Self: plantest.IDOf(c.Keys[0]), Seen: map[string]chains.Observations{
+		ledger.ICP:    burst,
+		ledger.Solana: {Spends: []chains.SeenSpend{paid(sweep, 0)}, Inflows: []chains.Seen{{Fact: deposit, Depth: 1}}, Recent: &recent},
+	}})
+	final := ledger.FinalFact{Batch: sweep.ID, Outcome: ledger.OutcomePaid, TxID: "0", Height: c.height, Block: "x"}
+	for name, want := range map[string]any{"the payment": final, "the deposit": deposit, "the recent block": recent} {
+		if !slices.ContainsFunc(said, func(s Statement) bool { return s.Body == want }) {
+			t.Errorf("%s on Solana is not among %d statements", name, len(said))
+		}
 	}
 }

@@ -3,7 +3,9 @@ package observing
 import (
 	"context"
 	"crypto/ed25519"
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
@@ -51,25 +53,57 @@ func (n *Attestor) Run(ctx context.Context, advanced func()) {
 	defer tick.Stop()
 	for {
 		advanced()
-		v := n.View()
-		w := n.world(ctx, v)
-		said := append(plan.Attestations(v, w), planKeyNotice(v, w, n.sources.Sender.key)...)
-		if n.sources.Traitor != nil {
-			said = n.sources.Traitor.Lies(said)
-		}
-		for _, s := range plan.Bundle(v, said) {
+		err := sendRound(func(onlyPeriodic bool) []plan.Statement { return n.entries(ctx, onlyPeriodic) }, func(s plan.Statement) error {
 			advanced()
-			if _, err := n.sources.Sender.Send(ctx, s); err != nil {
-				if ctx.Err() == nil {
-					n.Log().Debug("attestation was not added to the log and will be retried", slog.Int("kind", int(s.Kind)), slog.Any("err", err))
-				}
-				break
-			}
+			_, err := n.sources.Sender.Send(ctx, s)
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			n.Log().Debug("attestation was not added to the log and will be retried", slog.Any("err", err))
 		}
 		if !worker.Wait(ctx, tick.C) {
 			return
 		}
 	}
+}
+
+// periodicEvery is how often a long round pauses for the member's clock, prices and heights. Between distant members,
+// each entry takes over half a second, and the facts of a burst would make the member look absent.
+const periodicEvery = 3 * time.Second
+
+// sendRound sends the entries of one plan in order, and stops at the first error.
+func sendRound(entries func(onlyPeriodic bool) []plan.Statement, send func(plan.Statement) error) error {
+	planned := time.Now()
+	for round := entries(false); len(round) > 0; round = round[1:] {
+		next := round[:1]
+		due := time.Since(planned) >= periodicEvery && round[0].Kind != ledger.KindBundle && !ledger.Periodic(round[0].Kind)
+		if due {
+			next = append(entries(true), round[0])
+		}
+		for _, s := range next {
+			if err := send(s); err != nil {
+				return fmt.Errorf("kind %d: %w", s.Kind, err)
+			}
+		}
+		if due {
+			planned = time.Now()
+		}
+	}
+	return nil
+}
+
+// entries returns the log entries for the attestations that the ledger lacks now.
+func (n *Attestor) entries(ctx context.Context, onlyPeriodic bool) []plan.Statement {
+	v := n.View()
+	w := n.world(ctx, v)
+	said := append(plan.Attestations(v, w), planKeyNotice(v, w, n.sources.Sender.key)...)
+	if n.sources.Traitor != nil {
+		said = n.sources.Traitor.Lies(said)
+	}
+	if onlyPeriodic {
+		said = slices.DeleteFunc(said, func(s plan.Statement) bool { return !ledger.Periodic(s.Kind) })
+	}
+	return plan.Bundle(v, said)
 }
 
 // world gathers what the plan needs besides the ledger.
