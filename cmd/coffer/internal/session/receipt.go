@@ -69,7 +69,7 @@ func payoutState(o *client.Outflow) string {
 	switch {
 	case o.Return != nil && o.Return.Result != "":
 		return view.ReturnResults.Of(o.Return.Result)
-	case o.Paid: // On Solana, this is true a minute before the state is PAID.
+	case o.Paid: // After a retry on Solana, this is true a minute before the state is PAID.
 		return view.PayoutStates.Of("PAID")
 	case o.Status == "action_required":
 		return view.WithStatus(view.PayoutStates.Of(o.State), o.Status)
