@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/sha256"
@@ -171,7 +172,7 @@ func (c *numbered) runSolana(t *attempt) (in, dead bool) {
 		return false, true
 	}
 	// Solana executes a message once, whatever its signatures are.
-	if slices.ContainsFunc(c.tries[t.anchor], func(done *attempt) bool { return done.Tx.Block == tx.Block && done.Tx.Price == tx.Price && done.Tx.Tip == tx.Tip }) {
+	if slices.ContainsFunc(c.tries[t.anchor], func(done *attempt) bool { return bytes.Equal(ledger.Marshal(done.Tx), ledger.Marshal(tx)) }) {
 		return false, true
 	}
 	fee := signatureLamports*uint64(len(t.signers)) + (tx.Units*tx.Price+999_999)/1_000_000
