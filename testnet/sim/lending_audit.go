@@ -110,6 +110,7 @@ func (a *auditor) gained(o *observed, id ledger.AccountID, pool string) *big.Rat
 type seizure struct {
 	repaid, seized, fee fixed.Int
 	withdrawn           fixed.Int // by the liquidator, in the same command
+	fromSuspended       fixed.Int // the part of repaid that the liquidator had suspended, and not supplied
 
 	supplied map[string]fixed.Int // by pool: the borrower's held funds that became supply before the seizure
 }
@@ -128,6 +129,7 @@ func (a *auditor) seizureIn(events []ledger.Event) (z seizure, err error) {
 			return z, err
 		}
 		z = seizure{repaid: fixed.MustParse(e.Amount), seized: record.Seizure.Seized, fee: record.Seizure.Fee, supplied: supplied}
+		z.fromSuspended = record.FromSuspended
 		if o, ok := a.outflowRecord(e.Outflow); ok {
 			z.withdrawn = o.Gross
 		}
@@ -161,7 +163,7 @@ func (a *auditor) liquidated(o *observed, events []ledger.Event) error {
 			want = minus(rat(z.seized), rat(add(z.fee, z.withdrawn)))
 		}
 		if pool == o.Pool {
-			want = minus(want, rat(z.repaid))
+			want = minus(want, minus(rat(z.repaid), rat(z.fromSuspended)))
 		}
 		if got := a.gained(o, o.account, pool); !near(got, minus(want, a.shareOfLoss(o.account, pool, events))) {
 			return fmt.Errorf("the liquidator's balance of %s changed by %s, want %s", pool, got.RatString(), want.RatString())
