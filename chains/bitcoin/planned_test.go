@@ -177,6 +177,9 @@ func (p *planned) batch(role string) ledger.Batch {
 func (p *planned) next(role string, blocks uint64, kind ledger.AttemptKind) ledger.Attempt {
 	p.t.Helper()
 	before := p.batch(role).Newest()
+	for range 3 * len(before.Bitcoin.Inputs) { // A bump waits until members have had 30 s to sign each input.
+		p.Tick(10 * time.Second)
+	}
 	tip, _ := p.View().Tips.Get("btc")
 	p.height(tip.Height + blocks)
 	p.rate()
