@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var scaleParts = []string{"accounts", "withdrawals", "solana", "icp", "committees"}
+var scaleParts = []string{"accounts", "withdrawals", "committees", "solana", "icp"}
 
 // quickScale holds the values that --quick gives to the flags that are not set.
 var quickScale = map[string]string{"accounts": "200", "probe": "3s", "withdrawals": "20", "solana": "20", "icp": "20", "committees": "3/4"}
@@ -33,8 +33,9 @@ func newBenchScaleCmd() *cobra.Command {
   withdrawals  payouts per second, failed signing sessions, and the members' processor time
                relative to that of the signatures alone. Of the withdrawals, 45% are on the
                Internet Computer, 40% on Bitcoin (boosted), 10% on Ethereum and 5% on Solana.
-  solana, icp  the same for withdrawals on that chain alone, and the time from a deposit to its credit
   committees   request latency, and the time for a payout and a key refresh, over delayed links
+  solana, icp  withdrawals on that chain alone, and the time from a deposit to its credit.
+               These two run only if --parts names them.
 
 Keys are generated once for each committee, and every measurement runs on a copy of that network.
 Each result is printed as soon as it exists. The command fails if a measurement does not finish,
@@ -58,7 +59,7 @@ a fork. A missed speed goal is reported, but is not a failure. It needs Linux an
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&parts, "parts", scaleParts, "parts to run")
+	f.StringSliceVar(&parts, "parts", scaleParts[:3], "parts to run")
 	f.IntSliceVar(&b.Accounts, "accounts", []int{10_000, 100_000}, "numbers of funded accounts")
 	f.IntVar(&b.Transfers, "transfers", 10, "archived transfers per generated account")
 	f.DurationVar(&b.Probe, "probe", 61*time.Second, "how long to measure the API's latency") // A minute includes a state root.
