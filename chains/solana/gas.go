@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gagliardetto/solana-go"
 
@@ -67,8 +68,11 @@ func (c *Chain) estimates(ctx context.Context, v chains.View, p *prices, head sp
 	if err != nil && !refused {
 		return nil, err
 	}
-	fees := map[bool]uint64{}
+	fees, began := map[bool]uint64{}, time.Now()
 	for i, pay := range payments {
+		if refused && time.Since(began) > stepTime {
+			break // A second endpoint can confirm the step only while its blockhash is valid.
+		}
 		var lamports uint64
 		if refused {
 			lamports, err = c.estimate(ctx, v, v.Gas[asks[i]], p, head)

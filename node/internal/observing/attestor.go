@@ -79,6 +79,8 @@ func sendRound(entries func(onlyPeriodic bool) []plan.Statement, send func(plan.
 		due := time.Since(planned) >= periodicEvery && round[0].Kind != ledger.KindBundle && !ledger.Periodic(round[0].Kind)
 		if due {
 			next = append(entries(true), round[0])
+			// The new ones replace those of the round. An older price would be a second report for the same price round.
+			round = slices.DeleteFunc(round, func(s plan.Statement) bool { return ledger.Periodic(s.Kind) })
 		}
 		for _, s := range next {
 			if err := send(s); err != nil {
