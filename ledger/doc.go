@@ -82,6 +82,7 @@
 //	conflict.go           transactions that make a reversed deposit impossible
 //	deposit_quote.go      how much to deposit for a repayment, a top-up or a loan
 //	solvency.go           reconciliation
+//	ether_height.go       the height at which members attest deposits of ether
 //	shortage.go           the balance checks that guardians repeat
 //
 // Loans:

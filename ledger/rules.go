@@ -27,7 +27,8 @@ const (
 	MergedVotes    = core.MergedVotes    // proposals that differ only in their reason share a ballot
 	RevocableVotes = core.RevocableVotes // members can cancel a proposal that has passed
 
-	FROSTTests = core.FROSTTests // members test new Ed25519 shares with FROST
+	FROSTTests          = core.FROSTTests          // members test new Ed25519 shares with FROST
+	ApproximateBalances = core.ApproximateBalances // members may attest BalanceFact.Approximate
 )
 
 // Has reports whether the protocol version in force has a feature.

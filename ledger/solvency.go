@@ -50,6 +50,8 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 	s := x.s
 	a, known := s.Asset(f.Asset)
 	switch {
+	case f.Approximate && (!s.Has(core.ApproximateBalances) || !a.Numbered()):
+		return Malformed
 	case !known:
 		return UnknownPool
 	case !s.Epoch().Has(m):
@@ -60,7 +62,7 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 	row := s.Solvency.at(a.ID)
 	c := row.Open
 	if f.Asked == 0 {
-		if s.Epoch().Number > 0 && (c == nil || s.Millis >= c.Asked+askMillis) {
+		if s.Epoch().Number > 0 && (c == nil || s.Millis >= c.Asked+askMillis) && !s.holdsEtherHeight(a) {
 			x.askBalance(a)
 		}
 		return OK
@@ -86,15 +88,47 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 			strangers = append(strangers, reported)
 		}
 	}
-	if len(strangers) >= s.Epoch().Q() {
+	if len(strangers) >= s.Epoch().Q() && !f.Approximate {
 		slices.SortFunc(strangers, fixed.Int.Cmp)
 		// An honest member has seen the (f+1)-th highest. The last figure stays while any member still sees it,
 		// so that it does not depend on who reports first.
 		last := len(strangers) - 1
 		f.Strangers = strangers[last-s.Epoch().F].Max(row.Unattributed.Min(strangers[last]))
 		x.compare(a, n, f)
+	} else if a.Numbered() && row.Halt == "" && s.Has(core.ApproximateBalances) && s.coveringWords(a, n, f.Block) >= s.Epoch().Q() {
+		row.Good, row.Short = n.Asked, 0 // The check stays open, so that exact reports can still reach their quorum.
+		s.Solvency.put(a.ID, row)
 	}
 	return OK
+}
+
+// coveringWords counts the members whose own report about a block shows no shortage. Solana and ICP tell only present
+// balances, which a stranger can change between two members' readings. Each of Q such reports is enough by itself, so
+// they need not be equal.
+func (s *State) coveringWords(a AssetParam, c Check, block string) (n int) {
+	for _, w := range c.Words {
+		f := BalanceFact{Block: w.Block, Amount: w.Amount, Waiting: w.Waiting}
+		if c.Vault != "" {
+			f.Waiting = must(fixed.Add(w.Waiting, w.AtGas))
+		}
+		if b, _ := s.againstBooks(a, c, f); w.Block == block && s.Epoch().Has(w.Member) && b.Missing().IsZero() {
+			n++
+		}
+	}
+	return n
+}
+
+// againstBooks returns a reported balance together with the liabilities at its block. gone is as in booksAt.
+func (s *State) againstBooks(a AssetParam, c Check, f BalanceFact) (b Balance, gone fixed.Int) {
+	b = Balance{Asked: c.Asked, Height: c.Height, Block: f.Block, Amount: f.Amount}
+	var unsure fixed.Int
+	b.Books, b.Unsure, gone = s.booksAt(a, c)
+	b.Leaving, unsure = s.leaving(a, c.Height)
+	b.Unsure = must(fixed.Add(b.Unsure, unsure))
+	if retired, known := payoutsOf(s).RetiredBalance(a, c.Height); known {
+		b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(must(fixed.Add(c.Owed, retired)), f.Waiting)))
+	}
+	return b, gone
 }
 
 // compare is I6 at the block that a quorum looked at.
@@ -104,14 +138,7 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		x.payouts().Recount(a, c, f.AtGas)
 		f.Waiting, f.AtGas = must(fixed.Add(f.Waiting, f.AtGas)), fixed.Int{}
 	}
-	b := Balance{Asked: c.Asked, Height: c.Height, Block: f.Block, Amount: f.Amount}
-	var gone, unsure fixed.Int
-	b.Books, b.Unsure, gone = s.booksAt(a, c)
-	b.Leaving, unsure = s.leaving(a, c.Height)
-	b.Unsure = must(fixed.Add(b.Unsure, unsure))
-	if retired, known := payoutsOf(s).RetiredBalance(a, c.Height); known {
-		b.Beyond = must(fixed.Sub(f.Waiting, core.Lesser(must(fixed.Add(c.Owed, retired)), f.Waiting)))
-	}
+	b, gone := s.againstBooks(a, c, f)
 
 	row := s.Solvency.at(a.ID)
 	if IsEVM(a.Chain) {
@@ -456,7 +483,7 @@ func (s *State) BalanceWanted(asset string) bool {
 // the same block, was too high and the books are not covered (spec: consensus R3).
 func (s *State) Disputed(own BalanceFact) bool {
 	b := s.Solvency.at(own.Asset).Newest
-	if b.Asked == 0 || b.Asked != own.Asked || b.Block != own.Block || !own.Amount.Less(b.Amount) {
+	if own.Approximate || b.Asked == 0 || b.Asked != own.Asked || b.Block != own.Block || !own.Amount.Less(b.Amount) {
 		return false
 	}
 	b.Amount = own.Amount
@@ -486,7 +513,11 @@ func (s *State) checkSolvency() error {
 		if row.Unattributed.Less(row.AtGas) {
 			return fmt.Errorf("solvency of %s: %s is unattributed, but %s of it is at the gas address", id, row.Unattributed, row.AtGas)
 		}
-		if row.Halt != "" && row.Good != 0 || row.Good > row.Newest.Asked || row.Short > s.Millis {
+		newest := row.Newest.Asked
+		if a, _ := s.Asset(id); row.Open != nil && a.Numbered() && s.Has(core.ApproximateBalances) { // A check can pass while it is open.
+			newest = row.Open.Asked
+		}
+		if row.Halt != "" && row.Good != 0 || row.Good > newest || row.Short > s.Millis {
 			return fmt.Errorf("solvency of %s: halted by %q, good at %d, newest at %d, short since %d", id, row.Halt, row.Good, row.Newest.Asked, row.Short)
 		}
 		if c := row.Open; c != nil {

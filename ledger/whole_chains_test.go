@@ -365,7 +365,9 @@ func (w *wholeWorld) finalFact(b Batch, a Attempt) FinalFact {
 			f.Kept = &kept
 		}
 	case fails && b.Spent == nil:
-		f.Outcome = OutcomeExpired
+		if f.Outcome = OutcomeExpired; address.ChainOf(b.Chain).Float && w.s.Has(ApproximateBalances) && w.oneIn(3) {
+			f.Fee = fixed.New(5_080) // An attempt was executed and failed.
+		}
 	case address.ChainOf(b.Chain).Float:
 		f.Fee = fixed.New(address.ChainOf(b.Chain).Cost(a.Numbered.Price, a.Numbered.Tip))
 	default:
@@ -406,6 +408,9 @@ func (w *wholeWorld) reportBalance(asset, role string, surplus, shortfall fixed.
 		}
 	}
 	f.Amount = LessOrZero(f.Amount, shortfall)
+	if a.Numbered() && w.s.Has(ApproximateBalances) && w.oneIn(4) {
+		f.Approximate = true
+	}
 	w.attest(KindBalance, f)
 }
 

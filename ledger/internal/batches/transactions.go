@@ -97,6 +97,9 @@ type NumberedTx struct {
 	Created uint64 `cbor:"14,keyasint"` // ms; no retry changes it
 	Expiry  uint64 `cbor:"15,keyasint"` // ms; after it, the transaction cannot confirm
 
+	// PayeeAccount means that the payee's token account on Solana must exist, because the fee has no rent for it.
+	PayeeAccount bool `cbor:"16,keyasint,omitempty"`
+
 	Move bool `cbor:"210,keyasint,omitempty"` // the payee is another vault, so the amount stays in custody
 }
 

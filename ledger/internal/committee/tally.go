@@ -57,21 +57,31 @@ func (x *Execution) CountFact(m core.MemberID, kind core.Kind, body any, quorum 
 	}
 	s.Tally.Put(key, t)
 	s.DropTally(key)
-	if f, ok := body.(Superseding); ok {
-		s.dropSuperseded(f)
+	if series, n, ok := s.position(kind, body); ok {
+		s.dropSuperseded(series, n)
 	}
 	return true
 }
 
-// Superseding is a fact of a series in which only the newest matters.
+// Superseding is a fact of a series in which only the newest matters. An empty series means none.
 type Superseding interface {
 	Position() (series string, n uint64)
 }
 
+// position returns the series of a fact and its place there, or false if it belongs to none.
+func (s *State) position(kind core.Kind, body any) (series string, n uint64, ok bool) {
+	f, ok := body.(Superseding)
+	if !ok || !s.Has(core.ExpiringTallies) || kind == core.KindInflow && !s.Has(core.EtherHeights) {
+		return "", 0, false
+	}
+	series, n = f.Position()
+	return series, n, series != ""
+}
+
 func (s *State) factKey(kind core.Kind, body any) string {
 	key := core.Hash(sha256.Sum256(storage.Marshal([]any{kind, body}))).String()
-	if f, ok := body.(Superseding); ok && s.Has(core.ExpiringTallies) {
-		return positionKey(f.Position()) + key
+	if series, n, ok := s.position(kind, body); ok {
+		return positionKey(series, n) + key
 	}
 	return key
 }
@@ -79,8 +89,7 @@ func (s *State) factKey(kind core.Kind, body any) string {
 func positionKey(series string, n uint64) string { return fmt.Sprintf("%s/%016x/", series, n) }
 
 // dropSuperseded drops the tallies of a series up to the position of a fact that has reached its quorum.
-func (s *State) dropSuperseded(f Superseding) {
-	series, n := f.Position()
+func (s *State) dropSuperseded(series string, n uint64) {
 	var keys []string
 	for key := range s.Tally.From(positionKey(series, 0)) {
 		if key >= positionKey(series, n+1) {

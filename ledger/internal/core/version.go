@@ -176,6 +176,16 @@ const (
 	TimeToSign Feature = 6
 	// FROSTTests has members test new Ed25519 shares with FROST. It changes no result, but they must switch together.
 	FROSTTests Feature = 6
+	// RisingPriorityFees raises the price of a Solana payment's retries, and charges a payout for attempts that its payee made fail.
+	RisingPriorityFees Feature = 6
+	// PaidRent creates a payee's token account on Solana only if the payout's fee includes its rent.
+	PaidRent Feature = 6
+	// ApproximateBalances lets members sign on Solana and ICP if Q of them report enough custody, even in different amounts.
+	ApproximateBalances Feature = 6
+	// EtherHeights keeps the height at which ether is attested for ten seconds, and drops an address's tallies at its credit.
+	EtherHeights Feature = 6
+	// SmallCoins keeps a stranger's small coins from blocking a merge, or from costing a payout its place in the queue.
+	SmallCoins Feature = 6
 )
 
 // Since returns the first protocol version that has the feature.

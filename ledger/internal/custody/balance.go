@@ -53,6 +53,8 @@ type BalanceWord struct {
 
 	Strangers fixed.Int `cbor:"5,keyasint"`
 	AtGas     fixed.Int `cbor:"6,keyasint"`
+
+	Approximate bool `cbor:"7,keyasint,omitempty"`
 }
 
 // As reports whether a fact has the same content as the report.
@@ -107,10 +109,14 @@ type BalanceFact struct {
 	Strangers fixed.Int `cbor:"7,keyasint"`
 
 	AtGas fixed.Int `cbor:"8,keyasint"` // the part of Amount at Ethereum's gas vault
+
+	// Approximate means that the amounts may include transfers of the seconds after the block, because strangers'
+	// transactions kept the member from undoing them. Such a fact can show that custody suffices, but never a shortage.
+	Approximate bool `cbor:"9,keyasint,omitempty"`
 }
 
 func (f BalanceFact) By(m core.MemberID) BalanceWord {
-	return BalanceWord{m, f.Block, f.Amount, f.Waiting, f.Strangers, f.AtGas}
+	return BalanceWord{m, f.Block, f.Amount, f.Waiting, f.Strangers, f.AtGas, f.Approximate}
 }
 
 // Parts reports whether the partial amounts of a fact are consistent with its Amount and its chain.

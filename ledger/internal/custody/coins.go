@@ -107,3 +107,12 @@ type InflowFact struct {
 	// check Amount while transactions of that address are open.
 	Balance fixed.Int `cbor:"8,keyasint,omitzero" json:",omitzero"`
 }
+
+// Position makes a credit of ether supersede all other facts about its address, because each states the total so far.
+// Members attest again what the credit has left out. Other deposits belong to no series.
+func (f InflowFact) Position() (series string, n uint64) {
+	if f.Balance.IsZero() {
+		return "", 0
+	}
+	return f.Chain + "@" + f.Address, 0
+}

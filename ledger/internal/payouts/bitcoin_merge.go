@@ -27,6 +27,23 @@ func (x *Execution) Consolidate(chain, role string, many int) {
 	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins) })
 }
 
+// mergeForPayout merges coins for a payout that needs more than MaxInputs of them. It takes the largest, because a
+// stranger can make the smallest ones too small to pay for their own merge.
+func (x *Execution) mergeForPayout(chain string) {
+	s := x.State
+	if !s.Has(core.SmallCoins) {
+		x.Consolidate(chain, address.RoleMinter, MaxInputs)
+		return
+	}
+	vault, ok := s.Custody.Vault(chain, address.RoleMinter)
+	if !ok || s.Custody.HaltOf(core.CoinAsset(chain)) != "" {
+		return
+	}
+	if coins := firstCoins(s.largest(s.walletAt(vault)), MaxInputs+1); len(coins) > MaxInputs {
+		x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[:MaxInputs]) })
+	}
+}
+
 // PlanMerge plans a transaction that spends a vault's coins back to the vault. One half is an
 // internal outflow, so that it is settled like any other, and the other half is change.
 func (x *Execution) PlanMerge(vault custody.Watch, coins []custody.Coin) core.Code {

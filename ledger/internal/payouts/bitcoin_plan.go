@@ -262,19 +262,41 @@ func (s *State) waitingBehind(o core.Outflow) (n int) {
 
 // planFailed lets a payout that lacks coins keep its place, or merges coins for it.
 func (bitcoinPlanner) planFailed(x *Execution, t *queueTurn, o core.Outflow, code core.Code, keep bool) bool {
-	if code != core.NoLiquidity && code != core.OutflowCap {
+	s := x.State
+	if code != core.NoLiquidity && code != core.OutflowCap && (code != core.FeeTooHigh || !s.awaitsLargeCoin(o)) {
 		return false
 	}
-	s := x.State
 	chain := s.chainOf(o)
 	change := s.returningChange(chain)
 	if !change.IsZero() && s.Millis-o.Created > coinWaitMillis {
 		t.keepPlace(o)
 	}
 	if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
-		x.Consolidate(chain, address.RoleMinter, MaxInputs)
+		x.mergeForPayout(chain)
 	}
 	return true
+}
+
+// awaitsLargeCoin reports whether a payout's fee is too high only because it would have to spend many small coins, while
+// enough change is on its way back. It then lacks coins, and has not stalled on its own terms.
+func (s *State) awaitsLargeCoin(o core.Outflow) bool {
+	chain := s.chainOf(o)
+	vault, _ := s.bitcoinVault(chain, o.Boosted)
+	gross, _ := o.Gross.Uint64()
+	if !s.Has(core.SmallCoins) || s.returningChange(chain).Less(o.Gross) || len(firstCoins(s.smallest(s.walletAt(vault), gross), 1)) > 0 {
+		return false
+	}
+	c, _ := s.Chain(chain)
+	rate, _ := s.FreshRate(chain)
+	return !o.MaxFee.Less(fixed.New((usualVSize(c)*rate.Rate + 999) / 1000))
+}
+
+// usualVSize returns the size of a transaction with one input, the largest payee and change.
+func usualVSize(c core.ChainParam) uint64 {
+	if c.Taproot {
+		return batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
+	}
+	return batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript)
 }
 
 // returningChange is the change of the minter's recent transactions that are not final yet. An
@@ -306,10 +328,7 @@ func (bitcoinPlanner) quote(s *State, a core.AssetParam, to string, gross fixed.
 	if !ok {
 		return fixed.Int{}, fixed.Int{}, core.Halted
 	}
-	vsize := batches.BitcoinVSize(1, 0, 34, batches.KeyHashScript) // one input, the largest payee and change
-	if c.Taproot {
-		vsize = batches.BitcoinVSize(1, 1, 34, batches.TaprootScript)
-	}
+	vsize := usualVSize(c)
 	var topUp uint64
 	if sats, ok := gross.Uint64(); ok {
 		if vault, ok := s.bitcoinVault(a.Chain, s.boosts(core.Outflow{Asset: a.ID, Account: "any", Gross: gross})); ok {

@@ -100,6 +100,7 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	if code != core.OK {
 		return code
 	}
+	next.Numbered.PayeeAccount = s.lacksRent(o, *next.Numbered, cost)
 	s.Gas.Delete(GasKey(o.ID))
 	sender.Open++
 	s.Senders.Put(sender.Address, sender)
@@ -108,6 +109,14 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 	next.Kind = batches.AttemptFirst
 	x.committee().OpenAttempt(b, next)
 	return core.OK
+}
+
+// lacksRent reports whether the estimate of a user's token payout on Solana has no rent for a token account, which is over
+// twice the marker's. The transaction must then not create one, or a payee who closes the account after each estimate
+// would collect that rent from the float.
+func (s *State) lacksRent(o core.Outflow, tx batches.NumberedTx, cost uint64) bool {
+	usual := address.ChainOf(s.chainOf(o)).Cost
+	return usual != nil && o.Account != "" && tx.Token != "" && cost < usual(tx.Price, tx.Tip)+tx.Tip && s.Has(core.PaidRent)
 }
 
 // affords reports whether a vault can pay what an outflow takes from its float.
@@ -206,10 +215,35 @@ func (numberedPlanner) again(x *Execution, b batches.Batch, over bool) {
 		return
 	}
 	next.K, next.Kind, next.Body = was.K+1, batches.AttemptReprice, was.Body+1
+	next.Numbered.Price = s.retryPrice(b, next)
 	x.committee().OpenAttempt(b, next)
 	b = s.Batches.At(b.ID)
 	b.Attempts = b.Attempts[len(b.Attempts)-1:]
 	s.Batches.Put(b.ID, b)
+}
+
+// retryFactors multiply the agreed price of a compute unit in a batch's successive attempts on Solana. No report of
+// recent fees shows what a transaction must pay, because strangers can raise or lower it, so only a transaction that has
+// not arrived is a sign of congestion. The factors repeat, which keeps the priority fees of all maxNumberedTries
+// attempts at the usual price to 444,400 lamports. That is less than the marker's rent, which a payee who makes them fail
+// has paid or is charged instead (chargesExpiry).
+var retryFactors = [...]uint64{1, 10, 100, 1_000}
+
+// retryPrice returns the price of a compute unit in a batch's next attempt. A retired vault holds only the usual fee.
+func (s *State) retryPrice(b batches.Batch, next batches.Attempt) uint64 {
+	agreed := next.Numbered.Price
+	if next.Numbered.Units == 0 || !s.Has(core.RisingPriorityFees) || s.Custody.Retired(b.Key) {
+		return agreed
+	}
+	c, _ := s.Chain(b.Chain)
+	most := min(c.MaxRate, address.ChainOf(b.Chain).FeeBounds.MaxRate[1]) // A genesis can set a higher limit than a vote.
+	return max(agreed, min(min(agreed, most)*retryFactors[next.K%uint64(len(retryFactors))], most))
+}
+
+// chargesExpiry reports whether a payout that has expired ends like a reverted one on Ethereum. It has cost a fee
+// only if an attempt was executed and failed, which takes a change of the payee's account after the estimate.
+func (s *State) chargesExpiry(o core.Outflow, a batches.Attempt, f FinalFact) bool {
+	return f.Outcome == OutcomeExpired && !f.Fee.IsZero() && o.Account != "" && !s.Host.Restored(a.Epoch) && s.Has(core.RisingPriorityFees)
 }
 
 // replace always fails: a numbered transaction cannot be outbid or cancelled, and expires instead.

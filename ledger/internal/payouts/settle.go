@@ -106,13 +106,13 @@ func (x *Execution) settle(b batches.Batch, o core.Outflow, a batches.Attempt, f
 		} else {
 			x.Refund(o, fixed.Int{}, false)
 		}
+	case f.Outcome == OutcomeReverted, s.chargesExpiry(o, a, f):
+		x.avoid(o)
+		x.giveBack(o, cost, taken)
 	case f.Outcome == OutcomeExpired && o.Binding >= MaxReverts && !s.Host.Restored(a.Epoch):
 		x.refundExpired(o, s.Version >= 3) // a payee can make every attempt fail, so no interest is waived
 		x.BookFee(o.Asset, fixed.Int{}, taken)
 		s.Lending.RefreshRates()
-	case f.Outcome == OutcomeReverted:
-		x.avoid(o)
-		x.giveBack(o, cost, taken)
 	case b.Cancel == core.VoteRefund:
 		x.Refund(o, fixed.Int{}, false)
 		x.BookFee(o.Asset, fixed.Int{}, taken)

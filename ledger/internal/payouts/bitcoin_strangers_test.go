@@ -1,0 +1,80 @@
+package payouts_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+func modelMaxRate(g *Genesis) { g.Chains[0].MaxRate = 200_000 }
+
+func depositCoins(c *Cluster, id AccountID, n int, sats string) {
+	for range n {
+		c.Some(3, KindInflow, c.InflowTo(id, "btc", PurposeSupply, sats))
+	}
+	c.Mine(Bitcoin, 12)
+}
+
+// passHour advances the ledger by an hour, and plans at the given fee rate.
+func passHour(c *Cluster, rate uint64) {
+	c.Tick(3_600_000)
+	c.FeeRate(Bitcoin, rate, 0)
+	c.Refresh()
+	c.Tick(1000)
+}
+
+func TestDustDoesNotBlockConsolidation(t *testing.T) {
+	for _, dust := range []int{0, 100} {
+		t.Run(fmt.Sprint(dust), func(t *testing.T) {
+			c, w := Running(t, modelMaxRate), BTCWallet(2)
+			depositCoins(c, c.Open(w), 150, "1000000")
+			depositCoins(c, c.Open(BTCWallet(3)), dust, "546")
+			c.FeeRate(Bitcoin, 5_000, 0)
+			c.Refresh()
+			o := c.Small(w, "120000000", 1, "1000000")
+			for range 26 {
+				for _, b := range c.Payments() {
+					c.Pay(b)
+				}
+				if At(&c.State.Outflows, o).State == Paid {
+					return
+				}
+				passHour(c, 5_000)
+			}
+			t.Errorf("the payout is %v", At(&c.State.Outflows, o).State)
+		})
+	}
+}
+
+// A stranger keeps both large coins busy. Small coins must not cost an older payout its place in the queue.
+func TestSmallCoinsDoNotStarveAPayout(t *testing.T) {
+	for _, small := range []int{0, 40} {
+		t.Run(fmt.Sprint(small), func(t *testing.T) {
+			c, w, stranger := Running(t, modelMaxRate), BTCWallet(2), BTCWallet(3)
+			id := c.Open(stranger)
+			depositCoins(c, c.Open(w), 1, "100000000")
+			depositCoins(c, id, 1, "12000000")
+			c.Refresh()
+			c.Small(stranger, "200000", 2, "2000")
+			c.Small(stranger, "200000", 2, "2000")
+			c.Tick(1000)
+			o := c.Small(w, "100000", 1, "1500") // five times the usual fee
+			depositCoins(c, id, small, "3000")
+			for range 26 {
+				passHour(c, 2_000)
+				c.Small(stranger, "200000", 2, "2000")
+				c.Small(stranger, "200000", 2, "2000")
+				c.Tick(1000)
+				for _, b := range c.Payments()[:2] {
+					c.Pay(b)
+				}
+				if At(&c.State.Outflows, o).State == Paid {
+					return
+				}
+			}
+			t.Errorf("the payout is %v", At(&c.State.Outflows, o).State)
+		})
+	}
+}

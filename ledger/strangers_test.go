@@ -1,0 +1,149 @@
+package ledger_test
+
+import (
+	"slices"
+	"testing"
+
+	. "github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
+	"github.com/coffer-network/coffer/ledger/fixed"
+	. "github.com/coffer-network/coffer/ledger/internal/ledgertest"
+)
+
+func TestRetriesOnSolanaBidMore(t *testing.T) {
+	c, w := OnFourChains(t), ETHWallet(7)
+	c.Supplied(w, "sol", "20000000000", MarkerFor+10_000)
+	o := c.Withdraws(w, "sol", "10000000000", PayeeSOL, "4000000")
+	var prices []uint64
+	for range 40 {
+		if a := At(&c.State.Batches, o.Batch).Newest(); int(a.K) == len(prices) {
+			prices = append(prices, a.Numbered.Price)
+		}
+		c.Time(5_000)
+	}
+	if want := []uint64{1_000, 10_000, 100_000, 1_000_000, 1_000}; len(prices) < len(want) || !slices.Equal(prices[:len(want)], want) {
+		t.Errorf("the attempts bid %v", prices)
+	}
+	c.Lands(At(&c.State.Batches, o.Batch), MarkerFor+85_000)
+	if paid := At(&c.State.Outflows, o.ID); paid.State != Paid || paid.Fee != o.Fee {
+		t.Errorf("the payout is %s and cost its user %s, but was planned at %s", paid.State, paid.Fee, o.Fee)
+	}
+}
+
+func TestAPayeeThatMakesAttemptsFailPaysForThem(t *testing.T) {
+	const burnt = 544_400
+	c, w := OnFourChains(t), ETHWallet(7)
+	id := c.Supplied(w, "sol", "20000000000", MarkerFor+10_000)
+	before := LendingOf(c.State).SuppliedIn(id, "sol")
+	o := c.Withdraws(w, "sol", "10000000000", PayeeSOL, "4000000")
+	c.All(KindFinal, FinalFact{Batch: o.Batch, Outcome: OutcomeExpired, Fee: fixed.New(burnt)})
+	if got, lost := At(&c.State.Outflows, o.ID), Must(fixed.Sub(before, LendingOf(c.State).SuppliedIn(id, "sol"))); got.State != Refunded || lost != fixed.New(burnt) {
+		t.Errorf("the payout is %s, and its account has lost %s", got.State, lost)
+	}
+	if code := c.Ask(w, c.Payout(address.ActionWithdraw, "sol", "1000000000", PayeeSOL, "4000000")); code != DestinationRefused {
+		t.Errorf("another payout to that address: %s", code)
+	}
+}
+
+func TestOnlyAPayoutThatPaysRentCreatesATokenAccount(t *testing.T) {
+	for estimate, mustExist := range map[uint64]bool{MarkerFor + 5_080: true, MarkerFor + 5_080 + 1_488_440: false} {
+		c, w := OnFourChains(t), ETHWallet(7)
+		c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+		estimateOnSolana(&c, estimate)
+		o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+		c.Time(35_000)
+		if a := At(&c.State.Batches, o.Batch).Newest(); a.K == 0 || a.Numbered.PayeeAccount != mustExist {
+			t.Errorf("estimated at %d, attempt %d is %+v", estimate, a.K, a.Numbered)
+		}
+	}
+}
+
+// openCheck has the ledger request a new balance of an asset, and returns a fact that matches its books.
+func openCheck(c *NumberedCluster, asset string) BalanceFact {
+	c.Time(11_000)
+	c.Say(0, KindBalance, BalanceFact{Asset: asset})
+	k := *At(&c.State.Solvency, asset).Open
+	return BalanceFact{Asset: asset, Asked: k.Asked, Height: k.Height, Block: "b", Amount: c.State.Books(asset)}
+}
+
+func TestDifferentBalancesThatAllSufficeLetMembersSign(t *testing.T) {
+	for name, x := range map[string]struct {
+		extra       []int64
+		approximate bool
+		good        bool
+	}{
+		"dust between the readings":  {extra: []int64{0, 1, 2}, good: true},
+		"approximate and enough":     {extra: []int64{5, 5, 5}, approximate: true, good: true},
+		"one is short":               {extra: []int64{0, 1, -1}},
+		"approximate and short":      {extra: []int64{-9, -9, -9}, approximate: true},
+		"one liar and three members": {extra: []int64{-9, 0, 1, 2}, good: true},
+	} {
+		c := OnFourChains(t)
+		c.Supplied(ETHWallet(7), "usdc.sol", "1000000000", MarkerFor+10_000)
+		f := openCheck(&c, "usdc.sol")
+		books, _ := f.Amount.Uint64()
+		for member, extra := range x.extra {
+			f.Amount, f.Approximate = fixed.New(uint64(int64(books)+extra)), x.approximate
+			c.Say(member, KindBalance, f)
+		}
+		if row := At(&c.State.Solvency, "usdc.sol"); (row.Good == f.Asked) != x.good || row.Halt != "" || row.Open == nil {
+			t.Errorf("%s: %+v", name, row)
+		}
+		if c.State.Disputed(f) {
+			t.Errorf("%s: a member disputes the result", name)
+		}
+	}
+}
+
+func TestAnExactShortageStillHalts(t *testing.T) {
+	c := OnFourChains(t)
+	c.Supplied(ETHWallet(7), "usdc.sol", "1000000000", MarkerFor+10_000)
+	f := openCheck(&c, "usdc.sol")
+	f.Amount = fixed.New(1)
+	c.Some(3, KindBalance, f)
+	if At(&c.State.Solvency, "usdc.sol").Halt == "" {
+		t.Error("the asset is not halted")
+	}
+}
+
+func TestOnlyNumberedChainsHaveApproximateBalances(t *testing.T) {
+	c := OnFourChains(t)
+	f := openCheck(&c, "btc")
+	f.Approximate = true
+	if code := c.Say(0, KindBalance, f); code != Malformed {
+		t.Errorf("an approximate balance of bitcoin: %s", code)
+	}
+}
+
+func TestOneMemberCannotHurryTheHeightOfEther(t *testing.T) {
+	c := OnFourChains(t)
+	f := openCheck(&c, "eth")
+	c.Counts("eth", *At(&c.State.Solvency, "eth").Open, f.Amount.String())
+	c.Mine(Ethereum, 1)
+	for _, wait := range []uint64{0, 10_000} {
+		c.Time(wait)
+		_, renewable := c.State.EtherHeight(Ethereum)
+		c.Say(3, KindBalance, BalanceFact{Asset: "eth"})
+		if height, _ := c.State.EtherHeight(Ethereum); (height > f.Height) != (wait > 0) || renewable != (wait > 0) {
+			t.Errorf("after %d ms, the height has moved from %d to %d, and was renewable: %t", wait, f.Height, height, renewable)
+		}
+	}
+}
+
+func TestACreditOfEtherDropsItsOtherTallies(t *testing.T) {
+	c := NewEthers(t)
+	to := c.At(c.Open(ETHWallet(7)), PurposeSupply)
+	at := func(height uint64) InflowFact {
+		f, _ := EtherFact(c.State, Ethereum, to, height, "b", Num("1000000000000000000"))
+		return f
+	}
+	tip, before := At(&c.State.Tips, Ethereum).Height, c.State.Tally.Len()
+	codes := []Code{c.Say(0, KindInflow, at(tip-1)), c.Say(1, KindInflow, at(tip+1))}
+	if c.State.Tally.Len() != before+2 {
+		t.Fatalf("the first facts are answered with %v", codes)
+	}
+	c.Some(3, KindInflow, at(tip))
+	if !c.State.Counted(at(tip).ID) || c.State.Tally.Len() != before {
+		t.Errorf("%d tallies stay open", c.State.Tally.Len()-before)
+	}
+}
