@@ -70,6 +70,9 @@ type Ask struct {
 	// Ours says of a coin, "txid:vout", whether it counts (Bitcoin): what is there and
 	// does not is a deposit that nobody has counted, or a stranger's. nil: none does.
 	Ours func(outpoint string) bool
+
+	// Approximate allows an answer with Held.Approximate, in place of ErrNoBalance (Solana and ICP).
+	Approximate bool
 }
 
 // Held is the answer, in base units.
@@ -80,6 +83,10 @@ type Held struct {
 
 	Apart     fixed.Int // of Amount what lies at the vault that was named (Ethereum)
 	Strangers fixed.Int // beside Amount, what lies at vaults and does not count (Bitcoin)
+
+	// Approximate means that the amounts may include transfers after the block, because too much has happened since
+	// to undo them.
+	Approximate bool
 }
 
 // Unsigned is the transaction of an attempt before it is signed.
@@ -180,6 +187,15 @@ type View struct {
 	KeepSpendsFrom uint64
 	// MinSats makes a follower skip smaller outputs and their spends (Bitcoin). It must not change for a cursor.
 	MinSats uint64
+	// Rate is the chain's agreed fee rate, which a new payment will pay (Solana); 0: there is none yet.
+	Rate uint64
+	// NativeHeight is the finalized height at which members attest deposits of the chain's own coin (Ethereum). A deposit
+	// that the follower cannot show there is shown at the follower's own finalized height.
+	NativeHeight uint64
+	// Dust reports whether an arrival is so small that a follower may forget it during a flood of them; nil: none is.
+	Dust func(ledger.InflowFact) bool
+	// EndRescans makes followers give up what Chain.Rescan has requested. Each is named as in StuckRescan.Asset.
+	EndRescans []string
 }
 
 // KeepsSpendsAt reports whether KeepSpendsFrom covers a height.
@@ -302,6 +318,15 @@ type Observations struct {
 	// signed on it. The work still counts in Again, so a caller that waits for Again to reach 0 must check Stuck.
 	// It also holds the causes of MarkBlind, which do not count in Again.
 	Stuck error
+	// StuckRescans are the requests of Chain.Rescan that could not proceed in this step.
+	StuckRescans []StuckRescan
+}
+
+// StuckRescan is a requested rescan whose next block the endpoint does not serve.
+type StuckRescan struct {
+	Asset  string // the token whose own ledger is read (ICP), or empty for the chain
+	First  uint64 // the lowest block that was requested
+	Lowest uint64 // all blocks from this one on have been read
 }
 
 // Left reports whether the block is known to be off the best chain. False for

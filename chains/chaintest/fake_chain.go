@@ -314,7 +314,15 @@ func (f *Fake) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o c
 		for _, a := range v.Floats {
 			o.Floats = append(o.Floats, ledger.FloatFact{Chain: f.name, Address: a, Amount: final.balances[a+"/"+f.native]})
 		}
-		o.Inflows = append(o.Inflows, f.natives(v, o.Head.Height, o.Tip, final)...)
+		natives := f.natives(v, o.Head.Height, o.Tip, final)
+		if h := v.NativeHeight; len(natives) > 0 && h < o.Tip.Height && h > 0 && s.Hash(h) != "" {
+			for _, named := range f.natives(v, o.Head.Height, ledger.HeightReport{Height: h, Hash: s.Hash(h)}, f.booksOf(h)) {
+				if i := slices.IndexFunc(natives, func(in chains.Seen) bool { return in.Fact.Address == named.Fact.Address }); i >= 0 {
+					natives[i] = named
+				}
+			}
+		}
+		o.Inflows = append(o.Inflows, natives...)
 	}
 	return o, s.Cursor(), nil
 }

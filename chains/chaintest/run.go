@@ -303,6 +303,20 @@ func natives(t *testing.T, w World, g Giver) {
 	if got := found("the second gift"); len(got) != 1 || got[0].Amount != fixed.New(units+1) {
 		t.Errorf("with the second gift: %+v", got)
 	}
+
+	// Members whose finalized heights differ show the same fact at the height that the ledger names.
+	named := found("the second gift")[0]
+	e.view.NativeHeight = named.Height
+	g.Give(t, ours.Address, 1)
+	w.Mine(t, 1)
+	w.Finalize(t)
+	if got := found("the named height"); len(got) != 1 || got[0] != named {
+		t.Errorf("at the named height: %+v, want %+v", got, named)
+	}
+	counted = named.Amount
+	if got := found("the third gift"); len(got) != 1 || got[0].Height <= named.Height || got[0].Amount != fixed.New(units+2) {
+		t.Errorf("above the named height %d: %+v", named.Height, got)
+	}
 }
 
 func must[T any](t *testing.T, what string) func(T, error) T {

@@ -1,6 +1,7 @@
 package ethereum
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -271,15 +272,21 @@ func (c *Chain) execution(ctx context.Context, block string) (*executed, error) 
 	if err := c.rpc.ask(ctx, &c.pair, ask); err != nil {
 		return nil, err
 	}
-	for _, q := range ask {
-		if q.Error != nil {
-			return nil, transport(q.Error)
-		}
+	large := tooLarge(ask[1].Error)
+	if err := cmp.Or(ask[0].Error, ask[1].Error); ask[0].Error != nil || err != nil && !large {
+		return nil, transport(err)
 	}
-	if len(x.receipts) == 0 || slices.Contains(x.receipts, nil) || string(raw) == "null" {
+	if !large && (len(x.receipts) == 0 || slices.Contains(x.receipts, nil)) || string(raw) == "null" {
 		return nil, errNoReceipt // of a branch that was left, of a time that is forgotten, or of a node that lags
 	}
 	header, txs, err := parseBlock(raw)
+	if err == nil && large {
+		ids := make([]common.Hash, len(txs))
+		for i, tx := range txs {
+			ids[i] = tx.Hash()
+		}
+		x.receipts, err = receiptsOneByOne(ctx, c, ids, func(r *types.Receipt) bool { return r == nil })
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -76,7 +76,11 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 // custodyBlock returns the hash of the follower's block at a height.
 func (c *Chain) custodyBlock(ctx context.Context, cur chains.Cursor, height uint64) (string, error) {
 	if c.rollup != nil {
-		return c.rollup.blockOnBranch(ctx, cur, height)
+		s, err := c.rollup.load(cur)
+		if err != nil {
+			return "", err
+		}
+		return c.rollup.blockOnBranch(ctx, s, height)
 	}
 	s, err := follow.Load(cur, c.param.CAIP2, c.param.Start)
 	if err != nil {

@@ -2,6 +2,7 @@ package ethereum
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -209,6 +210,12 @@ func (c *Chain) probeTransactions(ctx context.Context, b sample) chains.Finding 
 	_, _, err := c.PaidTo(ctx, id.Hex())
 	if err = probe.Named("eth_getTransactionByHash", err); asRPC(err) && !unknown(err) && !probe.Missing(err) {
 		return probe.Warn(err, "Wait until the chain node has indexed its transactions.", "a transaction cannot be looked up now")
+	}
+	if err == nil {
+		err = probe.Named("eth_getTransactionReceipt", transport(c.rpc.CallContext(ctx, new(json.RawMessage), "eth_getTransactionReceipt", id)))
+		if asRPC(err) || probe.Missing(err) {
+			return probe.Warn(err, "Without this call, a block whose receipts exceed one response cannot be read.", "a single receipt cannot be looked up now")
+		}
 	}
 	return probe.Result(err, "reports nonces and transactions")
 }

@@ -70,11 +70,14 @@ func (r *rollup) staleness(ctx context.Context, s survey) (stale, err error) {
 }
 
 // observeBalances adds the floats and the native deposits to a view that has caught up. If the endpoint lacks their
-// state, the rest of the view remains valid.
-func (c *Chain) observeBalances(ctx context.Context, s *follow.State, v chains.View, o *chains.Observations) (err error) {
+// state, the rest of the view remains valid. hashAt returns the follower's block at a height.
+func (c *Chain) observeBalances(ctx context.Context, s *follow.State, v chains.View, o *chains.Observations, hashAt func(uint64) (string, error)) (err error) {
 	var deposits []chains.Seen
 	if o.Floats, err = c.floats(ctx, v, o.Tip); err == nil {
 		deposits, err = c.natives(ctx, s, v, o.Tip)
+	}
+	if err == nil {
+		err = c.atNativeHeight(ctx, v, deposits, hashAt)
 	}
 	if asRPC(err) {
 		o.MarkBlind(fmt.Errorf("%w: %w", chains.ErrNoState, err))

@@ -1,7 +1,9 @@
 package ethereum
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -189,4 +191,67 @@ func (c *Chain) oneByOne(ctx context.Context, owners []string, at any) (words he
 		words = append(words, common.BigToHash(wei[i].ToInt()).Bytes()...)
 	}
 	return words, nil
+}
+
+// atNativeHeight restates deposits at the height that the ledger names, where all members find the same balances. A
+// deposit stays as it is if it arrived later, or if the chain node no longer has that block's state. The member then
+// requests a later height.
+func (c *Chain) atNativeHeight(ctx context.Context, v chains.View, deposits []chains.Seen, hashAt func(uint64) (string, error)) error {
+	height := v.NativeHeight
+	if len(deposits) == 0 || height == 0 || height >= deposits[0].Fact.Height {
+		return nil
+	}
+	block, err := hashAt(height)
+	var balances []fixed.Int
+	if err == nil {
+		owners := make([]string, len(deposits))
+		for i, in := range deposits {
+			owners[i] = in.Fact.Address
+		}
+		balances, err = c.balances(ctx, owners, block)
+	}
+	if asRPC(err) || errors.Is(err, chains.ErrNoBalance) {
+		return nil
+	}
+	for i, balance := range balances {
+		in, f := &deposits[i], &deposits[i].Fact
+		if total, word := v.Native(f.Address, height, balance); word == ledger.NativeMore {
+			in.Depth += f.Height - height
+			f.ID, f.Amount, f.Height, f.Block, f.Balance = ledger.NativeIDOn(c.name, f.Address, height), total, height, block, balance
+		}
+	}
+	return err
+}
+
+// confirmsBalances reports whether this chain node has the balances on which a view's floats and native deposits rest.
+func (c *Chain) confirmsBalances(ctx context.Context, v chains.View, o chains.Observations) (bool, error) {
+	owners, fits := map[string][]string{}, map[string][]func(fixed.Int) bool{} // by block
+	for _, in := range o.Inflows {
+		if f := in.Fact; f.ID == ledger.NativeIDOn(c.name, f.Address, f.Height) {
+			owners[f.Block] = append(owners[f.Block], f.Address)
+			fits[f.Block] = append(fits[f.Block], func(wei fixed.Int) bool {
+				total, word := v.Native(f.Address, f.Height, wei)
+				return word == ledger.NativeMore && total == f.Amount
+			})
+		}
+	}
+	for _, f := range o.Floats {
+		owners[o.Tip.Hash] = append(owners[o.Tip.Hash], f.Address)
+		fits[o.Tip.Hash] = append(fits[o.Tip.Hash], func(wei fixed.Int) bool { return wei == f.Amount })
+	}
+	for block := range owners {
+		balances, err := c.balances(ctx, owners[block], block)
+		if asRPC(err) { // A node that is syncing has blocks before it has their state.
+			return false, cmp.Or(c.CheckSynced(ctx), err)
+		}
+		if err != nil {
+			return false, transport(err)
+		}
+		for i, wei := range balances {
+			if !fits[block][i](wei) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
 }

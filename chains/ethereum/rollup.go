@@ -65,6 +65,8 @@ type rollup struct {
 	estimated map[estimateKey]*ledger.GasReport // nil: the endpoint gave no estimate
 	backward  setback                           // of the audit and the rescans
 	locating  setback                           // of the search for spends
+
+	rescanFails bool // The error in backward is, or includes, that of a rescan.
 }
 
 // survey is what the endpoint last said about the newest blocks and the fees.
@@ -117,6 +119,9 @@ func (r *rollup) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o
 	}
 	s.Begin(v.First)
 	s.prune(v) // Pruning first ensures that everything a step finds is shown at least once.
+	if s.EndRescans(v) {
+		r.backward = setback{}
+	}
 	s.Admit(v, r.param.Start)
 	s.Audit.list(r.tokens, s.Next)
 	if err = r.step(ctx, s, v); err == nil {
@@ -158,14 +163,18 @@ func (r *rollup) step(ctx context.Context, s *rollupState, v chains.View) error 
 		}
 	}
 	if r.retries(r.backward, surveyed) {
-		err := r.audit(ctx, s, v, r.budget())
+		audited := r.audit(ctx, s, v, r.budget())
 		more := r.budget()
-		err = errors.Join(err, s.RescanRanges(v, more, func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
+		rescanned := s.RescanRanges(v, more, func(first, last uint64, addresses []string, w follow.Want) (uint64, error) {
 			return r.readBackward(ctx, s, first, last, addresses, w, nil, more)
-		}))
-		r.backward.note(r.now(), err)
+		})
+		r.backward.note(r.now(), errors.Join(audited, rescanned))
+		r.rescanFails = rescanned != nil
 	}
-	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()), s.CheckSize())
+	if r.rescanFails && r.backward.stuck() != nil {
+		s.RescanStuck()
+	}
+	return cmp.Or(r.findSpends(ctx, s, v, surveyed, r.budget()), transport(ctx.Err()), s.Shrink(v))
 }
 
 // budget returns a function that reports whether a task may send more requests in this step.
@@ -258,6 +267,6 @@ func (r *rollup) observe(ctx context.Context, s *rollupState, v chains.View) (o 
 		o.Fee = &report
 	}
 	o.MarkBlind(r.survey.stale)
-	err = r.observeBalances(ctx, s.State, v, &o)
+	err = r.observeBalances(ctx, s.State, v, &o, func(height uint64) (string, error) { return r.blockOnBranch(ctx, s, height) })
 	return o, err
 }

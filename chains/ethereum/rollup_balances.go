@@ -160,11 +160,7 @@ func (r *rollup) readTogether(ctx context.Context, token string, owners []string
 
 // blockOnBranch returns the hash of the follower's branch at a height. How old it may be depends only on the state
 // that the chain node keeps.
-func (r *rollup) blockOnBranch(ctx context.Context, cur chains.Cursor, height uint64) (string, error) {
-	s, err := r.load(cur)
-	if err != nil {
-		return "", err
-	}
+func (r *rollup) blockOnBranch(ctx context.Context, s *rollupState, height uint64) (string, error) {
 	head, ok := s.Head()
 	switch last := r.balances.final.Load(); {
 	case !ok || height > head.Height:

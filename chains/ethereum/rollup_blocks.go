@@ -254,12 +254,23 @@ func (r *rollup) download(ctx context.Context, heights []uint64) ([]*rollupBlock
 			return nil, fmt.Errorf("eth_getRawTransactionByBlockHashAndIndex: %w", err)
 		}
 	}
-	if err := r.rpc.ask(ctx, &r.whole, batch); err != nil {
+	err := r.rpc.ask(ctx, &r.whole, batch)
+	large := tooLarge(err)
+	if err != nil && !large {
 		return nil, fmt.Errorf("eth_getBlockReceipts: %w", err)
 	}
 	for i, b := range blocks {
 		if err := b.addTransactions(encoded[i]); err != nil {
 			return nil, err
+		}
+		if large && len(receipts[i]) == 0 {
+			ids := make([]common.Hash, len(b.txs))
+			for j, tx := range b.txs {
+				ids[j] = tx.id
+			}
+			if receipts[i], err = receiptsOneByOne(ctx, r.Chain, ids, func(r rollupReceipt) bool { return r.Receipt == nil }); err != nil {
+				return nil, fmt.Errorf("eth_getTransactionReceipt: %w", err)
+			}
 		}
 		if err := r.addReceipts(ctx, b, receipts[i]); err != nil {
 			return nil, err

@@ -70,8 +70,8 @@ func TestRollupLimitsItsEvents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for n := 0; s.CheckSize() == nil; n++ {
-		s.Inflows[strconv.Itoa(n)] = ledger.InflowFact{}
+	for n := range 1<<20 + 1 {
+		s.Inflows[strconv.Itoa(n)] = ledger.InflowFact{Address: keyAddress(0)}
 	}
 	if err := f.chain.rollup.step(t.Context(), s, f.view); !errors.Is(err, chains.ErrPicture) {
 		t.Errorf("with %d events: %v", len(s.Inflows), err)

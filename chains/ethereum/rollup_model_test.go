@@ -413,6 +413,17 @@ func (m *model) GetBlockReceipts(ref rpc.BlockNumberOrHash) (receipts []object) 
 	return receipts
 }
 
+func (m *model) GetTransactionReceipt(id common.Hash) object {
+	for height := range m.txs {
+		for _, r := range m.GetBlockReceipts(rpc.BlockNumberOrHashWithNumber(rpc.BlockNumber(height))) {
+			if r["transactionHash"] == id {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
 type modelDebug struct{ m *model }
 
 func (d modelDebug) GetRawReceipts(ref rpc.BlockNumberOrHash) (receipts []hexutil.Bytes, err error) {

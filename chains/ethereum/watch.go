@@ -1,7 +1,6 @@
 package ethereum
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,8 +39,7 @@ const (
 
 	// callTimeout is for a batch from a busy node on the same host.
 	callTimeout = 30 * time.Second
-	// maxAnswer bounds what a node can make us hold: the events that 200 million gas pay for, in
-	// hexadecimal, and more.
+	// maxAnswer limits the size of a response. It covers the receipts of a block of about 70 million gas.
 	maxAnswer = 64 << 20
 )
 
@@ -80,6 +78,7 @@ type Chain struct {
 	longest  atomic.Int64 // the length of the longest list of logs that the endpoint has returned
 
 	whole, events, state, pair lot // blocks, logs, balances, and the questions of word
+	receipts                   lot // of single transactions
 }
 
 // New returns the adapter for a node reached by HTTP; it talks to nobody yet.
@@ -102,6 +101,7 @@ func New(cfg Config) (*Chain, error) {
 		name: cfg.Chain.Name, param: cfg.Chain, chainID: id, rpc: caller{client, at}, tokens: map[string]string{},
 		signer: types.LatestSignerForChainID(new(big.Int).SetUint64(id)),
 		whole:  lot{most: chunkBlocks, all: true}, events: lot{most: chunkBlocks}, state: lot{most: custodyBatch}, pair: lot{most: 2},
+		receipts: lot{most: custodyBatch, all: true},
 	}
 	for _, a := range cfg.Assets {
 		if a.Chain != cfg.Chain.Name {
@@ -216,7 +216,7 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		return o, nil, fmt.Errorf("gas: %w", err)
 	}
 	if behind == 0 {
-		if err := c.observeBalances(ctx, s, v, &o); err != nil {
+		if err := c.observeBalances(ctx, s, v, &o, s.Asked); err != nil {
 			return o, nil, err
 		}
 	}
@@ -437,34 +437,7 @@ func (c *Chain) Confirms(ctx context.Context, v chains.View, o chains.Observatio
 	if ok, err := confirms(ctx, o); !ok || err != nil {
 		return false, err
 	}
-	var owners []string
-	var fits []func(fixed.Int) bool
-	for _, in := range o.Inflows {
-		if f := in.Fact; f.ID == ledger.NativeIDOn(c.name, f.Address, f.Height) {
-			owners = append(owners, f.Address)
-			fits = append(fits, func(wei fixed.Int) bool {
-				total, word := v.Native(f.Address, f.Height, wei)
-				return word == ledger.NativeMore && total == f.Amount
-			})
-		}
-	}
-	for _, f := range o.Floats {
-		owners = append(owners, f.Address)
-		fits = append(fits, func(wei fixed.Int) bool { return wei == f.Amount })
-	}
-	balances, err := c.balances(ctx, owners, o.Tip.Hash)
-	if asRPC(err) { // A node that is syncing has blocks before it has their state.
-		return false, cmp.Or(c.CheckSynced(ctx), err)
-	}
-	if err != nil {
-		return false, transport(err)
-	}
-	for i, wei := range balances {
-		if !fits[i](wei) {
-			return false, nil
-		}
-	}
-	return true, nil
+	return c.confirmsBalances(ctx, v, o)
 }
 
 // confirmsHead reports whether this node has the newest block of a view, and not many more.

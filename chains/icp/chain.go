@@ -49,6 +49,7 @@ type Chain struct {
 	certifiedAt map[string]uint64       // time of the newest verified certificate in ns, by canister
 	searches    map[string]*search      // unfinished searches for expired payouts, by canister
 	placed      map[uint64]follow.Block // results of source.before since the last successful step
+	earlyTips   map[string]tip          // of tokens at their last errEarly, by canister
 	pausedUntil map[string]time.Time    // of isolated tokens that failed slowly, by canister
 
 	firstTip   atomic.Uint64            // time of the first tip of ICP's ledger that was read, in ns
@@ -68,7 +69,7 @@ func New(cfg Config) (*Chain, error) {
 	}
 	c := &Chain{name: cfg.Chain.Name, param: cfg.Chain, assets: map[string]string{}, root: cfg.RootKey, now: cfg.Now, at: at, dead: map[string]uint64{}, recent: map[string]recent{}}
 	c.certifiedAt, c.searches, c.placed = map[string]uint64{}, map[string]*search{}, map[uint64]follow.Block{}
-	c.sequences, c.pausedUntil = map[string]uint64{}, map[string]time.Time{}
+	c.sequences, c.pausedUntil, c.earlyTips = map[string]uint64{}, map[string]time.Time{}, map[string]tip{}
 	if c.now == nil {
 		c.now = time.Now
 	}

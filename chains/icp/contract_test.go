@@ -31,12 +31,18 @@ func TestContract(t *testing.T) {
 	})
 }
 
+func TestContractBesideStrangers(t *testing.T) {
+	chaintest.RunStrangers(t, &contract{world: newWorld(t), prompt: true})
+}
+
 // contract adapts world to the contract tests, in which nothing happens until a block is mined. Each block
 // has one transaction, so pending ones are mined one at a time.
 type contract struct {
 	*world
 	made  uint64
 	waits []ledger.InflowFact // pending deposits
+
+	prompt bool // Calls are executed at once, as a reconciliation needs.
 }
 
 func (c *contract) Adapter(t *testing.T) chains.Chain { return c.adapter(t) }
@@ -65,7 +71,7 @@ func (c *contract) Deposit(*testing.T) ledger.InflowFact {
 func (c *contract) Mine(t *testing.T, n int) {
 	end := c.Blocks(icpnode.ICP) + uint64(n)
 	c.Slow(false)
-	c.Slow(true)
+	c.Slow(!c.prompt)
 	for c.Blocks(icpnode.ICP) < end {
 		to, units := payee, uint64(1)
 		if len(c.waits) > 0 {
@@ -92,3 +98,24 @@ func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
 }
 
 func (c *contract) Pass(d time.Duration) { c.pass(d) }
+
+// Interferences implements chaintest.Strangers.
+func (c *contract) Interferences() map[string]func(*testing.T, chaintest.Batch, string) {
+	repeat := func(act icpnode.StrangerAct, units uint64, n int) func(*testing.T, chaintest.Batch, string) {
+		return func(t *testing.T, _ chaintest.Batch, deposit string) {
+			for range n {
+				c.asStranger(t, icpnode.ICP, act, vault, units)
+				c.asStranger(t, icpnode.ICP, act, deposit, units)
+			}
+		}
+	}
+	return map[string]func(*testing.T, chaintest.Batch, string){
+		"ZeroAmounts":  repeat(icpnode.Transfer, 0, 1),
+		"Approvals":    repeat(icpnode.Approve, 1<<62, 1),
+		"TransferFrom": repeat(icpnode.TransferFrom, 1, 1),
+		"Burst":        repeat(icpnode.Transfer, 1, 200),
+		"DustDuringCalls": func(t *testing.T, _ chaintest.Batch, _ string) {
+			c.dustDuringCalls(t, icpnode.ICP, 1)
+		},
+	}
+}

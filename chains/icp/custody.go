@@ -21,6 +21,10 @@ import (
 // callsAtOnce is the number of concurrent balance calls. A whole subnet executes each, which takes a second or two.
 const callsAtOnce = 8
 
+// maxBurst is how far below the follower's window a reconciliation's block may be. That many blocks take 20 queries, and
+// cost a stranger 1 ICP.
+const maxBurst = 10_000
+
 // Custody implements chains.Chain. No ledger canister reports past balances, so it reads the certified
 // current balances and undoes the transfers after the requested block.
 func (c *Chain) Custody(ctx context.Context, v chains.View, cur chains.Cursor, ask chains.Ask) (chains.Held, error) {
@@ -48,16 +52,17 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	if err != nil {
 		return h, err
 	}
-	if h.Block, err = s.Asked(ask.Height); err != nil {
+	named, next, err := c.blockAndSuccessor(ctx, s, ask.Height)
+	if err != nil {
 		return h, err
 	}
+	h.Block = named.Hash
 	later, since := func(k block) bool { return k.height > ask.Height }, uint64(0)
 	if !b.native { // Token blocks up to the time of the next ICP block belong to this height.
-		next := slices.IndexFunc(s.Blocks, func(k follow.Block) bool { return k.Height == ask.Height+1 })
-		if next < 0 {
+		if next.Hash == "" {
 			return h, fmt.Errorf("%w: the block after %d has not been read yet", chains.ErrNoBalance, ask.Height)
 		}
-		since = s.Blocks[next].Nanos
+		since = next.Nanos
 		later = func(k block) bool { return k.time > since }
 	}
 	accounts := map[string]address.ICPAccount{} // by identifier: an address may be given in two forms
@@ -76,9 +81,12 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	}
 	var holds map[string]fixed.Int
 	err = b.guard(func() (err error) {
-		holds, err = b.balances(ctx, accounts, since, later)
+		holds, h.Approximate, err = b.balances(ctx, accounts, since, later)
 		return err
 	})
+	if err == nil && h.Approximate && !ask.Approximate {
+		err = fmt.Errorf("%w: coins moved while the balances were being read", chains.ErrNoBalance)
+	}
 	if err != nil {
 		return h, err
 	}
@@ -98,14 +106,35 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	return h, sum.Err()
 }
 
+// blockAndSuccessor returns the ICP ledger's block at a height, and the next one if the follower has read it. Anybody can
+// push a block out of the follower's window for 0.015 ICP, so older ones are read again.
+func (c *Chain) blockAndSuccessor(ctx context.Context, s *follow.State, height uint64) (named, next follow.Block, err error) {
+	if len(s.Blocks) > 0 && height < s.Blocks[0].Height && s.Blocks[0].Height-height <= maxBurst {
+		err = c.book(c.canister("")).back(ctx, tip{length: s.Blocks[0].Height + 1, hash: s.Blocks[0].Hash}, func(k block) bool {
+			next, named = named, follow.Block{Height: k.height, Hash: k.hash, Nanos: k.time}
+			return k.height == height
+		})
+		return named, next, err
+	}
+	if _, err := s.Asked(height); err != nil && s.Hash(height) == "" {
+		return named, next, err
+	}
+	from := s.Blocks[height-s.Blocks[0].Height:]
+	if len(from) > 1 {
+		next = from[1]
+	}
+	return from[0], next, nil
+}
+
 // balances returns what the accounts held before the blocks that later selects, all of which are newer than since.
-func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAccount, since uint64, later func(block) bool) (map[string]fixed.Int, error) {
+// A balance may or may not include a transfer during its call. If there was one, moved is true, and the result is an upper bound.
+func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAccount, since uint64, later func(block) bool) (_ map[string]fixed.Int, moved bool, _ error) {
 	before, _, err := b.look(ctx, 0, 0)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if before.time <= since { // Each subnet has its own clock.
-		return nil, fmt.Errorf("%w: the token's ledger has not reached the time of the next block", chains.ErrNoBalance)
+		return nil, false, fmt.Errorf("%w: the token's ledger has not reached the time of the next block", chains.ErrNoBalance)
 	}
 	out := make(map[string]fixed.Int, len(accounts))
 	var mu sync.Mutex
@@ -121,23 +150,21 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 		})
 	}
 	if err := calls.Wait(); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	after, _, err := b.look(ctx, 0, 0) // It is at least as new as every balance.
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	var sum fixed.Calc
 	ours := func(id string) bool { _, ok := out[id]; return ok }
-	moved := false
 	err = b.back(ctx, after, func(k block) (enough bool) {
-		if k.height >= before.length {
-			moved = moved || ours(k.to) || ours(k.from)
-		}
+		during, comes := k.height >= before.length, ours(k.to) && !k.amount.IsZero()
+		moved = moved || during && (comes || ours(k.from))
 		if !later(k) {
-			return k.height < before.length
+			return !during
 		}
-		if ours(k.to) {
+		if comes && !during {
 			out[k.to] = sum.Sub(out[k.to], k.amount)
 		}
 		if ours(k.from) {
@@ -147,13 +174,11 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	})
 	switch {
 	case err != nil:
-		return nil, err
-	case moved:
-		return nil, fmt.Errorf("%w: coins moved while the balances were being read", chains.ErrNoBalance)
+		return nil, false, err
 	case sum.Err() != nil:
-		return nil, fmt.Errorf("%w: blocks and balances do not agree: %w", chains.ErrEndpoint, sum.Err())
+		return nil, false, fmt.Errorf("%w: blocks and balances do not agree: %w", chains.ErrEndpoint, sum.Err())
 	}
-	return out, nil
+	return out, moved, nil
 }
 
 // caller is Chain.ask, whose reply the subnet certifies, or Chain.query.

@@ -88,13 +88,16 @@ func (s *source) found(ctx context.Context, b block, w follow.Want) (f follow.Fo
 	if !comes && !goes {
 		return f, nil
 	}
-	place, err := s.place(ctx, b)
-	if err != nil {
-		return f, err
+	id := address.Principal(s.id) + "/" + strconv.FormatUint(b.height, 10)
+	place := s.placed(id, b)
+	if place == "" {
+		if place, err = s.place(ctx, b); err != nil {
+			return f, err
+		}
 	}
 	if comes {
 		f.Inflows = []ledger.InflowFact{{
-			Chain: s.c.name, ID: address.Principal(s.id) + "/" + strconv.FormatUint(b.height, 10), Address: b.to, Asset: asset,
+			Chain: s.c.name, ID: id, Address: b.to, Asset: asset,
 			Amount: b.amount, Height: b.height, Block: place,
 		}}
 	}
@@ -102,6 +105,18 @@ func (s *source) found(ctx context.Context, b block, w follow.Want) (f follow.Fo
 		f.Spends = []follow.Spend{spend(b, place)}
 	}
 	return f, nil
+}
+
+// placed returns the result of place for a token's block that the follower has recorded, or an empty string. Each new
+// account makes it read the last blocks again, and placing an old one takes a search through ICP's whole history.
+func (s *source) placed(inflow string, b block) string {
+	if s.native || s.state.Hash(b.height) != b.hash {
+		return ""
+	}
+	if p := s.state.Spends[paidBy(b.from, b.number)]; p.Height == b.height && p.Block != "" {
+		return p.Block
+	}
+	return s.state.Inflows[inflow].Block
 }
 
 func spend(b block, place string) follow.Spend {

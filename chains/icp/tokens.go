@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger/address"
 )
 
@@ -87,6 +88,9 @@ func (c *Chain) followIsolated(ctx context.Context, s *source) (o chains.Observa
 	s.exhausted = func() bool { return spent() || c.now().After(end) }
 	err = s.guard(func() error {
 		seen, err := c.follow(ctx, s)
+		if errors.Is(err, errEarly) && s.useEarlierTip() {
+			seen, err = c.follow(ctx, s)
+		}
 		if err != nil {
 			return err
 		}
@@ -94,6 +98,37 @@ func (c *Chain) followIsolated(ctx context.Context, s *source) (o chains.Observa
 		return o.Stuck
 	})
 	return o, err
+}
+
+// useEarlierTip prepares a step that met errEarly to be repeated with the tip of the last such step, and reports whether
+// that tip is recent enough. Otherwise a transfer every second would hide a token whose subnet's clock is ahead.
+func (s *source) useEarlierTip() bool {
+	s.c.mu.Lock()
+	earlier, known := s.c.earlyTips[string(s.id)]
+	s.c.earlyTips[string(s.id)] = s.tip
+	s.c.mu.Unlock()
+	state, err := follow.Load(s.read.State, s.c.param.CAIP2, s.start)
+	if !known || err != nil || earlier.time+uint64(tokenLead) < s.tip.time || earlier.length < state.Next || earlier.length >= s.tip.length {
+		return false
+	}
+	if w, wrapped := s.view.Watched.(fromNow); wrapped {
+		s.view.Watched = w.Watched
+	}
+	state.EndRescans(s.view)
+	s.state, s.tip = state, earlier
+	return true
+}
+
+// stuckRescans returns the operator's rescan of a token if it is stuck. s is nil if the token has not answered.
+func (s *source) stuckRescans() []chains.StuckRescan {
+	if s == nil {
+		return nil
+	}
+	stuck := slices.Clone(s.state.StuckRescans())
+	for i := range stuck {
+		stuck[i].Asset = s.c.assets[string(s.id)]
+	}
+	return stuck
 }
 
 // addIsolated runs one step on an isolated token and adds the result to o. A token that is only behind counts

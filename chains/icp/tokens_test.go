@@ -1,7 +1,9 @@
 package icp_test
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -138,5 +140,30 @@ func TestRescanReachesTheStartOfATokenWithMoreBlocksThanICP(t *testing.T) {
 	var err error
 	if e.cursor, err = e.Rescan(e.cursor, 0); err != nil || !found() {
 		t.Errorf("the rescan misses the deposit: %v", err)
+	}
+}
+
+func TestAStuckRescanOfATokenEnds(t *testing.T) {
+	w, e := withSequences(t)
+	e.look(t)
+	var err error
+	if e.cursor, err = e.Rescan(e.cursor, 0); err != nil {
+		t.Fatal(err)
+	}
+	w.setSpoil(func(out http.ResponseWriter, r *http.Request) bool {
+		body, _ := io.ReadAll(r.Body)
+		if r.Body = io.NopCloser(bytes.NewReader(body)); !bytes.Contains(body, []byte("icrc3_get_blocks")) {
+			return false
+		}
+		http.Error(out, "the archive is gone", http.StatusBadRequest)
+		return true
+	})
+	if o := e.look(t); len(o.Unreadable) != 1 || len(o.StuckRescans) != 1 || o.StuckRescans[0] != (chains.StuckRescan{Asset: "ckx", Lowest: 1}) {
+		t.Fatalf("unreadable %v, stuck %+v", o.Unreadable, o.StuckRescans)
+	}
+	e.view.EndRescans = []string{"ckx"}
+	w.pass(5 * time.Minute)
+	if o := e.look(t); len(o.Unreadable) > 0 || len(o.StuckRescans) > 0 || o.Again > 0 {
+		t.Errorf("unreadable %v, stuck %+v, %d blocks left", o.Unreadable, o.StuckRescans, o.Again)
 	}
 }

@@ -23,6 +23,9 @@ const stepBlocks = 2000
 // twice as many from an archive.
 const stepRequests = 100
 
+// maxPlaced bounds the results of searches that are kept while a token is unreadable.
+const maxPlaced = 10 * stepBlocks
+
 // position is the follower's progress on each ledger canister. The ICP ledger comes first.
 type position struct {
 	Chain string `cbor:"1,keyasint"`
@@ -59,7 +62,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		clear(c.placed)
+		if len(o.Unreadable) == 0 || len(c.placed) > maxPlaced { // A token that ran out of time continues with its searches.
+			clear(c.placed)
+		}
 	}()
 	exhausted := c.at.Budget(stepRequests)
 	steps, errs := make([]*source, len(at.Books)), make([]error, len(at.Books))
@@ -124,6 +129,9 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 		o.Inflows, o.Spends = append(o.Inflows, more.Inflows...), append(o.Spends, more.Spends...)
 	}
 	c.reportUnreadable(&o, unreadable)
+	for _, s := range steps[1:] {
+		o.StuckRescans = append(o.StuckRescans, s.stuckRescans()...)
+	}
 	if !steps[0].current.separate && !c.isCurrent() && c.showsCurrent(ctx, v, o, steps) {
 		c.currentFor.Store(&v.Vaults)
 	}
@@ -199,6 +207,12 @@ func (c *Chain) begin(v chains.View, r *read) (*source, error) {
 	}
 	if s.native {
 		s.state.Begin(v.First)
+	}
+	if !s.native { // A follower knows itself by the empty name.
+		if s.view.EndRescans = nil; slices.Contains(v.EndRescans, c.assets[string(s.id)]) {
+			s.view.EndRescans = []string{""}
+		}
+		s.state.EndRescans(s.view)
 	}
 	s.view.Anchors = nil
 	for _, a := range v.Anchors {
@@ -276,6 +290,8 @@ func (c *Chain) follow(ctx context.Context, src *source) (o chains.Observations,
 		for _, again := range []*follow.Rescan{s.Rescan, s.Waiting} {
 			if again != nil && again.Early && again.First == 0 {
 				if again.First, err = c.startOf(ctx, src, 0); err != nil {
+					again.First = 0
+					s.RescanStuck()
 					return o, err
 				}
 			}

@@ -35,9 +35,6 @@ const (
 	maxFailureWait = 300
 	// unreachableAfter is the number of consecutive failures after which the operator is notified.
 	unreachableAfter = 4
-	// maxPages limits the pages, of a thousand transactions each, that are listed for one history. To hide a
-	// deposit behind more, an attacker must pay for over 100,000 transactions.
-	maxPages = 100
 )
 
 // held is the balance of an account when its history was last read.
@@ -62,6 +59,8 @@ type held struct {
 	Unreachable bool   `cbor:"13,keyasint,omitempty"` // the last one was an ErrTransport
 
 	Turn uint64 `cbor:"14,keyasint,omitempty"` // the slot of the last step that read it and left it in the backlog
+
+	Marks bookmarks `cbor:"15,keyasint,omitempty"`
 }
 
 // effect is the change that one transaction made to a balance.
@@ -133,6 +132,7 @@ type reading struct {
 	ignored []chains.Ignored
 	markers int // those whose histories this step reads, and which share stepTransactions
 	retired func(address string) bool
+	vaults  []string
 
 	progressed  bool // a transaction of a marker was read
 	unexplained []chains.Unexplained
@@ -223,7 +223,7 @@ func (r *reading) compare(p polled, now *account) {
 // it, because nodes write histories later than state, and a missing transaction may appear in the next step.
 func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 	before := r.requests
-	found, all, err := r.oldest(ctx, p.key, h.Slot, stepTransactions)
+	found, all, err := r.oldest(ctx, p.key, h.Slot, &h.Marks, stepTransactions)
 	if err != nil {
 		return err
 	}
@@ -232,7 +232,13 @@ func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 	r.requests = before
 	defer func() { r.requests += pages }()
 	sum, slot := h.Amount, h.Slot
+	vault := slices.Contains(r.vaults, h.Owner)
+	paysFees := p.mint.IsZero() && (vault || r.retired(h.Owner))
 	for _, m := range found {
+		if m.failed() && !paysFees { // It has changed only the balance of its fee payer.
+			slot = m.Slot
+			continue
+		}
 		i := slices.IndexFunc(h.Read, func(e effect) bool { return e.ID == m.ID })
 		if i < 0 {
 			if r.exhausted() {
@@ -246,7 +252,9 @@ func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 		}
 		sum, slot = sum+h.Read[i].Change, m.Slot
 	}
-	h.Read = nil
+	if !all || !vault { // A vault has no deposits to find, and after a reward its history never explains its balance.
+		h.Read = nil
+	}
 	switch {
 	case !all:
 		h.Slot, h.Amount = slot, sum
@@ -278,6 +286,9 @@ func (r *reading) deposit(ctx context.Context, p purse, m mention) (change uint6
 	if err != nil {
 		return 0, err
 	}
+	if t.Slot != m.Slot && m.failed() { // A stranger's transaction with an invalid nonce can fail in several blocks.
+		return 0, nil
+	}
 	if t.Slot != m.Slot {
 		return 0, fmt.Errorf("%w: transaction %s is in slots %d and %d", chains.ErrEndpoint, m.ID, m.Slot, t.Slot)
 	}
@@ -293,58 +304,6 @@ func (r *reading) deposit(ctx context.Context, p purse, m mention) (change uint6
 		})
 	}
 	return after - before, nil
-}
-
-// oldest returns about limit transactions of an account above a slot, oldest first, and whether there are no
-// more. It never splits a slot, so that the next step can begin above the last one.
-func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64, limit int) (found []mention, all bool, err error) {
-	found, err = r.since(ctx, key, slot)
-	if err != nil || len(found) <= limit {
-		return found, true, err
-	}
-	end := limit
-	for end < len(found) && found[end].Slot == found[end-1].Slot {
-		end++
-	}
-	return found[:end], end == len(found), nil
-}
-
-// since returns the transactions that name an account above a slot and up to the head, oldest first. It keeps
-// only the oldest part of a long history.
-func (r *reading) since(ctx context.Context, key solana.PublicKey, slot uint64) ([]mention, error) {
-	var found []mention
-	before := ""
-	for range maxPages {
-		r.requests++
-		page, err := r.c.node.history(ctx, key, before, slot, r.head.Slot)
-		if err != nil {
-			return nil, err
-		}
-		end := false
-		for _, m := range page {
-			if end = m.Slot <= slot; end {
-				break
-			}
-			if m.Slot <= r.head.Slot {
-				found = append(found, m)
-			}
-		}
-		if end || len(page) < historyAtOnce {
-			if !end && len(page) > 0 {
-				r.requests++ // for the empty page that followed
-			}
-			slices.Reverse(found)
-			return found, nil
-		}
-		// Keep whole slots, and one newer transaction to show that the list is incomplete.
-		cut := max(0, len(found)-2*historyAtOnce)
-		for cut > 0 && found[cut-1].Slot == found[cut].Slot {
-			cut--
-		}
-		found = found[max(0, cut-1):]
-		before = page[len(page)-1].ID
-	}
-	return nil, fmt.Errorf("%w: more than %d transactions", chains.ErrPicture, maxPages*historyAtOnce)
 }
 
 // add records a deposit unless it is already recorded.

@@ -34,6 +34,8 @@ type Chain struct {
 	last     atomic.Pointer[spot]                       // newest block of the last step of Watch
 	sure     atomic.Pointer[map[ledger.InflowFact]bool] // deposits that the last call of Confirms confirmed
 	prices   atomic.Pointer[prices]
+	agreed   atomic.Uint64 // View.Rate in the last step of Watch
+	attempts knownAttempts
 	accounts sync.Map // token accounts of the cluster's addresses, by owner and mint
 
 	freshness follow.Freshness

@@ -14,6 +14,8 @@ import (
 
 func TestContract(t *testing.T) { chaintest.RunNumbered(t, &contract{world: open(t)}) }
 
+func TestContractBesideStrangers(t *testing.T) { chaintest.RunStrangers(t, &contract{world: open(t)}) }
+
 // contract adapts world to the contract tests.
 type contract struct {
 	*world
@@ -55,4 +57,27 @@ func (c *contract) BreakToken(t *testing.T) ledger.GasAsk {
 	c.cfg.Assets = append(slices.Clone(listed), ledger.AssetParam{ID: "broken.sol", Chain: ledger.Solana, Token: mint, Decimals: 6})
 	t.Cleanup(func() { c.cfg.Assets = listed })
 	return ledger.GasAsk{Chain: ledger.Solana, From: signerOf(c.hot).Address, To: addressOf("payee"), Data: []byte(mint), Value: fixed.New(1)}
+}
+
+// Interferences implements chaintest.Strangers.
+func (c *contract) Interferences() map[string]func(*testing.T, chaintest.Batch, string) {
+	vault := signerOf(c.hot).Address
+	return map[string]func(*testing.T, chaintest.Batch, string){
+		"Bids": func(*testing.T, chaintest.Batch, string) { c.bid(vault) },
+		"Rewards": func(_ *testing.T, _ chaintest.Batch, deposit string) {
+			c.reward(vault, 1)
+			c.reward(deposit, 1)
+		},
+		"RepeatedFailure": func(_ *testing.T, b chaintest.Batch, deposit string) {
+			c.repeatFailure(vault, deposit, c.markerOf(b.Anchor.Attempts[0].Numbered))
+		},
+		"Mentions": func(_ *testing.T, b chaintest.Batch, deposit string) {
+			c.mention(100, vault, c.tokenAccount(vault), deposit, c.markerOf(b.Anchor.Attempts[0].Numbered))
+		},
+		"AccountsMadeForUs": func(_ *testing.T, b chaintest.Batch, deposit string) {
+			c.give(c.markerOf(b.Anchor.Attempts[0].Numbered), leastBalance)
+			c.give(c.tokenAccount(deposit), leastBalance)
+			c.giveToken(deposit, 0)
+		},
+	}
 }

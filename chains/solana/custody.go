@@ -17,6 +17,12 @@ import (
 // Anyone can name a token account in transactions that do not.
 const maxUnrecorded = 256
 
+// The limits are lower if an approximate balance will do, because a flood would otherwise delay every step.
+const fewUnrecorded, fewPages = 8, 2
+
+// errCrowded means that too many transactions have named an account since a block to find its balance there.
+var errCrowded = fmt.Errorf("%w: the account is in too many transactions", chains.ErrNoBalance)
+
 // Custody implements chains.Chain. No call returns a past balance, so it starts from the present
 // balances and undoes the transactions above the block (spec: outflows §8.5). It needs no history
 // below the block, and returns ErrNoBalance if the history above it is incomplete.
@@ -60,10 +66,11 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 		}
 		mine = append(mine, all[j])
 	}
-	units, err := c.balances(ctx, v, s, mine, at)
+	units, approximate, err := c.balances(ctx, v, s, mine, at, ask.Approximate)
 	if err != nil {
 		return h, err
 	}
+	h.Approximate = approximate
 	var sum fixed.Calc
 	for i, p := range mine {
 		amount, owner := fixed.New(units[i]), p.owner.String()
@@ -80,17 +87,18 @@ func (c *Chain) custody(ctx context.Context, v chains.View, cur chains.Cursor, a
 	return h, nil
 }
 
-// balances returns what each purse held after a block.
-func (c *Chain) balances(ctx context.Context, v chains.View, s *state, purses []purse, at spot) ([]uint64, error) {
+// balances returns what each purse held after a block. If mayApproximate is set, it returns the present balance of a
+// purse whose history is crowded, and reports that.
+func (c *Chain) balances(ctx context.Context, v chains.View, s *state, purses []purse, at spot, mayApproximate bool) (units []uint64, approximate bool, _ error) {
 	keys := make([]solana.PublicKey, len(purses))
 	for i, p := range purses {
 		keys[i] = p.key
 	}
 	now, _, slot, err := c.node.accountsBetween(ctx, keys, amountAt, amountBytes, s.head().Slot)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	units := make([]uint64, len(purses))
+	units = make([]uint64, len(purses))
 	var changed []int
 	for i, p := range purses {
 		if units[i] = amountOf(now[i], p.mint); spending(v, p.owner.String()) || !s.still(p.key, units[i], at) {
@@ -98,20 +106,25 @@ func (c *Chain) balances(ctx context.Context, v chains.View, s *state, purses []
 		}
 	}
 	if len(changed) == 0 {
-		return units, nil
+		return units, false, nil
 	}
 	// A node writes its history later than its state, and serves a block only once it has done so.
 	newest, err := c.node.block(ctx, slot)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	for _, i := range changed {
-		if units[i], err = c.undo(ctx, purses[i], units[i], at, newest); err != nil {
-			return nil, err
+		switch was, err := c.undo(ctx, purses[i], units[i], at, newest, mayApproximate); {
+		case mayApproximate && errors.Is(err, errCrowded):
+			approximate = true
+		case err != nil:
+			return nil, false, err
+		default:
+			units[i] = was
 		}
 	}
 	// This comes last, because the node may have pruned while the histories were read.
-	return units, c.node.hasBlocks(ctx, at, newest)
+	return units, approximate, c.node.hasBlocks(ctx, at, newest)
 }
 
 // spending reports whether an open batch takes coins from an address. Its balance may then have
@@ -133,58 +146,45 @@ func (s *state) still(key solana.PublicKey, amount uint64, at spot) bool {
 
 // undo returns what a purse held after the block at, given its present amount. Undoing every later
 // transaction leads to the balance that the oldest of them found, so only that one is read.
-func (c *Chain) undo(ctx context.Context, p purse, present uint64, at, newest spot) (uint64, error) {
-	later, previous, err := c.historyAbove(ctx, p.key, at, newest)
+func (c *Chain) undo(ctx context.Context, p purse, present uint64, at, newest spot, briefly bool) (uint64, error) {
+	left, pages := maxUnrecorded, maxPages
+	if briefly {
+		left, pages = fewUnrecorded, fewPages
+	}
+	later, previous, err := c.node.historyAbove(ctx, p.key, at.Slot, newest.Slot, pages)
 	if err != nil {
 		return 0, err
 	}
-	read := 0
 	for _, m := range slices.Backward(later) {
 		if m.failed() && !p.mint.IsZero() {
 			continue // it paid its fee and moved no tokens
 		}
-		if read++; read > maxUnrecorded {
-			return 0, fmt.Errorf("%w: %s is in too many transactions", chains.ErrNoBalance, p.key)
+		if left--; left < 0 {
+			return 0, fmt.Errorf("%w: %s", errCrowded, p.key)
 		}
 		t, err := c.node.transaction(ctx, m.ID)
 		if err != nil {
 			return 0, err
 		}
-		if t.records(p.key, p.mint) {
+		if t.records(p.key, p.mint) && t.Slot == m.Slot { // A failed transaction can be in several blocks.
 			before, _ := t.change(p.key, p.mint)
 			return before, nil
 		}
 	}
-	if previous == "" {
+	if previous.ID == "" {
 		return present, nil
 	}
-	// Nothing has changed the balance since the block, unless the history lags behind the state.
-	t, err := c.node.transaction(ctx, previous)
+	// No transaction has changed the balance since the block, unless the history lags behind the state.
+	t, err := c.node.transaction(ctx, previous.ID)
 	if err != nil {
 		return 0, err
 	}
-	if _, after := t.change(p.key, p.mint); t.records(p.key, p.mint) && after != present {
+	_, after := t.change(p.key, p.mint)
+	// A validator can have its rewards paid to any address, without a transaction. They count as if they had arrived by
+	// the block, because a member whose node has pruned the last transaction must report the same amount.
+	rewarded := p.mint.IsZero() && after < present
+	if t.records(p.key, p.mint) && t.Slot == previous.Slot && after != present && !rewarded {
 		return 0, fmt.Errorf("%w: the history of %s does not explain its balance yet", chains.ErrNoBalance, p.key)
 	}
 	return present, nil
-}
-
-// historyAbove returns the transactions above a block that name an account, newest first, and the
-// ID of the one before them if the node still has it.
-func (c *Chain) historyAbove(ctx context.Context, key solana.PublicKey, at, newest spot) (later []mention, previous string, err error) {
-	before := ""
-	for range maxPages {
-		page, err := c.node.history(ctx, key, before, at.Slot, newest.Slot)
-		if err != nil {
-			return nil, "", err
-		}
-		if i := slices.IndexFunc(page, func(m mention) bool { return m.Slot <= at.Slot }); i >= 0 {
-			return append(later, page[:i]...), page[i].ID, nil
-		}
-		if later = append(later, page...); len(page) < historyAtOnce {
-			return later, "", nil
-		}
-		before = page[len(page)-1].ID
-	}
-	return nil, "", fmt.Errorf("%w: %s is in too many transactions", chains.ErrNoBalance, key)
 }

@@ -196,7 +196,7 @@ func (c *Chain) probePages(ctx context.Context, key solana.PublicKey, head spot)
 
 func (c *Chain) probeFees(ctx context.Context, head spot) error {
 	from, to := probeKey(0).String(), probeKey(1).String()
-	p, err := c.ask(ctx, chains.View{Vaults: []string{from}}, head)
+	p, err := c.ask(ctx, head)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package solana
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
@@ -21,6 +22,9 @@ const (
 	leastBalance = 890_880
 	// leastPrice is the lowest price that a member attests, in micro-lamports per compute unit.
 	leastPrice = 1_000
+	// mostPrice is the highest price that a member attests, and the highest max_rate that a vote can set. Every payment
+	// then still costs less than the ledger's limit for an estimate.
+	mostPrice = 20_000_000
 	// askedUnits exceeds the compute units of the most expensive payment, which creates a token account.
 	askedUnits = 80_000
 	// pricesEvery is the number of blocks between two queries of the prices.
@@ -41,12 +45,13 @@ type prices struct {
 func (c *Chain) costs(ctx context.Context, v chains.View, head spot, o *chains.Observations) (err error) {
 	p := c.prices.Load()
 	if p == nil || head.Height-p.height >= pricesEvery {
-		if p, err = c.ask(ctx, v, head); err != nil {
+		if p, err = c.ask(ctx, head); err != nil {
 			return err
 		}
 		c.prices.Store(p)
 	}
 	o.Fee = &ledger.FeeReport{Chain: c.name, Rate: p.unit, Tip: p.marker}
+	c.agreed.Store(v.Rate)
 	o.Gas, err = c.estimates(ctx, v, p, head)
 	return err
 }
@@ -91,7 +96,7 @@ func (c *Chain) estimates(ctx context.Context, v chains.View, p *prices, head sp
 	return reports, nil
 }
 
-func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, error) {
+func (c *Chain) ask(ctx context.Context, head spot) (*prices, error) {
 	p := &prices{height: head.Height}
 	for bytes, rent := range map[int]*uint64{markerBytes: &p.marker, tokenBytes: &p.token} {
 		if err := c.node.call(ctx, rent, "getMinimumBalanceForRentExemption", bytes); err != nil {
@@ -101,23 +106,23 @@ func (c *Chain) ask(ctx context.Context, v chains.View, head spot) (*prices, err
 	if p.marker == 0 || p.marker > maxMarker || p.token > 10*maxMarker {
 		return nil, fmt.Errorf("%w: rent of %d and %d", chains.ErrEndpoint, p.marker, p.token)
 	}
-	var paid []struct {
-		Price uint64 `json:"prioritizationFee"`
-	}
-	// Ask for the fees of transactions that write to the vaults, because busy accounts elsewhere have higher fees.
-	if err := c.node.call(ctx, &paid, "getRecentPrioritizationFees", v.Vaults[:min(len(v.Vaults), 128)]); err != nil {
+	// Without accounts, the answer is each block's lowest price, which only congestion of the whole network raises. With
+	// the vaults, it would be whatever a stranger bids in one tiny transaction that locks them.
+	var blocks []blockPrice
+	if err := c.node.call(ctx, &blocks, "getRecentPrioritizationFees", []string{}); err != nil {
 		return nil, err
 	}
 	p.unit = leastPrice
-	if n := len(paid); n > 0 {
-		slices.SortFunc(paid, func(a, b struct {
-			Price uint64 `json:"prioritizationFee"`
-		}) int {
-			return int(min(a.Price, 1<<62)) - int(min(b.Price, 1<<62))
-		})
-		p.unit = max(p.unit, paid[n/2].Price)
+	if len(blocks) > 0 {
+		slices.SortFunc(blocks, func(a, b blockPrice) int { return cmp.Compare(a.Price, b.Price) })
+		p.unit = min(max(p.unit, blocks[len(blocks)/2].Price), mostPrice)
 	}
 	return p, nil
+}
+
+// blockPrice is the lowest price of a compute unit in one block.
+type blockPrice struct {
+	Price uint64 `json:"prioritizationFee"`
 }
 
 // Estimate returns the current cost of a payout in lamports, excluding its amount, or 0 if it would fail.
@@ -156,7 +161,8 @@ type payment struct {
 // pays for its own transfers to another vault.
 func (c *Chain) paymentOf(v chains.View, a ledger.GasAsk, p *prices, head spot) (_ payment, err error) {
 	sweep := slices.Contains(v.Vaults, a.To) && !slices.Contains(v.Vaults, a.From)
-	o := order{units: askedUnits, price: p.unit, marker: p.marker, block: solana.Hash(solana.MustPublicKeyFromBase58(head.Hash))}
+	price := cmp.Or(c.agreed.Load(), p.unit) // The transaction will pay the ledger's rate, whatever this member reports.
+	o := order{units: askedUnits, price: price, marker: p.marker, block: solana.Hash(solana.MustPublicKeyFromBase58(head.Hash))}
 	if o.owner, err = parseKey(a.From); err != nil {
 		return payment{}, err
 	}

@@ -290,7 +290,7 @@ func TestCrowdedBlockDoesNotEndAHistory(t *testing.T) {
 	}
 	proxy.Next("getSignaturesForAddress", rpcproxy.Result([]any{}))
 	r := &reading{c: w.adapter(), head: spot{Slot: 9}}
-	if found, all, err := r.oldest(t.Context(), solana.PublicKey{}, 0, stepTransactions); err != nil || len(found) != crowd || all {
+	if found, all, err := r.oldest(t.Context(), solana.PublicKey{}, 0, new(bookmarks), stepTransactions); err != nil || len(found) != crowd || all {
 		t.Errorf("%d transactions, all: %t, %v; want the %d of the first block", len(found), all, err, crowd)
 	}
 }

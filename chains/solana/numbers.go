@@ -46,6 +46,8 @@ type number struct {
 	Late uint64 `cbor:"11,keyasint,omitempty"`
 	// Payment describes the planned payment with which that key's transactions were compared.
 	Payment string `cbor:"12,keyasint,omitempty"`
+
+	Marks bookmarks `cbor:"13,keyasint,omitempty"`
 }
 
 // explains reports whether the history read so far agrees with the state of the marker.
@@ -172,7 +174,7 @@ func (r *reading) readHistories(ctx context.Context, open []*openNumber) (progre
 		own := &reading{c: r.c, head: r.head, heights: map[uint64]spot{r.head.Slot: r.head}, markers: len(unread), retired: r.retired}
 		n, known := &o.read, o.read.TxID
 		n.Read = slices.Clone(n.Read)
-		if o.err = own.attempts(ctx, n, o.newest.Numbered, o.paid, earliest(o.newest), o.dead); errors.Is(o.err, chains.ErrTransport) {
+		if o.err = own.attempts(ctx, o); errors.Is(o.err, chains.ErrTransport) {
 			unreachable.Store(true)
 		}
 		mu.Lock()
@@ -210,19 +212,23 @@ func earliest(newest ledger.Attempt) uint64 {
 // attempts continues to read a marker's history. Only attempts of this payout number count, because anyone
 // can name the marker, and another of the cluster's payouts may even pay it.
 //
-// It fails if the node has pruned blocks that are unread and above the height from. The fees paid in them
-// would be missing from the cost. No attempt can be executed above the height dead.
-func (r *reading) attempts(ctx context.Context, n *number, planned *ledger.NumberedTx, paid bool, from, dead uint64) error {
+// It fails if the node has pruned blocks that are unread and may contain an attempt. The fees paid in them
+// would be missing from the cost.
+func (r *reading) attempts(ctx context.Context, o *openNumber) error {
+	n, planned, paid, dead := &o.read, o.newest.Numbered, o.paid, o.dead
 	payer, marker, err := parseAnchor(n.Anchor)
 	if err != nil {
 		return err
 	}
 	left := max(stepTransactions/max(r.markers, 1), 1) // each open payout has an equal share
-	found, all, err := r.oldest(ctx, marker, n.Slot, left)
+	found, all, err := r.signedAttempts(ctx, o, payer, marker)
+	if err == nil && !all {
+		found, all, err = r.oldest(ctx, marker, n.Slot, &n.Marks, left)
+	}
 	if err != nil {
 		return err
 	}
-	if err := r.c.node.keepsAbove(ctx, n.Slot, from); err != nil {
+	if err := r.c.node.keepsAbove(ctx, n.Slot, earliest(o.newest)); err != nil {
 		return err
 	}
 	for _, m := range found {
@@ -238,6 +244,7 @@ func (r *reading) attempts(ctx context.Context, n *number, planned *ledger.Numbe
 		n.Read, r.progressed = append(n.Read, m.ID), true
 	}
 	switch {
+	case !all && len(found) == 0: // Only a bookmark was added.
 	case !all:
 		n.Slot = found[len(found)-1].Slot
 		n.Read = slices.DeleteFunc(n.Read, func(id string) bool {
@@ -252,7 +259,7 @@ func (r *reading) attempts(ctx context.Context, n *number, planned *ledger.Numbe
 			n.Whole = b.Height
 		}
 	case n.explains(paid):
-		n.Slot, n.Whole, n.Read = r.head.Slot, r.head.Height, nil
+		n.Slot, n.Whole, n.Read, n.Marks = r.head.Slot, r.head.Height, nil, nil
 	}
 	return nil
 }

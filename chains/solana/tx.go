@@ -43,6 +43,7 @@ type order struct {
 	units        uint32
 	price        uint64
 	block        solana.Hash
+	mustExist    bool // The recipient's token account is not created.
 }
 
 // Build implements chains.Chain.
@@ -79,7 +80,7 @@ func (c *Chain) build(p *ledger.NumberedTx) (u chains.Unsigned, err error) {
 		if o.mint, err = parseKey(p.Token); err != nil {
 			return u, fmt.Errorf("mint: %w", err)
 		}
-		o.decimals = p.Decimals // A transfer of SOL states no decimals.
+		o.decimals, o.mustExist = p.Decimals, p.PayeeAccount // A transfer of SOL states no decimals.
 	}
 	block, err := parseKey(p.Block)
 	if err != nil {
@@ -156,9 +157,10 @@ func (c *Chain) encode(o order) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		does = append(does,
-			associated.NewCreateIdempotentInstructionBuilder().SetPayer(o.payer).SetWallet(o.to).SetMint(o.mint).Build(),
-			transferChecked(o, from, to))
+		if !o.mustExist {
+			does = append(does, associated.NewCreateIdempotentInstructionBuilder().SetPayer(o.payer).SetWallet(o.to).SetMint(o.mint).Build())
+		}
+		does = append(does, transferChecked(o, from, to))
 	}
 	tx, err := solana.NewTransaction(does, o.block, solana.TransactionPayer(o.payer))
 	if err != nil {
@@ -177,9 +179,11 @@ func (c *Chain) encode(o order) ([]byte, error) {
 // transferChecked builds instruction 12 of the Token program. The builder in solana-go is not used, because
 // its package imports an RPC client that does not limit the size of responses.
 func transferChecked(o order, from, to solana.PublicKey) solana.Instruction {
-	return solana.NewInstruction(solana.TokenProgramID, solana.AccountMetaSlice{
-		solana.Meta(from).WRITE(), solana.Meta(o.mint), solana.Meta(to).WRITE(), solana.Meta(o.owner).SIGNER(),
-	}, append(binary.LittleEndian.AppendUint64([]byte{12}, o.amount), o.decimals))
+	accounts := solana.AccountMetaSlice{solana.Meta(from).WRITE(), solana.Meta(o.mint), solana.Meta(to).WRITE(), solana.Meta(o.owner).SIGNER()}
+	if o.mustExist { // The program ignores a further account, and signers read the recipient from it.
+		accounts = append(accounts, solana.Meta(o.to))
+	}
+	return solana.NewInstruction(solana.TokenProgramID, accounts, append(binary.LittleEndian.AppendUint64([]byte{12}, o.amount), o.decimals))
 }
 
 // markerOf returns the marker account, in which all of a payer's transactions with one number allocate a byte.
@@ -274,13 +278,18 @@ func parse(message []byte) (o order, err error) {
 		return o, errors.New("no number in the marker's seed")
 	}
 	pay := d[len(d)-1]
-	if len(d) == 5 {
+	if program, _ := m.Program(m.Instructions[len(d)-1].ProgramIDIndex); len(d) == 5 && program != solana.TokenProgramID {
 		pay.skip(4) // Transfer
 		o.amount, o.owner, o.to = pay.u64(), pay.account(0), pay.account(1)
 	} else {
 		pay.skip(1) // TransferChecked
 		o.amount, o.decimals = pay.u64(), pay.u8()
-		o.mint, o.owner, o.to = pay.account(1), pay.account(3), d[4].account(2)
+		o.mint, o.owner = pay.account(1), pay.account(3)
+		if o.mustExist = len(d) == 5; o.mustExist {
+			o.to = pay.account(4)
+		} else {
+			o.to = d[4].account(2)
+		}
 		if o.mint.IsZero() {
 			return o, errors.New("token without a mint")
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/gagliardetto/solana-go"
 
 	"github.com/coffer-network/coffer/chains"
+	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
@@ -122,7 +123,8 @@ func (c *Chain) watch(ctx context.Context, v chains.View, cur chains.Cursor) (o 
 	if err := c.costs(ctx, v, head, &o); err != nil {
 		return o, nil, fmt.Errorf("fees: %w", err)
 	}
-	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, retired: v.IsRetired}
+	read := &reading{c: c, s: s, head: head, heights: map[uint64]spot{head.Slot: head}, retired: v.IsRetired, vaults: v.Vaults}
+	c.rememberAttempts(v, head)
 	if o.Spends, err = read.numbers(ctx, v, markers); err != nil {
 		return o, nil, err
 	}
@@ -178,6 +180,10 @@ func (s *state) prune(v chains.View, head spot) {
 		// The ledger never counts what arrives at a vault, such as a sweep.
 		return v.Counted != nil && v.Counted(f.ID) || old(f.Height) && slices.Contains(v.Vaults, f.Address)
 	})
+	if len(s.Inflows) > follow.MaxDust {
+		excess := follow.ExcessDust(v, slices.Values(s.Inflows))
+		s.Inflows = slices.DeleteFunc(s.Inflows, func(f ledger.InflowFact) bool { return excess[f.ID] })
+	}
 	s.Numbers = slices.DeleteFunc(s.Numbers, func(n number) bool {
 		return !slices.ContainsFunc(v.Anchors, func(a chains.Anchor) bool { return a.Name == n.Anchor })
 	})

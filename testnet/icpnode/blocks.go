@@ -45,8 +45,14 @@ func encodeNative(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		tx = part(1, account(1, e.From), amount)
 	case opMint:
 		tx = part(2, account(2, e.To), amount)
+	case opApprove: // It has the form of a transfer of nothing to the spender.
+		tx = part(3, account(1, e.From), account(2, *e.Spender), amount, part(4, number(1, e.Fee.Uint64())), part(5, part(1, number(1, e.Allowance.Uint64()))))
 	default:
-		tx = part(3, account(1, e.From), account(2, e.To), amount, part(4, number(1, e.Fee.Uint64())))
+		var by []byte
+		if e.Spender != nil {
+			by = part(6, account(1, *e.Spender))
+		}
+		tx = part(3, account(1, e.From), account(2, e.To), amount, part(4, number(1, e.Fee.Uint64())), by)
 	}
 	tx = append(tx, part(4, number(1, e.Number))...)
 	if e.Created != 0 {
@@ -75,10 +81,15 @@ func encodeICRC3(e entry, parent []byte, at time.Time) (any, [32]byte) {
 	if e.Op != opMint {
 		tx["from"] = account(e.From)
 	}
-	if e.Op != opBurn {
+	if e.Op == opApprove {
+		tx["amt"] = e.Allowance
+	} else if e.Op != opBurn {
 		tx["to"] = account(e.To)
 	}
-	if e.Op == opMove {
+	if e.Spender != nil {
+		tx["spender"] = account(*e.Spender)
+	}
+	if e.Op == opMove && !e.UnnamedFee {
 		tx["fee"] = e.Fee
 	}
 	if e.Memo != nil {
@@ -88,6 +99,9 @@ func encodeICRC3(e entry, parent []byte, at time.Time) (any, [32]byte) {
 		tx["ts"] = e.Created
 	}
 	block := map[string]any{"ts": uint64(at.UnixNano()), "tx": tx}
+	if e.UnnamedFee {
+		block["fee"] = e.Fee
+	}
 	if parent != nil {
 		block["phash"] = parent
 	}

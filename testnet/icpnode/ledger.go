@@ -35,6 +35,8 @@ const (
 	opMint = "mint"
 	opBurn = "burn"
 	opMove = "xfer"
+
+	opApprove = "approve"
 )
 
 // entry is the content of one block.
@@ -46,6 +48,11 @@ type entry struct {
 	Memo     []byte // ICRC-1
 	Number   uint64 // the older method's memo
 	Created  uint64 // in nanoseconds; 0 if the sender gave none
+
+	// These occur only in strangers' blocks.
+	Spender    *address.ICPAccount `cbor:",omitempty"`
+	Allowance  *big.Int            `cbor:",omitempty"`
+	UnnamedFee bool                `cbor:",omitempty"`
 }
 
 // book is one ledger.
@@ -108,7 +115,7 @@ func (b *book) add(e entry, at time.Time) (uint64, error) {
 			from.Sub(from, e.Fee)
 		}
 	}
-	if e.Op != opBurn {
+	if e.Op != opBurn && e.Op != opApprove {
 		to := b.balance(e.To)
 		to.Add(to, e.Amount)
 	}

@@ -18,6 +18,14 @@
 //
 // The method node_configure changes these settings, as in [{"rate": 5}], and returns the previous
 // ones. The method node_prune drops the history below a slot, by default below the newest block.
+//
+// These controls do what strangers, validators and congestion do on the real network:
+//
+//   --price 0          drops transactions that bid less for a compute unit, as leaders do while blocks are full;
+//   node_reward        pays lamports to an address without a transaction, as a validator's commission does;
+//   node_repeat        puts a failed transaction into a second block;
+//   node_mention       sends transactions that name some addresses and move nothing, optionally with a price and a write lock.
+//
 // At the path /archive the node has its whole history, no rate limit and no replica.
 //
 // It prints "listening on PORT" when it is ready. With --state it resumes where it stopped. With --tied it exits when
@@ -34,7 +42,7 @@ import * as system from '@solana-program/system'
 import * as token from '@solana-program/token'
 import { LiteSVM } from 'litesvm'
 
-const settings = { keep: 3000, accounts: 100, signatures: 1000, rate: 40, replica: 20, lag: 2 }
+const settings = { keep: 3000, accounts: 100, signatures: 1000, rate: 40, replica: 20, lag: 2, price: 0 }
 const { values: flags } = parseArgs({
   options: {
     port: { type: 'string', default: '0' }, slot: { type: 'string', default: '200' }, state: { type: 'string' }, tied: { type: 'boolean' },
@@ -49,9 +57,11 @@ const KEPT = 20_000 // blocks without transactions that are remembered
 const NEAR = 600 // the most blocks that are produced afterwards for the time when the node was stopped
 const MOST = 50 << 10 // bytes of a request, as in Agave
 const STATUS_CACHE = 300 // slots in which a signature is found without a search of the history
+const FEE_BLOCKS = 150 // blocks whose priority fees are reported
 const RATE_MILLIS = 10_000
 const RATE_BLOCKS = 50 // the same period, where blocks come only when asked
 
+const COMPUTE_BUDGET = 'ComputeBudget111111111111111111111111111111'
 const TOKEN_2022 = 'TokenzQdBNbLqP5VEhdkAS6EPFLC1PHnBqCXEpPxuEb'
 const MEMO_PROGRAMS = ['Memo1UhkJRfHyvLMcVucJwxXeuD728EqVDDwQDxFMNo', 'MemoSq4gqABAXKb96qnH8TysNcWxMyWCqXgDLGmfcHr']
 
@@ -119,6 +129,21 @@ function memoOf({ staticAccounts, instructions, instructionHeaders, instructionP
   return memos.length > 0 ? memos.join('; ') : null
 }
 
+// budgetOf returns a message's limit of compute units, and its price for each in micro-lamports. Version 1 has them in its header.
+function budgetOf({ instructions = [], staticAccounts }) {
+  let [units, price] = [200_000, 0]
+  for (const { programAddressIndex, data } of instructions) {
+    if (staticAccounts[programAddressIndex] !== COMPUTE_BUDGET) continue
+    if (data[0] === 2) units = Buffer.from(data).readUInt32LE(1)
+    if (data[0] === 3) price = Number(Buffer.from(data).readBigUInt64LE(1))
+  }
+  return { units, price }
+}
+
+const writableOf = ({ header, staticAccounts }) => staticAccounts.filter((_, i) => {
+  return i < header.numSignerAccounts ? i < header.numSignerAccounts - header.numReadonlySignerAccounts : i < staticAccounts.length - header.numReadonlyNonSignerAccounts
+})
+
 function read(raw) {
   let tx, message
   try {
@@ -133,6 +158,7 @@ function read(raw) {
   if (!signature) throw refuse(-32003, 'Transaction signature verification failure')
   return {
     tx, raw, id: base58.decode(signature), version: message.version, keys: message.staticAccounts, blockhash: message.lifetimeToken, memo: memoOf(message),
+    price: budgetOf(message).price, writable: writableOf(message),
     content: sha256(tx.messageBytes).toString('hex'), // a second signature of the same message is the same transaction
   }
 }
@@ -150,9 +176,10 @@ function nextBlock() {
   const clock = svm.getClock()
   clock.unixTimestamp = BigInt(Math.floor(chain.time / 1000))
   svm.setClock(clock)
-  const block = { slot: chain.slot, height: chain.height, parent: chain.hash, time: Math.floor(chain.time / 1000), txs: [] }
+  const block = { slot: chain.slot, height: chain.height, parent: chain.hash, time: Math.floor(chain.time / 1000), txs: [], prices: new Map() }
   for (const t of waiting) {
     if (!alive(t.blockhash) || chain.done.has(t.content)) continue
+    if (t.price < settings.price && t.keys[0] !== faucet.address) continue
     const [before, tokensBefore] = [balances(t.keys), tokenBalances(t.keys)]
     const result = svm.sendTransaction(t.tx)
     const after = balances(t.keys)
@@ -171,6 +198,7 @@ function nextBlock() {
       if (!chain.touched.has(key)) chain.touched.set(key, [])
       chain.touched.get(key).push(t.id)
     }
+    for (const key of t.writable) block.prices.set(key, Math.min(block.prices.get(key) ?? Infinity, t.price))
     block.txs.push(t.id)
   }
   waiting = []
@@ -202,14 +230,19 @@ function save() {
 // pay sends a transaction from the faucet. A rising priority fee makes each one unique. They have version 1, which
 // every reader of blocks and histories must support.
 let gifts = 0
-async function pay(instructions) {
+const pay = instructions => submit(1, message => kit.pipe(
+  message,
+  m => kit.setTransactionMessageComputeUnitLimit(200_000, m),
+  m => kit.setTransactionMessageLoadedAccountsDataSizeLimit(1_000_000, m),
+  m => kit.setTransactionMessagePriorityFeeLamports(BigInt(++gifts), m),
+), instructions)
+
+async function submit(version, withBudget, instructions) {
   const message = kit.pipe(
-    kit.createTransactionMessage({ version: 1 }),
+    kit.createTransactionMessage({ version }),
     m => kit.setTransactionMessageFeePayerSigner(faucet, m),
     m => kit.setTransactionMessageLifetimeUsingBlockhash({ blockhash: chain.hash, lastValidBlockHeight: BigInt(chain.height + LIFE) }, m),
-    m => kit.setTransactionMessageComputeUnitLimit(200_000, m),
-    m => kit.setTransactionMessageLoadedAccountsDataSizeLimit(1_000_000, m),
-    m => kit.setTransactionMessagePriorityFeeLamports(BigInt(++gifts), m),
+    withBudget,
     m => kit.appendTransactionMessageInstructions(instructions, m),
   )
   return send(kit.getTransactionEncoder().encode(await kit.signTransactionMessageWithSigners(message)), { skipPreflight: true })
@@ -273,18 +306,17 @@ const methods = {
   },
   getMinimumBalanceForRentExemption: bytes => Number(svm.minimumBalanceForRentExemption(BigInt(bytes))),
   getFeeForMessage: text => {
-    const { header, instructions, staticAccounts } = kit.getCompiledTransactionMessageDecoder().decode(Buffer.from(text, 'base64'))
-    let [units, price] = [200_000, 0]
-    for (const { programAddressIndex, data } of instructions) {
-      if (staticAccounts[programAddressIndex] !== 'ComputeBudget111111111111111111111111111111') continue
-      if (data[0] === 2) units = Buffer.from(data).readUInt32LE(1)
-      if (data[0] === 3) price = Number(Buffer.from(data).readBigUInt64LE(1))
-    }
-    return inContext(5000 * header.numSignerAccounts + Math.ceil(units * price / 1e6))
+    const message = kit.getCompiledTransactionMessageDecoder().decode(Buffer.from(text, 'base64'))
+    const { units, price } = budgetOf(message)
+    return inContext(5000 * message.header.numSignerAccounts + Math.ceil(units * price / 1e6))
   },
-  getRecentPrioritizationFees: addresses => {
-    atMost(addresses ?? [], 128)
-    return [{ slot: chain.slot, prioritizationFee: 0 }]
+  // Agave reports a block's lowest price, or the lowest among the transactions that write to an address if that is higher.
+  // Even a full block usually has a transaction without a priority fee, so --price does not show here.
+  getRecentPrioritizationFees: (addresses = []) => {
+    atMost(addresses, 128)
+    return chain.kept.slice(-FEE_BLOCKS).map(slot => ({
+      slot, prioritizationFee: Math.max(0, ...addresses.map(address => chain.blocks.get(slot).prices?.get(address) ?? 0)),
+    }))
   },
   getBlocks: (from, to = chain.slot) => {
     if (to - from > 500_000) throw refuse(-32602, 'Slot range too large; max 500000')
@@ -306,8 +338,8 @@ const methods = {
     if (before && !ids.includes(before)) throw refuse(-32020, `Transaction ${before} not found`)
     if (before) ids = ids.slice(ids.indexOf(before) + 1)
     if (until && ids.includes(until)) ids = ids.slice(0, ids.indexOf(until))
-    return ids.slice(0, limit).map(signature => {
-      const { slot, err, time, memo = null } = chain.txs.get(signature)
+    return ids.slice(0, limit).map(id => {
+      const { signature = id, slot, err, time, memo = null } = chain.txs.get(id)
       return { signature, slot, err, memo, blockTime: time, confirmationStatus: 'finalized' }
     })
   },
@@ -343,6 +375,33 @@ const methods = {
   clock_advance: (blocks = 1) => {
     for (let i = 0; i < blocks; i++) nextBlock()
     return chain.height
+  },
+  node_reward: (address, lamports) => {
+    const a = account(address) ?? { address, data: new Uint8Array(), lamports: 0n, programAddress: system.SYSTEM_PROGRAM_ADDRESS, executable: false }
+    svm.setAccount({ ...a, lamports: a.lamports + BigInt(lamports) })
+    return Number(svm.getBalance(address))
+  },
+  node_repeat: signature => {
+    const t = chain.txs.get(signature)
+    if (!t?.err) throw refuse(-32602, 'only a failed transaction can be repeated')
+    nextBlock()
+    const id = `${signature}@${chain.slot}` // getTransaction finds the first one.
+    chain.txs.set(id, { ...t, signature, slot: chain.slot })
+    for (const key of read(t.raw).keys) chain.touched.get(key).push(id)
+    return chain.slot
+  },
+  node_mention: async (addresses, { count = 1, price = 0, fail = false } = {}) => {
+    const number = (tag, n, bytes) => Uint8Array.of(tag, ...bytes.encode(n))
+    const accounts = addresses.map(address => ({ address, role: price > 0 ? kit.AccountRole.WRITABLE : kit.AccountRole.READONLY }))
+    let id
+    for (let i = 0; i < count; i++) {
+      id = await submit('legacy', m => m, [
+        { programAddress: COMPUTE_BUDGET, accounts, data: number(2, 1_000, kit.getU32Encoder()) },
+        { programAddress: COMPUTE_BUDGET, data: number(3, price, kit.getU64Encoder()) },
+        system.getTransferSolInstruction({ source: faucet, destination: faucet.address, amount: (fail ? 10n ** 18n : 0n) + BigInt(++gifts) }),
+      ])
+    }
+    return id
   },
   node_prune: (slot = chain.slot) => {
     chain.kept = chain.kept.filter(kept => kept >= Math.min(slot, chain.slot))

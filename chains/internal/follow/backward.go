@@ -27,8 +27,8 @@ func (s *State) Setback(progress bool, err error) bool {
 func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
 	for left := lim.Steps; s.Rescan != nil && len(s.Blocks) > 0; {
 		r, from := s.Rescan, s.Rescan.Upto
-		if err := s.walk(ctx, w, src, lim, r, &left); err != nil {
-			s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err))
+		if err := s.walk(ctx, w, src, lim, r, &left); err != nil && s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err)) {
+			s.stuckRescans = r.report(from)
 		}
 		if r.Upto > r.First {
 			return
@@ -39,6 +39,49 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
 			s.look(*next)
 		}
 	}
+}
+
+// report describes a stuck rescan if an operator has requested it. It has read the blocks from lowest on.
+func (r *Rescan) report(lowest uint64) []chains.StuckRescan {
+	if r == nil || !r.Early {
+		return nil
+	}
+	return []chains.StuckRescan{{First: r.First, Lowest: lowest}}
+}
+
+// RescanStuck records that the running rescan cannot proceed, for an adapter that finds this out itself.
+func (s *State) RescanStuck() {
+	if s.Rescan != nil {
+		s.stuckRescans = s.Rescan.report(s.Rescan.Upto)
+	}
+}
+
+// StuckRescans returns the value for chains.Observations, even after a step has failed.
+func (s *State) StuckRescans() []chains.StuckRescan { return s.stuckRescans }
+
+// needed returns the lowest height that a rescan must read even if no operator wants it, or none.
+func (r *Rescan) needed() uint64 {
+	switch {
+	case !r.Early:
+		return r.First
+	case r.Needed != nil:
+		return *r.Needed
+	}
+	return none
+}
+
+// EndRescans gives up the operator's rescans if the view asks for that, and reports whether there were any. The
+// follower then knows at least as much as before the request. The search for new addresses continues.
+func (s *State) EndRescans(v chains.View) (ended bool) {
+	if !slices.Contains(v.EndRescans, "") {
+		return false
+	}
+	for _, r := range []*Rescan{s.Rescan, s.Waiting} {
+		if r != nil && r.Early {
+			r.First, r.Early, r.Needed, ended = r.needed(), false, nil, true // The next step drops one that has nothing to read.
+		}
+	}
+	return ended
 }
 
 // walk moves a rescan down, and deducts the blocks that it reads from left. After an error, r is at the

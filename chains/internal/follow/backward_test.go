@@ -3,6 +3,8 @@ package follow
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/coffer-network/coffer/chains"
@@ -115,5 +117,61 @@ func TestABriefOutageKeepsTheProgressOfARescan(t *testing.T) {
 	}
 	if after := s.again(); after > before+2*Window {
 		t.Errorf("two new accounts during two refused requests raised the blocks left from %d to %d", before, after)
+	}
+}
+
+func TestAnEndedRescanKeepsTheSearchForNewAddresses(t *testing.T) {
+	for name, merged := range map[string]bool{"behind it": false, "merged into it": true} {
+		src, v := newSource(600), watch("old", 500)
+		src.pays[100], src.pays[310], src.pays[590] = "old", "old", "new"
+		s, _ := Load(nil, "c", 0)
+		s = follow(t, s, v, src)
+		if merged {
+			s.Look(599, false) // The operator's rescan waits for this one, and so does the search.
+		}
+		s.Look(60, true)
+		v.Watched.(*chains.WatchList).Add("new", 600)
+		if merged {
+			s.admit(v, Limits{})
+			s.Rescan, s.Waiting = s.Waiting, nil
+			s.Rescan.Upto = s.Next
+			v.EndRescans = []string{""} // before it has reached the new address's deposit
+		} else {
+			for range 20 {
+				if _, err := s.Step(t.Context(), v, pruning{src, 300}, Limits{Steps: 50, Chunk: 1}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got := s.Observe("c", 0).StuckRescans; len(got) != 1 || got[0] != (chains.StuckRescan{First: 60, Lowest: 300}) {
+				t.Errorf("%s: reported %+v", name, got)
+			}
+			v.EndRescans = []string{""}
+		}
+		for range 20 {
+			s = step(t, s, v, pruning{src, 300})
+		}
+		found := slices.Collect(maps.Values(s.Inflows))
+		has := func(height uint64) bool {
+			return slices.ContainsFunc(found, func(f ledger.InflowFact) bool { return f.Height == height })
+		}
+		if s.low() != none || !has(590) || has(310) == merged {
+			t.Errorf("%s: found %v, and blocks from %d on are pending", name, ids(s), s.low())
+		}
+	}
+}
+
+func TestOnlyAnOperatorsRescanEnds(t *testing.T) {
+	src, v := newSource(600), watch("old", 500)
+	s, _ := Load(nil, "c", 0)
+	s = follow(t, s, v, src)
+	s.Look(60, false)
+	v.EndRescans = []string{""}
+	for range 20 {
+		if _, err := s.Step(t.Context(), v, pruning{src, 300}, Limits{Steps: 50, Chunk: 1}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if o := s.Observe("c", 0); o.Stuck == nil || len(o.StuckRescans) > 0 || s.low() != 60 {
+		t.Errorf("stuck: %v, reported %+v, pending from %d", o.Stuck, o.StuckRescans, s.low())
 	}
 }

@@ -6,7 +6,8 @@
 //   - The view never moves backward because a chain node has lost blocks.
 //   - An address that the ledger registers late is scanned from Window blocks before it became
 //     effective (spec: outflows §8.1). With an Index, only the blocks that concern it are downloaded.
-//   - Backward work never fails a step and is never skipped (see Setback).
+//   - Backward work never fails a step and is never skipped (see Setback), unless it is an operator's rescan that
+//     the caller ends.
 //
 // The adapter reads the blocks and interprets their contents.
 package follow
@@ -31,10 +32,6 @@ const (
 	Window = 144
 	// maxWindow bounds the window where finality stalls (Ethereum: half a day).
 	maxWindow = 4096
-	// maxEvents bounds the picture. Each event is a transaction somebody paid
-	// for, and is dropped once counted and deep: only a ledger that counts
-	// nothing for months comes near.
-	maxEvents = 1 << 20
 	// maxIgnored bounds what strangers can make us keep: ignored arrivals are
 	// shown, never acted upon.
 	maxIgnored = 256
@@ -75,10 +72,11 @@ type State struct {
 	// A later rescan waits for the running one, so that a steady flow of new
 	// addresses cannot keep it from ending.
 	Rescan  *Rescan `cbor:"10,keyasint"`
-	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early and Since count
+	Waiting *Rescan `cbor:"11,keyasint"` // of its fields, First, Early, Since and Needed count
 
-	stuck     error  // why backward work could not proceed in this step
-	utxoChain string // the name of the UTXO chain that Chain is a network of, or empty
+	stuck        error                // why backward work could not proceed in this step
+	stuckRescans []chains.StuckRescan // an operator's rescan, if it is the cause
+	utxoChain    string               // the name of the UTXO chain that Chain is a network of, or empty
 }
 
 // Rescan is a walk down the best chain through blocks that were read before
@@ -93,6 +91,9 @@ type Rescan struct {
 
 	// Since is the lowest number of the addresses to look for. If it is 0, the Index is not consulted.
 	Since uint64 `cbor:"-"` // stored by packScopes
+
+	// Needed is the lowest height of the other work that was merged into an operator's rescan, and must outlast it.
+	Needed *uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // Natives is a round through the watched addresses, each asked for its balance.
@@ -334,7 +335,8 @@ func (s *State) Hash(height uint64) string {
 
 // Step follows the best chain. It returns how many blocks are still unread.
 func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits) (behind uint64, err error) {
-	s.stuck = nil
+	s.stuck, s.stuckRescans = nil, nil
+	s.EndRescans(v)
 	best, err := src.Best(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("best block: %w", err)
@@ -374,21 +376,16 @@ func (s *State) Step(ctx context.Context, v chains.View, src Source, lim Limits)
 	if s.stuck != nil && ctx.Err() != nil {
 		return 0, s.stuck // A cancellation says nothing about the endpoint.
 	}
-	if err := s.CheckSize(); err != nil {
+	if s.Next > next {
+		s.forgetGifts(v)
+	}
+	if err := s.Shrink(v); err != nil {
 		return 0, err
 	}
 	if best+1 > s.Next {
 		behind = best + 1 - s.Next
 	}
 	return behind, nil
-}
-
-// CheckSize fails with chains.ErrPicture if the state holds too many events.
-func (s *State) CheckSize() error {
-	if n := max(len(s.Inflows)+len(s.Spends), s.Coins.Len()); n > maxEvents {
-		return fmt.Errorf("%w: %d, at most %d", chains.ErrPicture, n, maxEvents)
-	}
-	return nil
 }
 
 // unwind drops what left the best chain. A node that only forgot blocks has no
@@ -507,6 +504,9 @@ func (s *State) look(r Rescan) {
 	default:
 		w := s.Waiting
 		s.Waiting = &Rescan{First: min(r.First, w.First), Early: r.Early || w.Early, Since: min(r.Since, w.Since)}
+		if needed := min(r.needed(), w.needed()); s.Waiting.Early && needed != none {
+			s.Waiting.Needed = &needed
+		}
 	}
 }
 
@@ -596,15 +596,7 @@ func (s *State) Prune(v chains.View, keep uint64, open func(Spend) bool) {
 		return
 	}
 	old := func(height uint64) bool { return height+Window < head.Height }
-	maps.DeleteFunc(s.Inflows, func(id string, f ledger.InflowFact) bool {
-		if v.Watched == nil {
-			return true
-		}
-		if _, watched := v.Watched.From(f.Address); !watched {
-			return true
-		}
-		return old(f.Height) && (v.Counted != nil && v.Counted(id) || v.Obsolete != nil && v.Obsolete(f))
-	})
+	s.pruneInflows(v)
 	maps.DeleteFunc(s.Spends, func(_ string, p Spend) bool { return old(p.Height) && !open(p) })
 	s.Coins.prune(head.Height, s.low())
 	s.Ignored = slices.DeleteFunc(s.Ignored, func(i Ignored) bool { return old(i.Height) })
@@ -613,9 +605,23 @@ func (s *State) Prune(v chains.View, keep uint64, open func(Spend) bool) {
 	s.Blocks = slices.DeleteFunc(s.Blocks, func(b Block) bool { return b.Height < first })
 }
 
+// pruneInflows forgets the arrivals at addresses that are not watched, and the deep ones that need no attestation.
+func (s *State) pruneInflows(v chains.View) {
+	head, _ := s.Head()
+	maps.DeleteFunc(s.Inflows, func(id string, f ledger.InflowFact) bool {
+		if v.Watched == nil {
+			return true
+		}
+		if _, watched := v.Watched.From(f.Address); !watched {
+			return true
+		}
+		return f.Height+Window < head.Height && (v.Counted != nil && v.Counted(id) || v.Obsolete != nil && v.Obsolete(f))
+	})
+}
+
 // Observe is the part of the picture that is alike on every chain.
 func (s *State) Observe(chain string, behind uint64) chains.Observations {
-	o := chains.Observations{Behind: behind, Again: s.again(), Stuck: s.stuck, Blocks: make(map[uint64]string, len(s.Blocks))}
+	o := chains.Observations{Behind: behind, Again: s.again(), Stuck: s.stuck, StuckRescans: s.stuckRescans, Blocks: make(map[uint64]string, len(s.Blocks))}
 	for _, b := range s.Blocks {
 		o.Blocks[b.Height] = b.Hash
 	}
