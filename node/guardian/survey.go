@@ -156,6 +156,7 @@ func (s *survey) view() chains.View {
 		view.Retired = func(string) bool { return true }
 	}
 	if view.Native != nil {
+		view.NativeHeight = 0 // A guardian attests nothing, and wants the newest balances.
 		view.Native = func(at string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {
 			total, word := s.books.NativeReceivedOn(s.chain, at, height, balance)
 			if later, news := s.state.NativeReceivedOn(s.chain, at, height, balance); word != ledger.NativeMore && news == ledger.NativeMore {

@@ -261,6 +261,7 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		}
 	}
 	var escrowed []chains.Seen
+	etherHeight, _ := v.EtherHeight(c.Name)
 	for _, in := range o.Inflows {
 		at := watches.of(v, in.Fact)
 		if at.Purpose == ledger.PurposeEscrow {
@@ -275,8 +276,11 @@ func planFacts(v *ledger.State, c ledger.ChainParam, o chains.Observations, w Wo
 		if !isDepositAt(v, at, in.Fact) || v.Counted(in.Fact.ID) {
 			continue
 		}
-		if native, ok := v.Native(c.Name); ok && ledger.IsEVM(c.Name) && in.Fact.Asset == native.ID && !w.CaughtUp {
+		if isEther(v, in.Fact) && !w.CaughtUp {
 			continue // Its amount depends on the cluster's own transactions, which this replica may lack.
+		}
+		if isEther(v, in.Fact) && etherHeight != 0 && in.Fact.Height != etherHeight {
+			continue // Other members would not attest the same fact.
 		}
 		if !v.Has(ledger.EtherDuringSweeps) {
 			in.Fact.Balance = fixed.Int{} // Older releases cannot read it.
@@ -552,7 +556,7 @@ func planBalances(v *ledger.State, w World) []ledger.BalanceFact {
 		k, asked := asks[a.ID]
 		if f, ok := w.Balances[a.ID]; asked && ok && f.Asked == k.Asked && f.Height == k.Height {
 			out = append(out, f)
-		} else if v.BalanceWanted(a.ID) {
+		} else if v.BalanceWanted(a.ID) || a.IsNative() && wantsEtherHeight(v, a.Chain, w) {
 			out = append(out, ledger.BalanceFact{Asset: a.ID})
 		}
 	}

@@ -62,3 +62,32 @@ func TestTheDataFeeReachesTheLedgerInABundle(t *testing.T) {
 		t.Errorf("the agreed data fee is %d, want %d", rate.Data, fee.Data)
 	}
 }
+
+func TestEtherIsAttestedAtTheHeightThatTheLedgerNames(t *testing.T) {
+	c := plantest.RunningRollup(t)
+	f := c.Inflow(c.Open(plantest.WalletOf(t, 1)), plantest.RollupEther, "1000000000000000000", "r")
+	k := c.AskNow(plantest.RollupEther)
+	plans := func(heights ...uint64) (attests, requests bool) {
+		var o chains.Observations
+		for _, f.Height = range heights {
+			f.ID = ledger.NativeIDOn(plantest.Rollup, f.Address, f.Height)
+			o.Inflows = append(o.Inflows, chains.Seen{Fact: f, Depth: 1})
+		}
+		for _, s := range Attestations(c.State, World{Self: plantest.IDOf(c.Keys[0]), CaughtUp: true, Seen: map[string]chains.Observations{plantest.Rollup: o}}) {
+			attests, requests = attests || s.Kind == ledger.KindInflow, requests || s.Body == ledger.BalanceFact{Asset: plantest.RollupEther}
+		}
+		return attests, requests
+	}
+	c.All(ledger.KindHeight, []ledger.HeightReport{{Chain: plantest.Rollup, Height: k.Height + 9, Hash: "r"}})
+	if attests, requests := plans(k.Height + 9); attests || requests {
+		t.Errorf("above a height that no quorum has read yet: attests %t, requests %t", attests, requests)
+	}
+	c.Some(3, ledger.KindBalance, ledger.BalanceFact{Asset: plantest.RollupEther, Asked: k.Asked, Height: k.Height, Block: "b", Amount: c.State.Books(plantest.RollupEther)})
+	c.Tick(10_000)
+	if attests, requests := plans(k.Height + 9); attests || !requests {
+		t.Errorf("above the named height: attests %t, requests %t", attests, requests)
+	}
+	if attests, requests := plans(k.Height, k.Height+9); !attests || requests {
+		t.Errorf("at the named height: attests %t, requests %t", attests, requests)
+	}
+}

@@ -49,6 +49,7 @@ func AskOf(v *ledger.State, chain, asset string, k ledger.Check) chains.Ask {
 func BalanceOf(asset string, k ledger.Check, h chains.Held) ledger.BalanceFact {
 	return ledger.BalanceFact{
 		Asset: asset, Asked: k.Asked, Height: k.Height, Block: h.Block, Amount: h.Amount, Waiting: h.Waiting, AtGas: h.Apart, Strangers: h.Strangers,
+		Approximate: h.Approximate,
 	}
 }
 

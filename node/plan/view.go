@@ -18,6 +18,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		Counted:  v.Counted,
 		Obsolete: func(f ledger.InflowFact) bool { return Obsolete(v, f) },
 		Retired:  func(a string) bool { return v.RetiredAt(chain, a) },
+		Dust:     func(f ledger.InflowFact) bool { return isDust(v, f) },
 	}
 	for id := range v.Live.All() {
 		if b, ok := v.Batches.Get(id); ok && b.Kind == ledger.BatchPay && b.Chain == chain {
@@ -30,6 +31,9 @@ func ChainView(v *ledger.State, chain string) chains.View {
 	view.Gas = Estimates(v, chain)
 	if listed, ok := v.Chain(chain); ok {
 		view.MinRate = listed.MinRate
+	}
+	if agreed, ok := v.Rates.Get(chain); ok {
+		view.Rate = agreed.Rate
 	}
 	c := address.FamilyOf(chain)
 	for _, role := range c.Vaults {
@@ -63,6 +67,7 @@ func ChainView(v *ledger.State, chain string) chains.View {
 		}
 	default:
 		view.Native = NativeReceived(v, chain)
+		view.NativeHeight, _ = v.EtherHeight(chain)
 		view.Sequence = func(a string) (uint64, bool) {
 			_, ours := v.Watched.Get(chain + "/" + a)
 			return v.SenderOn(chain, a).Next, ours
@@ -131,6 +136,12 @@ func Obsolete(v *ledger.State, f ledger.InflowFact) bool {
 	}
 	tip, _ := v.Tips.Get(f.Chain)
 	return f.Height+ledger.WantedBlocksOn(f.Chain) < tip.Height && !v.FloatWanted(w)
+}
+
+// isDust reports whether an arrival is below its pool's minimum deposit, and is no coin on which the ledger relies.
+func isDust(v *ledger.State, f ledger.InflowFact) bool {
+	p, _ := v.Pools.Get(f.Asset)
+	return f.Amount.Less(p.Param.MinSupply) && !v.Follows(f.ID)
 }
 
 // retiredVaults returns the addresses of a chain's vaults under retired keys.

@@ -90,6 +90,7 @@ type LocalChain struct {
 	Final   uint64    `json:"final"`                                                              // highest block that counts as final
 	Read    time.Time `json:"read"`
 	Failing string    `json:"failing,omitempty"` // the error of the last read, without the endpoint
+	Rescan  string    `json:"rescan,omitempty" doc:"The blocks that the operator's last rescan could not read, if the node has given it up since it started."`
 
 	// Chain is the name of the chain in the status of a node's backend. It is not sent over HTTP.
 	//

@@ -206,9 +206,23 @@ func same[T any](e *endpoints, equal func(a, b T) bool, ask func(*source) (T, er
 	return answer, failed
 }
 
-// Custody implements chains.Chain.
+// Custody implements chains.Chain. If one of two answers is approximate, they need to agree only on the block, and the
+// lower one counts as approximate.
 func (e *endpoints) Custody(ctx context.Context, v chains.View, c chains.Cursor, ask chains.Ask) (chains.Held, error) {
-	return same(e, func(a, b chains.Held) bool { return a == b }, func(x *source) (chains.Held, error) { return x.Custody(ctx, v, c, ask) })
+	var lower *chains.Held
+	held, err := same(e, func(a, b chains.Held) bool {
+		if (a.Approximate || b.Approximate) && a.Block == b.Block {
+			if lower = &a; b.Amount.Less(a.Amount) {
+				lower = &b
+			}
+			lower.Approximate = true
+		}
+		return a == b || lower != nil
+	}, func(x *source) (chains.Held, error) { return x.Custody(ctx, v, c, ask) })
+	if lower != nil {
+		return *lower, nil
+	}
+	return held, err
 }
 
 // Consumed implements chains.Chain.

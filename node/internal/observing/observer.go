@@ -19,7 +19,6 @@ import (
 	"github.com/coffer-network/coffer/node/api"
 	"github.com/coffer-network/coffer/node/api/client"
 	"github.com/coffer-network/coffer/node/internal/adapters"
-	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/polling"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/plan"
@@ -131,7 +130,8 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 	var certified certifiedView
 	poll := poller{hints: &n.hints, ledger: polling.ChainLedger{Chain: name}}
 	var started bool   // the ledger was current enough to say where a follower without a cursor begins
-	var rescanned bool // a rescan waits for its first step
+	var rescanned bool // a rescan waits for its first step, or for its end
+	var stuck stuckRescans
 	save := func() {
 		saved = time.Now()
 		if err := n.strays.save(); err != nil { // before the cursor passes their blocks
@@ -155,7 +155,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				continue
 			}
 			if next, ok := n.beginRescan(name, chain, cursor); ok {
-				cursor, due, rescanned = next, time.Time{}, true
+				cursor, due, rescanned, stuck = next, time.Time{}, true, stuckRescans{}
 				save() // at once, so that the request survives a crash
 			}
 			view := plan.ChainView(v, name)
@@ -163,6 +163,7 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 			view.Counted, view.Uncertified = certified.counted(v), certified.uncertifiedAddresses(v)
 			view.Obsolete, view.Bond = certified.obsolete(v), v.IsBond
 			view.First, view.Coins = certified.firstBlock(v, name), plan.FollowedCoinsOn(v, certified.last, name)
+			view.EndRescans = stuck.ended
 			newest := newestAsk(view.Gas)
 			var wanted bool
 			view.Focus, wanted = poll.plan(v)
@@ -180,6 +181,10 @@ func (n *Observer) Follow(ctx context.Context, name string) {
 				if last, seen = o, err == nil; seen {
 					cursor = next
 					poll.done(o)
+					for _, r := range stuck.note(time.Now(), o.StuckRescans) {
+						n.reportEndedRescan(name, r, o.Stuck)
+						due, rescanned = time.Time{}, true
+					}
 					if o.ConflictError != nil && time.Since(conflictWarned) > conflictWarnEvery {
 						conflictWarned = time.Now()
 						n.Log().Warn("cannot search for a conflict with a reversed deposit", slog.String("chain", name), slog.Any("err", o.ConflictError))
@@ -236,48 +241,6 @@ func newestAsk(asks map[string]ledger.GasAsk) (millis uint64) {
 		millis = max(millis, ask.Millis)
 	}
 	return millis
-}
-
-// Rescan requests that this node read a chain's blocks again from the given height. It finds deposits that were
-// missed, or that arrived more than 144 blocks before their address was registered. They count only when a quorum
-// attests them, so a quorum of operators must request the rescan.
-func (n *Observer) Rescan(chain string, height uint64) error {
-	if _, ok := n.Chain(chain); !ok {
-		return fmt.Errorf("this node does not follow a chain named %q: use a chain name from node.toml", chain)
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if h, ok := n.rescans[chain]; ok {
-		height = min(height, h)
-	}
-	n.rescans[chain] = height
-	return nil
-}
-
-// beginRescan returns the cursor with the pending Rescan request, if there is one. A rescan goes down from the
-// blocks that were read, so the request waits for the follower's first step.
-func (n *Observer) beginRescan(name string, chain chains.Chain, cursor chains.Cursor) (chains.Cursor, bool) {
-	if len(cursor) == 0 {
-		return nil, false
-	}
-	height, ok := n.takeRescan(name)
-	if !ok {
-		return nil, false
-	}
-	next, err := chain.Rescan(cursor, height)
-	if err != nil {
-		n.Log().Warn("cannot start the rescan", slog.String("chain", name), slog.Any("err", err))
-	}
-	return next, err == nil
-}
-
-// takeRescan returns and clears the pending Rescan request for a chain.
-func (n *Observer) takeRescan(chain string) (height uint64, ok bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	height, ok = n.rescans[chain]
-	delete(n.rescans, chain)
-	return height, ok
 }
 
 // coinsMissing is a chain's status while its follower searches for the spends of coins.
@@ -482,33 +445,4 @@ func short(v *ledger.State, f ledger.InflowFact) *client.Short {
 	w, _ := v.Watched.Get(f.Chain + "/" + f.Address)
 	sighted := []ledger.Sighted{{Asset: f.Asset, Purpose: w.Purpose, Amount: more}}
 	return api.TopUpShortfall(found, v.QuoteMinimumDeposit(w.Account, f.Asset, w.Purpose, sighted))
-}
-
-const (
-	screenEvery = 5 * time.Second
-	maxScreened = 256 // deposits in one round
-)
-
-// Screen periodically submits uncounted deposits to the screening service until it allows them. screening returns
-// the current client, or nil if screening is disabled. Screen returns when ctx ends.
-func (n *Observer) Screen(ctx context.Context, screening func() *policy.Screening) {
-	for worker.Sleep(ctx, screenEvery) {
-		by := screening()
-		if by == nil {
-			continue
-		}
-		v := n.View()
-		n.mu.Lock()
-		var ask []ledger.InflowFact
-		for _, o := range n.seen {
-			for _, in := range o.Inflows {
-				f := in.Fact
-				if len(ask) < maxScreened && plan.IsDeposit(v, f) && !v.Counted(f.ID) {
-					ask = append(ask, f)
-				}
-			}
-		}
-		n.mu.Unlock()
-		by.AskInflows(ctx, ask)
-	}
 }

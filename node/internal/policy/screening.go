@@ -157,19 +157,29 @@ func (s *Screening) forgetCounted(pending []ledger.InflowFact) {
 	s.in = kept
 }
 
-// AskInflows asks about the pending deposits that the service has not allowed yet. It may forget all others.
+// maxAsked is how many deposits one call of AskInflows submits.
+const maxAsked = 256
+
+// AskInflows asks about the first pending deposits that the service has not allowed yet. It may forget its verdicts
+// on deposits that are not pending.
 func (s *Screening) AskInflows(ctx context.Context, deposits []ledger.InflowFact) {
 	s.forgetCounted(deposits)
+	asked := 0
 	for _, f := range deposits {
-		q := screened{"in", f.Chain, f.Asset, f.Address, f.Amount.String(), f.ID}
 		s.mu.Lock()
-		known := s.in[q.ID]
+		known := s.in[f.ID]
 		s.mu.Unlock()
-		if known || ctx.Err() != nil || s.ask(ctx, q) != "" {
+		if known {
+			continue
+		}
+		if asked++; asked > maxAsked || ctx.Err() != nil {
+			return
+		}
+		if s.ask(ctx, screened{"in", f.Chain, f.Asset, f.Address, f.Amount.String(), f.ID}) != "" {
 			continue
 		}
 		s.mu.Lock()
-		remember(s.in, q.ID)
+		remember(s.in, f.ID)
 		s.mu.Unlock()
 	}
 }

@@ -33,8 +33,10 @@ func (n *Approver) Weigh(ctx context.Context, v *ledger.State, name string, chai
 		if done || plan.Forked(v, name, o, k.Height) || slices.Contains(o.Unreadable, asset) {
 			continue
 		}
+		ask := plan.AskOf(v, name, asset, k)
+		ask.Approximate = v.Has(ledger.ApproximateBalances)
 		ctx, cancel := context.WithTimeout(ctx, custodyTimeout)
-		h, err := chain.Custody(ctx, view, cursor, plan.AskOf(v, name, asset, k))
+		h, err := chain.Custody(ctx, view, cursor, ask)
 		cancel()
 		if err != nil {
 			level := slog.LevelDebug

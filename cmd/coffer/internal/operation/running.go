@@ -70,7 +70,10 @@ func newNodeRescanCmd() *cobra.Command {
 deposits that were missed, or that reached an address long before the address was registered.
 
 Like any deposit, one that the scan finds is credited only when a quorum of members has attested
-it. That many operators must therefore run this command.`,
+it. That many operators must therefore run this command.
+
+If none of your endpoints serves an old block for 30 seconds, the scan ends there. The node's log
+and 'coffer status' then name the blocks that were not read.`,
 		Example: "  coffer node rescan btc 250000 --dir ./n1",
 		Args:    cli.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, a []string) error {

@@ -312,6 +312,9 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 			if l.Failing != "" {
 				text += ": " + l.Failing
 			}
+			if l.Rescan != "" {
+				text += "; " + l.Rescan
+			}
 		}
 		p.Row("chain "+c.Name, text)
 	}
