@@ -15,18 +15,20 @@ import (
 
 // rollupSpec describes a rollup that a testnet can have. A further one needs only an entry in rollupSpecs.
 type rollupSpec struct {
-	name    string
-	chainID uint64
-	mode    rollup.Mode
+	name      string
+	chainID   uint64
+	mode      rollup.Mode
+	finalStep uint64 // blocks by which the finalized height advances
 }
 
-var rollupSpecs = []rollupSpec{{"base", 1338, rollup.OP}, {"arbitrum", 1339, rollup.Nitro}}
+// The real networks finalize in jumps. The second one here finalizes every block, so that it also stands for networks
+// with fast finality, on which no two members poll the same finalized height.
+var rollupSpecs = []rollupSpec{{"base", 1338, rollup.OP, 16}, {"arbitrum", 1339, rollup.Nitro, 1}}
 
 const (
-	// A block is safe after 2 seconds and final after 4 to 8. A step must last for several of the members' polls,
-	// because ether counts only when a quorum attests it at the same finalized height. The lag and the step add up
-	// to the lag of release 0.4.0, so the finalized height of a stored testnet does not fall.
-	rollupSafeLag, rollupFinalLag, rollupFinalStep = 8, 16, 16
+	// A block is safe after 2 seconds and final after 4 to 8. The lag and the largest step add up to the lag of
+	// release 0.4.0, so the finalized height of a stored testnet does not fall.
+	rollupSafeLag, rollupFinalLag = 8, 16
 	// rollupLogRange is a common limit of providers.
 	rollupLogRange = 1_000
 	// rollupOutageSeconds replaces the default of an hour. It leaves room for several of the adapter's polls.
@@ -80,7 +82,7 @@ func StartRollup(ctx context.Context, dir, program string, ports RollupPorts) (_
 	}
 	r.Proxy, err = rollup.New(ctx, rollup.Config{
 		Mode: r.spec.mode, Node: r.Ethereum.URL(), Fees: rollup.DefaultFees(),
-		SafeLag: rollupSafeLag, FinalLag: rollupFinalLag, FinalStep: rollupFinalStep, MaxLogRange: rollupLogRange,
+		SafeLag: rollupSafeLag, FinalLag: rollupFinalLag, FinalStep: r.spec.finalStep, MaxLogRange: rollupLogRange,
 	})
 	if err == nil {
 		r.server, err = serveLoopback(ports.Proxy, r.Proxy)

@@ -32,6 +32,7 @@ func TestNetworks(t *testing.T) {
 		{"base", networksDemo("base")},
 		{"arbitrum", networksDemo("arbitrum")},
 		{"rollup", rollupByVote},
+		{"fast-finality", fastFinality},
 		{"litecoin-loan", litecoinLoan},
 		{"litecoin-vote", litecoinByVote},
 		{"journal", journalOutages},
