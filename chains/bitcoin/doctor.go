@@ -5,14 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/btcsuite/btcd/btcutil"
 	"github.com/btcsuite/btcd/chaincfg/chainhash"
+	"github.com/btcsuite/btcd/wire"
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/internal/follow"
 	"github.com/coffer-network/coffer/chains/internal/probe"
+	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/ledger/address"
 )
 
 const (
@@ -29,7 +34,21 @@ func (c *Chain) blockTimes(n uint64) time.Duration {
 
 // Diagnose implements chains.Diagnoser.
 func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) []chains.Finding {
-	r := probe.Start(ctx, c.rpc.Client, c.Reach)
+	var knots *chains.Finding
+	r := probe.Start(ctx, c.rpc.Client, func(ctx context.Context) error {
+		err := c.Reach(ctx)
+		if err == nil {
+			knots = c.probeKnots(ctx)
+		}
+		return err
+	})
+	if knots != nil && knots.Verdict == chains.Failed {
+		knots.Check = "network"
+		return []chains.Finding{*knots}
+	}
+	if knots != nil {
+		r.Check("version", func() chains.Finding { return *knots })
+	}
 	if c.params.minVersion > 0 {
 		r.Check("version", func() chains.Finding { return c.probeVersion(ctx) })
 	}
@@ -67,6 +86,49 @@ func (c *Chain) Diagnose(ctx context.Context, cur chains.Cursor, now time.Time) 
 		return probe.Broadcast(err, refused && refusal.Code == codeUndecodable)
 	})
 	return r.Findings()
+}
+
+// Bitcoin Knots follows a fork that has Bitcoin's genesis block, so Reach accepts it. Since 29.3.knots20260508 it
+// enforces BIP 110, and therefore rejects Bitcoin's block 961,632. Since 29.4.1 it also has another proof of work
+// and longer block headers.
+
+// firstForkedKnots is the date in the user agent of the first release that enforces BIP 110.
+const firstForkedKnots = "20260508"
+
+// knotsAgent matches the part of a user agent such as /Satoshi:29.4.1/Knots:20260508/ that has the release's date.
+var knotsAgent = regexp.MustCompile(`/Knots:(\d{8})`)
+
+// probeKnots returns a failure if the chain node follows the fork, a warning if it is an older Bitcoin Knots on the main
+// network, and otherwise nil. It ignores failed calls, because btcd and some providers lack getnetworkinfo, and the
+// other checks report the remaining methods.
+func (c *Chain) probeKnots(ctx context.Context) *chains.Finding {
+	forked := func(cause error) *chains.Finding {
+		f := probe.Fail(cause, "Use Bitcoin Core, with a new data directory.", "the chain node follows a fork of Bitcoin")
+		return &f
+	}
+	if c.asset != ledger.Bitcoin {
+		return nil
+	}
+	var info struct {
+		Agent string `json:"subversion"`
+	}
+	if c.network == address.Mainnet {
+		_ = c.rpc.call(ctx, &info, "getnetworkinfo")
+	}
+	knots := knotsAgent.FindStringSubmatch(info.Agent)
+	if knots != nil && (knots[1] >= firstForkedKnots || strings.Contains(strings.ToLower(info.Agent), "bip110")) {
+		return forked(fmt.Errorf("it is a release of Bitcoin Knots that rejects Bitcoin's blocks: %.80q", info.Agent))
+	}
+	var hash, header string
+	if c.rpc.call(ctx, &hash, "getbestblockhash") == nil && c.rpc.call(ctx, &header, "getblockheader", hash, false) == nil &&
+		len(header)/2 > wire.MaxBlockHeaderPayload {
+		return forked(fmt.Errorf("its newest block header has %d bytes instead of %d, as on the fork that Bitcoin Knots follows", len(header)/2, wire.MaxBlockHeaderPayload))
+	}
+	if knots != nil {
+		f := probe.Warn(nil, "Switch to Bitcoin Core instead of upgrading.", "the chain node is Bitcoin Knots, whose later releases follow a fork of Bitcoin")
+		return &f
+	}
+	return nil
 }
 
 // probeVersion checks that the chain node has the fixes without which it may follow an invalid chain.
