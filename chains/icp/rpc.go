@@ -11,6 +11,7 @@ import (
 
 	"github.com/coffer-network/coffer/chains"
 	"github.com/coffer-network/coffer/chains/icp/wire"
+	"github.com/coffer-network/coffer/internal/iccert"
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 )
@@ -176,16 +177,26 @@ func (c *Chain) certificate(b, canister []byte) (*wire.Certificate, error) {
 	return cert, nil
 }
 
-// Reach verifies that the endpoint reports the configured root key.
+// Reach verifies that the endpoint reports the configured root key. A gateway may omit the key, and must then
+// serve a certificate that the configured key verifies.
 func (c *Chain) Reach(ctx context.Context) error {
 	r, err := c.post(ctx, "/api/v2/status", nil)
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(r.RootKey, c.root) {
-		return &chains.NetworkError{Is: "a network with another root key", Want: address.NetworkName(c.param.CAIP2)}
+	if bytes.Equal(r.RootKey, c.root) {
+		return nil
 	}
-	return nil
+	if len(r.RootKey) == 0 {
+		_, _, err := c.book(c.canister("")).queryTip(ctx, 0, 0)
+		if errors.Is(err, chains.ErrBehind) { // The certificate is old, but it is this network's.
+			return nil
+		}
+		if !errors.Is(err, iccert.ErrRejected) {
+			return err
+		}
+	}
+	return &chains.NetworkError{Is: "a network with another root key", Want: address.NetworkName(c.param.CAIP2)}
 }
 
 // Confirms reports whether this endpoint has the newest block that another endpoint observed. All other

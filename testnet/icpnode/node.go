@@ -36,6 +36,8 @@ const (
 	maxIngress = 5*time.Minute + 30*time.Second
 	// keep is how many requests are remembered.
 	keep = 10_000
+
+	keylessPrefix = "/keyless"
 )
 
 // Config describes a network.
@@ -46,6 +48,7 @@ type Config struct {
 }
 
 // Node is the replica. It is an http.Handler that serves the Internet Computer's API, and a faucet at /faucet.
+// Below /keyless, it serves the same API as a gateway whose status omits the optional root key.
 type Node struct {
 	now     func() time.Time
 	root    subnet
@@ -231,12 +234,17 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "too long", http.StatusRequestEntityTooLarge)
 		return
 	}
-	part := strings.Split(r.URL.Path, "/") // "", api, version, canister or subnet, id, what
+	path, keyless := strings.CutPrefix(r.URL.Path, keylessPrefix)
+	part := strings.Split(path, "/") // "", api, version, canister or subnet, id, what
 	switch {
 	case r.URL.Path == "/faucet" && r.Method == http.MethodPost:
 		n.faucet(w, r)
 	case len(part) == 4 && part[1] == "api" && part[3] == "status":
-		answer(w, map[string]any{"root_key": n.root.der, "replica_health_status": "healthy", "ic_api_version": "0.18.0"})
+		status := map[string]any{"replica_health_status": "healthy", "ic_api_version": "0.18.0"}
+		if !keyless {
+			status["root_key"] = n.root.der
+		}
+		answer(w, status)
 	case len(part) == 6 && part[1] == "api" && r.Method == http.MethodPost:
 		if n.throttles() {
 			http.Error(w, "too many requests", http.StatusTooManyRequests)
