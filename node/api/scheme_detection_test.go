@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/btcsuite/btcd/btcutil/base58"
+
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/node/api"
@@ -68,6 +70,27 @@ func TestSchemesAreDetected(t *testing.T) {
 	}
 	if _, _, p := w.post("/v1/requests", map[string]string{"text": s.Text}); !strings.Contains(fmt.Sprint(p["detail"]), "signature is missing") {
 		t.Errorf("no signature: %v", p)
+	}
+}
+
+// Ledger's Solana library returns the number of signatures, the signature and the signed bytes in one base58 text.
+func TestLedgerEnvelopesAreUnwrapped(t *testing.T) {
+	w := serve(t, apitest.NewWithKeys(t, apitest.WithSolanaAndICP))
+	signer := check(w.wallet.Signer("sol"))(t)
+	a := check(w.client.Prepare(w.ctx, address.Command{Action: address.ActionOpenAccount, Signer: signer.ID()}))(t)
+	text := check(w.client.Sign(signer, nil, a))(t).Text
+	key, length := string(base58.Decode(signer.ID().Address)), string([]byte{byte(len(text)), byte(len(text) >> 8)})
+	submit := func(header string) map[string]any {
+		signed := "\xffsolana offchain" + header + text
+		envelope := "\x01" + string(base58.Decode(check(signer.Sign(signed))(t))) + signed
+		_, _, answer := w.post("/v1/requests", map[string]string{"text": text, "signature": base58.Encode([]byte(envelope))})
+		return answer
+	}
+	if answer := submit("\x01\x01" + key + length); !strings.Contains(fmt.Sprint(answer["detail"]), "update the Solana app") {
+		t.Errorf("version 1 with a length prefix: %v", answer)
+	}
+	if answer := submit("\x00" + strings.Repeat("d", 32) + "\x00\x01" + key + length); answer["code"] != "OK" {
+		t.Errorf("version 0 with an application domain: %v", answer)
 	}
 }
 

@@ -1,7 +1,10 @@
 // Signers outside the browser: their schemes, and their time to sign.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { base58 } from '@scure/base'
 import { connect, prepare, submit } from '../src/index.js'
+import { inferScheme } from '../src/scheme.js'
 import { paste } from '../src/wallets/index.js'
 import { Cluster, pin } from './mock.js'
 import { messageFor } from './page.js'
@@ -25,6 +28,19 @@ test('the scheme of a pasted signature follows from the address and the signatur
     const wallet = paste(signer, undefined, async () => pasted)
     assert.equal((await wallet.sign(messageFor(wallet))).scheme, scheme)
   }
+})
+
+test("the envelope of Ledger's Solana library is reduced to its signature, which older nodes need", () => {
+  const v = JSON.parse(readFileSync(new URL('../../../ledger/address/testdata/ledger-envelopes.json', import.meta.url), 'utf8'))
+  const infer = (signature: string, text = v.text) => inferScheme(`solana:test:${v.signer}`, text, { signature })
+  for (const { scheme, envelope } of v.accepted) {
+    const bytes = base58.decode(envelope)
+    const got = infer(envelope)
+    assert.deepEqual([got.scheme, got.signature], [scheme, base58.encode(bytes.slice(1, 65))])
+    assert.equal(got.applicationDomain, scheme === 'solana-offchain-v0' ? base58.encode(bytes.slice(82, 114)) : undefined)
+    assert.equal(infer(envelope, 'another text').signature, envelope)
+  }
+  assert.equal(infer(v.lengthPrefixed).signature, v.lengthPrefixed) // The node advises an update.
 })
 
 test('submit declares a scheme, which older nodes need', async t => {

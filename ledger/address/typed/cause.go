@@ -38,6 +38,13 @@ func (s Signed) Cause() string {
 	if d, ok := s.Detect(); ok && d.Scheme != s.Scheme {
 		return fmt.Sprintf("the signature is valid for scheme %s, but was sent as %q: send it again with scheme %s", d.Scheme, s.Scheme, d.Scheme)
 	}
+	s, offchain := s.unwrapped()
+	if offchain != nil && !strings.HasSuffix(string(offchain), s.Text) {
+		return "the wallet signed a different message: sign it exactly as shown, without a trailing newline"
+	}
+	if offchain != nil {
+		s.Scheme = address.SchemeSolana // The envelope states its own layout, so no declared field can be missing.
+	}
 	if likely := s.Candidates(); s.Scheme == "" && len(likely) > 0 {
 		s = likely[0]
 	}
@@ -261,6 +268,9 @@ func witness(b []byte) (items [][]byte, ok bool) {
 }
 
 func (s Signed) solana() string {
+	if s.hasLengthPrefix() {
+		return "the device signed an outdated off-chain message format, which Coffer does not accept: update the Solana app on your Ledger, and sign again"
+	}
 	if s.Scheme == address.SchemeSolanaV0 {
 		switch {
 		case s.Extras.ApplicationDomain == "":

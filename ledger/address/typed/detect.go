@@ -23,8 +23,9 @@ func (s Signed) Detect() (Signed, bool) {
 }
 
 // Candidates returns the interpretations of a signature that Detect tries, without verifying them. There are at
-// most nine. The declared scheme comes first if the signer can use it.
+// most nine. The declared scheme comes first if the signer can use it. A Solana envelope is reduced to its signature.
 func (s Signed) Candidates() []Signed {
+	s, offchain := s.unwrapped()
 	var out []Signed
 	add := func(scheme string, x address.Extras) {
 		c := s
@@ -45,7 +46,7 @@ func (s Signed) Candidates() []Signed {
 		if !s.hasFormOf(scheme) {
 			continue
 		}
-		for _, x := range likelyExtras(scheme, s.Extras) {
+		for _, x := range likelyExtras(scheme, s.withDomainOf(offchain)) {
 			add(scheme, x)
 		}
 	}

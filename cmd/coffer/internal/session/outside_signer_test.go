@@ -2,7 +2,9 @@ package session
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"io"
+	"os"
 	"strings"
 	"testing"
 
@@ -51,5 +53,27 @@ func TestPastedSignatures(t *testing.T) {
 		if _, err := pasting(text).Sign(message); err == nil || !strings.Contains(err.Error(), cause) || strings.Contains(err.Error(), "abandon") {
 			t.Errorf("%.100q: %v; want %q", text, err, cause)
 		}
+	}
+}
+
+func TestPastedLedgerEnvelopes(t *testing.T) {
+	var v struct {
+		Signer, Text, LengthPrefixed string
+		Accepted                     []struct{ Scheme, Envelope string }
+	}
+	if b, err := os.ReadFile("../../../../ledger/address/testdata/ledger-envelopes.json"); err != nil || json.Unmarshal(b, &v) != nil {
+		t.Fatalf("cannot read the envelopes: %v", err)
+	}
+	signer := address.CAIP10{Namespace: address.NamespaceSolana, Reference: "5eykt4UsFv8P8NJdTREpY1vzqKqZKvdp", Address: v.Signer}
+	for _, want := range v.Accepted {
+		for _, text := range []string{want.Envelope, `{"signature": "` + want.Envelope + `"}`, "Signature: " + want.Envelope[:90] + "\n" + want.Envelope[90:]} {
+			got, err := (&answer{text: text}).signature(signer, v.Text)
+			if err != nil || !address.VerifySigner(want.Scheme, signer, []byte(v.Text), got.Signature, got.Extras) || got.Scheme != want.Scheme {
+				t.Errorf("%q: %s, %v", text, got.Scheme, err)
+			}
+		}
+	}
+	if _, err := (&answer{text: v.LengthPrefixed}).signature(signer, v.Text); err == nil || !strings.Contains(err.Error(), "update the Solana app") {
+		t.Errorf("with a length prefix: %v", err)
 	}
 }
