@@ -40,13 +40,13 @@ func (u *user) broadcast(transaction string) (txid string) {
 // electrum is always offline, because it would otherwise look for servers.
 func (u *user) electrum() wallet {
 	run := func(args ...string) string { return u.run("electrum", append(args, "--regtest", "--offline")...) }
-	run("create")
+	run("create", "--password", "")
 	own := run("getunusedaddress")
 	var funding string
 	u.check(u.net.Bitcoin.RPC().Call(u.ctx, &funding, "getrawtransaction", u.fund(btc, own, "1")))
 	run("addtransaction", funding)
 	return wallet{own, u.documentedCommand("electrum --offline") + " --regtest", func(_ asset, to, coins string) string {
-		return u.broadcast(run("payto", to, coins, "--feerate", "2", "--addtransaction"))
+		return u.broadcast(run("payto", to, coins, "--feerate", "2", "--addtransaction", "--password", ""))
 	}}
 }
 
