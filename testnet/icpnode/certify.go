@@ -127,14 +127,14 @@ func (n *Node) certificate(on *subnet, more dir) []byte {
 	return sign(on, state, map[string]any{"subnet_id": on.id, "certificate": sign(&n.root, word, nil)})
 }
 
-// parts splits the canister ranges into one list for ledgers and one for archives, each labelled with its first
-// canister. The official client searches only the first list that could contain a canister.
+// parts splits the sorted canister ranges into one list for each ledger and its archive, labelled with its first
+// canister. The lists must not overlap, because the official clients search only one of them.
 func parts(ranges [][2][]byte) dir {
-	var lists [2][][2][]byte
-	for i, r := range ranges {
-		lists[i%2] = append(lists[i%2], r)
+	lists := dir{}
+	for list := range slices.Chunk(ranges, 2) {
+		lists[string(list[0][0])] = marshal(list)
 	}
-	return dir{string(lists[0][0][0]): marshal(lists[0]), string(lists[1][0][0]): marshal(lists[1])}
+	return lists
 }
 
 func sign(by *subnet, state dir, delegation map[string]any) []byte {
