@@ -14,6 +14,7 @@ type asset struct {
 	id, symbol       string
 	decimals         int
 	collateral, loan string
+	canister         string // its ledger, if it is on the Internet Computer
 }
 
 var (
@@ -57,8 +58,11 @@ func (u *user) fund(a asset, to, coins string) (txid string) {
 }
 
 // onChain asks the chain node for the balance of an Ethereum address, or the total that a Bitcoin address has received.
+// On the Internet Computer, the address must be that of the user's icp-cli, which reports its own balance.
 func (u *user) onChain(a asset, of string) *big.Rat {
 	switch a {
+	case icp, ckUSDC:
+		return u.units(a, u.icpToken(a, "balance"))
 	case eth:
 		return u.number(u.run("cast", "balance", of, "--rpc-url", u.net.Ethereum.URL()))
 	case usdt:

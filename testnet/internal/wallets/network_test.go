@@ -31,7 +31,7 @@ func TestWallets(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	t.Cleanup(func() { cancel(nil) })
 	lender := newUser(ctx, t, nil)
-	for _, program := range []string{"electrum", "bitcoind", "bitcoin-cli", "cast"} {
+	for _, program := range []string{"electrum", "bitcoind", "bitcoin-cli", "cast", "icp"} {
 		_, err := exec.LookPath(program)
 		lender.check(err)
 	}
@@ -43,6 +43,7 @@ func TestWallets(t *testing.T) {
 		"account/electrum":      func(u *user) { u.accountLoan(u.electrum(), btc, u.cast()) },
 		"account/bitcoin-cli":   func(u *user) { u.accountLoan(u.bitcoinCore(), btc, u.cast()) },
 		"account/cast":          func(u *user) { w := u.cast(); u.accountLoan(w, eth, w) },
+		"account/icp-cli":       (*user).icpRoundTrip,
 		"unsigned/electrum":     func(u *user) { u.unsignedLoan(u.electrum(), btc, u.cast(), usdt) },
 		"unsigned/cast":         func(u *user) { u.unsignedLoan(u.cast(), eth, u.bitcoinCore(), btc) },
 		"escrow/bitcoin-cli":    (*user).bitcoinCoreEscrow,
@@ -72,7 +73,7 @@ func startNetwork(t *testing.T) *testnet.Network {
 	const primesPerNode = 8
 	used := 0
 	n, err := testnet.Start(t.Context(), testnet.Options{
-		Dir: t.TempDir(), N: 4, M: 3, F: 1, Chains: []string{ledger.Bitcoin, ledger.Ethereum}, Escrow: true,
+		Dir: t.TempDir(), N: 4, M: 3, F: 1, Chains: []string{ledger.Bitcoin, ledger.Ethereum, ledger.ICP}, Escrow: true,
 		Self: binary, Progress: testnet.NewProgress(os.Stderr), Log: slog.New(slog.DiscardHandler),
 		Init: func(dir string, passphrase []byte) (ledger.MemberID, error) {
 			id, err := node.InitDrawn(dir, passphrase)
