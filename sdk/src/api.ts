@@ -3567,6 +3567,8 @@ export interface components {
              * @description The time at which this node last read the chain, on its own clock.
              */
             read: string;
+            /** @description The blocks that the operator's last rescan could not read, if the node has given it up since it started. */
+            rescan?: string;
         };
         LocalFrame: {
             /** @description The supported chains. */
