@@ -107,6 +107,9 @@ func (x *execution) balance(m MemberID, f BalanceFact) Code {
 // they need not be equal.
 func (s *State) coveringWords(a AssetParam, c Check, block string) (n int) {
 	for _, w := range c.Words {
+		if _, err := fixed.Add(w.Amount, w.Amount); err != nil {
+			continue // One member has chosen this amount, and adding to it could overflow.
+		}
 		f := BalanceFact{Block: w.Block, Amount: w.Amount, Waiting: w.Waiting}
 		if c.Vault != "" {
 			f.Waiting = must(fixed.Add(w.Waiting, w.AtGas))
@@ -321,6 +324,7 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 			sure = must(fixed.Add(sure, payoutsOf(s).Taken(body, a)))
 			continue
 		}
+		sure = must(fixed.Add(sure, payoutsOf(s).RetryFees(b, a)))
 		if Numbered(b.Chain) && b.Spent != nil && b.Spent.Height <= height { // nothing undoes it; what it cost is known a minute later
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 			continue
@@ -514,8 +518,8 @@ func (s *State) checkSolvency() error {
 			return fmt.Errorf("solvency of %s: %s is unattributed, but %s of it is at the gas address", id, row.Unattributed, row.AtGas)
 		}
 		newest := row.Newest.Asked
-		if a, _ := s.Asset(id); row.Open != nil && a.Numbered() && s.Has(core.ApproximateBalances) { // A check can pass while it is open.
-			newest = row.Open.Asked
+		if a, _ := s.Asset(id); a.Numbered() && s.Has(core.ApproximateBalances) { // A check can pass without an exact balance.
+			newest = s.Millis
 		}
 		if row.Halt != "" && row.Good != 0 || row.Good > newest || row.Short > s.Millis {
 			return fmt.Errorf("solvency of %s: halted by %q, good at %d, newest at %d, short since %d", id, row.Halt, row.Good, row.Newest.Asked, row.Short)

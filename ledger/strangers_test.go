@@ -147,3 +147,84 @@ func TestACreditOfEtherDropsItsOtherTallies(t *testing.T) {
 		t.Errorf("%d tallies stay open", c.State.Tally.Len()-before)
 	}
 }
+
+func onSolana(change func(*ChainParam)) func(*Genesis) {
+	return func(g *Genesis) {
+		for i := range g.Chains {
+			if g.Chains[i].Name == Solana {
+				change(&g.Chains[i])
+			}
+		}
+	}
+}
+
+func TestNewKeysAfterAnApproximateBalanceLeaveAValidState(t *testing.T) {
+	c := OnFourChains(t)
+	c.Supplied(ETHWallet(7), "usdc.sol", "1000000000", MarkerFor+10_000)
+	f := openCheck(&c, "usdc.sol")
+	f.Approximate = true
+	c.Some(3, KindBalance, f)
+	c.Broken = true // Only the restart checks the state.
+	c.Rekey()
+	c.Restart()
+}
+
+func TestOneMembersHugeBalanceStopsNothing(t *testing.T) {
+	for _, early := range []bool{false, true} {
+		t.Run(map[bool]string{false: "after the payout is seen", true: "before the payout is seen"}[early], func(t *testing.T) {
+			c, w := OnFourChains(t), ETHWallet(7)
+			c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+			o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+			f := openCheck(&c, "usdc.sol")
+			lie := f
+			lie.Amount = fixed.Max
+			if early {
+				c.Say(3, KindBalance, lie)
+			}
+			b := At(&c.State.Batches, o.Batch)
+			spent := c.SpentFact(b)
+			spent.Height = f.Height
+			c.All(KindSpent, spent)
+			if !early {
+				c.Say(3, KindBalance, lie)
+			}
+			for member := range 3 {
+				c.Say(member, KindBalance, f)
+			}
+			if row := At(&c.State.Solvency, "usdc.sol"); row.Good != f.Asked || c.State.OutflowsHalt != "" {
+				t.Errorf("all payouts halted by %q, good at %d", c.State.OutflowsHalt, row.Good)
+			}
+		})
+	}
+}
+
+// The minimum rate is the highest that a vote can set. Each attempt is executed and fails.
+func TestFeesOfFailedRetriesDoNotHaltSOL(t *testing.T) {
+	c, w := OnFourChains(t, onSolana(func(p *ChainParam) { p.MinRate, p.MaxRate = 100_000, 10_000_000 })), ETHWallet(7)
+	c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+	o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+	var burnt, next uint64
+	for next < 13 {
+		if a := At(&c.State.Batches, o.Batch).Newest(); a.K == next {
+			burnt, next = burnt+5_000+a.Numbered.Price*80_000/1_000_000, next+1
+		}
+		c.Time(5_000)
+	}
+	f := openCheck(&c, "sol")
+	f.Amount = Must(fixed.Sub(f.Amount, fixed.New(burnt)))
+	c.Some(3, KindBalance, f)
+	if row := At(&c.State.Solvency, "sol"); row.Halt != "" || row.Short != 0 {
+		t.Errorf("after %d lamports of fees, SOL is short since %d, and halted by %q", burnt, row.Short, row.Halt)
+	}
+}
+
+// The minimum tip was set to the marker's rent, and the network has since halved all rents.
+func TestAnEstimateWithRentCreatesTheAccountUnderAMinimumTip(t *testing.T) {
+	c, w := OnFourChains(t, onSolana(func(p *ChainParam) { p.MinTip = MarkerFor })), ETHWallet(7)
+	c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+	estimateOnSolana(&c, MarkerFor/2+5_080+1_488_440/2)
+	o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+	if At(&c.State.Batches, o.Batch).Newest().Numbered.PayeeAccount {
+		t.Error("the user pays the rent, but the transaction does not create the account")
+	}
+}

@@ -18,30 +18,28 @@ func (x *Execution) Consolidate(chain, role string, many int) {
 	if !ok || s.Custody.HaltOf(core.CoinAsset(chain)) != "" {
 		return
 	}
-	coins := firstCoins(s.smallest(s.walletAt(vault), 0), max(many+1, MaxInputs))
+	// A stranger can make the smallest coins too small to pay for their own merge.
+	if x.mergeSmallest(vault, 0, many) == core.BelowMin && s.Has(core.SmallCoins) {
+		x.mergeSmallest(vault, x.State.worthMerging(vault), many)
+	}
+}
+
+// mergeSmallest merges the smallest coins of at least some value, if the vault has more than many of them.
+func (x *Execution) mergeSmallest(vault custody.Watch, least uint64, many int) core.Code {
+	coins := firstCoins(x.State.smallest(x.State.walletAt(vault), least), max(many+1, MaxInputs))
 	if len(coins) <= many {
-		return
+		return core.OK
 	}
 	coins = coins[:min(len(coins), MaxInputs)]
 	slices.Reverse(coins)
-	x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins) })
+	return x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins) })
 }
 
-// mergeForPayout merges coins for a payout that needs more than MaxInputs of them. It takes the largest, because a
-// stranger can make the smallest ones too small to pay for their own merge.
-func (x *Execution) mergeForPayout(chain string) {
-	s := x.State
-	if !s.Has(core.SmallCoins) {
-		x.Consolidate(chain, address.RoleMinter, MaxInputs)
-		return
-	}
-	vault, ok := s.Custody.Vault(chain, address.RoleMinter)
-	if !ok || s.Custody.HaltOf(core.CoinAsset(chain)) != "" {
-		return
-	}
-	if coins := firstCoins(s.largest(s.walletAt(vault)), MaxInputs+1); len(coins) > MaxInputs {
-		x.try(func(x *Execution) core.Code { return x.PlanMerge(vault, coins[:MaxInputs]) })
-	}
+// worthMerging returns a value of which MaxInputs coins pay for their merge, and leave the two outputs that PlanMerge needs.
+func (s *State) worthMerging(vault custody.Watch) uint64 {
+	c, _ := s.Chain(vault.Chain)
+	rate, _ := s.FreshRate(vault.Chain)
+	return core.DustOf(c.Name) + spendVB(vault.Address)*(2*rate.Rate+2*c.MaxRate/MaxInputs)/1000
 }
 
 // PlanMerge plans a transaction that spends a vault's coins back to the vault. One half is an

@@ -272,7 +272,7 @@ func (bitcoinPlanner) planFailed(x *Execution, t *queueTurn, o core.Outflow, cod
 		t.keepPlace(o)
 	}
 	if keep && code == core.OutflowCap && change.Less(o.Gross) { // dust is not merged for a payout that the change will cover
-		x.mergeForPayout(chain)
+		x.Consolidate(chain, address.RoleMinter, MaxInputs)
 	}
 	return true
 }

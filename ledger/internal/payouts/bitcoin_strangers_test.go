@@ -78,3 +78,25 @@ func TestSmallCoinsDoNotStarveAPayout(t *testing.T) {
 		})
 	}
 }
+
+// A stranger has exchanged small coins for a part of a large one. A payout that needs them must not take the large coins
+// from all other payouts for as long as the merges last.
+func TestMergesForOnePayoutDoNotStarveTheOthers(t *testing.T) {
+	c := Running(t, modelMaxRate)
+	large, user, stranger := BTCWallet(2), BTCWallet(4), BTCWallet(3)
+	depositCoins(c, c.Open(large), 1, "100000000")
+	depositCoins(c, c.Open(user), 1, "300000")
+	depositCoins(c, c.Open(stranger), 300, "5100")
+	c.FeeRate(Bitcoin, 2_000, 0)
+	c.Refresh()
+	c.Small(stranger, "1500000", 2, "2000")
+	c.Tick(1000)
+	c.Pay(c.Payment())
+	passHour(c, 2_000)
+	big := c.Small(large, "100000000", 1, "1000000")
+	o := c.Small(user, "250000", 3, "2000")
+	c.Tick(1000)
+	if small, big := At(&c.State.Outflows, o).State, At(&c.State.Outflows, big).State; small != Planned || big != Queued {
+		t.Errorf("the small payout is %s, and the one that needs merges is %s", small, big)
+	}
+}

@@ -113,10 +113,11 @@ func (numberedPlanner) plan(x *Execution, o core.Outflow, a core.AssetParam) cor
 
 // lacksRent reports whether the estimate of a user's token payout on Solana has no rent for a token account, which is over
 // twice the marker's. The transaction must then not create one, or a payee who closes the account after each estimate
-// would collect that rent from the float.
+// would collect that rent from the float. A tip that MinTip has raised is not the marker's rent, and tells nothing.
 func (s *State) lacksRent(o core.Outflow, tx batches.NumberedTx, cost uint64) bool {
-	usual := address.ChainOf(s.chainOf(o)).Cost
-	return usual != nil && o.Account != "" && tx.Token != "" && cost < usual(tx.Price, tx.Tip)+tx.Tip && s.Has(core.PaidRent)
+	c, _ := s.Chain(s.chainOf(o))
+	usual := address.ChainOf(c.Name).Cost
+	return usual != nil && o.Account != "" && tx.Token != "" && tx.Tip > c.MinTip && cost < usual(tx.Price, tx.Tip)+tx.Tip && s.Has(core.PaidRent)
 }
 
 // affords reports whether a vault can pay what an outflow takes from its float.
@@ -235,9 +236,24 @@ func (s *State) retryPrice(b batches.Batch, next batches.Attempt) uint64 {
 	if next.Numbered.Units == 0 || !s.Has(core.RisingPriorityFees) || s.Custody.Retired(b.Key) {
 		return agreed
 	}
-	c, _ := s.Chain(b.Chain)
-	most := min(c.MaxRate, address.ChainOf(b.Chain).FeeBounds.MaxRate[1]) // A genesis can set a higher limit than a vote.
+	most := s.highestPrice(b.Chain)
 	return max(agreed, min(min(agreed, most)*retryFactors[next.K%uint64(len(retryFactors))], most))
+}
+
+// highestPrice returns the limit of a retry's price. A genesis can set a higher MaxRate than a vote.
+func (s *State) highestPrice(chain string) uint64 {
+	c, _ := s.Chain(chain)
+	return min(c.MaxRate, address.ChainOf(chain).FeeBounds.MaxRate[1])
+}
+
+// RetryFees returns the most that the attempts of a retried batch on Solana have cost of an asset if all have failed.
+// That is booked only when the batch ends, which can be later than a reconciliation tolerates a shortage.
+func (s *State) RetryFees(b batches.Batch, a core.AssetParam) fixed.Int {
+	c, retries := address.ChainOf(b.Chain), b.Newest().K
+	if c.Cost == nil || a.Token != "" || retries == 0 || !s.Has(core.RisingPriorityFees) {
+		return fixed.Int{}
+	}
+	return fixed.New((retries + 1) * (c.Cost(s.highestPrice(b.Chain), 0) + c.Cost(0, 0))) // A sweep has a second signature.
 }
 
 // chargesExpiry reports whether a payout that has expired ends like a reverted one on Ethereum. It has cost a fee
