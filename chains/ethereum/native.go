@@ -3,7 +3,6 @@ package ethereum
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -210,8 +209,8 @@ func (c *Chain) atNativeHeight(ctx context.Context, v chains.View, deposits []ch
 		}
 		balances, err = c.balances(ctx, owners, block)
 	}
-	if asRPC(err) || errors.Is(err, chains.ErrNoBalance) {
-		return nil
+	if err != nil { // A step that failed here would report no height, and the ledger could then never name a later one.
+		return transport(ctx.Err())
 	}
 	for i, balance := range balances {
 		in, f := &deposits[i], &deposits[i].Fact
@@ -220,7 +219,7 @@ func (c *Chain) atNativeHeight(ctx context.Context, v chains.View, deposits []ch
 			f.ID, f.Amount, f.Height, f.Block, f.Balance = ledger.NativeIDOn(c.name, f.Address, height), total, height, block, balance
 		}
 	}
-	return err
+	return nil
 }
 
 // confirmsBalances reports whether this chain node has the balances on which a view's floats and native deposits rest.

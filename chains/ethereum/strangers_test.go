@@ -94,3 +94,25 @@ func TestRollupEndsAStuckRescan(t *testing.T) {
 		t.Errorf("%v, stuck: %v, %d blocks left", err, o.Stuck, o.Again)
 	}
 }
+
+// The ledger's height moves only through successful steps, so a step must not depend on the state at that height.
+func TestAnOldHeightOfEtherFailsNoStep(t *testing.T) {
+	for _, code := range []string{"-32000", "-32005"} {
+		f := newFollower(t, address.KindOP, 1)
+		f.view.Native = func(string, uint64, fixed.Int) (fixed.Int, ledger.NativeWord) { return fixed.New(1), ledger.NativeMore }
+		o := f.after(0) // The balances at the follower's own height are now known.
+		if len(o.Inflows) != 1 {
+			t.Fatalf("%+v", o.Inflows)
+		}
+		f.view.NativeHeight = o.Tip.Height - 120*minute
+		f.spoil = func(method string, body []byte) []byte {
+			if method == "eth_call" || method == "eth_getBalance" {
+				return bytes.Replace(refused(body, "the block is older than this plan allows"), []byte("-32000"), []byte(code), 1)
+			}
+			return body
+		}
+		if o, err := f.try(); err != nil || o.Tip.Height == 0 {
+			t.Errorf("code %s: the step reports no height: %v", code, err)
+		}
+	}
+}

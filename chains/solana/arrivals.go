@@ -223,7 +223,11 @@ func (r *reading) compare(p polled, now *account) {
 // it, because nodes write histories later than state, and a missing transaction may appear in the next step.
 func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 	before := r.requests
-	found, all, err := r.oldest(ctx, p.key, h.Slot, &h.Marks, stepTransactions)
+	vault := slices.Contains(r.vaults, h.Owner)
+	paysFees := p.mint.IsZero() && (vault || r.retired(h.Owner))
+	next, err := r.oldest(ctx, p.key, h.Slot, &h.Marks, stepTransactions, func(m mention) bool {
+		return paysFees || !m.failed() // A failed transaction changes only the balance of its fee payer.
+	})
 	if err != nil {
 		return err
 	}
@@ -231,14 +235,8 @@ func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 	pages := r.requests - before
 	r.requests = before
 	defer func() { r.requests += pages }()
-	sum, slot := h.Amount, h.Slot
-	vault := slices.Contains(r.vaults, h.Owner)
-	paysFees := p.mint.IsZero() && (vault || r.retired(h.Owner))
-	for _, m := range found {
-		if m.failed() && !paysFees { // It has changed only the balance of its fee payer.
-			slot = m.Slot
-			continue
-		}
+	sum, slot, all := h.Amount, next.upto, next.all
+	for _, m := range next.wanted {
 		i := slices.IndexFunc(h.Read, func(e effect) bool { return e.ID == m.ID })
 		if i < 0 {
 			if r.exhausted() {
@@ -250,7 +248,7 @@ func (r *reading) arrived(ctx context.Context, p purse, h *held) error {
 			}
 			i, h.Read = len(h.Read), append(h.Read, effect{m.ID, change})
 		}
-		sum, slot = sum+h.Read[i].Change, m.Slot
+		sum += h.Read[i].Change
 	}
 	if !all || !vault { // A vault has no deposits to find, and after a reward its history never explains its balance.
 		h.Read = nil

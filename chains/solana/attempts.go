@@ -3,7 +3,6 @@ package solana
 import (
 	"context"
 	"crypto/ed25519"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -18,14 +17,9 @@ import (
 // attempt. That needs all attempts of the batch, and the ledger keeps only the newest, so the adapter remembers them.
 // After a restart it may lack some, and then downloads every transaction of the marker.
 
-const (
-	// attemptPages limits the history that is listed for one marker. A stranger must send about 500 transactions a
-	// second to exceed it during a first attempt.
-	attemptPages = 20
-	// skippedSlots is how many more slots than blocks are assumed to have passed since a batch's first attempt, in
-	// addition to one for each block.
-	skippedSlots = 300
-)
+// skippedSlots is how many more slots than blocks are assumed to have passed since a batch's first attempt, in addition
+// to one for each block. Older transactions are not listed.
+const skippedSlots = 300
 
 // knownAttempts holds the attempts that recent views have shown. The zero value is ready to use.
 type knownAttempts struct {
@@ -81,25 +75,29 @@ func (k *knownAttempts) upTo(anchor string, newest uint64) (messages []string, f
 	return slices.Collect(maps.Keys(b.messages)), b.first, true
 }
 
-// signedAttempts returns the transactions of a marker above n.Slot that are attempts of its batch, oldest first. It returns
-// false if they cannot be told by their signatures, or do not explain the marker's state, as after a disaster recovery.
-func (r *reading) signedAttempts(ctx context.Context, o *openNumber, payer, marker solana.PublicKey) (own []mention, ok bool, _ error) {
+// nextAttempts returns the next part of a marker's history. Where it can, it leaves out what the payer has not signed.
+func (r *reading) nextAttempts(ctx context.Context, o *openNumber, payer, marker solana.PublicKey, limit int) (part, error) {
+	n := &o.read
 	messages, first, complete := r.c.attempts.upTo(o.Name, o.newest.K)
-	if !complete || r.retired(payer.String()) {
-		return nil, false, nil
-	}
-	floor := r.head.Slot - min(2*(r.head.Height-min(first, r.head.Height))+skippedSlots, r.head.Slot)
-	later, _, err := r.c.node.historyAbove(ctx, marker, max(o.read.Slot, floor), r.head.Slot, attemptPages)
-	if errors.Is(err, errCrowded) {
-		return nil, false, nil
-	}
-	paid := o.read.TxID != ""
-	for _, m := range slices.Backward(later) {
-		signature, err := solana.SignatureFromBase58(m.ID)
-		signs := func(message string) bool { return ed25519.Verify(payer[:], []byte(message), signature[:]) }
-		if err == nil && m.Slot <= r.head.Slot && slices.ContainsFunc(messages, signs) {
-			own, paid = append(own, m), paid || !m.failed()
+	if complete && !n.Unknown && !r.retired(payer.String()) {
+		floor := r.head.Slot - min(2*(r.head.Height-min(first, r.head.Height))+skippedSlots, r.head.Slot)
+		p, err := r.oldest(ctx, marker, max(n.Slot, floor), &n.Marks, limit, func(m mention) bool {
+			signature, err := solana.SignatureFromBase58(m.ID)
+			signs := func(message string) bool { return ed25519.Verify(payer[:], []byte(message), signature[:]) }
+			return err == nil && slices.ContainsFunc(messages, signs)
+		})
+		paid := n.TxID != "" || slices.ContainsFunc(p.wanted, func(m mention) bool { return !m.failed() })
+		switch {
+		case err != nil || !p.all || paid == o.paid:
+			if p.skipped || !p.all {
+				n.Attempts = o.newest.K + 1
+			}
+			return p, err
+		case n.Attempts != 0 && !o.over:
+			return p, nil // The history may only lag, and reading all of it again is expensive.
+		case n.Attempts != 0: // The payment is none of the known attempts, as after a disaster recovery.
+			*n = number{Anchor: n.Anchor, Stirred: n.Stirred, Unknown: true}
 		}
 	}
-	return own, paid == o.paid, err
+	return r.oldest(ctx, marker, n.Slot, &n.Marks, limit, func(mention) bool { return true })
 }

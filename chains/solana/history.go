@@ -24,10 +24,18 @@ const (
 // below the last one.
 type bookmarks []string
 
-// oldest returns about limit transactions of an account above a slot, oldest first, and whether there are no more. It
-// never splits a slot, so that the next step can begin above the last one. If the history is long, it may return none
-// and only add a bookmark.
-func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64, marks *bookmarks, limit int) (found []mention, all bool, err error) {
+// part is the next part of a history to read, oldest first.
+type part struct {
+	wanted  []mention // the transactions to download
+	upto    uint64    // the slot of the last transaction, or where reading began if there is none
+	all     bool      // There are no later transactions.
+	skipped bool      // Some were not wanted.
+}
+
+// oldest returns the oldest part of an account's history above a slot, with about limit transactions that wants accepts.
+// It never splits a slot, so that the next step can begin above it. If the history is long, it may only add a bookmark.
+func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64, marks *bookmarks, limit int, wants func(mention) bool) (part, error) {
+	p := part{upto: slot}
 	for {
 		before := ""
 		if n := len(*marks); n > 0 {
@@ -37,22 +45,28 @@ func (r *reading) oldest(ctx context.Context, key solana.PublicKey, slot uint64,
 		switch {
 		case refusedWith(err, codeNoBefore): // The bookmark is pruned, or another endpoint has set it.
 			*marks = nil
-			return nil, false, err
+			return p, err
 		case err != nil:
-			return nil, false, err
+			return p, err
 		case mark != "":
 			*marks = append(slices.Clone((*marks)[max(len(*marks)+1-maxBookmarks, 0):]), mark)
-			return nil, false, nil
+			return p, nil
 		case len(found) == 0 && before != "":
 			*marks = (*marks)[:len(*marks)-1]
 			continue
 		}
-		slices.Reverse(found)
-		end := min(limit, len(found))
-		for end < len(found) && found[end].Slot == found[end-1].Slot {
-			end++
+		for _, m := range slices.Backward(found) {
+			if len(p.wanted) >= limit && m.Slot != p.upto {
+				return p, nil
+			}
+			if p.upto = m.Slot; wants(m) {
+				p.wanted = append(p.wanted, m)
+			} else {
+				p.skipped = true
+			}
 		}
-		return found[:end], before == "" && end == len(found), nil
+		p.all = before == ""
+		return p, nil
 	}
 }
 

@@ -290,8 +290,9 @@ func TestCrowdedBlockDoesNotEndAHistory(t *testing.T) {
 	}
 	proxy.Next("getSignaturesForAddress", rpcproxy.Result([]any{}))
 	r := &reading{c: w.adapter(), head: spot{Slot: 9}}
-	if found, all, err := r.oldest(t.Context(), solana.PublicKey{}, 0, new(bookmarks), stepTransactions); err != nil || len(found) != crowd || all {
-		t.Errorf("%d transactions, all: %t, %v; want the %d of the first block", len(found), all, err, crowd)
+	p, err := r.oldest(t.Context(), solana.PublicKey{}, 0, new(bookmarks), stepTransactions, func(mention) bool { return true })
+	if err != nil || len(p.wanted) != crowd || p.all {
+		t.Errorf("%d transactions, all: %t, %v; want the %d of the first block", len(p.wanted), p.all, err, crowd)
 	}
 }
 

@@ -48,6 +48,10 @@ type number struct {
 	Payment string `cbor:"12,keyasint,omitempty"`
 
 	Marks bookmarks `cbor:"13,keyasint,omitempty"`
+	// Attempts is how many attempts were known when transactions were skipped for their signatures, or 0 if none were.
+	Attempts uint64 `cbor:"14,keyasint,omitempty"`
+	// Unknown is true if the known attempts do not explain the marker, so that no transaction is skipped.
+	Unknown bool `cbor:"15,keyasint,omitempty"`
 }
 
 // explains reports whether the history read so far agrees with the state of the marker.
@@ -134,7 +138,8 @@ func (r *reading) openNumbers(v chains.View, markers []*account) (open []*openNu
 			r.s.Numbers = append(r.s.Numbers, number{Anchor: a.Name})
 		}
 		n := &r.s.Numbers[at]
-		if n.Late != 0 && n.Late != dead { // That transaction may be an attempt which the view lacked then.
+		// A transaction that was disregarded may be an attempt which the view lacked then.
+		if n.Late != 0 && n.Late != dead || n.Attempts != 0 && n.Attempts != newest.K+1 {
 			*n = number{Anchor: a.Name}
 		}
 		if p := newest.Numbered; r.retired(p.Payer.Address) {
@@ -221,17 +226,14 @@ func (r *reading) attempts(ctx context.Context, o *openNumber) error {
 		return err
 	}
 	left := max(stepTransactions/max(r.markers, 1), 1) // each open payout has an equal share
-	found, all, err := r.signedAttempts(ctx, o, payer, marker)
-	if err == nil && !all {
-		found, all, err = r.oldest(ctx, marker, n.Slot, &n.Marks, left)
-	}
+	next, err := r.nextAttempts(ctx, o, payer, marker, left)
 	if err != nil {
 		return err
 	}
 	if err := r.c.node.keepsAbove(ctx, n.Slot, earliest(o.newest)); err != nil {
 		return err
 	}
-	for _, m := range found {
+	for _, m := range next.wanted {
 		if slices.Contains(n.Read, m.ID) {
 			continue
 		}
@@ -244,11 +246,11 @@ func (r *reading) attempts(ctx context.Context, o *openNumber) error {
 		n.Read, r.progressed = append(n.Read, m.ID), true
 	}
 	switch {
-	case !all && len(found) == 0: // Only a bookmark was added.
-	case !all:
-		n.Slot = found[len(found)-1].Slot
+	case !next.all && len(next.wanted) == 0 && !next.skipped: // Only a bookmark was added.
+	case !next.all:
+		n.Slot = next.upto
 		n.Read = slices.DeleteFunc(n.Read, func(id string) bool {
-			return slices.ContainsFunc(found, func(m mention) bool { return m.ID == id })
+			return slices.ContainsFunc(next.wanted, func(m mention) bool { return m.ID == id })
 		})
 		// Anyone can keep the history growing, so the outcome must not wait for its end.
 		if n.explains(paid) && r.head.Height > dead {

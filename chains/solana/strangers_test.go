@@ -196,10 +196,16 @@ func TestAFloodedMarkerCostsNoDownloads(t *testing.T) {
 	w.send(paid)
 	w.send(w.sign(second)) // It fails, and costs a fee.
 	w.mine(1)
-	w.mention(100, w.markerOf(first))
+	w.mention(2*historyAtOnce, w.markerOf(first))
+	for range 4 {
+		step(0, first) // This member's ledger lacks the second attempt.
+	}
 	w.final()
 	downloads := countCalls(proxy, "getTransaction")
-	got := step(1, second)
+	var got []chains.SeenSpend
+	for steps := 0; steps < 5 && (len(got) == 0 || !got[0].Final); steps++ {
+		got = step(1, second)
+	}
 	if len(got) != 1 || !got[0].Final || got[0].TxID != paid.TxID || got[0].Fee != fixed.New(before-w.has(vault)-sol) || downloads() != 2 {
 		t.Errorf("after %d downloads: %+v", downloads(), got)
 	}
@@ -289,4 +295,24 @@ func TestAPayoutWithoutRentCreatesNoTokenAccount(t *testing.T) {
 		t.Errorf("with the account: %+v, for %d lamports", got, before-w.has(vault))
 	}
 	w.wantCustody("the payee", payee, "usdc.sol", w.mine(1), 5_000_000)
+}
+
+func TestFailedTransactionsDoNotDelayADeposit(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	to := addressOf(t.Name())
+	for range 10 {
+		w.ask(new(string), "node_mention", []string{to}, map[string]any{"count": 64, "fail": true})
+		w.mine(1)
+	}
+	w.give(to, sol)
+	w.mine(1)
+	v, cursor := chains.View{Watched: chains.Watch(map[string]uint64{to: 0})}, new(chains.Cursor)
+	steps := 1
+	for ; steps < 30 && len(w.watch(v, cursor).Inflows) == 0; steps++ {
+		w.mine(1)
+	}
+	if steps > 2 {
+		t.Errorf("640 failed transactions delay a deposit to step %d", steps)
+	}
 }

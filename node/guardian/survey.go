@@ -155,6 +155,7 @@ func (s *survey) view() chains.View {
 	if s.chain == ledger.Solana { // Otherwise the adapter takes any payment with a batch's number for the planned one.
 		view.Retired = func(string) bool { return true }
 	}
+	view.Dust = nil // A forgotten arrival would contradict a true attestation.
 	if view.Native != nil {
 		view.NativeHeight = 0 // A guardian attests nothing, and wants the newest balances.
 		view.Native = func(at string, height uint64, balance fixed.Int) (fixed.Int, ledger.NativeWord) {

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -23,7 +22,7 @@ import (
 // fastFinality deposits ether on a network at which no two members ever see the same finalized height.
 func fastFinality(t *testing.T, _ func()) {
 	const members = 4
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	dir := filepath.Join(t.TempDir(), "net")
 	defer interrupt(t, up(t, ctx, binary, dir, "--chains", "btc,eth,arbitrum"), dir)

@@ -28,7 +28,7 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
 	for left := lim.Steps; s.Rescan != nil && len(s.Blocks) > 0; {
 		r, from := s.Rescan, s.Rescan.Upto
 		if err := s.walk(ctx, w, src, lim, r, &left); err != nil && s.Setback(r.Upto < from, fmt.Errorf("rescan: %w", err)) {
-			s.stuckRescans = r.report(from)
+			s.reportRescan(from)
 		}
 		if r.Upto > r.First {
 			return
@@ -41,18 +41,23 @@ func (s *State) rescan(ctx context.Context, w Want, src Source, lim Limits) {
 	}
 }
 
-// report describes a stuck rescan if an operator has requested it. It has read the blocks from lowest on.
-func (r *Rescan) report(lowest uint64) []chains.StuckRescan {
-	if r == nil || !r.Early {
-		return nil
+// reportRescan records that the running rescan is stuck, if an operator has requested it. It has read the blocks from
+// lowest on. A request that waits behind it would end with it, so the report covers that too.
+func (s *State) reportRescan(lowest uint64) {
+	if !s.Rescan.Early {
+		return
 	}
-	return []chains.StuckRescan{{First: r.First, Lowest: lowest}}
+	first := s.Rescan.First
+	if s.Waiting != nil && s.Waiting.Early {
+		first = min(first, s.Waiting.First)
+	}
+	s.stuckRescans = []chains.StuckRescan{{First: first, Lowest: lowest}}
 }
 
 // RescanStuck records that the running rescan cannot proceed, for an adapter that finds this out itself.
 func (s *State) RescanStuck() {
 	if s.Rescan != nil {
-		s.stuckRescans = s.Rescan.report(s.Rescan.Upto)
+		s.reportRescan(s.Rescan.Upto)
 	}
 }
 

@@ -28,12 +28,18 @@ const (
 	giftBlocks = 14 * Window
 )
 
-// ExcessDust returns the IDs of the arrivals to forget: the smallest, where an asset has more than MaxDust of them.
+// ExcessDust returns the IDs of the arrivals to forget: the smallest, where an asset has more than MaxDust of them. Those
+// that need no attestation have a limit of their own, so that they displace no deposit.
 func ExcessDust(v chains.View, arrivals iter.Seq[ledger.InflowFact]) map[string]bool {
-	byAsset := map[string][]ledger.InflowFact{}
+	type kind struct {
+		asset   string
+		settled bool
+	}
+	byAsset := map[kind][]ledger.InflowFact{}
 	for f := range arrivals {
 		if v.Dust != nil && v.Dust(f) {
-			byAsset[f.Asset] = append(byAsset[f.Asset], f)
+			k := kind{f.Asset, v.Counted != nil && v.Counted(f.ID) || v.Obsolete != nil && v.Obsolete(f) || slices.Contains(v.Vaults, f.Address)}
+			byAsset[k] = append(byAsset[k], f)
 		}
 	}
 	excess := map[string]bool{}

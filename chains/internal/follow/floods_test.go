@@ -2,6 +2,7 @@ package follow
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/coffer-network/coffer/ledger"
@@ -64,5 +65,47 @@ func TestOldGiftsBeyondTheLimitAreForgotten(t *testing.T) {
 	s = follow(t, s, v, src)
 	if s.Coins.Len() != MaxDust+3 || !s.Coins.Has(own) || !s.Coins.Has(recent) || !s.Coins.Has(uncounted) {
 		t.Errorf("%d coins stay; own %t, recent %t, uncounted %t", s.Coins.Len(), s.Coins.Has(own), s.Coins.Has(recent), s.Coins.Has(uncounted))
+	}
+}
+
+// floodAt adds MaxDust arrivals of two units to a block. The deposits of a source have one unit.
+func floodAt(height uint64) func([]Found) {
+	return func(found []Found) {
+		for i := range found {
+			for n := 0; found[i].Height == height && n < MaxDust; n++ {
+				found[i].Inflows = append(found[i].Inflows, ledger.InflowFact{ID: fmt.Sprint("flood", n), Address: "a", Height: height, Amount: fixed.New(2)})
+			}
+		}
+	}
+}
+
+func isFlood(id string) bool { return strings.HasPrefix(id, "flood") }
+
+func TestARescanAfterAFloodFindsTheForgottenDeposit(t *testing.T) {
+	src, v := newSource(20), watch("a", 0)
+	v.Dust = func(ledger.InflowFact) bool { return true }
+	src.pays[10], src.lie = "a", floodAt(11)
+	s, _ := Load(nil, "c", 0)
+	s = follow(t, s, v, src)
+	v.Counted = isFlood
+	src.grow(2*Window, "a")
+	if s = follow(t, s, v, src); len(s.Inflows) != 0 {
+		t.Fatalf("%d arrivals stay after the flood", len(s.Inflows))
+	}
+	s.Look(10, true)
+	if s = follow(t, s, v, src); len(s.Inflows) != 1 {
+		t.Errorf("the rescan has found %v, although the whole flood is counted and deep", ids(s))
+	}
+}
+
+func TestCountedDustHidesNoDeposit(t *testing.T) {
+	src, v := newSource(20), watch("a", 0)
+	v.Dust, v.Counted, src.lie = func(ledger.InflowFact) bool { return true }, isFlood, floodAt(11)
+	s, _ := Load(nil, "c", 0)
+	s = follow(t, s, v, src)
+	src.grow(100, "a")
+	src.pays[110] = "a"
+	if _, kept := follow(t, s, v, src).Inflows["a@110"]; !kept {
+		t.Error("the only deposit that waits for attestation is forgotten")
 	}
 }
