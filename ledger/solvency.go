@@ -289,6 +289,9 @@ func (s *State) booksAt(a AssetParam, c Check) (books, unsure, gone fixed.Int) {
 		if height > c.Height {
 			owed, less = must(fixed.Add(owed, m.Out)), must(fixed.Add(less, m.In))
 			gone = must(fixed.Add(gone, m.Gone))
+			if a.Token == "" && s.bookedLate(a.Chain) { // It includes the fees of attempts that failed in earlier blocks.
+				unsure = must(fixed.Add(unsure, m.Out))
+			}
 		} else if height+chain.Final > c.Height+1 {
 			unsure = must(fixed.Add(unsure, m.In))
 		}
@@ -324,7 +327,10 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 			sure = must(fixed.Add(sure, payoutsOf(s).Taken(body, a)))
 			continue
 		}
-		sure = must(fixed.Add(sure, payoutsOf(s).RetryFees(b, a)))
+		if s.bookedLate(b.Chain) {
+			sure = must(fixed.Add(sure, must(fixed.Add(payoutsOf(s).MostTaken(b, a), payoutsOf(s).RetryFees(b, a)))))
+			continue
+		}
 		if Numbered(b.Chain) && b.Spent != nil && b.Spent.Height <= height { // nothing undoes it; what it cost is known a minute later
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 			continue
@@ -338,6 +344,12 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 		}
 	}
 	return sure, unsure
+}
+
+// bookedLate reports whether an open batch on a chain counts as having left custody. On Solana, members attest its payment
+// and fees from a history that strangers can flood, which may take longer than a shortage is tolerated.
+func (s *State) bookedLate(chain string) bool {
+	return address.ChainOf(chain).Recent && s.Has(core.ApproximateBalances)
 }
 
 // askBalances asks for every asset's balance, each minute, whatever else is halted.

@@ -228,3 +228,38 @@ func TestAnEstimateWithRentCreatesTheAccountUnderAMinimumTip(t *testing.T) {
 		t.Error("the user pays the rent, but the transaction does not create the account")
 	}
 }
+
+// The payout has left the vault, but a flood of its marker keeps members from attesting that.
+func TestAPaymentThatIsNotFoundYetDoesNotHaltItsAsset(t *testing.T) {
+	c, w := OnFourChains(t), ETHWallet(7)
+	c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+	o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+	start, sent := c.State.Millis, At(&c.State.Batches, o.Batch).Newest().Numbered.Amount
+	c.Time(1000)
+	c.Say(0, KindBalance, BalanceFact{Asset: "usdc.sol"})
+	for c.State.Millis < start+360_000 {
+		f := openCheck(&c, "usdc.sol")
+		f.Amount = Must(fixed.Sub(f.Amount, sent))
+		c.Some(3, KindBalance, f)
+		if row := At(&c.State.Solvency, "usdc.sol"); row.Halt != "" {
+			t.Fatalf("after %d s, at attempt %d: %s", (c.State.Millis-start)/1000, At(&c.State.Batches, o.Batch).Newest().K, row.Halt)
+		}
+	}
+}
+
+// One attempt was executed and failed long before the check's block. Its expiry is attested while the check is open.
+func TestAnExpiryDuringACheckDoesNotHaltSOL(t *testing.T) {
+	const burnt = 5_080
+	c, w := OnFourChains(t), ETHWallet(7)
+	c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+	o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+	c.Time(35_000)
+	f := openCheck(&c, "sol")
+	f.Amount = Must(fixed.Sub(f.Amount, fixed.New(burnt)))
+	b := At(&c.State.Batches, o.Batch)
+	c.All(KindFinal, FinalFact{Batch: b.ID, Body: b.Newest().Body, Outcome: OutcomeExpired, Fee: fixed.New(burnt), Height: f.Height + 5})
+	c.Some(3, KindBalance, f)
+	if row := At(&c.State.Solvency, "sol"); row.Halt != "" {
+		t.Error(row.Halt)
+	}
+}

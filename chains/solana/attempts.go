@@ -89,7 +89,7 @@ func (r *reading) nextAttempts(ctx context.Context, o *openNumber, payer, marker
 		paid := n.TxID != "" || slices.ContainsFunc(p.wanted, func(m mention) bool { return !m.failed() })
 		switch {
 		case err != nil || !p.all || paid == o.paid:
-			if p.skipped || !p.all {
+			if (p.skipped || !p.all) && n.Attempts == 0 {
 				n.Attempts = o.newest.K + 1
 			}
 			return p, err

@@ -48,7 +48,7 @@ type number struct {
 	Payment string `cbor:"12,keyasint,omitempty"`
 
 	Marks bookmarks `cbor:"13,keyasint,omitempty"`
-	// Attempts is how many attempts were known when transactions were skipped for their signatures, or 0 if none were.
+	// Attempts is how many attempts were known when transactions were first skipped for their signatures, or 0.
 	Attempts uint64 `cbor:"14,keyasint,omitempty"`
 	// Unknown is true if the known attempts do not explain the marker, so that no transaction is skipped.
 	Unknown bool `cbor:"15,keyasint,omitempty"`
@@ -139,7 +139,7 @@ func (r *reading) openNumbers(v chains.View, markers []*account) (open []*openNu
 		}
 		n := &r.s.Numbers[at]
 		// A transaction that was disregarded may be an attempt which the view lacked then.
-		if n.Late != 0 && n.Late != dead || n.Attempts != 0 && n.Attempts != newest.K+1 {
+		if n.Late != 0 && n.Late != dead || over && n.Attempts != 0 && n.Attempts != newest.K+1 {
 			*n = number{Anchor: a.Name}
 		}
 		if p := newest.Numbered; r.retired(p.Payer.Address) {

@@ -226,28 +226,7 @@ func TestAStepListsOnlyAPartOfALongHistory(t *testing.T) {
 		history = append(history, mention{ID: fmt.Sprint(i + 1), Slot: history[0].Slot + 1 + uint64(i/perSlot), Err: json.RawMessage(`"failed"`)})
 	}
 	slices.Reverse(history)
-	direct := w.viaProxy()
-	long := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		var call struct {
-			Method string
-			Params []json.RawMessage
-		}
-		if _ = json.Unmarshal(body, &call); call.Method != "getSignaturesForAddress" {
-			r.Body = io.NopCloser(bytes.NewReader(body))
-			direct.ServeHTTP(out, r)
-			return
-		}
-		var page struct {
-			Before string
-			Limit  int
-		}
-		_ = json.Unmarshal(call.Params[1], &page)
-		rest := history[slices.IndexFunc(history, func(m mention) bool { return m.ID == page.Before })+1:]
-		_ = json.NewEncoder(out).Encode(map[string]any{"jsonrpc": "2.0", "id": 1, "result": rest[:min(page.Limit, len(rest))]})
-	}))
-	defer long.Close()
-	w.cfg.URL = long.URL
+	w.serveHistory(history)
 	proxy := w.viaProxy()
 	v, cursor := chains.View{Watched: chains.Watch(map[string]uint64{to: 0})}, new(chains.Cursor)
 	for range 2 * flood / historyAtOnce {
@@ -315,4 +294,64 @@ func TestFailedTransactionsDoNotDelayADeposit(t *testing.T) {
 	if steps > 2 {
 		t.Errorf("640 failed transactions delay a deposit to step %d", steps)
 	}
+}
+
+// serveHistory answers every query for a history with this one, which is newest first.
+func (w *world) serveHistory(history []mention) {
+	direct := w.viaProxy()
+	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		var call struct {
+			Method string
+			Params []json.RawMessage
+		}
+		if _ = json.Unmarshal(body, &call); call.Method != "getSignaturesForAddress" {
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			direct.ServeHTTP(out, r)
+			return
+		}
+		var page struct {
+			Before string
+			Limit  int
+		}
+		_ = json.Unmarshal(call.Params[1], &page)
+		rest := history[slices.IndexFunc(history, func(m mention) bool { return m.ID == page.Before })+1:]
+		_ = json.NewEncoder(out).Encode(map[string]any{"jsonrpc": "2.0", "id": 1, "result": rest[:min(page.Limit, len(rest))]})
+	}))
+	w.t.Cleanup(server.Close)
+	w.cfg.URL = server.URL
+}
+
+// The ledger plans attempts until the payment is attested, which can be faster than a flooded history is read.
+func TestRetriesDoNotRestartTheReadingOfAFloodedMarker(t *testing.T) {
+	const flood, perSlot, stepsPerAttempt = 8_000, 100, 5
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	w.mine(flood / perSlot)
+	p := w.attempt(addressOf(t.Name()), sol)
+	w.send(w.sign(p))
+	w.mine(1)
+	var history []mention
+	w.ask(&history, "getSignaturesForAddress", w.markerOf(p))
+	for i := range flood {
+		history = append(history, mention{ID: fmt.Sprint(i + 1), Slot: history[0].Slot - 1 - uint64(i/perSlot)})
+	}
+	w.serveHistory(history)
+	c, cursor := w.adapter(), chains.Cursor(nil)
+	for k := range uint64(12) {
+		a := anchorOf(7, p)
+		a.Attempts[0].K = k
+		for range stepsPerAttempt {
+			o, next, err := c.Watch(t.Context(), chains.View{Anchors: []chains.Anchor{a}}, cursor)
+			if cursor = next; err != nil {
+				t.Fatal(err)
+			}
+			if len(o.Spends) == 1 && o.Spends[0].TxID != "" {
+				return
+			}
+		}
+		w.mine(10)
+		p = w.again(p)
+	}
+	t.Error("the payment is not found")
 }

@@ -247,10 +247,9 @@ func (s *State) highestPrice(chain string) uint64 {
 }
 
 // RetryFees returns the most that the attempts of a retried batch on Solana have cost of an asset if all have failed.
-// That is booked only when the batch ends, which can be later than a reconciliation tolerates a shortage.
 func (s *State) RetryFees(b batches.Batch, a core.AssetParam) fixed.Int {
 	c, retries := address.ChainOf(b.Chain), b.Newest().K
-	if c.Cost == nil || a.Token != "" || retries == 0 || !s.Has(core.RisingPriorityFees) {
+	if c.Cost == nil || a.Token != "" || retries == 0 {
 		return fixed.Int{}
 	}
 	return fixed.New((retries + 1) * (c.Cost(s.highestPrice(b.Chain), 0) + c.Cost(0, 0))) // A sweep has a second signature.
