@@ -127,7 +127,7 @@ func (c *Chain) blockAndSuccessor(ctx context.Context, s *follow.State, height u
 }
 
 // balances returns what the accounts held before the blocks that later selects, all of which are newer than since.
-// A balance may or may not include a transfer during its call. If there was one, moved is true, and the result is an upper bound.
+// A balance may or may not include a transfer during its call. Those are not undone, and moved reports whether there were any.
 func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAccount, since uint64, later func(block) bool) (_ map[string]fixed.Int, moved bool, _ error) {
 	before, _, err := b.look(ctx, 0, 0)
 	if err != nil {
@@ -161,10 +161,10 @@ func (b *book) balances(ctx context.Context, accounts map[string]address.ICPAcco
 	err = b.back(ctx, after, func(k block) (enough bool) {
 		during, comes := k.height >= before.length, ours(k.to) && !k.amount.IsZero()
 		moved = moved || during && (comes || ours(k.from))
-		if !later(k) {
+		if during || !later(k) {
 			return !during
 		}
-		if comes && !during {
+		if comes {
 			out[k.to] = sum.Sub(out[k.to], k.amount)
 		}
 		if ours(k.from) {

@@ -175,6 +175,7 @@ func TestEtherAfterASweepThatTheSnapshotLacks(t *testing.T) {
 	at, _ := c.State.AddressOf(account, ledger.Ethereum, ledger.PurposeSupply)
 	c.deposit(account, "eth", tenEther)
 	for c.State.SenderOn(ledger.Ethereum, at.Address).Received.IsZero() {
+		c.AskNow("eth") // Members attest ether at the height of its reconciliation.
 		c.round()
 	}
 	for range 4 {
