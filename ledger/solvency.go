@@ -190,7 +190,8 @@ func (x *execution) compare(a AssetParam, c Check, f BalanceFact) {
 		x.emit(Event{Name: "short", Asset: a.ID, Amount: missing.String(), Note: s.shortage(b)})
 	}
 	s.Solvency.put(a.ID, row)
-	if missing.IsZero() {
+	b.Leaving = must(fixed.Sub(b.Leaving, s.presumedGone(a, c.Height))) // It could hide a deposit that never arrived.
+	if b.Missing().IsZero() {
 		payoutsOf(s).CountInflow(a.ID)
 	}
 }
@@ -327,23 +328,35 @@ func (s *State) leaving(a AssetParam, height uint64) (sure, unsure fixed.Int) {
 			sure = must(fixed.Add(sure, payoutsOf(s).Taken(body, a)))
 			continue
 		}
-		if s.bookedLate(b.Chain) {
-			sure = must(fixed.Add(sure, must(fixed.Add(payoutsOf(s).MostTaken(b, a), payoutsOf(s).RetryFees(b, a)))))
-			continue
-		}
 		if Numbered(b.Chain) && b.Spent != nil && b.Spent.Height <= height { // nothing undoes it; what it cost is known a minute later
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 			continue
 		}
-		unsure, uncapped = must(fixed.Add(unsure, payoutsOf(s).MostTaken(b, a))), payoutsOf(s).UncappedFees(a)
+		if !s.bookedLate(b.Chain) {
+			unsure, uncapped = must(fixed.Add(unsure, payoutsOf(s).MostTaken(b, a))), payoutsOf(s).UncappedFees(a)
+		}
 	}
-	unsure = must(fixed.Add(unsure, uncapped))
+	sure, unsure = must(fixed.Add(sure, s.presumedGone(a, height))), must(fixed.Add(unsure, uncapped))
 	for id := range s.OnHold.All() {
 		if b := s.Batches.at(id); b.Chain == a.Chain {
 			sure = must(fixed.Add(sure, payoutsOf(s).MostTaken(b, a)))
 		}
 	}
 	return sure, unsure
+}
+
+// presumedGone returns what counts as having left custody by a height although no attestation shows it (bookedLate).
+func (s *State) presumedGone(a AssetParam, height uint64) (gone fixed.Int) {
+	for id := range s.Live.All() {
+		b := s.Batches.at(id)
+		if b.Kind != BatchPay || b.Chain != a.Chain || !s.bookedLate(a.Chain) {
+			continue
+		}
+		if gone = must(fixed.Add(gone, payoutsOf(s).RetryFees(b, a))); b.Spent == nil || b.Spent.Height > height {
+			gone = must(fixed.Add(gone, payoutsOf(s).MostTaken(b, a)))
+		}
+	}
+	return gone
 }
 
 // bookedLate reports whether an open batch on a chain counts as having left custody. On Solana, members attest its payment
