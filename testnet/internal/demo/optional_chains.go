@@ -309,14 +309,17 @@ func (l *solLoan) withdraw(ctx context.Context, s *Step) error {
 	return nil
 }
 
-// paysSolana waits for a payout on Solana and finds its transaction among those that the node has sent. The
-// transaction's ID is its signature, which the ledger learns only a minute later.
+// paysSolana waits for a payout on Solana and finds its transaction. The ledger learns its ID, which is its signature,
+// when the payout is settled. The node lists what it has sent only until then.
 func (l *solLoan) paysSolana(ctx context.Context, s *Step, id uint64) (*client.OutflowDetail, error) {
 	o, err := l.final(ctx, ledger.Solana, id, time.Now())
 	if err != nil {
 		return nil, err
 	}
 	err = host.Poll(ctx, func() (bool, error) {
+		if o.TxID != "" {
+			return true, nil
+		}
 		for _, x := range o.Local.Sent {
 			if t, err := l.transaction(ctx, x.TxID); err == nil && t != nil && t.Meta.Err == nil {
 				o.TxID = x.TxID
