@@ -115,6 +115,34 @@ func TestOnlyNumberedChainsHaveApproximateBalances(t *testing.T) {
 	}
 }
 
+func TestApproximateBalancesWaitForVersion6(t *testing.T) {
+	for version, want := range map[uint64]Code{5: Malformed, 6: OK} {
+		c := OnFourChains(t, func(g *Genesis) { g.Version = version })
+		f := openCheck(&c, "usdc.sol")
+		f.Approximate = true
+		if code := c.Say(0, KindBalance, f); code != want {
+			t.Errorf("under version %d: %q, want %q", version, code, want)
+		}
+	}
+}
+
+// Custody lacks as much as an open payout takes. That may be the payout, or a deposit that never arrived.
+func TestACheckThatReliesOnAnOpenPaymentRefillsNoCap(t *testing.T) {
+	for _, lacking := range []bool{false, true} {
+		c, w := OnFourChains(t), ETHWallet(7)
+		c.Supplied(w, "usdc.sol", "1000000000", MarkerFor+10_000)
+		o := c.Withdraws(w, "usdc.sol", "100000000", PayeeSOL, "4000000")
+		f := openCheck(&c, "usdc.sol")
+		if lacking {
+			f.Amount = Must(fixed.Sub(f.Amount, o.Net))
+		}
+		c.Some(3, KindBalance, f)
+		if row := At(&c.State.Solvency, "usdc.sol"); row.Good != f.Asked || row.Inflow.Reconciled.IsZero() != lacking {
+			t.Errorf("lacking the payout %t: %+v", lacking, row)
+		}
+	}
+}
+
 func TestOneMemberCannotHurryTheHeightOfEther(t *testing.T) {
 	c := OnFourChains(t)
 	f := openCheck(&c, "eth")

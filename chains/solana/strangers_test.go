@@ -211,6 +211,23 @@ func TestAFloodedMarkerCostsNoDownloads(t *testing.T) {
 	}
 }
 
+// After a disaster recovery, the ledger may lack the attempt that was paid. The filter of signatures must not hide it.
+func TestAPaymentByAnUnknownAttemptIsFound(t *testing.T) {
+	w := open(t)
+	w.setNode(map[string]int{"rate": 0, "replica": 0})
+	lost := w.attempt(addressOf(t.Name()), sol)
+	paid := w.sign(lost)
+	w.send(paid)
+	w.mine(1)
+	known := anchorOf(7, w.again(lost))
+	known.Attempts[0].K = 0
+	w.final()
+	got := w.watch(chains.View{Anchors: []chains.Anchor{known}}, nil).Spends
+	if len(got) != 1 || got[0].TxID != paid.TxID {
+		t.Errorf("the spends are %+v, want %s", got, paid.TxID)
+	}
+}
+
 // The server stands for 150,000 failed transactions after a deposit, which the node would take minutes to execute.
 func TestAStepListsOnlyAPartOfALongHistory(t *testing.T) {
 	const flood, perSlot = 150_000, 1_500

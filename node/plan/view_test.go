@@ -77,3 +77,20 @@ func TestArrivalsAtVaultsBecomeObsolete(t *testing.T) {
 		}
 	}
 }
+
+// A follower may forget dust, so that must exclude every deposit of the pool's minimum and every coin of the ledger.
+func TestDustIsBelowTheMinimumAndNotFollowed(t *testing.T) {
+	c := plantest.Running(t)
+	account := c.Open(plantest.WalletOf(t, 1))
+	pool, _ := c.State.Pools.Get("btc")
+	least := pool.Param.MinSupply
+	less, _ := fixed.Sub(least, fixed.New(1))
+	enough, small := c.Inflow(account, "btc", least.String(), "b"), c.Inflow(account, "btc", less.String(), "b")
+	if dust := ChainView(c.State, ledger.Bitcoin).Dust; dust(enough) || !dust(small) {
+		t.Errorf("the minimum is dust: %t; one satoshi less is dust: %t", dust(enough), dust(small))
+	}
+	c.All(ledger.KindInflow, small)
+	if ChainView(c.State, ledger.Bitcoin).Dust(small) {
+		t.Error("a coin that the ledger has counted is dust")
+	}
+}

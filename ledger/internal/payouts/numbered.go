@@ -256,7 +256,7 @@ func (s *State) RetryFees(b batches.Batch, a core.AssetParam) fixed.Int {
 }
 
 // chargesExpiry reports whether a payout that has expired ends like a reverted one on Ethereum. It has cost a fee
-// only if an attempt was executed and failed, which takes a change of the payee's account after the estimate.
+// only if an attempt was executed and failed, which usually takes a change of the payee's account after the estimate (KI-97).
 func (s *State) chargesExpiry(o core.Outflow, a batches.Attempt, f FinalFact) bool {
 	return f.Outcome == OutcomeExpired && !f.Fee.IsZero() && o.Account != "" && !s.Host.Restored(a.Epoch) && s.Has(core.RisingPriorityFees)
 }
