@@ -70,7 +70,7 @@ func Backup(dir, path string, passphrase []byte, to ...age.Recipient) (BackupHea
 	if err := keybackup.WriteNewFile(path, out); err != nil {
 		return h, err
 	}
-	return h, keeping.NoteBackup(ks, h)
+	return h, keeping.NoteBackup(ks, h, file)
 }
 
 // ReadBackupHeader reads the unencrypted header of a backup without verifying it.

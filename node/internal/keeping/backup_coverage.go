@@ -3,6 +3,7 @@ package keeping
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,29 +39,37 @@ type covered struct {
 	Asked  []keystore.ShareID `cbor:"6,keyasint"` // the shares that were due; an unreadable one is tried only once
 
 	Journal string `cbor:"7,keyasint,omitempty"` // the ID that the backup names
+	Config  []byte `cbor:"-"`                    // the hash of node.toml; nil if a release before 0.6.0 made the backup
 }
 
 const (
 	coveredByFolder  = "covered-by-folder"
 	coveredByCommand = "covered-by-command"
+	// configSuffix names the record of covered.Config. It is separate, because earlier releases reject a new field.
+	configSuffix = "-config"
 )
 
 func readCovered(ks *keystore.Keystore, name string) (c covered) {
 	if b, err := ks.Get(name); err != nil || len(b) == 0 || ledger.Unmarshal(b, &c) != nil {
 		return covered{}
 	}
+	if sum, err := ks.Get(name + configSuffix); err == nil && len(sum) > 0 {
+		c.Config = sum
+	}
 	return c
 }
 
 func noteCovered(ks *keystore.Keystore, name string, c covered) error {
-	if err := errors.Join(ks.Put(name, ledger.Marshal(c)), datadir.NoteJournalBackup(ks, c.Journal)); err != nil {
+	if err := errors.Join(ks.PutAll(map[string][]byte{name: ledger.Marshal(c), name + configSuffix: c.Config}), datadir.NoteJournalBackup(ks, c.Journal)); err != nil {
 		return fmt.Errorf("backup: the file was written, but the node could not record that: %w", err)
 	}
 	return nil
 }
 
-func coveredBy(h keybackup.BackupHeader, to ledger.Hash, file string) covered {
-	return covered{To: to, File: file, Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h), Journal: h.Journal}
+// coveredBy returns the record of a backup that holds the given content of node.toml.
+func coveredBy(h keybackup.BackupHeader, settings []byte) covered {
+	sum := sha256.Sum256(settings)
+	return covered{Epoch: h.Epoch, Millis: h.Millis, Shares: keybackup.ShareIDs(h), Journal: h.Journal, Config: sum[:]}
 }
 
 // Backups writes a running node's backups, and tracks which key shares they contain.
@@ -79,6 +88,7 @@ type Backups struct {
 	failing string             // why automatic backups fail; empty if they work
 	sealed  covered            // the last backup that was sealed for coffer node backup
 	unnamed bool               // no backup names the open journal
+	changed bool               // node.toml has changed since the newest backup
 }
 
 // NewBackups returns the Backups of the node in dir, with the records of earlier backups from its keystore. target
@@ -229,6 +239,20 @@ func (b *Backups) Missing() int {
 	return len(b.lacking)
 }
 
+// Failing reports whether automatic backups fail.
+func (b *Backups) Failing() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.failing != ""
+}
+
+// Outdated reports whether the newest backup lacked the current node.toml or the open journal at the last Check.
+func (b *Backups) Outdated() (settings, journal bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.changed, b.unnamed
+}
+
 // Advice returns what the operator should do about backups, or an empty string.
 func (b *Backups) Advice() string {
 	b.mu.Lock()
@@ -239,6 +263,8 @@ func (b *Backups) Advice() string {
 		return b.failing + ": until a backup succeeds, new key shares are not reported as ready and old ones are not wiped"
 	case len(b.lacking) == 0 && b.unnamed:
 		return "the latest backup is older than the journal, so a recovery would not count the journal as a witness: run `coffer node backup`"
+	case len(b.lacking) == 0 && b.changed:
+		return "node.toml has changed since the latest backup, so a restore would lose those settings: run `coffer node backup`"
 	case len(b.lacking) == 0:
 		return ""
 	case newest == 0:
@@ -261,6 +287,11 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unnamed = len(c.now) > 0 && journal.ID != "" && b.folder.Journal != journal.ID && b.command.Journal != journal.ID
+	newest := b.folder
+	if b.command.Millis > newest.Millis {
+		newest = b.command
+	}
+	b.changed = len(c.now) > 0 && newest.Config != nil && b.lacksSettings(newest)
 	b.lacking = nil
 	for _, id := range c.now {
 		if !slices.Contains(b.folder.Shares, id) && !slices.Contains(b.command.Shares, id) {
@@ -276,7 +307,7 @@ func (b *Backups) Check(to config.BackupTarget) (wants bool, err error) {
 		}
 	}
 	// Each epoch activation needs another backup, which records the active shares for a recovery drill.
-	return len(c.all()) > 0 && (b.folder.To != to.ID() || b.folder.Journal != journal.ID || len(c.now) > 0 && b.folder.Epoch != c.epoch ||
+	return len(c.all()) > 0 && (b.folder.To != to.ID() || b.folder.Journal != journal.ID || len(c.now) > 0 && (b.folder.Epoch != c.epoch || b.lacksSettings(b.folder)) ||
 		slices.ContainsFunc(c.all(), func(id keystore.ShareID) bool { return !slices.Contains(b.folder.Asked, id) })), nil
 }
 
@@ -294,11 +325,11 @@ func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	if err != nil {
 		return err
 	}
-	h, out, err := b.seal(false, append(all, once.Recipient())...)
+	c, out, err := b.seal(false, append(all, once.Recipient())...)
 	if err != nil {
 		return err
 	}
-	name := config.BackupName(b.Self(), h.Millis)
+	name := config.BackupName(b.Self(), c.Millis)
 	err = b.aside.do(ctx, func() error {
 		return keybackup.WriteCheckedFile(filepath.Join(to.Folder, name), out, func(path string) error {
 			_, err := keybackup.VerifyBackup(path, once)
@@ -308,8 +339,7 @@ func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	if err != nil {
 		return err
 	}
-	c := coveredBy(h, to.ID(), name)
-	c.Asked = wanted.all()
+	c.To, c.File, c.Asked = to.ID(), name, wanted.all()
 	b.mu.Lock()
 	b.folder = c // set first, so that a failing keystore does not cause an endless series of backups
 	b.mu.Unlock()
@@ -319,7 +349,7 @@ func (b *Backups) coverNow(ctx context.Context, to config.BackupTarget) error {
 	if why := to.Warning(b.dir, b.Self()); why != "" {
 		b.Log().Warn(why)
 	}
-	b.Log().Info("backup written and verified", slog.String("file", filepath.Join(to.Folder, name)), slog.Uint64("epoch", h.Epoch), slog.Int("keyShares", len(c.Shares)))
+	b.Log().Info("backup written and verified", slog.String("file", filepath.Join(to.Folder, name)), slog.Uint64("epoch", c.Epoch), slog.Int("keyShares", len(c.Shares)))
 	return nil
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"filippo.io/age"
 	"github.com/coffer-network/coffer/internal/atomicfile"
-	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/datadir"
 	"github.com/coffer-network/coffer/node/internal/keybackup"
 	"github.com/coffer-network/coffer/tss/keystore"
@@ -41,30 +40,32 @@ func (b *Backups) SealTo(recipient, proof string) error {
 	if err != nil {
 		return errors.New("the recipient must be an age public key")
 	}
-	h, out, err := b.seal(true, to)
+	c, out, err := b.seal(true, to)
 	if err != nil {
 		return err
 	}
 	b.mu.Lock()
-	b.sealed = coveredBy(h, ledger.Hash{}, "")
+	b.sealed = c
 	b.mu.Unlock()
 	return atomicfile.Write(filepath.Join(b.dir, SealedFile), out)
 }
 
-// seal returns an encrypted backup of the running node. keybackup.Seal describes the argument all.
-func (b *Backups) seal(all bool, to ...age.Recipient) (keybackup.BackupHeader, []byte, error) {
+// seal returns an encrypted backup of the running node, and its record. keybackup.Seal describes the argument all.
+func (b *Backups) seal(all bool, to ...age.Recipient) (covered, []byte, error) {
 	file, err := os.ReadFile(filepath.Join(b.dir, "node.toml"))
 	if err != nil {
-		return keybackup.BackupHeader{}, nil, fmt.Errorf("read configuration: %w", err)
+		return covered{}, nil, fmt.Errorf("read configuration: %w", err)
 	}
 	g, err := datadir.LoadGenesis(b.dir)
 	if err != nil {
-		return keybackup.BackupHeader{}, nil, err
+		return covered{}, nil, err
 	}
-	return keybackup.Seal(b.keys, b.key, g, file, all, to)
+	h, out, err := keybackup.Seal(b.keys, b.key, g, file, all, to)
+	return coveredBy(h, file), out, err
 }
 
-// NoteBackup records in a stopped node's keystore that the operator has made a backup by command.
-func NoteBackup(ks *keystore.Keystore, h keybackup.BackupHeader) error {
-	return noteCovered(ks, coveredByCommand, coveredBy(h, ledger.Hash{}, ""))
+// NoteBackup records in a stopped node's keystore that the operator has made a backup by command. settings is the
+// content of node.toml in that backup.
+func NoteBackup(ks *keystore.Keystore, h keybackup.BackupHeader, settings []byte) error {
+	return noteCovered(ks, coveredByCommand, coveredBy(h, settings))
 }
