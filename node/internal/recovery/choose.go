@@ -58,6 +58,9 @@ type Plan struct {
 	Warnings     []string      `json:"warnings,omitempty"`    // of this node's chain check
 	PassedOver   []string      `json:"passed_over,omitempty"` // why newer histories were not chosen
 	OwnJournal   bool          `json:"own_journal"`           // this node witnesses with its journal
+
+	// RefreshBlockers lists what would keep payouts stopped after the recovery, as far as this node knows.
+	RefreshBlockers []string `json:"refresh_blockers,omitempty"`
 }
 
 // Participant is a node's part in a Plan.
@@ -257,6 +260,7 @@ func (r *completion) describe(owner ledger.Member) {
 			p.Absent = append(p.Absent, m.Name)
 		}
 	}
+	p.RefreshBlockers = append(p.RefreshBlockers, absenceBlockers(p.Absent)...)
 }
 
 // planHash covers the file too, because that determines the new log's term and index.

@@ -129,6 +129,10 @@ func Complete(ctx context.Context, n *StoppedNode, o Options) (out Outcome, err 
 		}
 		err = errors.Join(err, r.q.Close())
 	}()
+	r.plan.RefreshBlockers = n.refreshBlockers(ctx)
+	for _, text := range r.plan.RefreshBlockers {
+		r.Progress("Warning: the recovery can continue, but the key refresh after it would stall. " + text)
+	}
 	own, err := r.meet(ctx)
 	if err != nil {
 		return out, err

@@ -16,6 +16,10 @@ import (
 // A history file that was made from a journal begins with the same description as one from a Raft log. The rest is
 // what journal.Export wrote, and its certificates prove it to every reader.
 
+func (n *StoppedNode) journalSource() journal.Source {
+	return journal.Source{Location: n.cfg.Journal, Credentials: n.cfg.JournalCredentials, Genesis: n.cfg.Genesis, Member: n.self, Keys: n.Keys}
+}
+
 // exportJournal writes the history in the node's journal. With restore, it also copies the journal's archived records
 // and log into the data directory.
 func (n *StoppedNode) exportJournal(ctx context.Context, w io.Writer, restore bool) (h SeatHistory, err error) {
@@ -35,8 +39,7 @@ func (n *StoppedNode) exportJournal(ctx context.Context, w io.Writer, restore bo
 	if restore {
 		restoreTo = n.dir
 	}
-	source := journal.Source{Location: n.cfg.Journal, Credentials: n.cfg.JournalCredentials, Genesis: n.cfg.Genesis, Member: n.self, Keys: n.Keys}
-	end, err := journal.Export(ctx, source, body, restoreTo)
+	end, err := journal.Export(ctx, n.journalSource(), body, restoreTo)
 	if err != nil {
 		return h, err
 	}

@@ -24,6 +24,7 @@ type Config struct {
 	NewLedger   func() (Ledger, error) // returns one at genesis
 
 	Journal, JournalCredentials string
+	BackupFolder                string
 
 	// Only Complete uses the remaining fields.
 	Listen        string

@@ -93,9 +93,17 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 			witnesses = append(witnesses, p.Name)
 		}
 	}
-	return f.print(cmd, map[string]any{"height": out.Plan.Height, "head": out.Head, "epoch": out.Plan.Epoch, "witnesses": witnesses, "plan": out.Plan},
-		fmt.Sprintf("\nThe recovery is complete, and this node continues from head %.16s.\nStart it with: coffer node start --dir %s\n"+
-			"Payouts resume when all members are online and have refreshed their key shares.", out.Head, f.dir))
+	text := fmt.Sprintf("\nThe recovery is complete, and this node continues from head %.16s.\nStart it with: coffer node start --dir %s\n"+
+		"Payouts resume when all members are online and have refreshed their key shares.\n"+
+		"Until then, `coffer status` names each member that holds up the refresh.", out.Head, f.dir)
+	if len(out.Plan.RefreshBlockers) > 0 {
+		text += "\n" + blockerList(out.Plan)
+	}
+	return f.print(cmd, map[string]any{"height": out.Plan.Height, "head": out.Head, "epoch": out.Plan.Epoch, "witnesses": witnesses, "plan": out.Plan}, text)
+}
+
+func blockerList(plan node.RecoveryPlan) string {
+	return "\nWARNING: payouts will stay stopped after the recovery until this is corrected:\n  - " + strings.Join(plan.RefreshBlockers, "\n  - ")
 }
 
 func (f *recoverFlags) recover(ctx context.Context) (out node.RecoveryOutcome, err error) {
@@ -160,11 +168,11 @@ func showRecoveryPlan(w io.Writer, plan node.RecoveryPlan) error {
 	for _, name := range plan.Removed {
 		fmt.Fprintf(w, "%s is REMOVED from the committee.\n", name)
 	}
-	for _, name := range plan.Absent {
-		fmt.Fprintf(w, "%s does not take part. Payouts wait until it has been restored or replaced.\n", name)
-	}
 	for _, warning := range plan.Warnings {
 		fmt.Fprintf(w, "Warning: %s.\n", warning)
+	}
+	if len(plan.RefreshBlockers) > 0 {
+		fmt.Fprintln(w, blockerList(plan))
 	}
 	fmt.Fprintln(w, "\nBy confirming, you promise never to start this member from an old disk again.")
 	if plan.OwnJournal {
