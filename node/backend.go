@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -9,7 +8,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/coffer-network/coffer/consensus"
@@ -20,6 +18,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/journal"
 	"github.com/coffer-network/coffer/node/internal/keeping"
 	"github.com/coffer-network/coffer/node/internal/observing"
+	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -51,6 +50,7 @@ type backend struct {
 	rules    *rulesPoll
 	backups  *keeping.Backups
 	restored *keeping.Restored
+	board    *signers.Board
 
 	broadcaster *signing.Broadcaster
 }
@@ -124,6 +124,7 @@ func (n *backend) Status() api.NodeStatus {
 	st.Started, st.PriceSources = n.started, n.oracle.Sources()
 	st.SigningDelayedSince = n.sessions.DelayedSince()
 	st.Heard, st.Gone = n.heard(v, st.Now)
+	st.Obstacles = n.board.Obstacles()
 	switch votes := slices.ContainsFunc(n.cons.Servers(), func(s consensus.Server) bool { return s.Member == n.self && s.Votes }); {
 	case s.Leading:
 		st.Role = "leader"
@@ -241,38 +242,32 @@ func planGone(v *ledger.State, now, started time.Time, last map[ledger.MemberID]
 	return gone
 }
 
-// unable says why this node could not go on while another is away; empty: it could.
-func (n *backend) unable() string {
-	if is, why := n.restored.Learner(); is {
-		return why
+// ledgerProblems says why consensus does not let this node approve or sign.
+func ledgerProblems(s consensus.Status) (why []string) {
+	if s.Forked > 0 {
+		why = append(why, fmt.Sprintf("other members have a different history or ledger state than this node, most recently at height %d", s.Forked))
 	}
-	if n.app.journal.Err() != nil {
-		return "its journal prevents it from signing"
+	if s.Ahead > 0 {
+		why = append(why, fmt.Sprintf("this node has not reached the configured checkpoint at height %d and does not approve or sign until it has", s.Ahead))
 	}
-	st := n.Status()
-	return cmp.Or(st.Halted, strings.Join(st.NotReady, ", "))
+	if s.Again {
+		why = append(why, "the log was lost and is being fetched again: this node does not vote in leader elections until it has caught up")
+	}
+	if s.Unproven > 0 {
+		why = append(why, fmt.Sprintf("the snapshot received at height %d is not verified yet: this node does not approve or sign until it is", s.Unproven))
+	}
+	if s.Contradicted > 0 {
+		why = append(why, fmt.Sprintf("an earlier release on this node approved a different history at height %d: "+
+			"this node does not approve or sign until other members certify its current history above that height", s.Contradicted))
+	}
+	return why
 }
 
 // alarms says of consensus what people have to look at.
 func (n *backend) alarms(st *api.NodeStatus, s consensus.Status) {
-	if s.Forked > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("other members have a different history or ledger state than this node, most recently at height %d", s.Forked))
-	}
+	st.NotReady = append(st.NotReady, ledgerProblems(s)...)
 	if s.Certified.Height > 0 {
 		st.Checkpoint, st.Pin = s.Certified.String(), s.Certified.Pin()
-	}
-	if s.Ahead > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("this node has not reached the configured checkpoint at height %d and does not approve or sign until it has", s.Ahead))
-	}
-	if s.Again {
-		st.NotReady = append(st.NotReady, "the log was lost and is being fetched again: this node does not vote in leader elections until it has caught up")
-	}
-	if s.Unproven > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("the snapshot received at height %d is not verified yet: this node does not approve or sign until it is", s.Unproven))
-	}
-	if s.Contradicted > 0 {
-		st.NotReady = append(st.NotReady, fmt.Sprintf("an earlier release on this node approved a different history at height %d: "+
-			"this node does not approve or sign until other members certify its current history above that height", s.Contradicted))
 	}
 	complaints, shunned, proofs := []map[string]any{}, []map[string]any{}, []map[string]any{}
 	for _, x := range s.Complaints {

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api"
+	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,7 +51,7 @@ var (
 	descChanges  = desc("coffer_changes_waiting", "Committee changes that have passed their vote but have not started.", "kind")
 	descChange   = desc("coffer_change_waiting_seconds", "Longest time for which a committee change has been waiting, either past its quarantine or for another vote.")
 	descBlamed   = desc("coffer_member_proofs_total", "Signing protocol violations by a member that f+1 members have verified since it joined.", "peer")
-	descSpare    = desc("coffer_members_spare", "Reachable members in excess of the signing threshold m. Signing stops while this is negative.")
+	descSpare    = desc("coffer_members_spare", "Members that are able to sign in excess of those that a payout needs, on the chain with the fewest. Payouts stop there while this is negative.")
 	descHeard    = desc("coffer_member_last_heard_seconds", "Seconds since this node last received a message from the peer, or since the node started if it has received none.", "peer")
 	descHalted   = desc("coffer_halted", "1 for each active cause that stops payouts. The causes broken and vote stop all payouts, halt and hold stop all or those of one chain, and node means that this node does not sign.", "why")
 	descAsset    = desc("coffer_asset_halted", "1 while payouts of the asset are halted, for example because custody is below liabilities.", "asset")
@@ -96,7 +97,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
 		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
-	}, escrowDescs...) {
+	}, slices.Concat(escrowDescs, signerDescs)...) {
 		ch <- d
 	}
 }
@@ -177,7 +178,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for _, a := range v.Assets {
 		gauge(descDisputed, one(v.Disputed(own[a.ID])), a.ID)
 	}
-	ofLedger(v, st.Gone, gauge)
+	ofSigners(v, signers.Assess(v, st.Gone, st.Obstacles), gauge)
+	c.ofPeers(v, gauge)
+	ofLedger(v, gauge)
 	ofEscrows(v, c.n.app.escrowUndone.Load(), gauge)
 }
 
@@ -197,13 +200,11 @@ func one(yes bool) float64 {
 	return 0
 }
 
-// ofLedger are the gauges that every replica at a height shows alike, but for the members
-// that it misses itself.
-func ofLedger(v *ledger.State, gone []ledger.MemberID, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
+// ofLedger are the gauges that every replica at a height shows alike.
+func ofLedger(v *ledger.State, gauge func(d *prometheus.Desc, v float64, labels ...string)) {
 	seconds := func(since uint64) float64 { return float64(v.Millis-min(since, v.Millis)) / 1000 }
 	gauge(descEpoch, float64(v.Epoch().Number))
 	gauge(descOpening, one(v.Opening != nil))
-	gauge(descSpare, float64(api.Spare(v, gone)))
 	for _, m := range v.Epoch().Members { // an increase from nothing is one only if nothing was there
 		b, _ := v.Blamed.Get(m.ID.String())
 		gauge(descBlamed, float64(b.Count), m.Name)

@@ -114,7 +114,7 @@ func withEveryChain(g *ledger.Genesis) {
 func TestMetricsOfAPayingCluster(t *testing.T) {
 	c, _ := paying(t, withEveryChain)
 	r := prometheus.NewRegistry()
-	r.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { ofLedger(c.s, nil, sendTo(ch)) }))
+	r.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { ofLedger(c.s, sendTo(ch)) }))
 	w := httptest.NewRecorder()
 	promhttp.HandlerFor(r, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	metrics := w.Body.String()
@@ -221,7 +221,7 @@ func TestMetricsOfAHaltedChain(t *testing.T) {
 	c := running(t)
 	c.All(ledger.KindDeepFork, ledger.DeepForkFact{Chain: ledger.Bitcoin})
 	got := map[string]float64{}
-	ofLedger(c.s, nil, func(d *prometheus.Desc, value float64, labels ...string) {
+	ofLedger(c.s, func(d *prometheus.Desc, value float64, labels ...string) {
 		if (d == descHalted || d == descAsset) && value != 0 {
 			got[labels[0]] = value
 		}

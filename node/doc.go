@@ -21,7 +21,8 @@
 //	collections  internal/signing    sends the signed collections of escrows until they are mined
 //	accuser      internal/signing    sends other members evidence of violations of the signing protocol
 //	keeper       internal/keeping    generates, reshares, activates and wipes key shares
-//	backups      internal/keeping    writes a backup when key shares are not yet in one
+//	backups      internal/keeping    writes a backup when key shares or settings are not yet in one
+//	obstacles    internal/signers    tells the other members whether this node can sign
 //	seats        this package        keeps the list of permitted peers in line with the committee
 //
 // [Open] creates the workers, and [Node.Run] runs them. Each worker owns its state and reaches the

@@ -30,6 +30,7 @@ import (
 	"github.com/coffer-network/coffer/node/internal/observing"
 	"github.com/coffer-network/coffer/node/internal/policy"
 	"github.com/coffer-network/coffer/node/internal/recovery"
+	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/signing"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
@@ -119,6 +120,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	n.startedWithShares = len(shares) > 0
 	n.backups = keeping.NewBackups(m, cfg.Dir, func() config.BackupTarget { return config.BackupTarget(n.settings.Config().BackupTo) }, n.key, n.keys)
 	n.self = ledger.MemberID(n.key.Public().(ed25519.PublicKey))
+	n.board = signers.NewBoard(n.self, mishap.Now)
 	if seat := g.Epoch.Seat(n.self); seat >= 0 {
 		n.cfg.Name = g.Epoch.Members[seat].Name
 	} else if err := config.CheckSeatless(cfg, n.self); err != nil {
@@ -252,6 +254,7 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	hear(consensus.GossipHead, "head report", cons.HandleHead)
 	hear(consensus.GossipComplaint, "complaint about the leader", cons.HandleComplaint)
 	hear(consensus.GossipAccount, "report of the leader's signed entries", cons.HandleAccount)
+	hear(signers.GossipKind, "report of its obstacles", func(from ledger.MemberID, body []byte) error { return n.board.Hear(n.View(), from, body) })
 	n.peers.HandleGossip(gossipRules, n.rules.hear)
 	n.peers.HandleGossip(observing.GossipHints, n.observer.HearHints)
 	metrics.WatchConsensus(n.reg, n.cons.Status)
@@ -305,7 +308,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run, n.logGenesisMismatch}
+	work := []func(context.Context){n.keeper.Run, n.backups.Run, n.keeper.Prepare, n.seats.follow, n.seats.meet, n.room.watch, n.rules.run, n.logGenesisMismatch, n.reportObstacles}
 	loops := map[string]func(context.Context, func()){"attest": n.attestor.Run, "sign": n.signer.Run, "broadcast": n.broadcaster.Run, "share": n.sigs.Share, "accuse": n.accuser.Run}
 	loops["collect"] = signing.NewCollections(workerView{&n.member}, n.observer).Run
 	if _, ok := n.liar.(Saboteur); ok {

@@ -152,7 +152,7 @@ func TestLedgerGauges(t *testing.T) {
 	c.Tick(7_000)
 	read := func() map[string]float64 {
 		got := map[string]float64{}
-		ofLedger(c.s, nil, func(d *prometheus.Desc, v float64, labels ...string) {
+		ofLedger(c.s, func(d *prometheus.Desc, v float64, labels ...string) {
 			got[fqName.FindStringSubmatch(d.String())[1]+" "+strings.Join(labels, " ")] = v
 		})
 		return got
@@ -160,7 +160,7 @@ func TestLedgerGauges(t *testing.T) {
 	got := read()
 	for name, want := range map[string]float64{
 		"coffer_outflows_open PLANNED btc": 1, "coffer_outflow_oldest_seconds PLANNED btc": 8, "coffer_epoch ": 1, "coffer_halted hold": 0,
-		"coffer_paused ": 0, "coffer_members_spare ": 1,
+		"coffer_paused ": 0,
 	} {
 		if v, ok := got[name]; !ok || v != want {
 			t.Errorf("%s is %v (%v), want %v", name, v, ok, want)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/coffer-network/coffer/node/internal/worker"
 	"github.com/coffer-network/coffer/node/p2p"
 )
@@ -154,18 +155,9 @@ func (s *stops) try(ctx context.Context, others []ledger.MemberID, need func([]l
 	return until, taken, fmt.Errorf("a restart would stop payouts, which would need %d more members: %s", missing, strings.Join(why, "; "))
 }
 
-// stopNeeds returns how many members payouts need in addition to able. There must be enough to order and approve
-// (Q), to attest, and to sign with at most one quarantined member.
+// stopNeeds returns how many members payouts need in addition to able.
 func stopNeeds(e ledger.Epoch, quarantined func(ledger.MemberID) bool, able []ledger.MemberID) int {
-	signers, young := 0, 0
-	for _, m := range able {
-		if quarantined(m) {
-			young = 1
-		} else {
-			signers++
-		}
-	}
-	return max(0, e.Q()-len(able), e.FactQuorum-len(able), e.M-signers-young)
+	return max(0, -signers.Spare(e, quarantined, able, able))
 }
 
 // Leave is the permission to stop a node until the given time.

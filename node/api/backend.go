@@ -115,6 +115,8 @@ type NodeStatus struct {
 	// misses while ledger time stands still, when no clock can say that they are.
 	Heard map[ledger.MemberID]time.Time
 	Gone  []ledger.MemberID
+	// Obstacles holds what each member has reported about its ability to sign.
+	Obstacles map[ledger.MemberID][]client.Obstacle
 	// Connections holds the value of client.Member.Connection for each member.
 	Connections map[ledger.MemberID]string
 	// NotReady says in words why this node should get no traffic; empty: ready.

@@ -12,6 +12,7 @@ import (
 	"github.com/coffer-network/coffer/ledger/address"
 	"github.com/coffer-network/coffer/ledger/fixed"
 	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/signers"
 	"github.com/danielgtaylor/huma/v2"
 )
 
@@ -35,7 +36,7 @@ func (s *server) clusterInfo(_ context.Context, v view, _ *ReadInput) (*client.C
 	return &client.Cluster{
 		Cluster: v.ClusterName(), Genesis: v.State.Cluster.String(), Name: v.Genesis.Name, Brand: v.Genesis.Brand,
 		Version: v.Version, Keys: v.keys(), Epoch: e.Number, N: e.N(), M: e.M, F: e.F, Q: e.Q(), FactQuorum: e.FactQuorum,
-		Members: v.members(st), Chains: v.chains(nil), Wallets: append([]string{}, v.Wallets...), Schemes: v.schemes(), LedgerTime: v.now(), LogIndex: v.Height, Head: v.Head.String(),
+		Members: v.members(st), Chains: v.chains(st, nil), Wallets: append([]string{}, v.Wallets...), Schemes: v.schemes(), LedgerTime: v.now(), LogIndex: v.Height, Head: v.Head.String(),
 		CatchingUp: v.Catching, Lag: v.lag(st), Halted: v.stopped(), Paused: v.paused(), BorrowOff: v.BorrowOff,
 		ExpireAfter: atOrNil(v.VoidUntil(false)), ExpireAfterSeveral: atOrNil(v.VoidUntil(true)), Escrows: v.offeredEscrows(),
 		SigningDelayedSince: st.SigningDelayedSince, MaxExpirySeconds: v.Params.ExpirySeconds, MaxMultisigExpirySeconds: multisigExpirySeconds,
@@ -73,12 +74,12 @@ func (v view) schemes() []string {
 }
 
 func (v view) members(st NodeStatus) []client.Member {
-	out := []client.Member{}
+	out, able := []client.Member{}, v.signers(st)
 	for _, m := range v.Epoch().Members {
 		seat, _ := v.Seats.Get(m.ID.String())
 		c := client.Member{
 			ID: m.ID.String(), Name: m.Name, Operator: m.Operator, LastHeard: atOrNil(seat.Heard),
-			Present: v.present(seat) && !slices.Contains(st.Gone, m.ID), Heights: []client.Height{}, Connection: st.Connections[m.ID],
+			Present: signers.Present(v.State, st.Gone, m.ID), Heights: []client.Height{}, Connection: st.Connections[m.ID], Obstacles: able.Of(m.ID),
 		}
 		if heard := st.Heard[m.ID].UTC(); heard.After(at(seat.Heard)) {
 			c.LastHeard = &heard
@@ -95,11 +96,6 @@ func (v view) members(st NodeStatus) []client.Member {
 		out = append(out, c)
 	}
 	return out
-}
-
-// present: its clock is recent enough to be asked to sign first (spec: signing §3).
-func (v view) present(seat ledger.Seat) bool {
-	return seat.Millis != 0 && seat.Millis+v.Params.PresenceMillis >= v.Millis
 }
 
 func (s *server) memberList(_ context.Context, v view, _ *ReadInput) (*client.Members, error) {
@@ -126,8 +122,8 @@ func (v view) reportsTaproot(c ledger.ChainParam) bool {
 	})
 }
 
-func (v view) chains(local []ChainStatus) []client.Chain {
-	out := []client.Chain{}
+func (v view) chains(st NodeStatus, local []ChainStatus) []client.Chain {
+	out, able := []client.Chain{}, v.signers(st)
 	for _, c := range v.Chains {
 		tip, _ := v.Tips.Get(c.Name)
 		x := client.Chain{
@@ -136,6 +132,9 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 		}
 		if r, ok := v.Rates.Get(c.Name); ok && r.Millis != 0 {
 			x.Rate, x.Tip, x.RateAge = r.Rate, r.Tip, new(v.age(r.Millis))
+		}
+		if v.Epoch().Number > 0 {
+			x.SpareSigners = new(able.SpareOn(c.Name))
 		}
 		x.FloatTargets = floatTargets(c, x.Vaults)
 		for _, a := range x.Vaults {
@@ -168,7 +167,8 @@ func (v view) chains(local []ChainStatus) []client.Chain {
 }
 
 func (s *server) chainList(_ context.Context, v view, _ *ReadInput) (*client.Chains, error) {
-	return &client.Chains{Chains: v.chains(s.b.Status().Chains)}, nil
+	st := s.b.Status()
+	return &client.Chains{Chains: v.chains(st, st.Chains)}, nil
 }
 
 func (s *server) sessionList(context.Context, view, *ReadInput) (*client.Sessions, error) {
@@ -202,19 +202,6 @@ func (s *server) status(_ context.Context, v view, _ *ReadInput) (*client.Status
 	return new(s.statusOf(v)), nil
 }
 
-// Spare is how many members are heard from beyond the m that signing needs;
-// negative: signing waits for so many. gone are those that the ledger cannot know of
-// (NodeStatus).
-func Spare(s *ledger.State, gone []ledger.MemberID) int {
-	v, n := view{s}, -s.Epoch().M
-	for _, m := range s.Epoch().Members {
-		if seat, _ := s.Seats.Get(m.ID.String()); v.present(seat) && !slices.Contains(gone, m.ID) {
-			n++
-		}
-	}
-	return n
-}
-
 // drillEvery is how often a drill is due, ms (spec: committee §11).
 const drillEvery = 30 * 86_400_000
 
@@ -225,9 +212,9 @@ func (s *server) statusOf(v view) client.Status {
 		Applied: v.Height, Lag: v.lag(st), Ready: len(st.NotReady) == 0, NotReady: st.NotReady,
 		Cluster: v.ClusterName(), Checkpoint: st.Checkpoint, Epoch: e.Number, N: e.N(), M: e.M, F: e.F,
 		LedgerTime: v.now(), Now: st.Now.UTC(), CatchingUp: v.Catching, Halted: v.stopped(), Paused: v.paused(),
-		Members: v.members(st), Chains: v.chains(st.Chains), Prices: map[string]*client.Price{}, Open: map[string]uint64{},
+		Members: v.members(st), Chains: v.chains(st, st.Chains), Prices: map[string]*client.Price{}, Open: map[string]uint64{},
 		OpenSince: map[string]time.Time{}, Caps: v.capsLeft(), Custody: v.custody(), BorrowOff: v.BorrowOff,
-		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(st),
+		Seats: v.seating(), Changes: v.pendingChanges(), Next: v.nextEpoch(st), Dropped: v.droppedEpoch(), Rules: v.rules(st), Needs: v.needs(st),
 		Rotation: v.rotation(), Escrows: v.offeredEscrows(), Local: st.LocalStatus,
 	}
 	out.Local.Sessions, out.Local.Started, out.Local.Keys = len(s.b.Sessions()), st.Started.UTC(), list(st.Keys)
@@ -238,7 +225,7 @@ func (s *server) statusOf(v view) client.Status {
 			out.Drilled = atOrNil(since)
 		}
 	}
-	out.MaySpare = Spare(v.State, st.Gone)
+	out.MaySpare = v.signers(st).Spare()
 	for _, a := range v.Assets {
 		out.Prices[a.ID] = v.price(a.ID)
 	}

@@ -44,7 +44,7 @@ func (v view) pendingChanges() []client.PendingChange {
 	return out
 }
 
-func (v view) nextEpoch() *client.NextEpoch {
+func (v view) nextEpoch(st NodeStatus) *client.NextEpoch {
 	n := v.Next
 	if n == nil {
 		return nil
@@ -70,6 +70,9 @@ func (v view) nextEpoch() *client.NextEpoch {
 		out.Why = fmt.Sprintf("%d of the %d members of epoch %d must certify height %d", e.Q(), e.N(), e.Number, v.Opening.Height)
 	case len(missing) > 0:
 		out.Why = fmt.Sprintf("%d of %d members have not reported that they are ready", len(missing), n.Epoch.N())
+		if who := v.resharingBlockers(st); who != "" {
+			out.Why += ", and the epoch waits for " + who
+		}
 	default:
 		out.Why = "nothing: the epoch is about to be opened"
 	}

@@ -304,9 +304,11 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 	if v.Opening != nil {
 		wait(client.Waiting{What: "flip certificate"})
 	}
-	if st := s.b.Status(); st.Leader == "" {
+	st := s.b.Status()
+	if st.Leader == "" {
 		wait(client.Waiting{What: "no leader"})
 	}
+	unable, stopped := v.signerWaits(st, asset.Chain)
 	b, bound := v.Batches.Get(o.Batch)
 	switch {
 	case o.State == ledger.Queued || !bound || len(b.Attempts) == 0:
@@ -315,12 +317,17 @@ func (s *server) waits(_ context.Context, v view, in *outflowInput) (*client.Why
 		if o.Account != "" && !v.keptForCap(out.WaitingFor) && !v.InDoubt(o) {
 			out.Next = &client.Next{What: "a refund if no transaction has been planned", At: at(v.RefundDue(o))}
 		}
+		if stopped {
+			out.WaitingFor = append(out.WaitingFor, unable...)
+		}
 	case o.State == ledger.Mined && b.Spent != nil:
 		c, _ := v.Chain(b.Chain)
 		have := v.confirmations(b.Chain, b.Spent.Height)
 		wait(client.Waiting{What: "confirmations", Have: strconv.FormatUint(have, 10), Need: strconv.FormatUint(max(c.Final, 1), 10)})
 	default:
-		s.whyPlanned(v, b, out, wait)
+		if signed := s.whyPlanned(v, b, out, wait); !signed {
+			out.WaitingFor = append(out.WaitingFor, unable...)
+		}
 	}
 	return out, nil
 }
@@ -403,7 +410,8 @@ func (v view) planWaiting(o ledger.Outflow) client.Waiting {
 	return client.Waiting{What: "coins", Have: v.coins(w.Asset, w.Have) + " available, with the rest in pending transactions", Need: v.coins(w.Asset, w.Need) + ", of which a part must be final"}
 }
 
-func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(client.Waiting)) {
+// whyPlanned adds the waits of a planned batch, and reports whether this node holds a signature for it.
+func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(client.Waiting)) (signed bool) {
 	a := b.Attempts[len(b.Attempts)-1]
 	out.Attempt, out.PassedOver = &a.K, v.names(v.State.PassedOver(a))
 	out.Next = &client.Next{What: fmt.Sprintf("attempt %d with a different group of signers", a.K+1), At: at(a.Deadline)}
@@ -426,27 +434,22 @@ func (s *server) whyPlanned(v view, b ledger.Batch, out *client.Why, wait func(c
 		if len(x.Waiting) == 0 {
 			wait(client.Waiting{What: "session", Have: "in progress among " + strings.Join(x.Parties, ", "), Since: &since})
 		}
-		return
+		return false
 	}
 	for _, x := range s.b.Signed(b.ID) {
 		if x.Signature != "" {
 			c, _ := v.Chain(b.Chain)
 			out.Next = nil
 			wait(client.Waiting{What: "confirmations", Have: "0", Need: strconv.FormatUint(max(c.Final, 1), 10)})
-			return
+			return true
 		}
 	}
 	e := v.Epoch()
 	if _, _, certified := s.b.Certificate(a.Height); !certified {
 		wait(client.Waiting{What: "certificate", Have: fmt.Sprintf("no certificate covers log index %d yet", a.Height), Need: fmt.Sprintf("approvals from %d of %d members", e.Q(), e.N())})
 	}
-	gone := s.b.Status().Gone
-	for _, m := range a.Roster {
-		if seat, _ := v.Seats.Get(m.String()); !v.present(seat) || slices.Contains(gone, m) {
-			wait(client.Waiting{Peer: v.name(m), What: "clock of a signer", Since: atOrNil(seat.Heard)})
-		}
-	}
 	wait(client.Waiting{What: "signature", Have: "this node is not in a signing session for this transfer", Need: fmt.Sprintf("%d of %d members", a.M, len(a.Roster))})
+	return false
 }
 
 // Names of waits, which are part of the API.

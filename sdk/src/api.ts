@@ -1720,6 +1720,11 @@ export interface components {
              * @description The ledger time at which the height was attested.
              */
             reached?: string;
+            /**
+             * Format: int64
+             * @description The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys, and from nodes of earlier releases.
+             */
+            spareSigners?: number;
             /** @description True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there. */
             stalled?: boolean;
             /** @description True if accounts and vaults also have Taproot (P2TR) addresses. Litecoin reports it only if Bitcoin has them too, so rely on the field taproot of an address there. */
@@ -3642,6 +3647,8 @@ export interface components {
             lastHeard?: string;
             /** @description The display name. */
             name: string;
+            /** @description What keeps the member from signing. Absent if nothing does. A member that runs a release before 0.6.0 can only be found offline. */
+            obstacles?: components["schemas"]["Obstacle"][];
             /** @description The node's operator. */
             operator: string;
             /** @description True if the member has attested the time recently. Such members are selected first for signing. */
@@ -3774,6 +3781,14 @@ export interface components {
              * @description The number of the try, starting at 1.
              */
             try: number;
+        };
+        Obstacle: {
+            /** @description One of offline, ledger, clock, custody, shares, journal, chain, limit and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish. */
+            cause: string;
+            /** @description The chain whose payouts are affected. Absent if all are. */
+            chain?: string;
+            /** @description A description for people. The member's own node gives more detail than the others. */
+            text: string;
         };
         Offer: {
             /** @description The ID of the borrower's account. */
@@ -5683,7 +5698,7 @@ export interface components {
             m: number;
             /**
              * Format: int64
-             * @description The number of online members beyond the m needed to sign. If it is negative, signing has stopped.
+             * @description The number of members that are able to sign, beyond those that a payout needs, on the chain with the fewest. If it is negative, signing has stopped there, and the members' obstacles say why.
              */
             maySpare: number;
             /** @description The member's ID, which is its public key in hex. */

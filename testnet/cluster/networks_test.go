@@ -36,6 +36,7 @@ func TestNetworks(t *testing.T) {
 		{"litecoin-loan", litecoinLoan},
 		{"litecoin-vote", litecoinByVote},
 		{"journal", journalOutages},
+		{"signers", membersThatCannotSign},
 		{"tutorial", tutorial},
 		{"rehearsal", rehearsal},
 		{"manual", manualLeadsToTheFirstLoan},

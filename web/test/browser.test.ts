@@ -362,6 +362,24 @@ test('the banner and the Committee page say when failing sessions delay payouts'
   await done()
 })
 
+test('the banner and the Committee page name the members that cannot sign', async () => {
+  const { page, done } = await visit('#/committee')
+  await page.route(/\/v1\/(status|cluster)\b/, async route => {
+    const response = await route.fetch()
+    const body = await response.json()
+    for (const chain of body.chains) if (chain.name === 'eth') chain.spareSigners = -1
+    for (const m of body.members.slice(0, 2)) m.obstacles = [{ cause: 'chain', chain: 'eth', text: 'it has no current view of the chain' }]
+    await route.fulfill({ response, json: { ...body, maySpare: -1 } })
+  })
+  await heading(page, /Payouts on Ethereum are waiting for more signers\.$/)
+  await page.getByText(/^Payouts on Ethereum are delayed because too few nodes can sign/).waitFor()
+  assert.equal(await page.getByText(/^node-\d cannot sign on Ethereum: it has no current view/).count(), 2)
+  await picture(page, 'cannot-sign')
+  await page.unrouteAll({ behavior: 'ignoreErrors' })
+  await heading(page, /Payouts are running/)
+  await done()
+})
+
 /** The first node that is asked lies, and the others do not. */
 async function liar(page: Page, path: string, lie: (route: Route) => Promise<void>) {
   let one = ''

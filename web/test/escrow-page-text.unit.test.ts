@@ -53,6 +53,11 @@ test('the other banners and the header repeat no text of a node', () => {
   const banner = standstill({ keys: [{}], paused: { by: stranger, until: '2026-01-01T00:00:00Z' } } as Schemas['Cluster'])
   assert.match(banner?.text ?? '', /^Payouts are paused until \d\d:\d\d\. You can still repay\.$/)
   listing.assets = [btc, usdt] as Asset[]
+  const unsigned = (...spare: number[]) =>
+    standstill({ keys: [{}], chains: [stranger, 'eth', 'btc'].map((name, i) => ({ name, spareSigners: spare[i] })) } as Schemas['Cluster'])
+  assert.match(unsigned(-1, -1, 0)?.text ?? '', /^Payouts on Ethereum are delayed because too few nodes can sign/)
+  assert.match(unsigned(-1, -1, -2)?.text ?? '', /^Payouts are delayed because too few nodes can sign/)
+  assert.equal(unsigned(0, 1), undefined)
   assert.deepEqual(stalled([stranger, 'eth'].map(name => ({ name, stalled: true })) as Schemas['Chain'][]), ['eth'])
   assert.deepEqual(
     [stranger, 'node-1'].map(name => nodeName('http://127.0.0.1:7001', name)),

@@ -21,6 +21,15 @@ type Member struct {
 	Blamed    *Blamed    `json:"blamed,omitempty" doc:"Misbehavior in signing that has been proven against the member since it joined."`
 
 	Connection string `json:"connection,omitempty" enum:"connected,preparing-keys,unreachable,different-genesis" doc:"The state of the responding node's connection to the member. A connected member is preparing-keys until the cluster has its first keys. The value different-genesis rests on the member's own claim. Nodes of earlier releases omit this field."`
+
+	Obstacles []Obstacle `json:"obstacles,omitempty" doc:"What keeps the member from signing. Absent if nothing does. A member that runs a release before 0.6.0 can only be found offline."`
+}
+
+// Obstacle is a reason why a member cannot sign.
+type Obstacle struct {
+	Cause string `json:"cause" doc:"One of offline, ledger, clock, custody, shares, journal, chain, limit and backup. Later releases may add causes. With the cause backup, the member signs payouts, but no key refresh or committee change can finish."`
+	Chain string `json:"chain,omitempty" doc:"The chain whose payouts are affected. Absent if all are."`
+	Text  string `json:"text" doc:"A description for people. The member's own node gives more detail than the others."`
 }
 
 // These are the values of Member.Connection.
@@ -81,6 +90,7 @@ type Chain struct {
 	Kind         string `json:"kind,omitempty" doc:"The kind of a further EVM network: evm, op or nitro. Absent for Bitcoin, Litecoin, Ethereum, Solana and the Internet Computer. Accounts have the same addresses on all EVM networks."`
 	Stalled      bool   `json:"stalled,omitempty" doc:"True while a further EVM network has an outage: its finalized height has stood still for so long that no transaction is planned there."`
 	TokenReturns bool   `json:"tokenReturns,omitempty" doc:"True if unlisted tokens can be returned on this network."`
+	SpareSigners *int   `json:"spareSigners,omitempty" doc:"The number of members that are able to sign on this chain, beyond those that a payout needs. If it is negative, payouts there wait. Absent until the cluster has keys, and from nodes of earlier releases."`
 }
 
 // LocalChain is the responding node's view of a chain.
@@ -173,7 +183,7 @@ type Status struct {
 	N          int                  `json:"n"`
 	M          int                  `json:"m"`
 	F          int                  `json:"f"`
-	MaySpare   int                  `json:"maySpare" doc:"The number of online members beyond the m needed to sign. If it is negative, signing has stopped."`
+	MaySpare   int                  `json:"maySpare" doc:"The number of members that are able to sign, beyond those that a payout needs, on the chain with the fewest. If it is negative, signing has stopped there, and the members' obstacles say why."`
 	LedgerTime time.Time            `json:"ledgerTime"`
 	Now        time.Time            `json:"now" doc:"The time on this node's clock. Ledger time stops while too few members are online."`
 	CatchingUp bool                 `json:"catchingUp"`

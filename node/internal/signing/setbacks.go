@@ -1,23 +1,29 @@
 package signing
 
 import (
+	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/coffer-network/coffer/internal/signrules"
 	"github.com/coffer-network/coffer/ledger"
+	"github.com/coffer-network/coffer/node/api/client"
+	"github.com/coffer-network/coffer/node/internal/signers"
 )
 
 // delayedAfter is how long a payout with a failed session may stay unsigned before the node reports a delay.
 // Replacing a crashed signer takes a few seconds.
 const delayedAfter = 30 * time.Second
 
-// setbacks remembers the failed sessions of each batch across its attempts. Its zero value is ready to use, and it is
+// setbacks remembers the failed checks and sessions of each batch across its attempts. Its zero value is ready to use, and it is
 // safe for concurrent use.
 type setbacks struct {
 	mu           sync.Mutex
 	batches      map[uint64]setback
+	refused      map[uint64]client.Obstacle // by batch: why its last checks failed
 	delayedSince time.Time
 }
 
@@ -58,6 +64,7 @@ func (s *setbacks) update(v *ledger.State, unsignedPayouts map[uint64]bool, now 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.batches, func(id uint64, _ setback) bool { return v.BatchDone(id) })
+	maps.DeleteFunc(s.refused, func(id uint64, _ client.Obstacle) bool { return !unsignedPayouts[id] })
 	s.delayedSince = time.Time{}
 	for id, b := range s.batches {
 		switch {
@@ -79,4 +86,33 @@ func (w *Sessions) DelayedSince() *time.Time {
 		return nil
 	}
 	return new(w.setbacks.delayedSince.UTC())
+}
+
+// checked records the result of this node's checks of a batch. A failed solvency check is left out, because it is no
+// fault of this member.
+func (s *setbacks) checked(b ledger.Batch, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refused == nil {
+		s.refused = map[uint64]client.Obstacle{}
+	}
+	r, failed := errors.AsType[*refusal](err)
+	switch {
+	case errors.Is(err, errPolicy):
+		s.refused[b.ID] = client.Obstacle{Cause: signers.Limit, Chain: b.Chain, Text: fmt.Sprintf("batch %d: %v", b.ID, err)}
+	case failed && r.check != checkSolvency && r.check != checkTimely: // The error may name an endpoint, so it stays in the log.
+		s.refused[b.ID] = client.Obstacle{Cause: signers.Chain, Chain: b.Chain, Text: fmt.Sprintf("batch %d fails the %s check", b.ID, r.check)}
+	case err == nil:
+		delete(s.refused, b.ID)
+	}
+}
+
+// Refused returns why this node refuses payouts that nobody has signed yet, oldest first.
+func (w *Sessions) Refused() (all []client.Obstacle) {
+	w.setbacks.mu.Lock()
+	defer w.setbacks.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(w.setbacks.refused)) {
+		all = append(all, w.setbacks.refused[id])
+	}
+	return all
 }

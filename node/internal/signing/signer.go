@@ -227,6 +227,7 @@ func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 		return
 	}
 	log.Warn("this node did not sign the attempt", slog.Any("err", err))
+	w.Sessions.setbacks.checked(j.Batch, err)
 	var refused *refusal
 	if errors.As(err, &refused) {
 		w.Metrics().SigningRefused(refused.check)
@@ -239,7 +240,10 @@ func (w *Signer) runJob(ctx context.Context, j plan.Job) {
 	}
 }
 
-var errGiveUp = errors.New("attempt abandoned")
+var (
+	errGiveUp = errors.New("attempt abandoned")
+	errPolicy = errors.New("refusing to sign") // because of an outflow cap, a limit or screening
+)
 
 // refusal is the error of an attempt that failed one of this member's checks (spec: committee §5). Checks lists
 // their names.
@@ -280,7 +284,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 			return &refusal{checkSolvency, fmt.Errorf("refusing to sign: solvency check failed: %s", why)}
 		}
 		if why := w.Approver.refuses(ctx, v, j); why != "" {
-			return fmt.Errorf("refusing to sign: %s", why)
+			return fmt.Errorf("%w: %s", errPolicy, why)
 		}
 	}
 	inputs, spends, err := w.inputs(v, j)
@@ -315,6 +319,7 @@ func (w *Signer) signAttempt(ctx context.Context, j plan.Job, log *slog.Logger) 
 			return err
 		}
 	}
+	w.Sessions.setbacks.checked(j.Batch, nil)
 	// The sessions of an attempt run one after the other, because they compete for the same cores, and a failed
 	// turn shows which member is missing for all of them.
 	for _, t := range tasksOf(inputs, j.Attempt.M) {

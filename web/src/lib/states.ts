@@ -45,6 +45,8 @@ const waits: Record<string, (w: Waiting) => string> = {
   'session message': w => `Waiting for ${w.peer}`,
   certificate: () => 'Waiting for the members’ approvals',
   'clock of a signer': w => `${w.peer} is offline`,
+  signers: () => 'Too few members can sign at the moment',
+  signer: w => `${w.peer} cannot sign: ${w.have}`,
   signature: () => 'Waiting for signing to start',
   'outflow cap': w => `Delayed by the outflow cap: ${w.have} (${localTimes(w.need)})`,
 }

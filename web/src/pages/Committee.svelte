@@ -5,9 +5,10 @@ import { untrack } from 'svelte'
 import { alone, live, net } from '../lib/cluster.svelte.ts'
 import { bps, coins, span, thousands, when } from '../lib/format.ts'
 import { internalPurpose, outflowName } from '../lib/outflow-kind.ts'
+import { unsignedOn } from '../lib/standstill.ts'
 import { waiting } from '../lib/states.ts'
 import type { Schemas } from '../lib/types.ts'
-import { chainName, count, plain, which } from '../lib/words.ts'
+import { chainName, count, fromNode, plain, which } from '../lib/words.ts'
 import Copy from '../parts/Copy.svelte'
 import Floats from '../parts/Floats.svelte'
 import Fresh from '../parts/Fresh.svelte'
@@ -111,7 +112,7 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
       All <b>{best.n} nodes</b> are online.
     {/if}
     {#if spare < 0}
-      <b class="wrap">Payouts are waiting for more signers.</b>
+      <b class="wrap">Payouts{unsignedOn(best.chains) ?? ''} are waiting for more signers.</b>
     {:else if best.halted || best.paused}
       <b>Payouts are {best.halted ? 'halted' : 'paused'}.</b>
     {:else if halted.length > 0}
@@ -128,6 +129,13 @@ const what = (b: Schemas['Ballot']) => b.effects.join('; ') || `Proposal of type
   {#if best.halted || best.paused}
     <p class="risk" role="alert">{best.halted ? `Payouts are halted: ${best.halted}` : `${best.paused?.by} has paused payouts.`}</p>
   {/if}
+  {#each rows.filter(r => r.up) as r (r.m.id)}
+    {#each (r.m.obstacles ?? []).filter(o => o.cause !== 'offline' && o.cause !== 'backup') as o}
+      <p class="notice" role="status">
+        {fromNode(`${r.m.name} cannot sign${o.chain ? ` on ${chainName(o.chain)}` : ''}: ${o.text}.`, String)}
+      </p>
+    {/each}
+  {/each}
   {#each halted.filter(x => !short.includes(x)) as x (x.asset)}
     <p class="risk" role="alert">Payouts of {x.asset} are halted: {x.halted}</p>
   {/each}

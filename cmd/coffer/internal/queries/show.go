@@ -264,15 +264,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 	p.Row("cluster", st.Cluster)
 	p.Row("checkpoint", cli.OrDash(cmp.Or(st.Pin, st.Checkpoint)))
 	p.Row("committee", fmt.Sprintf("epoch %d: %d of %d must sign, %d may be offline, %d may be Byzantine", st.Epoch, st.M, st.N, st.N-st.M, st.F))
-	switch {
-	case st.Epoch == 0 && len(st.Needs) > 0: // There are no keys to sign with yet.
-	case st.MaySpare > 0:
-		p.Row("spare signers", fmt.Sprint(st.MaySpare))
-	case st.MaySpare == 0:
-		p.Row("spare signers", "none: payouts will stall if another member goes offline")
-	default:
-		p.Row("payouts stalled", "signing needs "+cli.Counting(-st.MaySpare, "more online member"))
-	}
+	signerRows(p, st)
 	if since := st.Local.SigningDelayedSince; since != nil {
 		p.Row("payouts delayed", "signing sessions began to fail "+cli.Ago(since, now)+" and are being retried; this node's log gives the reasons")
 	}
@@ -288,6 +280,7 @@ func statusRows(p *cli.Printer, st *client.Status, assets map[string]client.Asse
 			}
 		}
 		p.Row("member "+m.Name, state+", last seen "+cli.Ago(m.LastHeard, now))
+		obstacleRows(p, m)
 		if b := m.Blamed; b != nil {
 			text := fmt.Sprintf("%s of the signing protocol, most recently %s (check %s, round %d, batch %d, evidence %.8s)",
 				cli.Counting(b.Proofs, "proven violation"), cli.Ago(&b.At, now), b.Check, b.Round, b.Batch, b.Evidence)
@@ -411,24 +404,6 @@ var (
 )
 
 // memberState combines a member's attestations with the responding node's connection to it.
-func memberState(m client.Member) string {
-	state := "OFFLINE"
-	if m.Present {
-		state = "active"
-	}
-	switch {
-	case m.Connection == client.ConnectionDifferentGenesis:
-		return "DIFFERENT GENESIS than this node"
-	case m.Connection == client.ConnectionPreparingKeys:
-		return "preparing keys"
-	case m.Connection == client.ConnectionUnreachable:
-		return state + ", unreachable from this node"
-	case m.Connection == client.ConnectionConnected && !m.Present:
-		return "connected, awaiting its attestation"
-	}
-	return state
-}
-
 // committeeRows prints the progress of a committee change and the members that it waits for.
 func committeeRows(p *cli.Printer, st *client.Status) {
 	for _, x := range st.Seats {

@@ -190,7 +190,8 @@ var Waits = Labels{
 	"prior outflow": "an earlier transfer", "no leader": "the election of a leader", "catching up": "the ledger's clock to catch up",
 	"halt": "the end of a halt", "pause": "the end of a pause", "refusal": "a member that refuses to sign",
 	"pool float": "the Bitcoin float", "session": "a signing session", "claim": "your claim", "network outage": "the end of an outage",
-	"final deposit": "a deposit or repayment to become final",
+	"final deposit": "a deposit or repayment to become final", "signers": "enough signers", "signer": "a member that cannot sign",
+	"clock of a signer": "a member that is offline",
 }
 
 // EventLabel names a ledger event, or the kind of a history row or an activity. Most names need
