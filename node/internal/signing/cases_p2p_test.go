@@ -25,7 +25,7 @@ import (
 // overwire is a member's transport, with a change to what it sends.
 type overwire struct {
 	Transport
-	x    *signers
+	x    *signerGroup
 	from tss.PartyID
 }
 
@@ -38,10 +38,10 @@ func (o overwire) Send(ctx context.Context, to tss.PartyID, frame []byte) error 
 
 // connected are signers that reach one another over libp2p alone, with the
 // handlers that Open gives them.
-func connected(t *testing.T) *signers {
+func connected(t *testing.T) *signerGroup {
 	t.Helper()
 	var peers []p2p.Peer
-	x := signersOver(t, func(x *signers, n *party) tss.Transport {
+	x := signersOver(t, func(x *signerGroup, n *party) tss.Transport {
 		n.peers = workertest.Host(t, n.key)
 		peers = append(peers, p2p.Peer{ID: n.peers.ID(), Addr: n.peers.Addr(), Role: p2p.Member})
 		return overwire{Transport{n.peers}, x, tss.PartyID(n.Self())}
@@ -69,7 +69,7 @@ func (a *Accuser) heldCases() int {
 
 // betrayal has the first of the roster send one party of its session a bad message.
 // It returns both, what the session was, and the bad frame.
-func (x *signers) betrayal() (traitor, victim *party, r tss.Request, bad []byte, err error) {
+func (x *signerGroup) betrayal() (traitor, victim *party, r tss.Request, bad []byte, err error) {
 	x.t.Helper()
 	parties := x.b.Newest().Committee(0)
 	traitor = x.node(x.b.Newest().Roster[0])

@@ -23,9 +23,9 @@ import (
 	"github.com/coffer-network/coffer/tss/tsstest"
 )
 
-// signers are four members that hold KeyShares and sign over a loopback, and one
+// signerGroup is four members that hold KeyShares and sign over a loopback, and one
 // ledger that all of them see.
-type signers struct {
+type signerGroup struct {
 	t     *testing.T
 	c     *plantest.Cluster
 	b     ledger.Batch
@@ -44,20 +44,20 @@ type party struct {
 	accuser *Accuser
 }
 
-func newSigners(t *testing.T) *signers {
+func newSigners(t *testing.T) *signerGroup {
 	t.Helper()
-	return signersOver(t, func(x *signers, n *party) tss.Transport { return x.net.Node(tss.PartyID(n.Self())) })
+	return signersOver(t, func(x *signerGroup, n *party) tss.Transport { return x.net.Node(tss.PartyID(n.Self())) })
 }
 
 // signersOver another transport than the loopback.
-func signersOver(t *testing.T, transportOf func(*signers, *party) tss.Transport) *signers {
+func signersOver(t *testing.T, transportOf func(*signerGroup, *party) tss.Transport) *signerGroup {
 	t.Helper()
 	c, b := plantest.Paying(t)
 	return signersOf(t, c, b, transportOf)
 }
 
 // signersOf a batch that is planned.
-func signersOf(t *testing.T, c *plantest.Cluster, b ledger.Batch, transportOf func(*signers, *party) tss.Transport) *signers {
+func signersOf(t *testing.T, c *plantest.Cluster, b ledger.Batch, transportOf func(*signerGroup, *party) tss.Transport) *signerGroup {
 	t.Helper()
 	k, _ := c.State.Keys.Get(ledger.KeyECDSA1)
 	var parties []tss.PartyID
@@ -70,7 +70,7 @@ func signersOf(t *testing.T, c *plantest.Cluster, b ledger.Batch, transportOf fu
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &signers{t: t, c: c, b: b, net: tss.NewLoopback()}
+	x := &signerGroup{t: t, c: c, b: b, net: tss.NewLoopback()}
 	for i, key := range c.Keys {
 		n := &party{Member: workertest.New(c, i), key: key, keys: workertest.Keystore(c, i)}
 		n.signer = NewSigner(n, Needs{})
@@ -94,13 +94,13 @@ func signersOf(t *testing.T, c *plantest.Cluster, b ledger.Batch, transportOf fu
 	return x
 }
 
-func (x *signers) node(m ledger.MemberID) *party {
+func (x *signerGroup) node(m ledger.MemberID) *party {
 	return x.nodes[slices.IndexFunc(x.nodes, func(n *party) bool { return n.Self() == m })]
 }
 
 // session runs one turn among its committee until one of them is through or
 // fails; it returns that one's error.
-func (x *signers) session(turn uint64) (witness *party, r tss.Request, err error) {
+func (x *signerGroup) session(turn uint64) (witness *party, r tss.Request, err error) {
 	x.t.Helper()
 	j := plan.Job{Batch: x.b, Attempt: x.b.Newest()}
 	committee := j.Attempt.Committee(turn)
@@ -138,14 +138,14 @@ func (x *signers) session(turn uint64) (witness *party, r tss.Request, err error
 }
 
 // publish lets every node see the ledger as it is.
-func (x *signers) publish() {
+func (x *signerGroup) publish() {
 	for _, n := range x.nodes {
 		n.Show(x.c.State.Frozen())
 	}
 }
 
 // speak is what a node wants to say of others.
-func (x *signers) speak(n *party) (out []ledger.Blame) {
+func (x *signerGroup) speak(n *party) (out []ledger.Blame) {
 	v := n.View()
 	for _, s := range plan.Attestations(v, plan.World{Self: n.Self(), Blames: n.accuser.Proven()}) {
 		if s.Kind == ledger.KindBlame {
@@ -173,7 +173,7 @@ type wire struct {
 }
 
 // resigned is a frame with another payload, signed by key.
-func (x *signers) resigned(key ed25519.PrivateKey, frame []byte, change func(*wire)) []byte {
+func (x *signerGroup) resigned(key ed25519.PrivateKey, frame []byte, change func(*wire)) []byte {
 	var w wire
 	if err := ledger.Unmarshal(frame[1:len(frame)-ed25519.SignatureSize], &w); err != nil {
 		x.t.Error(err)

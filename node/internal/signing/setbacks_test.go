@@ -2,6 +2,8 @@ package signing
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +15,7 @@ import (
 	"github.com/coffer-network/coffer/ledger"
 	"github.com/coffer-network/coffer/node/internal/worker/workertest"
 	"github.com/coffer-network/coffer/node/plan"
+	"github.com/coffer-network/coffer/node/plan/plantest"
 	"github.com/coffer-network/coffer/tss"
 )
 
@@ -96,4 +99,30 @@ func TestSuspicionSurvivesTheBumpOfSeveralInputs(t *testing.T) {
 	if slices.Contains(chosen, slow) {
 		t.Error("the first turn after the bump includes the member that stalled both inputs")
 	}
+}
+
+func TestRefusalIsAnObstacleUntilItIsLiftedOrThePayoutIsSigned(t *testing.T) {
+	c, b := plantest.Paying(t)
+	var w Sessions
+	expect := func(want string) {
+		t.Helper()
+		got := ""
+		for _, o := range w.Refused() {
+			got += o.Cause + " on " + o.Chain + ": " + o.Text
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	w.setbacks.checked(b, &refusal{checkSolvency, errors.New("no balance")})
+	expect("")
+	w.setbacks.checked(b, &refusal{checkFence, errors.New("an endpoint failed")})
+	expect(fmt.Sprintf("chain on btc: batch %d fails the fence check", b.ID))
+	w.setbacks.checked(b, nil)
+	expect("")
+	w.setbacks.checked(b, fmt.Errorf("%w: local limit", errPolicy))
+	w.setbacks.update(c.State, map[uint64]bool{b.ID: true}, time.Now())
+	expect(fmt.Sprintf("limit on btc: batch %d: refusing to sign: local limit", b.ID))
+	w.setbacks.update(c.State, nil, time.Now())
+	expect("")
 }

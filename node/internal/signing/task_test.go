@@ -178,7 +178,7 @@ func TestOneSessionForAllTaprootInputs(t *testing.T) {
 // participant sends the evidence, and all others verify it against their own ledgers.
 func TestWrongPartAmongMany(t *testing.T) {
 	c, j := payingTaproot(t)
-	x := signersOf(t, c, j.Batch, func(x *signers, n *party) tss.Transport { return x.net.Node(tss.PartyID(n.Self())) })
+	x := signersOf(t, c, j.Batch, func(x *signerGroup, n *party) tss.Transport { return x.net.Node(tss.PartyID(n.Self())) })
 	committee := j.Attempt.Committee(0)
 	culprit := x.node(committee[0])
 	x.net.Filter = func(from, _ tss.PartyID, frame []byte) []byte {
