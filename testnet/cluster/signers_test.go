@@ -220,6 +220,7 @@ func (n *signerNet) afterFlawedRecovery() {
 
 	n.must(os.Mkdir(folder, 0o700)) // These are the remedies that the command printed.
 	n.configure(3, func(c *node.Config) { c.BackupTo.Journal = n.t.TempDir() })
+	n.until("new key shares", func() bool { return n.status(1).MaySpare == 1 })
 	n.allReport(1)
 	n.pays(3)
 }
