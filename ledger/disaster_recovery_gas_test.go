@@ -228,7 +228,7 @@ func TestEmptyTransferFollowsAFallingGasPrice(t *testing.T) {
 	}
 }
 
-// Neither rotation is complete, so the exception in docs/operate/recovery.md does not apply.
+// Neither rotation is complete, so the exception in docs/operate/disaster-recovery.md does not apply.
 func TestRecoveryAfterTwoUnfinishedRotationsUsesUpTheOldestNonces(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)

@@ -34,7 +34,7 @@ func finishKeyShares(c *Cluster) {
 	}
 }
 
-// resumePayouts makes the votes of docs/operate/recovery.md, "Resume payouts", that are due.
+// resumePayouts makes the votes of docs/operate/disaster-recovery.md, "Resume payouts", that are due.
 func (w *evmWorld) resumePayouts() {
 	for _, id := range Keys(&w.State.OnHold) {
 		w.Agreed(ProposeLeaveHold, OutflowAct{Batch: id, Outcome: VoteRequeue, TxID: "lost", Fee: fixed.New(1_000_000 * Gwei)})

@@ -229,7 +229,7 @@ func TestRecoveryAfterLostMovesNeedsAVoteOnTheFloats(t *testing.T) {
 		w.resumePayouts()
 	}
 	if !w.State.Quenching() {
-		t.Fatal("the recovery has ended without a vote, so docs/operate/recovery.md is outdated")
+		t.Fatal("the recovery has ended without a vote, so docs/operate/disaster-recovery.md is outdated")
 	}
 	row := At(&w.State.Solvency, "eth")
 	w.Agreed(ProposeGasFloat, OutflowAct{Address: w.vault(address.RoleHot), Amount: row.AtHot()})

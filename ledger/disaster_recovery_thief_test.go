@@ -47,7 +47,7 @@ func TestThiefCannotHaltPayoutsAfterTheVaultIsAbandoned(t *testing.T) {
 }
 
 // The tokens have reached the new vault. The thief takes the ether during the empty
-// transfers, and the members follow docs/operate/recovery.md.
+// transfers, and the members follow docs/operate/disaster-recovery.md.
 func TestPayoutsResumeAfterAVaultWithOpenTransfersIsAbandoned(t *testing.T) {
 	w := newEVMWorld(t)
 	hot := w.vault(address.RoleHot)
@@ -99,7 +99,7 @@ func TestVaultWithoutGasDoesNotBlockTheRecountOfAnother(t *testing.T) {
 }
 
 // Both retired vaults have lost their ether, and the token can move. The operators send ether to
-// whichever vault the status names, as docs/operate/recovery.md says.
+// whichever vault the status names, as docs/operate/disaster-recovery.md says.
 func TestRecoveryEndsWhenTheNamedVaultGetsGas(t *testing.T) {
 	w := newEVMWorld(t)
 	hot, gas := w.vault(address.RoleHot), w.vault(address.RoleGas)

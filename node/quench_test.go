@@ -20,7 +20,7 @@ import (
 	"github.com/coffer-network/coffer/tss/keystore"
 )
 
-// docs/operate/recovery.md: "If histories contradict each other ... name the one to go on from with
+// docs/operate/disaster-recovery.md: "If histories contradict each other ... name the one to go on from with
 // --history NAME". Two seats hold, and have promised, different commands at height 1. (This
 // ledger has no keys, so ReadQuench fails later for that reason; only ErrHistories counts.)
 func TestQuench_NamedHistorySettlesAContradiction(t *testing.T) {

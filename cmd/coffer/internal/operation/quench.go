@@ -22,7 +22,7 @@ func newNodeQuenchCmd() *cobra.Command {
 		Long: `Restarts a cluster that has too few intact members to form a quorum, for example after two of four
 members lost their disks and were restored from backups. The operators agree on one history and
 continue from it. Use it only if "coffer node recover" finds too few witnesses, and read
-docs/operate/recovery.md before you begin.
+docs/operate/disaster-recovery.md before you begin.
 
 Stop all nodes. Then every operator follows these steps:
 

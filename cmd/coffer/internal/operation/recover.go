@@ -81,7 +81,7 @@ func (f *recoverFlags) run(cmd *cobra.Command) error {
 			"all with --without NAME if a member keeps failing. If too few witnesses remain, finish with `coffer node disaster-recovery`", err)
 	case errors.Is(err, node.ErrIncomplete):
 		return fmt.Errorf("%w\nNothing was changed. Bring in the missing witnesses, or leave out a faulty member with --without NAME. "+
-			"Otherwise follow \"Disaster recovery\" in docs/operate/recovery.md, which uses `coffer node disaster-recovery`", err)
+			"Otherwise follow docs/operate/disaster-recovery.md, which uses `coffer node disaster-recovery`", err)
 	case err != nil:
 		return keyError(err)
 	case out.Unfinished != "":
