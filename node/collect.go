@@ -84,6 +84,8 @@ var (
 	descWatched  = desc("coffer_guardians_age_seconds", "Seconds of ledger time since a quorum of guardians was last seen watching, or since the genesis if it never was. Absent without guardians, and before protocol version 5.", "role")
 	descDrill    = desc("coffer_drill_age_seconds", "Seconds of ledger time since the last recorded recovery drill of the active key shares, or since their epoch became active if there was no drill.")
 	descAwaited  = desc("coffer_votes_awaited", "Open proposals on which this member can vote and has not voted.")
+	descStopVote = desc("coffer_stop_votes_awaited", "Proposals in coffer_votes_awaited that would halt payouts or set another emergency flag.")
+	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that is a witness for a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
 	descFree     = desc("coffer_disk_free_bytes", "Free disk space available to the data directory, in bytes.")
 	descDays     = desc("coffer_disk_days_left", "Days until this node rejects client requests for lack of disk space, at the last week's growth rate. Absent while disk usage is not growing.")
@@ -96,7 +98,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descStopVote, descWitness, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
 	}, slices.Concat(escrowDescs, signerDescs)...) {
 		ch <- d
 	}
@@ -132,19 +134,29 @@ func (c collector) chainReads(v *ledger.State, reads map[string]api.ChainStatus,
 	}
 }
 
-// awaitedVotes counts the proposals that wait for a member's vote.
-func awaitedVotes(v *ledger.State, m ledger.MemberID) (n float64) {
+// awaitedVotes counts the proposals that wait for a member's vote, and the emergency stops among them.
+func awaitedVotes(v *ledger.State, m ledger.MemberID) (all, stops float64) {
 	for _, b := range v.Ballots.All() {
-		n += one(v.AwaitsVote(b, m))
+		if v.AwaitsVote(b, m) {
+			all++
+			stops += one(b.Proposal.Kind == ledger.ProposeStop)
+		}
 	}
-	return n
+	return all, stops
+}
+
+// journalIsWitness reports whether a recovery could count on this node's journal.
+func (c collector) journalIsWitness() bool {
+	return c.n.settings.Config().BackupTo.Journal != "" && c.n.app.journal.Err() == nil
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := sendTo(ch)
 	v, st, raft := c.n.View(), c.n.Status(), c.n.cons.Status()
 	gauge(descHeight, float64(v.Height))
-	gauge(descAwaited, awaitedVotes(v, st.Member))
+	votes, stops := awaitedVotes(v, st.Member)
+	gauge(descAwaited, votes)
+	gauge(descStopVote, stops)
 	gauge(descLag, float64(st.Commit-min(v.Height, st.Commit)))
 	gauge(descCertLag, float64(v.Height-min(raft.Certified.Height, v.Height)))
 	gauge(descLeading, one(raft.Leading))
@@ -152,6 +164,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descReady, one(len(st.NotReady) == 0))
 	gauge(descPre, float64(st.PreParams))
 	gauge(descBackup, float64(c.n.backups.Missing()))
+	gauge(descWitness, one(c.journalIsWitness()))
 	gauge(descFree, float64(c.n.room.bytes.Load()))
 	if days, known := c.n.room.daysLeft(); known {
 		gauge(descDays, days)

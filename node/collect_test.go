@@ -32,8 +32,8 @@ import (
 )
 
 // scrapeIsolatedNode starts a node whose peers, chain nodes and price servers all fail, and returns
-// its name and what Prometheus would read from it.
-func scrapeIsolatedNode(t *testing.T) (name, metrics string) {
+// the stopped node and what Prometheus read from it.
+func scrapeIsolatedNode(t *testing.T) (_ *Node, metrics string) {
 	t.Helper()
 	broken := httptest.NewServer(http.NotFoundHandler())
 	defer broken.Close()
@@ -72,22 +72,25 @@ func scrapeIsolatedNode(t *testing.T) (name, metrics string) {
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatalf("status %d, %v: %s", resp.StatusCode, err, body)
 	}
-	return g.Epoch.Members[0].Name, string(body)
+	return n, string(body)
 }
 
 // A node that has never reached a peer still exports the series that alert on it. It does not try to
 // read a chain before the cluster has keys, so ChainUnread must not fire yet.
 func TestMetricsOfAnIsolatedNode(t *testing.T) {
-	self, metrics := scrapeIsolatedNode(t)
+	n, metrics := scrapeIsolatedNode(t)
 	if strings.Contains(metrics, "coffer_chain_read_age_seconds{") {
 		t.Error("the node reports its chains as unread before the cluster has keys")
 	}
-	for _, want := range []string{`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter"} {
+	for _, want := range append([]string{
+		`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter",
+		"\ncoffer_journal_witness 0\n", fmt.Sprintf(`protocol="%d",release=%q} 1`, ledger.NewestRules, Version),
+	}, standardMetrics...) {
 		if !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
-	if strings.Contains(metrics, `coffer_member_last_heard_seconds{peer="`+self+`"}`) {
+	if strings.Contains(metrics, `coffer_member_last_heard_seconds{peer="`+n.cfg.Name+`"}`) {
 		t.Error("the node reports itself as a silent peer")
 	}
 	t.Run("promtool", func(t *testing.T) { promtool(t, metrics, "check", "metrics") })
@@ -228,5 +231,21 @@ func TestMetricsOfAHaltedChain(t *testing.T) {
 	})
 	if want := map[string]float64{"halt": 1, "btc": 1}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// Only a proposal to stop something is urgent, and only until the member has voted.
+func TestMetricsOfAwaitedVotes(t *testing.T) {
+	c := running(t)
+	for _, p := range []ledger.Proposal{
+		{Kind: ledger.ProposeRefresh, Text: "routine", Seats: &ledger.Seats{Row: c.s.Epoch().Row()}},
+		{Kind: ledger.ProposeStop, Text: "theft", Flag: ledger.FlagHalt},
+	} {
+		c.Say(0, ledger.KindVote, ledger.Vote{Hash: p.Hash(), Yes: true, Proposal: &p})
+	}
+	for seat, want := range [][2]float64{{0, 0}, {2, 1}} {
+		if all, stops := awaitedVotes(c.s, c.s.Epoch().Members[seat].ID); [2]float64{all, stops} != want {
+			t.Errorf("member %d has %v awaited votes and %v stops, want %v", seat, all, stops, want)
+		}
 	}
 }

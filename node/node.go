@@ -86,6 +86,8 @@ func open(cfg Config, g ledger.Genesis, log *slog.Logger, unlock func() (*keysto
 	m := workerView{&n.member}
 	tuned := config.WithDefaults(cfg)
 	n.metrics = metrics.New(n.reg, signing.Checks...)
+	release := ThisRelease()
+	metrics.WatchProcess(n.reg, release.Version, release.Commit, release.Rules)
 	if n.liar, err = config.TraitorOf(cfg, g); err != nil {
 		return nil, err
 	}

@@ -31,25 +31,24 @@ func (c *catcher) MustRegister(cs ...prometheus.Collector) {
 
 var fqName = regexp.MustCompile(`fqName: "([a-z_]+)".* variableLabels: {([a-z,]*)}`) // a description with its labels
 
-// exported are all metrics that a node registers: names and their labels.
-func exported() map[string][]string {
-	names := map[string][]string{}
+// registered returns the collectors of a node. TestMetricsReferenceIsComplete compares them with those of a real one.
+func registered() []prometheus.Collector {
 	r := &catcher{Registerer: prometheus.NewRegistry()}
 	metrics.New(r, signing.Checks...)
+	metrics.WatchProcess(r, Version, "commit", ledger.NewestRules)
 	metrics.WatchConsensus(r, func() consensus.Status { return consensus.Status{} })
 	metrics.WatchChildren(r, func() tss.Stats { return tss.Stats{} })
 	new(signing.LateFailures).Register(r)
 	journal.NewWriter(journal.Config{Metrics: r})
-	v := newVerifier(1, r)
-	defer v.close()
-	for _, c := range append(r.all, collector{}) {
-		ch := make(chan *prometheus.Desc)
-		go func() { defer close(ch); c.Describe(ch) }()
-		for d := range ch {
-			m := fqName.FindStringSubmatch(d.String())
-			_, constant, _ := strings.Cut(d.String(), "constLabels: ")
-			names[m[1]] = append(strings.FieldsFunc(m[2], func(c rune) bool { return c == ',' }), matcherLabels(constant)...)
-		}
+	newVerifier(1, r).close()
+	return append(r.all, collector{})
+}
+
+// exported are Coffer's own metrics that a node registers: names and their labels.
+func exported() map[string][]string {
+	names := map[string][]string{}
+	for name, m := range describe(registered()...) {
+		names[name] = m.labels
 	}
 	return names
 }

@@ -15,8 +15,13 @@ func queryable() map[string][]string {
 	metrics := exported()
 	metrics["up"] = nil
 	metrics["ALERTS"] = []string{"alertname", "alertstate", "severity"}
-	metrics["coffer_sign_seconds_bucket"] = append([]string{"le"}, metrics["coffer_sign_seconds"]...)
-	delete(metrics, "coffer_sign_seconds") // A histogram has no series under its bare name.
+	for _, name := range standardMetrics {
+		metrics[name] = nil
+	}
+	for _, name := range []string{"coffer_sign_seconds", "coffer_journal_wait_seconds"} {
+		metrics[name+"_bucket"] = append([]string{"le"}, metrics[name]...)
+		delete(metrics, name) // A histogram has no series under its bare name.
+	}
 	return metrics
 }
 
