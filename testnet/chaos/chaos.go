@@ -774,19 +774,11 @@ func (r *chaosRun) judgeRequests(ctx context.Context, rep *Report, took time.Dur
 
 func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 	reqs := r.load.requests()
-	var kills, handovers []float64
 	for i := range r.faults {
 		f := &r.faults[i]
 		rep.Faults[f.Kind]++
-		ms, ok := firstAfter(reqs, f.Begun)
-		if ok {
+		if ms, ok := firstAfter(reqs, f.Begun); ok {
 			f.Gap = ms
-		}
-		if f.Kind == faultKill && f.WasLeader && ok {
-			kills = append(kills, float64(ms))
-		}
-		if (f.Kind == faultHandover || f.Kind == faultRestart) && f.WasLeader && ok {
-			handovers = append(handovers, float64(ms))
 		}
 	}
 	for _, k := range kinds {
@@ -796,6 +788,7 @@ func (r *chaosRun) judgeFaults(rep *Report, kinds []string) {
 			r.breach("the hostile member never carried out %s, so the run shows nothing about it", k)
 		}
 	}
+	kills, handovers := failoverMillis(r.faults)
 	rep.LeaderKillMS = Spread{P50: percentile(kills, 0.5), Max: percentile(kills, 1)}
 	rep.Detail.HandoverMS = Spread{P50: percentile(handovers, 0.5), Max: percentile(handovers, 1)}
 	rep.Detail.Faults, rep.Detail.LongestQuiet = r.faults, longestQuiet(r.faults)

@@ -104,7 +104,7 @@ func TestChaosReportSchema(t *testing.T) {
 
 func TestVerdictNeedsEveryGoal(t *testing.T) {
 	good := Report{Acknowledged: 1, Solvent: true, Linearizable: true, SignCompletedPercent: 100,
-		LeaderKillMS: Spread{P50: 900, Max: 1900}, Detail: Detail{Judged: true, HandoverMS: Spread{P50: 240, Max: 900}}}
+		LeaderKillMS: Spread{P50: 900, Max: 1900}, Detail: Detail{Judged: true, HandoverMS: Spread{P50: 240, Max: 900}, Faults: leaderFaults(5, 5)}}
 	if verdict(&good); !good.OK {
 		t.Fatal("a good run is not ok")
 	}

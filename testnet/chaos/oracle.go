@@ -205,9 +205,38 @@ const (
 	goalHandover  = 250.0 // ms, p50
 )
 
+// medianSamples is the least number of samples whose median is judged. Of five, two may be outliers.
+const medianSamples = 5
+
+// failoverMillis returns the times to the next acknowledged request after each kill of the leader, and after each
+// graceful shutdown of it.
+func failoverMillis(faults []chaosreport.FaultDone) (kills, handovers []float64) {
+	for _, f := range faults {
+		switch {
+		case !f.WasLeader || f.Gap < 0:
+		case f.Kind == faultKill:
+			kills = append(kills, float64(f.Gap))
+		case f.Kind == faultHandover || f.Kind == faultRestart:
+			handovers = append(handovers, float64(f.Gap))
+		}
+	}
+	return kills, handovers
+}
+
 // verdict fills OK: the conjunction of the goals; times only where they are judged.
 func verdict(r *Report) {
-	quick := r.LeaderKillMS.P50 <= goalLeaderP50 && r.LeaderKillMS.Max <= goalLeaderMax && r.Detail.HandoverMS.P50 <= goalHandover
+	quick := r.LeaderKillMS.Max <= goalLeaderMax
+	median := func(of string, samples int, p50, goal float64) {
+		if samples >= medianSamples {
+			quick = quick && p50 <= goal
+		} else if r.Detail.Judged {
+			r.Detail.Unjudged = append(r.Detail.Unjudged,
+				fmt.Sprintf("The median of the %s is not judged, because that needs %d samples and the run has %d.", of, medianSamples, samples))
+		}
+	}
+	kills, handovers := failoverMillis(r.Detail.Faults)
+	median("leader kills", len(kills), r.LeaderKillMS.P50, goalLeaderP50)
+	median("leadership transfers", len(handovers), r.Detail.HandoverMS.P50, goalHandover)
 	r.OK = r.AcknowledgedLost == 0 && r.DoublePayments == 0 && r.HeadDivergence == 0 && r.Solvent && r.Linearizable && r.Leaks == 0 &&
 		r.SignCompletedPercent >= goalSign && len(r.Detail.Breaches) == 0 && r.Acknowledged > 0 && (quick || !r.Detail.Judged)
 }

@@ -4,8 +4,12 @@ package chaos
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/coffer-network/coffer/testnet/internal/chaosreport"
 )
 
 // The hostile fault uses up the time, and the leader is never killed.
@@ -47,4 +51,37 @@ func TestAKillThatMissesTheLeaderIsRepeatedOrABreach(t *testing.T) {
 			t.Error("only a follower was killed, and the run passes")
 		}
 	})
+}
+
+// leaderFaults returns that many samples of each median, and faults that are no samples.
+func leaderFaults(kills, handovers int) []chaosreport.FaultDone {
+	type faults = []chaosreport.FaultDone
+	return slices.Concat(
+		slices.Repeat(faults{{Kind: faultKill, WasLeader: true}}, kills),
+		slices.Repeat(faults{{Kind: faultHandover, WasLeader: true}}, handovers-1),
+		faults{{Kind: faultRestart, WasLeader: true}},
+		faults{{Kind: faultKill}, {Kind: faultRestart}, {Kind: faultKill, WasLeader: true, Gap: -1}, {Kind: faultHandover, WasLeader: true, Gap: -1}},
+	)
+}
+
+func TestAMedianNeedsFiveSamples(t *testing.T) {
+	for _, c := range []struct {
+		name             string
+		kills, handovers int
+		kill, handover   float64 // both the median and the maximum
+		ok               bool
+		unjudged         string
+	}{
+		{"four slow handovers", 5, 4, 900, 251, true, "leadership transfers is not judged, because that needs 5 samples and the run has 4"},
+		{"five slow handovers", 4, 5, 900, 251, false, "leader kills"},
+		{"four slow kills", 4, 5, 1001, 240, true, "leader kills is not judged, because that needs 5 samples and the run has 4"},
+		{"five slow kills", 5, 4, 1001, 240, false, "leadership transfers"},
+		{"one kill above the maximum", 1, 5, 2001, 240, false, "leader kills"},
+	} {
+		r := Report{Acknowledged: 1, Solvent: true, Linearizable: true, SignCompletedPercent: 100, LeaderKillMS: Spread{P50: c.kill, Max: c.kill},
+			Detail: Detail{Judged: true, HandoverMS: Spread{P50: c.handover, Max: c.handover}, Faults: leaderFaults(c.kills, c.handovers)}}
+		if verdict(&r); r.OK != c.ok || len(r.Detail.Unjudged) != 1 || !strings.Contains(r.Detail.Unjudged[0], c.unjudged) {
+			t.Errorf("%s: ok is %v with the notes %q, want %v with one that contains %q", c.name, r.OK, r.Detail.Unjudged, c.ok, c.unjudged)
+		}
+	}
 }

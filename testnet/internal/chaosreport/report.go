@@ -59,6 +59,7 @@ type Detail struct {
 	Liabilities  map[string]string      `json:"liabilities"` // likewise, of the ledger
 	Processes    map[string]ProcessSize `json:"processes"`
 	Breaches     []string               `json:"breaches"`
+	Unjudged     []string               `json:"unjudged,omitempty"` // the medians that had too few samples, as sentences
 }
 
 // ProcessSize of a node at the begin and at the end.

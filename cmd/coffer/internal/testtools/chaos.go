@@ -147,8 +147,12 @@ func printChaos(w io.Writer, r chaos.Report) error {
 		kinds = append(kinds, fmt.Sprintf("%s %d", k, n))
 	}
 	slices.Sort(kinds)
+	var notes string
+	for _, sentence := range r.Detail.Unjudged {
+		notes += sentence + "\n"
+	}
 	_, err := fmt.Fprintf(w, `
-faults                 %v, skipped %v
+%sfaults                 %v, skipped %v
 acknowledged requests  %d, lost %d
 double payouts         %d
 diverging heads        %d of %d compared
@@ -159,7 +163,7 @@ payouts signed         %.0f%%, p99 %.1f s
 linearizable           %v
 leaks                  %d
 ok                     %v
-`, kinds, r.Detail.Skipped, r.Acknowledged, r.AcknowledgedLost, r.DoublePayments, r.HeadDivergence, r.Detail.Compared, r.Solvent,
+`, notes, kinds, r.Detail.Skipped, r.Acknowledged, r.AcknowledgedLost, r.DoublePayments, r.HeadDivergence, r.Detail.Compared, r.Solvent,
 		r.LeaderKillMS.P50, r.LeaderKillMS.Max, r.Detail.HandoverMS.P50, r.Detail.HandoverMS.Max, r.SignCompletedPercent, r.SignP99Seconds, r.Linearizable, r.Leaks, r.OK)
 	return err
 }
