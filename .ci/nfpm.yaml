@@ -27,6 +27,9 @@ contents:
   - src: cmd/coffer/operator/alerts.yml
     dst: /usr/share/doc/coffer/alerts.yml
     file_info: {mode: 0644}
+  - src: cmd/coffer/operator/alertmanager.yml
+    dst: /usr/share/doc/coffer/alertmanager.yml
+    file_info: {mode: 0644}
   - src: ${TMP_RELEASE}/completions/coffer.bash
     dst: /usr/share/bash-completion/completions/coffer
     expand: true

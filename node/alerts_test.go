@@ -149,7 +149,7 @@ func healthyNode() map[string]string {
 
 		`coffer_disk_free_bytes`: "4294967296", `coffer_disk_days_left`: "14", `coffer_log_sync_seconds`: "0.2",
 		`coffer_drill_age_seconds`: "2592000", `coffer_backup_missing`: "0", `coffer_votes_awaited`: "0", `coffer_preparams`: "1",
-		`coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
+		`coffer_stop_votes_awaited`: "0", `coffer_journal_witness`: "1", `coffer_journal_failing`: "0", `coffer_journal_snapshot_failing`: "0",
 		`coffer_loop_restarts_total{loop="sign"}`: "1", `coffer_history_failures_total`: "1", `coffer_archive_missing_segments`: "0",
 	}
 	for _, chain := range alertedChains() {
@@ -182,6 +182,8 @@ func alertCases() []alertCase {
 		{"LedgerBug", `coffer_ledger_panic_age_seconds`, "3599"},
 		{"WithdrawalsStopped", `coffer_withdrawals_stopped{asset="btc"}`, "1"},
 		{"FloatLow", `coffer_float_ratio{chain="eth",vault="gas"}`, "0.24"},
+		{"FloatLow", `coffer_float_ratio{chain="eth",vault="gas"}`, "0.05"},
+		{"FloatLow", `coffer_float_ratio{chain="eth",vault="gas"}`, "0.04"},
 		{"FloatLow", `coffer_float_units{chain="sol",vault="hot"}`, "0"},
 		{"Insolvent", `coffer_asset_halted{asset="btc"}`, "1"},
 		{"SolvencyUnknown", `coffer_solvency_age_seconds{asset="btc"}`, "301"},
@@ -202,6 +204,7 @@ func alertCases() []alertCase {
 		{"LedgerBehindChain", `coffer_signer_refusals_total{check="fence"}`, "+1.3"},
 		{"OwnLimitRefuses", `coffer_signer_refusals_total{check="limit"}`, "+0.02"},
 		{"NoSpareSigner", `coffer_members_spare`, "0"},
+		{"NoSpareSigner", `coffer_members_spare`, "-1"},
 		{"MemberSilent", `coffer_member_last_heard_seconds{peer="b"}`, "61"},
 		{"NoLeader", `coffer_leader_known`, "0"},
 		{"LeaderUnsteady", `coffer_leader_changes_total`, "+0.4"},
@@ -243,9 +246,11 @@ func alertCases() []alertCase {
 		{"DiskFills", `coffer_disk_days_left`, "13"},
 		{"DiskSlow", `coffer_log_sync_seconds`, "0.21"},
 		{"VoteAwaited", `coffer_votes_awaited`, "1"},
+		{"VoteAwaited", `coffer_stop_votes_awaited`, "1"},
 		{"DrillOld", `coffer_drill_age_seconds`, "2592001"},
 		{"BackupOld", `coffer_backup_missing`, "1"},
 		{"JournalFails", `coffer_journal_failing`, "1"},
+		{"JournalNoWitness", `coffer_journal_witness`, "0"},
 		{"JournalSnapshotFails", `coffer_journal_snapshot_failing`, "1"},
 		{"PreparamsLow", `coffer_preparams`, "0"},
 		{"SessionChildDied", `coffer_session_children_died_total`, "+0.02"},

@@ -77,7 +77,7 @@ func TestAlertsAndRunbook(t *testing.T) {
 	}
 	slices.Sort(alerts)
 	slices.Sort(headings)
-	if !slices.Equal(alerts, headings) {
+	if alerts = slices.Compact(alerts); !slices.Equal(alerts, headings) { // An alert can have a rule for each severity.
 		t.Errorf("alerts %v\nrunbook %v", alerts, headings)
 	}
 	for _, check := range regexp.MustCompile(`check=~?"([a-z|]+)"`).FindAllStringSubmatch(rules, -1) {

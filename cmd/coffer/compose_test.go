@@ -79,6 +79,28 @@ func TestComposeServices(t *testing.T) {
 	}
 }
 
+// Alertmanager listens only on loopback, where Prometheus sends its alerts.
+func TestComposeAlertmanager(t *testing.T) {
+	var prometheus struct {
+		Alerting struct {
+			Alertmanagers []struct {
+				Static []struct{ Targets []string } `yaml:"static_configs"`
+			}
+		}
+	}
+	readOperatorYAML(t, "prometheus.yml", &prometheus)
+	if len(prometheus.Alerting.Alertmanagers) != 1 {
+		t.Fatal("Prometheus must send its alerts to one Alertmanager")
+	}
+	target, command := prometheus.Alerting.Alertmanagers[0].Static[0].Targets[0], composeServices(t)["alertmanager"].Command
+	if host, _, _ := net.SplitHostPort(target); !loopback.Is(host) || !slices.Contains(command, "--web.listen-address="+target) {
+		t.Errorf("Alertmanager must listen on loopback, where Prometheus expects it (%s)", target)
+	}
+	if !slices.Contains(command, "--cluster.listen-address=") {
+		t.Error("Alertmanager must not listen for peers")
+	}
+}
+
 // The manual's commands and settings lead to a node that accepts the compose file's arguments, and
 // that serves its metrics where Prometheus looks for them.
 func TestComposeSetUp(t *testing.T) {

@@ -1,7 +1,9 @@
 # Prometheus alerting rules for one Coffer node.
 #
 # docs/runbook.md gives the symptom, cause and steps for each alert, under the alert's name.
-# An alert with the severity "page" needs attention at once. A "ticket" can wait for working hours.
+# An alert with the severity "page" needs attention at once. A "ticket" can wait a day.
+# Some alerts have one rule for each severity. alertmanager.yml mutes the symptoms of a cause, which
+# works only if the cause fires first, so keep the order of the "for" durations.
 # The rules expect the node's scrape job to be named "coffer".
 groups:
   - name: coffer
@@ -28,7 +30,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#broken
       - alert: LedgerBug
         expr: coffer_ledger_panic_age_seconds < 3600
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: "A log entry triggered a bug in Coffer within the last hour and was rolled back."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ledgerbug
@@ -39,10 +41,16 @@ groups:
           summary: "Withdrawals from the {{ $labels.asset }} pool are stopped."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#withdrawalsstopped
       - alert: FloatLow
-        expr: coffer_float_ratio < 0.25 or coffer_float_units == 0
+        expr: coffer_float_ratio < 0.25 >= 0.05
+        labels: {severity: ticket}
+        annotations:
+          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is below a quarter of its initial amount, so check coffer treasury for unfilled float offers."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#floatlow
+      - alert: FloatLow
+        expr: coffer_float_ratio < 0.05 or coffer_float_units == 0
         labels: {severity: page}
         annotations:
-          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is empty or below a quarter of its initial amount, so check coffer treasury for unfilled float offers."
+          summary: "The float in the {{ $labels.vault }} vault on {{ $labels.chain }} is empty or nearly so, which delays deposits and payouts."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#floatlow
       - alert: Insolvent
         expr: coffer_asset_halted == 1
@@ -53,7 +61,10 @@ groups:
       - alert: SolvencyUnknown
         expr: coffer_solvency_age_seconds > 300
         for: 2m
-        labels: {severity: page}
+        labels:
+          severity: page
+          # By convention, an asset's ID ends with its chain, as in usdt.eth. The inhibition rules compare this label.
+          chain: '{{ reReplaceAll "^.*[.]" "" $labels.asset }}'
         annotations:
           summary: "No reconciliation has confirmed the custody of {{ $labels.asset }} for five minutes."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#solvencyunknown
@@ -99,6 +110,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#promisecontradicted
       - alert: SnapshotFailed
         expr: coffer_snapshots_failed > 0
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: "This node could not write or verify a snapshot, so its log keeps growing."
@@ -140,11 +152,18 @@ groups:
           summary: "This node refused to sign a payout because of an outflow cap, a local limit or screening."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#ownlimitrefuses
       - alert: NoSpareSigner
-        expr: coffer_members_spare <= 0
-        for: 1m
+        expr: coffer_members_spare == 0
+        for: 4m
+        labels: {severity: ticket}
+        annotations:
+          summary: "No more members are able to sign than are needed, so one more failure stops payouts."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
+      - alert: NoSpareSigner
+        expr: coffer_members_spare < 0
+        for: 4m
         labels: {severity: page}
         annotations:
-          summary: "No more members are online than are needed to sign."
+          summary: "Too few members are able to sign, so payouts have stopped."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#nosparesigner
       - alert: MemberSilent
         expr: coffer_member_last_heard_seconds > 60
@@ -206,7 +225,9 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#changewaits
       - alert: OutflowOld
         expr: coffer_outflow_oldest_seconds{state=~"QUEUED|PLANNED|CANCELLING"} > 1800
-        labels: {severity: page}
+        labels:
+          severity: page
+          chain: '{{ reReplaceAll "^.*[.]" "" $labels.asset }}'
         annotations:
           summary: "A payout of {{ $labels.asset }} has waited more than half an hour."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#outflowold
@@ -219,7 +240,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#stuckatfeecap
       - alert: BroadcastRefused
         expr: increase(coffer_broadcast_total{answer="refused"}[10m]) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: "The chain node for {{ $labels.chain }} rejected a signed transaction."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#broadcastrefused
@@ -286,7 +307,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#networkstale
       - alert: NetworkStalled
         expr: coffer_chain_height_age_seconds > coffer_chain_outage_seconds
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
           summary: "The network {{ $labels.chain }} has an outage, so no payouts are planned there."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#networkstalled
@@ -380,7 +401,7 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#escrowpermitold
       - alert: DiskShort
         expr: coffer_disk_free_bytes < 4294967296
-        for: 5m
+        for: 2m
         labels: {severity: page}
         annotations:
           summary: "Less than 4 GiB is free on the disk of the data directory."
@@ -400,11 +421,18 @@ groups:
           summary: "Writes to the log are so slow that this node rejects requests."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#diskslow
       - alert: VoteAwaited
-        expr: coffer_votes_awaited > 0
+        expr: coffer_votes_awaited > 0 unless coffer_stop_votes_awaited > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A proposal awaits this member's vote."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
+      - alert: VoteAwaited
+        expr: coffer_stop_votes_awaited > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "A proposal awaits this member's vote."
+          summary: "A proposal to halt payouts or to set another emergency flag awaits this member's vote."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#voteawaited
       - alert: DrillOld
         expr: coffer_drill_age_seconds > 2592000
@@ -422,11 +450,18 @@ groups:
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#backupold
       - alert: JournalFails
         expr: coffer_journal_failing > 0
-        for: 5m
+        for: 3m
         labels: {severity: page}
         annotations:
-          summary: "This node does not sign because of its journal; to continue without it, remove journal from node.toml, reload, and make a backup."
+          summary: "This node does not sign because of its journal, so repair or move the journal, since removing it would cost the cluster a witness."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#journalfails
+      - alert: JournalNoWitness
+        expr: coffer_journal_witness == 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "This node has no journal that would be a witness in a recovery."
+          runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#journalnowitness
       - alert: JournalSnapshotFails
         expr: coffer_journal_snapshot_failing > 0
         for: 30m

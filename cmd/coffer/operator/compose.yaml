@@ -1,4 +1,5 @@
-# One operator's Coffer node, with Prometheus and Grafana. docs/operate/node.md has the set-up steps.
+# One operator's Coffer node, with Prometheus, Alertmanager and Grafana. docs/operate/node.md has the
+# set-up steps.
 #
 # The containers use the host's network, and only the node's peer port listens beyond loopback. The
 # node serves metrics on loopback only. Prometheus could also reach them by joining the network of
@@ -49,6 +50,18 @@ services:
       - prometheus:/prometheus
     secrets: [metrics-token]
 
+  alertmanager:
+    <<: *common
+    image: prom/alertmanager:v0.34.2
+    command:
+      - --config.file=/etc/alertmanager/alertmanager.yml
+      - --web.listen-address=127.0.0.1:9093
+      - --cluster.listen-address= # Clustering would listen on all interfaces.
+      - --storage.path=/alertmanager
+    volumes:
+      - ./alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro
+      - alertmanager:/alertmanager
+
   grafana:
     <<: *common
     image: grafana/grafana:13.2.6
@@ -79,4 +92,5 @@ secrets:
 
 volumes:
   prometheus:
+  alertmanager:
   grafana:

@@ -2,13 +2,14 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  # If several Prometheus servers share one Alertmanager, each needs its own values here.
+  # external_labels: {cluster: main, node: node-1}
 
 rule_files: [alerts.yml]
 
-# Without an Alertmanager, alerts are shown in Prometheus and Grafana, but notify nobody.
-# alerting:
-#   alertmanagers:
-#     - static_configs: [{targets: ["127.0.0.1:9093"]}]
+alerting:
+  alertmanagers:
+    - static_configs: [{targets: ["127.0.0.1:9093"]}]
 
 scrape_configs:
   - job_name: coffer
