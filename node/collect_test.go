@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,9 @@ func TestMetricsOfAnIsolatedNode(t *testing.T) {
 		`coffer_member_last_heard_seconds{peer="node-2"} `, "# TYPE coffer_member_proofs_total counter",
 		"\ncoffer_journal_witness 0\n", fmt.Sprintf(`protocol="%d",release=%q} 1`, ledger.NewestRules, Version),
 	}, standardMetrics...) {
+		if strings.HasPrefix(want, "process_") && runtime.GOOS != "linux" {
+			continue // Other systems report only some of them.
+		}
 		if !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %s", want)
 		}
