@@ -249,6 +249,7 @@ func alertCases() []alertCase {
 		{"VoteAwaited", `coffer_stop_votes_awaited`, "1"},
 		{"DrillOld", `coffer_drill_age_seconds`, "2592001"},
 		{"BackupOld", `coffer_backup_missing`, "1"},
+		{"BackupOld", `coffer_backup_outdated`, "1"},
 		{"JournalFails", `coffer_journal_failing`, "1"},
 		{"JournalNoWitness", `coffer_journal_witness`, "0"},
 		{"JournalSnapshotFails", `coffer_journal_snapshot_failing`, "1"},

@@ -87,6 +87,7 @@ var (
 	descStopVote = desc("coffer_stop_votes_awaited", "Proposals in coffer_votes_awaited that would halt payouts or set another emergency flag.")
 	descWitness  = desc("coffer_journal_witness", "1 while this node has an open journal that is a witness for a recovery. 0 otherwise, also if no journal is configured.")
 	descBackup   = desc("coffer_backup_missing", "Key shares of this node that are in no backup. Counts active shares and, if backup_to is set, shares staged for the next epoch.")
+	descOutdated = desc("coffer_backup_outdated", "1 while node.toml has changed since the latest backup.")
 	descFree     = desc("coffer_disk_free_bytes", "Free disk space available to the data directory, in bytes.")
 	descDays     = desc("coffer_disk_days_left", "Days until this node rejects client requests for lack of disk space, at the last week's growth rate. Absent while disk usage is not growing.")
 	descSync     = desc("coffer_log_sync_seconds", "99th percentile of the time to sync the Raft log to disk, over ten seconds.")
@@ -98,7 +99,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descHeight, descLag, descCertLag, descLeading, descLeader, descEpoch, descOpening, descTry, descLeft, descNotReady, descDropped, descChanges, descChange,
 		descSpare, descBlamed, descHeard, descHalted, descAsset, descPaused, descReady, descCustody, descOwed, descProven, descDisputed, descPanic, descWithdraw, descFloat, descFloatNow,
-		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descStopVote, descWitness, descBackup, descFree, descDays, descSync, descArchive, descEquiv,
+		descPre, descOpen, descOldest, descStuck, descTally, descRunning, descChainAge, descOutage, descRead, descRateAge, descPriceAge, descCap, descCover, descWanted, descBond, descAhead, descWatched, descDrill, descAwaited, descStopVote, descWitness, descBackup, descOutdated, descFree, descDays, descSync, descArchive, descEquiv,
 	}, slices.Concat(escrowDescs, signerDescs)...) {
 		ch <- d
 	}
@@ -164,6 +165,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descReady, one(len(st.NotReady) == 0))
 	gauge(descPre, float64(st.PreParams))
 	gauge(descBackup, float64(c.n.backups.Missing()))
+	outdated, _ := c.n.backups.Outdated()
+	gauge(descOutdated, one(outdated))
 	gauge(descWitness, one(c.journalIsWitness()))
 	gauge(descFree, float64(c.n.room.bytes.Load()))
 	if days, known := c.n.room.daysLeft(); known {

@@ -442,11 +442,11 @@ groups:
           summary: "No recovery drill has been recorded for 30 days."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#drillold
       - alert: BackupOld
-        expr: coffer_backup_missing > 0
+        expr: coffer_backup_missing > 0 or coffer_backup_outdated > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "This node holds key shares that are in no backup."
+          summary: "This node holds key shares or settings that are in no backup."
           runbook_url: https://github.com/coffer-network/coffer/blob/main/docs/runbook.md#backupold
       - alert: JournalFails
         expr: coffer_journal_failing > 0
